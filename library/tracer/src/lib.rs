@@ -51,6 +51,12 @@ pub use refusal::Refusal;
 use scheduler::Tracer;
 pub use system::cores::Pinned;
 
+/// For the other crates of this workspace only.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::machine::boot;
+}
+
 /// The clocks of a program, in nanoseconds.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Clocks {

@@ -254,6 +254,16 @@ impl Machine {
     }
 }
 
+/// The power of a machine comes on. Its steady clock may show less than before. The random bits make its boot ID.
+///
+/// # Errors
+/// If the files that tell of the boot cannot be written.
+pub fn boot(machine: &mut Machine, clocks: Clocks, bits: u64) -> io::Result<()> {
+    assert!(!machine.is_running());
+    machine.advance(clocks)?;
+    machine.idle.disk().note_boot(bits)
+}
+
 impl std::fmt::Debug for Machine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Machine").field("number", &self.net().machine()).finish_non_exhaustive()

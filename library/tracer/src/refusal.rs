@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::net::SocketAddrV4;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// A call that has failed because of the model. If the program then fails, too, that says nothing about the program.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -72,13 +72,18 @@ impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Write(path) => {
-                write!(f, "a write to {}, which is outside the node's folders", path.display())
+                write!(f, "a write to {}, which is outside the node's folders", printable(path))
             }
             Self::Address(address) => write!(f, "the address {}, which is not that of a node", address.ip()),
-            Self::ForeignSocket(path) => write!(f, "the Unix socket {} of the real machine", path.display()),
-            Self::Hidden(path) => write!(f, "the file {} of the real machine", path.display()),
+            Self::ForeignSocket(path) => write!(f, "the Unix socket {} of the real machine", printable(path)),
+            Self::Hidden(path) => write!(f, "the file {} of the real machine", printable(path)),
             Self::Ipv6 => f.write_str("a socket of IPv6"),
             Self::Feature { name, .. } => write!(f, "`{name}`"),
         }
     }
+}
+
+/// A program chooses its paths, which must not control the terminal that shows them.
+fn printable(path: &Path) -> String {
+    path.to_string_lossy().replace(char::is_control, "\u{fffd}")
 }

@@ -10,7 +10,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 
 seedbed_contract::settings! {
     /// The program of each node. A class can have its own. Texts may hold `{index}`, `{member}`, `{nodes}`, `{name}`, `{address}`,
-    /// `{folder}`, and sums such as `{8001+index}`.
+    /// `{folder}`, `{peers}`, and sums such as `{8001+index}`.
     pub(super) struct Params {
         /// The command, with quotes as in a shell. A word that names a file beside the scenario becomes an absolute path.
         pub run: Option<Spanned<String>> = None, in 1..=65_536;
@@ -28,6 +28,10 @@ seedbed_contract::settings! {
         pub input: Several<String> = Several::default();
         /// Its IPv4 address within the simulation, or a list with one for each node of the class. Default: 127.1.0.1, 127.1.0.2, ...
         pub address: Several<Spanned<String>> = Several::default();
+        /// Lists of nodes, each for the placeholder with its name. `peers` exists without an entry.
+        pub lists: BTreeMap<String, Spanned<List>> = BTreeMap::new();
+        /// The date in UTC at which the run begins on its wall clock, such as `2027-03-01` or `2027-03-01 12:00:00`. Default: 2026-01-01.
+        pub date: Option<Spanned<String>> = None, in 1..=40;
         /// For each role, the patterns of the output by which the node takes it. `*` stands for any text, and `{term}` for a number.
         pub roles: BTreeMap<String, Several<Spanned<String>>> = BTreeMap::new();
         /// Patterns that violate the check `never-printed`.
@@ -42,5 +46,19 @@ seedbed_contract::settings! {
         pub shuffle_threads: bool = false;
         /// A read from TCP may get a part of a write, or several writes. A hunt sets this in some runs, unless the scenario sets it.
         pub cut_reads: bool = false;
+    }
+}
+
+seedbed_contract::settings! {
+    /// A placeholder that lists the nodes of one class.
+    pub(super) struct List {
+        /// The class. Default: that of the node itself.
+        pub class: Option<Spanned<String>> = None;
+        /// The text for each node, with its placeholders.
+        pub each: String = "{name}".into(), in 1..=1000;
+        /// What stands between two of them.
+        pub separator: String = ",".into(), in 0..=100;
+        /// Whether the node itself is among them.
+        pub itself: bool = false;
     }
 }

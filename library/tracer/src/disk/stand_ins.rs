@@ -1,7 +1,11 @@
 //! The files by which a program learns of its machine. Those of the real one would differ from run to run.
 
+use std::fs;
+use std::io;
 use std::path::Path;
 
+use super::Disk;
+use crate::clock::NANOS_PER_SECOND;
 use crate::net::Host;
 
 /// The user of each program, so that a run is the same with and without root.
@@ -21,7 +25,7 @@ pub(super) fn replaces(seen: &Path) -> bool {
         || seen.strip_prefix("/etc").is_ok_and(|name| IN_ETC.iter().any(|known| name == Path::new(known)))
 }
 
-/// The paths and the texts of the stand-ins that never change.
+/// The paths and the texts of the stand-ins. Each boot fills the empty ones.
 pub(super) fn of_machine(hosts: &[Host], me: usize) -> Vec<(&'static str, String)> {
     let name = &hosts[me].names[0];
     let lines: String =
@@ -59,12 +63,12 @@ pub(super) fn of_machine(hosts: &[Host], me: usize) -> Vec<(&'static str, String
                 "cpu  {no_ticks}\ncpu0 {no_ticks}\nintr 0\nctxt 0\nbtime 0\nprocesses 1\nprocs_running 1\n"
             ),
         ),
-        ("/proc/uptime", "1000.00 1000.00\n".into()),
+        (UPTIME, String::new()),
         ("/proc/version", format!("Linux version {KERNEL_RELEASE}\n")),
         ("/proc/sys/fs/file-max", "1000000\n".into()),
         ("/proc/sys/kernel/hostname", format!("{name}\n")),
         ("/proc/sys/kernel/osrelease", format!("{KERNEL_RELEASE}\n")),
-        ("/proc/sys/kernel/random/boot_id", format!("00000000-0000-4000-8000-{:012x}\n", me + 1)),
+        (BOOT_ID, String::new()),
         ("/proc/sys/net/core/somaxconn", "4096\n".into()),
         ("/proc/sys/vm/max_map_count", "262144\n".into()),
         ("/proc/sys/vm/overcommit_memory", "1\n".into()),
@@ -72,6 +76,26 @@ pub(super) fn of_machine(hosts: &[Host], me: usize) -> Vec<(&'static str, String
         ("/sys/devices/system/cpu/possible", "0\n".into()),
         ("/sys/devices/system/cpu/present", "0\n".into()),
     ]
+}
+
+const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
+const UPTIME: &str = "/proc/uptime";
+
+impl Disk {
+    pub(crate) fn note_boot(&self, bits: u64) -> io::Result<()> {
+        let [high, low] = [bits >> u32::BITS, bits & u64::from(u32::MAX)];
+        fs::write(self.view.real(BOOT_ID.as_ref()), format!("{high:08x}-0000-4000-8000-{low:012x}\n"))?;
+        self.renew_stand_in(UPTIME.as_ref())
+    }
+
+    /// Call this before a program opens a stand-in, which may tell the time.
+    pub(crate) fn renew_stand_in(&self, seen: &Path) -> io::Result<()> {
+        if seen != Path::new(UPTIME) {
+            return Ok(());
+        }
+        let seconds = self.clocks.steady as f64 / NANOS_PER_SECOND as f64;
+        fs::write(self.view.real(seen), format!("{seconds:.2} {seconds:.2}\n"))
+    }
 }
 
 const MOUNTS: &str = "/dev/sda1 / ext4 rw 0 0\n";

@@ -202,8 +202,8 @@ impl Stack {
         while let Some(id) = self.sockets.keys().next().copied() {
             self.remove(id);
         }
-        *self =
-            Self { last_number: self.last_number, now: self.now, ..Self::new(self.network.clone(), self.me) };
+        // Its time begins anew, too, because the steady clock counts from each boot.
+        *self = Self { last_number: self.last_number, ..Self::new(self.network.clone(), self.me) };
     }
 
     /// A line for each socket of the program.

@@ -3,6 +3,7 @@
 pub(crate) mod description;
 pub(crate) mod engine;
 pub(crate) mod event_log;
+pub(crate) mod last_output;
 pub(crate) mod leaves;
 pub(crate) mod monitor;
 pub(crate) mod panic_places;

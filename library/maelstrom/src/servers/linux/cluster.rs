@@ -13,6 +13,7 @@ use seedbed_runner::run::servers::{NodeSpec, nodes_of};
 use seedbed_runner::scenario::Scenario;
 use seedbed_tracer::Host;
 
+use super::lists::{self, Member};
 use super::onlooker::{NEVER_PRINTED, SCRIPTS_PASS};
 use super::placeholders::Placeholders;
 use super::server::Server;
@@ -48,6 +49,7 @@ impl Cluster {
         let real_folder = locate_folder(&folder, files).map_err(|why| Problem::new(folder.span, why))?;
         let mut cluster = Self::default();
         let mut addresses = BTreeSet::new();
+        let mut members = Vec::new();
         for spec in nodes_of(scenario, shared)? {
             let params: Params = settings::read(&spec.params)?;
             if params.folder != folder {
@@ -58,8 +60,8 @@ impl Cluster {
                 member: spec.member,
                 nodes: scenario.cluster.nodes,
                 name: spec.name.clone(),
-                address: String::new(),
                 folder: real_folder.display().to_string(),
+                ..Placeholders::default()
             };
             let address = address_of(&spec, &params, &values)?;
             if !addresses.insert(address) {
@@ -72,7 +74,13 @@ impl Cluster {
             values.address = address.to_string();
             check_roles(&params, &spec)?;
             cluster.hosts.push(host(&spec, address)?);
-            cluster.servers.push(Server::of(&spec, &params, &values, files)?);
+            members.push(Member { spec, params, values });
+        }
+        let classes: Vec<&str> = scenario.class.iter().map(|class| class.name.as_str()).collect();
+        for member in &members {
+            let values =
+                Placeholders { lists: lists::of(member, &members, &classes)?, ..member.values.clone() };
+            cluster.servers.push(Server::of(&member.spec, &member.params, &values, files)?);
         }
         let roles: BTreeSet<&'static str> =
             cluster.servers.iter().flat_map(|server| &server.roles).map(|sign| sign.role).collect();

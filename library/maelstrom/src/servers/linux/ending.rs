@@ -1,23 +1,48 @@
 //! Decides who is to blame when a program ends: the program, or the model.
 
-use std::collections::VecDeque;
 use std::process::ExitStatus;
 
-use seedbed_runner::__private::AFTER_REFUSAL;
+use seedbed_contract::{Duration, Time};
+use seedbed_runner::__private::{AFTER_REFUSAL, leave_last_output};
 use seedbed_runner::run::RunGuarantee;
 use seedbed_runner::run::panics::Panic;
 use seedbed_tracer::{Failure, Refusal};
 
+use super::last_output::LastOutput;
 use super::server::Server;
-use crate::node::shown;
 use crate::process::advice;
 
-const TAIL_LINES_MAX: usize = 20;
 const REFUSALS_MAX: usize = 256;
 /// A shell exits with these if it cannot execute a command, or cannot find it. The loader does so if a library is missing.
 const CANNOT_EXECUTE: [i32; 2] = [126, 127];
-/// Words of the output of programs that lack a file.
-const SIGNS_OF_MISSING_FILE: [&str; 3] = ["no such file", "filenotfound", "enoent"];
+const HINT_TO_COPY: &str = "Its working folder has only what `copy` and `files` name";
+/// A message lists so many refusals.
+const LISTED_MAX: usize = 5;
+/// The machine itself ends a step between two changes of files. Steps that are so close count as one.
+const SAME_STEP: Duration = Duration::from_micros(100);
+/// Loaders, allocators and runtimes look below these paths at each start, and do without what they seek. Such a refusal is in the
+/// step of each early failure, and explains none.
+const PROBED_BY_RUNTIMES: [&str; 19] = [
+    "/proc/cgroups",
+    "/proc/filesystems",
+    "/proc/net/if_inet6",
+    "/proc/net/ipv6_route",
+    "/proc/self/cgroup",
+    "/proc/self/coredump_filter",
+    "/proc/sys/crypto",
+    "/proc/sys/kernel",
+    "/proc/sys/net",
+    "/proc/sys/vm",
+    "/proc/version_signature",
+    "/run/nscd",
+    "/run/systemd",
+    "/sys/devices/system",
+    "/sys/fs/cgroup",
+    "/sys/fs/selinux",
+    "/sys/hypervisor",
+    "/sys/kernel/mm",
+    "/var/run/nscd",
+];
 
 /// Ends the run with exit code 2, which says nothing of the programs.
 pub(super) fn cannot_follow(message: &str) -> ! {
@@ -59,66 +84,101 @@ fn remember(refusals: &mut Vec<Refusal>, refusal: Refusal) {
     }
 }
 
+fn is_probe(refusal: &Refusal) -> bool {
+    let (Refusal::Hidden(path) | Refusal::ForeignSocket(path)) = refusal else { return false };
+    PROBED_BY_RUNTIMES.iter().any(|probed| path.starts_with(probed))
+}
+
 /// What one start of a program has printed last, and what the model has refused it.
 #[derive(Debug, Default)]
 pub(super) struct Witness {
-    tail: VecDeque<String>,
+    now: Time,
+    output: LastOutput,
     refusals: Vec<Refusal>,
-    /// The refusals of the present step.
+    /// The refusals of the present step that no earlier life has survived, and the time of the last one.
     of_step: Vec<Refusal>,
+    refused_at: Time,
 }
 
 impl Witness {
-    pub(super) fn begin_step(&mut self) {
-        self.of_step.clear();
+    pub(super) fn begin_step(&mut self, now: Time) {
+        self.now = now;
+        if self.refused_at + SAME_STEP < now {
+            self.of_step.clear();
+        }
     }
 
     pub(super) fn hear(&mut self, line: &str) {
-        if self.tail.len() == TAIL_LINES_MAX {
-            self.tail.pop_front();
-        }
-        self.tail.push_back(shown(line.as_bytes()));
+        self.output.add(self.now, line);
     }
 
-    pub(super) fn note(&mut self, refusal: Refusal) {
-        self.of_step.push(refusal.clone());
+    pub(super) fn note(&mut self, refusal: Refusal, is_outlived: bool) {
+        if is_probe(&refusal) {
+            return;
+        }
+        if !is_outlived {
+            self.refused_at = self.now;
+            remember(&mut self.of_step, refusal.clone());
+        }
         remember(&mut self.refusals, refusal);
     }
 
     pub(super) fn last_line(&self) -> &str {
-        self.tail.back().map_or("it has printed nothing", String::as_str)
+        self.output.last_line().unwrap_or("it has printed nothing")
     }
 
-    fn tail(&self) -> String {
-        match self.tail.is_empty() {
-            true => "It has printed nothing.".into(),
-            false => self.tail.iter().fold("Its last output:".into(), |all, line| all + "\n  " + line),
+    /// For the violation of a check, in one line.
+    pub(super) fn cause_with_hints(&self) -> String {
+        let cause = self.output.cause(self.now).unwrap_or_else(|| self.last_line().into());
+        let hint = if self.output.lacks_file(self.now) { format!(". {HINT_TO_COPY}") } else { String::new() };
+        format!("{cause}{hint}{}", self.refusals_beside())
+    }
+
+    /// A remark that follows a violation, or nothing.
+    pub(super) fn refusals_beside(&self) -> String {
+        self.listed_refusals().map(|listed| format!(" ({listed})")).unwrap_or_default()
+    }
+
+    /// The latest first, because they are the likeliest to matter.
+    fn listed_refusals(&self) -> Option<String> {
+        let mut listed: Vec<String> =
+            self.refusals.iter().rev().take(LISTED_MAX).map(Refusal::to_string).collect();
+        if self.refusals.len() > LISTED_MAX {
+            listed.push(format!("and {} more", self.refusals.len() - LISTED_MAX));
         }
+        (!listed.is_empty()).then(|| format!("Seedbed had refused it {}", listed.join("; ")))
+    }
+
+    /// Ends the run, and hands all last output to the incident page.
+    fn raise(&self, panic: Panic) -> ! {
+        leave_last_output(self.output.recent(self.now));
+        panic.raise()
     }
 
     /// Ends the run with exit code 2. `what` completes a sentence that begins with the name of the node.
     pub(super) fn give_up(&self, server: &Server, what: &str) -> ! {
-        cannot_follow(&format!("{} {what}\n{}", server.name, self.tail()))
+        cannot_follow(&format!("{} {what}\n{}", server.name, self.output.excerpt(self.now)))
     }
 
-    /// The same, if a refusal may have caused what the program has done.
+    /// The same, if a refusal of this step may have caused what the program has done. Its output has no say in that.
     pub(super) fn give_up_if_refused(&self, server: &Server, what: &str) {
-        let tail = self.tail();
-        let named = self.refusals.iter().rev().find(|refusal| refusal.is_named_in(&tail));
-        if let Some(refusal) = named.or_else(|| self.of_step.iter().find(|refusal| !refusal.is_routine())) {
-            let message = format!(
-                "{} {what} after Seedbed refused it {refusal}{}\n{tail}",
-                server.name,
-                remedy(refusal)
-            );
-            Panic::new(&message).at(AFTER_REFUSAL).violating(RunGuarantee::Machine).raise();
-        }
+        // Those with a remedy come first, and of the others the last one.
+        let Some(refusal) = self.of_step.iter().find(|it| !it.is_routine()).or(self.of_step.last()) else {
+            return;
+        };
+        let message = format!(
+            "{} {what} after Seedbed refused it {refusal}{}\n{}",
+            server.name,
+            remedy(refusal),
+            self.output.excerpt(self.now)
+        );
+        self.raise(Panic::new(&message).at(AFTER_REFUSAL).violating(RunGuarantee::Machine));
     }
 
     /// A feature that was refused in this step, and of which the program has complained.
     pub(super) fn lamented_refusal(&self) -> Option<&Refusal> {
         let mut features = self.of_step.iter().filter(|refusal| matches!(refusal, Refusal::Feature { .. }));
-        features.find(|refusal| refusal.is_named_in(&self.tail()))
+        features.find(|refusal| refusal.is_named_in(&self.output.excerpt(self.now)))
     }
 
     /// Returns the status of an exit for which the program itself is responsible. After any other failure, it ends the run.
@@ -145,18 +205,19 @@ impl Witness {
 
     /// Ends the run with a violation of `no-panic`.
     pub(super) fn blame(&self, server: &Server, status: ExitStatus, has_lost_power: bool) -> ! {
-        let tail = self.tail();
-        let lacks_file = SIGNS_OF_MISSING_FILE.iter().any(|sign| tail.to_lowercase().contains(sign));
-        let hint = match (has_lost_power, lacks_file) {
-            (true, _) => "\nAn earlier power failure has taken what it had not synced.",
-            (false, true) => "\nIts working folder has only what `copy` and `files` name.",
-            (false, false) => "",
-        };
+        let cause = self.output.cause(self.now).map(|cause| format!(": {cause}")).unwrap_or_default();
+        let mut lines =
+            vec![format!("{} has ended ({status}){cause}", server.name), self.output.excerpt(self.now)];
+        if has_lost_power {
+            lines.push("An earlier power failure has taken what it had not synced.".into());
+        } else if self.output.lacks_file(self.now) {
+            lines.push(format!("{HINT_TO_COPY}."));
+        }
+        lines.extend(self.listed_refusals().map(|listed| listed + "."));
         // Failures of different classes are different bugs.
         let place = format!("the exit of {}", server.subject());
-        let message =
-            format!("{} has ended ({status})\n{tail}{hint}\nThe run ends here, at {place}", server.name);
-        Panic::new(&message).at(&place).violating(RunGuarantee::NoPanic).raise()
+        lines.push(format!("The run ends here, at {place}"));
+        self.raise(Panic::new(lines.join("\n")).at(&place).violating(RunGuarantee::NoPanic))
     }
 }
 

@@ -7,13 +7,11 @@ use std::io;
 use seedbed_contract::{Duration, NodeId, SystemInput, SystemOutput, Time};
 use seedbed_tracer::{Clocks, Machine, Network, Packet, Pinned};
 
+use super::clocks;
 use super::cluster::Cluster;
 use super::ending::{Outlived, cannot_follow};
 use super::server::Server;
 use crate::{folders, process};
-
-/// What the steady clock of a machine shows at first. Some programs subtract a timeout from it.
-const UPTIME: Duration = Duration::from_secs(1000);
 
 /// A clock that drifts may show a nanosecond less than a timer has asked for.
 const CLOCK_ROUNDING: Duration = Duration::from_nanos(2);
@@ -80,7 +78,7 @@ pub(super) fn sockets(node: NodeId) -> Vec<String> {
 /// A machine with its clocks.
 pub(super) struct Host {
     pub(super) machine: Machine,
-    /// The steady clock of a node begins anew with each life. That of its machine goes on, for the sockets of a killed process.
+    /// The steady clock of a node begins anew with each life. That of its machine does so only after a power failure.
     pub(super) clocks: Clocks,
     /// The node's steady clock at the last step. `None` before the first life.
     node_clock: Option<Time>,
@@ -96,7 +94,7 @@ impl Host {
     const fn new(machine: Machine) -> Self {
         Self {
             machine,
-            clocks: Clocks { steady: UPTIME.as_nanos(), wall: 0 },
+            clocks: Clocks { steady: 0, wall: 0 },
             node_clock: None,
             has_power: false,
             wakes_at: None,
@@ -106,15 +104,17 @@ impl Host {
     }
 
     /// A life begins. Returns whether it is the first.
-    pub(super) fn boot(&mut self, now: Time, wall: Time) -> bool {
+    pub(super) fn boot(&mut self, now: Time, wall: Time, seed: u64) -> io::Result<bool> {
         assert!(!self.machine.is_running(), "the end of each life has reached the machine");
         let is_first = self.node_clock.replace(now).is_none();
-        if !is_first {
+        if std::mem::replace(&mut self.has_power, true) {
             self.clocks.steady += wall.0.saturating_sub(self.clocks.wall);
+        } else {
+            self.clocks = Clocks { steady: clocks::uptime(seed, is_first), wall: wall.0 };
+            seedbed_tracer::__private::boot(&mut self.machine, self.clocks, seed)?;
         }
-        self.has_power = true;
         self.wakes_at = None;
-        is_first
+        Ok(is_first)
     }
 
     /// Moves the clocks. While the node is down, its wall clock is not known, and goes on as the steady one does.

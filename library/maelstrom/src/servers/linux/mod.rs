@@ -1,8 +1,11 @@
 //! The protocol `servers` as a kind of opaque node.
 
 mod client;
+mod clocks;
 mod cluster;
 mod ending;
+mod last_output;
+mod lists;
 mod machines;
 mod node;
 mod onlooker;

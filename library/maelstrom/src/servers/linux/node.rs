@@ -13,8 +13,10 @@ use seedbed_runner::run::{warn, watchdog};
 use seedbed_tracer::{self as tracer, Failure, Output};
 
 use super::client::Client;
+use super::clocks;
 use super::cluster::{Cluster, LEADER};
 use super::ending::{Witness, remedy};
+use super::last_output::speaks_of_early_date;
 use super::machines::{self, Host};
 use super::onlooker::{EXITED, NEVER_PRINTED, SCRIPTS_PASS, STARTED};
 use super::output::Stream;
@@ -30,7 +32,7 @@ const SYNC: &str = "sync";
 /// Programs that seed their dice from the clock would else draw alike, and split each vote.
 const START_GAP: Duration = Duration::from_millis(10);
 /// The most lines of a step that the incident page shows.
-const SHOWN_LINES_MAX: usize = 20;
+const SHOWN_LINES_MAX: usize = 1000;
 /// The exit code by which a script says that it has seen something wrong.
 const SCRIPT_FAILED: i32 = 1;
 /// The log shows this in place of an exit code, as a shell would with the number of the signal added.
@@ -91,7 +93,7 @@ impl Instance for ServerNode {
         watchdog::exempt_step();
         let Self { cluster, life } = self;
         life.printed.clear();
-        life.program.witness.begin_step();
+        life.program.witness.begin_step(io.now);
         machines::with(cluster, io.me, |host| {
             let mut step = Step { life, host, server: cluster.server(io.me), io: &mut io, forbidden: None };
             match call {
@@ -128,11 +130,15 @@ impl Step<'_> {
         self.life.me = self.io.me;
         self.life.seed = seed;
         self.host.outlived.begin_life();
-        let is_first_life = self.host.boot(self.io.now, self.io.wall);
-        self.host.advance(self.io.now, Some(self.io.wall))?;
+        let is_first_life = self.host.boot(self.io.now, self.wall(), seed)?;
+        self.host.advance(self.io.now, Some(self.wall()))?;
         self.launch_after(if is_first_life { self.server.start } else { Duration::ZERO });
         self.finish();
         Ok(())
+    }
+
+    fn wall(&self) -> Time {
+        clocks::wall_from(self.server.date, self.io.wall)
     }
 
     /// Each node has the first half of a gap of its own. So no two start within half a gap, however many there are.
@@ -153,6 +159,7 @@ impl Step<'_> {
             return self.io.set(LAUNCH, self.stagger());
         }
         self.life.starts += 1;
+        self.server.doubts.iter().for_each(warn);
         let patterns = self.server.never.iter().chain(self.server.roles.iter().map(|sign| &sign.pattern));
         for pattern in patterns.filter(|pattern| pattern.seems_a_regular_expression()) {
             let text = pattern.text();
@@ -175,7 +182,7 @@ impl Step<'_> {
     }
 
     fn handle(&mut self, event: Event) -> io::Result<()> {
-        self.host.advance(self.io.now, Some(self.io.wall))?;
+        self.host.advance(self.io.now, Some(self.wall()))?;
         match event {
             Event::Message { from, bytes } => self.host.receive(from, &bytes),
             Event::Command { id, command } if self.server.takes_requests => {
@@ -239,10 +246,9 @@ impl Step<'_> {
                 if !refusal.is_routine() {
                     warn(format!("Seedbed refuses {} {refusal}{}", subject(), remedy(&refusal)));
                 }
-                if !self.host.outlived.has(&refusal) {
-                    self.host.outlived.note(refusal.clone());
-                    self.life.program.witness.note(refusal);
-                }
+                let is_outlived = self.host.outlived.has(&refusal);
+                self.host.outlived.note(refusal.clone());
+                self.life.program.witness.note(refusal, is_outlived);
             }
             tracer::Event::AmbiguousPort(port) => warn(format!(
                 "{} uses port {port} of 127.0.0.1, which several other nodes have. It reaches the one that has bound it last",
@@ -297,6 +303,13 @@ impl Step<'_> {
             std::cmp::Ordering::Equal => self.life.printed.push("(more lines: see `seedbed replay`)".into()),
             std::cmp::Ordering::Greater => {}
         }
+        if self.server.date.is_none() && speaks_of_early_date(line) {
+            warn(format!(
+                "{} finds a certificate not yet valid. Its clock begins at 2026-01-01: set `params.date` to a day after the \
+                 certificate was made",
+                self.server.subject()
+            ));
+        }
         self.look_for_forbidden(line);
         // The longest pattern is the most specific one: "not the leader" beats "leader".
         let matches = self.server.roles.iter().filter_map(|sign| Some((sign, sign.pattern.find(line)?)));
@@ -324,7 +337,7 @@ impl Step<'_> {
         let witness = &self.life.program.witness;
         if let Some(what) = self.forbidden.take() {
             witness.give_up_if_refused(self.server, &what);
-            self.io.assert(NEVER_PRINTED.name, false, || what);
+            self.io.assert(NEVER_PRINTED.name, false, || what + &witness.refusals_beside());
         }
         if let Some(refusal) = witness.lamented_refusal() {
             warn(format!(
@@ -357,7 +370,7 @@ impl Step<'_> {
         match server.restart {
             _ if server.is_script && status.code() == Some(SCRIPT_FAILED) => {
                 self.io.assert(SCRIPTS_PASS.name, false, || {
-                    format!("the script has failed: {}", witness.last_line())
+                    format!("the script has failed: {}", witness.cause_with_hints())
                 });
             }
             _ if server.is_script && status.success() => {}

@@ -12,9 +12,10 @@ use seedbed_runner::run::programs::{locate, locate_folder};
 use seedbed_runner::run::servers::NodeSpec;
 use seedbed_tracer::{HOME, Layout, OWN_FOLDERS, Variation};
 
+use super::clocks::read_date;
 use super::cluster::lasting_role;
 use super::pattern::Pattern;
-use super::placeholders::{Placeholders, misspelt};
+use super::placeholders::{Placeholders, doubt, misspelt};
 use super::words;
 use crate::launch::{self, FIXED, INHERITED};
 use crate::servers::params::Params;
@@ -50,6 +51,10 @@ pub(super) struct Server {
     pub(super) input: String,
     pub(super) roles: Vec<RoleSign>,
     pub(super) never: Vec<Pattern>,
+    /// The warnings about its texts, which each run gives.
+    pub(super) doubts: Vec<String>,
+    /// When the run begins on its wall clock, in nanoseconds since 1970, if the scenario says so.
+    pub(super) date: Option<u64>,
     pub(super) start: Duration,
     pub(super) restart: Option<Duration>,
     pub(super) is_script: bool,
@@ -66,7 +71,7 @@ impl Server {
     ) -> Result<Self, Problem> {
         let run = params.run.as_ref().ok_or_else(|| {
             Problem::new(spec.span, format!("{} has no command", spec.name))
-                .help("set `params.run` for all nodes, or give each node a class with one")
+                .help("set `params.run` for all nodes, or give each node a class with one. Without `cluster.nodes`, the counts of the classes add up")
         })?;
         if spec.takes_requests && (params.script || !params.input.0.is_empty()) {
             let message = format!(
@@ -108,6 +113,8 @@ impl Server {
                 .map(|(role, text)| Ok(RoleSign { role: lasting_role(role), pattern: pattern(text)? }))
                 .collect::<Result<_, Problem>>()?,
             never: params.never.iter().map(pattern).collect::<Result<_, _>>()?,
+            doubts: doubts(params, values),
+            date: params.date.as_ref().map(read_date).transpose()?,
             start: params.start,
             // A script has one verdict, also if it inherits this key.
             restart: params.restart.filter(|_| !params.script),
@@ -177,6 +184,17 @@ impl Beside<'_> {
     }
 }
 
+/// A warning for each text that seems to have an unknown placeholder.
+fn doubts(params: &Params, values: &Placeholders) -> Vec<String> {
+    let words = params.run.iter().flat_map(|run| words::split(run).unwrap_or_default());
+    // The braces of Python's formatted strings look like placeholders.
+    let files =
+        params.files.iter().filter(|(name, _)| Path::new(name).extension().is_none_or(|it| it != "py"));
+    let others = params.env.iter().chain(&params.folders).chain(files.map(|(_, text)| text));
+    let texts = words.chain(others.map(|text| text.value.clone())).chain(params.input.0.iter().cloned());
+    texts.chain(params.files.keys().cloned()).filter_map(|text| doubt(&values.fill(&text), values)).collect()
+}
+
 fn has_only_names(path: &Path) -> bool {
     path.components().all(|part| part != Component::ParentDir) && path.file_name().is_some()
 }
@@ -236,8 +254,9 @@ fn command(
     layout: &Layout,
 ) -> Result<(PathBuf, Vec<OsString>), Problem> {
     let wrong = |why: String| Problem::new(run.span, why);
-    // Filling comes last, so that a folder with a space stays one word. Sums with spaces need quotes.
-    let words: Vec<String> = words::split(run).map_err(wrong)?.iter().map(|word| values.fill(word)).collect();
+    // The other placeholders come last, so that a folder with a space stays one word. Sums with spaces need quotes.
+    let words: Vec<String> =
+        words::split(&values.fill_lists(run)).map_err(wrong)?.iter().map(|word| values.fill(word)).collect();
     if let Some(why) = words.iter().find_map(|word| misspelt(word)) {
         return Err(wrong(why));
     }
@@ -273,6 +292,8 @@ fn environment(params: &Params, values: &Placeholders) -> Result<BTreeMap<OsStri
         env.insert("PYTHONUSERBASE".into(), Path::new(&home).join(".local").into());
     }
     env.extend(FIXED.into_iter().chain(PLAIN_OUTPUT).map(|(name, value)| (name.into(), value.into())));
+    // As in a container.
+    env.insert("HOSTNAME".into(), values.name.clone().into());
     for variable in &params.env {
         let (name, value) = launch::split_variable(variable)?;
         env.insert(name.into(), values.fill(value).into());

@@ -55,6 +55,7 @@ pub use system::cores::Pinned;
 #[doc(hidden)]
 pub mod __private {
     pub use crate::machine::boot;
+    pub use crate::net::{Detour, TcpStream, detours, make_loopback_private};
 }
 
 /// The clocks of a program, in nanoseconds.

@@ -101,7 +101,7 @@ impl Machine {
         Ok(Self { idle, program: None, last_output: Vec::new(), is_stirred: false })
     }
 
-    fn kernel(&mut self) -> &mut Kernel {
+    pub(crate) fn kernel(&mut self) -> &mut Kernel {
         self.program.as_mut().map_or(&mut self.idle, |tracer| &mut tracer.kernel)
     }
 
@@ -195,9 +195,10 @@ impl Machine {
             self.idle = std::mem::take(&mut tracer.kernel);
             self.last_output = tracer.take_ordered_output();
             drop(tracer);
-            self.idle.net.close_all();
             self.idle.disk().unmap_all();
         }
+        // A machine without a program may have those of a `TcpStream`.
+        self.idle.net.close_all();
     }
 
     /// The power fails. With random bits for that, a part of what was not synced survives.

@@ -28,8 +28,9 @@ pub(super) fn replaces(seen: &Path) -> bool {
 /// The paths and the texts of the stand-ins. Each boot fills the empty ones.
 pub(super) fn of_machine(hosts: &[Host], me: usize) -> Vec<(&'static str, String)> {
     let name = &hosts[me].names[0];
-    let lines: String =
-        hosts.iter().map(|host| format!("{} {}\n", host.address, host.names.join(" "))).collect();
+    let line =
+        |host: &Host| format!("{} {}\n", host.address, host.public_names().collect::<Vec<_>>().join(" "));
+    let lines: String = hosts.iter().map(line).collect();
     let [total, free] = [MEMORY_BYTES >> 10, FREE_MEMORY_BYTES >> 10];
     let memory = format!(
         "MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\nBuffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\n\

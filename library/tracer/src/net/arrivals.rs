@@ -3,7 +3,7 @@
 use std::net::SocketAddrV4;
 
 use super::network::Route;
-use super::packet::{Body, Kind, Packet, Segment};
+use super::packet::{BLOCKS_MAX, Body, Kind, Packet, Segment};
 use super::socket::{Datagram, Owner, Socket, State};
 use super::tcp::{Connection, Path, Phase};
 use super::{Errno, Protocol, SocketId, Stack};
@@ -125,7 +125,14 @@ impl Stack {
         if self.network.route(sender, Protocol::Udp, to) == Route::Everybody {
             return self.overlapping(to, takes_it).into_iter().for_each(|id| self.queue(id, packet));
         }
-        match self.receivers(to, takes_it)[..] {
+        // A socket that is connected to the sender comes before all others.
+        let is_connected =
+            |socket: &Socket| matches!(&socket.state, State::Datagrams(it) if it.peer == Some(from));
+        let mut receivers = self.receivers(to, is_connected);
+        if receivers.is_empty() {
+            receivers = self.receivers(to, takes_it);
+        }
+        match receivers[..] {
             [] => self.send(sender, packet.answer(Body::Unreachable)),
             ref all @ [.., last] => {
                 let spreads = self.sockets[&last].options.has(libc::SO_REUSEPORT);
@@ -168,6 +175,7 @@ const fn answer_to(segment: &Segment) -> Segment {
         offset: 0,
         acknowledged: 0,
         limit: 0,
+        blocks: [None; BLOCKS_MAX],
         stamp: 0,
         echo: segment.stamp,
     }

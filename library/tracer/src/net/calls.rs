@@ -125,7 +125,7 @@ impl Stack {
         let socket = self.socket(id);
         socket.bound = Some(address);
         if socket.holds_port() {
-            self.network.hold(Protocol::Udp, address.port(), self.me);
+            self.network.hold(Protocol::Udp, address, self.me);
         }
         Ok(())
     }
@@ -176,18 +176,20 @@ impl Stack {
 
     /// The machines that get what is sent to an address.
     fn machines_at(&mut self, protocol: Protocol, to: SocketAddrV4) -> Result<std::ops::Range<u32>, Errno> {
-        match self.network.route(self.me, protocol, to) {
-            Route::To(machine) => Ok(machine..machine + 1),
+        let machine = match self.network.route(self.me, protocol, to) {
+            Route::To(machine) => machine,
             Route::Ambiguous(machine) => {
                 self.doubts.push(Doubt::AmbiguousPort(to.port()));
-                Ok(machine..machine + 1)
+                machine
             }
-            Route::Everybody if protocol == Protocol::Udp => Ok(0..self.network.hosts().len() as u32),
+            Route::Everybody if protocol == Protocol::Udp => return Ok(0..self.network.hosts().len() as u32),
             Route::Everybody | Route::Nowhere => {
                 self.doubts.push(Doubt::Unreachable(to));
-                Err(Errno(libc::ENETUNREACH))
+                return Err(Errno(libc::ENETUNREACH));
             }
-        }
+        };
+        self.network.note_use(self.me, protocol, to, machine);
+        Ok(machine..machine + 1)
     }
 
     pub(crate) fn listen(&mut self, id: SocketId, backlog: u32) -> Result<(), Errno> {
@@ -204,7 +206,7 @@ impl Stack {
         let address = self.ensure_bound(id)?;
         self.refuse_if_in_use(id, address, Socket::is_listening)?;
         self.socket(id).state = State::Listening(Listener { backlog_max, backlog: Default::default() });
-        self.network.hold(Protocol::Tcp, address.port(), self.me);
+        self.network.hold(Protocol::Tcp, address, self.me);
         Ok(())
     }
 
@@ -294,8 +296,8 @@ impl Stack {
         for unaccepted in waiting.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.close_connection(unaccepted, true);
         }
-        let port = self.sockets[&id].bound.expect("a listener is bound").port();
-        self.network.release(Protocol::Tcp, port, self.me);
+        let bound = self.sockets[&id].bound.expect("a listener is bound");
+        self.network.release(Protocol::Tcp, bound, self.me);
     }
 
     pub(crate) fn shutdown(&mut self, id: SocketId, how: Shutdown) -> Result<(), Errno> {

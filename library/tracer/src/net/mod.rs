@@ -4,9 +4,11 @@
 
 mod arrivals;
 mod calls;
+mod client;
 mod network;
 mod options;
 mod packet;
+mod ports;
 mod socket;
 mod tcp;
 #[cfg(test)]
@@ -15,10 +17,12 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-pub use self::network::{Host, Network};
+pub use self::client::TcpStream;
+pub use self::network::{Host, Network, detours, make_loopback_private};
 pub(crate) use self::options::{OptionKey, timeout_in};
 use self::packet::End;
 pub use self::packet::Packet;
+pub use self::ports::Detour;
 use self::socket::{Owner, Socket, State};
 use self::tcp::{Phase, SECOND};
 
@@ -208,7 +212,8 @@ impl Stack {
 
     /// A line for each socket of the program.
     pub(crate) fn describe(&self) -> Vec<String> {
-        let name = |machine: u32| &self.network.hosts()[machine as usize].names[0];
+        let name =
+            |machine: u32| self.network.hosts()[machine as usize].public_names().next().unwrap_or_default();
         let line = |socket: &Socket| {
             let port = socket.bound?.port();
             Some(match &socket.state {
@@ -245,7 +250,7 @@ impl Stack {
         self.active.remove(&id);
         self.changed.remove(&id);
         if let Some(bound) = socket.bound.filter(|_| socket.holds_port()) {
-            self.network.release(socket.protocol(), bound.port(), self.me);
+            self.network.release(socket.protocol(), bound, self.me);
         }
         if let State::Stream(connection) = socket.state {
             let end = connection.path.end;

@@ -1,10 +1,13 @@
 //! Which machine an address leads to.
 
-use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::Protocol;
+use super::ports::{Detour, Holder, Port, Ports};
+
+/// The name of 127.0.0.1.
+const LOCALHOST: &str = "localhost";
 
 /// The names and the address of a machine.
 #[derive(Clone, Debug)]
@@ -12,13 +15,19 @@ pub struct Host {
     /// The first one is its host name.
     pub(crate) names: Vec<String>,
     pub(crate) address: Ipv4Addr,
+    has_private_loopback: bool,
 }
 
 impl Host {
     /// A machine with this host name, which also answers to its aliases.
     #[must_use]
     pub fn new(name: String, aliases: Vec<String>, address: Ipv4Addr) -> Self {
-        Self { names: std::iter::once(name).chain(aliases).collect(), address }
+        Self { names: std::iter::once(name).chain(aliases).collect(), address, has_private_loopback: false }
+    }
+
+    /// The names by which other machines reach it. Its host name may be `localhost`.
+    pub(crate) fn public_names(&self) -> impl Iterator<Item = &str> {
+        self.names.iter().map(String::as_str).filter(|name| *name != LOCALHOST)
     }
 
     /// Each machine is in a network of 16 bits.
@@ -29,20 +38,22 @@ impl Host {
     }
 }
 
+/// Nothing that this machine sends to a loopback address leaves it, and nothing that others send to one reaches it.
+pub const fn make_loopback_private(host: &mut Host) {
+    host.has_private_loopback = true;
+}
+
+/// What this machine has sent so far that may have gone astray.
+#[must_use]
+pub fn detours(network: &Network, machine: u32) -> Vec<Detour> {
+    network.ports().detours(machine)
+}
+
 /// The machines of one run. Its clones are the same network.
 #[derive(Clone, Debug)]
 pub struct Network {
     hosts: Arc<[Host]>,
-    ports: Arc<Mutex<BTreeMap<(Protocol, u16), Port>>>,
-}
-
-/// Who takes what is sent to a port of 127.0.0.1.
-#[derive(Debug, Default)]
-struct Port {
-    /// A machine for each socket that has the port now, in the order of their binding.
-    holders: Vec<u32>,
-    /// Once the port is closed, that machine still refuses connections, or is silent.
-    last_holder: u32,
+    ports: Arc<Mutex<Ports>>,
 }
 
 /// Where a packet goes.
@@ -73,30 +84,41 @@ impl Network {
         &self.hosts
     }
 
-    fn ports(&self) -> MutexGuard<'_, BTreeMap<(Protocol, u16), Port>> {
+    fn ports(&self) -> MutexGuard<'_, Ports> {
         self.ports.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn hold(&self, protocol: Protocol, port: u16, machine: u32) {
-        let mut ports = self.ports();
-        let port = ports.entry((protocol, port)).or_default();
-        port.holders.push(machine);
-        port.last_holder = machine;
+    fn holder(&self, machine: u32, bound: SocketAddrV4) -> Holder {
+        Holder { machine, ip: *bound.ip(), is_shared: !self.hosts[machine as usize].has_private_loopback }
     }
 
-    pub(super) fn release(&self, protocol: Protocol, port: u16, machine: u32) {
-        let mut ports = self.ports();
-        let holders = &mut ports.get_mut(&(protocol, port)).expect("the port is held").holders;
-        let place = holders.iter().position(|holder| *holder == machine).expect("this machine holds it");
-        holders.remove(place);
+    pub(super) fn hold(&self, protocol: Protocol, bound: SocketAddrV4, machine: u32) {
+        self.ports().port(protocol, bound.port()).hold(self.holder(machine, bound));
+    }
+
+    pub(super) fn release(&self, protocol: Protocol, bound: SocketAddrV4, machine: u32) {
+        self.ports().port(protocol, bound.port()).release(self.holder(machine, bound));
     }
 
     pub(super) fn is_held(&self, protocol: Protocol, port: u16) -> bool {
-        self.ports().get(&(protocol, port)).is_some_and(|port| !port.holders.is_empty())
+        self.ports().all.get(&(protocol, port)).is_some_and(Port::is_held)
+    }
+
+    /// Remembers what [`detours`] needs of a connection or a datagram.
+    pub(super) fn note_use(&self, sender: u32, protocol: Protocol, to: SocketAddrV4, receiver: u32) {
+        let mut ports = self.ports();
+        match (is_localhost(*to.ip()), receiver == sender) {
+            (true, true) => {}
+            (true, false) => _ = ports.crossings.insert(sender, Detour::Loopback { to, machine: receiver }),
+            (false, true) => _ = ports.port(protocol, to.port()).asked_itself.insert(sender),
+            (false, false) => _ = ports.port(protocol, to.port()).asked_others.insert(sender),
+        }
     }
 
     pub(super) fn route(&self, sender: u32, protocol: Protocol, to: SocketAddrV4) -> Route {
         let ip = *to.ip();
+        // A machine's own address never leads to another, not even for a port that only the other has: its own server may
+        // just be down, or not up yet.
         if let Some(machine) = self.hosts.iter().position(|host| host.address == ip) {
             return Route::To(machine as u32);
         }
@@ -106,15 +128,10 @@ impl Network {
         if !is_localhost(ip) {
             return Route::Nowhere;
         }
-        // Programs that fix 127.0.0.1 differ by their ports.
-        match self.ports().get(&(protocol, to.port())) {
-            Some(port) if !port.holders.contains(&sender) => match port.holders[..] {
-                [] => Route::To(port.last_holder),
-                [.., last] if port.holders.iter().all(|holder| *holder == last) => Route::To(last),
-                [.., last] => Route::Ambiguous(last),
-            },
-            _ => Route::To(sender),
+        if self.hosts[sender as usize].has_private_loopback {
+            return Route::To(sender);
         }
+        self.ports().all.get(&(protocol, to.port())).map_or(Route::To(sender), |port| port.route(sender, ip))
     }
 }
 

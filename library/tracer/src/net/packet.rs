@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 
 /// The most bytes of a payload that its description shows.
 const SHOWN_BYTES_MAX: usize = 120;
+/// A header of TCP with timestamps has room for so many selective acknowledgements.
+pub(super) const BLOCKS_MAX: usize = 3;
 
 /// A segment of TCP, a datagram, or the refusal of a datagram.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -56,9 +58,18 @@ pub(super) struct Segment {
     /// Its sender has received all before this offset, and has room for all before `limit`.
     pub(super) acknowledged: u64,
     pub(super) limit: u64,
+    /// What its sender has received after a gap: the selective acknowledgements of RFC 2018.
+    pub(super) blocks: [Option<Block>; BLOCKS_MAX],
     /// The clock of its sender, and the latest stamp that this has received. As in RFC 7323, they measure the round trip.
     pub(super) stamp: u64,
     pub(super) echo: u64,
+}
+
+/// The offsets from `start` up to `end`, without that.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Block {
+    pub(super) start: u64,
+    pub(super) end: u64,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]

@@ -27,11 +27,14 @@ struct Pair {
     weather: Weather,
     dice: ChaCha8Rng,
     now: u64,
+    alarm: Option<u64>,
     /// By the time of arrival, and a serial number.
     wire: BTreeMap<(u64, u64), Outgoing>,
     serial: u64,
     busy_until: [u64; 2],
     sent_bytes: usize,
+    /// A line for each packet so far.
+    log: Vec<String>,
 }
 
 impl Pair {
@@ -45,10 +48,12 @@ impl Pair {
             weather,
             dice,
             now: 0,
+            alarm: None,
             wire: BTreeMap::new(),
             serial: 0,
             busy_until: [0; 2],
             sent_bytes: 0,
+            log: Vec::new(),
         }
     }
 
@@ -89,6 +94,7 @@ impl Pair {
                 self.busy_until[side] =
                     self.busy_until[side].max(self.now) + bytes.len() as u64 * self.weather.nanos_per_byte;
                 let is_lost = self.below(100) < self.weather.loss_percent;
+                self.log.push(log_line(self.now, side, &packet, is_lost));
                 let copies =
                     if is_lost { 0 } else { 1 + u64::from(self.below(100) < self.weather.doubles_percent) };
                 for _ in 0..copies {
@@ -101,10 +107,13 @@ impl Pair {
             }
         }
         let arrival = self.wire.keys().next().map(|(at, _)| *at);
-        let Some(next) = self.stacks.iter().filter_map(Stack::deadline).chain(arrival).min() else {
+        let Some(next) =
+            self.stacks.iter().filter_map(Stack::deadline).chain(arrival).chain(self.alarm).min()
+        else {
             return false;
         };
         self.now = next;
+        self.alarm.take_if(|at| *at == next);
         self.stacks.iter_mut().for_each(|stack| stack.advance(next));
         if arrival == Some(next) {
             let (_, Outgoing { to, packet }) = self.wire.pop_first().unwrap();
@@ -129,6 +138,34 @@ impl Pair {
         let bytes = self.stacks[side].peek(id, bytes_max)?.bytes;
         self.stacks[side].consume(id, bytes.len());
         Ok(bytes)
+    }
+
+    /// Lets this time pass.
+    fn wait(&mut self, nanos: u64) {
+        self.alarm = Some(self.now + nanos);
+        while self.alarm.is_some() {
+            self.step();
+        }
+    }
+
+    /// Stack 0 sends its clock at fixed intervals. Returns how long each has taken, rounded up to an interval.
+    fn stream(&mut self, [client, server]: [SocketId; 2], count: usize, interval: u64) -> Vec<u64> {
+        let mut delays = Vec::new();
+        let mut sent = 0;
+        while delays.len() < count {
+            if sent < count {
+                self.write(0, client, &self.now.to_le_bytes());
+                sent += 1;
+            }
+            self.wait(interval);
+            let bytes = self.read(1, server, usize::MAX).unwrap_or_default();
+            delays.extend(bytes.as_chunks().0.iter().map(|stamp| self.now - u64::from_le_bytes(*stamp)));
+        }
+        delays
+    }
+
+    fn retransmissions(&self) -> usize {
+        self.log.iter().filter(|line| line.contains("again")).count()
     }
 
     /// Each side sends its text in random pieces, and reads at random moments. Returns what each has read.
@@ -158,6 +195,22 @@ impl Pair {
         }
         read
     }
+}
+
+fn log_line(now: u64, side: usize, packet: &Packet, is_lost: bool) -> String {
+    let packet::Body::Segment(segment) = packet.header.body else { return packet.to_string() };
+    let blocks: String =
+        segment.blocks.iter().flatten().map(|it| format!(" {}..{}", it.start, it.end)).collect();
+    format!(
+        "{}us n{side} {:?} {}+{} ack {}{blocks}{}{}",
+        now / 1000,
+        segment.kind,
+        segment.offset,
+        packet.payload.len(),
+        segment.acknowledged,
+        if segment.is_resent { " again" } else { "" },
+        if is_lost { " LOST" } else { "" },
+    )
 }
 
 fn text(length: usize, seed: u64) -> Vec<u8> {
@@ -244,6 +297,51 @@ fn a_slow_link_is_not_flooded_with_repetitions() {
     let sent = text(4 << 20, 0);
     assert!(pair.exchange(ids, [&sent, &[]])[1] == sent);
     assert!(pair.sent_bytes < sent.len() * 11 / 10, "{} bytes", pair.sent_bytes);
+}
+
+/// With timeouts alone, each loss would hold back the hundred messages of the next 200 ms.
+#[test]
+fn a_loss_that_later_segments_show_is_repaired_within_a_few_round_trips() {
+    let (mut pair, ids) = Pair::connected(Weather { loss_percent: 2, ..Weather::default() }, 0);
+    let delays = pair.stream(ids, 2000, 2 * MILLISECOND);
+    let late = delays.iter().filter(|delay| **delay > 20 * MILLISECOND).count();
+    let lost = pair.log.iter().filter(|line| line.contains("Data") && line.contains("LOST")).count();
+    assert!(lost > 20 && late < 20, "{late} are late after {lost} losses");
+    assert!(pair.retransmissions() <= lost + 2, "{} for {lost} losses", pair.retransmissions());
+}
+
+#[test]
+fn reordering_alone_causes_few_retransmissions() {
+    for jitter_ms in [2, 20, 200] {
+        let (mut pair, ids) = Pair::connected(Weather { jitter_ms, ..Weather::default() }, 0);
+        pair.stream(ids, 2000, MILLISECOND / 2);
+        assert!(pair.retransmissions() < 100, "{} with a jitter of {jitter_ms} ms", pair.retransmissions());
+    }
+}
+
+#[test]
+fn the_loss_of_several_last_segments_needs_no_timeout() {
+    let (mut pair, [client, server]) = Pair::connected(Weather::default(), 0);
+    pair.write(0, client, b"head");
+    pair.write(0, client, b"body");
+    assert_eq!(pair.stacks[0].take_packets().len(), 2);
+    pair.wait(100 * MILLISECOND);
+    assert_eq!(pair.read(1, server, 100), Ok(b"headbody".into()));
+}
+
+/// This pins the model of TCP. A change of these packets changes the runs of servers, so it needs a new model version.
+#[test]
+fn the_packets_of_a_lossy_exchange_stay_as_they_are() {
+    let weather = Weather { loss_percent: 25, doubles_percent: 5, jitter_ms: 3, nanos_per_byte: 0 };
+    let (mut pair, ids) = Pair::connected(weather, 3);
+    pair.stream(ids, 8, 2 * MILLISECOND);
+    pair.write(1, ids[1], &text(100_000, 0));
+    pair.stacks[1].close(ids[1]);
+    pair.wait(5 * SECOND);
+    assert_eq!(pair.read(0, ids[0], usize::MAX), Ok(text(100_000, 0)));
+    pair.stacks[0].close(ids[0]);
+    pair.run();
+    assert_eq!(pair.log.join("\n"), include_str!("lossy_exchange.txt").trim_end());
 }
 
 /// The figures are those of tcp(7).

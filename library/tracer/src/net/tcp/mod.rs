@@ -1,10 +1,11 @@
 //! One end of a TCP connection, as a pure state machine over messages that may be lost, doubled or reordered.
 //!
-//! It has the timeouts and the errors of Linux. It has no congestion control and no Nagle: it sends all that the peer has room for.
-//! All times are in nanoseconds.
+//! It has the timeouts, the fast retransmit and the errors of Linux. It has no congestion control and no Nagle: it sends all that the
+//! peer has room for. All times are in nanoseconds.
 
 mod receiver;
 mod round_trip;
+mod scoreboard;
 mod sender;
 
 use std::collections::VecDeque;
@@ -15,6 +16,7 @@ use libc::{POLLERR, POLLHUP, POLLIN, POLLOUT, POLLRDHUP};
 
 use self::receiver::Receiver;
 use self::round_trip::RoundTrip;
+use self::scoreboard::Scoreboard;
 use self::sender::{BUFFER_BYTES, Piece, Sender};
 use super::Errno;
 use super::options::Options;
@@ -27,6 +29,8 @@ const SEGMENT_BYTES_MAX: u64 = 64 << 10;
 const WINDOW_BYTES: u64 = 256 << 10;
 /// An acknowledgement waits so long for data that could carry it.
 const ACK_DELAY: u64 = 40 * MILLISECOND;
+/// `TCP_TIMEOUT_MIN` of Linux.
+const TAIL_PROBE_MARGIN: u64 = 2 * MILLISECOND;
 /// How long each phase waits for an answer. These follow from `tcp_syn_retries`, `tcp_synack_retries` and `tcp_retries2`.
 const CONNECTING_MAX: u64 = 127 * SECOND;
 const ACCEPTING_MAX: u64 = 63 * SECOND;
@@ -61,12 +65,13 @@ struct Retry {
     timeouts: u32,
 }
 
-/// After a timeout, each acknowledgement lets the next old segment be sent again.
+/// If the last segments are lost, no later one shows that. So the last one is sent again, well before the timeout (RFC 8985, 7).
 #[derive(Clone, Copy, Debug)]
-struct Recovery {
-    began: u64,
-    /// It ends when all before this offset is acknowledged.
-    until: u64,
+enum TailProbe {
+    Unneeded,
+    At(u64),
+    /// There is no further one until the peer acknowledges more.
+    Spent,
 }
 
 #[derive(Debug)]
@@ -82,7 +87,8 @@ pub(super) struct Connection {
     is_orphan: bool,
     round_trip: RoundTrip,
     retry: Option<Retry>,
-    recovery: Option<Recovery>,
+    scoreboard: Scoreboard,
+    tail_probe: TailProbe,
     acknowledge_at: Option<u64>,
     told_limit: u64,
     heard_at: u64,
@@ -96,7 +102,9 @@ pub(super) struct Connection {
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Due {
     Control(Kind),
+    /// The retransmission after a timeout. Its acknowledgement shows which other segments are lost.
     Oldest,
+    TailProbe,
 }
 
 impl Connection {
@@ -119,7 +127,8 @@ impl Connection {
             is_orphan: false,
             round_trip: RoundTrip::default(),
             retry: None,
-            recovery: None,
+            scoreboard: Scoreboard::default(),
+            tail_probe: TailProbe::Unneeded,
             acknowledge_at: None,
             told_limit: WINDOW_BYTES,
             heard_at: now,
@@ -276,13 +285,17 @@ impl Connection {
         }
         self.hear_acknowledgement(segment, now);
         let before = self.receiver.acknowledged();
+        let had_gap = self.receiver.has_gap();
         match segment.kind {
             Kind::Data => self.receiver.take_in(segment.offset, payload),
             Kind::Fin => self.receiver.take_end(segment.offset),
             Kind::SynAck | Kind::Probe => {}
             Kind::Syn | Kind::Ack | Kind::Reset => return false,
         }
-        let is_urgent = segment.kind != Kind::Data || segment.is_resent || self.receiver.has_end();
+        // The peer must learn at once of a gap, and of its end (RFC 5681, 4.2).
+        let concerns_gap = had_gap || self.receiver.has_gap();
+        let is_urgent =
+            segment.kind != Kind::Data || segment.is_resent || concerns_gap || self.receiver.has_end();
         self.acknowledge_at =
             Some(if is_urgent { now } else { self.acknowledge_at.unwrap_or(now + ACK_DELAY) });
         if self.is_orphan && self.unread_bytes() > 0 {
@@ -301,21 +314,28 @@ impl Connection {
     }
 
     fn hear_acknowledgement(&mut self, segment: &Segment, now: u64) {
+        self.scoreboard.hear(segment, now);
         if self.sender.hear(segment.acknowledged, segment.limit) {
             self.round_trip.measure(now.saturating_sub(segment.echo));
             self.retry = None;
-            // An answer to a segment from before the timeout shows that the link is only slow. To send more again would flood it.
-            self.recovery = self.recovery.filter(|recovery| {
-                segment.echo >= recovery.began && self.sender.acknowledged() < recovery.until
-            });
-            if self.recovery.is_some() {
-                self.due.push(Due::Oldest);
-            }
+            self.arm_tail_probe(now);
         } else if !self.sender.has_in_flight() {
             // A peer that answers the probes of a closed window is alive.
             self.retry =
                 self.retry.filter(|_| self.sender.is_blocked()).map(|retry| Retry { since: now, ..retry });
         }
+    }
+
+    fn arm_tail_probe(&mut self, now: u64) {
+        // For a single segment, Linux waits as long as for a timeout. Our receivers delay the acknowledgement of several, too.
+        self.tail_probe = match self.scoreboard.segments().len() {
+            0 | 1 => TailProbe::Unneeded,
+            _ => TailProbe::At(now + 2 * self.round_trip.mean() + ACK_DELAY + TAIL_PROBE_MARGIN),
+        };
+    }
+
+    const fn tail_probe_at(&self) -> Option<u64> {
+        if let TailProbe::At(at) = self.tail_probe { Some(at) } else { None }
     }
 
     /// When it gives up waiting for an answer.
@@ -343,10 +363,18 @@ impl Connection {
             return None;
         }
         let retry_at = self.retry.map(|retry| retry.at);
-        [retry_at, self.acknowledge_at, self.gives_up_at(options), self.keepalive_at(options)]
-            .into_iter()
-            .flatten()
-            .min()
+        let loss_at = self.scoreboard.next_loss_at(self.round_trip);
+        [
+            retry_at,
+            loss_at,
+            self.tail_probe_at(),
+            self.acknowledge_at,
+            self.gives_up_at(options),
+            self.keepalive_at(options),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     fn fire_timers(&mut self, options: &Options, now: u64) {
@@ -364,8 +392,12 @@ impl Connection {
                 _ => Due::Control(Kind::Probe),
             });
             if self.sender.has_in_flight() {
-                self.recovery = Some(Recovery { began: now, until: self.sender.next() });
+                self.tail_probe = TailProbe::Spent;
             }
+        }
+        if is_due(self.tail_probe_at()) {
+            self.tail_probe = TailProbe::Spent;
+            self.due.push(Due::TailProbe);
         }
         if let Some(keepalive) = options.keepalive().filter(|_| is_due(self.keepalive_at(options))) {
             // `TCP_USER_TIMEOUT` takes the place of the number of probes.
@@ -389,21 +421,19 @@ impl Connection {
         let mut packets = Vec::new();
         self.due.dedup();
         for due in std::mem::take(&mut self.due) {
-            match due {
-                Due::Control(kind) => packets.push(self.control(kind, now)),
-                Due::Oldest if self.sender.has_in_flight() => {
-                    packets.push(self.data(self.sender.oldest(), true, now))
+            let again = match due {
+                Due::Control(kind) => {
+                    packets.push(self.control(kind, now));
+                    continue;
                 }
-                Due::Oldest => {}
-            }
+                Due::Oldest => self.sender.pieces_of(self.scoreboard.segments()).next(),
+                Due::TailProbe => self.sender.pieces_of(self.scoreboard.segments().rev().take(1)).next(),
+            };
+            packets.extend(again.map(|piece| self.retransmit(piece, now)));
         }
         if self.phase == Phase::Open {
-            // The timer may be that of a closed window, which does not apply to new data.
-            let had_in_flight = self.sender.has_in_flight();
-            while let Some(piece) = self.sender.take_new() {
-                packets.push(self.data(piece, false, now));
-                self.retry.take_if(|_| !had_in_flight);
-            }
+            self.retransmit_lost(&mut packets, now);
+            self.send_new(&mut packets, now);
         }
         if self.acknowledge_at.is_some_and(|at| at <= now) {
             packets.push(self.control(Kind::Ack, now));
@@ -417,6 +447,36 @@ impl Connection {
             self.retry = Some(Retry { since: now, at: now + self.round_trip.timeout(0), timeouts: 0 });
         }
         packets
+    }
+
+    /// The fast retransmit.
+    fn retransmit_lost(&mut self, packets: &mut Vec<Packet>, now: u64) {
+        let lost = self.scoreboard.lost(self.round_trip, now);
+        for piece in self.sender.pieces_of(lost.into_iter()).collect::<Vec<_>>() {
+            // The timeout is that of the oldest segment, which now needs another round trip.
+            if let Some(retry) = self.retry.as_mut().filter(|_| piece.offset == self.sender.acknowledged()) {
+                retry.at = now + self.round_trip.timeout(retry.timeouts);
+            }
+            packets.push(self.retransmit(piece, now));
+        }
+    }
+
+    fn retransmit(&mut self, piece: Piece, now: u64) -> Packet {
+        self.scoreboard.retransmit(piece.offsets(), now);
+        self.data(piece, true, now)
+    }
+
+    fn send_new(&mut self, packets: &mut Vec<Packet>, now: u64) {
+        let had_in_flight = self.sender.has_in_flight();
+        while let Some(piece) = self.sender.take_new() {
+            self.scoreboard.add(piece.offsets(), now);
+            packets.push(self.data(piece, false, now));
+            // The timer may be that of a closed window, which does not apply to new data.
+            self.retry.take_if(|_| !had_in_flight);
+            if !matches!(self.tail_probe, TailProbe::Spent) {
+                self.arm_tail_probe(now);
+            }
+        }
     }
 
     /// Lets a waiting acknowledgement leave with the next transmission.
@@ -443,6 +503,7 @@ impl Connection {
             offset: piece.offset,
             acknowledged: self.receiver.acknowledged(),
             limit: self.told_limit,
+            blocks: self.receiver.blocks(),
             stamp: now,
             echo: self.echo,
         };

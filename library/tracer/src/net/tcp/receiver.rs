@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::WINDOW_BYTES;
+use crate::net::packet::{BLOCKS_MAX, Block};
 
 #[derive(Debug, Default)]
 pub(super) struct Receiver {
@@ -11,12 +12,17 @@ pub(super) struct Receiver {
     received: u64,
     /// The segments after a gap, by their offsets. Those that were sent again may overlap others.
     early: BTreeMap<u64, Vec<u8>>,
+    /// The same without their bytes, and with the end of the stream: the end of each stretch without a gap, by its start.
+    stretches: BTreeMap<u64, u64>,
+    /// The stretches that have grown last, the latest one first. Each is acknowledged several times, in case of loss.
+    blocks: VecDeque<Block>,
     /// The length of the stream, once its end has arrived.
     length: Option<u64>,
 }
 
 impl Receiver {
     pub(super) fn take_in(&mut self, offset: u64, bytes: Vec<u8>) {
+        let end = offset + bytes.len() as u64;
         let known = self.early.entry(offset).or_default();
         if bytes.len() > known.len() {
             *known = bytes;
@@ -27,10 +33,40 @@ impl Receiver {
             self.inbox.extend(new);
             self.received += new.len() as u64;
         }
+        self.note_arrival(Block { start: offset, end });
     }
 
-    pub(super) const fn take_end(&mut self, length: u64) {
+    pub(super) fn take_end(&mut self, length: u64) {
         self.length = Some(length);
+        self.note_arrival(Block { start: length, end: length + 1 });
+    }
+
+    fn note_arrival(&mut self, mut new: Block) {
+        let acknowledged = self.acknowledged();
+        if new.start > acknowledged {
+            while let Some((&start, &end)) =
+                self.stretches.range(..=new.end).next_back().filter(|(_, end)| **end >= new.start)
+            {
+                self.stretches.remove(&start);
+                new = Block { start: start.min(new.start), end: end.max(new.end) };
+            }
+            self.stretches.insert(new.start, new.end);
+            self.blocks.retain(|old| !(new.start..new.end).contains(&old.start));
+            self.blocks.push_front(new);
+            self.blocks.truncate(BLOCKS_MAX);
+        }
+        self.stretches.extract_if(..=acknowledged, |_, _| true).for_each(drop);
+        self.blocks.retain(|block| block.start > acknowledged);
+    }
+
+    /// Whether something has arrived, and something before it has not.
+    pub(super) fn has_gap(&self) -> bool {
+        !self.stretches.is_empty()
+    }
+
+    /// The selective acknowledgements.
+    pub(super) fn blocks(&self) -> [Option<Block>; BLOCKS_MAX] {
+        std::array::from_fn(|place| self.blocks.get(place).copied())
     }
 
     /// Whether the whole stream has arrived.

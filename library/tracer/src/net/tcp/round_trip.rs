@@ -11,15 +11,17 @@ const TIMEOUT_MAX: u64 = 120 * SECOND;
 pub(super) struct RoundTrip {
     mean: Option<u64>,
     deviation: u64,
+    least: u64,
 }
 
 impl RoundTrip {
     pub(super) fn measure(&mut self, sample: u64) {
         *self = match self.mean {
-            None => Self { mean: Some(sample), deviation: sample / 2 },
+            None => Self { mean: Some(sample), deviation: sample / 2, least: sample },
             Some(mean) => Self {
                 mean: Some((7 * mean + sample) / 8),
                 deviation: (3 * self.deviation + mean.abs_diff(sample)) / 4,
+                least: self.least.min(sample),
             },
         };
     }
@@ -27,6 +29,14 @@ impl RoundTrip {
     /// The handshake brings the first sample.
     pub(super) const fn is_measured(self) -> bool {
         self.mean.is_some()
+    }
+
+    pub(super) fn mean(self) -> u64 {
+        self.mean.unwrap_or_default()
+    }
+
+    pub(super) const fn least(self) -> u64 {
+        self.least
     }
 
     /// How long to wait for an answer after so many timeouts in a row.

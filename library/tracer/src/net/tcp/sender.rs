@@ -1,6 +1,7 @@
 //! The bytes that a program has written to a connection, until the peer acknowledges them.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use super::{SEGMENT_BYTES_MAX, WINDOW_BYTES};
 
@@ -28,6 +29,13 @@ pub(super) struct Piece {
     pub(super) offset: u64,
     /// Empty for the end of the stream.
     pub(super) bytes: Vec<u8>,
+}
+
+impl Piece {
+    /// The end of the stream counts as one byte.
+    pub(super) fn offsets(&self) -> Range<u64> {
+        self.offset..self.offset + self.bytes.len().max(1) as u64
+    }
 }
 
 impl Sender {
@@ -108,10 +116,21 @@ impl Sender {
         Some(self.piece(offset, self.next))
     }
 
-    /// The oldest unacknowledged bytes, as many as one segment holds.
-    pub(super) fn oldest(&self) -> Piece {
-        assert!(self.has_in_flight());
-        self.piece(self.acknowledged, self.next.min(self.written).min(self.acknowledged + SEGMENT_BYTES_MAX))
+    /// The pieces that send these segments again. As on Linux, neighbours are joined, as far as one segment holds them.
+    pub(super) fn pieces_of(
+        &self,
+        segments: impl Iterator<Item = Range<u64>>,
+    ) -> impl Iterator<Item = Piece> {
+        let mut segments = segments.peekable();
+        std::iter::from_fn(move || {
+            let Range { start, mut end } = segments.next()?;
+            // The end of the stream is a segment of its own.
+            let end_max = self.written.min(start + SEGMENT_BYTES_MAX);
+            while let Some(next) = segments.next_if(|next| next.start == end && next.end <= end_max) {
+                end = next.end;
+            }
+            Some(self.piece(start, end.min(self.written)))
+        })
     }
 
     fn piece(&self, offset: u64, end: u64) -> Piece {

@@ -136,6 +136,9 @@ fn counts(experiment: &Experiment, check: &CheckVerdict) -> String {
     if parts.is_empty() { "not judged".into() } else { parts.join("; ") }
 }
 
+/// A message of more lines, such as a traceback, is not joined into one.
+const JOINED_LINES_MAX: usize = 4;
+
 /// What was seen against a check: the first few runs, each in a line with the command that shows it.
 fn violations(all: &[Violation], check: &str, file: &str) -> String {
     let mut runs: Vec<(&Violation, usize)> = Vec::new();
@@ -148,10 +151,19 @@ fn violations(all: &[Violation], check: &str, file: &str) -> String {
         }
     }
     let mut text = String::new();
-    for (violation, more) in runs.iter().take(VIOLATIONS_MAX) {
+    for (nth, (violation, more)) in runs.iter().take(VIOLATIONS_MAX).enumerate() {
         let at = violation.at_s.map_or_else(String::new, |at| format!(" at {at} s"));
         let more = if *more > 0 { format!(" (and {more} more)") } else { String::new() };
-        text += &format!("   seed {}{at}: {}{more}\n", violation.seed, terminal_line(&violation.message));
+        let lines: Vec<&str> = violation.message.lines().collect();
+        let (head, rest) = match lines.split_first() {
+            Some((head, rest)) if lines.len() > JOINED_LINES_MAX => (*head, rest),
+            _ => (violation.message.as_str(), &[][..]),
+        };
+        text += &format!("   seed {}{at}: {}{more}\n", violation.seed, terminal_line(head));
+        // One traceback is enough to read. The file has those of the other runs.
+        for line in rest.iter().filter(|_| nth == 0) {
+            text += &format!("     | {}\n", terminal_line(line));
+        }
         text += &format!("     {}\n", terminal_line(&violation.command));
     }
     if runs.len() > VIOLATIONS_MAX {

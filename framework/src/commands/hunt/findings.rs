@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
-use seedbed_runner::__private::{checks_without_cases, warning_lines};
-use seedbed_runner::hunt::{Failure, Finding, Shrunk, Tally, Target};
+use seedbed_runner::__private::{checks_without_cases, note_on_crashes, warning_lines};
+use seedbed_runner::hunt::{Case, Failure, Finding, Shrunk, Tally, Target};
 use seedbed_runner::signals::Signals;
 
 use super::relative::for_file;
@@ -69,13 +69,16 @@ impl Interrupt {
     }
 }
 
-/// A failure's message in one line, and each setting that the hunt has changed.
-fn details(failure: &Failure, changes: &[String]) -> String {
+/// A failure's message in one line, each setting that the hunt has changed, and whether most servers crash.
+fn details(case: &Case, failure: &Failure, changes: &[String]) -> String {
     // The operations of a history make one long line, and its last ones matter most.
     let line = if failure.message.contains('\n') { failure.line() } else { failure.message.clone() };
     let mut text = format!("    {line}\n");
     for change in changes {
         let _ = writeln!(text, "    the hunt has changed {change}");
+    }
+    if let Some(note) = note_on_crashes(case) {
+        let _ = writeln!(text, "    {note}");
     }
     text
 }
@@ -95,7 +98,7 @@ pub(super) fn save_other_way(shrunk: &Shrunk, path: &Path) -> anyhow::Result<Str
     Ok(format!(
         "  a shorter run fails in another way, and may show another bug: {} ({other})\n{}",
         path.display(),
-        details(&other.failure, &other.changes)
+        details(&other.case, &other.failure, &other.changes)
     ))
 }
 
@@ -141,7 +144,7 @@ impl<'a> Folder<'a> {
                 (&mut self.saved[place], self.target.changes(case));
             if saved.as_ref() != Some(&changes) {
                 save(path, for_file(&self.target.text(case, failure), path))?;
-                let details = details(failure, &changes);
+                let details = details(case, failure, &changes);
                 let which = if saved.replace(changes).is_some() {
                     "a later run".into()
                 } else {
@@ -201,13 +204,13 @@ impl<'a> Folder<'a> {
                 record::finding(finding, self.labels, path, &shrunk.failure, &shrunk.changes)?;
                 format!(
                     "{found} ({shrunk})\n{}{}",
-                    details(&shrunk.failure, &shrunk.changes),
+                    details(&shrunk.case, &shrunk.failure, &shrunk.changes),
                     save_other_way(&shrunk, path)?
                 )
             } else {
                 let changes = self.target.changes(case);
                 record::finding(finding, self.labels, path, failure, &changes)?;
-                format!("{found} (not shrunk)\n{}", details(failure, &changes))
+                format!("{found} (not shrunk)\n{}", details(case, failure, &changes))
             };
             print(&marked(&text))?;
         }

@@ -137,9 +137,20 @@ impl Hunt {
         if let Some(doubtful) = doubtful_run(&search) {
             folder.save_doubtful(doubtful)?;
         }
-        eprintln!("{:.0} runs per second", search.runs as f64 / began.elapsed().as_secs_f64());
+        eprintln!("{}", speed(search.runs, began.elapsed().as_secs_f64()));
         search.tally().faults(target).iter().try_for_each(|line| print(&format!("{line}\n")))?;
         folder.conclude(&search.findings, search.tally(), !self.no_shrink, interrupt)
+    }
+}
+
+/// Neither figure rounds to zero.
+fn speed(runs: u64, seconds: f64) -> String {
+    /// A lower rate gets a decimal.
+    const WHOLE_RATE_MIN: f64 = 10.0;
+    match runs as f64 / seconds {
+        rate if rate >= WHOLE_RATE_MIN => format!("{rate:.0} runs per second"),
+        rate if rate >= 1.0 => format!("{rate:.1} runs per second"),
+        rate => format!("{:.1} s per run", rate.recip()),
     }
 }
 

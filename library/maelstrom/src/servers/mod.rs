@@ -22,6 +22,7 @@ const FAULTS: &[FaultKind] = &[
     FaultKind::Crash,
     FaultKind::ProcessCrash,
     FaultKind::TornWrite,
+    FaultKind::CrashInStep,
     FaultKind::Pause,
     FaultKind::Partition,
     FaultKind::Cut,

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::fmt::Debug;
 
 use seedbed_contract::reserved::Decoded::{self, Ordinary};
-use seedbed_contract::{Effect, EffectOf, NodeId, Subject, Time, View};
+use seedbed_contract::{CommandId, Effect, EffectOf, NodeId, Subject, Time, View};
 use seedbed_sim::{CrashPoint, Down, Watch, World};
 
 use super::trial::{Happening, Listener, Risk, RiskKind};
@@ -155,6 +155,10 @@ impl<P: Subject> Watch<P> for CoarseRelay<'_> {
         if !self.is_second_twin(node) {
             self.listener.hear(world.now(), node, Happening::Notice(notice));
         }
+    }
+
+    fn reply(&mut self, world: &World<P>, node: NodeId, id: CommandId, reply: &P::Reply) {
+        self.listener.replied(world.now(), node, id, reply);
     }
 
     fn down(&mut self, world: &World<P>, node: NodeId, _: Down) {

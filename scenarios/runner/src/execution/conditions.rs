@@ -5,10 +5,14 @@ use seedbed_contract::{Duration, Findings, Subject, Time, View};
 use seedbed_sort::ColdSort;
 
 use super::probes::Probes;
+use crate::common::remarks::warn_of_results;
 use crate::common::run_outcome::RuleViolation;
-use crate::plan::Plan;
 use crate::plan::checks::Origin;
+use crate::plan::{Plan, WorkloadKind};
 use crate::scenario::Rule;
+
+/// Under load, a condition counts as true at the end of a run if it is so at some time in this last part of the healing.
+const LAST_PART_IS_ONE_IN: u64 = 10;
 
 /// The conditions of one run, each until it is decided.
 #[derive(Clone)]
@@ -18,6 +22,11 @@ pub struct Conditions<'a> {
     /// The rule's index, the condition, and how long after healing it may take.
     eventually: Vec<(usize, &'a str, Duration)>,
     staying: Vec<Staying<'a>>,
+    /// The conditions of `eventually` that give a warning if they are false at the end of the run, each with its rule's index.
+    at_end: Vec<(usize, &'a str)>,
+    /// From this time after the healing on, it is enough that they are true once. Only a run with a workload has such a time: a
+    /// condition such as `converged` is false whenever a command is under way.
+    last_part: Option<Duration>,
     healed: Option<Time>,
     /// What the built-in checks say of the conditions that have not become true, by the index of the rule.
     reasons: Vec<(usize, String)>,
@@ -61,8 +70,11 @@ impl<'a> Conditions<'a> {
 
     /// The same for a run that continues for this time after it has healed.
     pub(super) fn healing_for(plan: &'a Plan, heal: Duration) -> Self {
+        let has_load = plan.workload.spec().kind() == WorkloadKind::Clients;
         let mut conditions = Self {
             staying: Vec::new(),
+            at_end: Vec::new(),
+            last_part: has_load.then(|| heal - Duration::from_nanos(heal.as_nanos() / LAST_PART_IS_ONE_IN)),
             always: Vec::new(),
             eventually: Vec::new(),
             healed: None,
@@ -84,6 +96,9 @@ impl<'a> Conditions<'a> {
                 }
                 Rule::Eventually(name, within) => {
                     conditions.eventually.push((index, name, within.unwrap_or(plan.heal)));
+                    if plan.additions.final_conditions.contains(name) {
+                        conditions.at_end.push((index, name));
+                    }
                 }
                 Rule::Promise(_) | Rule::Metric(_) => {}
             }
@@ -107,6 +122,7 @@ impl<'a> Conditions<'a> {
     #[inline]
     pub fn are_open(&self) -> bool {
         !(self.always.is_empty() && self.eventually.is_empty() && self.staying.is_empty())
+            || self.last_part.is_some() && !self.at_end.is_empty()
     }
 
     /// Whether a condition has failed so far.
@@ -134,6 +150,9 @@ impl<'a> Conditions<'a> {
         if let Some(healed) = self.healed {
             self.eventually
                 .retain(|(_, name, within)| now.since(healed) > *within || !probe.holds(name, view));
+            if self.last_part.is_some_and(|from| now.since(healed) >= from) {
+                self.at_end.retain(|(_, name)| !probe.holds(name, view));
+            }
         }
         self.look_at_staying(probe, view);
     }
@@ -152,6 +171,21 @@ impl<'a> Conditions<'a> {
             // One that has become true too late needs no other reason.
             if let Some(why) = probe.why_not(name, view, findings).filter(|_| !probe.holds(name, view)) {
                 self.reasons.push((*rule, why));
+            }
+        }
+        self.warn_of_relapses(probe, view, findings);
+    }
+
+    /// `eventually` holds if its condition is true once, which may be by accident: at the healing, say, before a second leader is back.
+    fn warn_of_relapses<P: Subject>(&self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
+        for &(rule, name) in &self.at_end {
+            let has_held = self.eventually.iter().all(|(open, ..)| *open != rule);
+            if has_held && !probe.holds(name, view) && probe.not_judged(name, view).is_none() {
+                let text = format!(
+                    "`{name}` is false at the end of the run. `eventually` holds, because it was true once. To demand that it stays \
+                     true, add `stays = true` to the check"
+                );
+                warn_of_results(findings, text);
             }
         }
     }

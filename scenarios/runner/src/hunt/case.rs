@@ -13,7 +13,7 @@ use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
 
 use super::crash_stop;
-use super::failure::Failure;
+use super::failure::{Failure, FailureKind};
 use super::line::{self, Line};
 use super::novelty::Coverage;
 use super::remote::{SentCase, faults_as_json};
@@ -122,6 +122,8 @@ const COST_OF_LINE: u64 = 5;
 const COST_OF_PROCESSES: u64 = 10;
 const NO_REPEATS: &str =
     "a run in real time does not repeat, so this command cannot use it: remove `pace = \"real\"`";
+const NO_SERVERS: &str =
+    "`hunt.crash_at_most` works only with the protocol `servers`: remove it, or see `hunt.crash_stop`";
 const NO_COPIES: &str = "this command copies nodes, and nobody can copy the process of a program: use `hunt`";
 
 impl<'a> Target<'a> {
@@ -133,6 +135,9 @@ impl<'a> Target<'a> {
         let (scenario, ready) = (Arc::new(point.scenario.clone()), Arc::clone(&point.ready));
         if !ready.nature().repeats() {
             return Err(NO_REPEATS.into());
+        }
+        if ready.additions().crash_at_most.is_some() && ready.nature() != Nature::Servers {
+            return Err(NO_SERVERS.into());
         }
         let case = Case {
             lines: line::of(&scenario),
@@ -367,6 +372,13 @@ impl Case {
         self.ready.nature() == Nature::Servers
     }
 
+    /// Whether a failure leaves its run without a verdict, while other runs may have one: the model could not follow a server. A
+    /// failure without a place comes from the real machine instead.
+    pub(super) fn is_unjudged_by(&self, failure: &Failure) -> bool {
+        self.has_servers()
+            && matches!(failure.kind, FailureKind::Run { owed: RunGuarantee::Machine, place: Some(_) })
+    }
+
     pub(crate) fn has_seeded_nodes(&self) -> bool {
         self.scenario.run.dice == NodeDice::Seeded
     }
@@ -387,7 +399,11 @@ impl Case {
                 has_faults_of_file: variation != Variation::WithoutFaultsOfFile,
                 ..self.trial(Encoding::AsConfigured)
             };
-            self.judge(trial, coverage_seed.map(|seed| Coverage::new(self.scenario.cluster.nodes, seed)))
+            let mut ran = self.judge(trial, coverage_seed.map(|seed| Coverage::of(self, seed)));
+            if let Some(timeline) = ran.listener.as_ref().and_then(|coverage| coverage.timeline.as_ref()) {
+                ran.reach.add_timeline(self, timeline, &ran.faults);
+            }
+            ran
         })
     }
 

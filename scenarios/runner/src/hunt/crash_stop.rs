@@ -50,7 +50,7 @@ impl Case {
     }
 
     /// The nodes that a selector stops. `None` if they depend on the run.
-    fn stopped_by(&self, selector: &Selector) -> Option<Vec<u32>> {
+    pub(super) fn stopped_by(&self, selector: &Selector) -> Option<Vec<u32>> {
         match selector {
             Selector::Index(node) => Some(vec![*node]),
             Selector::Range(first, last) => Some((*first..=*last).collect()),

@@ -5,6 +5,7 @@ use std::fmt;
 use seedbed_contract::{CommandId, Time};
 use serde::{Deserialize, Serialize};
 
+use crate::common::description::Nature;
 use crate::common::run_failure::RunGuarantee;
 use crate::execution::ready::Ready;
 use crate::execution::trial::Examined;
@@ -12,6 +13,8 @@ use crate::scenario::Rule;
 
 /// The most characters of a message in one line.
 const LINE_MAX: usize = 400;
+/// The same for servers, whose messages quote a line of their output.
+const LINE_OF_SERVERS_MAX: usize = 4000;
 
 /// The place of a failure that a refusal of the model may have caused.
 pub const AFTER_REFUSAL: &str = "a call that Seedbed has refused";
@@ -32,6 +35,8 @@ pub struct Failure {
     pub(crate) is_late: bool,
     /// The commands that show it, if the check names any.
     pub(crate) evidence: Vec<CommandId>,
+    /// The nodes of its run are servers.
+    pub(super) is_of_servers: bool,
 }
 
 /// Who has found a violation, and what is known of it besides its message.
@@ -58,6 +63,7 @@ impl Failure {
             is_unnamed: false,
             is_late: false,
             evidence: Vec::new(),
+            is_of_servers: false,
         }
     }
 
@@ -65,6 +71,7 @@ impl Failure {
     pub(super) fn all_of(examined: &Examined, ready: &dyn Ready) -> Vec<Self> {
         let Examined { outcome, details, is_cut_short, .. } = examined;
         let rules = ready.rules();
+        let is_of_servers = ready.nature() == Nature::Servers;
         let of_rule = |rule: usize, name: &str, at, message: &str, kind| Self {
             check: rules[rule].to_string(),
             at,
@@ -73,6 +80,7 @@ impl Failure {
             is_unnamed: rule >= ready.named_rules(),
             is_late: !is_cut_short && outcome.failure.is_none(),
             evidence: outcome.findings.evidence.get(name).cloned().unwrap_or_default(),
+            is_of_servers,
         };
         let promises = outcome.findings.violations.iter().filter_map(|it| {
             let rule =
@@ -88,6 +96,7 @@ impl Failure {
         });
         let of_run = outcome.failure.as_ref().map(|it| Self {
             at: it.at.unwrap_or(outcome.end),
+            is_of_servers,
             ..Self::of_run(it.owed, details.place.clone(), it.message.clone())
         });
         // What the checks say of a run that the machine has failed may be a mere consequence of that.
@@ -125,11 +134,6 @@ impl Failure {
         self.owed() == Some(RunGuarantee::Machine)
     }
 
-    /// Whether either the program or a refusal of the model has ended the run. Other runs may still have a verdict.
-    pub(super) fn is_doubtful(&self) -> bool {
-        matches!(&self.kind, FailureKind::Run { owed: RunGuarantee::Machine, place: Some(place) } if place == AFTER_REFUSAL)
-    }
-
     /// Tells a violation by the protocol from a failure of the machine.
     ///
     /// # Errors
@@ -149,7 +153,9 @@ impl Failure {
     pub fn line(&self) -> String {
         let first = self.message.lines().next().unwrap_or_default();
         // After a line with the place comes a traceback. Otherwise, as with `assert_eq!`, the further lines hold the values.
-        let is_first_enough = self.place().map_or(self.owed().is_some(), |place| first.contains(place));
+        // When a server ends, the first line has the cause, and the further ones have its last output.
+        let has_place = |place: &str| self.is_of_servers || first.contains(place);
+        let is_first_enough = self.place().map_or(self.owed().is_some(), has_place);
         let text = if is_first_enough { first } else { &self.message };
         let mut line = String::new();
         for part in text.lines().map(str::trim).filter(|part| !part.is_empty()) {
@@ -158,7 +164,8 @@ impl Failure {
             }
             line += &part.replace(char::is_control, " ");
         }
-        let line = crate::common::text::cut(line, LINE_MAX);
+        let line =
+            crate::common::text::cut(line, if self.is_of_servers { LINE_OF_SERVERS_MAX } else { LINE_MAX });
         match self.place() {
             Some(place) if !line.contains(place) && !place.contains(char::is_control) => {
                 format!("{line}, at {place}")

@@ -16,7 +16,7 @@ mod reduce;
 mod remote;
 pub(crate) mod search;
 mod sends;
-mod servers;
+pub(crate) mod servers;
 mod shrink;
 mod swarm;
 pub(crate) mod tally;

@@ -2,13 +2,15 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::fmt::Write;
+use std::fmt::{Debug, Write};
 
-use seedbed_contract::{Duration, NodeId, Time};
+use seedbed_contract::{CommandId, Duration, NodeId, Time};
 use seedbed_sim::Digest;
 use seedbed_sim::network::names;
 use serde::{Deserialize, Serialize};
 
+use super::Case;
+use super::servers::timeline::Timeline;
 use crate::execution::trial::{Happening, Listener, Risk, RiskKind};
 
 /// Later notices of a run are not read, because that takes longer than the run itself.
@@ -75,6 +77,8 @@ pub(super) struct Coverage {
     last: u64,
     #[serde(skip)]
     text: String,
+    /// Only a run of servers has one.
+    pub(super) timeline: Option<Timeline>,
 }
 
 fn mix(one: u64, other: u64) -> u64 {
@@ -88,6 +92,12 @@ fn hash(text: &str) -> u64 {
 }
 
 impl Coverage {
+    /// Before the run of a case.
+    pub(super) fn of(case: &Case, seed: u64) -> Self {
+        let timeline = case.has_servers().then(|| Timeline::new(case, seed));
+        Self { timeline, ..Self::new(case.scenario.cluster.nodes, seed) }
+    }
+
     pub(super) fn new(nodes: u32, seed: u64) -> Self {
         Self {
             seed,
@@ -132,6 +142,11 @@ impl Listener for Coverage {
     }
 
     fn risk(&mut self, now: Time, node: NodeId, Risk { step, effects, kind, reached, what }: Risk<'_>) {
+        if let Some(timeline) = &mut self.timeline
+            && matches!(kind, RiskKind::FirstWrite | RiskKind::FurtherWrite)
+        {
+            timeline.write(node);
+        }
         // The name of a record or message takes long to find, so a long run reads only a sample of its risks.
         let (count, random) = (&mut self.risks[kind as usize], mix(self.seed, now.0));
         *count += 1;
@@ -154,8 +169,22 @@ impl Listener for Coverage {
         }
     }
 
+    fn replied(&mut self, now: Time, node: NodeId, _: CommandId, _: &dyn Debug) {
+        if let Some(timeline) = &mut self.timeline {
+            timeline.reply(now.since(Time::ZERO), node);
+        }
+    }
+
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
         let Some(own) = self.nodes.get_mut(node.0 as usize) else { return };
+        if let Some(timeline) = &mut self.timeline {
+            let now = now.since(Time::ZERO);
+            match what {
+                Happening::Notice(notice) if timeline.notice(now, node, &format!("{notice:?}")) => return,
+                Happening::Down => timeline.down(now, node),
+                _ => {}
+            }
+        }
         match what {
             Happening::Role(role) => {
                 own.role = role.into();

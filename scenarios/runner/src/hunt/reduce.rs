@@ -154,7 +154,7 @@ impl<'a> Reducer<'a> {
 
     fn try_out(&self, case: &Case) -> Tried {
         let ran = case.run();
-        let has_hung = ran.failures.iter().any(Failure::ends_search);
+        let has_hung = ran.failures.iter().any(|it| it.ends_search() && !case.is_unjudged_by(it));
         if self.forbids_restarts && has_restart(&ran.faults) {
             return Tried { cost: ran.cost, has_hung, failure: None };
         }

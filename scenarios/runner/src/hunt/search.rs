@@ -11,10 +11,10 @@ use super::case::Ran;
 use super::novelty::{Coverage, Sighting};
 use super::remote::{SearchRun, run_round};
 use super::sends::crash_between;
-use super::servers::{self, Aim};
+use super::servers::{Guide, Tactic};
 use super::swarm::{self, EVEN, Odds, Role, spread};
 use super::vet::{must_end, note, repeat, take_machine_failure};
-use super::{Case, Finding, Tally, Target};
+use super::{Case, Failure, Finding, Tally, Target};
 use crate::batch::workers::executor::Remote;
 use crate::execution::trial::RiskKind;
 
@@ -36,8 +36,6 @@ const OPENING_RUNS: u64 = 256;
 
 /// A run is a branch of an earlier one, as soon as there is a moment to branch from.
 const IS_BRANCH: Odds = Odds { part: 3, of: 4 };
-/// Among the few runs of servers, most must try something new.
-const IS_BRANCH_OF_SERVERS: Odds = Odds { part: 1, of: 3 };
 /// A branch aims at a danger, and not at a rare moment. A protocol has few kinds of dangers, so they pay most in the early runs.
 const AIMS_AT_DANGER_EARLY: Odds = Odds { part: 5, of: 8 };
 const AIMS_AT_DANGER_LATER: Odds = Odds { part: 1, of: 4 };
@@ -57,6 +55,9 @@ const HALVINGS_MAX: u64 = 3;
 /// After so many other runs, one crashes a node between two sends. A protocol without a disk has no other dangers, so it gets more.
 const RUNS_PER_CRASH_IN_SENDS: u64 = 12;
 const RUNS_PER_CRASH_IN_SENDS_WITHOUT_DISK: u64 = 3;
+
+/// If none of so many first runs of servers has a verdict, the model cannot run their programs at all.
+const TRIES_FOR_VERDICT: u64 = 3;
 
 /// A run that is still to be done.
 struct Drawn {
@@ -150,14 +151,13 @@ pub struct Search {
     sends: Moments,
     /// The runs that have crashed a node at such a place. They come in addition to the others, which do not depend on them.
     crashes_in_sends: u64,
-    /// When the servers have first shown that they work, in the first run in which they have.
-    servers_ready_at: Option<Duration>,
+    servers: Guide,
     tally: Tally,
     machine_failure: Option<String>,
     doubtful: Option<Finding>,
 }
 
-/// The first run of a search that either the program or a refusal of the model has ended.
+/// The first run of a search in which the model could not follow a server.
 #[must_use]
 pub const fn doubtful_run(search: &Search) -> Option<&Finding> {
     search.doubtful.as_ref()
@@ -201,7 +201,7 @@ impl Search {
             dangers: Moments::default(),
             sends: Moments::default(),
             crashes_in_sends: 0,
-            servers_ready_at: None,
+            servers: Guide::default(),
             tally: Tally::default(),
             machine_failure: None,
             doubtful: None,
@@ -238,19 +238,25 @@ impl Search {
     /// Learns from the results of a round. Returns whether the search continues.
     fn take_in(&mut self, round: Vec<Drawn>, results: Vec<Ran<Coverage>>, runs_max: u64) -> bool {
         let keys = self.keys.clone();
-        for (ran, Drawn { case, number, crashes_in_sends }) in results.into_iter().zip(round) {
+        for (mut ran, Drawn { case, number, crashes_in_sends }) in results.into_iter().zip(round) {
             let case = Arc::new(case);
             self.runs += 1;
             self.crashes_in_sends += u64::from(crashes_in_sends);
             self.cost += ran.cost;
-            self.servers_ready_at = self.servers_ready_at.or(ran.reach.ready_at);
             self.early_end = self.early_end.or(ran.early_end);
             self.undecided += u64::from(ran.is_undecided);
-            if self.runs == 1 && ran.failures.is_empty() {
+            let unjudged: Option<Failure> = ran.failures.extract_if(.., |it| case.is_unjudged_by(it)).last();
+            let has_passed = ran.failures.is_empty() && unjudged.is_none();
+            if self.runs_with_verdict() == 1 && has_passed {
                 repeat(&mut self.findings, &case, self.runs);
             }
+            if unjudged.is_none() {
+                let timeline = ran.listener.as_ref().and_then(|coverage| coverage.timeline.as_ref());
+                self.servers.note_times(&case, ran.reach.ready_at, timeline);
+            }
             // The violation of an unnamed check is often the first step towards that of a named one.
-            if ran.failures.iter().all(|failure| failure.is_unnamed)
+            if unjudged.is_none()
+                && ran.failures.iter().all(|failure| failure.is_unnamed)
                 && let Some(coverage) = &ran.listener
             {
                 self.learn_sends(&case, coverage, &mut Dice::new(&keys, NodeId(4), Life(0), self.runs));
@@ -259,23 +265,24 @@ impl Search {
                 }
             }
             let file = self.file.as_ref().unwrap_or(&case);
-            self.tally.add(file, &case, &ran.reach, ran.failures.is_empty());
-            // The first run shows whether the model can run the programs at all.
-            if self.runs > 1
-                && let Some(failure) = ran.failures.iter().find(|failure| failure.is_doubtful())
-            {
+            self.tally.add(file, &case, &ran.reach, has_passed);
+            self.tally.note_violations(&ran.failures);
+            if let Some(failure) = unjudged {
                 self.tally.note_no_verdict(&failure.line());
-                let first =
-                    || Finding { case: (*case).clone(), failure: failure.clone(), run: self.runs, count: 0 };
+                let first = || Finding { case: (*case).clone(), failure, run: self.runs, count: 0 };
                 self.doubtful.get_or_insert_with(first).count += 1;
-                continue;
             }
             note(&mut self.findings, file, &case, ran.failures, self.runs);
         }
         if let Some(message) = take_machine_failure(&mut self.findings) {
             self.machine_failure = Some(message);
         }
-        self.runs < runs_max && !must_end(&self.findings) && self.machine_failure.is_none()
+        let may_try_again = self.runs_with_verdict() > 0 || self.runs < TRIES_FOR_VERDICT;
+        self.runs < runs_max && may_try_again && !must_end(&self.findings) && self.machine_failure.is_none()
+    }
+
+    fn runs_with_verdict(&self) -> u64 {
+        self.runs - self.doubtful.as_ref().map_or(0, |first| first.count)
     }
 
     /// The faults that have struck so far, and the checks that were not judged.
@@ -284,11 +291,14 @@ impl Search {
         &self.tally
     }
 
-    /// Whether each run so far has a verdict.
+    /// Whether the runs so far give a verdict.
     ///
     /// # Errors
-    /// The machine has failed a run. That is not a finding, but it has ended the search.
+    /// The machine has failed a run, or the model could follow the servers in no run. That is not a finding, but it ends the search.
     pub fn ensure_verdict(&self) -> Result<(), String> {
+        if let Some(first) = self.doubtful.as_ref().filter(|_| self.runs_with_verdict() == 0) {
+            return first.failure.ensure_verdict();
+        }
         self.machine_failure.clone().map_or(Ok(()), Err)
     }
 
@@ -320,10 +330,11 @@ impl Search {
     }
 
     /// A run of servers takes seconds, so its rounds grow slowly. The first run is that of the file, and shows when they are ready.
+    /// If it has no verdict, it is tried with other seeds.
     fn draw_round_of_servers(&mut self, left: u64) -> Vec<Drawn> {
         let keys = self.keys.clone();
         let size = match self.runs {
-            0 => 1,
+            _ if self.runs_with_verdict() == 0 => 1,
             runs => (runs / RUNS_PER_RUN_OF_ROUND).clamp(*ROUND.start(), *ROUND.end()),
         };
         let numbers = self.runs..self.runs + size.min(left);
@@ -337,26 +348,36 @@ impl Search {
     fn draw_for_servers(&mut self, dice: &mut Dice<'_>, number: u64) -> Case {
         let seeded =
             |case: &Case, dice: &mut Dice<'_>| case.only(|line| !line.is_draw()).seeded(dice.below(SEEDS));
-        if let Some(file) = self.file.as_ref().filter(|_| number == 0) {
+        if let Some(file) = self.file.as_ref().filter(|_| self.runs_with_verdict() == 0) {
             return seeded(file, dice);
         }
-        let aim = Aim { ready_at: self.servers_ready_at, roles: &self.roles };
-        let moment = match IS_BRANCH_OF_SERVERS.draw(dice) {
-            true if EVEN.draw(dice) => self.dangers.choose(dice, Moment::wear),
-            true => self.rare.choose(dice, |it| it.seen),
-            false => None,
+        let variant = &self.variants[dice.below(self.variants.len() as u64) as usize];
+        let of_scripts = self.servers.run_of_scripts().filter(|_| EVEN.draw(dice));
+        let mut fresh = of_scripts.unwrap_or_else(|| seeded(variant, dice));
+        let Self { servers, roles, dangers, rare, .. } = self;
+        let aimed = match Tactic::of(number, &fresh) {
+            Tactic::Random => None,
+            Tactic::Branch => {
+                let is_danger = EVEN.draw(dice);
+                let moment = if is_danger {
+                    dangers.choose(dice, Moment::wear)
+                } else {
+                    rare.choose(dice, |it| it.seen)
+                };
+                moment.and_then(|moment| servers.aim(roles).branch(dice, &moment.case, &moment.sighting))
+            }
+            Tactic::EarlyCrash => servers.crash_early(dice, roles),
+            Tactic::AfterWrite => servers.crash_after_write(dice, &fresh, roles),
+            Tactic::BetweenChanges(stage) => servers.crash_between_changes(dice, stage, roles),
         };
-        let branch = moment.and_then(|moment| servers::branch(dice, &moment.case, &moment.sighting, aim));
-        branch.unwrap_or_else(|| {
-            let variant = &self.variants[dice.below(self.variants.len() as u64) as usize];
-            let mut case = seeded(variant, dice);
-            servers::add_faults(dice, &mut case, aim);
-            case
+        aimed.unwrap_or_else(|| {
+            servers.aim(roles).add_faults(dice, &mut fresh);
+            fresh
         })
     }
 
     fn learn_sends(&mut self, case: &Arc<Case>, coverage: &Coverage, dice: &mut Dice<'_>) {
-        if !case.scenario.hunt.faults.contains(&FaultKind::CrashInStep) {
+        if case.has_servers() || !case.scenario.hunt.faults.contains(&FaultKind::CrashInStep) {
             return;
         }
         for sighting in coverage.dangers().filter(Sighting::is_between_sends) {
@@ -369,6 +390,9 @@ impl Search {
     fn learn(&mut self, case: &Arc<Case>, coverage: &Coverage, dice: &mut Dice<'_>) {
         for role in &mut self.roles {
             role.weight += u64::from(coverage.has_role(role.name));
+        }
+        if let Some(timeline) = &coverage.timeline {
+            self.servers.learn(case, timeline, dice);
         }
         let can_branch = |sighting: &Sighting| can_branch(case, sighting);
         for sighting in coverage.features.iter().copied().filter(can_branch) {

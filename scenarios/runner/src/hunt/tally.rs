@@ -9,13 +9,16 @@ use seedbed_sim::network::Disturbance;
 use serde::{Deserialize, Serialize};
 
 use super::line::{kind_of, kind_of_crash};
+use super::servers::crashes::is_out_of_crashes;
+use super::servers::nodes_with;
+use super::servers::timeline::Timeline;
 use super::swarm::is_crash;
-use super::{Case, Line, Target};
+use super::{Case, Failure, Line, Target, concrete};
 use crate::common::remarks::{Gaps, Remarks};
 use crate::common::run_failure::RunFailure;
 use crate::execution::trial::Examined;
 use crate::experiment::Point;
-use crate::registry::servers::READY_METRIC;
+use crate::registry::servers::{READY_METRIC, SCRIPTS_PASS};
 use crate::scenario::{Check, DiskLoss, Expect, Rule};
 
 /// These kinds do nothing of their own to nodes that use no disk.
@@ -23,6 +26,9 @@ const OF_DISKS: [FaultKind; 4] =
     [FaultKind::DiskStall, FaultKind::DiskFull, FaultKind::TornWrite, FaultKind::LostDisk];
 const WARNINGS_MAX: usize = 20;
 const INVENTED: &str = "the hunt has changed the settings (see `hunt.params`)";
+const SCRIPTS_SPARED: &str = "no fault has struck while a script ran";
+/// The key of `[params]` by which a power failure of a server loses names.
+const LOSES_NAMES_KEY: &str = "lose_unsynced_names";
 
 /// What the file of a target asks for.
 #[derive(Clone, Debug)]
@@ -64,6 +70,8 @@ pub(crate) struct Reach {
     end: Option<Time>,
     /// When its servers have first shown that they work.
     pub(super) ready_at: Option<Duration>,
+    /// Whether a fault has lasted while a script ran. `None` if nobody has looked.
+    has_struck_script: Option<bool>,
     warnings: BTreeSet<String>,
     /// Those of them that concern the results of the run.
     of_results: BTreeSet<String>,
@@ -108,10 +116,23 @@ impl Reach {
             gaps,
             end: Some(outcome.end),
             ready_at: outcome.findings.numbers.get(READY_METRIC).map(|ms| Duration::from_millis(*ms as u64)),
+            has_struck_script: None,
             warnings: &warnings - &omissions,
             of_results,
             omissions,
         }
+    }
+
+    /// Adds what only the timeline of servers shows.
+    pub(super) fn add_timeline(&mut self, case: &Case, timeline: &Timeline, faults: &[Timed]) {
+        if timeline.has_crashed_between_changes {
+            self.struck |= bit(FaultKind::CrashInStep);
+        }
+        let meets_script = |fault: &Line| {
+            let end = if matches!(fault, Line::Fault(_, _, None)) { Duration::MAX } else { fault.end() };
+            timeline.scripts.iter().any(|life| fault.at() < life.end && life.start < end)
+        };
+        self.has_struck_script = Some(concrete::faults(case, faults).iter().any(meets_script));
     }
 
     pub(super) fn of_branch(gaps: Gaps) -> Self {
@@ -198,6 +219,10 @@ pub struct Tally {
     doubted: BTreeMap<String, Unjudged>,
     /// The runs in which a check has passed without counting a case.
     uncounted: BTreeMap<String, u64>,
+    /// The runs that have violated each check.
+    violated: BTreeMap<String, u64>,
+    /// The runs whose scripts have passed in spite of a fault. `None` if nobody has looked.
+    scripts_under_faults: Option<u64>,
     /// The runs that have no verdict at all.
     without_verdict: Option<Unjudged>,
     warnings: BTreeSet<String>,
@@ -263,6 +288,10 @@ impl Tally {
             return;
         }
         self.passed += 1;
+        if let Some(has_struck) = reach.has_struck_script {
+            let have_ended = !reach.gaps.unjudged.contains_key(SCRIPTS_PASS);
+            *self.scripts_under_faults.get_or_insert(0) += u64::from(has_struck && have_ended);
+        }
         // A file may name a check twice.
         let rules: BTreeMap<String, &Rule> =
             file.ready.rules().iter().map(|rule| (rule.to_string(), rule)).collect();
@@ -278,6 +307,11 @@ impl Tally {
                 *self.uncounted.entry(label).or_default() += 1;
             }
         }
+    }
+
+    /// Counts the violations of the run that was added last.
+    pub(super) fn note_violations(&mut self, failures: &[Failure]) {
+        failures.iter().for_each(|failure| *self.violated.entry(failure.check.clone()).or_default() += 1);
     }
 
     /// Says why the run that was added last has no verdict.
@@ -302,7 +336,8 @@ impl Tally {
         self.struck.get(&kind).copied().unwrap_or(0)
     }
 
-    /// Lines that say which fault kinds have struck, and which claimed or requested ones never have.
+    /// Lines that say which fault kinds have struck, and which claimed or requested ones never have. For servers, they also say in
+    /// how many runs each check was judged.
     #[must_use]
     pub fn faults(&self, target: &Target<'_>) -> Vec<String> {
         let case = &target.case;
@@ -339,7 +374,14 @@ impl Tally {
                 }
                 _ if !is_added && target.crash_stop() == Some(0) => " (the fault model allows no crash)",
                 _ if !is_added => " (not in `hunt.faults`)",
-                _ if OF_DISKS.contains(&kind) && !self.has_used_disk => " (no node uses its disk)",
+                _ if (OF_DISKS.contains(&kind) || case.has_servers() && kind == FaultKind::CrashInStep)
+                    && !self.has_used_disk =>
+                {
+                    " (no node uses its disk)"
+                }
+                _ if (is_crash(kind) || kind == FaultKind::CrashInStep) && is_out_of_crashes(case) => {
+                    " (`hunt.crash_at_most` leaves none; the file's own crashes count, and must name nodes by number)"
+                }
                 FaultKind::MinorityDown if case.heal.is_zero() => " (needs `run.heal`)",
                 FaultKind::Message if case.scenario.network.ordered => " (the network is ordered)",
                 _ => "",
@@ -349,7 +391,38 @@ impl Tally {
         lines.extend(
             missing.into_iter().map(|(why, kinds)| format!("never struck: {}{why}", kinds.join(", "))),
         );
+        if case.has_servers() {
+            if self.has_used_disk && nodes_with(case, LOSES_NAMES_KEY).is_empty() {
+                lines.push(format!(
+                    "not tested: missing syncs of directories (`params.{LOSES_NAMES_KEY}` is off)"
+                ));
+            }
+            lines.extend(self.judged_line(target));
+        }
         lines
+    }
+
+    /// A run that violates one check says nothing of the others.
+    fn judged_line(&self, target: &Target<'_>) -> Option<String> {
+        let labels: BTreeSet<String> = target.rules().iter().map(Rule::to_string).collect();
+        let count = |label: &String| {
+            let violated = self.violated.get(label).copied().unwrap_or(0);
+            let held = match self.scripts_under_faults {
+                Some(runs) if label == SCRIPTS_PASS => runs,
+                _ => self.passed - self.unjudged.get(label).map_or(0, |unjudged| unjudged.runs),
+            };
+            format!("{label} {}", held + violated)
+        };
+        let counts: Vec<String> = labels.iter().map(count).collect();
+        (!counts.is_empty()).then(|| format!("runs in which a check was judged: {}", counts.join(", ")))
+    }
+
+    /// Whether scripts have passed, but never under a fault. That shows no more than `run` does.
+    fn has_spared_scripts(&self, target: &Target<'_>) -> bool {
+        self.scripts_under_faults == Some(0)
+            && target.rules().contains(&Rule::Promise(SCRIPTS_PASS.into()))
+            && !self.violated.contains_key(SCRIPTS_PASS)
+            && !self.is_never_judged(SCRIPTS_PASS)
     }
 
     /// A line for each check that some runs or all have not judged. Only if there is none, and no finding, every exercised
@@ -366,6 +439,11 @@ impl Tally {
                 false => self.doubted.get_key_value(label),
             });
         let mut lines: Vec<String> = that_matter.map(unjudged).collect();
+        if self.has_spared_scripts(target) {
+            let or_ended =
+                if self.unjudged.contains_key(SCRIPTS_PASS) { ", or the script has not ended" } else { "" };
+            lines.push(format!("{SCRIPTS_PASS}: not judged: {SCRIPTS_SPARED}{or_ended}"));
+        }
         if let Some(Unjudged { runs, reason }) = &self.without_verdict {
             lines.push(format!("{runs} of {} runs are not judged: {reason}", self.runs));
         }
@@ -389,9 +467,11 @@ impl Tally {
     pub fn strict_failures(&self, target: &Target<'_>) -> Vec<String> {
         let ended = self.runs - self.without_verdict.as_ref().map_or(0, |it| it.runs);
         let not_exercised = self.not_exercised(target);
+        // A scenario with `hunt.faults = []` asks only for other seeds and orders of threads.
+        let lacks_faults = self.has_spared_scripts(target) && !target.added_faults().is_empty();
         let is_never_judged = |label: &&String| {
-            self.unjudged.get(*label).is_some_and(|it| it.runs == ended)
-                && !not_exercised.contains(&label.as_str())
+            let is_unjudged = self.unjudged.get(*label).is_some_and(|it| it.runs == ended);
+            is_unjudged && !not_exercised.contains(&label.as_str()) || lacks_faults && *label == SCRIPTS_PASS
         };
         let failure = |label| format!("{label}: no run has judged it, which fails in strict mode");
         target.required_checks().iter().filter(is_never_judged).map(failure).collect()

@@ -5,6 +5,7 @@ use std::fmt::Write;
 use seedbed_contract::Time;
 use seedbed_contract::settings::{Node, Setting, Span, Table, Value, read};
 
+use super::servers::crashes::note_on_crashes;
 use super::{Case, Failure, Target, line};
 use crate::experiment::stored::FINDING;
 use crate::registry::guests::GuestName;
@@ -32,6 +33,9 @@ impl Target<'_> {
         let mut text = format!("{FINDING}{} at {at}: {}\n", failure.check, failure.line());
         for change in self.changes(case) {
             let _ = writeln!(text, "# The hunt has changed {change}");
+        }
+        if let Some(note) = note_on_crashes(case) {
+            let _ = writeln!(text, "# Note: {note}");
         }
         let _ = writeln!(text, "protocol = {}", Value::Text(self.located(&scenario.protocol)));
         for protocol in scenario.class.iter_mut().filter_map(|class| class.protocol.as_mut()) {

@@ -7,7 +7,7 @@ use seedbed_sim::distribution::DistributionSpec;
 use super::swarm::{Odds, spread};
 use super::{Case, Line, Target};
 use crate::registry::servers::VARIED_KEYS;
-use crate::scenario::{ClockSpec, DiskSpec, NetworkSpec, NodeDice, Scenario, Ties};
+use crate::scenario::{Check, ClockSpec, DiskSpec, NetworkSpec, NodeDice, Scenario, Ties};
 
 /// With fewer nodes, one fault is a majority.
 pub(super) const FEW_NODES: u32 = 3;
@@ -49,7 +49,7 @@ impl Target<'_> {
             constant(Duration::from_nanos(nanos - nanos % 10_u64.pow(nanos.ilog10())))
         };
         let NetworkSpec { ordered, hints, bandwidth, uplink, downlink, sharing, .. } = it.network;
-        let latency = fixed(&it.network.latency).or_else(|| constant(Duration::from_millis(1)));
+        let latency = fixed(&it.network.latency).or_else(|| constant(NetworkSpec::LATENCY));
         it.network = NetworkSpec {
             latency,
             ordered,
@@ -67,8 +67,12 @@ impl Target<'_> {
     }
 
     /// Other sizes, latencies and parameters. Only safety must hold with any of them, so conditions are not judged.
+    /// Servers get small changes, and have too few runs to lose half of them. So they must still recover within `run.heal`.
     pub(super) fn varied(&self, case: &Case, dice: &mut Dice<'_>) -> Option<Case> {
-        let checks: Vec<_> = case.scenario.check.iter().filter(|it| it.check.is_some()).cloned().collect();
+        let is_kept = |it: &&Check| {
+            it.check.is_some() || case.has_servers() && it.eventually.is_some() && it.within.is_none()
+        };
+        let checks: Vec<_> = case.scenario.check.iter().filter(is_kept).cloned().collect();
         if !case.scenario.hunt.params || (checks.is_empty() && !case.scenario.check.is_empty()) {
             return None;
         }
@@ -132,13 +136,12 @@ impl Target<'_> {
             }
             Some(other) => other.to_string(),
         };
+        // A hunt leaves the latencies of a map as they are, so the default is that of a network without one.
+        let latency =
+            |of: &Scenario| delay(&of.network.latency.clone().or_else(|| constant(NetworkSpec::LATENCY)));
         let told = |setting: &Invented| match setting {
             Invented::Nodes => format!("cluster.nodes from {} to {}", file.cluster.nodes, own.cluster.nodes),
-            Invented::Latency => format!(
-                "network.latency from {} to {}",
-                delay(&file.network.latency),
-                delay(&own.network.latency)
-            ),
+            Invented::Latency => format!("network.latency from {} to {}", latency(file), latency(own)),
             Invented::Sync => {
                 format!("disk.sync from {} to {}", delay(&file.disk.sync), delay(&own.disk.sync))
             }
@@ -149,7 +152,7 @@ impl Target<'_> {
         };
         // A draw may have hit the file's own value.
         let differs = |setting: &&Invented| match setting {
-            Invented::Latency => delay(&file.network.latency) != delay(&own.network.latency),
+            Invented::Latency => latency(file) != latency(own),
             Invented::Sync => delay(&file.disk.sync) != delay(&own.disk.sync),
             _ => true,
         };

@@ -6,7 +6,7 @@ use seedbed_contract::{Check, Duration};
 
 use super::Plan;
 use super::declarations::Declarations;
-use crate::scenario::{self, Additions, Rule, Scenario, Unchecked};
+use crate::scenario::{self, Additions, Expect, Rule, Scenario, Unchecked};
 
 /// Where a rule of a plan comes from.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -22,6 +22,19 @@ pub(crate) enum Origin {
 /// The checks of a scenario that are meant for its protocol, with their indices. Each is one rule.
 pub(crate) fn written(scenario: &Scenario) -> impl Iterator<Item = (usize, &scenario::Check)> {
     scenario.check.iter().enumerate().filter(|(_, check)| check.is_for(&scenario.protocol))
+}
+
+/// The conditions that must become true at the point with these labels, and of which no check says that they must stay so, or are
+/// expected to fail.
+pub(crate) fn final_conditions(scenario: &Scenario, labels: &[(String, String)]) -> Vec<String> {
+    let checks = || written(scenario).map(|(_, check)| check).filter(|check| check.is_at(labels));
+    let is_settled = |name: &&Spanned<String>| {
+        let mut own =
+            checks().filter(|check| check.eventually.as_ref().is_some_and(|it| it.value == name.value));
+        own.any(|check| check.stays() || check.expect == Expect::Violated)
+    };
+    let named = checks().filter_map(|check| check.eventually.as_ref());
+    named.filter(|name| !is_settled(name)).map(|name| name.value.clone()).collect()
 }
 
 impl Plan {

@@ -22,6 +22,10 @@ pub struct Additions {
     pub unchecked: Vec<String>,
     /// The maximum number of nodes that a hunt crashes, if the scenario names the fault model crash-stop.
     pub crash_stop: Option<u32>,
+    /// The maximum number of different servers that a hunt crashes in a run.
+    pub(crate) crash_at_most: Option<u32>,
+    /// The conditions that give a warning if they are false at the end of a run in which `eventually` holds.
+    pub(crate) final_conditions: Vec<String>,
     /// The custom policies of `[policy]`. The built-in ones have become parameters.
     pub(crate) policy: Option<StoredValue>,
     /// The condition that ends the time before healing.
@@ -39,6 +43,7 @@ pub struct ScenarioFile {
     pub(crate) strict: bool,
     pub(crate) unchecked: Vec<Unchecked>,
     pub(crate) crash_stop: Option<u32>,
+    pub(crate) crash_at_most: Option<u32>,
     pub(crate) policy: PolicySpec,
     pub(crate) comparison: Vec<ComparisonSpec>,
     pub(crate) end_when: Option<Spanned<String>>,
@@ -95,6 +100,8 @@ settings! {
         hunt: HuntSpec, flat;
         /// Names the fault model crash-stop: at most this many nodes crash, and none restarts.
         crash_stop: Option<u32> = None, in 0..=NODES_MAX;
+        /// With the protocol `servers`: at most this many different servers crash in a run. They restart, and may crash again.
+        crash_at_most: Option<u32> = None, in 0..=NODES_MAX;
     }
 }
 
@@ -175,22 +182,43 @@ impl Setting for ScenarioFile {
         let RootKeys { mut scenario, strict, unchecked, policy, comparison } = root?;
         scenario.check = grown.check.into_iter().map(CheckKeys::into_check).collect();
         let crash_stop = grown.hunt.as_ref().and_then(|keys| keys.crash_stop);
+        let crash_at_most = grown.hunt.as_ref().and_then(|keys| keys.crash_at_most);
         scenario.hunt = grown.hunt.map(|keys| keys.hunt).unwrap_or_default();
         let end_when = grown.run.as_ref().and_then(|keys| keys.end_when.clone());
         let step_limit = grown.run.as_ref().and_then(|keys| keys.step_limit);
         scenario.run = grown.run.map(|keys| keys.run).unwrap_or_default();
-        Some(Self { scenario, strict, unchecked, crash_stop, policy, comparison, end_when, step_limit })
+        Some(Self {
+            scenario,
+            strict,
+            unchecked,
+            crash_stop,
+            crash_at_most,
+            policy,
+            comparison,
+            end_when,
+            step_limit,
+        })
     }
 
     fn write(&self) -> Option<Value> {
-        let Self { scenario, strict, unchecked, crash_stop, policy, comparison, end_when, step_limit } =
-            self.clone();
+        let Self {
+            scenario,
+            strict,
+            unchecked,
+            crash_stop,
+            crash_at_most,
+            policy,
+            comparison,
+            end_when,
+            step_limit,
+        } = self.clone();
         let Value::Table(mut root) = RootKeys { scenario, strict, unchecked, policy, comparison }.write()?
         else {
             return None;
         };
         let end_when = end_when.map(|condition| condition.value);
-        Additions { crash_stop, end_when, step_limit, ..Additions::default() }.write_into(&mut root);
+        Additions { crash_stop, crash_at_most, end_when, step_limit, ..Additions::default() }
+            .write_into(&mut root);
         Some(Value::Table(root))
     }
 }
@@ -234,6 +262,9 @@ impl Additions {
         }
         if let Some(crashes) = self.crash_stop {
             put_below(root, "hunt", "crash_stop", Value::Integer(crashes.into()));
+        }
+        if let Some(servers) = self.crash_at_most {
+            put_below(root, "hunt", "crash_at_most", Value::Integer(servers.into()));
         }
         if let Some(condition) = &self.end_when {
             put_below(root, "run", "end_when", Value::Text(condition.clone()));

@@ -109,6 +109,9 @@ impl Default for NetworkSpec {
 }
 
 impl NetworkSpec {
+    /// The latency of a network that has neither `latency` nor `map`.
+    pub(crate) const LATENCY: Duration = Duration::from_millis(1);
+
     /// The bandwidth of each node, if it is limited.
     #[must_use]
     pub fn access(&self) -> Option<Access> {
@@ -131,7 +134,7 @@ impl NetworkSpec {
         let latency = match &self.latency {
             Some(latency) => built(latency)?,
             None if self.map.is_some() => built(&DistributionSpec::constant(Duration::ZERO).into())?,
-            None => built(&DistributionSpec::constant(Duration::from_millis(1)).into())?,
+            None => built(&DistributionSpec::constant(Self::LATENCY).into())?,
         };
         let reorder = match &self.reorder {
             None => None,

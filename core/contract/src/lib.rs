@@ -31,6 +31,7 @@ pub mod frame;
 mod gantt;
 mod input;
 mod json;
+mod leadership;
 mod machine;
 mod observe;
 mod occasion;
@@ -105,6 +106,8 @@ pub use seedbed_settings::{
 /// For the other crates of this workspace only.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::leadership::terms::Terms;
+    pub use crate::leadership::{Leader, Leadership, has_degraded_link, is_linked};
     pub use crate::policy::end::end_hooks;
     pub use crate::popularity::Popularity;
     pub use crate::progress::{MIN_PEER_RATE, time_at_min_rate};

@@ -3,12 +3,11 @@
 //! Each node reports its new leader. If the probe looked at all nodes each time, an election would take quadratic time. So a census
 //! looks only at the nodes that may have changed.
 
+use seedbed_contract::__private::{Leader, is_linked};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{NodeId, View};
 
 use super::Elector;
-use super::probe::is_linked;
-use super::trial::Leader;
 
 /// In a smaller cluster, a look at all nodes is faster.
 pub(super) const NODES_MIN: usize = 64;

@@ -18,12 +18,9 @@ mod probe;
 pub mod raft;
 mod raw;
 pub mod ring;
-mod stretches;
 pub mod swim;
-mod terms;
 #[cfg(test)]
 pub(crate) mod testing;
-mod trial;
 mod voters;
 
 use seedbed_contract::choice;
@@ -31,8 +28,7 @@ use seedbed_contract::settings;
 use seedbed_contract::{Answer, Duration, Metric, NodeId, Protocol, Time, UnusedKey};
 use serde::{Deserialize, Serialize};
 
-pub use probe::{CONDITIONS, ElectionProbe, METRICS, PROMISES, TERM_PROMISES};
-pub use terms::TERM_METRICS;
+pub use probe::{CONDITIONS, ElectionProbe, METRICS, PROMISES, TERM_METRICS, TERM_PROMISES};
 pub use voters::Voters;
 
 /// For the other crates of this workspace only.

@@ -3,23 +3,19 @@
 //!
 //! A leader *reaches* a node that follows it in the same term, if messages pass between them both ways: neither is paused, and
 //! no link is cut or loses everything. Partial loss and slow links do not count. The *effective leader* is a live leader that
-//! reaches a majority of all nodes, itself included. Any time without one counts as unavailable, from the start of the run on.
-//! Such an interval is a *failover* if a crash, a pause or a link failure begins it. Time in which two nodes believe that they
-//! lead counts as split-brain, whatever their terms.
+//! reaches a majority of all nodes, itself included. `Leadership` turns its changes into metrics.
 
 use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 
+use seedbed_contract::__private::{Leadership, Terms, has_degraded_link, is_linked};
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    ActiveFault, Check, Duration, FaultKind, Findings, Metric, NodeId, Observation, Probe, RunEvent,
-    Stopwatch, Time, View, all_follow_one_liar, unknown_condition,
+    ActiveFault, Check, Duration, FaultKind, Findings, Metric, NodeId, Observation, Probe, RunEvent, Time,
+    View, all_follow_one_liar, unknown_condition,
 };
 
 use super::census::{self, Census, Claimant};
-use super::stretches::Stretches;
-use super::terms::{TERM_METRICS, Terms};
-use super::trial::{Leader, Trial};
 use super::{Class, Command, Elector, Notice};
 
 const fn check(name: &'static str, about: &'static str) -> Check {
@@ -28,57 +24,24 @@ const fn check(name: &'static str, about: &'static str) -> Check {
 
 /// The metrics of every election, apart from the counts of its messages by kind.
 pub const METRICS: &[Metric] = &[
-    Metric::samples(
-        "unavailable_ms",
-        "ms",
-        "each interval without a leader that reaches a majority, the one before the first leader included; partial loss \
-         and slow links do not count",
-    ),
-    Metric::total(
-        "unavailable_total_ms",
-        "ms",
-        "total time without a leader that reaches a majority, the time before the first leader included; partial loss \
-         and slow links do not count",
-    ),
-    Metric::samples(
-        "failover_ms",
-        "ms",
-        "each interval without a leader that reaches a majority, if a crash, a pause, a cut or total loss began it",
-    ),
-    Metric::samples(
-        "election_ms",
-        "ms",
-        "from the crash of a leader until the next node becomes leader, unless another leader takes its place",
-    ),
+    Leadership::UNAVAILABLE,
+    Leadership::UNAVAILABLE_TOTAL,
+    Leadership::FAILOVER,
+    Leadership::ELECTION,
     Metric::number("first_leader_ms", "ms", "time until the first leader reaches a majority"),
-    Metric::samples(
-        "split_brain_ms",
-        "ms",
-        "each interval in which two or more nodes believe that they lead",
-    ),
-    Metric::total(
-        "split_brain_total_ms",
-        "ms",
-        "total time in which two or more nodes believe that they lead",
-    ),
+    Leadership::SPLIT_BRAIN,
+    Leadership::SPLIT_BRAIN_TOTAL,
     Metric::total("elections", "", "campaigns that nodes started"),
     Metric::total("leader_changes", "", "how often a node became leader, not counting the first time"),
     Metric::total("messages", "", "election messages sent, including answers"),
     Metric::total("heartbeats", "", "heartbeats, pings and answers to pings sent"),
     Metric::series("leaders", "", "nodes that believe that they lead"),
-    Metric::word(
-        "outcome",
-        "what follows the first link failure, until healing: stable (the leader stays), live (a leader \
-         settles in the first half of that time), stuck (no leader reaches a majority in the second half) or \
-         unstable (the leader changes in the second half)",
-    ),
-    Metric::number(
-        "settled_ms",
-        "ms",
-        "from the first link failure to the last change of the leader that reaches a majority; censored if \
-         the outcome is stuck or unstable",
-    ),
+    Leadership::OUTCOME,
+    Leadership::SETTLED,
 ];
+
+/// The additional metrics of an election that [counts its terms](crate::Elector::COUNTS_TERMS).
+pub const TERM_METRICS: &[Metric] = Terms::METRICS;
 
 /// The checks of every election.
 pub const PROMISES: &[Check] = &[check(
@@ -123,11 +86,6 @@ const fn is_crash_or_cut(fault: &ActiveFault) -> bool {
     matches!(fault, ActiveFault::Down(_) | ActiveFault::Links { kind: FaultKind::Cut, .. })
 }
 
-/// A fault of links may strike none, such as one of the leader's links while no node leads.
-fn strikes_link(fault: &ActiveFault) -> bool {
-    matches!(fault, ActiveFault::Links { from, to, .. } if from.iter().any(|one| to.iter().any(|other| one != other)))
-}
-
 /// Measures and checks an election.
 #[derive(Clone, Debug)]
 pub struct ElectionProbe<P> {
@@ -150,19 +108,12 @@ pub struct ElectionProbe<P> {
     sees_pauses: bool,
     /// Whether followers have left an effective leader that had a slow or lossy link.
     has_lost_degraded_leader: bool,
-    /// Runs since a leader crashed, while no other one is effective.
-    election: Stopwatch<()>,
     leader_of: OrderedMap<u64, NodeId>,
     vote_of: OrderedMap<(NodeId, u64), NodeId>,
     terms: Terms,
     nodes: Vec<NodeRecord>,
-    effective: Option<Leader>,
-    first_leader: Option<Time>,
-    unavailable: Stretches,
-    failover: Stretches,
-    split_brain: Stretches,
+    leadership: Leadership,
     leaders: u32,
-    trial: Option<Trial>,
     /// Only in a large cluster whose engine reports each step. A change of links discards it.
     census: Option<Box<Census>>,
     protocol: PhantomData<fn() -> P>,
@@ -202,18 +153,12 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             repeated_terms: 0,
             sees_pauses: false,
             has_lost_degraded_leader: false,
-            election: Stopwatch::new("election_ms"),
             leader_of: OrderedMap::new(),
             vote_of: OrderedMap::new(),
             terms: Terms::default(),
             nodes: vec![unseen; nodes as usize],
-            effective: None,
-            first_leader: None,
-            unavailable: Stretches::new("unavailable_ms"),
-            failover: Stretches::new("failover_ms"),
-            split_brain: Stretches::new("split_brain_ms"),
+            leadership: Leadership::default(),
             leaders: 0,
-            trial: None,
             census: None,
             protocol: PhantomData,
         }
@@ -231,9 +176,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
         if matches!(what, Observation::Links | Observation::Healed) {
             self.census = None;
         }
-        if self.first_leader.is_none() {
-            self.unavailable.mark(true, Time::ZERO, findings);
-        }
+        self.leadership.begin(findings);
         if matches!(what, Observation::Up { .. } | Observation::Down { .. } | Observation::Links) {
             (self.successors, self.unexplained) = (0, 0);
         }
@@ -246,10 +189,10 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
                 if self.unexplained > 0 && !view.faults().iter().all(is_crash_or_cut) {
                     self.unexplained = 0;
                 }
-                let before = self.effective;
+                let before = self.leadership.effective();
                 self.look(node, view, findings);
                 if let Some((leader, _)) = before
-                    && self.effective != before
+                    && self.leadership.effective() != before
                     && !self.has_lost_degraded_leader
                 {
                     self.has_lost_degraded_leader = has_degraded_link(leader, view);
@@ -269,22 +212,19 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
                 }
                 let led = self.nodes.get(node.0 as usize).is_some_and(|watched| watched.state == LEADER);
                 if led {
-                    self.election.begin((), view.now(), findings);
+                    self.leadership.note_crash_of_leader(view.now(), findings);
                 }
                 self.look(node, view, findings);
-                self.note_failure(view.now(), findings);
+                self.leadership.note_failure(view.now(), findings);
             }
             Observation::Command { node, command: Command::Campaign, .. } => self.told(node),
             Observation::Links => {
-                let (cut, before) = (view.now(), self.effective);
-                if self.trial.is_none() && view.faults().iter().any(strikes_link) {
-                    self.trial = Some(Trial { cut, before, changes: Vec::new(), is_over: false });
-                }
+                self.leadership.note_links(view);
                 self.find_leader(view, findings);
-                self.note_failure(cut, findings);
+                self.leadership.note_failure(view.now(), findings);
             }
             Observation::Healed => {
-                self.judge(view.now(), findings);
+                self.leadership.report_outcome(view.now(), findings);
                 // Healing opens the links without an event of its own.
                 self.find_leader(view, findings);
             }
@@ -324,8 +264,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
         let warning = if !self.sees_pauses {
             "the time without a leader was not measured: the probe around `ElectionProbe` must pass on `on_event`"
         } else if self.has_lost_degraded_leader {
-            "a leader with slow or partly lossy links was deposed: `unavailable_ms` and `failover_ms` do not count \
-             the time until its followers gave it up"
+            Leadership::DEGRADED_WARNING
         } else {
             return Vec::new();
         };
@@ -335,7 +274,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
     fn holds(&self, condition: &str, view: &dyn View<P>) -> bool {
         match condition {
             "one-leader" => has_one_leader(view),
-            "majority-led" => self.effective.is_some(),
+            "majority-led" => self.leadership.effective().is_some(),
             "settles" => self.successors <= SUCCESSORS_MAX,
             "steady" => self.unexplained <= SUCCESSORS_MAX,
             other => unknown_condition(other),
@@ -372,7 +311,7 @@ impl<P: Elector> ElectionProbe<P> {
     /// The effective leader and its term: a live leader that reaches a majority.
     #[must_use]
     pub fn effective_leader(&self) -> Option<(NodeId, u64)> {
-        self.effective
+        self.leadership.effective()
     }
 
     /// How often a check could have failed, and what was missing if it never could.
@@ -396,14 +335,7 @@ impl<P: Elector> ElectionProbe<P> {
         }
         self.find_leader(view, findings);
         if view.is_frozen(node) {
-            self.note_failure(view.now(), findings);
-        }
-    }
-
-    /// A node or a link has failed. If that has cost the effective leader, a failover begins.
-    fn note_failure(&mut self, now: Time, findings: &mut Findings) {
-        if self.first_leader.is_some() && self.unavailable.began() == Some(now) {
-            self.failover.mark(true, now, findings);
+            self.leadership.note_failure(view.now(), findings);
         }
     }
 
@@ -468,7 +400,7 @@ impl<P: Elector> ElectionProbe<P> {
                 self.successors += 1;
                 self.unexplained += 1;
                 self.terms.note_victory(term);
-                self.election.end(&(), view.now(), findings);
+                self.leadership.note_victory(view.now(), findings);
                 if term > 0
                     && let Some(first) = self.leader_of.insert(term, node)
                 {
@@ -523,7 +455,7 @@ impl<P: Elector> ElectionProbe<P> {
             (watched.state, watched.since) = (state, view.now());
             // A node may campaign and win in one step. It then leads at its first notice, and must not pass for an earlier leader.
             if state == LEADER {
-                self.election.end(&(), view.now(), findings);
+                self.leadership.note_victory(view.now(), findings);
             }
         }
         self.find_leader(view, findings);
@@ -539,55 +471,17 @@ impl<P: Elector> ElectionProbe<P> {
             self.leaders = leaders;
             findings.series("leaders", now, f64::from(leaders));
         }
-        self.split_brain.mark(leaders > 1, now, findings);
         let effective = effective.map(|(term, node)| (node, term));
-        if effective.is_some() {
-            self.first_leader.get_or_insert(now);
-            self.failover.mark(false, now, findings);
-            // After a split brain, the other leader continues, and nobody waits for an election.
-            self.election.cancel(&(), findings);
-        } else {
-            self.failover.continue_last(now, findings);
-        }
-        self.unavailable.mark(effective.is_none(), now, findings);
-        if effective != self.effective {
-            self.effective = effective;
-            if let Some(trial) = self.trial.as_mut().filter(|trial| !trial.is_over) {
-                trial.change(now, effective);
-            }
-        }
-    }
-
-    /// Reports how the first link failure ended. Does so once, at healing or at the end of the run.
-    fn judge(&mut self, now: Time, findings: &mut Findings) {
-        if let Some(trial) = self.trial.as_mut().filter(|trial| !trial.is_over) {
-            trial.end(now);
-            findings.word("outcome", trial.outcome(now));
-            let last = trial.changes.last().map_or(trial.cut, |&(at, _)| at);
-            match trial.leader() {
-                Some(_) if trial.is_settled(now) => {
-                    findings.number("settled_ms", last.since(trial.cut).as_millis_f64())
-                }
-                Some(_) => findings.unfinished("settled_ms", last.since(trial.cut).as_millis_f64()),
-                // The change to the next leader is still to come.
-                None => findings.unfinished("settled_ms", now.since(trial.cut).as_millis_f64()),
-            }
-        }
+        self.leadership.update(claimants.len(), effective, now, findings);
     }
 
     fn finish(&mut self, view: &dyn View<P>, findings: &mut Findings) {
         let now = view.now();
-        self.judge(now, findings);
         for (node, watched) in (0..).map(NodeId).zip(&self.nodes) {
             findings.span(node, watched.state, watched.since, now);
         }
-        self.unavailable.cut_off(now, findings);
-        self.failover.cut_off(now, findings);
-        self.election.give_up_all(now, findings);
-        self.split_brain.cut_off(now, findings);
-        findings.number("unavailable_total_ms", self.unavailable.total_ms);
-        findings.number("split_brain_total_ms", self.split_brain.total_ms);
-        match self.first_leader {
+        self.leadership.finish(now, findings);
+        match self.leadership.first_leader() {
             Some(first) => findings.number("first_leader_ms", first.since(Time::ZERO).as_millis_f64()),
             None => findings.unfinished("first_leader_ms", now.since(Time::ZERO).as_millis_f64()),
         }
@@ -620,18 +514,6 @@ fn declares_term_metrics(findings: &Findings) -> bool {
     declared.is_none_or(|declared| TERM_METRICS.iter().all(|metric| declared.metrics.contains(metric)))
 }
 
-/// Whether the node has a link that is slow or lossy, but still delivers.
-fn has_degraded_link<P: Elector>(node: NodeId, view: &dyn View<P>) -> bool {
-    let reaches_any =
-        |others: &[NodeId]| others.iter().any(|other| *other != node && is_linked(view, node, *other));
-    view.faults().iter().any(|fault| match fault {
-        ActiveFault::Links { kind: FaultKind::Lossy | FaultKind::Slow, from, to } => {
-            from.contains(&node) && reaches_any(to) || to.contains(&node) && reaches_any(from)
-        }
-        _ => false,
-    })
-}
-
 fn live<P: Elector>(view: &dyn View<P>) -> impl Iterator<Item = (NodeId, &P)> {
     (0..view.nodes()).map(NodeId).filter_map(|node| view.state(node).map(|state| (node, state)))
 }
@@ -653,11 +535,6 @@ fn is_led_well<P: Elector>(view: &dyn View<P>, leader: (NodeId, &P), other: (Nod
 
 fn follows<P: Elector>((leader, leading): (NodeId, &P), (_, following): (NodeId, &P)) -> bool {
     following.leader() == Some(leader) && following.term() == leading.term()
-}
-
-/// Whether two nodes can exchange messages. A paused node does not even reach itself.
-pub(super) fn is_linked<P: Elector>(view: &dyn View<P>, one: NodeId, other: NodeId) -> bool {
-    if one == other { !view.is_frozen(one) } else { view.delivers(one, other) && view.delivers(other, one) }
 }
 
 fn has_one_leader<P: Elector>(view: &dyn View<P>) -> bool {

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use seedbed_contract::distribution::Files;
+use seedbed_contract::raw::RawWriter;
 use seedbed_contract::settings::{Node, Problems, Shape, Value};
 use seedbed_contract::{Check, Dice, Metric, NodeId, SystemInput, SystemOutput, Time, Turn};
 use seedbed_runner::run::Nature;
 use seedbed_runner::scenario::{ClassSpec, Scenario};
 
-use super::{Instance, Onlooker};
+use super::{Instance, Onlooker, Opaque};
 use crate::library::{Command, Description};
 
 /// A kind of opaque node. The methods with a default are for guests.
@@ -140,6 +141,12 @@ pub trait Configured: Send + Sync {
 
     /// Makes the probe of a run.
     fn onlooker(&self, nodes: u32) -> Option<Box<dyn Onlooker>> {
+        let _ = nodes;
+        None
+    }
+
+    /// See [`Subject::raw_writer`](seedbed_contract::Subject::raw_writer).
+    fn raw_writer(&self, nodes: u32) -> Option<Box<dyn RawWriter<Opaque>>> {
         let _ = nodes;
         None
     }

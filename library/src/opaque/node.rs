@@ -5,6 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use seedbed_contract::history::Operation;
+use seedbed_contract::raw::RawWriter;
 use seedbed_contract::ready::{Claim, fingerprint};
 use seedbed_contract::{
     Answer, Context, Dice, Duration, Input, InputOf, NodeId, Protocol, Store, Subject, SystemInput,
@@ -308,6 +309,10 @@ impl Subject for Opaque {
 
     fn config_for_copies(config: &Config) -> Option<Config> {
         Some(Config { keeps_inputs: true, ..config.clone() })
+    }
+
+    fn raw_writer(config: &Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {
+        config.program.configured.raw_writer(nodes)
     }
 
     fn claim(notice: &Notice) -> Option<Claim> {

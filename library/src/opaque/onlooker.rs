@@ -18,6 +18,10 @@ pub const READY_CHECKS: [Check; 5] = [ONE_LEADER_PER_TERM, SAME_ENTRIES, AGREEME
 pub trait Onlooker: Send {
     /// Handles one event.
     fn observe(&mut self, what: &Observation<'_, Opaque>, view: &dyn View<Opaque>, findings: &mut Findings);
+    /// Handles steps and pauses.
+    fn on_event(&mut self, event: RunEvent<'_, Opaque>, view: &dyn View<Opaque>, findings: &mut Findings) {
+        let _ = (event, view, findings);
+    }
     /// Whether a condition holds at this moment.
     fn holds(&self, condition: &str, view: &dyn View<Opaque>) -> bool;
     /// Why this run could not judge a check.
@@ -130,7 +134,10 @@ impl Probe<Opaque> for OpaqueProbe {
     }
 
     #[inline]
-    fn on_event(&mut self, event: RunEvent<'_, Opaque>, view: &dyn View<Opaque>, _: &mut Findings) {
+    fn on_event(&mut self, event: RunEvent<'_, Opaque>, view: &dyn View<Opaque>, findings: &mut Findings) {
+        if let Some(onlooker) = &mut self.onlooker {
+            onlooker.on_event(event, view, findings);
+        }
         match event {
             RunEvent::Began { .. } => self.sees_steps = true,
             RunEvent::Stepped { node } if !self.cases.is_empty() => {

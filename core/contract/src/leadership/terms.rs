@@ -4,29 +4,14 @@
 //! term has begun after it and no node is a candidate in it any more. A *split vote* is a finished term with several candidates and
 //! no leader. Terms are judged at the end of the run, because a node that is cut off runs ahead through terms that the others win later.
 
-use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::{Findings, Metric, NodeId, Time};
-
-/// The additional metrics of an election that [counts its terms](crate::Elector::COUNTS_TERMS).
-pub const TERM_METRICS: &[Metric] = &[
-    Metric::total("terms", "", "terms in which a node campaigned; a poll of pre-vote begins none"),
-    Metric::number(
-        "terms_per_election",
-        "",
-        "finished terms for each term that has a leader; censored if none of them has one",
-    ),
-    Metric::number(
-        "split_vote_rate",
-        "",
-        "share of the finished terms that had several candidates and no leader; empty if no term has finished",
-    ),
-];
+use crate::ordered::OrderedMap;
+use crate::{Findings, Metric, NodeId, Time};
 
 /// The terms of a run.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Terms {
+pub struct Terms {
     /// Terms that began before this time are left out.
-    pub(super) measured_from: Time,
+    pub measured_from: Time,
     /// In the order of their beginning.
     all: Vec<Term>,
     /// The index in `all` of the latest term with each number. A number returns if nodes lose their disks.
@@ -47,7 +32,23 @@ struct Term {
 }
 
 impl Terms {
-    pub(super) fn note_campaign(&mut self, candidate: NodeId, number: u64, now: Time) {
+    /// What it measures.
+    pub const METRICS: &[Metric] = &[
+        Metric::total("terms", "", "terms in which a node campaigned; a poll of pre-vote begins none"),
+        Metric::number(
+            "terms_per_election",
+            "",
+            "finished terms for each term that has a leader; censored if none of them has one",
+        ),
+        Metric::number(
+            "split_vote_rate",
+            "",
+            "share of the finished terms that had several candidates and no leader; empty if no term has finished",
+        ),
+    ];
+
+    /// A node has become a candidate in the term with this number.
+    pub fn note_campaign(&mut self, candidate: NodeId, number: u64, now: Time) {
         // A node that has lost its disk counts from an earlier number again. It does not take part in the old terms of those numbers.
         let forgotten = self.forgotten.get(&candidate).copied().unwrap_or(0);
         match self.latest.get(&number) {
@@ -70,19 +71,21 @@ impl Terms {
         }
     }
 
-    pub(super) fn note_victory(&mut self, number: u64) {
+    /// A node has become leader in the term with this number.
+    pub fn note_victory(&mut self, number: u64) {
         if let Some(&index) = self.latest.get(&number) {
             self.all[index].has_leader = true;
             self.last_won = self.last_won.max(index);
         }
     }
 
-    pub(super) fn note_lost_disk(&mut self, node: NodeId) {
+    /// A node has started with an empty disk, or with an old copy.
+    pub fn note_lost_disk(&mut self, node: NodeId) {
         self.forgotten.insert(node, self.all.len());
     }
 
     /// Sets the metrics. `contested` has the terms of the nodes that are candidates at the end of the run.
-    pub(super) fn report(&self, contested: &[u64], findings: &mut Findings) {
+    pub fn report(&self, contested: &[u64], findings: &mut Findings) {
         let (mut begun, mut finished, mut won, mut split) = (0_u32, 0_u32, 0_u32, 0_u32);
         for (index, term) in self.all.iter().enumerate() {
             if term.began < self.measured_from {

@@ -1,9 +1,7 @@
 //! How an election ends after the first link failure.
 
-use seedbed_contract::{NodeId, Time};
-
-/// A leader and its term.
-pub(super) type Leader = (NodeId, u64);
+use super::Leader;
+use crate::Time;
 
 /// The effective leaders since the first link failure.
 #[derive(Clone, Debug)]
@@ -56,6 +54,7 @@ impl Trial {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::NodeId;
 
     fn outcome(before: Option<Leader>, changes: &[(u64, Option<Leader>)]) -> &'static str {
         let changes = changes.iter().map(|&(at, leader)| (Time(at), leader)).collect();

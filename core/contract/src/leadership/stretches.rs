@@ -3,7 +3,7 @@
 //! Many things happen in one instant: a partition cuts one direction after the other, and a node that resumes finds its timers
 //! overdue. A state that lasts no time neither makes an interval nor splits one.
 
-use seedbed_contract::{Findings, Stopwatch, Time};
+use crate::{Findings, Stopwatch, Time};
 
 #[derive(Clone, Debug)]
 pub(super) struct Stretches {

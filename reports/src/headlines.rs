@@ -2,6 +2,7 @@
 
 use crate::data::Data;
 use crate::formula::{Formula, Relation, Unit};
+use crate::main_metrics::main_metrics;
 use crate::rows::{Column, Role, Run, Statistic, Value};
 use crate::scale::{Scale, shown_unit, split_unit};
 use crate::summary::Summary;
@@ -89,6 +90,8 @@ fn chosen<'e>(data: &Data<'e>, medium: Medium) -> Vec<&'e Column> {
     add(&mut all, words.filter_map(|word| column_for(data, word)));
     let along = experiment.charts.iter().map(|chart| chart.x.as_str());
     add(&mut all, shown.into_iter().chain(along).flat_map(|text| metrics_in(data, text)));
+    let main = main_metrics(data).into_iter().flatten();
+    add(&mut all, main.filter(|column| content(data, column) != Content::Nothing));
     // If a scenario has no sweep and asks for nothing, a figure that no seed changes may be its very result.
     if all.is_empty() && data.points().len() == 1 {
         add(&mut all, others(data).filter(|column| content(data, column) != Content::Nothing));

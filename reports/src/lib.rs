@@ -22,6 +22,7 @@ mod grid;
 mod headlines;
 mod html;
 mod latex;
+mod main_metrics;
 mod markdown;
 mod markup;
 mod opening;
@@ -58,6 +59,8 @@ pub use verdicts::{CheckRole, CheckVerdict, RunResult, RunVerdict, RunWarning, V
 /// Plumbing between Seedbed's crates, which may change in any release.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::chart::PACKETS;
+    pub use crate::main_metrics::main_metrics_row;
     pub use crate::requests::{REQUEST_METRICS, RequestResult, RequestTables, TimedRequest, shows_requests};
     pub use crate::scale::{shown_unit, split_unit};
     pub use crate::verdicts::{requests_of, requests_of_mut};

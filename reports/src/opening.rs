@@ -6,6 +6,7 @@
 use crate::broken::{self, CheckResult};
 use crate::chart::{Figure, Finding, finding, grouped, spoken};
 use crate::data::Data;
+use crate::main_metrics::main_metrics;
 use crate::rows::{About, Chart, ChartKind, Column, Run, Section, Verdict};
 use crate::scale::split_unit;
 use crate::{Experiment, Quantity, Relation, Result, Verdicts, answer};
@@ -17,6 +18,15 @@ pub(crate) const OVERVIEW: &str = "overview";
 const LINE_LEVELS_MIN: usize = 3;
 /// Fewer values than this make no distribution.
 const DISTRIBUTION_VALUES_MIN: usize = 5;
+
+/// What a report without a sweep asks of these [main metrics](main_metrics).
+const QUESTIONS: [(&str, &str); 5] = [
+    ("latency_ms", "How long do requests take?"),
+    ("script_ms", "How long do the scripts take?"),
+    ("failover_ms", "How long does a failover take?"),
+    ("first_leader_ms", "How long does it take until the first node leads?"),
+    ("server_writes", "How often do the servers write to each other?"),
+];
 
 /// The first lines of a report.
 pub(crate) struct Opening {
@@ -50,7 +60,7 @@ impl Opening {
         let mut question = head("question");
         if answer.is_empty() || question.is_none() {
             let found = experiment.charts.iter().find_map(|chart| finding(chart, data));
-            let found = found.or_else(|| finding(&overview(data)?, data));
+            let found = found.or_else(|| finding_of_overview(data));
             if let Some(Finding { question: asked, sentences, notes }) = found {
                 question.get_or_insert(asked);
                 if answer.is_empty() {
@@ -82,15 +92,43 @@ impl Opening {
     }
 }
 
+fn finding_of_overview(data: &Data<'_>) -> Option<Finding> {
+    let chart = overview(data)?;
+    let mut found = finding(&chart, data)?;
+    let is_plain = chart.x.is_empty() && main_metrics(data).is_some();
+    if let Some((_, question)) = QUESTIONS.iter().find(|(metric, _)| is_plain && *metric == chart.y) {
+        found.question = (*question).into();
+    }
+    Some(found)
+}
+
+/// The charts of the scenario, or else the overview. Beside main metrics, a timeline alone is not enough: it shows only one run.
+pub(crate) fn charts(data: &Data<'_>) -> Vec<Chart> {
+    let own = &data.experiment.charts;
+    let is_timeline = |chart: &Chart| chart.kind == ChartKind::Timeline && chart.name != OVERVIEW;
+    let added = if own.is_empty() {
+        overview(data)
+    } else if own.iter().all(is_timeline) && main_metrics(data).is_some() {
+        let all: Vec<&Run> = data.experiment.runs.iter().collect();
+        overview(data).filter(|chart| data.pool(&chart.y, &all).len() > 1)
+    } else {
+        None
+    };
+    added.into_iter().chain(own.iter().cloned()).collect()
+}
+
 /// A chart of the first metric that varies, over the first three axes of the sweep. Those that the scenario names come first.
-pub(crate) fn overview(data: &Data<'_>) -> Option<Chart> {
+fn overview(data: &Data<'_>) -> Option<Chart> {
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
     let experiment = data.experiment;
     let charted = experiment.charts.iter().map(|chart| split_unit(&chart.y).0);
     let compared = data.compared.iter().map(|metric| metric.name.as_str());
     let tabled = experiment.tables.iter().map(|table| split_unit(&table.cell).0);
     let bounded = experiment.checks.iter().filter_map(|check| Some(Relation::split(&check.name)?.left));
-    let declared = experiment.columns.iter().map(|column| column.name.as_str());
+    let main = main_metrics(data);
+    let has_main = main.is_some();
+    let declared = main.unwrap_or_else(|| experiment.columns.iter().collect());
+    let declared = declared.into_iter().map(|column| column.name.as_str());
     let mut metrics: Vec<&Column> = charted
         .chain(compared)
         .chain(tabled)
@@ -98,12 +136,18 @@ pub(crate) fn overview(data: &Data<'_>) -> Option<Chart> {
         .chain(declared)
         .filter_map(|name| data.metric(name))
         .collect();
-    metrics.retain(|column| data.pool(&column.name, &all).mean().is_some());
+    metrics.retain(|column| {
+        let pool = data.pool(&column.name, &all);
+        // A failover that has never ended is a result. Bars of no height are none.
+        let shows_something = pool.ascending().iter().chain(pool.unfinished()).any(|value| *value != 0.0);
+        if has_main { shows_something } else { pool.mean().is_some() }
+    });
     let varies = |name: &str| {
         let pool = data.pool(name, &all);
         pool.ascending().first() != pool.ascending().last()
     };
-    let metric = metrics.iter().find(|column| varies(&column.name)).or(metrics.first())?;
+    let takes_first = has_main && data.points().len() == 1;
+    let metric = metrics.iter().find(|column| takes_first || varies(&column.name)).or(metrics.first())?;
     let is_line = |key: &&str| {
         let levels = data.by_key(key, &all);
         levels.len() >= LINE_LEVELS_MIN

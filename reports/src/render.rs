@@ -135,10 +135,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
         files.extend(drawing.write(&charts, &figure.name)?);
         Ok::<Figure, Error>(figure)
     };
-    let mut rows = match experiment.charts.is_empty() {
-        true => Vec::from_iter(opening::overview(&data)),
-        false => experiment.charts.clone(),
-    };
+    let mut rows = opening::charts(&data);
     let unasked = chart::requests::unasked(&data);
     let figures = std::thread::scope(|scope| {
         // Nobody has asked for this chart, so nobody should wait for it.

@@ -29,6 +29,7 @@ mod failure;
 mod filter;
 mod image;
 mod machine;
+mod meters;
 mod net;
 mod refusal;
 mod scheduler;
@@ -55,6 +56,7 @@ pub use system::cores::Pinned;
 #[doc(hidden)]
 pub mod __private {
     pub use crate::machine::boot;
+    pub use crate::meters::{take_writes, user_time};
     pub use crate::net::{Detour, TcpStream, detours, make_loopback_private};
 }
 

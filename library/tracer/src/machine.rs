@@ -105,6 +105,11 @@ impl Machine {
         self.program.as_mut().map_or(&mut self.idle, |tracer| &mut tracer.kernel)
     }
 
+    /// The real IDs of the processes of its program.
+    pub(crate) fn processes(&self) -> impl Iterator<Item = crate::system::Id> {
+        self.program.iter().flat_map(|tracer| tracer.processes.keys().copied())
+    }
+
     fn net(&self) -> &Stack {
         &self.program.as_ref().map_or(&self.idle, |tracer| &tracer.kernel).net
     }

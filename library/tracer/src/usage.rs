@@ -34,11 +34,18 @@ impl Usage {
     }
 }
 
+/// The CPU time outside the kernel of a process, with that of the children for which it has waited.
+pub(crate) fn user_time(process: Id) -> Duration {
+    Stat::read(format!("/proc/{process}")).unwrap_or_default().in_user_mode
+}
+
 #[derive(Default)]
 struct Stat {
     is_runnable: bool,
     own: Duration,
     of_ended_children: Duration,
+    /// The part of both that was spent outside the kernel.
+    in_user_mode: Duration,
 }
 
 impl Stat {
@@ -51,8 +58,13 @@ impl Stat {
         let is_runnable = matches!(fields.next()?, "R" | "D");
         let mut times =
             fields.skip(FIELDS_BEFORE_TIMES).map_while(|ticks| Some(TICK * ticks.parse::<u32>().ok()?));
-        let own = times.next()? + times.next()?;
-        let of_ended_children = times.next()? + times.next()?;
-        Some(Self { is_runnable, own, of_ended_children })
+        let [user, system, children_user, children_system] =
+            [times.next()?, times.next()?, times.next()?, times.next()?];
+        Some(Self {
+            is_runnable,
+            own: user + system,
+            of_ended_children: children_user + children_system,
+            in_user_mode: user + children_user,
+        })
     }
 }

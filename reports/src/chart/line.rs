@@ -8,7 +8,8 @@ use super::scene::Point;
 use super::time::Unit;
 use super::{Bounds, Counts, Group, Plot, hidden, with_unit};
 use crate::quantity::Quantity;
-use crate::rows::Run;
+use crate::rows::{Role, Run};
+use crate::scale::split_unit;
 use crate::stats::Pool;
 use seedbed_sort::ColdSort;
 use std::collections::BTreeMap;
@@ -111,11 +112,25 @@ pub(super) fn over_time(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let groups = plot.groups();
     let window = (unit.at(from), unit.at(to));
     let (moments, mean_over) = moments(traces.values().flatten().map(|(x, _)| *x).collect(), window);
-    let traces: BTreeMap<(u32, u64), Vec<f64>> =
-        traces.into_iter().map(|(run, trace)| (run, averaged(&trace, &moments))).collect();
+    // A count is 0 until it changes, but a sampled metric has no value before its first sample.
+    let is_sampled =
+        plot.data.column(split_unit(&plot.chart.y).0).is_some_and(|column| column.role == Role::Sample);
+    let values_of = |trace: &[(f64, f64)]| -> Vec<Option<f64>> {
+        let begun =
+            moments.iter().position(|moment| !is_sampled || *moment >= trace[0].0).unwrap_or(moments.len());
+        averaged(trace, &moments)
+            .into_iter()
+            .enumerate()
+            .map(|(at, value)| (at >= begun).then_some(value))
+            .collect()
+    };
+    let traces: BTreeMap<(u32, u64), Vec<Option<f64>>> =
+        traces.into_iter().map(|(run, trace)| (run, values_of(&trace))).collect();
     let at = |group: &Group<'_>, moment: usize| -> Pool {
-        let value = |run: &&Run| traces.get(&(run.point, run.seed)).map_or(0.0, |trace| trace[moment]);
-        let values: Vec<f64> = group.runs.iter().map(value).collect();
+        let value = |run: &&Run| {
+            traces.get(&(run.point, run.seed)).map_or((!is_sampled).then_some(0.0), |trace| trace[moment])
+        };
+        let values: Vec<f64> = group.runs.iter().filter_map(value).collect();
         Pool::new(values.iter().map(std::slice::from_ref))
     };
     let pools: Vec<Vec<Pool>> =
@@ -133,9 +148,10 @@ pub(super) fn over_time(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     how.extend(
         mean_over.map(|wide| format!("Each step is the mean over {}.", unit.written(wide / unit.at(1.0)))),
     );
-    // Each run counts once at each moment.
-    let first: Vec<&Pool> = pools.iter().filter_map(|pools| pools.first()).collect();
-    frame.finish(legend(plot, &groups, Swatch::Bare), Counts::of("line", first), how)
+    how.extend(is_sampled.then(|| "Each run has its latest value until the next one.".into()));
+    // Each run counts once at each moment, from its first value on.
+    let last: Vec<&Pool> = pools.iter().filter_map(|pools| pools.last()).collect();
+    frame.finish(legend(plot, &groups, Swatch::Bare), Counts::of("line", last), how)
 }
 
 /// A value lasts until the next: steps, not slopes.

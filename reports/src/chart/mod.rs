@@ -438,11 +438,15 @@ fn least_shown(pool: &Pool, is_log: bool) -> Option<f64> {
     }
 }
 
+/// The unit of a metric whose messages are packets. Labels then call them so.
+pub const PACKETS: &str = "packets";
+
 /// `leaderless (ms)` for a column `leaderless_ms` in ms, and `leaderless, p95 of a run (ms)` for a figure of
 /// its values.
 pub(crate) fn with_unit(name: &str, unit: &str) -> String {
     let stem = spoken(name, unit);
-    if unit.is_empty() { stem } else { format!("{stem} ({unit})") }
+    let is_said = unit.is_empty() || unit == PACKETS && stem.contains(PACKETS);
+    if is_said { stem } else { format!("{stem} ({unit})") }
 }
 
 /// The same without the unit.
@@ -458,8 +462,9 @@ pub(crate) fn spoken(name: &str, unit: &str) -> String {
     let stem = metric.strip_suffix(unit).or_else(|| metric.strip_suffix(&unit.to_ascii_lowercase()));
     let stem = stem.and_then(|stem| stem.strip_suffix(' '));
     let stem = stem.filter(|_| !unit.is_empty()).unwrap_or(&metric);
+    let stem = if unit == PACKETS { stem.replace("messages", PACKETS) } else { stem.to_owned() };
     let figure = match figure {
-        "" => return stem.into(),
+        "" => return stem,
         "n" => "number",
         "p50" => "median",
         other => other,

@@ -40,12 +40,13 @@ pub mod __private {
     pub use crate::batch::supervise::replay_with_tables;
     pub use crate::batch::verdicts::note_on_finding;
     pub use crate::common::last_output::leave_last_output;
-    pub use crate::common::remarks::note_uncounted;
+    pub use crate::common::remarks::{note_uncounted, warn_of_results};
     pub use crate::common::step_limit::step_limit;
     pub use crate::execution::observer::events::{note_fault, pass_on_requests};
     pub use crate::execution::prepared_run::initial_log;
     pub use crate::execution::raw::folder::{RawFolder, Written};
     pub use crate::experiment::default_notes::default_notes;
+    pub use crate::experiment::server_figures::{no_line_warning, series_name};
     pub use crate::hunt::failure::AFTER_REFUSAL;
     pub use crate::hunt::search::doubtful_run;
     pub use crate::hunt::servers::crashes::note_on_crashes;

@@ -3,6 +3,7 @@
 
 mod conformance;
 mod failures;
+mod figures;
 mod machines;
 mod servers;
 mod tools;

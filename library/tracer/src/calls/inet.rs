@@ -309,9 +309,17 @@ impl Tracer {
         let count = self.room(call, socket, attempt)?.min(transfer.length() - attempt.done);
         let bytes = transfer.gather(attempt.done, count)?;
         let joins = self.varies_stream(WRITES_PER_JOIN);
-        self.kernel.net.write(socket, &bytes, joins);
-        attempt.done += count;
+        self.write_stream(socket, &bytes, joins, attempt);
         if attempt.done < transfer.length() { fail(libc::EAGAIN) } else { Ok(attempt.done) }
+    }
+
+    /// Writes the next part of a call.
+    fn write_stream(&mut self, socket: SocketId, bytes: &[u8], joins: bool, attempt: &mut Attempt) {
+        if attempt.done == 0 && !bytes.is_empty() {
+            self.kernel.net.count_write(socket);
+        }
+        self.kernel.net.write(socket, bytes, joins);
+        attempt.done += bytes.len();
     }
 
     fn send_datagram(
@@ -370,8 +378,7 @@ impl Tracer {
                 memory.write_words(offset_at, [offset + bytes.len() as u64])?;
             }
         }
-        self.kernel.net.write(socket, &bytes, false);
-        attempt.done += bytes.len();
+        self.write_stream(socket, &bytes, false, attempt);
         if (bytes.len() as u64) < left { fail(libc::EAGAIN) } else { Ok(attempt.done as i64) }
     }
 }

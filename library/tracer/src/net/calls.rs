@@ -375,6 +375,13 @@ impl Stack {
         self.active.insert(id);
     }
 
+    /// Counts a call of the program that writes to a stream. One call may need many a [`write`](Self::write).
+    pub(crate) fn count_write(&mut self, id: SocketId) {
+        if let State::Stream(connection) = &self.sockets[&id].state {
+            self.writes.extend(Some(connection.path.remote_machine).filter(|machine| *machine != self.me));
+        }
+    }
+
     /// Checks the length of a datagram before its bytes are read.
     pub(crate) const fn admit_datagram(length: usize) -> Result<(), Errno> {
         if length > DATAGRAM_BYTES_MAX { Err(Errno(libc::EMSGSIZE)) } else { Ok(()) }
@@ -406,6 +413,7 @@ impl Stack {
         let header = Header { from: self.source(bound, to), to, body: Body::Datagram };
         let me = self.me;
         for machine in machines.filter(|machine| !(skips_itself && *machine == me)) {
+            self.writes.extend((machine != me).then_some(machine));
             self.send(machine, Packet { header, payload: bytes.into() });
         }
         Ok(())

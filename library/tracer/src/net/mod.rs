@@ -91,6 +91,8 @@ pub(crate) struct Stack {
     /// The packets for this machine itself.
     loopback: VecDeque<Packet>,
     outbox: Vec<Outgoing>,
+    /// The receiver of each write of the program to another machine.
+    writes: Vec<u32>,
     doubts: Vec<Doubt>,
 }
 
@@ -119,6 +121,7 @@ impl Stack {
             changed: BTreeSet::new(),
             loopback: VecDeque::new(),
             outbox: Vec::new(),
+            writes: Vec::new(),
             doubts: Vec::new(),
         }
     }
@@ -187,6 +190,10 @@ impl Stack {
 
     pub(crate) fn take_changes(&mut self) -> BTreeSet<SocketId> {
         std::mem::take(&mut self.changed)
+    }
+
+    pub(crate) fn take_writes(&mut self) -> Vec<u32> {
+        std::mem::take(&mut self.writes)
     }
 
     pub(crate) fn take_doubts(&mut self) -> Vec<Doubt> {

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use seedbed_contract::Time;
+use seedbed_reports::__private::PACKETS;
 use seedbed_reports::{self as reports, CheckRole};
 
 use super::bounds::{self, Kept};
@@ -79,11 +80,17 @@ impl Experiment {
     /// Judges one run of one of its points.
     #[must_use]
     pub fn judge(&self, point: &Point, outcome: &RunOutcome) -> Judgement {
-        let names = self.columns.iter().flat_map(|column| column.rows());
-        let names = names.filter(|row| row.role != reports::Role::Sample).map(|row| row.name);
+        let rows = self.columns.iter().flat_map(|column| column.rows());
+        let rows = rows.filter(|row| row.role != reports::Role::Sample);
         let values =
             self.columns.iter().flat_map(|column| column.values(outcome)).map(|value| value.to_string());
-        let mut figures: Vec<(String, String)> = names.zip(values).collect();
+        // Other units are a part of the name, but these names speak of messages.
+        let figure = |(row, value): (reports::Column, String)| match row.unit == PACKETS && !value.is_empty()
+        {
+            true => (row.name, format!("{value} {PACKETS}")),
+            false => (row.name, value),
+        };
+        let mut figures: Vec<(String, String)> = rows.zip(values).map(figure).collect();
         for (metric, values) in outcome.findings.unfinished.iter().filter(|(_, values)| !values.is_empty()) {
             let longest = values.iter().copied().fold(0.0, f64::max);
             figures.push((

@@ -7,12 +7,12 @@ use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdict
 
 use super::runs::FinishedRun;
 use super::setup::{parameters, protocols, setup};
-use super::warnings::warnings;
+use super::warnings::{drop_warnings_of_seen_lines, warnings};
 use super::{JudgedResults, Results, Tally, bounds, graphs, inputs, verdicts};
 use crate::common::engine::Engine;
 use crate::common::run_failure::RunGuarantee;
 use crate::experiment::named_check::NamedCheck;
-use crate::experiment::{Experiment, Point, charts};
+use crate::experiment::{Experiment, Point, charts, server_figures};
 use crate::plan::metrics::{self, Column};
 use crate::scenario::ChartSpec;
 
@@ -22,6 +22,7 @@ const VIOLATIONS_MAX: usize = 1_000;
 pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> JudgedResults {
     bounds::judge_across_points(experiment, &mut rows);
     verdicts::fill_columns(experiment, &mut rows);
+    drop_warnings_of_seen_lines(experiment, &mut rows);
     let mut verdicts = verdicts::count(experiment, &rows);
     let strict_failure = verdicts::strict_failure(experiment, &rows, &verdicts);
     let stalled_runs = rows.iter().filter(|row| row.is_stalled(experiment)).count();
@@ -38,6 +39,7 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
         ..reports::Experiment::default()
     };
     tables.about.extend(inputs::about(experiment, &rows));
+    tables.about.extend(server_figures::about(&experiment.points, &experiment.columns));
     let warnings =
         warnings(experiment, &rows).into_iter().chain(verdicts::warnings(experiment, &rows, &verdicts));
     tables.about.extend(warnings.map(reports::About::warning));

@@ -9,6 +9,7 @@ use seedbed_sort::ColdSort;
 
 use super::{seconds, thinned};
 use crate::common::run_outcome::RunOutcome;
+use crate::experiment::server_figures::shown_series_name;
 use crate::scenario::Cluster;
 
 /// A Gantt chart has no room for more idle nodes than this.
@@ -100,7 +101,7 @@ impl Timeline<'_> {
             rows.extend(kept.map(|&(at, value)| reports::Series {
                 point: self.point,
                 seed: self.seed,
-                name: (*name).into(),
+                name: shown_series_name(name).into(),
                 t_s: seconds(at),
                 value,
             }));

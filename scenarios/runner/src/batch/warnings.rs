@@ -6,13 +6,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_contract::MetricKind;
 use seedbed_contract::settings::Spanned;
 use seedbed_reports::Value;
 
 use super::idle_axes;
 use super::runs::{FinishedRun, value_columns};
 use super::setup::written;
+use crate::common::description::Nature;
 use crate::execution::no_effect::{Part, Reason, Unused};
+use crate::experiment::server_figures::{no_line_warning, output_metrics};
 use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::NO_EFFECT;
 use crate::scenario::{CpuSpec, Scenario};
@@ -44,6 +47,20 @@ pub(crate) fn warnings(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<Str
         warnings.push(format!("{more} more parts had no effect: see the column `no_effect` of runs.csv"));
     }
     warnings
+}
+
+/// A run without a line for a count warns that the pattern may be wrong. Once another run has such a line, the 0 is a result.
+pub(super) fn drop_warnings_of_seen_lines(experiment: &Experiment, runs: &mut [FinishedRun]) {
+    let columns = value_columns(experiment);
+    for count in
+        output_metrics(&experiment.points).iter().filter(|metric| metric.yields == MetricKind::Number)
+    {
+        let Some(column) = columns.iter().position(|name| name == count.name) else { continue };
+        if runs.iter().any(|run| matches!(run.run.values[column], Value::Number(lines) if lines > 0.0)) {
+            let warning = no_line_warning(count.name);
+            runs.iter_mut().for_each(|run| run.warnings.retain(|text| *text != warning));
+        }
+    }
 }
 
 /// The parts that had no effect in any run of a point, each with the reasons.
@@ -195,6 +212,9 @@ fn why(part: Part, reason: Reason, point: &Point) -> String {
         (Part::Crash(_), Reason::NoMatch) => "its node took no such step within `run.duration`".into(),
         (_, Reason::NoMatch) => {
             "it matched no message within `run.duration`, or only one that was lost or changed anyway".into()
+        }
+        (Part::Network, Reason::NotUsed) if point.ready.nature() == Nature::Servers => {
+            "no node sent a packet".into()
         }
         (Part::Network, Reason::NotUsed) => "no node sent a message".into(),
         (Part::Cpu, Reason::NotUsed) => {

@@ -101,7 +101,7 @@ pub fn warn_of_omission(findings: &mut Findings, text: String) {
 }
 
 /// Warns the reader of a run's results. A hunt has no such reader, so there it is only a note, unless all runs give it.
-pub(crate) fn warn_of_results(findings: &mut Findings, text: String) {
+pub fn warn_of_results(findings: &mut Findings, text: String) {
     Remarks::change(findings, |remarks| {
         remarks.of_results.insert(text.clone());
     });

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use seedbed_contract::policy::Policies;
-use seedbed_contract::{FaultKind, NodeId, Subject, UnusedKey};
+use seedbed_contract::{FaultKind, Metric, NodeId, Subject, UnusedKey};
 use seedbed_sim::Watch;
 use seedbed_sim::fault::{Generator, Kind};
 
@@ -114,6 +114,11 @@ pub trait Ready: Send + Sync {
     /// The roles that its nodes can have.
     fn roles(&self) -> &'static [&'static str] {
         &[]
+    }
+
+    /// What its protocol measures with this scenario.
+    fn metrics(&self) -> Vec<Metric> {
+        Vec::new()
     }
 
     /// The nodes that test the others.
@@ -249,6 +254,10 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn roles(&self) -> &'static [&'static str] {
         self.description.roles()
+    }
+
+    fn metrics(&self) -> Vec<Metric> {
+        self.description.metrics()
     }
 
     fn client_nodes(&self) -> Vec<NodeId> {

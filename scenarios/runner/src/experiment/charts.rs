@@ -7,6 +7,7 @@ use seedbed_reports::{BROKEN, Formula, Quantity, Role, Unit};
 use seedbed_sort::ColdSort;
 
 use super::references::Names;
+use super::server_figures::output_metrics;
 use super::{Experiment, Point};
 use crate::scenario::{AnswerSpec, AxisEnd, ChartSpec, Kind, ReferenceSpec, Statistic, Threshold};
 
@@ -112,7 +113,8 @@ impl Names<'_> {
     /// The unit of a metric over time.
     fn series_unit(&mut self, y: &Spanned<String>) -> Option<Unit> {
         let of_clients = REQUEST_METRICS.into_iter().filter(|_| self.has_requests());
-        let series: Vec<&str> = self.series.iter().copied().chain(of_clients).collect();
+        let from_output = output_metrics(self.points).into_iter().map(|metric| metric.name);
+        let series: Vec<&str> = self.series.iter().copied().chain(of_clients).chain(from_output).collect();
         self.known(y, "metric", &series);
         let column = self.columns.iter().find(|column| column.metric().name == y.as_str());
         column.map(|column| Unit::named(column.metric().unit))

@@ -3,11 +3,12 @@
 use seedbed_contract::policy::{Decision, Key};
 use seedbed_contract::settings::Node;
 
+use super::server_figures::note_on_computing;
 use super::{Experiment, Point};
 use crate::registry::Registry;
 use crate::registry::guests::table_name;
 
-/// One sentence for each default policy that the reader of the results should know of. They are not warnings.
+/// One note for each default policy, or limit of the model, that the reader of the results should know of. They are not warnings.
 #[must_use]
 pub fn default_notes(experiment: &Experiment) -> &[&'static str] {
     &experiment.default_notes
@@ -15,7 +16,7 @@ pub fn default_notes(experiment: &Experiment) -> &[&'static str] {
 
 /// The [notes](Decision::default_note) of the decisions that every point with clients leaves to the default.
 pub(super) fn of(points: &[Point], registry: &Registry) -> Vec<&'static str> {
-    let mut notes = Vec::new();
+    let mut notes = Vec::from_iter(note_on_computing(points));
     let mut protocols = Vec::new();
     for point in points.iter().filter(|point| point.scenario.workload.iter().next().is_some()) {
         let protocol = point.scenario.protocol.as_str();

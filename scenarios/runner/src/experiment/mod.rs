@@ -12,6 +12,7 @@ mod policies;
 pub(crate) mod readings;
 pub(crate) mod references;
 pub(crate) mod result_folders;
+pub(crate) mod server_figures;
 pub(crate) mod sets;
 pub(crate) mod source;
 mod spelling;
@@ -34,6 +35,7 @@ use self::named_check::NamedCheck;
 use self::policies::NamedPolicies;
 use self::readings::Readings;
 use self::references::Labels;
+use self::server_figures::TakenNames;
 use self::sets::{Assigned, Set};
 use self::source::{STANDARD_INPUT, Source};
 use self::spelling::Spelling;
@@ -300,6 +302,7 @@ impl Experiment {
         add_columns(&mut measured, policies.metrics.into_iter().map(Column::of));
         let of_verdicts = columns_of_verdicts(&points, &columns);
         add_columns(&mut columns, of_verdicts);
+        server_figures::label_packets(&points, &mut columns);
         let first: &Scenario = &points[0].scenario;
         add_columns(&mut measured, columns.iter().copied());
         for axis in &assigned.axes {
@@ -445,7 +448,11 @@ fn note_columns(columns: &mut Vec<Column>, document: &Document, axes: &[Axis], r
         if let Value::Text(name) = &node.value
             && let Some(entry) = registry.find(name)
         {
-            add_columns(columns, metrics::columns(&declarations(entry), measured));
+            let listed = metrics::columns(&declarations(entry), measured);
+            add_columns(
+                columns,
+                listed.into_iter().filter(|column| server_figures::is_certain(name, column)),
+            );
         }
     }
 }
@@ -571,7 +578,10 @@ fn make(
     if let Some(condition) = &end_when {
         checks::refuse_end_when(condition, &scenario, &declared)?;
     }
-    let own_columns = metrics::columns(&declared, Measured::of(&scenario));
+    let listed = metrics::columns(&declared, Measured::of(&scenario));
+    TakenNames { listed: &listed, labels: &point.labels, of_earlier_points: columns }
+        .refuse(&scenario, &params, &*ready)?;
+    let own_columns = server_figures::columns(&*ready, listed, &point.labels);
     policies::refuse_taken_metrics(entry, &policy, &own_columns)?;
     let mut checks_here =
         scenario.check.iter().filter(|it| it.is_for(&scenario.protocol) && it.is_at(&point.labels));

@@ -15,6 +15,23 @@ use crate::registry::{Registry, servers};
 /// These protocols run other people's programs, which cannot ask for their neighbours.
 const OF_PROGRAMS: [&str; 2] = ["program", servers::PROTOCOL];
 
+const NO_CPU_MODEL: &str =
+    "the programs of servers compute in no simulated time. `step` charges for each packet and timer";
+/// The keys that do not reach the programs of servers, each with the reason.
+const UNUSED_BY_SERVERS: [(&str, &str); 8] = [
+    ("class.speed", NO_CPU_MODEL),
+    ("class.cores", NO_CPU_MODEL),
+    ("cpu.speed", NO_CPU_MODEL),
+    ("cpu.cores", NO_CPU_MODEL),
+    ("cpu.discipline", NO_CPU_MODEL),
+    ("cpu.node", NO_CPU_MODEL),
+    (
+        "disk.throughput",
+        "the model does not count the bytes that a program writes. `disk.sync` sets the time of a sync",
+    ),
+    ("network.hints", "a program learns of its peers only through its sockets"),
+];
+
 /// What the protocols of the points so far have done with the written keys.
 #[derive(Default)]
 pub(super) struct UnusedKeys {
@@ -41,6 +58,9 @@ impl UnusedKeys {
         keys.retain(|key| !key.unless.iter().any(|path| is_set(path, point, document)));
         if OF_PROGRAMS.contains(&protocol) {
             keys.push(UnusedKey::new("overlay", "a program cannot ask for its neighbours"));
+        }
+        if protocol == servers::PROTOCOL {
+            keys.extend(UNUSED_BY_SERVERS.map(|(path, reason)| UnusedKey::new(path, reason)));
         }
         let mut unused: Vec<(&Node, &UnusedKey)> = Vec::new();
         for key in &keys {

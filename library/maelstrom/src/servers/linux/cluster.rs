@@ -14,7 +14,9 @@ use seedbed_runner::scenario::Scenario;
 use seedbed_tracer::Host;
 
 use super::lists::{self, Member};
+use super::model_limits::ModelSettings;
 use super::onlooker::{NEVER_PRINTED, SCRIPTS_PASS};
+use super::output_metrics;
 use super::placeholders::Placeholders;
 use super::server::Server;
 use crate::servers::params::Params;
@@ -32,6 +34,7 @@ pub(super) struct Cluster {
     pub(super) hosts: Vec<Host>,
     pub(super) roles: &'static [&'static str],
     pub(super) checks: &'static [Check],
+    pub(super) model: ModelSettings,
 }
 
 impl Cluster {
@@ -91,6 +94,8 @@ impl Cluster {
             )
             .into());
         }
+        output_metrics::check(&cluster)?;
+        cluster.model = ModelSettings::of(scenario);
         cluster.roles = lasting_roles(roles.into_iter().collect());
         cluster.checks = lasting_checks(cluster.needed_checks());
         Ok(cluster)
@@ -115,6 +120,10 @@ impl Cluster {
 
     pub(super) fn server(&self, node: NodeId) -> &Server {
         &self.servers[node.0 as usize]
+    }
+
+    pub(super) const fn is_for_listing(&self) -> bool {
+        self.servers.is_empty()
     }
 
     pub(super) fn has_leaders(&self) -> bool {
@@ -182,9 +191,9 @@ fn lasting<T: PartialEq + ?Sized>(known: &Mutex<Vec<&'static T>>, value: Box<T>)
     leaked
 }
 
-pub(super) fn lasting_role(role: &str) -> &'static str {
+pub(super) fn lasting_text(text: &str) -> &'static str {
     static KNOWN: Mutex<Vec<&str>> = Mutex::new(Vec::new());
-    lasting(&KNOWN, role.into())
+    lasting(&KNOWN, text.into())
 }
 
 fn lasting_roles(roles: Vec<&'static str>) -> &'static [&'static str] {

@@ -3,26 +3,33 @@
 mod client;
 mod clocks;
 mod cluster;
+mod elections;
 mod ending;
 mod last_output;
 mod lists;
 mod machines;
+mod meters;
+mod model_limits;
 mod node;
 mod onlooker;
 mod output;
+mod output_metrics;
 mod pattern;
 mod placeholders;
+mod role_tables;
 mod server;
 mod unmodelled;
+mod value_pattern;
 mod words;
 
 use std::sync::Arc;
 
 use seedbed_contract::distribution::Files;
+use seedbed_contract::raw::RawWriter;
 use seedbed_contract::settings::{self, Node, Problem, Problems, Setting, Shape, Span, Value};
 use seedbed_contract::{Check, Metric, NodeId, SystemInput, SystemOutput, Time};
 use seedbed_library::library::Description;
-use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker};
+use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker, Opaque};
 use seedbed_runner::run::Nature;
 use seedbed_runner::scenario::Scenario;
 use seedbed_tracer::Packet;
@@ -30,6 +37,7 @@ use seedbed_tracer::Packet;
 use self::cluster::Cluster;
 use self::node::ServerNode;
 use self::onlooker::Watcher;
+use self::role_tables::RoleTables;
 use super::params::Params;
 
 /// The roles and the checks depend on the scenario.
@@ -83,7 +91,7 @@ impl Definition for Servers {
     }
 
     fn metrics(&self) -> Vec<Metric> {
-        onlooker::METRICS.into()
+        onlooker::METRICS.into_iter().chain(meters::metrics(&self.cluster)).collect()
     }
 
     fn conditions(&self) -> Vec<Check> {
@@ -134,6 +142,10 @@ impl Configured for Setup {
         machines::with(&self.cluster, node, |host| {
             host.step_while_down(self.cluster.server(node), input, now)
         })
+    }
+
+    fn raw_writer(&self, _: u32) -> Option<Box<dyn RawWriter<Opaque>>> {
+        (!self.cluster.roles.is_empty()).then(|| Box::new(RoleTables::new(self.cluster.clone())) as _)
     }
 
     fn onlooker(&self, _: u32) -> Option<Box<dyn Onlooker>> {

@@ -10,6 +10,7 @@ use seedbed_library::library::{Event, Io};
 use seedbed_library::opaque::{Call, Instance, Oracle, Question, Tree};
 use seedbed_runner::run::guests::print_to_log;
 use seedbed_runner::run::{warn, watchdog};
+use seedbed_tracer::__private::take_writes;
 use seedbed_tracer::{self as tracer, Failure, Output};
 
 use super::client::Client;
@@ -18,6 +19,8 @@ use super::cluster::{Cluster, LEADER};
 use super::ending::{Witness, remedy};
 use super::last_output::speaks_of_early_date;
 use super::machines::{self, Host};
+use super::meters::StepFigures;
+use super::model_limits::CpuMeter;
 use super::onlooker::{EXITED, NEVER_PRINTED, SCRIPTS_PASS, STARTED};
 use super::output::Stream;
 use super::server::Server;
@@ -56,6 +59,7 @@ struct Life {
     program: Program,
     /// The output of the last step.
     printed: Vec<String>,
+    figures: StepFigures,
 }
 
 /// One start of the program.
@@ -64,6 +68,7 @@ struct Program {
     standard: Stream,
     errors: Stream,
     witness: Witness,
+    cpu: CpuMeter,
     client: Client,
     role: &'static str,
     term: Option<u64>,
@@ -72,6 +77,11 @@ struct Program {
 impl ServerNode {
     pub(super) fn new(cluster: Arc<Cluster>) -> Self {
         Self { cluster, life: Life::default() }
+    }
+
+    /// What it has measured in its last step.
+    pub(super) const fn figures(&self) -> &StepFigures {
+        &self.life.figures
     }
 
     /// The line that its program has printed last.
@@ -93,6 +103,7 @@ impl Instance for ServerNode {
         watchdog::exempt_step();
         let Self { cluster, life } = self;
         life.printed.clear();
+        life.figures = StepFigures::default();
         life.program.witness.begin_step(io.now);
         machines::with(cluster, io.me, |host| {
             let mut step = Step { life, host, server: cluster.server(io.me), io: &mut io, forbidden: None };
@@ -184,7 +195,10 @@ impl Step<'_> {
     fn handle(&mut self, event: Event) -> io::Result<()> {
         self.host.advance(self.io.now, Some(self.wall()))?;
         match event {
-            Event::Message { from, bytes } => self.host.receive(from, &bytes),
+            Event::Message { from, bytes } => {
+                self.life.program.cpu.note_packet(&self.host.machine);
+                self.host.receive(from, &bytes);
+            }
             Event::Command { id, command } if self.server.takes_requests => {
                 self.life.program.client.request(self.io, id, &command);
             }
@@ -216,6 +230,8 @@ impl Step<'_> {
 
     fn run(&mut self) {
         let failure = self.host.machine.run(self.host.clocks).err();
+        self.life.figures.computed += self.life.program.cpu.take(&self.host.machine);
+        self.life.figures.writes.extend(take_writes(&mut self.host.machine).into_iter().map(NodeId));
         self.host.machine.take_events().into_iter().for_each(|event| self.carry_out(event));
         self.read_output(failure.is_some());
         failure.iter().for_each(|failure| self.end(failure));
@@ -311,6 +327,7 @@ impl Step<'_> {
             ));
         }
         self.look_for_forbidden(line);
+        self.life.figures.readings.extend(self.server.metrics.iter().filter_map(|metric| metric.read(line)));
         // The longest pattern is the most specific one: "not the leader" beats "leader".
         let matches = self.server.roles.iter().filter_map(|sign| Some((sign, sign.pattern.find(line)?)));
         if let Some((sign, found)) = matches.max_by_key(|(sign, _)| sign.pattern.text().len()) {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use seedbed_contract::ready::ONE_LEADER_PER_TERM;
 use seedbed_contract::{
-    Check, Duration, Findings, Metric, NodeId, Observation, Protocol, Time, View, unknown_condition,
+    Check, Duration, Findings, Metric, NodeId, Observation, Protocol, RunEvent, Time, View, unknown_condition,
 };
 use seedbed_library::library::Reply;
 use seedbed_library::opaque::{Notice, Onlooker, Opaque};
@@ -14,6 +14,7 @@ use seedbed_runner::run::servers::{self, READY_METRIC};
 use seedbed_runner::run::warn_of_omission;
 
 use super::cluster::{Cluster, LEADER};
+use super::meters::Meters;
 use super::node::ServerNode;
 
 /// The notices of a program that starts, and that has ended. No role can have these names.
@@ -53,6 +54,7 @@ pub(super) const METRICS: [Metric; 5] = [
 pub(super) struct Watcher {
     cluster: Arc<Cluster>,
     nodes: Vec<Watched>,
+    meters: Meters,
     /// The roles that some node has taken.
     seen: BTreeSet<&'static str>,
     is_ready: bool,
@@ -87,6 +89,7 @@ impl Watcher {
         };
         Self {
             nodes: cluster.nodes().map(|_| node).collect(),
+            meters: Meters::new(cluster.clone()),
             cluster,
             seen: BTreeSet::new(),
             is_ready: false,
@@ -205,6 +208,7 @@ fn milliseconds(duration: Duration) -> f64 {
 
 impl Onlooker for Watcher {
     fn observe(&mut self, what: &Observation<'_, Opaque>, view: &dyn View<Opaque>, findings: &mut Findings) {
+        self.meters.observe(what, view, findings);
         let now = view.now();
         match *what {
             Observation::Up { node, .. } => {
@@ -235,6 +239,10 @@ impl Onlooker for Watcher {
             Observation::End => self.end(view, findings),
             _ => {}
         }
+    }
+
+    fn on_event(&mut self, event: RunEvent<'_, Opaque>, view: &dyn View<Opaque>, findings: &mut Findings) {
+        self.meters.on_event(event, view, findings);
     }
 
     fn holds(&self, condition: &str, view: &dyn View<Opaque>) -> bool {

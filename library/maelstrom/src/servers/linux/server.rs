@@ -13,7 +13,8 @@ use seedbed_runner::run::servers::NodeSpec;
 use seedbed_tracer::{HOME, Layout, OWN_FOLDERS, Variation};
 
 use super::clocks::read_date;
-use super::cluster::lasting_role;
+use super::cluster::lasting_text;
+use super::output_metrics::OutputMetric;
 use super::pattern::Pattern;
 use super::placeholders::{Placeholders, doubt, misspelt};
 use super::words;
@@ -51,6 +52,7 @@ pub(super) struct Server {
     pub(super) input: String,
     pub(super) roles: Vec<RoleSign>,
     pub(super) never: Vec<Pattern>,
+    pub(super) metrics: Vec<OutputMetric>,
     /// The warnings about its texts, which each run gives.
     pub(super) doubts: Vec<String>,
     /// When the run begins on its wall clock, in nanoseconds since 1970, if the scenario says so.
@@ -110,9 +112,16 @@ impl Server {
                 .map(|line| values.fill(line) + "\n")
                 .collect(),
             roles: signs
-                .map(|(role, text)| Ok(RoleSign { role: lasting_role(role), pattern: pattern(text)? }))
+                .map(|(role, text)| Ok(RoleSign { role: lasting_text(role), pattern: pattern(text)? }))
                 .collect::<Result<_, Problem>>()?,
             never: params.never.iter().map(pattern).collect::<Result<_, _>>()?,
+            metrics: params
+                .metrics
+                .iter()
+                .map(|(name, patterns)| {
+                    OutputMetric::new(name, patterns, spec.span, |text| values.fill(text))
+                })
+                .collect::<Result<_, _>>()?,
             doubts: doubts(params, values),
             date: params.date.as_ref().map(read_date).transpose()?,
             start: params.start,

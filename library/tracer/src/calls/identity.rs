@@ -4,13 +4,13 @@ use syscalls::Sysno;
 
 use super::{Answer, CallError};
 use crate::Refusal;
+use crate::clock::NANOS_PER_SECOND;
 use crate::disk::stand_ins::{FREE_MEMORY_BYTES, KERNEL_RELEASE, MEMORY_BYTES, USER};
 use crate::scheduler::Tracer;
 use crate::threads::Call;
 
 /// The length of each field of a `utsname`.
 const NAME_BYTES: usize = 65;
-const UPTIME_SECONDS: u64 = 1000;
 
 impl Tracer {
     /// `None` for any other call.
@@ -36,7 +36,8 @@ impl Tracer {
                 let memory_in_bytes = [MEMORY_BYTES, FREE_MEMORY_BYTES];
                 // No shared memory, buffers and swap; one process; no high memory; the unit of all sizes.
                 let rest = [0, 0, 0, 0, 1, 0, 0, 1];
-                let words = [&[UPTIME_SECONDS][..], &no_load, &memory_in_bytes, &rest].concat();
+                let words =
+                    [&[self.clock.steady / NANOS_PER_SECOND][..], &no_load, &memory_in_bytes, &rest].concat();
                 memory.write(first, &words.into_iter().flat_map(u64::to_le_bytes).collect::<Vec<u8>>())?;
             }
             getuid | geteuid | getgid | getegid | setfsuid | setfsgid => {

@@ -101,6 +101,7 @@ impl Tracer {
         };
         let target = Target { seen, real, realm, written: is_natural.then(|| path.into()) };
         let target = self.of_process(call, target)?;
+        self.kernel.disk().renew_stand_in(&target.seen)?;
         if target.realm == Realm::StandIn && !target.real.exists() {
             self.kernel.report(Event::Refused(Refusal::Hidden(target.seen.clone())));
         }

@@ -3,14 +3,14 @@
 use std::cell::RefCell;
 
 thread_local! {
-    static LINES: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
+    static LINES: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Call this just before the step ends the run.
 pub fn leave_last_output(lines: Vec<String>) {
-    LINES.set(Some(lines));
+    LINES.set(lines);
 }
 
-pub(crate) fn take_last_output() -> Option<Vec<String>> {
+pub(crate) fn take_last_output() -> Vec<String> {
     LINES.take()
 }

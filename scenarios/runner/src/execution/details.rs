@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use seedbed_contract::{Subject, Time};
 
 use super::run::Run;
+use crate::common::last_output::take_last_output;
 use crate::scenario::DiskLoss;
 use crate::workload::anomalies::take_anomalies;
 
@@ -12,6 +13,8 @@ use crate::workload::anomalies::take_anomalies;
 pub(crate) struct Details {
     /// Where the run has panicked.
     pub(crate) place: Option<String>,
+    /// What a program has printed before its failure has ended the run.
+    pub(crate) last_output: Vec<String>,
     /// For each violated check of a history, what is wrong, without the operations that show it.
     pub(crate) anomalies: BTreeMap<&'static str, String>,
     /// What the disk has lost in each crash that has struck within a step.
@@ -30,6 +33,7 @@ impl Details {
         let crashes = run.trial.iter().flat_map(|trial| &trial.script.crash);
         Self {
             place,
+            last_output: take_last_output(),
             anomalies: BTreeMap::new(),
             crashes_in_steps: crashes
                 .filter(|it| usage.has_crashed_at(&it.point()))

@@ -94,7 +94,11 @@ impl Trace {
             failure.ensure_verdict()?;
             return Err("the run fails only if its messages are not encoded, or is not deterministic: try `--set run.wire=true`".into());
         }
-        tracer.end(ran.failures.first().is_some_and(|failure| !failure.is_late));
+        let last_output = ran.failures.iter().map(|it| &it.last_output[..]).find(|lines| !lines.is_empty());
+        tracer.end(
+            ran.failures.first().is_some_and(|failure| !failure.is_late),
+            last_output.unwrap_or_default(),
+        );
         let twins = Twins::new(cluster.nodes, &tracer.twinned);
         let nodes = (0..twins.numbers()).map(|node| cluster.name(NodeId(node))).collect();
         let mut trace = Self {

@@ -11,7 +11,6 @@ use seedbed_sim::{Digest, Down, Drop, Loss};
 
 use super::event::{Deed, DeedKind, Event, FaultShape, LostMessage, Sort};
 use super::trace::{Gist, Healing, MARKS_MAX, Trace};
-use crate::common::last_output::take_last_output;
 use crate::common::text::cut;
 use crate::execution::trial::{Happening, Listener, StepEffect, Stepped};
 
@@ -107,17 +106,15 @@ pub(super) struct Tracer {
 
 impl Tracer {
     pub(super) fn new(window: Range<usize>) -> Self {
-        // An earlier run on this thread may have left some.
-        drop(take_last_output());
         Self { window, ..Self::default() }
     }
 
     /// Adds a step that has panicked, or else a message that has violated a check as it left.
-    pub(super) fn end(&mut self, is_sudden: bool) {
+    pub(super) fn end(&mut self, is_sudden: bool, last_output: &[String]) {
         if let Some(mut last) = self.step.take().or(self.released.take().filter(|_| is_sudden)) {
-            if let Some(lines) = take_last_output() {
+            if !last_output.is_empty() {
                 // The page reads this list of the state up to its first gap.
-                let values = lines.iter().map(|line| Some(format!("{line:?}"))).chain([None]);
+                let values = last_output.iter().map(|line| Some(format!("{line:?}"))).chain([None]);
                 last.changes.extend(values.enumerate().map(|(nth, value)| (format!("stderr.{nth}"), value)));
             }
             self.push_step(last, 0);

@@ -35,6 +35,9 @@ pub struct Failure {
     pub(crate) is_late: bool,
     /// The commands that show it, if the check names any.
     pub(crate) evidence: Vec<CommandId>,
+    /// What a program has printed before its failure has ended the run.
+    #[serde(default)]
+    pub(crate) last_output: Vec<String>,
     /// The nodes of its run are servers.
     pub(super) is_of_servers: bool,
 }
@@ -63,6 +66,7 @@ impl Failure {
             is_unnamed: false,
             is_late: false,
             evidence: Vec::new(),
+            last_output: Vec::new(),
             is_of_servers: false,
         }
     }
@@ -80,6 +84,7 @@ impl Failure {
             is_unnamed: rule >= ready.named_rules(),
             is_late: !is_cut_short && outcome.failure.is_none(),
             evidence: outcome.findings.evidence.get(name).cloned().unwrap_or_default(),
+            last_output: Vec::new(),
             is_of_servers,
         };
         let promises = outcome.findings.violations.iter().filter_map(|it| {
@@ -96,6 +101,7 @@ impl Failure {
         });
         let of_run = outcome.failure.as_ref().map(|it| Self {
             at: it.at.unwrap_or(outcome.end),
+            last_output: details.last_output.clone(),
             is_of_servers,
             ..Self::of_run(it.owed, details.place.clone(), it.message.clone())
         });

@@ -1,5 +1,7 @@
-//! A small shared library that takes the place of the kernel's vDSO. It has `clock_gettime` and `gettimeofday`. Runtimes make system
-//! calls for all other functions of a vDSO.
+//! A small shared library that takes the place of the kernel's vDSO.
+//!
+//! It has all functions of Linux 6.1 on x86-64, under both of their names, because some runtimes assert that they exist. See `vdso(7)`.
+//! It lacks the later `getrandom`, so runtimes make the system call.
 
 use syscalls::Sysno;
 
@@ -9,54 +11,84 @@ use crate::clock::{NANOS_PER_SECOND, READING_NANOS, WALL_CLOCKS};
 const SEGMENTS_AT: usize = 0x40;
 const DYNAMIC_AT: usize = 0xB0;
 const HASH_AT: usize = 0x150;
-const SYMBOLS_AT: usize = 0x168;
-const VERSIONS_AT: usize = 0x1B0;
-const DEFINITION_AT: usize = 0x1B8;
-const STRINGS_AT: usize = 0x1D8;
-const CODE_AT: usize = 0x220;
-const TIME_OF_DAY_AT: usize = 0x280;
-const SIZE: usize = 0x2B0;
+const SYMBOLS_AT: usize = 0x188;
+const VERSIONS_AT: usize = 0x290;
+const DEFINITION_AT: usize = 0x2A8;
+const STRINGS_AT: usize = 0x2C8;
+const CLOCK_GETTIME_AT: usize = 0x380;
+const GETTIMEOFDAY_AT: usize = 0x3E0;
+const TIME_AT: usize = 0x410;
+const GETCPU_AT: usize = 0x430;
+const CLOCK_GETRES_AT: usize = 0x448;
+const SIZE: usize = 0x450;
 
-const STRINGS: &[u8] = b"\0__vdso_clock_gettime\0linux-vdso.so.1\0LINUX_2.6\0__vdso_gettimeofday\0";
-const FUNCTION_NAME_AT: u32 = 1;
-const LIBRARY_NAME_AT: usize = 22;
-const VERSION_NAME_AT: u32 = 38;
-const TIME_OF_DAY_NAME_AT: u32 = 48;
-/// The number of the function's version within the library, and the ELF hash of that version's name.
+/// The names of the symbols follow these.
+const FIRST_STRINGS: &[u8] = b"\0linux-vdso.so.1\0LINUX_2.6\0";
+const LIBRARY_NAME_AT: usize = 1;
+const VERSION_NAME_AT: u32 = 17;
+/// A function has one symbol with this prefix, and a weak one without.
+const PREFIX: &str = "__vdso_";
+/// The number of the functions' version within the library, and the ELF hash of that version's name.
 const VERSION: u16 = 2;
 const VERSION_HASH: u32 = 0x03AE_75F6;
+/// The bindings of symbols, as in `elf.h`.
+const STB_GLOBAL: u8 = 1;
+const STB_WEAK: u8 = 2;
 
-/// The bytes of a library whose function uses the [`Clock`](crate::clock::Clock) at this address.
+struct Function {
+    name: &'static str,
+    at: usize,
+    code: Vec<u8>,
+}
+
+/// The bytes of a library whose functions use the [`Clock`](crate::clock::Clock) at this address.
 pub(crate) fn library(clock: u64) -> Vec<u8> {
-    let code = code(clock);
-    let time_of_day = time_of_day();
-    let symbols = [
-        symbol(FUNCTION_NAME_AT, CODE_AT, code.len()),
-        symbol(TIME_OF_DAY_NAME_AT, TIME_OF_DAY_AT, time_of_day.len()),
+    let functions = [
+        Function { name: "clock_gettime", at: CLOCK_GETTIME_AT, code: clock_gettime(clock) },
+        Function { name: "gettimeofday", at: GETTIMEOFDAY_AT, code: gettimeofday() },
+        Function { name: "time", at: TIME_AT, code: time() },
+        Function { name: "getcpu", at: GETCPU_AT, code: getcpu() },
+        Function { name: "clock_getres", at: CLOCK_GETRES_AT, code: clock_getres() },
     ];
-    let parts: [(usize, &[u8]); 10] = [
-        (0, &header()),
-        (
-            SEGMENTS_AT,
-            &[segment(libc::PT_LOAD, 0, SIZE), segment(libc::PT_DYNAMIC, DYNAMIC_AT, HASH_AT - DYNAMIC_AT)]
-                .concat(),
-        ),
-        (DYNAMIC_AT, &dynamic()),
-        // One bucket, and three symbols. The bucket has symbol 1, whose chain leads to symbol 2.
-        (HASH_AT, &[1_u32, 3, 1, 0, 2, 0].map(u32::to_le_bytes).concat()),
-        // Symbol 0 is always empty.
-        (SYMBOLS_AT + size_of::<libc::Elf64_Sym>(), &symbols.concat()),
-        (VERSIONS_AT, &[0, VERSION, VERSION].map(u16::to_le_bytes).concat()),
-        (DEFINITION_AT, &version_definition()),
-        (STRINGS_AT, STRINGS),
-        (CODE_AT, &code),
-        (TIME_OF_DAY_AT, &time_of_day),
-    ];
-    let mut library = vec![0; SIZE];
-    for (at, part) in parts {
-        library[at..][..part.len()].copy_from_slice(part);
+    let mut strings = FIRST_STRINGS.to_vec();
+    // Symbol 0 is always empty.
+    let mut symbols = vec![vec![0; size_of::<libc::Elf64_Sym>()]];
+    let mut versions = vec![0];
+    for function in &functions {
+        let name_at = strings.len();
+        strings.extend(format!("{PREFIX}{}\0", function.name).bytes());
+        symbols.push(symbol(name_at, STB_GLOBAL, function));
+        symbols.push(symbol(name_at + PREFIX.len(), STB_WEAK, function));
+        versions.extend([VERSION; 2]);
     }
+    let segments =
+        [segment(libc::PT_LOAD, 0, SIZE), segment(libc::PT_DYNAMIC, DYNAMIC_AT, HASH_AT - DYNAMIC_AT)];
+    let tables = [
+        (0, header()),
+        (SEGMENTS_AT, segments.concat()),
+        (DYNAMIC_AT, dynamic(strings.len())),
+        (HASH_AT, hash_table(symbols.len() as u32)),
+        (SYMBOLS_AT, symbols.concat()),
+        (VERSIONS_AT, versions.into_iter().flat_map(u16::to_le_bytes).collect()),
+        (DEFINITION_AT, version_definition()),
+        (STRINGS_AT, strings),
+    ];
+    let mut library = Vec::with_capacity(SIZE);
+    for (at, part) in tables.into_iter().chain(functions.map(|function| (function.at, function.code))) {
+        assert!(library.len() <= at, "the part before {at:#x} fits into its place");
+        library.resize(at, 0);
+        library.extend(part);
+    }
+    assert_eq!(library.len(), SIZE);
     library
+}
+
+/// It has one bucket, which leads to symbol 1. The chain of each symbol leads to the next one, and 0 ends it.
+fn hash_table(symbols: u32) -> Vec<u8> {
+    const BUCKETS: u32 = 1;
+    const FIRST_SYMBOL: u32 = 1;
+    let chains = [0].into_iter().chain(FIRST_SYMBOL + 1..symbols).chain([0]);
+    [BUCKETS, symbols, FIRST_SYMBOL].into_iter().chain(chains).flat_map(u32::to_le_bytes).collect()
 }
 
 fn header() -> Vec<u8> {
@@ -83,7 +115,7 @@ fn segment(kind: u32, at: usize, size: usize) -> Vec<u8> {
 }
 
 /// The dynamic section: pairs of a tag and a value. The tags have the names and the numbers of `elf.h`.
-fn dynamic() -> Vec<u8> {
+fn dynamic(string_bytes: usize) -> Vec<u8> {
     const DT_HASH: usize = 4;
     const DT_STRTAB: usize = 5;
     const DT_SYMTAB: usize = 6;
@@ -97,7 +129,7 @@ fn dynamic() -> Vec<u8> {
         [DT_HASH, HASH_AT],
         [DT_STRTAB, STRINGS_AT],
         [DT_SYMTAB, SYMBOLS_AT],
-        [DT_STRSZ, STRINGS.len()],
+        [DT_STRSZ, string_bytes],
         [DT_SYMENT, size_of::<libc::Elf64_Sym>()],
         [DT_SONAME, LIBRARY_NAME_AT],
         [DT_VERSYM, VERSIONS_AT],
@@ -123,15 +155,24 @@ fn version_definition() -> Vec<u8> {
     .concat()
 }
 
-fn symbol(name_at: u32, code_at: usize, size: usize) -> Vec<u8> {
-    /// A global function, which is visible and is defined in some section.
-    const KIND: [u8; 4] = [0x12, 0, 1, 0];
-    [&name_at.to_le_bytes()[..], &KIND, &code_at.to_le_bytes(), &size.to_le_bytes()].concat()
+fn symbol(name_at: usize, binding: u8, function: &Function) -> Vec<u8> {
+    const STT_FUNC: u8 = 2;
+    const VISIBLE: u8 = 0;
+    /// Any number but 0 says that the symbol is defined.
+    const SECTION: u16 = 1;
+    [
+        &(name_at as u32).to_le_bytes()[..],
+        &[binding << 4 | STT_FUNC, VISIBLE],
+        &SECTION.to_le_bytes(),
+        &function.at.to_le_bytes(),
+        &function.code.len().to_le_bytes(),
+    ]
+    .concat()
 }
 
 /// `clock_gettime(edi, rsi)`. It does what [`Clock::read`](crate::clock::Clock::read) does.
 #[rustfmt::skip]
-fn code(clock: u64) -> Vec<u8> {
+fn clock_gettime(clock: u64) -> Vec<u8> {
     let fast: Vec<u8> = [
         &[0x48, 0xFF, 0x49, 0x10][..],                                 // dec  qword [rcx + 16]   the readings that are left
         &[0x48, 0x83, 0x01, READING_NANOS],                            // add  qword [rcx], READING_NANOS
@@ -166,13 +207,12 @@ fn code(clock: u64) -> Vec<u8> {
 
 /// `gettimeofday(rdi, _)`. It calls the function above, and divides the nanoseconds.
 #[rustfmt::skip]
-fn time_of_day() -> Vec<u8> {
-    /// The target of a call counts from the end of that instruction.
-    const CALL_ENDS_AT: i32 = TIME_OF_DAY_AT as i32 + 15;
+fn gettimeofday() -> Vec<u8> {
+    const CALL_ENDS_AT: usize = GETTIMEOFDAY_AT + 15;
     let reading: Vec<u8> = [
         &[0x48, 0x89, 0xFE][..],                                       // mov  rsi, rdi
         &[0x31, 0xFF],                                                 // xor  edi, edi           CLOCK_REALTIME
-        &[0xE8], &(CODE_AT as i32 - CALL_ENDS_AT).to_le_bytes(),       // call clock_gettime
+        &call_clock_gettime(CALL_ENDS_AT),                             // call clock_gettime
         &[0x8B, 0x46, 0x08],                                           // mov  eax, [rsi + 8]
         &[0x31, 0xD2],                                                 // xor  edx, edx
         &[0xB9], &1000_u32.to_le_bytes(),                              // mov  ecx, 1000
@@ -186,4 +226,54 @@ fn time_of_day() -> Vec<u8> {
         &[0x31, 0xC0],                                                 // end: xor eax, eax
         &[0xC3],                                                       // ret
     ].concat()
+}
+
+/// `time(rdi)`. It calls `clock_gettime` with a `timespec` on the stack.
+#[rustfmt::skip]
+fn time() -> Vec<u8> {
+    const CALL_ENDS_AT: usize = TIME_AT + 15;
+    [
+        &[0x57][..],                                                   // push rdi
+        &[0x48, 0x83, 0xEC, 0x10],                                     // sub  rsp, 16
+        &[0x48, 0x89, 0xE6],                                           // mov  rsi, rsp
+        &[0x31, 0xFF],                                                 // xor  edi, edi           CLOCK_REALTIME
+        &call_clock_gettime(CALL_ENDS_AT),                             // call clock_gettime
+        &[0x58],                                                       // pop  rax                seconds
+        &[0x5A],                                                       // pop  rdx                nanoseconds
+        &[0x5F],                                                       // pop  rdi
+        &[0x48, 0x85, 0xFF],                                           // test rdi, rdi
+        &[0x74, 0x03],                                                 // jz   past the next one
+        &[0x48, 0x89, 0x07],                                           // mov  [rdi], rax
+        &[0xC3],                                                       // ret
+    ].concat()
+}
+
+/// `getcpu(rdi, rsi, _)`. A machine has only the core 0, in the NUMA node 0.
+#[rustfmt::skip]
+fn getcpu() -> Vec<u8> {
+    [
+        &[0x31, 0xC0][..],                                             // xor  eax, eax
+        &[0x48, 0x85, 0xFF],                                           // test rdi, rdi
+        &[0x74, 0x02],                                                 // jz   past the next one
+        &[0x89, 0x07],                                                 // mov  [rdi], eax
+        &[0x48, 0x85, 0xF6],                                           // test rsi, rsi
+        &[0x74, 0x02],                                                 // jz   past the next one
+        &[0x89, 0x06],                                                 // mov  [rsi], eax
+        &[0xC3],                                                       // ret
+    ].concat()
+}
+
+/// `clock_getres(edi, rsi)`. The filter lets the system call pass.
+#[rustfmt::skip]
+fn clock_getres() -> Vec<u8> {
+    [
+        &[0xB8][..], &(Sysno::clock_getres.id() as u32).to_le_bytes(), // mov  eax, clock_getres
+        &[0x0F, 0x05],                                                 // syscall
+        &[0xC3],                                                       // ret
+    ].concat()
+}
+
+/// The target of a call counts from the end of that instruction.
+fn call_clock_gettime(ends_at: usize) -> Vec<u8> {
+    [&[0xE8][..], &(CLOCK_GETTIME_AT as i32 - ends_at as i32).to_le_bytes()].concat()
 }

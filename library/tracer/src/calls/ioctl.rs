@@ -8,14 +8,34 @@ use crate::scheduler::Tracer;
 use crate::threads::Call;
 
 const SIOCATMARK: u64 = 0x8905;
-/// The size of the kernel's `termios`.
-const TERMINAL_SETTINGS_BYTES: usize = 36;
+/// The sizes of the kernel's three structs for the settings of a terminal. Since glibc 2.42, `isatty` asks for a `termios2`.
+const TERMIO_BYTES: usize = 18;
+const TERMIOS_BYTES: usize = 36;
+const TERMIOS2_BYTES: usize = size_of::<libc::termios2>();
 /// Rows, columns, and two sizes in pixels.
 const TERMINAL_SIZE: [u16; 4] = [24, 200, 0, 0];
 
 fn request_of(call: &Call) -> u64 {
     let [_, request, ..] = call.arguments();
     u64::from(request as u32)
+}
+
+/// All settings of the terminal are off, and stay so. Nothing ever waits in it.
+fn control_terminal(call: &Call) -> Result<(), CallError> {
+    let [_, _, argument, ..] = call.arguments();
+    let memory = call.memory();
+    match request_of(call) {
+        libc::TCGETA => memory.write(argument, &[0; TERMIO_BYTES]),
+        libc::TCGETS => memory.write(argument, &[0; TERMIOS_BYTES]),
+        libc::TCGETS2 => memory.write(argument, &[0; TERMIOS2_BYTES]),
+        libc::TIOCGWINSZ => memory.write(argument, TERMINAL_SIZE.map(u16::to_le_bytes).as_flattened()),
+        libc::TIOCOUTQ | libc::FIONREAD => memory.write(argument, &0_i32.to_le_bytes()),
+        libc::TCSETA | libc::TCSETAW | libc::TCSETAF => Ok(()),
+        libc::TCSETS | libc::TCSETSW | libc::TCSETSF => Ok(()),
+        libc::TCSETS2 | libc::TCSETSW2 | libc::TCSETSF2 => Ok(()),
+        libc::TCSBRK | libc::TCSBRKP | libc::TCFLSH | libc::TCXONC | libc::TIOCSWINSZ => Ok(()),
+        _ => fail(libc::ENOTTY),
+    }
 }
 
 impl Tracer {
@@ -25,19 +45,9 @@ impl Tracer {
     }
 
     pub(super) fn control_file(&mut self, call: &Call, opened: &Opened) -> Result<Answer, CallError> {
-        let [_, _, argument, ..] = call.arguments();
-        let memory = call.memory();
         let request = request_of(call);
         if self.is_terminal(FileId::of(&opened.metadata)) {
-            match request {
-                libc::TCGETS => memory.write(argument, &[0; TERMINAL_SETTINGS_BYTES])?,
-                libc::TIOCGWINSZ => {
-                    memory.write(argument, TERMINAL_SIZE.map(u16::to_le_bytes).as_flattened())?
-                }
-                libc::TCSETS | libc::TCSETSW | libc::TCSETSF | libc::TCSBRK | libc::TCFLSH => {}
-                _ => return fail(libc::ENOTTY),
-            }
-            return Ok(Answer::DONE);
+            return control_terminal(call).map(|()| Answer::DONE);
         }
         let kind = opened.metadata.file_type();
         if kind.is_socket() && interfaces::is_of_network(request) {

@@ -107,7 +107,9 @@ impl Tracer {
             // Only the kernel can deliver a signal that the thread's own mask blocks.
             Awaited::Polled(_) if own_mask.is_some() => Resume::Proceed,
             // A call with a timeout never begins again.
-            Awaited::Emulated(_) | Awaited::Written(_) if deadline.is_none() => Resume::Interrupted,
+            Awaited::Emulated(_) | Awaited::Written(_) | Awaited::Futex(_) if deadline.is_none() => {
+                Resume::Interrupted
+            }
             Awaited::Child | Awaited::Retry => Resume::Interrupted,
             _ => Resume::error(libc::EINTR),
         }))

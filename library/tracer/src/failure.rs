@@ -37,11 +37,19 @@ impl Failure {
             return Self::NotStarted(error);
         }
         let message = format!(
-            "the system refuses the call {call}: {error}. Virtual time needs Linux 5.6 or later, and in a container of Docker \
-             or Podman the option `--security-opt seccomp=unconfined`"
+            "the system refuses the call {call}: {error}. Virtual time needs Linux 5.6 or later, a value of at most 1 in \
+             the sysctl `kernel.yama.ptrace_scope`{}, and in a container of Docker or Podman the option \
+             `--security-opt seccomp=unconfined`",
+            present_ptrace_scope()
         );
         Self::NotStarted(io::Error::new(io::ErrorKind::PermissionDenied, message))
     }
+}
+
+/// The value as a remark, if the kernel has the module Yama.
+fn present_ptrace_scope() -> String {
+    let scope = std::fs::read_to_string("/proc/sys/kernel/yama/ptrace_scope");
+    scope.map(|scope| format!(" (here it is {})", scope.trim())).unwrap_or_default()
 }
 
 impl From<io::Error> for Failure {

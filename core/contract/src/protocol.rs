@@ -211,6 +211,12 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
         SystemOutput::new(Vec::new(), None)
     }
 
+    /// The timer that fires when the wall clock of the running node has jumped. An operating system needs it to move the deadlines
+    /// that its programs have set on that clock. By default, a node notices a jump only when it reads the clock.
+    fn clock_jump_timer(&self) -> Option<Self::Timer> {
+        None
+    }
+
     /// The timer that fires when the node must leave gracefully. In that step, the node can say goodbye and hand over its
     /// data. By default, a node leaves without a word.
     fn leave_timer() -> Option<Self::Timer> {

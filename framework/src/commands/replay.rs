@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail};
 use clap::{ArgGroup, Args};
 use seedbed_reports::Drawing;
-use seedbed_runner::__private::{RawFolder, replay_with_tables};
+use seedbed_runner::__private::{RawFolder, SyscallLog, replay_with_tables};
 use seedbed_runner::run::{
     ARBITRARY, Engine, Experiment, Point, Registry, Replay as Repeat, Request, RunGuarantee, RunOutcome,
     Scratch, Seeds, panics, read_faults, replay,
@@ -25,6 +25,7 @@ use super::{Done, Verdict, assignment, marked, print, program};
   seedbed replay quickstart --seed 3 --set protocol=raft --save-faults faults.jsonl
   seedbed replay quickstart --seed 3 --set protocol=raft --faults faults.jsonl
   seedbed replay quickstart --seed 3 --set protocol=raft --record recordings/
+  seedbed replay servers.toml --seed 3 --syscalls | less
   seedbed replay recordings/ --node 0
   seedbed replay .seedbed/elections")]
 #[command(group = ArgGroup::new("on_any_engine").args(["record", "raw"]))]
@@ -63,6 +64,9 @@ pub(super) struct Replay {
     /// Write all events, one per line, to this file, or to standard output (`-`).
     #[arg(long, value_name = "-|PATH")]
     log: Option<PathBuf>,
+    /// Add the system calls of programs to the log, for the protocols `servers` and `program`. Without --log, it goes to standard output.
+    #[arg(long, requires = "seed", conflicts_with = "record")]
+    syscalls: bool,
     /// Draw a Gantt chart of the jobs on each core to this file: PNG or PDF if its name has that extension, otherwise SVG.
     #[arg(long, value_name = "PATH")]
     gantt: Option<PathBuf>,
@@ -119,6 +123,10 @@ impl Replay {
         super::results::write_copy(experiment, folder).map(|()| Some(outcome))
     }
 
+    fn log_path(&self) -> Option<&Path> {
+        self.log.as_deref().or(self.syscalls.then_some(Path::new("-")))
+    }
+
     fn point<'e>(&self, experiment: &'e Experiment) -> anyhow::Result<&'e Point> {
         match (self.point, experiment.points.as_slice()) {
             (Some(number), all) => all
@@ -142,13 +150,14 @@ impl Replay {
         }
         // The copy of a scenario among results names its engine itself.
         let is_real = self.raw.is_some() && experiment.request.engine == Engine::Real;
-        if is_real && (self.faults.is_some() || self.log.is_some() || self.audit || self.pdb) {
-            bail!("--faults, --log, --audit and --pdb need the simulator");
+        if is_real && (self.faults.is_some() || self.log_path().is_some() || self.audit || self.pdb) {
+            bail!("--faults, --log, --syscalls, --audit and --pdb need the simulator");
         }
         self.gantt.as_deref().map(check_gantt).transpose()?;
         let nodes = point.scenario.cluster.nodes;
         let faults = self.faults.as_deref().map(|path| read_faults(path, nodes)).transpose()?;
-        let log = self.log.as_deref().map(open_log).transpose()?;
+        let log = self.log_path().map(open_log).transpose()?;
+        let syscalls = self.syscalls.then(SyscallLog::default);
         let is_same_run = faults.is_none() && !self.audit && engine == Engine::Sim && !is_real;
         let is_guest = point.has_guests();
         if self.pdb {
@@ -172,13 +181,20 @@ impl Replay {
             (Some(outcome), _) => (outcome, Ok(())),
             (None, Some(raw)) if is_real => (run_real(point, seed, raw)?, Ok(())),
             (None, _) => {
-                replay_with_tables(point, seed, Repeat { faults, audit: self.audit, log }, raw.clone())
+                let how = Repeat { faults, audit: self.audit, log };
+                replay_with_tables(point, seed, how, raw.clone(), syscalls.clone())
             }
         };
         match written {
             // Its reader has seen enough.
             Err(error) if error.kind() == ErrorKind::BrokenPipe => {}
             written => written.context("cannot write the log")?,
+        }
+        if syscalls.is_some_and(|syscalls| !syscalls.has_calls()) {
+            eprintln!(
+                "note: --syscalls has nothing to show, because this run has traced no program. Only the protocols `servers` and \
+                 `program` do, in virtual time"
+            );
         }
         if let (Some(raw), Some(path)) = (raw, &self.raw) {
             let written = raw.finish(seed, &outcome).with_context(|| no_tables(path))?;

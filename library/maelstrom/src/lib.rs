@@ -12,6 +12,8 @@ mod logs;
 mod node;
 mod process;
 mod servers;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod syscalls;
 mod wire;
 
 use std::sync::Arc;

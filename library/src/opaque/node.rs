@@ -22,6 +22,8 @@ use crate::library::{Command, Entropy, Event, Io, Mix, Reply, Shown, Timer};
 
 /// The name of the timer that fires when a guest must leave gracefully.
 pub const LEAVE_TIMER: &str = "(leave)";
+/// The name of the timer that tells an operating system of a jump of its wall clock.
+const CLOCK_JUMP_TIMER: &str = "(clock-jump)";
 
 /// What all nodes of a run share.
 #[derive(Clone)]
@@ -273,6 +275,10 @@ impl Protocol for Opaque {
         let messages =
             output.messages.into_iter().map(|(to, bytes)| (to, Bytes::new(printers.messages, bytes)));
         SystemOutput::new(messages.collect(), output.timer)
+    }
+
+    fn clock_jump_timer(&self) -> Option<Timer> {
+        self.has_operating_system().then(|| CLOCK_JUMP_TIMER.into())
     }
 
     fn leave_timer() -> Option<Timer> {

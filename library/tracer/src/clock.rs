@@ -19,7 +19,7 @@ pub(crate) const WALL_CLOCKS: u32 = 1 << libc::CLOCK_REALTIME
     | 1 << libc::CLOCK_REALTIME_ALARM
     | 1 << libc::CLOCK_TAI;
 
-/// A process has these three words in this order.
+/// A process has the first three words in this order.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Clock {
     pub(crate) steady: u64,
@@ -27,11 +27,28 @@ pub(crate) struct Clock {
     wall_offset: u64,
     /// The code in the process counts it down, and then makes real system calls. It may be negative.
     readings_left: i64,
+    /// Whether a deadline on the wall clock moves with a jump of that clock. Only a simulated machine hears of a jump when it happens.
+    follows_jumps: bool,
 }
 
 impl Clock {
     /// Its size in a process, which keeps the stack aligned.
     pub(crate) const BYTES: u64 = 32;
+
+    pub(crate) fn new(follows_jumps: bool) -> Self {
+        Self { follows_jumps, ..Self::default() }
+    }
+
+    /// The nanoseconds by which these clocks would move the deadlines on the wall clock closer. `None` without a jump.
+    pub(crate) fn jump_to(&self, Clocks { steady, wall }: Clocks) -> Option<i64> {
+        let jump = wall.wrapping_sub(steady).wrapping_sub(self.wall_offset) as i64;
+        (self.follows_jumps && jump != 0).then_some(jump)
+    }
+
+    /// Whether an absolute deadline on the clock with this number moves with a jump.
+    pub(crate) fn moves_deadlines_of(&self, id: i32) -> bool {
+        self.follows_jumps && is_wall(id)
+    }
 
     pub(crate) fn set(&mut self, Clocks { steady, wall }: Clocks) {
         self.steady = self.steady.max(steady);
@@ -51,24 +68,21 @@ impl Clock {
     pub(crate) fn read(&mut self, id: i32) -> u64 {
         self.readings_left -= 1;
         self.steady += u64::from(READING_NANOS);
-        self.steady.wrapping_add(self.offset(id))
+        self.now(id)
     }
 
-    /// When the steady clock shows what this time is on another clock. A later jump of the wall clock does not move it.
+    /// What a clock shows, without counting as a reading.
+    pub(crate) fn now(&self, id: i32) -> u64 {
+        if is_wall(id) { self.steady.wrapping_add(self.wall_offset) } else { self.steady }
+    }
+
+    /// When the steady clock shows what this time is on another clock, unless that jumps before.
     pub(crate) fn deadline_at(&self, id: i32, time: u64) -> u64 {
-        self.deadline_after(time.saturating_sub(self.steady.wrapping_add(self.offset(id))))
+        self.deadline_after(time.saturating_sub(self.now(id)))
     }
 
     pub(crate) const fn deadline_after(&self, nanos: u64) -> u64 {
         self.steady.saturating_add(nanos)
-    }
-
-    fn offset(&self, id: i32) -> u64 {
-        let is_wall = u32::try_from(id)
-            .ok()
-            .and_then(|id| WALL_CLOCKS.checked_shr(id))
-            .is_some_and(|bits| bits & 1 == 1);
-        if is_wall { self.wall_offset } else { 0 }
     }
 
     pub(crate) fn copy_to(&self, memory: Memory, address: u64) -> io::Result<()> {
@@ -80,4 +94,8 @@ impl Clock {
         (self.steady, self.readings_left) = (self.steady.max(steady), readings_left as i64);
         Ok(())
     }
+}
+
+fn is_wall(id: i32) -> bool {
+    u32::try_from(id).ok().and_then(|id| WALL_CLOCKS.checked_shr(id)).is_some_and(|bits| bits & 1 == 1)
 }

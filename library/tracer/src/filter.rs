@@ -16,7 +16,7 @@ const HARMLESS: &[Sysno] = &[
     // Threads and processes. The tracer hears of new ones anyway.
     arch_prctl, clone, clone3, execveat, exit_group, fork, get_robust_list, personality, set_robust_list, set_tid_address, vfork,
     // The process and its machine.
-    capget, clock_getres, getrlimit, prctl, sched_get_priority_max, sched_get_priority_min, setrlimit, umask,
+    capget, clock_getres, getrlimit, sched_get_priority_max, sched_get_priority_min, setrlimit, umask,
     // Descriptors.
     close, close_range, dup, dup2, dup3, epoll_create, epoll_create1, epoll_ctl, eventfd, eventfd2, inotify_init, inotify_init1,
     inotify_rm_watch, pipe, pipe2,
@@ -103,6 +103,9 @@ fn filter(also_harmless: &[Sysno]) -> Vec<sock_filter> {
     let maps_file =
         [when(BPF_JSET, libc::MAP_ANONYMOUS as u32, ALLOW), when(BPF_JSET, libc::MAP_SHARED as u32, STOP)];
     filter.extend(by_argument(mmap, 3, &maps_file, ALLOW));
+    // Without privileges, the tracer cannot reach into a process that is not dumpable.
+    let of_dumps = [libc::PR_SET_DUMPABLE, libc::PR_GET_DUMPABLE].map(|it| when(BPF_JEQ, it as u32, STOP));
+    filter.extend(by_argument(prctl, 0, &of_dumps, ALLOW));
     // Any other number than 0 may be a virtual one.
     filter.extend(by_argument(prlimit64, 0, &[when(BPF_JEQ, 0, ALLOW)], STOP));
     filter.extend(by_argument(socketpair, 0, &[when(BPF_JEQ, libc::AF_UNIX as u32, ALLOW)], STOP));

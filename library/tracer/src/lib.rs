@@ -55,9 +55,16 @@ pub use system::cores::Pinned;
 /// For the other crates of this workspace only.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::calls::CallLog;
     pub use crate::machine::boot;
+    pub use crate::machine::log_calls_of_machine;
     pub use crate::meters::{take_writes, user_time};
     pub use crate::net::{Detour, TcpStream, detours, make_loopback_private};
+
+    /// Sets the log for the system calls of a program.
+    pub fn log_calls_of_program(program: &mut crate::Traced, log: Option<CallLog>) {
+        program.0.call_log = log;
+    }
 }
 
 /// The clocks of a program, in nanoseconds.

@@ -5,6 +5,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::calls::CallLog;
 use crate::disk::{Disk, Layout};
 use crate::net::{Doubt, Network, Outgoing, Packet, Stack};
 use crate::scheduler::Tracer;
@@ -176,7 +177,7 @@ impl Machine {
     /// Why the program has ended. The machine itself continues.
     pub fn run(&mut self, clocks: Clocks) -> Result<(), Failure> {
         let Some(tracer) = &mut self.program else { return Ok(()) };
-        let is_due = tracer.deadline().is_some_and(|deadline| deadline <= clocks.steady);
+        let is_due = tracer.is_due(clocks);
         if !(std::mem::take(&mut self.is_stirred) || is_due || tracer.kernel.net.has_changes()) {
             return Ok(());
         }
@@ -268,6 +269,11 @@ pub fn boot(machine: &mut Machine, clocks: Clocks, bits: u64) -> io::Result<()> 
     assert!(!machine.is_running());
     machine.advance(clocks)?;
     machine.idle.disk().note_boot(bits)
+}
+
+/// Sets the log for the system calls of the program that runs on a machine.
+pub fn log_calls_of_machine(machine: &mut Machine, log: Option<CallLog>) {
+    machine.program.iter_mut().for_each(|tracer| tracer.call_log = log);
 }
 
 impl std::fmt::Debug for Machine {

@@ -12,10 +12,10 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use syscalls::Sysno;
 
 use crate::bells::Bells;
-use crate::calls::{Answer, FileId, Segment, Semaphore, SocketNames};
+use crate::calls::{Answer, CallLog, FileId, Segment, Semaphore, SocketNames};
 use crate::clock::Clock;
-use crate::machine::{Event, Kernel, Variation};
-use crate::system::{self, Change, Id, Lookup, Memory, Registers};
+use crate::machine::{Kernel, Variation};
+use crate::system::{self, Change, Id, Memory, Registers, Setting};
 use crate::threads::{Call, Ended, Identity, Process, Resume, State, Thread, Wait};
 use crate::watchdog::Watch;
 use crate::{Clocks, Failure, Limits, Output, filter, image};
@@ -27,11 +27,6 @@ const VIRTUAL_IDS: u32 = 1 << 24;
 const THREADS_ABOVE: Id = 1 << 25;
 /// If the order of threads is shuffled, a thread loses its turn at one in so many calls.
 const CALLS_PER_SWITCH: u32 = 10;
-/// A thread that makes so many calls without a rest is in an endless loop, and would stop the time. From then on, it is held back
-/// for some nanoseconds after each few calls.
-const RESTLESS_CALLS_MAX: u32 = 30_000;
-const CALLS_PER_HOLD: u32 = 50;
-const HOLD_NANOS: u64 = 10_000_000;
 /// The result of a call that a signal has interrupted, within the kernel.
 const ERESTARTSYS: i64 = 512;
 /// The length of the instruction `syscall`.
@@ -83,6 +78,7 @@ pub(crate) struct Tracer {
     pub(crate) former_ids: BTreeMap<Id, Id>,
     /// Whether the program itself has sent `SIGKILL`.
     pub(crate) has_killed: bool,
+    pub(crate) call_log: Option<CallLog>,
     /// New threads that have stopped before their parents have reported them.
     newborn: Vec<Id>,
     last_virtual_id: Id,
@@ -112,8 +108,8 @@ impl Tracer {
         command.stdin(input_reader).stdout(standard_writer).stderr(errors_writer).process_group(0);
         let folder = command.get_current_dir().and_then(|folder| folder.canonicalize().ok());
         let started = match has_disk {
-            true => system::start_traced(command, &filter::WITH_DISK, Lookup::Exact),
-            false => system::start_traced(command, &filter::WITHOUT_DISK, Lookup::InPath),
+            true => system::start_traced(command, &filter::WITH_DISK, Setting::SimulatedMachine),
+            false => system::start_traced(command, &filter::WITHOUT_DISK, Setting::RealMachine),
         };
         let (root, first_change) = started.map_err(|error| {
             // The child can report only the number of its error.
@@ -128,7 +124,7 @@ impl Tracer {
             limits,
             threads: vec![Thread::new(root, virtual_id, root)],
             processes: BTreeMap::new(),
-            clock: Clock::default(),
+            clock: Clock::new(has_disk),
             random,
             streams,
             input: VecDeque::new(),
@@ -148,6 +144,7 @@ impl Tracer {
             chance: ChaCha8Rng::seed_from_u64(!seed),
             former_ids: BTreeMap::new(),
             has_killed: false,
+            call_log: None,
             newborn: Vec::new(),
             last_virtual_id: virtual_id,
             last_virtual_thread: virtual_id + THREADS_ABOVE,
@@ -174,7 +171,7 @@ impl Tracer {
         if self.has_failed {
             return Err(io::Error::other("it has failed before").into());
         }
-        self.clock.set(clocks);
+        self.set_clocks(clocks);
         self.kernel.net.advance(clocks.steady);
         self.watch.beat();
         let done = self.run_all();
@@ -210,9 +207,7 @@ impl Tracer {
             passed_over = if self.take_turn(index)? { 0 } else { passed_over + 1 };
             next = index + 1;
         }
-        for thread in self.threads.iter_mut().filter(|thread| !matches!(thread.state, State::Held(_))) {
-            thread.restless_calls = 0;
-        }
+        self.note_rest();
         Ok(())
     }
 
@@ -253,6 +248,7 @@ impl Tracer {
                     self.threads[index].state = State::Waiting(wait);
                     return Ok(has_progress);
                 };
+                self.log_end_of_wait(&wait.call, resume);
                 self.answer(&wait.call, resume)?;
             }
         }
@@ -278,7 +274,7 @@ impl Tracer {
                     self.clock.copy_from(Memory(thread), clock)?;
                     let goes_on = match event {
                         libc::PTRACE_EVENT_SECCOMP => {
-                            !self.hold_back(thread) && self.take_call(thread, process)?
+                            !self.hold_back(thread, process)? && self.take_call(thread, process)?
                         }
                         _ => self.adopt(thread, process, event)?,
                     };
@@ -306,25 +302,18 @@ impl Tracer {
     }
 
     /// Decides whether a thread loses its turn at a call. Only a program on a simulated machine ever does.
-    fn hold_back(&mut self, id: Id) -> bool {
+    fn hold_back(&mut self, thread: Id, process: Id) -> io::Result<bool> {
         if !self.kernel.has_disk() {
-            return false;
+            return Ok(false);
         }
         let switches =
             self.variation.shuffles_threads && self.chance.next_u32().is_multiple_of(CALLS_PER_SWITCH);
-        let later = self.clock.deadline_after(HOLD_NANOS);
-        let thread = self.thread_mut(id);
-        thread.restless_calls += 1;
-        if thread.restless_calls >= RESTLESS_CALLS_MAX {
-            thread.restless_calls -= CALLS_PER_HOLD;
-            thread.state = State::Held(Some(later));
-            self.kernel.report(Event::Restless);
-            return true;
+        let until = self.count_call(thread, process)?;
+        let is_held = switches || until.is_some();
+        if is_held {
+            self.thread_mut(thread).state = State::Held(until);
         }
-        if switches {
-            thread.state = State::Held(None);
-        }
-        switches
+        Ok(is_held)
     }
 
     /// Waits until the thread that runs has stopped or ended. If its whole process has ended, it waits for all of that.
@@ -416,6 +405,7 @@ impl Tracer {
         let process = self.process_mut(id);
         process.clock = image::prepare(id, random)?;
         process.timers.survive_exec();
+        process.is_dumpable = true;
         Ok(())
     }
 
@@ -441,12 +431,14 @@ impl Tracer {
         } else {
             self.watch.add(child);
             self.last_virtual_id += 1;
-            let Process { clock, identity, .. } = self.processes[&process];
+            let Process { clock, identity, is_dumpable, .. } = self.processes[&process];
             let identity = Identity { process: self.last_virtual_id, ..identity };
-            self.processes.insert(child, Process::new(child, identity, Some(process), clock)?);
+            let forked = Process { is_dumpable, ..Process::new(child, identity, Some(process), clock)? };
+            self.processes.insert(child, forked);
             self.threads.push(Thread::new(child, identity.process, child));
             self.thread_mut(parent).forked = Some(identity.process);
         }
+        self.log_clone(parent, child);
         if self.threads.len() > self.limits.threads_max {
             return Err(Failure::TooManyThreads(self.limits.threads_max));
         }
@@ -458,11 +450,11 @@ impl Tracer {
 
     /// Handles the system call at which a thread has stopped. Returns whether the thread continues.
     fn take_call(&mut self, thread: Id, process: Id) -> Result<bool, Failure> {
-        let registers = system::registers(thread)?;
-        // Runtimes try calls that are newer than this list, and do without them on an older kernel.
-        let name = Sysno::new(registers.orig_rax as usize).unwrap_or(Sysno::rseq);
-        let call = Call { thread, process, name, registers };
-        match self.answer_to(&call)? {
+        let call = Call::of(thread, process)?;
+        let described = self.describe_for_log(&call);
+        let answer = self.answer_to(&call);
+        self.log_answer(&call, described, &answer);
+        match answer? {
             Answer::Now(resume) => self.answer(&call, resume).map(|()| true).map_err(Failure::from),
             Answer::Later { awaited, deadline } => {
                 self.thread_mut(thread).state = State::Waiting(Box::new(Wait { call, awaited, deadline }));

@@ -4,9 +4,9 @@ use std::io;
 
 use syscalls::Sysno;
 
-use crate::calls::{Awaited, Timers};
+use crate::calls::{Activity, Awaited, Timers};
 use crate::clock::Clock;
-use crate::system::{Descriptors, Id, Registers};
+use crate::system::{self, Descriptors, Id, Registers};
 
 /// A system call at which a thread has stopped.
 #[derive(Clone, Copy)]
@@ -18,6 +18,14 @@ pub(crate) struct Call {
 }
 
 impl Call {
+    /// The one at which this thread has stopped.
+    pub(crate) fn of(thread: Id, process: Id) -> io::Result<Self> {
+        let registers = system::registers(thread)?;
+        // Runtimes try calls that are newer than this list, and do without them on an older kernel.
+        let name = Sysno::new(registers.orig_rax as usize).unwrap_or(Sysno::rseq);
+        Ok(Self { thread, process, name, registers })
+    }
+
     pub(crate) const fn arguments(&self) -> [u64; 6] {
         let Registers { rdi, rsi, rdx, r10, r8, r9, .. } = self.registers;
         [rdi, rsi, rdx, r10, r8, r9]
@@ -80,8 +88,7 @@ pub(crate) struct Thread {
     pub(crate) state: State,
     /// How often it has asked for something unsuccessfully, without waiting and without writing in between.
     pub(crate) vain_calls: u32,
-    /// Its calls since it has last waited until the whole program had come to rest.
-    pub(crate) restless_calls: u32,
+    pub(crate) activity: Activity,
     /// Whether a signal may be pending that it has not got yet.
     pub(crate) may_have_signal: bool,
     /// Whether the tracer has let the kernel finish its present call.
@@ -91,14 +98,14 @@ pub(crate) struct Thread {
 }
 
 impl Thread {
-    pub(crate) const fn new(id: Id, virtual_id: Id, process: Id) -> Self {
+    pub(crate) fn new(id: Id, virtual_id: Id, process: Id) -> Self {
         Self {
             id,
             virtual_id,
             process,
             state: State::Ready,
             vain_calls: 0,
-            restless_calls: 0,
+            activity: Activity::default(),
             may_have_signal: false,
             is_past_call: false,
             forked: None,
@@ -132,6 +139,8 @@ pub(crate) struct Process {
     pub(crate) ended_children: Vec<Ended>,
     /// The virtual number of the last process that has sent it a signal.
     pub(crate) last_sender: Id,
+    /// What `PR_GET_DUMPABLE` tells it. The real process always stays dumpable.
+    pub(crate) is_dumpable: bool,
 }
 
 impl Process {
@@ -144,6 +153,7 @@ impl Process {
             timers: Timers::default(),
             ended_children: Vec::new(),
             last_sender: 0,
+            is_dumpable: true,
         })
     }
 

@@ -39,6 +39,7 @@ pub mod __private {
     pub use crate::batch::precision::precision_remarks;
     pub use crate::batch::supervise::replay_with_tables;
     pub use crate::batch::verdicts::note_on_finding;
+    pub use crate::common::event_log::{SyscallLog, log_syscall, logs_syscalls};
     pub use crate::common::last_output::leave_last_output;
     pub use crate::common::remarks::{note_uncounted, warn_of_results};
     pub use crate::common::step_limit::step_limit;

@@ -90,6 +90,10 @@ pub(crate) enum Other<P: Protocol> {
         writes: Option<u64>,
     },
     // What a node waits for in one life; it means nothing to the next.
+    /// The node's wall clock has jumped.
+    ClockJumped {
+        life: u16,
+    },
     Disk {
         life: u16,
         done: DiskCompletion,

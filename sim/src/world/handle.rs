@@ -234,8 +234,10 @@ impl<P: Protocol> World<P> {
             Other::Ran { life, job } if is_up && life == now_life => self.ran(to, job, watch),
             Other::Served { life } if is_up && life == now_life => self.served(to),
             Other::Idle { life } if is_up && life == now_life => self.finish_step(to, watch),
+            Other::ClockJumped { life } if is_up && life == now_life => self.take_clock_jump(to, watch),
             // It belonged to a life that is over.
-            Other::Disk { .. }
+            Other::ClockJumped { .. }
+            | Other::Disk { .. }
             | Other::Blob { .. }
             | Other::Full { .. }
             | Other::Ran { .. }

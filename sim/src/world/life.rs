@@ -269,6 +269,7 @@ impl<P: Protocol> World<P> {
             Action::ClockJump { node, by } => {
                 let clock = self.rare(*node).clock.get_or_insert_with(Clock::default);
                 clock.skew = clock.skew.saturating_add(*by);
+                self.announce_clock_jump(*node);
             }
             Action::ClockDrift { node, ppb } => self.set_drift(*node, *ppb),
             Action::Join { node } => self.join(*node, watch),

@@ -1,6 +1,7 @@
-//! The operating system of a node that is down: it closes connections, refuses new ones, and loses what was not synced.
+//! The operating system of a node. While the node is down, it closes connections, refuses new ones, and loses what was not synced.
+//! While the node is up, it hears of each jump of the wall clock.
 
-use seedbed_contract::{NodeId, Protocol, SystemInput};
+use seedbed_contract::{Input, NodeId, Protocol, SystemInput};
 
 use super::effects::SENDS_BITS;
 use super::{Other, World};
@@ -24,6 +25,21 @@ impl<P: Protocol> World<P> {
             Loss::Everything => SystemInput::LostDisk,
         };
         self.step_operating_system(node, input, watch);
+    }
+
+    /// Tells a node that its wall clock has jumped, if it wants to know. Like any input, that waits while the node is paused or busy.
+    pub(super) fn announce_clock_jump(&mut self, node: NodeId) {
+        let slot = &self.slots[node.0 as usize];
+        if slot.is_up && slot.state.clock_jump_timer().is_some() {
+            self.other(self.now, node, Other::ClockJumped { life: slot.life });
+        }
+    }
+
+    pub(super) fn take_clock_jump(&mut self, node: NodeId, watch: &mut impl Watch<P>) {
+        if let Some(timer) = self.slots[node.0 as usize].state.clock_jump_timer() {
+            watch.timer(self, node, &timer);
+            self.step(node, Input::Timer { timer }, watch);
+        }
     }
 
     #[cold]

@@ -6,6 +6,7 @@ mod failures;
 mod figures;
 mod machines;
 mod servers;
+mod syscalls;
 mod tools;
 mod tracer;
 mod verdicts;

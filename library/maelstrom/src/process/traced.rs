@@ -17,7 +17,10 @@ pub(super) struct InVirtualTime(Traced);
 
 impl InVirtualTime {
     pub(super) fn start(command: Command, seed: u64) -> Result<Self, Fault> {
-        Traced::start(command, seed, Limits::default()).map(Self).map_err(|failure| fault(&failure))
+        let mut program =
+            Traced::start(command, seed, Limits::default()).map_err(|failure| fault(&failure))?;
+        seedbed_tracer::__private::log_calls_of_program(&mut program, crate::syscalls::log());
+        Ok(Self(program))
     }
 }
 

@@ -67,6 +67,11 @@ impl Waiter {
     }
 }
 
+/// The clock of the deadline of a `FUTEX_WAIT_BITSET`.
+pub(super) const fn clock_of(operation: i32) -> i32 {
+    if operation & libc::FUTEX_CLOCK_REALTIME == 0 { libc::CLOCK_MONOTONIC } else { libc::CLOCK_REALTIME }
+}
+
 impl Tracer {
     pub(super) fn futex(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [address, operation, value, fourth, other_address, sixth] = call.arguments();
@@ -81,11 +86,7 @@ impl Tracer {
                 self.wait_at(call, u32::MAX, deadline)?
             }
             libc::FUTEX_WAIT_BITSET => {
-                let clock = if operation & libc::FUTEX_CLOCK_REALTIME == 0 {
-                    libc::CLOCK_MONOTONIC
-                } else {
-                    libc::CLOCK_REALTIME
-                };
+                let clock = clock_of(operation);
                 let deadline =
                     read_time(memory, fourth, Unit::Nanos)?.map(|time| self.clock.deadline_at(clock, time));
                 self.wait_at(call, sixth as u32, deadline)?

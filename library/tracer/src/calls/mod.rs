@@ -1,5 +1,6 @@
 //! The answers to the system calls at which the filter stops a thread.
 
+mod arguments;
 mod emulated;
 mod error;
 mod files;
@@ -9,10 +10,12 @@ mod inet;
 mod interfaces;
 mod ioctl;
 mod locks;
+mod log;
 mod memory;
 mod paths;
 mod polling;
 mod processes;
+mod restless;
 mod segments;
 mod semaphores;
 mod signals;
@@ -30,8 +33,10 @@ use std::fs::File;
 use error::{CallError, as_programs, as_programs_if, fail, unmodelled};
 pub(crate) use files::FileId;
 pub(crate) use interfaces::Netlink;
+pub use log::CallLog;
 use memory::ProgramMemory;
 use rand_chacha::rand_core::Rng;
+pub(crate) use restless::Activity;
 pub(crate) use segments::Segment;
 pub(crate) use semaphores::Semaphore;
 pub(crate) use signals::SignalFile;

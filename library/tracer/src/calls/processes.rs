@@ -74,6 +74,18 @@ impl Tracer {
                 arguments[0] = self.named_process(call)? as u64;
                 Answer::value(self.carry_out(call, call.name, arguments)?)
             }
+            // The filter stops only at the two options for this flag.
+            Sysno::prctl => {
+                let is_dumpable = &mut self.process_mut(call.process).is_dumpable;
+                match (first as i32, second) {
+                    (libc::PR_GET_DUMPABLE, _) => Answer::value(*is_dumpable),
+                    (_, 0 | 1) => {
+                        *is_dumpable = second == 1;
+                        Answer::DONE
+                    }
+                    _ => Answer::error(libc::EINVAL),
+                }
+            }
             // Only the tracer decides which thread runs.
             Sysno::sched_setaffinity
             | Sysno::sched_setscheduler

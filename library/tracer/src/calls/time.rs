@@ -3,9 +3,10 @@
 use syscalls::Sysno;
 
 use super::{Answer, Awaited, BUSY_PAUSE, CallError, ProgramMemory, fail};
+use crate::Clocks;
 use crate::clock::NANOS_PER_SECOND;
 use crate::scheduler::Tracer;
-use crate::threads::{Call, Resume};
+use crate::threads::{Call, Resume, State, Wait};
 
 /// What the second word of a time counts. The first one counts seconds.
 #[derive(Clone, Copy)]
@@ -42,7 +43,40 @@ pub(super) fn write_time(
     }
 }
 
+/// The clock on which a wait has named its deadline, if that is absolute.
+fn clock_of_deadline(Wait { call, awaited, .. }: &Wait) -> Option<i32> {
+    let [first, second, ..] = call.arguments().map(|argument| argument as i32);
+    match (call.name, awaited) {
+        (Sysno::clock_nanosleep, Awaited::Sleep) if second & libc::TIMER_ABSTIME != 0 => Some(first),
+        (Sysno::futex, Awaited::Futex(_)) if second & libc::FUTEX_CMD_MASK == libc::FUTEX_WAIT_BITSET => {
+            Some(super::futex::clock_of(second))
+        }
+        _ => None,
+    }
+}
+
 impl Tracer {
+    /// Moves the clocks. As in Linux, an absolute deadline on the wall clock follows a jump of that clock, and a timeout does not.
+    pub(crate) fn set_clocks(&mut self, clocks: Clocks) {
+        let jump = self.clock.jump_to(clocks);
+        self.clock.set(clocks);
+        let Some(jump) = jump else { return };
+        for thread in &mut self.threads {
+            if let State::Waiting(wait) = &mut thread.state
+                && clock_of_deadline(wait).is_some_and(|id| self.clock.moves_deadlines_of(id))
+            {
+                wait.deadline = wait.deadline.map(|deadline| deadline.saturating_sub_signed(jump));
+            }
+        }
+        self.cancel_timer_files();
+    }
+
+    /// Whether the program has something to do at these clocks, even without input.
+    pub(crate) fn is_due(&self, clocks: Clocks) -> bool {
+        self.clock.jump_to(clocks).is_some()
+            || self.deadline().is_some_and(|deadline| deadline <= clocks.steady)
+    }
+
     pub(super) fn tell_time(&mut self, call: &Call) -> Result<Answer, CallError> {
         let ([first, second, ..], memory) = (call.arguments(), call.memory());
         let is_busy = self.clock.is_used_up();

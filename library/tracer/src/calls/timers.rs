@@ -24,8 +24,9 @@ const TIMERS_MAX: usize = 1024;
 /// When a timer fires. By default, never.
 #[derive(Clone, Copy, Default)]
 struct Schedule {
-    /// By the steady clock.
     deadline: Option<u64>,
+    /// Whether the deadline is a time of the wall clock, so that it follows a jump. Otherwise it is one of the steady clock.
+    is_by_wall_clock: bool,
     /// 0 if it fires only once.
     interval: u64,
 }
@@ -44,13 +45,28 @@ impl Schedule {
         }
         let interval = read_time(memory, address, unit)?.unwrap_or_default();
         let first = read_time(memory, address + TIME_BYTES, unit)?.filter(|first| *first > 0);
-        let deadline =
-            first.map(|time| absolute.map_or(clock.deadline_after(time), |id| clock.deadline_at(id, time)));
-        Ok(Self { deadline, interval })
+        let is_by_wall_clock = absolute.is_some_and(|id| clock.moves_deadlines_of(id));
+        let deadline = first.map(|time| match absolute {
+            Some(_) if is_by_wall_clock => time,
+            Some(id) => clock.deadline_at(id, time),
+            None => clock.deadline_after(time),
+        });
+        Ok(Self { deadline, is_by_wall_clock, interval })
+    }
+
+    /// What the clock of its deadline shows.
+    fn now(self, clock: &Clock) -> u64 {
+        clock.now(if self.is_by_wall_clock { libc::CLOCK_REALTIME } else { libc::CLOCK_MONOTONIC })
+    }
+
+    fn steady_deadline(self, clock: &Clock) -> Option<u64> {
+        let convert =
+            |time| if self.is_by_wall_clock { clock.deadline_at(libc::CLOCK_REALTIME, time) } else { time };
+        self.deadline.map(convert)
     }
 
     fn time_left(self, clock: &Clock) -> u64 {
-        self.deadline.map_or(0, |deadline| deadline.saturating_sub(clock.steady))
+        self.deadline.map_or(0, |deadline| deadline.saturating_sub(self.now(clock)))
     }
 
     /// Does nothing for a null pointer.
@@ -71,7 +87,8 @@ impl Schedule {
     }
 
     /// Returns how often it has fired by now.
-    fn fire(&mut self, now: u64) -> u64 {
+    fn fire(&mut self, clock: &Clock) -> u64 {
+        let now = self.now(clock);
         let Some(deadline) = self.deadline.take_if(|deadline| *deadline <= now) else { return 0 };
         let Some(missed) = (now - deadline).checked_div(self.interval) else { return 1 };
         self.deadline = Some(deadline.saturating_add((missed + 1).saturating_mul(self.interval)));
@@ -109,11 +126,15 @@ pub(crate) struct TimerFile {
     clock_id: i32,
     /// Since the last read.
     firings: u64,
+    /// With `TFD_TIMER_CANCEL_ON_SET`.
+    reports_jumps: bool,
+    /// Whether the wall clock has jumped, and the program has yet to hear of that.
+    is_cancelled: bool,
 }
 
 impl TimerFile {
     pub(crate) const fn has_fired(&self) -> bool {
-        self.firings > 0
+        self.firings > 0 || self.is_cancelled
     }
 
     pub(super) fn answer(&mut self, call: &Call, clock: &Clock) -> Result<i64, CallError> {
@@ -122,16 +143,26 @@ impl TimerFile {
             Sysno::timerfd_settime => {
                 self.schedule.replace(call, clock, self.clock_id)?;
                 self.firings = 0;
-                Ok(0)
+                self.reports_jumps =
+                    self.schedule.is_by_wall_clock && second as i32 & libc::TFD_TIMER_CANCEL_ON_SET != 0;
+                // Linux sets the timer all the same. See the notes in `timerfd_create(2)`.
+                let was_cancelled = std::mem::take(&mut self.is_cancelled);
+                let must_tell = was_cancelled && self.reports_jumps && self.schedule.deadline.is_some();
+                if must_tell { fail(libc::ECANCELED) } else { Ok(0) }
             }
             Sysno::timerfd_gettime => {
                 self.schedule.write(call.memory(), second, Unit::Nanos, clock).map(|()| 0)
             }
             _ if is_receiving(call) => {
                 let transfer = Transfer::of(call)?;
-                self.firings += self.schedule.fire(clock.steady);
+                self.firings += self.schedule.fire(clock);
                 match self.firings {
                     _ if transfer.length() < size_of::<u64>() => return fail(libc::EINVAL),
+                    _ if self.is_cancelled => {
+                        self.is_cancelled = false;
+                        self.firings = 0;
+                        return fail(libc::ECANCELED);
+                    }
                     0 => return fail(libc::EAGAIN),
                     firings => transfer.scatter(0, &firings.to_le_bytes())?,
                 }
@@ -146,8 +177,28 @@ impl TimerFile {
 impl Tracer {
     pub(super) fn create_timer_file(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [clock_id, flags, ..] = call.arguments().map(|argument| argument as i32);
-        let timer = TimerFile { schedule: Schedule::default(), clock_id, firings: 0 };
+        let timer = TimerFile {
+            schedule: Schedule::default(),
+            clock_id,
+            firings: 0,
+            reports_jumps: false,
+            is_cancelled: false,
+        };
         self.give_bell(call, flags, |_| Ok(Owner::Timer(timer))).map(Answer::value)
+    }
+
+    /// The wall clock has jumped.
+    pub(super) fn cancel_timer_files(&mut self) {
+        let mut rung = Vec::new();
+        for (bell, owner) in self.bells.owners_mut() {
+            if let Owner::Timer(timer) = owner
+                && timer.reports_jumps
+            {
+                timer.is_cancelled = true;
+                rung.push(bell);
+            }
+        }
+        rung.into_iter().for_each(|bell| self.ring(bell));
     }
 
     pub(super) fn set_alarm(&mut self, call: &Call) -> Result<Answer, CallError> {
@@ -158,8 +209,10 @@ impl Tracer {
         match call.name {
             Sysno::alarm => {
                 let nanos = u64::from(first as u32) * NANOS_PER_SECOND;
-                let new =
-                    Schedule { deadline: (nanos > 0).then(|| clock.deadline_after(nanos)), interval: 0 };
+                let new = Schedule {
+                    deadline: (nanos > 0).then(|| clock.deadline_after(nanos)),
+                    ..Schedule::default()
+                };
                 let left = std::mem::replace(alarm, new).time_left(&clock);
                 return Ok(Answer::value(left.div_ceil(NANOS_PER_SECOND) as i64));
             }
@@ -232,20 +285,20 @@ impl Tracer {
             Owner::Timer(timer) => Some(timer.schedule),
             _ => None,
         });
-        of_processes.chain(of_files).filter_map(|schedule| schedule.deadline).min()
+        of_processes.chain(of_files).filter_map(|schedule| schedule.steady_deadline(&self.clock)).min()
     }
 
     /// Lets all timers fire whose time has come. No thread runs in between, so their order does not matter.
     pub(crate) fn fire_timers(&mut self) -> io::Result<()> {
-        let now = self.clock.steady;
+        let clock = self.clock;
         let mut alarmed = Vec::new();
         let mut signalled = Vec::new();
         for (&id, process) in &mut self.processes {
-            if process.timers.alarm.fire(now) > 0 {
+            if process.timers.alarm.fire(&clock) > 0 {
                 alarmed.push(id);
             }
             for timer in process.timers.created.values_mut() {
-                if timer.schedule.fire(now) > 0
+                if timer.schedule.fire(&clock) > 0
                     && let Some(signal) = timer.signal
                     // Its thread may have ended.
                     && signal.send(id, timer.thread).is_ok()
@@ -259,7 +312,7 @@ impl Tracer {
         let mut rung = Vec::new();
         for (bell, owner) in self.bells.owners_mut() {
             if let Owner::Timer(timer) = owner
-                && let firings @ 1.. = timer.schedule.fire(now)
+                && let firings @ 1.. = timer.schedule.fire(&clock)
             {
                 timer.firings += firings;
                 rung.push(bell);

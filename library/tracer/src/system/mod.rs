@@ -2,6 +2,7 @@
 
 pub(crate) mod cores;
 pub(crate) mod events;
+mod inheritance;
 pub(crate) mod signals;
 pub(crate) mod sockets;
 mod start;
@@ -17,7 +18,7 @@ use std::sync::OnceLock;
 
 use libc::{c_int, c_long, c_uint, c_ulong, c_void};
 
-pub(crate) use self::start::{Lookup, await_starts, start_traced};
+pub(crate) use self::start::{Setting, await_starts, start_traced};
 
 /// The number of a process, or of a thread.
 pub(crate) type Id = libc::pid_t;

@@ -11,7 +11,7 @@ use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
 use libc::{c_int, c_ulong, c_void};
 
-use super::{Change, Id, checked, next_change, raise_open_files_limit, signal, sockets};
+use super::{Change, Id, checked, inheritance, next_change, raise_open_files_limit, signal, sockets};
 
 /// Between its `fork` and its `exec`, a child has copies of all descriptors of this process. Among them are the files of other
 /// programs, which would seem to stay open after those have closed them.
@@ -22,14 +22,14 @@ pub(crate) fn await_starts() {
     drop(STARTS.read().unwrap_or_else(PoisonError::into_inner));
 }
 
-/// How the file of a command is found.
+/// Where a program runs.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Lookup {
-    /// As usual, by `execve`.
-    InPath,
+pub(crate) enum Setting {
+    /// It is found and loaded as usual, by `execve`, and has the umask and the limits of its user.
+    RealMachine,
     /// The command names it by a path, and has no other variables than its own. It is loaded by `execveat`, because the filter
     /// stops at `execve`, which fails while the tracer has yet to set its options.
-    Exact,
+    SimulatedMachine,
 }
 
 /// Starts a command whose process asks to be traced by this thread, with this filter and with fixed addresses. Returns its number
@@ -40,11 +40,11 @@ pub(crate) enum Lookup {
 pub(crate) fn start_traced(
     mut command: Command,
     filter: &'static [libc::sock_filter],
-    lookup: Lookup,
+    setting: Setting,
 ) -> io::Result<(Id, Option<Change>)> {
     let is_trial = Arc::new(AtomicBool::new(true));
-    prepare_child(&mut command, filter, Arc::clone(&is_trial));
-    if lookup == Lookup::Exact {
+    prepare_child(&mut command, filter, setting, Arc::clone(&is_trial));
+    if setting == Setting::SimulatedMachine {
         load_exactly(&mut command)?;
     }
     let _alone = STARTS.write().unwrap_or_else(PoisonError::into_inner);
@@ -89,10 +89,30 @@ fn load_exactly(command: &mut Command) -> io::Result<()> {
     Ok(())
 }
 
-fn prepare_child(command: &mut Command, filter: &'static [libc::sock_filter], is_trial: Arc<AtomicBool>) {
-    const UNUSED: c_ulong = 0;
+/// Those that this process may have inherited, and must not hand on. A socket leads outside. On a simulated machine, any other file
+/// does so, too, and would change the numbers of the program's own descriptors.
+fn unwanted_descriptors(setting: Setting) -> &'static [c_int] {
     static SOCKETS: OnceLock<Vec<c_int>> = OnceLock::new();
-    let inherited = SOCKETS.get_or_init(|| sockets::of_process(std::process::id() as Id).unwrap_or_default());
+    static ALL: OnceLock<Vec<c_int>> = OnceLock::new();
+    match setting {
+        Setting::RealMachine => {
+            SOCKETS.get_or_init(|| sockets::of_process(std::process::id() as Id).unwrap_or_default())
+        }
+        Setting::SimulatedMachine => ALL.get_or_init(|| {
+            let entries = std::fs::read_dir("/proc/self/fd").into_iter().flatten().flatten();
+            entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
+        }),
+    }
+}
+
+fn prepare_child(
+    command: &mut Command,
+    filter: &'static [libc::sock_filter],
+    setting: Setting,
+    is_trial: Arc<AtomicBool>,
+) {
+    const UNUSED: c_ulong = 0;
+    let unwanted = unwanted_descriptors(setting);
     let open_files = raise_open_files_limit();
     let prepare = move || {
         let program = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_ptr().cast_mut() };
@@ -105,12 +125,14 @@ fn prepare_child(command: &mut Command, filter: &'static [libc::sock_filter], is
             if is_trial.load(Ordering::Relaxed) {
                 return Ok(());
             }
-            // A socket that this process has inherited leads outside. It may be closed by now.
-            for socket in inherited.iter().filter(|socket| **socket > libc::STDERR_FILENO) {
-                libc::fcntl(*socket, libc::F_SETFD, libc::FD_CLOEXEC);
-            }
-            if let Some(limit) = &open_files {
-                checked(libc::setrlimit(libc::RLIMIT_NOFILE, limit))?;
+            inheritance::close_at_exec(unwanted);
+            inheritance::reset_signals()?;
+            match (setting, &open_files) {
+                (Setting::SimulatedMachine, _) => inheritance::enter_machine()?,
+                (Setting::RealMachine, Some(limit)) => {
+                    _ = checked(libc::setrlimit(libc::RLIMIT_NOFILE, limit))?
+                }
+                (Setting::RealMachine, None) => {}
             }
             checked(libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV as c_ulong))?;
             checked(libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1 as c_ulong, UNUSED, UNUSED, UNUSED))?;

@@ -11,7 +11,7 @@ use std::time::Duration;
 use seedbed_sim::fault::Timed;
 
 use super::watchdog::{MONITOR, REAL_TIME_MAX, StepTime, Thread};
-use crate::common::event_log::EventLog;
+use crate::common::event_log::{EventLog, SyscallLog};
 use crate::common::monitor::{FirstPart, Monitor, RequestDetail};
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
@@ -288,15 +288,16 @@ impl std::fmt::Debug for Replay {
 /// Runs one point with one seed, and says whether the log could be written. It is whole up to a step that
 /// does not return.
 pub fn replay(point: &Point, seed: u64, how: Replay) -> (RunOutcome, io::Result<()>) {
-    replay_with_tables(point, seed, how, None)
+    replay_with_tables(point, seed, how, None, None)
 }
 
-/// Does what [`replay`] does, and writes the raw tables of the run.
+/// Does what [`replay`] does, and writes the raw tables of the run. With `syscalls`, its log also has the system calls.
 pub fn replay_with_tables(
     point: &Point,
     seed: u64,
     how: Replay,
     raw: Option<RawFolder>,
+    syscalls: Option<SyscallLog>,
 ) -> (RunOutcome, io::Result<()>) {
     let monitor = Arc::new(Monitor::default());
     let (ready, seen) = (Arc::clone(&point.ready), Arc::clone(&monitor));
@@ -305,7 +306,7 @@ pub fn replay_with_tables(
     let (there, struck) = (log.clone(), faults.clone());
     let ran = apart(&*point.ready, &monitor, Limit::EachStep, move || {
         raw.iter().for_each(RawFolder::offer_to_next_run);
-        let mut log = there.map(|log| EventLog::new(Box::new(log)));
+        let mut log = there.map(|log| EventLog::new(Box::new(log)).with_syscalls(syscalls));
         let outcome = ready.run_watched(seed, Options { faults: struck, log: log.as_mut(), audit }, &seen);
         (outcome, log.map_or(Ok(()), |log| log.finish().map(drop)))
     });

@@ -8,6 +8,8 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::io::Write;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use seedbed_contract::{CommandId, EffectOf, InputOf, Life, NodeId, Subject, Time};
 use seedbed_sim::fault::Action;
@@ -18,6 +20,21 @@ pub struct EventLog {
     out: Box<dyn Write>,
     error: Option<std::io::Error>,
     lines: u64,
+    syscalls: Option<SyscallLog>,
+}
+
+/// Asks for the system calls of traced programs in the event log. Its clones share what has come of that.
+#[derive(Clone, Debug, Default)]
+pub struct SyscallLog {
+    has_calls: Arc<AtomicBool>,
+}
+
+impl SyscallLog {
+    /// Whether the run has logged any.
+    #[must_use]
+    pub fn has_calls(&self) -> bool {
+        self.has_calls.load(Ordering::Relaxed)
+    }
 }
 
 impl std::fmt::Debug for EventLog {
@@ -28,12 +45,18 @@ impl std::fmt::Debug for EventLog {
 
 /// Details longer than this are cut: a log of one line per event must stay readable.
 const DETAIL_MAX: usize = 200;
+/// The event of a system call. Its detail is never cut, because the result comes last.
+const SYSCALL: &str = "syscall";
 
 impl EventLog {
     /// Writes to `out`, which should be buffered.
     #[must_use]
     pub fn new(out: Box<dyn Write>) -> Self {
-        Self { out, error: None, lines: 0 }
+        Self { out, error: None, lines: 0, syscalls: None }
+    }
+
+    pub(crate) fn with_syscalls(self, syscalls: Option<SyscallLog>) -> Self {
+        Self { syscalls, ..self }
     }
 
     /// Writes what is left.
@@ -58,6 +81,19 @@ impl EventLog {
 thread_local! {
     /// What guests have printed and the log does not have yet. `None` unless this thread writes a log.
     static PRINTED: RefCell<Option<String>> = const { RefCell::new(None) };
+    /// The system calls that the log does not have yet. `None` unless this thread logs them.
+    static SYSCALLS: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
+}
+
+/// Whether the log of the run on this thread shows system calls.
+#[must_use]
+pub fn logs_syscalls() -> bool {
+    SYSCALLS.with_borrow(Option::is_some)
+}
+
+/// Adds a system call of the present step to that log. The line must not have control characters.
+pub fn log_syscall(line: String) {
+    SYSCALLS.with_borrow_mut(|lines| lines.as_mut().map(|lines| lines.push(line)));
 }
 
 /// Adds what a guest prints to the log of the run on this thread. Returns false if there is none.
@@ -78,6 +114,7 @@ impl Drop for Logger<'_> {
     fn drop(&mut self) {
         self.write_printed();
         PRINTED.set(None);
+        SYSCALLS.set(None);
     }
 }
 
@@ -85,10 +122,23 @@ impl<'a> Logger<'a> {
     pub(crate) fn new(log: &'a mut EventLog) -> Self {
         log.line(&format!("{:>20} {:>8} {:<9} {:>8} detail\n", "time", "node", "event", "peer"));
         PRINTED.set(Some(String::new()));
+        SYSCALLS.set(log.syscalls.as_ref().map(|_| Vec::new()));
         Self { log, text: String::new(), last_step: (Time::ZERO, None) }
     }
 
+    fn write_syscalls(&mut self) {
+        let Some(syscalls) = &self.log.syscalls else { return };
+        let lines = SYSCALLS.with_borrow_mut(|lines| lines.as_mut().map(std::mem::take)).unwrap_or_default();
+        syscalls.has_calls.fetch_or(!lines.is_empty(), Ordering::Relaxed);
+        let (now, node) = self.last_step;
+        for line in lines {
+            self.write(now, node, SYSCALL, None, format_args!("{line}"));
+        }
+    }
+
+    /// The system calls of a step come first, since they do the printing.
     fn write_printed(&mut self) {
+        self.write_syscalls();
         let printed = PRINTED.with_borrow_mut(|printed| printed.as_mut().map(std::mem::take));
         let (now, node) = self.last_step;
         for line in printed.unwrap_or_default().lines() {
@@ -110,7 +160,7 @@ impl<'a> Logger<'a> {
         let _ = write!(self.text, "{:>20} {:>8} {event:<9} {:>8} ", now.to_string(), name(node), name(peer));
         let start = self.text.len();
         let _ = write!(self.text, "{detail}");
-        if self.text.len() - start > DETAIL_MAX {
+        if self.text.len() - start > DETAIL_MAX && event != SYSCALL {
             let end = self.text.floor_char_boundary(start + DETAIL_MAX);
             self.text.truncate(end);
             self.text.push_str("..");

@@ -182,6 +182,7 @@ impl Step<'_> {
         if let Err(failure) = self.host.machine.start(self.server.command(), seed, self.server.variation) {
             return self.end(&failure);
         }
+        tracer::__private::log_calls_of_machine(&mut self.host.machine, crate::syscalls::log());
         if self.server.is_script {
             self.host.machine.end_with_first_process();
         }

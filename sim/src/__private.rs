@@ -5,8 +5,8 @@ use std::sync::Arc;
 use seedbed_contract::{NodeId, Protocol, Subject};
 use serde::Serialize;
 
-use crate::World;
 use crate::network::{self, Network};
+use crate::{Watch, World};
 
 /// A probability of loss of 1.
 pub const TOTAL_LOSS: u64 = u64::MAX;
@@ -41,4 +41,9 @@ pub fn index_role<P: Protocol>(world: &mut World<P>, role: &str) {
 #[must_use]
 pub fn has_dead_links(network: &Network) -> bool {
     network.has_dead_links()
+}
+
+/// Ends the crashes, pauses and faults of links that have a planned end, and lets no further fault begin.
+pub fn end_temporary_faults<P: Protocol>(world: &mut World<P>, watch: &mut impl Watch<P>) {
+    world.end_temporary_faults(watch);
 }

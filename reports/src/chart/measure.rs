@@ -195,6 +195,11 @@ impl<'e> Measure<'e> {
 
     /// Where values can lie at all, by all that the experiment has of them.
     pub(crate) fn bounds(&self, data: &Data<'e>, terms: &Terms<'_, 'e>) -> Bounds {
+        if let Source::Formula(formula) = &self.source
+            && let Some(range) = formula.range_of_share()
+        {
+            return Bounds { low: self.unit.shown(range.low), high: self.unit.shown(range.high) };
+        }
         let all: Vec<&Run> = data.experiment.runs.iter().collect();
         let pool = self.pool(data, terms, &all);
         let values = pool.ascending().iter().copied();

@@ -77,9 +77,41 @@ impl Formula {
     pub fn extent(&self, of: &dyn Fn(&str, &[Place]) -> Option<Extent>) -> Option<Extent> {
         self.root.extent(of)
     }
+
+    /// The values that it can have in any run, if it has only numbers and shares of commands, as `1 - failed / commands` has.
+    pub(crate) fn range_of_share(&self) -> Option<Extent> {
+        self.root.range_of_share()
+    }
+}
+
+/// Whether one metric counts a part of what the other counts. Both may have a kind of request in front, as `read_failed` has.
+fn is_part_of(part: &str, whole: &str) -> bool {
+    let outcome = whole.strip_suffix("commands").and_then(|kind| part.strip_prefix(kind));
+    matches!(outcome, Some("answered" | "failed" | "open"))
 }
 
 impl Term {
+    fn range_of_share(&self) -> Option<Extent> {
+        let Term::Chain(first, rest) = self else { return self.extent(&|_, _| None) };
+        // The chain starts from 1, so that its first term is a factor like any other.
+        let terms = rest.iter().map(|(operator, term)| (*operator, term));
+        let mut terms = std::iter::once((Operator::Times, &**first)).chain(terms).peekable();
+        let mut range = Extent::exactly(1.0);
+        while let Some((operator, term)) = terms.next() {
+            let is_whole = |(next_operator, next): &(Operator, &Term)| match (term, next) {
+                (Term::Name(part, here), Term::Name(whole, there)) => {
+                    (operator, *next_operator) == (Operator::Times, Operator::Over)
+                        && here == there
+                        && is_part_of(part, whole)
+                }
+                _ => false,
+            };
+            let share = terms.next_if(is_whole).map(|_| Extent { low: 0.0, high: 1.0 });
+            range = range.apply(operator, share.or_else(|| term.range_of_share())?)?;
+        }
+        Some(range)
+    }
+
     fn extent(&self, of: &dyn Fn(&str, &[Place]) -> Option<Extent>) -> Option<Extent> {
         match self {
             Term::Number(number) => Some(Extent::exactly(Unit::base(number))),

@@ -18,6 +18,7 @@ mod past;
 mod plain;
 mod roles;
 mod roster;
+mod temporary_faults;
 mod usage;
 mod value;
 mod view;

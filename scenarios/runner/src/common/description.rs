@@ -169,3 +169,6 @@ impl Nature {
 pub struct OfType;
 
 impl<P: Subject> Description<P> for OfType {}
+
+/// The name of the one protocol of [`Nature::Servers`].
+pub(crate) const SERVERS_PROTOCOL: &str = "servers";

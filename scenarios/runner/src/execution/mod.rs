@@ -9,6 +9,7 @@ pub(crate) mod driver;
 mod early_end;
 pub(crate) mod no_effect;
 pub(crate) mod observer;
+mod overtime;
 pub(crate) mod past;
 pub(crate) mod policy_meters;
 pub(crate) mod prepared_run;

@@ -175,7 +175,7 @@ impl<P: Subject> Observer<P> {
             request_log,
             ..
         } = self;
-        request_log.finish(end, &mut findings);
+        request_log.finish(workload.end_of_load(end), &mut findings);
         // With a custom policy, the probe also warns of mistakes in the user's code.
         let warn = if policies.is_some() { add_warning } else { warn_of_results };
         if let Some(policies) = policies {
@@ -406,6 +406,7 @@ impl<P: Subject> Watch<P> for Observer<P> {
     }
     fn fault(&mut self, world: &World<P>, action: &Action) {
         self.note_fault(action, world);
+        self.workload.note_action(action, world.now());
         match *action {
             Action::Disturb { .. } | Action::Calm { .. } => self.observe(Observation::Links, world),
             Action::Byzantine { node } => self.probe.mark(node, world, &mut self.findings),

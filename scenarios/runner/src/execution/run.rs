@@ -42,6 +42,8 @@ pub struct Run<'a, P: Subject> {
     /// When `run.end_when` has ended the time before healing.
     pub(super) early_end: Option<Time>,
     pub(crate) healed: Option<Time>,
+    /// Whether only the final requests of the workload keep it going.
+    pub(super) is_in_overtime: bool,
     pub(crate) failure: Option<RunFailure>,
 }
 
@@ -111,6 +113,7 @@ impl<P: Subject> Run<'_, P> {
             }
             self.until(healing + heal, log);
         }
+        self.play_overtime(log);
         if !self.is_cut_short {
             if self.failure.is_none() && self.trial.is_none() {
                 self.observer.end_policies(&self.world);
@@ -148,7 +151,7 @@ impl<P: Subject> Run<'_, P> {
                 self.is_cut_short = true;
                 return;
             }
-            if self.ends_early() {
+            if !self.is_in_overtime && self.ends_early() {
                 return self.observer.monitor.rest();
             }
             self.events += 1;
@@ -181,7 +184,7 @@ impl<P: Subject> Run<'_, P> {
                 self.observer.pass_on_requests(Some(&self.world));
                 continue;
             }
-            if self.healed.is_some() && self.is_over() {
+            if (self.healed.is_some() || self.is_in_overtime) && self.is_over() {
                 return self.observer.monitor.rest();
             }
             let stop = next.min(written).min(limit);
@@ -199,7 +202,7 @@ impl<P: Subject> Run<'_, P> {
         let needs_time = |rule: &Rule| matches!(rule, Rule::Eventually(..));
         self.observer.workload.is_over()
             && self.agenda.next() == Time::MAX
-            && !self.prepared.plan.rules.iter().any(needs_time)
+            && (self.is_in_overtime || !self.prepared.plan.rules.iter().any(needs_time))
     }
 
     /// What there is too much of, if there is.

@@ -438,6 +438,7 @@ fn note_columns(columns: &mut Vec<Column>, document: &Document, axes: &[Axis], r
     let of_network = |key: &&str| root("network").and_then(|network| network.table()?.find(key)).is_some();
     let measured = Measured {
         workload: WorkloadKind::of_tables(|key| root(key).is_some()),
+        kinds: &[],
         has_traffic: ["uplink", "downlink", "traffic"].iter().any(of_network),
         has_overlay: root("overlay").is_some(),
         has_turnover: false,

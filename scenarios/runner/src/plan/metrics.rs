@@ -7,7 +7,9 @@ use seedbed_reports::{self as reports, Extent};
 
 use super::WorkloadKind;
 use super::declarations::Declarations;
+use super::maelstrom::kinds::{self, Kind};
 use super::network_metrics;
+use crate::common::description::SERVERS_PROTOCOL;
 use crate::common::run_outcome::RunOutcome;
 use crate::scenario::Scenario;
 
@@ -116,7 +118,7 @@ const LATER_METRICS: &[&str] = &[
 
 /// Lets an axis keep its name, by leaving out the later metric that has it.
 pub(crate) fn give_way_to_axis(columns: &mut Vec<Column>, axis: &str) {
-    if LATER_METRICS.contains(&axis) {
+    if LATER_METRICS.contains(&axis) || kinds::has_metric(axis) {
         columns.retain(|column| column.metric().name != axis);
     }
 }
@@ -148,9 +150,11 @@ pub(crate) fn columns(declared: &Declarations, measured: Measured) -> Vec<Column
     let traffic = if measured.has_traffic { network_metrics::of_traffic(declared) } else { Vec::new() };
     let overlay: &[Metric] = if measured.has_overlay { &network_metrics::OF_OVERLAY } else { &[] };
     let later: &[Metric] = if measured.has_later_commands { &OF_LATER_COMMANDS } else { &[] };
+    let of_kinds: Vec<Metric> = measured.kinds.iter().flat_map(Kind::declared).collect();
     own.iter()
         .chain(measured.workload.metrics())
         .chain(clients)
+        .chain(&of_kinds)
         .chain(later)
         .chain(&EVERY_RUN)
         .chain(&traffic)
@@ -170,6 +174,8 @@ pub(crate) fn columns(declared: &Declarations, measured: Measured) -> Vec<Column
 #[derive(Clone, Copy)]
 pub(crate) struct Measured {
     pub(crate) workload: WorkloadKind,
+    /// The kinds of requests that have metrics of their own.
+    pub(crate) kinds: &'static [Kind],
     pub(crate) has_traffic: bool,
     pub(crate) has_overlay: bool,
     pub(crate) has_turnover: bool,
@@ -180,6 +186,10 @@ impl Measured {
     pub(crate) fn of(scenario: &Scenario) -> Self {
         Self {
             workload: scenario.workload_spec().kind(),
+            kinds: match &scenario.maelstrom {
+                Some(spec) if scenario.protocol.value == SERVERS_PROTOCOL => kinds::of(spec.workload.value),
+                _ => &[],
+            },
             has_traffic: scenario.counts_traffic(),
             has_turnover: scenario.has_turnover(),
             has_later_commands: scenario.past.is_some()

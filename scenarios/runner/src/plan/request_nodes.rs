@@ -6,7 +6,7 @@ use seedbed_contract::NodeId;
 use seedbed_contract::settings::Problem;
 
 use super::layout::fixed_without_map;
-use crate::scenario::Scenario;
+use crate::scenario::{MaelstromSpec, Scenario};
 
 /// A set of nodes that is not empty. Only these get clients, set-up and final reads. Faults and services concern all nodes.
 #[derive(Clone, Debug)]
@@ -50,6 +50,17 @@ impl RequestNodes {
     /// In ascending order.
     pub(crate) fn as_slice(&self) -> &[NodeId] {
         &self.0
+    }
+
+    /// The number of the clients of all these nodes.
+    pub(crate) fn clients(&self, spec: &MaelstromSpec) -> u64 {
+        spec.clients.map_or(u64::from(self.count()) * u64::from(spec.clients_per_node), u64::from)
+    }
+
+    /// The number of the clients of one node.
+    pub(crate) fn clients_of(&self, node: NodeId, spec: &MaelstromSpec) -> u64 {
+        let Ok(place) = self.0.binary_search(&node) else { return 0 };
+        self.clients(spec).saturating_sub(place as u64).div_ceil(self.count().into())
     }
 
     /// The node of the client with this index. Clients are assigned round-robin.

@@ -4,13 +4,13 @@ use seedbed_contract::NodeId;
 use seedbed_contract::settings::{self, Node, Problem, Span, Table, Value};
 
 use super::registration::overlaid;
-use crate::common::description::Nature;
+use crate::common::description::{Nature, SERVERS_PROTOCOL};
 use crate::execution::ready::Ready;
 use crate::plan::RequestNodes;
 use crate::scenario::{Check, Rule, Scenario, members};
 
 /// The name of the protocol.
-pub const PROTOCOL: &str = "servers";
+pub const PROTOCOL: &str = SERVERS_PROTOCOL;
 /// The key of `[params]` with the folder of the user's files. A shrunk scenario sets it, because it is saved elsewhere.
 pub const FOLDER_KEY: &str = "folder";
 /// The keys of `[params]` that a hunt sets to true in some runs, unless the file sets them.
@@ -73,6 +73,10 @@ pub struct NodeSpec {
     pub span: Span,
     /// Whether it gets the requests of `[maelstrom]`.
     pub takes_requests: bool,
+    /// The number of the clients of `[maelstrom]` that send their requests to it.
+    pub clients: u64,
+    /// Whether each node gets the requests, and so is a server and a client in one.
+    pub do_all_take_requests: bool,
 }
 
 /// The nodes of a scenario. `params` is its `[params]` for this protocol.
@@ -90,6 +94,13 @@ pub fn nodes_of(scenario: &Scenario, params: &Node) -> Result<Vec<NodeSpec>, Pro
         params: params.clone(),
         span: scenario.protocol.span,
         takes_requests: request_nodes.as_ref().is_some_and(|nodes| nodes.contains(node)),
+        clients: request_nodes
+            .as_ref()
+            .zip(scenario.maelstrom.as_ref())
+            .map_or(0, |(nodes, spec)| nodes.clients_of(node, spec)),
+        do_all_take_requests: request_nodes
+            .as_ref()
+            .is_some_and(|nodes| nodes.count() == scenario.cluster.nodes),
     };
     let mut specs: Vec<NodeSpec> = (0..scenario.cluster.nodes).map(NodeId).map(of_node).collect();
     for (class, nodes) in scenario.class.iter().zip(members) {

@@ -19,6 +19,7 @@ pub(crate) mod sessions;
 use seedbed_contract::ready::Judge;
 use seedbed_contract::settings::{Problem, Span};
 use seedbed_contract::{CommandId, Findings, Keys, NodeId, Observation, Subject, Time, View};
+use seedbed_sim::fault::Action;
 
 use self::agenda::FIRST_ID;
 use self::client_target::ClientTarget;
@@ -91,6 +92,35 @@ impl<P: Subject> Workload<P> {
         match self {
             Self::Clients(_) => false,
             Self::Maelstrom(run) => run.is_over(),
+        }
+    }
+
+    /// Whether its last requests come after the planned end of the run, if they have not ended by then.
+    pub(crate) fn needs_overtime(&self) -> bool {
+        matches!(self, Self::Maelstrom(run) if run.needs_overtime())
+    }
+
+    /// A run without a healing goes into overtime.
+    pub(crate) fn stop_clients(&mut self, now: Time) {
+        if let Self::Maelstrom(run) = self {
+            run.stop_clients(now);
+        }
+    }
+
+    /// How long the overtime lasts, as far as is known now.
+    pub(crate) fn overtime_until(&self, now: Time) -> Time {
+        if let Self::Maelstrom(run) = self { run.overtime_until(now) } else { now }
+    }
+
+    /// The end of the time that charts of requests show, in a run that is over at `end`.
+    pub(crate) fn end_of_load(&self, end: Time) -> Time {
+        if let Self::Maelstrom(run) = self { run.end_of_load(end) } else { end }
+    }
+
+    /// A fault begins or ends.
+    pub(crate) fn note_action(&mut self, action: &Action, now: Time) {
+        if let Self::Maelstrom(run) = self {
+            run.note_action(action, now);
         }
     }
 

@@ -1,13 +1,43 @@
 //! A node that takes the requests of the workload: they go to its standard input, as with Maelstrom.
 
+use std::ffi::OsString;
+
 use seedbed_contract::{CommandId, NodeId};
 use seedbed_library::library::{Command, Data, Io, Reply};
 use seedbed_library::opaque::{Notice, Request};
 use seedbed_runner::run::maelstrom::RequestId;
+use seedbed_runner::run::servers::NodeSpec;
 use serde_json::{Value, json};
 
 use crate::node::{INIT_CLIENT, read_reply};
 use crate::wire::{self, Envelope, Party};
+
+/// These variables tell `seedbed_client` how many requests can be open on its node, and whether the node is itself a server.
+const CLIENTS_VARIABLE: &str = "SEEDBED_CLIENTS";
+const IS_SERVER_VARIABLE: &str = "SEEDBED_IS_SERVER";
+/// Maelstrom's code for a timeout, which its library for Go leaves out.
+const TIMEOUT: i64 = 0;
+
+/// The variables for the program of a node. One with a single client needs none.
+pub(super) fn environment(spec: &NodeSpec) -> Vec<(OsString, OsString)> {
+    let mut variables = Vec::new();
+    if spec.clients > 1 {
+        variables.push((CLIENTS_VARIABLE.into(), spec.clients.to_string().into()));
+        if spec.do_all_take_requests {
+            variables.push((IS_SERVER_VARIABLE.into(), "1".into()));
+        }
+    }
+    variables
+}
+
+/// [`Reply::Unknown`] would lose the text of the error. The workload tells by the code that the outcome is unknown.
+fn indefinite_error(mut body: Value) -> Reply {
+    if let Some(fields) = body.as_object_mut() {
+        fields.retain(|name, _| name != "in_reply_to" && name != "msg_id");
+        fields.entry("code").or_insert(TIMEOUT.into());
+    }
+    Reply::Error(Data::of(&body))
+}
 
 /// One start of such a program.
 #[derive(Debug, Default)]
@@ -72,7 +102,8 @@ impl Client {
             }
             self.is_initialised = true;
             io.request(Request::Notify(Notice::Initialised));
-        } else if let Some((id, reply)) = read_reply(client, body)? {
+        } else if let Some((id, reply)) = read_reply(client, body.clone())? {
+            let reply = if reply == Reply::Unknown { indefinite_error(body) } else { reply };
             // A node may be a server, too. Its reply must not wait for a sync that the program does not wait for.
             io.reply_now(id, reply);
         }

@@ -10,6 +10,7 @@ use seedbed_contract::{
 };
 use seedbed_library::library::Reply;
 use seedbed_library::opaque::{Notice, Onlooker, Opaque};
+use seedbed_runner::run::maelstrom::is_definite;
 use seedbed_runner::run::servers::{self, READY_METRIC};
 use seedbed_runner::run::warn_of_omission;
 
@@ -235,7 +236,9 @@ impl Onlooker for Watcher {
             {
                 self.become_ready(now, findings);
             }
-            Observation::Reply { reply: Reply::Unknown, .. } => self.has_unknown_outcomes = true,
+            Observation::Reply { reply: Reply::Error(error), .. } => {
+                self.has_unknown_outcomes |= !error.value()["code"].as_i64().is_some_and(is_definite);
+            }
             Observation::End => self.end(view, findings),
             _ => {}
         }

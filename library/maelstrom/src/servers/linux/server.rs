@@ -87,7 +87,8 @@ impl Server {
         let beside = Beside { folder: &params.folder, files };
         let mut layout = layout(params, values, beside)?;
         let (program, args) = command(run, values, beside, &layout)?;
-        let env = environment(params, values)?;
+        let mut env = environment(params, values)?;
+        env.extend(super::client::environment(spec));
         layout.visible = needed_paths(&program, &args, &env, values);
         let pattern = |text: &Spanned<String>| {
             Pattern::new(values.fill(text)).map_err(|why| Problem::new(text.span, why))

@@ -1,6 +1,7 @@
 //! The plan of a Maelstrom workload: its clients, checks, metrics and faults.
 
 pub(crate) mod checks;
+pub(crate) mod kinds;
 pub(crate) mod nemesis;
 
 use seedbed_contract::settings::{Problem, Problems};
@@ -47,9 +48,7 @@ impl MaelstromPlan {
         let mut refuse = |message: String, help: String| {
             problems.push(Problem::new(spec.workload.span, message).help(help))
         };
-        let clients = spec
-            .clients
-            .map_or(u64::from(request_nodes.count()) * u64::from(spec.clients_per_node), u64::from);
+        let clients = request_nodes.clients(&spec);
         if !scenario.workload.is_empty() || scenario.past.is_some() || scenario.has_liars() {
             refuse(
                 "`[maelstrom]` cannot be combined with `[workload]`, `[past]` or Byzantine nodes".into(),
@@ -92,6 +91,10 @@ impl MaelstromPlan {
             service_latency,
             names_isolation_alone,
         })
+    }
+
+    pub(crate) fn has_nodes_without_requests(&self) -> bool {
+        self.request_nodes.count() < self.nodes
     }
 
     /// The faults of the nemesis in a run of this length.

@@ -2,7 +2,9 @@
 
 use seedbed_contract::{Request, RequestOutcome, Time};
 
+use super::backlog::Unsent;
 use super::operation::{Operation, Outcome};
+use super::request_id::RequestId;
 use crate::scenario::MaelstromWorkload as Workload;
 use crate::workload::ended::Ended;
 
@@ -34,14 +36,28 @@ impl Operation {
             _ if self.is_served(workload) => RequestOutcome::Succeeded,
             _ if self.has_found_node_down => RequestOutcome::NodeDown,
             Outcome::Unanswered => RequestOutcome::TimedOut,
+            _ if self.remarks.has_timed_out => RequestOutcome::TimedOut,
             _ => RequestOutcome::Failed,
         };
         let reason = match self.outcome {
+            _ if self.remarks.error.is_some() => self.remarks.error.clone().map(Into::into),
             Outcome::Failed { code } => Some(format!("error {code}").into()),
             Outcome::Unknown => Some("an indefinite error".into()),
             Outcome::Unanswered | Outcome::Ok(_) => None,
         };
         let kind = KINDS.into_iter().find(|kind| *kind == self.kind()).unwrap_or("other");
         Ended { request, kind, reason }.conclude(outcome, self.end.map_or(end, |end| end.time))
+    }
+}
+
+impl Unsent {
+    /// `number` counts these requests.
+    pub(super) fn as_request(&self, number: u32, outcome: RequestOutcome, measured_from: Time) -> Ended {
+        let mut request = Request::new(RequestId::new(RequestId::NO_CLIENT, number).command(), self.due);
+        request.client = RequestId::NO_CLIENT.into();
+        request.is_measured = self.due >= measured_from;
+        request.outcome = outcome;
+        request.ended = self.given_up;
+        Ended { request, kind: self.kind, reason: Some("not sent, because all clients were waiting".into()) }
     }
 }

@@ -1,14 +1,17 @@
 //! The clients and services of one run: a value, like the world.
 
+mod servers;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use seedbed_contract::{CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Time};
 use serde_json::Value;
 
+use self::servers::ForServers;
 use super::json::Body;
 use super::judge::Judge;
 use super::opening::Opening;
-use super::operation::{Moment, Operation, Outcome, TEMPORARILY_UNAVAILABLE};
+use super::operation::{Moment, Operation, Outcome, Remarks, TEMPORARILY_UNAVAILABLE};
 use super::request_id::{Purpose, RequestId};
 use super::requests::Requests;
 use super::services::Services;
@@ -86,6 +89,8 @@ pub(crate) struct MaelstromRun {
     serial: u64,
     /// Counts the draws of clients.
     turns: u64,
+    /// `None` unless the nodes are unmodified servers and their clients.
+    servers: Option<ForServers>,
     /// All requests, from the end of the run until the observer takes them.
     pub(crate) ended: VecDeque<Ended>,
 }
@@ -108,6 +113,7 @@ impl MaelstromRun {
             paused: BTreeSet::new(),
             serial: 0,
             turns: 0,
+            servers: (nature == Nature::Servers).then(|| ForServers::new(plan)),
             ended: VecDeque::new(),
         };
         run.plan_request(Time::ZERO, &mut Dice::new(&keys.of_clients(), WORKLOAD, OF_CLIENTS, 0));
@@ -121,7 +127,11 @@ impl MaelstromRun {
 
     /// When the workload does something next.
     pub(crate) fn next(&self) -> Time {
-        let request = if self.can_ask() { self.next_request } else { Time::MAX };
+        let request = match &self.servers {
+            Some(servers) => self.next_of_load(servers),
+            None if self.can_ask() => self.next_request,
+            None => Time::MAX,
+        };
         let deadline = self.deadlines.first().map_or(Time::MAX, |(at, _)| *at);
         request.min(deadline).min(self.due.first_key_value().map_or(Time::MAX, |(at, _)| at.time))
     }
@@ -156,14 +166,25 @@ impl MaelstromRun {
             self.end(id, now, Outcome::Unanswered, findings);
             return None;
         }
+        if self.servers.is_some() {
+            return self.act_on_load(now, &keys);
+        }
         if self.next_request > now || !self.can_ask() {
             return None;
         }
         self.turns += 1;
         let dice = &mut Dice::new(&keys, WORKLOAD, OF_CLIENTS, self.turns);
         self.plan_request(now, dice);
+        self.ask(now, dice)
+    }
+
+    /// An idle client sends its next request.
+    fn ask(&mut self, now: Time, dice: &mut Dice<'_>) -> Option<Outgoing> {
         let client = self.idle.swap_remove(dice.below(self.idle.len() as u64) as usize);
-        let request = self.requests.next(client, dice);
+        let mut request = self.requests.next(client, dice);
+        if let Some(servers) = &self.servers {
+            servers.rereads.steer(&mut request, self.plan.spec.workload.value, dice);
+        }
         let node = self.plan.request_nodes.of_client(client - RequestId::FIRST_CLIENT);
         self.send(client, node, request, now, false)
     }
@@ -187,6 +208,10 @@ impl MaelstromRun {
             Due::FollowUp { client, node, request } => {
                 let is_first = !self.sent.contains_key(&client);
                 return self.send(client, node, request, now, !is_first);
+            }
+            Due::FinalReads if self.servers.is_some() => {
+                self.phase = Phase::Last;
+                self.begin_final_requests(now);
             }
             Due::FinalReads => {
                 self.phase = Phase::Last;
@@ -263,6 +288,7 @@ impl MaelstromRun {
             is_follow_up,
             is_excused,
             has_found_node_down: false,
+            remarks: Remarks::default(),
         };
         self.open.insert(id.command(), self.judge.add(operation)?);
         Some(())
@@ -283,6 +309,7 @@ impl MaelstromRun {
             }
             None => {}
         }
+        self.follow_up_for_servers(place, now);
     }
 
     /// A command of `[[command]]` has reached its node.
@@ -344,8 +371,8 @@ impl MaelstromRun {
         self.excuse(node);
     }
 
-    pub(super) const fn count_message(&mut self) {
-        self.judge.messages += 1;
+    pub(super) fn count_message(&mut self) {
+        self.judge.messages += u64::from(!self.is_after_load());
     }
 
     /// A node sends a request in JSON to a service.
@@ -362,26 +389,28 @@ impl MaelstromRun {
         (self.judge.measured_from, self.judge.messages) = (now, 0);
     }
 
-    /// All faults have ended, and so do the requests of the clients.
-    pub(super) fn heal(&mut self, now: Time) {
+    /// The faults have ended, and so do the requests of the clients.
+    pub(crate) fn stop_clients(&mut self, now: Time) {
         (self.next_request, self.phase) = (Time::MAX, Phase::Last);
+        self.stop_load(now);
         if self.plan.spec.workload.has_final_reads() {
             self.phase = Phase::Quiet;
             self.schedule(now + self.plan.spec.quiet, Due::FinalReads);
+        } else if self.servers.is_some() {
+            self.phase = Phase::Quiet;
+            self.schedule(now, Due::FinalReads);
         }
     }
 
     /// The run has come to its proper end, unless it has failed before its final reads.
-    pub(super) fn close(&mut self) {
+    pub(super) fn close(&mut self, now: Time) {
         self.judge.has_unread_logs = self.requests.has_unread_logs();
         self.judge.is_complete = self.phase == Phase::Last || !self.plan.spec.workload.has_final_reads();
+        self.close_for_servers(now);
     }
 
     pub(crate) fn close_requests(&mut self, end: Time) {
-        let workload = self.plan.spec.workload.value;
-        let as_request =
-            |operation: &Operation| operation.as_request(workload, self.judge.measured_from, end);
-        self.ended = self.judge.requests().map(as_request).collect();
+        self.ended = self.judge.load(end).into();
     }
 
     /// Measures and judges the run. `open` names the metric that counts open requests. A failure says why there is no verdict.

@@ -3,17 +3,21 @@
 //! All of it speaks JSON, so it is compiled once for all protocols, and `json` translates. The names of the messages and the codes
 //! of the errors are those of Maelstrom's `doc/workloads.md` and `doc/protocol.md`.
 
+mod backlog;
 mod ended;
 mod export;
 mod final_polls;
+mod final_requests;
 mod json;
 mod judge;
 mod maelstrom_run;
 mod observe;
 mod opening;
 mod operation;
+mod outages;
 mod request_id;
 mod requests;
+mod rereads;
 mod services;
 #[cfg(test)]
 mod tests;

@@ -5,6 +5,7 @@ use seedbed_contract::{CommandId, Findings, Observation, Subject, Time};
 
 use super::json;
 use super::maelstrom_run::{MaelstromRun, Outgoing};
+use super::outages::{Change, Fault};
 use super::request_id::Purpose;
 use crate::workload::agenda::FIRST_ID;
 use crate::workload::client_target::ClientTarget;
@@ -26,13 +27,21 @@ impl MaelstromRun {
             Observation::Command { node, id, command } if id.0 >= FIRST_ID => {
                 self.written(id, node, body(command), now)
             }
-            Observation::Up { node, .. } => self.up(node, now),
+            Observation::Up { node, .. } => {
+                self.up(node, now);
+                self.note_change(Change::Ends(Fault::Down(node)), now);
+            }
             Observation::Down { node } => {
                 self.opening.down(node);
                 self.set_paused(node, false);
+                self.note_change(Change::Begins(Fault::Down(node)), now);
+                self.note_change(Change::Ends(Fault::Paused(node)), now);
             }
-            Observation::Healed => self.heal(now),
-            Observation::End => self.close(),
+            Observation::Healed => {
+                self.note_change(Change::Heals, now);
+                self.stop_clients(now);
+            }
+            Observation::End => self.close(now),
             Observation::Command { .. } | Observation::Reply { .. } | Observation::Links => {}
         }
     }

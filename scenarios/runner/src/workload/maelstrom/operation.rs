@@ -9,6 +9,7 @@ use super::json::Body;
 use super::request_id::{Purpose, RequestId};
 use crate::scenario::MaelstromWorkload as Workload;
 
+const TIMEOUT: i64 = 0;
 pub(super) const NOT_SUPPORTED: i64 = 10;
 pub(super) const TEMPORARILY_UNAVAILABLE: i64 = 11;
 pub(super) const KEY_DOES_NOT_EXIST: i64 = 20;
@@ -45,6 +46,43 @@ pub(super) struct Operation {
     /// Whether its node was down or paused while it was open.
     pub(super) is_excused: bool,
     pub(super) has_found_node_down: bool,
+    pub(super) remarks: Remarks,
+}
+
+/// What the client of servers says in a reply, besides the outcome.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Remarks {
+    /// The text of an error, such as an exception.
+    pub(super) error: Option<String>,
+    /// Whether the client's library has stopped waiting.
+    pub(super) has_timed_out: bool,
+    /// Why the request has had to wait within the client for another one.
+    pub(super) queued_because: Option<String>,
+}
+
+/// A read or a write of a key.
+pub(super) struct Access<'a> {
+    pub(super) key: &'a Value,
+    /// `None` for a read.
+    pub(super) written: Option<&'a Value>,
+}
+
+impl Remarks {
+    pub(super) fn of(reply: &Body) -> Self {
+        let text = |field| {
+            let text = reply.get(field)?.as_str().filter(|text| !text.is_empty())?;
+            Some(shortened(text).replace(char::is_control, " "))
+        };
+        let is_error = reply.get("type").is_some_and(|kind| kind == "error");
+        // A client may know that a request which has timed out has had no effect. Its code is another one then.
+        let has_timed_out = reply.get("code").is_some_and(|code| code == TIMEOUT)
+            || reply.get("timed_out").is_some_and(|flag| flag == true);
+        Self {
+            error: if is_error { text("text") } else { None },
+            has_timed_out: is_error && has_timed_out,
+            queued_because: text("queued_because"),
+        }
+    }
 }
 
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -95,6 +133,38 @@ impl Operation {
 
     pub(super) const fn is_ok(&self) -> bool {
         matches!(self.outcome, Outcome::Ok(_))
+    }
+
+    pub(super) fn has_reply(&self) -> bool {
+        self.outcome != Outcome::Unanswered
+    }
+
+    pub(super) fn is_unsupported(&self) -> bool {
+        self.outcome == Outcome::Failed { code: NOT_SUPPORTED }
+    }
+
+    /// What it asks of registers or lists, in order.
+    pub(super) fn accesses(&self) -> Vec<Access<'_>> {
+        let request = &self.request;
+        match (self.kind(), request.get("key")) {
+            ("read", Some(key)) => vec![Access { key, written: None }],
+            ("write", Some(key)) => vec![Access { key, written: Some(&request["value"]) }],
+            ("cas", Some(key)) => vec![Access { key, written: Some(&request["to"]) }],
+            ("txn", _) => {
+                let steps = request["txn"].as_array().into_iter().flatten();
+                steps
+                    .map(|step| Access { key: &step[1], written: (step[0] != "r").then(|| &step[2]) })
+                    .collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// What the access with this index has read. Null if the key has no data, or if the operation has failed.
+    pub(super) fn value_read(&self, index: usize) -> Value {
+        let Outcome::Ok(result) = &self.outcome else { return Value::Null };
+        let result: Value = serde_json::from_str(result).unwrap_or_default();
+        if self.kind() == "txn" { result[index][2].clone() } else { result }
     }
 
     /// The field of its reply that has the result, if it has one.
@@ -164,6 +234,7 @@ impl fmt::Display for Operation {
             Outcome::Unknown => f.write_str("unknown"),
             Outcome::Failed { code } => write!(f, "error {code}"),
             Outcome::Ok(result) => f.write_str(&shortened(result)),
-        }
+        }?;
+        self.remarks.error.iter().try_for_each(|error| write!(f, " ({error})"))
     }
 }

@@ -42,6 +42,8 @@ impl RequestId {
     pub const FINAL_CLIENT: u32 = 200_000;
     /// The first of the other clients.
     pub const FIRST_CLIENT: u32 = 3;
+    /// In raw tables, the client of the requests that nobody has sent.
+    pub(super) const NO_CLIENT: u32 = Self::FINAL_CLIENT - 1;
 
     /// The parts of an id.
     #[must_use]

@@ -149,6 +149,23 @@ impl Requests {
         }
     }
 
+    /// The kind of a request that no client sends, with the odds of [`next`](Self::next). It uses up no key and no value.
+    pub(super) fn next_kind(&self, dice: &mut Dice<'_>) -> &'static str {
+        let is_read = dice.chance(1, 2);
+        match self.workload {
+            Workload::Echo => "echo",
+            Workload::UniqueIds => "generate",
+            Workload::TxnListAppend | Workload::TxnRwRegister => "txn",
+            Workload::Kafka if is_read => "poll",
+            Workload::Kafka => "send",
+            _ if is_read => "read",
+            Workload::LinKv if dice.chance(1, 3) => "write",
+            Workload::LinKv => "cas",
+            Workload::Broadcast => "broadcast",
+            Workload::GSet | Workload::GCounter | Workload::PnCounter => "add",
+        }
+    }
+
     const fn take_element(&mut self) -> u64 {
         self.elements += 1;
         self.elements - 1

@@ -206,7 +206,7 @@ fn sent_to_some_nodes(purpose: Purpose, initialised: &[u32]) -> Vec<Outgoing> {
     };
     let healing = Time::ZERO + Duration::from_secs(10);
     run_until(&mut run, healing);
-    run.heal(healing);
+    run.stop_clients(healing);
     run_until(&mut run, Time::MAX);
     sent.retain(|request| request.id.purpose == purpose);
     sent

@@ -1,6 +1,7 @@
 //! Keeps the operations of a run, and judges them: some as their replies come, and the history at the end.
 
 mod events;
+mod load;
 mod registers;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,18 +10,20 @@ use seedbed_contract::history::{Isolation, Object, Verdict, Violation};
 use seedbed_contract::{Check, Duration, Findings, Time};
 use serde_json::Value;
 
+use super::backlog::Unsent;
 use super::export;
+use super::final_requests::Ending;
 use super::json::Body;
-use super::operation::{Moment, NOT_SUPPORTED, Operation, Outcome, shortened};
+use super::operation::{Moment, Operation, Outcome, Remarks, shortened};
+use super::outages::Outages;
 use super::request_id::Purpose;
 use crate::common::description::Nature;
 use crate::common::remarks::{unjudged, warn};
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::plan::maelstrom::MaelstromPlan;
 use crate::plan::maelstrom::checks::{
-    AVAILABLE, ECHO, FINAL_READS, ISOLATION, LOGS_AGREE, MESSAGES_PER_OPERATION, NO_WRITE_CYCLES,
-    NOTHING_LOST, RIGHT_SUM, SERVED, STABLE_LATENCY, UNIQUE_IDS, WELL_FORMED, WRITTEN_VALUES, checks_with,
-    of_workload,
+    ECHO, FINAL_READS, ISOLATION, LOGS_AGREE, NO_WRITE_CYCLES, NOTHING_LOST, RIGHT_SUM, SERVED,
+    STABLE_LATENCY, UNIQUE_IDS, WELL_FORMED, WRITTEN_VALUES, checks_with, of_workload,
 };
 use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
 use crate::workload::anomalies::note_anomaly;
@@ -38,7 +41,11 @@ pub(super) struct Judge {
     spec: MaelstromSpec,
     /// In the order of their calls.
     pub(super) operations: Vec<Operation>,
-    /// The bytes of their results.
+    /// For servers: the requests that were due and not sent, the times of the faults, and what the final requests have shown.
+    unsent: Vec<Unsent>,
+    pub(super) outages: Outages,
+    pub(super) ending: Option<Ending>,
+    /// The bytes of the results of the operations.
     results: usize,
     /// For each id that a node has returned, the place of its operation.
     ids: BTreeMap<String, usize>,
@@ -107,6 +114,9 @@ impl Judge {
         Self {
             spec: spec.clone(),
             operations: Vec::new(),
+            unsent: Vec::new(),
+            outages: Outages::default(),
+            ending: None,
             results: 0,
             ids: BTreeMap::new(),
             messages: 0,
@@ -127,7 +137,7 @@ impl Judge {
     }
 
     const fn is_full(&self) -> bool {
-        self.operations.len() >= OPERATIONS_MAX || self.results > RESULTS_MAX
+        self.operations.len() + self.unsent.len() >= OPERATIONS_MAX || self.results > RESULTS_MAX
     }
 
     /// Returns the place of the operation, unless the history is full.
@@ -136,6 +146,12 @@ impl Judge {
             self.operations.push(operation);
             self.operations.len() - 1
         })
+    }
+
+    pub(super) fn add_unsent(&mut self, unsent: Unsent) {
+        if !self.is_full() {
+            self.unsent.push(unsent);
+        }
     }
 
     /// What a reply means. Nobody knows that of a malformed one.
@@ -147,6 +163,9 @@ impl Judge {
         findings: &mut Findings,
     ) -> Outcome {
         self.has_replies = true;
+        if self.has_servers {
+            self.operations[place].remarks = Remarks::of(reply);
+        }
         let operation = &self.operations[place];
         let outcome = operation.outcome_of(self.workload(), reply).unwrap_or_else(|why| {
             let [request, reply] = [operation.request.to_string(), Value::from(reply.clone()).to_string()]
@@ -238,53 +257,45 @@ impl Judge {
         Some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message })
     }
 
-    fn measure(&self, end: Time, open: &'static str, findings: &mut Findings) {
-        let measured = self.requests().filter(|operation| operation.call.time >= self.measured_from);
-        let count = |is_counted: &dyn Fn(&Operation) -> bool| {
-            measured.clone().filter(|it| is_counted(it)).count() as f64
-        };
-        let is_served = |operation: &Operation| operation.is_served(self.workload());
-        findings.number("commands", count(&|_| true));
-        findings.number("answered", count(&is_served));
-        findings.number("failed", count(&|operation| operation.end.is_some() && !is_served(operation)));
-        findings.number(open, count(&|operation| operation.end.is_none()));
-        let operations = count(&|operation| !operation.is_follow_up);
-        if operations > 0.0 {
-            findings.number(MESSAGES_PER_OPERATION, self.messages as f64 / operations);
+    fn check_successes(&self, end: Time, findings: &mut Findings) {
+        for kind in self.left_out_kinds() {
+            warn(format!("the client does not support `{kind}`, so no check has judged it"));
         }
-        for operation in measured.clone() {
-            let waited = operation.end.map_or(end, |end| end.time).since(operation.call.time).as_millis_f64();
-            if is_served(operation) {
-                findings.sample("latency_ms", waited);
-            } else if operation.outcome == Outcome::Unanswered {
-                findings.unfinished("latency_ms", waited);
+        if self.needs_successes {
+            self.demand_successes(end, findings);
+        }
+        if self.has_servers {
+            self.check_ending(end, findings);
+        } else if !self.needs_successes {
+            self.excuse_failures(end, findings);
+        }
+    }
+
+    /// Servers must serve again once their faults are over, also in a hunt.
+    fn check_ending(&self, end: Time, findings: &mut Findings) {
+        match &self.ending {
+            None | Some(Ending::Served) => {}
+            Some(Ending::Unjudged(reason)) => leave_unjudged(&[SERVED], reason, findings),
+            Some(Ending::Unserved { failure }) => {
+                let last = &self.operations[*failure];
+                let (check, what) = match last.is_ok() {
+                    true => (ISOLATION, "each final read lacks an acknowledged write"),
+                    false => (SERVED, "a final request has failed each time"),
+                };
+                let although = match self.outages.last() {
+                    Some(outage) => {
+                        format!("the faults have been over since {}", outage.until.since(Time::ZERO))
+                    }
+                    None => "no fault has struck".into(),
+                };
+                if !findings.violated.contains_key(check.name) {
+                    violate(check, end, &format!("{what}, although {although}. The last"), &[last], findings);
+                }
             }
         }
     }
 
-    fn check_availability(&self, end: Time, findings: &mut Findings) {
-        let Some(demanded) = self.spec.availability else { return };
-        // A request that is open at the end has had too little time, unless it is one of `[[command]]`, which never times out.
-        let has_had_time = |it: &&Operation| it.end.is_some() || end.since(it.call.time) >= self.spec.timeout;
-        let due = self.requests().filter(|operation| !operation.is_excused).filter(has_had_time);
-        let mut failed = due.clone().filter(|operation| !operation.is_served(self.workload()));
-        let (all, failures) = (due.count(), failed.clone().count());
-        if all == 0 {
-            leave_unjudged(&[AVAILABLE], "no request has gone to a node that could answer it", findings);
-        }
-        if let Some(first) = failed.next().filter(|_| ((all - failures) as f64) < demanded * all as f64) {
-            let why = format!(
-                "too few requests have succeeded ({} of {all}). The first that has not",
-                all - failures
-            );
-            violate(AVAILABLE, first.end.map_or(end, |end| end.time), &why, &[first], findings);
-        }
-    }
-
-    fn check_successes(&self, end: Time, findings: &mut Findings) {
-        if self.needs_successes {
-            return self.demand_successes(end, findings);
-        }
+    fn excuse_failures(&self, end: Time, findings: &mut Findings) {
         let mut excused = Findings::default();
         self.demand_successes(end, &mut excused);
         if !excused.violated.is_empty() {
@@ -306,17 +317,16 @@ impl Judge {
         }
         // For each kind, its first operation, as long as none has succeeded.
         let mut unserved: BTreeMap<&str, Option<&Operation>> = BTreeMap::new();
-        for operation in
-            self.operations.iter().filter(|operation| !operation.is_excused && operation.end.is_some())
-        {
+        // `check_ending` judges the failures of the final requests to servers.
+        let is_judged_apart =
+            |it: &Operation| self.has_servers && it.is_final() && !it.is_served(self.workload());
+        let counts = |it: &&Operation| !it.is_excused && it.end.is_some() && !is_judged_apart(it);
+        for operation in self.operations.iter().filter(counts) {
             let first = unserved.entry(operation.kind()).or_insert(Some(operation));
             *first = first.filter(|_| !operation.is_served(self.workload()));
         }
-        for first in unserved.into_values().flatten() {
-            if self.has_servers && first.outcome == (Outcome::Failed { code: NOT_SUPPORTED }) {
-                warn(format!("the client does not support `{}`, so no check has judged it", first.kind()));
-                continue;
-            }
+        let left_out = self.left_out_kinds();
+        for first in unserved.into_values().flatten().filter(|first| !left_out.contains(first.kind())) {
             violate(
                 SERVED,
                 end,
@@ -331,10 +341,13 @@ impl Judge {
     /// Why there is no verdict.
     fn check_history(&self, end: Time, findings: &mut Findings) -> Result<(), String> {
         let checks = of_workload(self.workload());
-        let mut final_reads = self.requests().filter(|operation| operation.is_final());
+        // Registers and lists are judged at each read, so their verdict needs no final one.
+        let needs_final_read = self.workload().has_final_reads();
+        let mut final_reads =
+            self.requests().filter(|it| needs_final_read && it.is_final() && OBSERVING.contains(&it.kind()));
         let failed_final_read =
             if final_reads.clone().any(Operation::is_ok) { None } else { final_reads.next() };
-        if let Some(first) = failed_final_read {
+        if let Some(first) = failed_final_read.filter(|_| !self.has_servers) {
             violate(SERVED, end, "no final read has succeeded. The first", &[first], findings);
         }
         if !self.requests().any(Operation::is_ok) {
@@ -357,7 +370,13 @@ impl Judge {
             Workload::TxnListAppend => (None, ISOLATION),
             Workload::TxnRwRegister => (Some(Object::Registers), ISOLATION),
         };
-        let judged = match events::judge(self.requests(), object, self.spec.isolation) {
+        // The last probe of servers adds an element that no read can have. Its stable latency would count as censored.
+        let last_read = self.requests().filter(|it| it.kind() == "read").filter_map(|it| it.end).max();
+        let is_unread_probe = |it: &Operation| {
+            self.has_servers && object == Some(Object::Set) && it.is_final() && Some(it.call) > last_read
+        };
+        let history = self.requests().filter(|operation| !is_unread_probe(operation));
+        let judged = match events::judge(history, object, self.spec.isolation) {
             Ok(Some(judged)) => judged,
             Ok(None) => {
                 leave_unjudged(checks, "no request has read or written anything", findings);
@@ -449,17 +468,20 @@ impl Judge {
         if !self.has_unread_logs {
             return Ok(());
         }
-        let polls = self.requests().filter(|operation| operation.is_final());
-        let Some(last) = polls.clone().last().filter(|_| polls.clone().all(|poll| poll.end.is_some())) else {
-            return Err("the final polls have not reached the end of each log. Raise `run.heal`".into());
-        };
-        violate(
-            SERVED,
-            end,
-            "the final polls have failed before the end of a log. The last",
-            &[last],
-            findings,
-        );
+        if !self.has_servers {
+            let polls = self.requests().filter(|operation| operation.is_final());
+            let Some(last) = polls.clone().last().filter(|_| polls.clone().all(|poll| poll.end.is_some()))
+            else {
+                return Err("the final polls have not reached the end of each log. Raise `run.heal`".into());
+            };
+            violate(
+                SERVED,
+                end,
+                "the final polls have failed before the end of a log. The last",
+                &[last],
+                findings,
+            );
+        }
         leave_unjudged(
             of_workload(self.workload()),
             "the final polls have failed before the end of a log",

@@ -1,0 +1,21 @@
+//! Ends faults early. Unlike a healing, this keeps the faults that have no planned end.
+
+use seedbed_contract::Protocol;
+
+use super::World;
+use crate::fault::Action;
+use crate::watch::Watch;
+
+impl<P: Protocol> World<P> {
+    pub(crate) fn end_temporary_faults(&mut self, watch: &mut impl Watch<P>) {
+        let is_end = |action: &&Action| {
+            matches!(action, Action::Restart { .. } | Action::Resume { .. } | Action::Calm { .. })
+        };
+        let ends: Vec<Action> = self.faults.planned().filter(is_end).cloned().collect();
+        self.faults.clear();
+        self.crash_points.clear();
+        for end in ends {
+            self.act(end, watch);
+        }
+    }
+}

@@ -25,7 +25,7 @@ thread_local! {
 pub(crate) fn around_run(run: &mut dyn FnMut()) {
     run();
     // What cannot be removed now goes with the folder of the process.
-    let _ = OF_RUN.take().map(std::fs::remove_dir_all);
+    let _ = OF_RUN.take().as_deref().map(remove);
 }
 
 /// The folder of a node of the run on this thread. Unless it `is_kept` from an earlier life, it is empty.
@@ -38,9 +38,33 @@ pub(crate) fn of_node(node: NodeId, is_kept: bool) -> io::Result<PathBuf> {
     let folder = run.join(node.to_string());
     OF_RUN.set(Some(run));
     if !is_kept && folder.exists() {
-        std::fs::remove_dir_all(&folder)?;
+        remove(&folder)?;
     }
     std::fs::create_dir_all(&folder).map(|()| folder)
+}
+
+/// Removes a folder with all in it, also if a program has protected that.
+fn remove(folder: &Path) -> io::Result<()> {
+    std::fs::remove_dir_all(folder).or_else(|_| {
+        unlock(folder)?;
+        std::fs::remove_dir_all(folder)
+    })
+}
+
+/// Lets the owner change a folder and all folders below it. It follows no link.
+fn unlock(folder: &Path) -> io::Result<()> {
+    let mut open = vec![folder.to_path_buf()];
+    while let Some(folder) = open.pop() {
+        #[cfg(unix)]
+        std::fs::set_permissions(&folder, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
+        for entry in folder.read_dir()? {
+            let entry = entry?;
+            if entry.file_type()?.is_dir() {
+                open.push(entry.path());
+            }
+        }
+    }
+    Ok(())
 }
 
 /// A guardian removes this folder when the process ends in any way.

@@ -79,6 +79,17 @@ fn by_argument(
     [vec![skip_for_others], body].concat()
 }
 
+/// A further filter, which stops a thread where a mapping may move or become writable. Of two filters, the stricter one wins.
+pub(crate) fn of_mappings() -> Vec<sock_filter> {
+    let mut filter = vec![load(NUMBER_AT)];
+    filter.extend(when(BPF_JEQ, mremap.id() as u32, STOP));
+    for call in [mprotect, pkey_mprotect] {
+        filter.extend(by_argument(call, 2, &[when(BPF_JSET, libc::PROT_WRITE as u32, STOP)], ALLOW));
+    }
+    filter.push(ALLOW);
+    filter
+}
+
 fn filter(also_harmless: &[Sysno]) -> Vec<sock_filter> {
     // A program for 32 bits has other numbers.
     let mut filter = vec![

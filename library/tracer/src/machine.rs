@@ -11,7 +11,7 @@ use crate::net::{Doubt, Network, Outgoing, Packet, Stack};
 use crate::scheduler::Tracer;
 use crate::{Clocks, Failure, Limits, Output, Refusal};
 
-/// The most events that wait to be taken, besides syncs.
+/// The most events that wait to be taken, besides syncs and pauses.
 const EVENTS_MAX: usize = 256;
 
 /// What a machine varies by its seed, within what Linux may do.
@@ -43,6 +43,13 @@ pub enum Event {
     AmbiguousPort(u16),
     /// A thread makes calls without ever waiting, so the machine lets time pass between them.
     Restless,
+    /// The program has made, linked, renamed or removed a file. The text is a noun, such as "the removal of /node/lock".
+    ChangedName(String),
+    /// The program stands still for a moment between two calls that change files, so that a crash can strike there. The number is
+    /// the same for like calls on like paths.
+    BetweenChanges(u16),
+    /// A power failure has undone these changes of names, which are in their order. See [`Layout::loses_unsynced_names`].
+    UndidNames(Vec<String>),
 }
 
 /// The part of a machine that is not its program. By default, that of a program which is alone.
@@ -64,8 +71,11 @@ impl Kernel {
     }
 
     pub(crate) fn report(&mut self, event: Event) {
-        let must_be_kept = matches!(event, Event::Syncs { .. });
-        if must_be_kept || self.events.len() < EVENTS_MAX && !self.events.contains(&event) {
+        let must_be_kept = matches!(event, Event::Syncs { .. } | Event::BetweenChanges(_));
+        // Thousands of new files must leave room for a refusal.
+        let is_change = matches!(event, Event::Wrote(_) | Event::ChangedName(_));
+        let room = if is_change { EVENTS_MAX / 2 } else { EVENTS_MAX };
+        if must_be_kept || self.events.len() < room && !self.events.contains(&event) {
             self.events.push(event);
         }
     }
@@ -214,8 +224,13 @@ impl Machine {
     pub fn lose_power(&mut self, torn: Option<u64>) -> io::Result<()> {
         self.kill();
         self.idle.net.lose_power();
-        self.idle.events.clear();
-        self.idle.disk().lose_power(torn)
+        // The power may fail again before anybody has heard of the last time.
+        self.idle.events.retain(|event| matches!(event, Event::UndidNames(_)));
+        let undone = self.idle.disk().lose_power(torn)?;
+        if !undone.is_empty() {
+            self.idle.report(Event::UndidNames(undone.iter().map(ToString::to_string).collect()));
+        }
+        Ok(())
     }
 
     /// The same, and the disk is as it was at first.
@@ -224,6 +239,7 @@ impl Machine {
     /// If its folders cannot be made anew.
     pub fn lose_disk(&mut self, layout: &Layout) -> io::Result<()> {
         self.lose_power(None)?;
+        self.idle.events.clear();
         self.idle.disk().erase(layout)
     }
 

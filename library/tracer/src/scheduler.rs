@@ -12,7 +12,7 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use syscalls::Sysno;
 
 use crate::bells::Bells;
-use crate::calls::{Answer, CallLog, FileId, Segment, Semaphore, SocketNames};
+use crate::calls::{Answer, CallLog, FileId, Pauses, ReadOnlyMappings, Segment, Semaphore, SocketNames};
 use crate::clock::Clock;
 use crate::machine::{Kernel, Variation};
 use crate::system::{self, Change, Id, Memory, Registers, Setting};
@@ -68,6 +68,8 @@ pub(crate) struct Tracer {
     pub(crate) semaphores: Vec<Semaphore>,
     pub(crate) segments: Vec<Segment>,
     pub(crate) socket_names: SocketNames,
+    pub(crate) read_only_mappings: ReadOnlyMappings,
+    pub(crate) pauses: Pauses,
     /// What outlives the program, if that is on a simulated machine.
     pub(crate) kernel: Kernel,
     pub(crate) bells: Bells,
@@ -138,6 +140,8 @@ impl Tracer {
             segments: Vec::new(),
             semaphores: Vec::new(),
             socket_names: SocketNames::default(),
+            read_only_mappings: ReadOnlyMappings::default(),
+            pauses: Pauses::default(),
             kernel: Kernel::default(),
             bells: Bells::default(),
             variation: Variation::default(),
@@ -171,10 +175,15 @@ impl Tracer {
         if self.has_failed {
             return Err(io::Error::other("it has failed before").into());
         }
+        if self.pauses.until().is_some_and(|until| clocks.steady < until) {
+            return Ok(());
+        }
+        let paused = self.pauses.begin_run(clocks.steady);
+        let first = self.threads.iter().position(|thread| Some(thread.id) == paused).unwrap_or(0);
         self.set_clocks(clocks);
         self.kernel.net.advance(clocks.steady);
         self.watch.beat();
-        let done = self.run_all();
+        let done = self.run_all(first);
         self.watch.beat();
         let done = self.watch.take_failure().map_or(done, Err);
         self.has_failed = done.is_err();
@@ -182,6 +191,9 @@ impl Tracer {
     }
 
     pub(crate) fn deadline(&self) -> Option<u64> {
+        if let Some(until) = self.pauses.until() {
+            return Some(until);
+        }
         let of_threads = self.threads.iter().filter_map(|thread| match &thread.state {
             State::Waiting(wait) => wait.deadline,
             State::Held(until) => *until,
@@ -190,10 +202,10 @@ impl Tracer {
         of_threads.chain(self.deadline_of_timers()).min()
     }
 
-    /// Gives the threads their turns, until none of them can run.
-    fn run_all(&mut self) -> Result<(), Failure> {
+    /// Gives the threads their turns, from this index on, until none of them can run or a pause begins.
+    fn run_all(&mut self, first: usize) -> Result<(), Failure> {
         system::await_starts();
-        let (mut next, mut passed_over) = (0, 0);
+        let (mut next, mut passed_over) = (first, 0);
         while passed_over < self.threads.len() {
             if passed_over == 0 {
                 self.feed()?;
@@ -205,6 +217,9 @@ impl Tracer {
             }
             let index = next % self.threads.len();
             passed_over = if self.take_turn(index)? { 0 } else { passed_over + 1 };
+            if self.pauses.until().is_some() {
+                return Ok(());
+            }
             next = index + 1;
         }
         self.note_rest();

@@ -51,7 +51,7 @@ pub mod __private {
     pub use crate::hunt::failure::AFTER_REFUSAL;
     pub use crate::hunt::search::doubtful_run;
     pub use crate::hunt::servers::crashes::note_on_crashes;
-    pub use crate::hunt::servers::timeline::{EXITED, STARTED};
+    pub use crate::hunt::servers::timeline::{BETWEEN_CHANGES, EXITED, STARTED};
     pub use crate::hunt::tally::{checks_without_cases, warning_lines};
     pub use crate::registry::policies::refuse_outside_simulator;
     pub use crate::registry::streams::{StreamProgress, show_streams_with};

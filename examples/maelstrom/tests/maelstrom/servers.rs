@@ -101,17 +101,26 @@ socket.create_connection(('store', 7000)).sendall(data)";
 #[test]
 fn only_a_power_failure_loses_writes_and_only_those_without_a_sync() {
     let code = "
-import mmap
-names = 'fsync fdatasync o_sync o_dsync sync msync renamed none'.split()
+import ctypes, mmap
+libc = ctypes.CDLL(None)
+names = 'fsync fdatasync o_sync o_dsync rwf_sync rwf_dsync sync syncfs msync renamed range ms_async none'.split()
 if os.path.exists('none'):
     print('kept:', *(name for name in names if open(name, 'rb').read() == b'data'), '.')
     time.sleep(100)
 def write(name, flags=0):
     file = os.open(name, os.O_RDWR | os.O_CREAT | flags)
-    os.write(file, b'data' if name != 'msync' else b'....')
+    os.write(file, b'....' if name.startswith(('ms', 'rwf')) else b'data')
     return file
-write('sync')
-os.sync()
+for name in ('sync', 'syncfs') if LAST == 'syncfs' else ('syncfs', 'sync'):
+    file = write(name)
+    os.sync() if name == 'sync' else libc.syncfs(file)
+os.pwritev(write('rwf_sync'), [b'data'], 0, os.RWF_SYNC)
+os.pwritev(write('rwf_dsync'), [b'data'], 0, os.RWF_DSYNC)
+WAIT_AND_WRITE_AND_WAIT, MS_ASYNC = 7, 1
+assert libc.sync_file_range(write('range'), 0, 0, WAIT_AND_WRITE_AND_WAIT) == 0
+lazy = mmap.mmap(write('ms_async'), 4)
+lazy[:] = b'data'
+assert libc.msync(ctypes.byref(ctypes.c_char.from_buffer(lazy)), 4, MS_ASYNC) == 0
 os.fsync(write('fsync'))
 os.fdatasync(write('fdatasync'))
 write('o_sync', os.O_SYNC)
@@ -124,10 +133,14 @@ os.rename('temporary', 'renamed')
 write('none')
 time.sleep(100)";
     let folder = Folder::new("files");
-    let synced = "kept: fsync fdatasync o_sync o_dsync sync msync renamed";
-    folder.servers(1, code, &crash("0", "nothing")).expect(0, &[&format!("{synced} none .")]);
-    folder.servers(1, code, &crash("0", "unsynced")).expect(0, &[&format!("{synced} .")]);
-    assert!(!folder.servers(1, code, &crash("0", "everything")).expect(0, &[]).text.contains("kept:"));
+    let synced = "kept: fsync fdatasync o_sync o_dsync rwf_sync rwf_dsync sync syncfs msync renamed";
+    // Each of the two calls that sync all files would hide a failure of an earlier one.
+    let [code, other] = ["sync", "syncfs"].map(|last| format!("LAST = '{last}'{code}"));
+    for code in [&code, &other] {
+        folder.servers(1, code, &crash("0", "unsynced")).expect(0, &[&format!("{synced} .")]);
+    }
+    folder.servers(1, &code, &crash("0", "nothing")).expect(0, &[&format!("{synced} range ms_async none .")]);
+    assert!(!folder.servers(1, &code, &crash("0", "everything")).expect(0, &[]).text.contains("kept:"));
 }
 
 #[test]

@@ -10,9 +10,9 @@ use std::process::{Child, Command, Stdio};
 pub(crate) struct Guardian(Option<Child>);
 
 impl Guardian {
-    /// It removes a folder.
+    /// It removes a folder, also if a program has protected a part of it.
     pub(crate) fn of_folder(folder: &Path) -> io::Result<Self> {
-        Self::start(r#"read _; rm -rf -- "$0""#, folder)
+        Self::start(r#"read _; rm -rf -- "$0" || { chmod -R u+rwX "$0"; rm -rf -- "$0"; }"#, folder)
     }
 
     /// It kills all processes that it has [adopted](Self::adopt), with their children.

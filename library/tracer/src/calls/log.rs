@@ -186,7 +186,9 @@ fn describe_end(call: &Call, resume: Resume) -> String {
         Resume::Return(result) if ERRORS.contains(&result) => {
             format!("= -1 {}", syscalls::Errno::new(-result as i32).name().unwrap_or(UNKNOWN))
         }
-        Resume::Return(_) if matches!(call.name, Sysno::shmat | Sysno::mmap) => "= an address".into(),
+        Resume::Return(_) if matches!(call.name, Sysno::shmat | Sysno::mmap | Sysno::mremap) => {
+            "= an address".into()
+        }
         Resume::Return(result) => format!("= {result}"),
     }
 }

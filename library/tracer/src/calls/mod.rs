@@ -1,6 +1,7 @@
 //! The answers to the system calls at which the filter stops a thread.
 
 mod arguments;
+mod changes;
 mod emulated;
 mod error;
 mod files;
@@ -11,8 +12,10 @@ mod interfaces;
 mod ioctl;
 mod locks;
 mod log;
+mod mappings;
 mod memory;
 mod paths;
+mod pauses;
 mod polling;
 mod processes;
 mod restless;
@@ -34,7 +37,9 @@ use error::{CallError, as_programs, as_programs_if, fail, unmodelled};
 pub(crate) use files::FileId;
 pub(crate) use interfaces::Netlink;
 pub use log::CallLog;
+pub(crate) use mappings::ReadOnlyMappings;
 use memory::ProgramMemory;
+pub(crate) use pauses::Pauses;
 use rand_chacha::rand_core::Rng;
 pub(crate) use restless::Activity;
 pub(crate) use segments::Segment;
@@ -183,6 +188,8 @@ impl Tracer {
             flock | fcntl => self.lock(call)?,
             fsync | fdatasync | msync | sync | syncfs if self.kernel.has_disk() => self.sync(call)?,
             mmap => self.map_file(call)?,
+            mremap => self.move_mapping(call)?,
+            mprotect | pkey_mprotect => self.unprotect(call)?,
             // It writes no metadata, and does not empty the cache of the device. So it makes nothing durable.
             sync_file_range | sync | syncfs => Answer::DONE,
             link if !self.kernel.has_disk() => self.link(call)?,

@@ -7,13 +7,14 @@ use std::path::{Path, PathBuf};
 
 use syscalls::Sysno;
 
+use super::pauses::ChangeKind;
 use super::target::{Place, Target, working_folder};
 use super::{Answer, CallError, as_programs, fail, unmodelled};
-use crate::disk::{Realm, normalised};
+use crate::Refusal;
+use crate::disk::{NameChange, Realm, normalised};
 use crate::scheduler::Tracer;
 use crate::system;
 use crate::threads::Call;
-use crate::{Event, Refusal};
 
 const WRITABLE_DEVICES: [&str; 5] = ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom"];
 /// The kernel follows no longer chain.
@@ -167,10 +168,13 @@ impl Tracer {
         if !truncates && !has(libc::O_DIRECT) {
             return self.pass(call, place, target);
         }
+        if truncates && let Some(pause) = self.pause_before_content(call, ChangeKind::Resize, &existing) {
+            return Ok(pause);
+        }
         let result = self.open_real(call, place, target)?;
         if truncates && result >= 0 {
             self.kernel.disk().note_length(&existing, 0);
-            self.kernel.report(Event::Wrote(target.seen.clone()));
+            self.note_content_change(ChangeKind::Resize, &existing)?;
         }
         Ok(Answer::value(result))
     }
@@ -192,6 +196,9 @@ impl Tracer {
             || behind_link.as_ref().is_some_and(|real| !self.kernel.disk().view.has(real))
         {
             return Ok(self.refuse_write(target));
+        }
+        if let Some(pause) = self.pause_before(call, ChangeKind::Create, &target.seen) {
+            return Ok(pause);
         }
         let result = self.open_real(call, place, target)?;
         if result >= 0 {
@@ -266,6 +273,12 @@ impl Tracer {
         if !self.may_change(target) {
             return if target.real.exists() { fail(libc::EEXIST) } else { Ok(self.refuse_write(target)) };
         }
+        // Programs make their folders again and again, to be sure of them.
+        if !target.real.exists()
+            && let Some(pause) = self.pause_before(call, ChangeKind::Create, &target.seen)
+        {
+            return Ok(pause);
+        }
         let targets: Vec<_> =
             content.map(|content| (Place::plain(0), content)).into_iter().chain([(place, target)]).collect();
         let result = self.carry_out_on(call, &targets)?;
@@ -280,11 +293,7 @@ impl Tracer {
             target.real.symlink_metadata().map_err(as_programs)?;
             return Ok(self.refuse_write(target));
         }
-        let result = self.carry_out_on(call, &[(place, target)])?;
-        if result == 0 {
-            self.touch_parent(target);
-        }
-        Ok(Answer::value(result))
+        self.change_name(call, &NameChange::Remove(target.seen.clone()), &[(place, target)])
     }
 
     /// `rename` and `link`.
@@ -303,15 +312,19 @@ impl Tracer {
         if !self.may_change(&new) {
             return Ok(self.refuse_write(&new));
         }
-        let result = self.carry_out_on(call, &[(place, old), (new_place, &new)])?;
-        if result == 0 {
-            self.touch_parent(old);
-            self.touch_parent(&new);
-            if let Some(entry) = self.kernel.disk().entry(&new.real.symlink_metadata()?) {
-                entry.name = new.seen;
-            }
-        }
-        Ok(Answer::value(result))
+        let targets = [(place, old), (new_place, &new)];
+        let [.., flags, _] = call.arguments();
+        let exchanges = call.name == Sysno::renameat2 && flags as u32 & libc::RENAME_EXCHANGE != 0;
+        let old = old.seen.clone();
+        let new = new.seen.clone();
+        let change = if is_link {
+            NameChange::Link { old, new }
+        } else if exchanges {
+            NameChange::Exchange { old, new }
+        } else {
+            NameChange::Rename { old, new }
+        };
+        self.change_name(call, &change, &targets)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::fs::Metadata;
 use std::io::{Seek, SeekFrom};
-use std::os::unix::ffi::OsStringExt;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 
 use syscalls::Sysno;
@@ -11,8 +11,8 @@ use super::target::{Place, Target};
 use super::time::{Unit, read_time};
 use super::{Answer, CallError, FileId, as_programs, fail};
 use crate::clock::NANOS_PER_SECOND;
-use crate::disk::Realm;
 use crate::disk::stand_ins::USER;
+use crate::disk::{Listed, Realm};
 use crate::scheduler::Tracer;
 use crate::threads::Call;
 use crate::{Refusal, system};
@@ -192,10 +192,11 @@ impl Tracer {
             return Some(Status::OF_TERMINAL);
         }
         let entry = self.kernel.disk().entry(metadata)?;
+        let links = metadata.nlink() - entry.links_in_attic;
         Some(Status {
             mode: metadata.mode(),
             // With 1 for a folder, no program draws conclusions about the folders in it.
-            links: if metadata.is_dir() { metadata.nlink().min(1) } else { metadata.nlink() } as u32,
+            links: if metadata.is_dir() { links.min(1) } else { links } as u32,
             inode: entry.inode,
             size: if metadata.is_dir() { BLOCK_BYTES } else { metadata.len() },
             modified: entry.modified,
@@ -253,8 +254,7 @@ impl Tracer {
         Ok(Answer::DONE)
     }
 
-    /// Lists a folder in the order in which its files were made. The position of the descriptor is the last inode so far, so it stays
-    /// valid while the program removes files.
+    /// The position of the descriptor is the last inode so far, so it stays valid while the program removes files.
     fn list(&mut self, call: &Call) -> Result<Answer, CallError> {
         let [descriptor, buffer, room, ..] = call.arguments();
         let mut opened = self.opened(call, descriptor)?;
@@ -262,50 +262,47 @@ impl Tracer {
         if !opened.metadata.is_dir() || disk.entry(&opened.metadata).is_none() {
             return Ok(Answer::PROCEED);
         }
-        let mut entries = vec![(1, libc::DT_DIR, b".".to_vec()), (2, libc::DT_DIR, b"..".to_vec())];
-        for entry in std::fs::read_dir(system::path_of(&opened.file)).map_err(as_programs)? {
-            let entry = entry?;
-            let metadata = entry.metadata()?;
-            // The type of an entry is the top of the mode.
-            let kind = (metadata.mode() >> libc::S_IFMT.trailing_zeros()) as u8;
-            entries
-                .extend(disk.entry(&metadata).map(|known| (known.inode, kind, entry.file_name().into_vec())));
-        }
-        let mut position = opened.file.stream_position().map_err(as_programs)?;
-        entries.retain(|(inode, ..)| *inode > position);
-        entries.sort_unstable();
+        let position = opened.file.stream_position().map_err(as_programs)?;
+        let mut last_inode = position;
         let mut bytes = Vec::new();
+        let mut is_full = false;
         // The names of one file go together, because they have one position.
-        for names in entries.chunk_by(|one, other| one.0 == other.0) {
-            let records: Vec<u8> =
-                names.iter().flat_map(|(inode, kind, name)| record(call, *inode, *kind, name)).collect();
-            if bytes.len() + records.len() > room as u32 as usize {
-                break;
+        let take = |names: &[&Listed]| {
+            let records: Vec<u8> = names.iter().flat_map(|listed| record(call, listed)).collect();
+            is_full = bytes.len() + records.len() > room as u32 as usize;
+            if !is_full {
+                bytes.extend(records);
+                last_inode = names[0].inode;
             }
-            bytes.extend(records);
-            position = names[0].0;
-        }
-        if bytes.is_empty() && !entries.is_empty() {
+            !is_full
+        };
+        disk.list(&system::path_of(&opened.file), &opened.metadata, position, take).map_err(as_programs)?;
+        if bytes.is_empty() && is_full {
             return fail(libc::EINVAL);
         }
         call.memory().write(buffer, &bytes)?;
-        opened.file.seek(SeekFrom::Start(position))?;
+        opened.file.seek(SeekFrom::Start(last_inode))?;
         Ok(Answer::value(bytes.len() as i64))
     }
 }
 
 /// One entry of a listing. `getdents64` has the type before the name, and `getdents` in the last byte.
-fn record(call: &Call, inode: u64, kind: u8, name: &[u8]) -> Vec<u8> {
+fn record(call: &Call, Listed { inode, kind, name }: &Listed) -> Vec<u8> {
     /// An inode, a position, a length, a type, and the zero after the name.
     const FIXED_BYTES: usize = 8 + 8 + 2 + 1 + 1;
     let length = (FIXED_BYTES + name.len()).next_multiple_of(size_of::<u64>());
-    let early_kind = if call.name == Sysno::getdents64 { &[kind][..] } else { &[] };
-    let mut record =
-        [&inode.to_le_bytes()[..], &inode.to_le_bytes(), &(length as u16).to_le_bytes(), early_kind, name]
-            .concat();
+    let early_kind = if call.name == Sysno::getdents64 { &[*kind][..] } else { &[] };
+    let mut record = [
+        &inode.to_le_bytes()[..],
+        &inode.to_le_bytes(),
+        &(length as u16).to_le_bytes(),
+        early_kind,
+        name.as_bytes(),
+    ]
+    .concat();
     record.resize(length, 0);
     if early_kind.is_empty() {
-        record[length - 1] = kind;
+        record[length - 1] = *kind;
     }
     record
 }

@@ -2,36 +2,42 @@
 
 use std::fs::Metadata;
 use std::io::Seek;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use syscalls::Sysno;
 
+use super::pauses::ChangeKind;
 use super::target::{Place, Target};
 use super::transfer::Transfer;
 use super::{Answer, Awaited, CURRENT_POSITION, CallError, Opened, as_programs, fail};
+use crate::disk::FilePart;
 use crate::scheduler::Tracer;
 use crate::threads::Call;
 use crate::{Event, system};
 
 impl Tracer {
-    /// Whether an open file is a regular one of the disk. The disk is then ready for a change of it.
+    /// Whether an open file is a regular one of the disk, and is open for writing.
+    pub(super) fn is_writable_file(&mut self, opened: &Opened) -> bool {
+        let is_own = self.kernel.disk.as_mut().is_some_and(|disk| disk.entry(&opened.metadata).is_some());
+        is_own && opened.metadata.is_file() && system::flags(&opened.file) & libc::O_ACCMODE != libc::O_RDONLY
+    }
+
+    /// The same, and the disk is then ready for a change of it.
     fn prepare_change(&mut self, opened: &Opened) -> Result<bool, CallError> {
-        let Some(disk) = &mut self.kernel.disk else { return Ok(false) };
-        Ok(is_writable(opened) && disk.prepare_change(&opened.metadata, &system::path_of(&opened.file))?)
+        Ok(self.is_writable_file(opened)
+            && self.kernel.disk().prepare_change(&opened.metadata, &system::path_of(&opened.file))?)
     }
 
-    fn name_of(&mut self, metadata: &Metadata) -> PathBuf {
+    pub(super) fn name_of(&mut self, metadata: &Metadata) -> PathBuf {
         self.kernel.disk().entry(metadata).map(|entry| entry.name.clone()).unwrap_or_default()
-    }
-
-    fn report_write(&mut self, metadata: &Metadata) {
-        let name = self.name_of(metadata);
-        self.kernel.report(Event::Wrote(name));
     }
 
     pub(super) fn write_file(&mut self, call: &Call, opened: &Opened) -> Result<Answer, CallError> {
         if !self.prepare_change(opened)? {
             return Ok(Answer::PROCEED);
+        }
+        if let Some(pause) = self.pause_before_content(call, ChangeKind::Write, &opened.metadata) {
+            return Ok(pause);
         }
         let [_, _, _, offset, _, sixth] = call.arguments();
         let file_flags = system::flags(&opened.file);
@@ -45,14 +51,14 @@ impl Tracer {
             _ => (&opened.file).stream_position()?,
         };
         let end = start.saturating_add(Transfer::of(call)?.length() as u64);
-        self.kernel.disk().note_write(&opened.metadata, start..end)?;
-        self.report_write(&opened.metadata);
+        self.kernel.disk().note_write(&opened.metadata, start..end);
+        self.note_content_change(ChangeKind::Write, &opened.metadata)?;
         // `O_SYNC` includes the bit of `O_DSYNC`.
         if file_flags & libc::O_DSYNC == 0 && call_flags & (libc::RWF_SYNC | libc::RWF_DSYNC) == 0 {
             return Ok(Answer::PROCEED);
         }
         let result = self.carry_out(call, call.name, call.arguments())?;
-        self.sync_file(&opened.metadata, &system::path_of(&opened.file), result)
+        self.sync_file(opened, result)
     }
 
     pub(super) fn truncate(
@@ -67,10 +73,13 @@ impl Tracer {
             [(_, target)] => self.kernel.disk().prepare_change(metadata, &target.real)?,
             _ => self.prepare_change(&self.opened(call, descriptor)?)?,
         };
+        if is_prepared && let Some(pause) = self.pause_before_content(call, ChangeKind::Resize, metadata) {
+            return Ok(pause);
+        }
         let result = self.carry_out_on(call, targets)?;
         if is_prepared && result == 0 {
             self.kernel.disk().note_length(metadata, length);
-            self.report_write(metadata);
+            self.note_content_change(ChangeKind::Resize, metadata)?;
         }
         Ok(Answer::value(result))
     }
@@ -86,89 +95,59 @@ impl Tracer {
             return fail(libc::EINVAL);
         }
         let end = offset + length;
-        match mode as i32 {
+        let kind = match mode as i32 {
+            0 if end > opened.metadata.len() => ChangeKind::Resize,
             // Reserving real blocks would only cost time.
-            0 if end > opened.metadata.len() => {
-                opened.file.set_len(end).map_err(as_programs)?;
-                self.kernel.disk().note_length(&opened.metadata, end);
-            }
-            0 | libc::FALLOC_FL_KEEP_SIZE => {}
-            PUNCHES_HOLE => {
-                self.kernel.disk().note_write(&opened.metadata, offset..end)?;
-                return Ok(Answer::PROCEED);
-            }
+            0 | libc::FALLOC_FL_KEEP_SIZE => return Ok(Answer::DONE),
+            PUNCHES_HOLE => ChangeKind::Write,
             _ => return fail(libc::EOPNOTSUPP),
+        };
+        if let Some(pause) = self.pause_before_content(call, kind, &opened.metadata) {
+            return Ok(pause);
         }
-        Ok(Answer::DONE)
-    }
-
-    /// A shared mapping. Even one that is only for reading can be made writable later, if its file is.
-    pub(super) fn map_file(&mut self, call: &Call) -> Result<Answer, CallError> {
-        let [_, _, _, _, descriptor, _] = call.arguments();
-        let opened = self.opened(call, descriptor)?;
-        if self.prepare_change(&opened)? {
-            self.kernel.disk().note_mapping(&opened.metadata);
-        }
-        Ok(Answer::PROCEED)
+        let answer = if mode as i32 == PUNCHES_HOLE {
+            self.kernel.disk().note_write(&opened.metadata, offset..end);
+            Answer::PROCEED
+        } else {
+            opened.file.set_len(end).map_err(as_programs)?;
+            self.kernel.disk().note_length(&opened.metadata, end);
+            Answer::DONE
+        };
+        self.note_content_change(kind, &opened.metadata).map(|()| answer)
     }
 
     pub(super) fn sync(&mut self, call: &Call) -> Result<Answer, CallError> {
-        let [first, length, flags, ..] = call.arguments();
+        let [descriptor, ..] = call.arguments();
         match call.name {
-            Sysno::sync | Sysno::syncfs => self.sync_all(),
-            Sysno::msync if flags as i32 & libc::MS_SYNC == 0 => Ok(Answer::PROCEED),
-            Sysno::msync => {
-                let files = mapped_files(call, first..first.saturating_add(length))?;
-                let own: Vec<PathBuf> =
-                    files.into_iter().filter(|file| self.kernel.disk().view.has(file)).collect();
-                match &own[..] {
-                    [] => Ok(Answer::PROCEED),
-                    [file] if let Ok(metadata) = file.metadata() => self.sync_file(&metadata, file, 0),
-                    // Several files, or one whose name `maps` does not tell exactly.
-                    _ => self.sync_all(),
-                }
+            Sysno::sync | Sysno::syncfs => {
+                let number = self.kernel.disk().begin_sync_of_all()?;
+                self.await_sync(number, "/".into(), 0)
             }
+            Sysno::msync => self.sync_mapping(call),
             _ => {
-                let opened = self.opened(call, first)?;
+                let opened = self.opened(call, descriptor)?;
                 match self.kernel.disk().entry(&opened.metadata) {
-                    Some(_) => self.sync_file(&opened.metadata, &system::path_of(&opened.file), 0),
+                    Some(_) => self.sync_file(&opened, 0),
                     None => Ok(Answer::PROCEED),
                 }
             }
         }
     }
 
-    fn sync_all(&mut self) -> Result<Answer, CallError> {
-        let number = self.kernel.disk().begin_sync_of_all()?;
-        Ok(self.await_sync(number, "/".into(), 0))
+    fn sync_file(&mut self, opened: &Opened, result: i64) -> Result<Answer, CallError> {
+        self.sync_parts(&[FilePart::whole(opened.metadata.clone(), system::path_of(&opened.file))], result)
     }
 
-    fn sync_file(&mut self, metadata: &Metadata, real: &Path, result: i64) -> Result<Answer, CallError> {
-        let number = self.kernel.disk().begin_sync(metadata, real)?;
-        let name = self.name_of(metadata);
-        Ok(self.await_sync(number, name, result))
+    /// The call has this result once the sync has ended. There is at least one part, by which the sync is named.
+    pub(super) fn sync_parts(&mut self, parts: &[FilePart], result: i64) -> Result<Answer, CallError> {
+        let number = self.kernel.disk().begin_sync(parts)?;
+        let name = self.name_of(&parts[0].metadata);
+        self.await_sync(number, name, result)
     }
 
-    fn await_sync(&mut self, number: u64, path: PathBuf, result: i64) -> Answer {
+    fn await_sync(&mut self, number: u64, path: PathBuf, result: i64) -> Result<Answer, CallError> {
+        self.check_disk_limits()?;
         self.kernel.report(Event::Syncs { number, path });
-        Answer::Later { awaited: Awaited::Synced { number, result }, deadline: None }
+        Ok(Answer::Later { awaited: Awaited::Synced { number, result }, deadline: None })
     }
-}
-
-fn is_writable(opened: &Opened) -> bool {
-    system::flags(&opened.file) & libc::O_ACCMODE != libc::O_RDONLY
-}
-
-/// The real paths of the files that are mapped at these addresses. See `proc_pid_maps(5)`.
-fn mapped_files(call: &Call, addresses: std::ops::Range<u64>) -> std::io::Result<Vec<PathBuf>> {
-    let maps = std::fs::read(format!("/proc/{}/maps", call.thread))?;
-    let file_of = |line: &str| {
-        let (start, end) = line.split(' ').next()?.split_once('-')?;
-        let overlaps = u64::from_str_radix(start, 16).ok()? < addresses.end
-            && addresses.start < u64::from_str_radix(end, 16).ok()?;
-        Some(PathBuf::from(&line[line.find('/').filter(|_| overlaps)?..]))
-    };
-    let mut files: Vec<PathBuf> = String::from_utf8_lossy(&maps).lines().filter_map(file_of).collect();
-    files.dedup();
-    Ok(files)
 }

@@ -188,20 +188,6 @@ impl Tracer {
         target.realm == Realm::Own && parent.is_none_or(|parent| self.kernel.disk().entry(&parent).is_some())
     }
 
-    pub(super) fn note_creation(&mut self, target: &Target) -> Result<(), CallError> {
-        let disk = self.kernel.disk();
-        disk.adopt(&target.real.symlink_metadata()?, target.seen.clone());
-        disk.check_limits()?;
-        self.touch_parent(target);
-        Ok(())
-    }
-
-    pub(super) fn touch_parent(&mut self, target: &Target) {
-        if let Some(parent) = target.real.parent().and_then(|parent| parent.metadata().ok()) {
-            self.kernel.disk().touch(&parent);
-        }
-    }
-
     /// The arguments of a call with the real paths of at most two targets.
     pub(super) fn real_arguments(
         &self,

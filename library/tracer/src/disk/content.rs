@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::{File, OpenOptions, Permissions};
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io;
 use std::ops::Range;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::Path;
 
-use super::image::{Change, Image, PAGE_BYTES, Page};
+use super::image::{ALL_PAGES, Change, Image, PAGE_BYTES, Page};
 use crate::system;
 
 #[derive(Debug, Default)]
@@ -37,7 +37,7 @@ impl Content {
     pub(super) fn remember(&mut self, path: &Path) -> io::Result<()> {
         if self.durable.is_none() {
             let mut image = Image::default();
-            image.apply(&read_change(path, &Dirty { is_whole: true, ..Dirty::since(0) })?);
+            image.apply(&read_change(path, &Dirty { is_whole: true, ..Dirty::since(0) }, ALL_PAGES)?);
             self.durable = Some(image);
         }
         Ok(())
@@ -79,14 +79,29 @@ impl Content {
         self.dirty.as_ref().map(|dirty| dirty.since).or(self.syncing.front().map(|_| 0))
     }
 
-    pub(super) fn begin_sync(&mut self, path: &Path, number: u64, now: u64) -> io::Result<()> {
-        if let Some(dirty) = self.dirty.take() {
-            self.syncing.push_back((number, read_change(path, &dirty)?));
+    /// Begins a sync of these pages, and of the length. Returns how many of its bytes may have come through a mapping.
+    pub(super) fn begin_sync(
+        &mut self,
+        path: &Path,
+        pages: Range<u64>,
+        number: u64,
+        now: u64,
+    ) -> io::Result<u64> {
+        let Some(dirty) = &mut self.dirty else { return Ok(0) };
+        let change = read_change(path, dirty, pages.clone())?;
+        let unseen_bytes = if dirty.is_whole { change.pages.len() as u64 * PAGE_BYTES } else { 0 };
+        if pages.start == 0 && pages.end >= change.length.div_ceil(PAGE_BYTES) {
+            self.dirty = None;
+        } else {
+            dirty.pages.extract_if(pages, |_| true).for_each(drop);
+            // The change has the cut. If a later one had it again, that would erase these pages.
+            dirty.shortest = u64::MAX;
         }
+        self.syncing.push_back((number, change));
         if self.is_mapped {
             self.note_mapping(now);
         }
-        Ok(())
+        Ok(unseen_bytes)
     }
 
     pub(super) fn end_syncs(&mut self, last: u64) {
@@ -103,7 +118,7 @@ impl Content {
             return Ok(());
         };
         if let Some(draw) = torn {
-            changes.extend(dirty.map(|dirty| read_change(path, &dirty)).transpose()?);
+            changes.extend(dirty.map(|dirty| read_change(path, &dirty, ALL_PAGES)).transpose()?);
             *image = image.torn(&changes, draw);
         }
         let file = open_anyway(path, File::options().write(true).truncate(true))?;
@@ -134,33 +149,38 @@ fn open_anyway(path: &Path, options: &OpenOptions) -> io::Result<File> {
     }
 }
 
-/// The file is opened anew, because a copy of the program's descriptor would share its position and its locks.
-fn read_change(path: &Path, dirty: &Dirty) -> io::Result<Change> {
+/// What has happened to these pages. The file is opened anew, because a copy of the program's descriptor would share its position
+/// and its locks.
+fn read_change(path: &Path, dirty: &Dirty, within: Range<u64>) -> io::Result<Change> {
     let file = open_anyway(path, File::options().read(true))?;
     let length = file.metadata()?.len();
+    let end = within.end.min(length.div_ceil(PAGE_BYTES));
+    let existing = within.start.min(end)..end;
     let numbers: Vec<u64> = match dirty.is_whole {
-        true => pages_with_data(&file)?,
-        false => dirty.pages.range(..length.div_ceil(PAGE_BYTES)).copied().collect(),
+        true => pages_with_data(&file, existing)?,
+        false => dirty.pages.range(existing).copied().collect(),
     };
     let pages: io::Result<BTreeMap<u64, Page>> =
         numbers.into_iter().map(|number| Ok((number, read_page(&file, number)?))).collect();
-    Ok(Change { shortest: dirty.shortest, is_whole: dirty.is_whole, length, pages: pages? })
+    let replaced = if dirty.is_whole { within } else { 0..0 };
+    Ok(Change { shortest: dirty.shortest, replaced, length, pages: pages? })
 }
 
-fn pages_with_data(file: &File) -> io::Result<Vec<u64>> {
+fn pages_with_data(file: &File, within: Range<u64>) -> io::Result<Vec<u64>> {
     let mut numbers = Vec::new();
-    let mut from = 0;
-    while let Some(extent) = system::next_extent(file, from)? {
-        numbers.extend(extent.start / PAGE_BYTES..extent.end.div_ceil(PAGE_BYTES));
-        from = extent.end;
+    let mut next = within.start;
+    while next < within.end
+        && let Some(extent) = system::next_extent(file, next * PAGE_BYTES)?
+    {
+        next = extent.end.div_ceil(PAGE_BYTES);
+        numbers.extend(extent.start / PAGE_BYTES..next.min(within.end));
     }
     Ok(numbers)
 }
 
-fn read_page(mut file: &File, number: u64) -> io::Result<Page> {
+fn read_page(file: &File, number: u64) -> io::Result<Page> {
     let mut page = [0; PAGE_BYTES as usize];
-    file.seek(SeekFrom::Start(number * PAGE_BYTES))?;
     // A regular file returns fewer bytes only at its end, and the rest of the page stays zeros.
-    let _length = file.read(&mut page)?;
+    let _length = file.read_at(&mut page, number * PAGE_BYTES)?;
     Ok(page.into())
 }

@@ -1,9 +1,11 @@
 //! What a disk has of one file, as a value.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
-pub(super) const PAGE_BYTES: u64 = 4096;
+pub(crate) const PAGE_BYTES: u64 = 4096;
+pub(super) const ALL_PAGES: Range<u64> = 0..u64::MAX;
 /// A disk writes so many bytes wholly or not at all.
 const SECTOR_BYTES: u64 = 512;
 
@@ -23,15 +25,16 @@ pub(super) struct Image {
 pub(super) struct Change {
     /// The least length to which it was cut in between.
     pub(super) shortest: u64,
-    /// Whether all pages that `pages` lacks have only zeros. Otherwise, those are unchanged.
-    pub(super) is_whole: bool,
+    /// Within these numbers, the pages that `pages` lacks have only zeros. Elsewhere, those are unchanged.
+    pub(super) replaced: Range<u64>,
     pub(super) length: u64,
     pub(super) pages: BTreeMap<u64, Page>,
 }
 
 impl Image {
     pub(super) fn apply(&mut self, change: &Change) {
-        self.cut(if change.is_whole { 0 } else { change.shortest.min(change.length) });
+        self.cut(change.shortest.min(change.length));
+        self.pages.extract_if(change.replaced.clone(), |_, _| true).for_each(drop);
         for (number, page) in &change.pages {
             self.put(*number, page.clone());
         }
@@ -109,7 +112,7 @@ mod tests {
         let page =
             |piece: &[u8]| Page::new(std::array::from_fn(|place| piece.get(place).copied().unwrap_or(0)));
         let pages = (0..).zip(bytes.chunks(PAGE_BYTES as usize).map(page)).collect();
-        Change { shortest: shortest as u64, is_whole: false, length: bytes.len() as u64, pages }
+        Change { shortest: shortest as u64, replaced: 0..0, length: bytes.len() as u64, pages }
     }
 
     fn image_of(bytes: &[u8]) -> Image {
@@ -145,7 +148,7 @@ mod tests {
         #[test]
         fn a_file_that_is_cut_and_extended_has_zeros_there(old in content(), cut in 0..10_000_usize) {
             let mut image = image_of(&old);
-            image.apply(&Change { shortest: cut as u64, is_whole: false, length: old.len() as u64, pages: BTreeMap::new() });
+            image.apply(&Change { shortest: cut as u64, replaced: 0..0, length: old.len() as u64, pages: BTreeMap::new() });
             let mut expected = old.clone();
             expected[cut.min(old.len())..].fill(0);
             prop_assert!(bytes_of(&image) == expected);
@@ -157,5 +160,15 @@ mod tests {
         let lengths: BTreeSet<u64> =
             (0..100).map(|draw| Image::default().torn(&[change_to(&[1; 1500], 0)], draw).length).collect();
         assert_eq!(lengths, [0, 512, 1024, 1500].into());
+    }
+
+    /// Saved findings depend on what a draw leaves. If this test must change, the model needs a new version.
+    #[test]
+    fn a_torn_image_is_pinned() {
+        let old = [1; 5000];
+        let new = [&[1; 600][..], &[2; 100], &[1; 3500], &[3; 2000]].concat();
+        // The sectors 1 and 8 to 12 differ, so there are 8 outcomes. The draw leaves 4, which keeps three sectors.
+        let torn = image_of(&old).torn(&[change_to(&new, usize::MAX)], 8 * 1000 + 4);
+        assert_eq!(bytes_of(&torn), new[..10 * 512]);
     }
 }

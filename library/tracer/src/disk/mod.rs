@@ -1,11 +1,18 @@
 //! The files of a simulated machine.
 //!
 //! They are real files, so reading and mapping them is the work of Linux. The disk remembers what each had at its last sync, and a
-//! power failure puts that back. Creating, renaming and removing are durable at once.
+//! power failure puts that back. Creating, renaming and removing are durable at once, unless the [`Layout`] says otherwise.
 
 mod content;
 mod image;
+mod journal;
+mod layout;
+mod limits;
+mod listing;
+mod names;
 pub(crate) mod stand_ins;
+mod tree;
+mod undo;
 mod view;
 
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -19,42 +26,32 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use self::content::Content;
+pub(crate) use self::image::PAGE_BYTES;
+use self::journal::Journal;
+pub use self::layout::Layout;
+use self::limits::BYTES_PER_NEW_FILE;
+pub(crate) use self::listing::Listed;
+use self::listing::Listing;
+use self::names::ATTIC;
+pub(crate) use self::names::NameChange;
+use self::tree::{Found, Tree};
 use self::view::MEMORY_FOLDER;
 pub use self::view::{HOME, OWN_FOLDERS};
 pub(crate) use self::view::{Realm, View, normalised, way};
+use crate::Clocks;
 use crate::calls::FileId;
 use crate::clock::NANOS_PER_SECOND;
 use crate::net::Host;
-use crate::{Clocks, Failure};
 
 /// Linux writes a file back once it has been dirty for so long, and looks for such files so often.
 const WRITE_BACK_AFTER: u64 = 30 * NANOS_PER_SECOND;
 const WRITE_BACK_EVERY: u64 = 5 * NANOS_PER_SECOND;
-const BYTES_MAX: u64 = 1 << 30;
-const FILES_MAX: usize = 100_000;
-/// The use of the disk is measured after so many bytes or new files.
-const BYTES_PER_MEASUREMENT: u64 = BYTES_MAX / 8;
-const BYTES_PER_NEW_FILE: u64 = BYTES_PER_MEASUREMENT / 10_000;
 /// Lower numbers of inodes are left for the entries `.` and `..` of listings.
 const FIRST_INODE: u64 = 16;
 /// The time of the files that a machine has at first: 2025-01-01.
 const FIRST_TIME: u64 = 1_735_689_600 * NANOS_PER_SECOND;
 /// Changes at one instant move the time of a file ahead of the clock. Further ahead, the program has set it, or the clock has jumped.
 const TIME_AHEAD_MAX: u64 = NANOS_PER_SECOND / 1000;
-
-/// What the disk of a machine has at first. All paths are absolute, as the program sees them.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Layout {
-    /// Further folders of its own, beside [`OWN_FOLDERS`].
-    pub folders: Vec<PathBuf>,
-    /// Real files and folders that the program needs. It can read them even if they lie within one of its own folders.
-    pub visible: Vec<PathBuf>,
-    /// Files, each with its content.
-    pub texts: Vec<(PathBuf, String)>,
-    /// Files, each with the real file of which it is a copy.
-    pub copies: Vec<(PathBuf, PathBuf)>,
-}
 
 /// What the disk knows of a file, a folder or a link.
 #[derive(Debug)]
@@ -65,7 +62,15 @@ pub(crate) struct Entry {
     pub(crate) modified: u64,
     /// The path that it got last.
     pub(crate) name: PathBuf,
+    /// So many of its real links only serve to undo a removal.
+    pub(crate) links_in_attic: u64,
     content: Content,
+}
+
+impl Entry {
+    fn new(inode: u64, modified: u64, name: PathBuf) -> Self {
+        Self { inode, modified, name, links_in_attic: 0, content: Content::default() }
+    }
 }
 
 #[derive(Debug)]
@@ -83,22 +88,35 @@ pub(crate) struct Disk {
     syncing: VecDeque<(u64, FileId)>,
     write_back_at: Option<u64>,
     unmeasured_bytes: u64,
+    loses_unsynced_names: bool,
+    /// It stays empty unless the disk loses unsynced names.
+    journal: Journal,
+    /// How often any name has changed.
+    name_changes: u64,
+    /// Those that the program has begun to read, by the inodes of their folders.
+    listings: HashMap<u64, Listing>,
 }
 
-/// A real file below the root.
-struct Found {
-    path: PathBuf,
-    metadata: Metadata,
+/// What a sync covers of one file.
+pub(crate) struct FilePart {
+    pub(crate) metadata: Metadata,
+    /// The real one.
+    pub(crate) path: PathBuf,
+    /// By their numbers.
+    pub(crate) pages: Range<u64>,
+}
+
+impl FilePart {
+    pub(crate) const fn whole(metadata: Metadata, path: PathBuf) -> Self {
+        Self { metadata, path, pages: image::ALL_PAGES }
+    }
 }
 
 impl Disk {
     pub(crate) fn new(root: &Path, layout: &Layout, hosts: &[Host], me: usize) -> io::Result<Self> {
         fs::create_dir(root)?;
-        let own: Vec<PathBuf> =
-            OWN_FOLDERS.iter().map(PathBuf::from).chain(layout.folders.iter().cloned()).collect();
-        let visible = layout.visible.iter().filter_map(|path| entry_of_own_folder(path, &own)).collect();
         let mut disk = Self {
-            view: View { root: root.canonicalize()?, own, visible },
+            view: layout.view(root.canonicalize()?),
             hosts: hosts.into(),
             me,
             clocks: Clocks { steady: 0, wall: FIRST_TIME },
@@ -109,30 +127,23 @@ impl Disk {
             syncing: VecDeque::new(),
             write_back_at: None,
             unmeasured_bytes: 0,
+            loses_unsynced_names: layout.loses_unsynced_names,
+            journal: Journal::default(),
+            name_changes: 0,
+            listings: HashMap::new(),
         };
         disk.fill(layout).map(|()| disk)
     }
 
     fn fill(&mut self, layout: &Layout) -> io::Result<()> {
-        let prepared = |seen: &Path| {
-            let real = self.view.real(seen);
-            real.parent().map_or(Ok(()), fs::create_dir_all).map(|()| real)
-        };
-        for folder in &self.view.own {
-            fs::create_dir_all(self.view.real(folder))?;
-        }
         for (path, text) in stand_ins::of_machine(&self.hosts, self.me) {
-            fs::write(prepared(path.as_ref())?, text)?;
+            layout::write_text(&self.view.real(path.as_ref()), &text)?;
         }
-        for (path, original) in &layout.copies {
-            let real = prepared(path)?;
-            fs::copy(original, &real)?;
-            make_writable(&real)?;
+        layout.write(&self.view)?;
+        if self.loses_unsynced_names {
+            fs::create_dir(self.view.real(ATTIC.as_ref()))?;
         }
-        for (path, text) in &layout.texts {
-            fs::write(prepared(path)?, text)?;
-        }
-        for Found { path, metadata } in self.walk()? {
+        for Found { path, metadata } in Tree::unlocked(self.view.root.clone(), Tree::walk)? {
             self.adopt(&metadata, self.view.seen(&path));
         }
         Ok(())
@@ -140,31 +151,13 @@ impl Disk {
 
     /// Makes it as it was at first.
     pub(crate) fn erase(&mut self, layout: &Layout) -> io::Result<()> {
-        fs::remove_dir_all(&self.view.root)?;
-        fs::create_dir(&self.view.root)?;
+        Tree::empty(&self.view.root)?;
         self.entries.clear();
         self.fill(layout)
     }
 
     pub(crate) fn real_home(&self) -> PathBuf {
         self.view.real(HOME.as_ref())
-    }
-
-    /// All that is below the root, each folder before its content, and otherwise by name.
-    fn walk(&self) -> io::Result<Vec<Found>> {
-        let mut found = Vec::new();
-        let mut open = vec![self.view.root.clone()];
-        while let Some(path) = open.pop() {
-            let metadata = path.symlink_metadata()?;
-            if metadata.is_dir() {
-                let mut inner =
-                    fs::read_dir(&path)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
-                inner.sort_unstable();
-                open.extend(inner.into_iter().rev());
-            }
-            found.push(Found { path, metadata });
-        }
-        Ok(found)
     }
 
     /// `None` for a file of the real machine.
@@ -176,13 +169,12 @@ impl Disk {
     pub(crate) fn adopt(&mut self, metadata: &Metadata, name: PathBuf) {
         self.last_inode += 1;
         self.unmeasured_bytes += BYTES_PER_NEW_FILE;
-        let entry =
-            Entry { inode: self.last_inode, modified: self.clocks.wall, name, content: Content::default() };
-        self.entries.insert(FileId::of(metadata), entry);
+        self.name_changes += 1;
+        self.entries.insert(FileId::of(metadata), Entry::new(self.last_inode, self.clocks.wall, name));
     }
 
     /// Sets the time of a file or folder to the present.
-    pub(crate) fn touch(&mut self, metadata: &Metadata) {
+    fn touch(&mut self, metadata: &Metadata) {
         let now = self.clocks.wall;
         // Programs notice a change by its time, even if it follows another one at once.
         if let Some(Entry { modified, .. }) = self.entry(metadata) {
@@ -197,20 +189,28 @@ impl Disk {
     /// Must come before a change of the file at this real path. Returns false unless it is a regular file of this disk.
     pub(crate) fn prepare_change(&mut self, metadata: &Metadata, path: &Path) -> io::Result<bool> {
         let Some(entry) = self.entry(metadata).filter(|_| metadata.is_file()) else { return Ok(false) };
-        entry.content.remember(path).map(|()| true)
+        if has_name(metadata) {
+            entry.content.remember(path)?;
+        }
+        Ok(true)
     }
 
     fn change(&mut self, metadata: &Metadata, change: impl FnOnce(&mut Content, u64)) {
         let now = self.clocks.steady;
         self.touch(metadata);
-        self.write_back_at.get_or_insert(now + WRITE_BACK_AFTER);
-        change(&mut self.entry(metadata).expect("the change was prepared").content, now);
+        if has_name(metadata) {
+            self.schedule_write_back();
+            change(&mut self.entry(metadata).expect("the change was prepared").content, now);
+        }
     }
 
-    pub(crate) fn note_write(&mut self, metadata: &Metadata, bytes: Range<u64>) -> Result<(), Failure> {
+    fn schedule_write_back(&mut self) {
+        self.write_back_at.get_or_insert(self.clocks.steady + WRITE_BACK_AFTER);
+    }
+
+    pub(crate) fn note_write(&mut self, metadata: &Metadata, bytes: Range<u64>) {
         self.unmeasured_bytes = self.unmeasured_bytes.saturating_add(bytes.end - bytes.start);
         self.change(metadata, |content, now| content.note_write(bytes, now));
-        self.check_limits()
     }
 
     pub(crate) fn note_length(&mut self, metadata: &Metadata, length: u64) {
@@ -224,60 +224,65 @@ impl Disk {
     /// The program has ended.
     pub(crate) fn unmap_all(&mut self) {
         self.entries.values_mut().for_each(|entry| entry.content.unmap());
-    }
-
-    pub(crate) fn check_limits(&mut self) -> Result<(), Failure> {
-        /// The unit of `st_blocks`.
-        const BLOCK_BYTES: u64 = 512;
-        if self.unmeasured_bytes < BYTES_PER_MEASUREMENT {
-            return Ok(());
-        }
-        self.unmeasured_bytes = 0;
-        let found = self.walk()?;
-        self.forget_removed(&found);
-        if found.len() > FILES_MAX {
-            return Err(Failure::Limit(format!("{FILES_MAX} files")));
-        }
-        match found.iter().map(|it| it.metadata.blocks() * BLOCK_BYTES).sum() {
-            ..=BYTES_MAX => Ok(()),
-            _ => Err(Failure::Limit(format!("{} GiB in its files", BYTES_MAX >> 30))),
-        }
+        self.listings.clear();
     }
 
     /// Frees the memory for files without a name. No power failure leaves them, but the program may still have them open.
     fn forget_removed(&mut self, found: &[Found]) {
         let named: HashSet<FileId> = found.iter().map(|it| FileId::of(&it.metadata)).collect();
         for (_, entry) in self.entries.iter_mut().filter(|(id, _)| !named.contains(id)) {
-            entry.content = Content::default();
+            *entry = Entry::new(entry.inode, entry.modified, std::mem::take(&mut entry.name));
         }
     }
 
-    /// Begins a sync of the file or folder at this real path, and returns its number.
-    pub(crate) fn begin_sync(&mut self, metadata: &Metadata, path: &Path) -> io::Result<u64> {
-        self.last_sync += 1;
-        self.add_to_sync(metadata, path).map(|()| self.last_sync)
+    /// A real path of the file that has this real inode, if it has a name.
+    pub(crate) fn find(&self, inode: u64) -> io::Result<Option<PathBuf>> {
+        let found = Tree::unlocked(self.view.root.clone(), Tree::walk)?;
+        Ok(found.into_iter().find(|it| it.metadata.ino() == inode).map(|it| it.path))
     }
 
-    /// The same for all files.
+    /// Begins one sync of these files and folders, and returns its number.
+    pub(crate) fn begin_sync(&mut self, parts: &[FilePart]) -> io::Result<u64> {
+        self.last_sync += 1;
+        for part in parts {
+            self.add_to_sync(part)?;
+            if part.metadata.is_dir() {
+                let inode = self.known(&part.metadata)?.inode;
+                self.journal.begin_sync(self.last_sync, Some(inode));
+            }
+        }
+        Ok(self.last_sync)
+    }
+
+    /// The same for all files and names.
     pub(crate) fn begin_sync_of_all(&mut self) -> io::Result<u64> {
         self.last_sync += 1;
-        self.walk()?
-            .iter()
-            .try_for_each(|it| self.add_to_sync(&it.metadata, &it.path))
-            .map(|()| self.last_sync)
+        self.journal.begin_sync(self.last_sync, None);
+        Tree::unlocked(self.view.root.clone(), |tree| {
+            tree.walk()?
+                .into_iter()
+                .try_for_each(|it| self.add_to_sync(&FilePart::whole(it.metadata, it.path)))
+        })?;
+        Ok(self.last_sync)
     }
 
-    fn add_to_sync(&mut self, metadata: &Metadata, path: &Path) -> io::Result<()> {
+    fn add_to_sync(&mut self, FilePart { metadata, path, pages }: &FilePart) -> io::Result<()> {
         let number = self.last_sync;
         let now = self.clocks.steady;
+        let Some(entry) = self.entry(metadata).filter(|_| has_name(metadata)) else { return Ok(()) };
+        // Only a sync shows how much the program has written through memory.
+        self.unmeasured_bytes += entry.content.begin_sync(path, pages.clone(), number, now)?;
         self.syncing.push_back((number, FileId::of(metadata)));
-        self.entry(metadata).map_or(Ok(()), |entry| entry.content.begin_sync(path, number, now))
+        Ok(())
     }
 
     pub(crate) fn end_syncs(&mut self, last: u64) {
         self.last_ended_sync = self.last_ended_sync.max(last);
         while let Some((_, file)) = self.syncing.pop_front_if(|(number, _)| *number <= last) {
             self.entries.get_mut(&file).into_iter().for_each(|entry| entry.content.end_syncs(last));
+        }
+        for record in self.journal.end_syncs(last) {
+            self.release(record.number, &record.operation);
         }
     }
 
@@ -292,49 +297,69 @@ impl Disk {
         if self.write_back_at.is_none_or(|at| at > now) {
             return Ok(());
         }
-        let found = self.walk()?;
-        self.forget_removed(&found);
-        for Found { path, metadata } in found {
-            if let Some(Entry { content, .. }) = self.entry(&metadata)
-                && content.unsynced_since().is_some_and(|since| since + WRITE_BACK_AFTER <= now)
-            {
-                content.begin_sync(&path, 0, now)?;
-                content.end_syncs(u64::MAX);
-            }
+        let due = now - WRITE_BACK_AFTER;
+        for record in self.journal.write_back(due) {
+            self.release(record.number, &record.operation);
         }
-        let oldest = self.entries.values().filter_map(|entry| entry.content.unsynced_since()).min();
+        Tree::unlocked(self.view.root.clone(), |tree| self.write_back(tree, due))?;
+        let of_files = self.entries.values().filter_map(|entry| entry.content.unsynced_since());
+        let oldest = of_files.chain(self.journal.unsynced_since()).min();
         self.write_back_at = oldest.map(|since| (since + WRITE_BACK_AFTER).max(now + WRITE_BACK_EVERY));
         Ok(())
     }
 
-    /// Puts all files back to their last syncs. With random bits for that, a part of the rest survives.
-    pub(crate) fn lose_power(&mut self, torn: Option<u64>) -> io::Result<()> {
-        for entry in fs::read_dir(self.view.real(MEMORY_FOLDER.as_ref())).into_iter().flatten() {
-            let path = entry?.path();
-            fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path))?;
-        }
-        let mut dice = torn.map(ChaCha8Rng::seed_from_u64);
-        let found = self.walk()?;
+    /// Makes each file durable that has had unsynced changes at this time.
+    fn write_back(&mut self, tree: &mut Tree, due: u64) -> io::Result<()> {
+        let now = self.clocks.steady;
+        let found = tree.walk()?;
         self.forget_removed(&found);
         for Found { path, metadata } in found {
-            if let Some(entry) = self.entry(&metadata) {
-                entry.content.lose_power(&path, dice.as_mut().map(Rng::next_u64))?;
+            if let Some(Entry { content, .. }) = self.entry(&metadata)
+                && content.unsynced_since().is_some_and(|since| since <= due)
+            {
+                let unseen_bytes = content.begin_sync(&path, image::ALL_PAGES, 0, now)?;
+                content.end_syncs(u64::MAX);
+                self.unmeasured_bytes += unseen_bytes;
             }
         }
+        Ok(())
+    }
+
+    /// Puts all names and files back to their last syncs. With random bits for that, a part of the rest survives. Returns the changes
+    /// of names that it has undone, the earliest first.
+    pub(crate) fn lose_power(&mut self, torn: Option<u64>) -> io::Result<Vec<NameChange>> {
+        let mut dice = torn.map(ChaCha8Rng::seed_from_u64);
+        let mut draw = || dice.as_mut().map(Rng::next_u64);
+        let lost = if self.loses_unsynced_names { self.journal.lose_power(draw()) } else { Vec::new() };
+        Tree::unlocked(self.view.root.clone(), |tree| {
+            if !lost.is_empty() {
+                undo::undo(self, tree, &lost)?;
+            }
+            for folder in [MEMORY_FOLDER, ATTIC] {
+                Tree::empty(&self.view.real(folder.as_ref()))?;
+            }
+            let found = tree.walk()?;
+            self.forget_removed(&found);
+            for Found { path, metadata } in found {
+                let name = self.view.seen(&path);
+                if let Some(entry) = self.entry(&metadata) {
+                    entry.name = name;
+                    entry.links_in_attic = 0;
+                    entry.content.lose_power(&path, draw())?;
+                }
+            }
+            Ok(())
+        })?;
+        self.name_changes += 1;
         self.syncing.clear();
         self.write_back_at = None;
-        Ok(())
+        // Nobody expects a file in memory to survive.
+        let changes = lost.into_iter().map(|record| record.change);
+        Ok(changes.filter(|change| !change.path().starts_with(MEMORY_FOLDER)).collect())
     }
 }
 
-/// The file or folder directly within an own folder that contains this path.
-fn entry_of_own_folder(path: &Path, own: &[PathBuf]) -> Option<PathBuf> {
-    own.iter().find_map(|folder| Some(folder.join(path.strip_prefix(folder).ok()?.iter().next()?)))
-}
-
-/// A copy is the node's own, even if the original is protected.
-fn make_writable(path: &Path) -> io::Result<()> {
-    use std::os::unix::fs::PermissionsExt;
-    const OWNER_WRITES: u32 = 0o200;
-    fs::set_permissions(path, fs::Permissions::from_mode(path.metadata()?.mode() | OWNER_WRITES))
+/// A file without one never gets one again, and no power failure leaves it. So the disk keeps nothing of its content.
+fn has_name(metadata: &Metadata) -> bool {
+    metadata.nlink() > 0
 }

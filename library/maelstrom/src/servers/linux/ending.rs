@@ -203,13 +203,13 @@ impl Witness {
         status
     }
 
-    /// Ends the run with a violation of `no-panic`.
-    pub(super) fn blame(&self, server: &Server, status: ExitStatus, has_lost_power: bool) -> ! {
+    /// Ends the run with a violation of `no-panic`. `loss` tells of an earlier power failure.
+    pub(super) fn blame(&self, server: &Server, status: ExitStatus, loss: Option<String>) -> ! {
         let cause = self.output.cause(self.now).map(|cause| format!(": {cause}")).unwrap_or_default();
         let mut lines =
             vec![format!("{} has ended ({status}){cause}", server.name), self.output.excerpt(self.now)];
-        if has_lost_power {
-            lines.push("An earlier power failure has taken what it had not synced.".into());
+        if let Some(loss) = loss {
+            lines.push(loss);
         } else if self.output.lacks_file(self.now) {
             lines.push(format!("{HINT_TO_COPY}."));
         }

@@ -87,6 +87,8 @@ pub(super) struct Host {
     wakes_at: Option<u64>,
     /// Whether a power failure has struck it in this run.
     pub(super) has_lost_power: bool,
+    /// The changes of names that a power failure has undone last.
+    pub(super) undone_names: Vec<String>,
     pub(super) outlived: Outlived,
 }
 
@@ -99,6 +101,7 @@ impl Host {
             has_power: false,
             wakes_at: None,
             has_lost_power: false,
+            undone_names: Vec::new(),
             outlived: Outlived::NONE,
         }
     }

@@ -1,5 +1,6 @@
 //! The protocol `servers` as a kind of opaque node.
 
+mod beside;
 mod client;
 mod clocks;
 mod cluster;
@@ -18,6 +19,7 @@ mod pattern;
 mod placeholders;
 mod role_tables;
 mod server;
+mod undone;
 mod unmodelled;
 mod value_pattern;
 mod words;

@@ -8,6 +8,7 @@ use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{Duration, NodeId, Time};
 use seedbed_library::library::{Event, Io};
 use seedbed_library::opaque::{Call, Instance, Oracle, Question, Tree};
+use seedbed_runner::__private::BETWEEN_CHANGES;
 use seedbed_runner::run::guests::print_to_log;
 use seedbed_runner::run::{warn, watchdog};
 use seedbed_tracer::__private::take_writes;
@@ -24,6 +25,7 @@ use super::model_limits::CpuMeter;
 use super::onlooker::{EXITED, NEVER_PRINTED, SCRIPTS_PASS, STARTED};
 use super::output::Stream;
 use super::server::Server;
+use super::undone;
 use crate::node::shown;
 
 /// The timer for the machine's earliest deadline.
@@ -255,6 +257,12 @@ impl Step<'_> {
         let subject = || self.server.subject();
         match event {
             tracer::Event::Wrote(path) => self.io.write(path.display().to_string().into()),
+            tracer::Event::ChangedName(change) => self.io.write(change.into()),
+            tracer::Event::BetweenChanges(place) => self.io.notify(BETWEEN_CHANGES, place.into()),
+            tracer::Event::UndidNames(changes) => {
+                undone::lines(&changes).for_each(|line| self.show(&line));
+                self.host.undone_names = changes;
+            }
             tracer::Event::Syncs { number, path } => {
                 self.io.persist(path.display().to_string().into());
                 self.io.set_after_sync((SYNC, number));
@@ -312,14 +320,19 @@ impl Step<'_> {
         error_lines.iter().for_each(|line| self.hear(line));
     }
 
-    fn hear(&mut self, line: &str) {
+    /// Puts a line into the log, and onto the incident page.
+    fn show(&mut self, line: &str) {
         print_to_log(&format!("{line}\n"));
-        self.life.program.witness.hear(line);
         match self.life.printed.len().cmp(&SHOWN_LINES_MAX) {
             std::cmp::Ordering::Less => self.life.printed.push(shown(line.as_bytes())),
             std::cmp::Ordering::Equal => self.life.printed.push("(more lines: see `seedbed replay`)".into()),
             std::cmp::Ordering::Greater => {}
         }
+    }
+
+    fn hear(&mut self, line: &str) {
+        self.show(line);
+        self.life.program.witness.hear(line);
         if self.server.date.is_none() && speaks_of_early_date(line) {
             warn(format!(
                 "{} finds a certificate not yet valid. Its clock begins at 2026-01-01: set `params.date` to a day after the \
@@ -409,7 +422,11 @@ impl Step<'_> {
                 ));
                 self.launch_after(wait);
             }
-            None => witness.blame(server, status, self.host.has_lost_power),
+            None => witness.blame(
+                server,
+                status,
+                self.host.has_lost_power.then(|| undone::hint(&self.host.undone_names)),
+            ),
         }
         self.io.role("");
         self.io.notify(EXITED, status.code().unwrap_or(KILLED_BY_SIGNAL).unsigned_abs().into());

@@ -10,6 +10,7 @@ use seedbed_contract::{
 };
 use seedbed_library::library::Reply;
 use seedbed_library::opaque::{Notice, Onlooker, Opaque};
+use seedbed_runner::__private::BETWEEN_CHANGES;
 use seedbed_runner::run::maelstrom::is_definite;
 use seedbed_runner::run::servers::{self, READY_METRIC};
 use seedbed_runner::run::warn_of_omission;
@@ -228,7 +229,9 @@ impl Onlooker for Watcher {
                 self.node(node).has_exited = true;
                 self.enter(node, WITHOUT_ROLE, now, findings);
             }
-            Observation::Notice { node, notice: Notice::Event { name, .. } } => {
+            Observation::Notice { node, notice: Notice::Event { name, .. } }
+                if name.as_str() != BETWEEN_CHANGES =>
+            {
                 self.take_role(node, name.as_str(), now, findings);
             }
             Observation::Reply { reply: Reply::Data(data), .. }

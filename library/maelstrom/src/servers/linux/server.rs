@@ -8,10 +8,10 @@ use std::process::Command;
 use seedbed_contract::Duration;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{Problem, Spanned};
-use seedbed_runner::run::programs::{locate, locate_folder};
 use seedbed_runner::run::servers::NodeSpec;
 use seedbed_tracer::{HOME, Layout, OWN_FOLDERS, Variation};
 
+use super::beside::{Beside, Copies};
 use super::clocks::read_date;
 use super::cluster::lasting_text;
 use super::output_metrics::OutputMetric;
@@ -26,10 +26,6 @@ const MODULES: &str = "/seedbed";
 const CLIENT_MODULE: &str = include_str!("../seedbed_client.py");
 /// Lines must come at once, and without colours.
 const PLAIN_OUTPUT: [(&str, &str); 3] = [("PYTHONUNBUFFERED", "1"), ("TERM", "dumb"), ("NO_COLOR", "1")];
-/// The most files that `copy` gives a node.
-const COPIES_MAX: usize = 1000;
-/// `copy` leaves these out of a folder.
-const NEVER_COPIED: [&str; 2] = [".git", "__pycache__"];
 /// A program needs the real ones of these folders.
 const SYSTEM_FOLDERS: [&str; 9] =
     ["/bin", "/dev", "/etc", "/lib", "/lib64", "/proc", "/sys", "/usr", MODULES];
@@ -155,45 +151,6 @@ impl Server {
     }
 }
 
-/// Finds the user's files.
-#[derive(Clone, Copy)]
-struct Beside<'a> {
-    folder: &'a str,
-    files: &'a dyn Files,
-}
-
-impl Beside<'_> {
-    fn name(self, name: &str) -> String {
-        if self.folder == "." { name.into() } else { Path::new(self.folder).join(name).display().to_string() }
-    }
-
-    fn file(self, name: &str) -> Result<PathBuf, String> {
-        locate(&self.name(name), self.files)
-    }
-
-    /// Adds a copy of a file, or of all files in a folder.
-    fn copy(self, name: &str, seen: PathBuf, copies: &mut Vec<(PathBuf, PathBuf)>) -> Result<(), String> {
-        let Ok(folder) = locate_folder(&self.name(name), self.files) else {
-            if copies.len() == COPIES_MAX {
-                return Err(format!(
-                    "`copy` takes at most {COPIES_MAX} files. A program can also read them in `{{folder}}`"
-                ));
-            }
-            copies.push((seen, self.file(name)?));
-            return Ok(());
-        };
-        let entries =
-            folder.read_dir().and_then(|entries| entries.map(|entry| Ok(entry?.file_name())).collect());
-        let inner: std::collections::BTreeSet<OsString> =
-            entries.map_err(|error| format!("{} cannot be read: {error}", folder.display()))?;
-        let mut wanted = inner
-            .iter()
-            .map(|entry| entry.to_string_lossy())
-            .filter(|entry| !NEVER_COPIED.contains(&&**entry));
-        wanted.try_for_each(|entry| self.copy(&format!("{name}/{entry}"), seen.join(&*entry), copies))
-    }
-}
-
 /// A warning for each text that seems to have an unknown placeholder.
 fn doubts(params: &Params, values: &Placeholders) -> Vec<String> {
     let words = params.run.iter().flat_map(|run| words::split(run).unwrap_or_default());
@@ -211,6 +168,7 @@ fn has_only_names(path: &Path) -> bool {
 
 fn layout(params: &Params, values: &Placeholders, beside: Beside<'_>) -> Result<Layout, Problem> {
     let mut layout = Layout::default();
+    layout.loses_unsynced_names = params.lose_unsynced_names;
     for folder in &params.folders {
         let path = PathBuf::from(values.fill(folder));
         if !path.is_absolute() || !has_only_names(&path) {
@@ -236,6 +194,7 @@ fn layout(params: &Params, values: &Placeholders, beside: Beside<'_>) -> Result<
         layout.texts.push((seen, values.fill(text)));
     }
     layout.texts.push((Path::new(MODULES).join("seedbed_client.py"), CLIENT_MODULE.into()));
+    let mut copies = Copies::new(beside);
     for written in &params.copy {
         let name = values.fill(written);
         let path = Path::new(&name);
@@ -249,10 +208,9 @@ fn layout(params: &Params, values: &Placeholders, beside: Beside<'_>) -> Result<
             Problem::new(written.span, "name the files and folders that the program needs")
                 .help("the whole folder would include the results of each run")
         })?;
-        beside
-            .copy(&name, Path::new(HOME).join(place), &mut layout.copies)
-            .map_err(|why| Problem::new(written.span, why))?;
+        copies.add(&name, place.as_ref()).map_err(|why| Problem::new(written.span, why))?;
     }
+    layout.copies = copies.list;
     Ok(layout)
 }
 

@@ -13,7 +13,8 @@ use crate::hunt::Case;
 pub const STARTED: &str = "Start";
 /// The notice of a program that has ended.
 pub const EXITED: &str = "Exit";
-const BETWEEN_CHANGES: &str = "BetweenChanges";
+/// The notice of a program that stands between two calls that change files. Its number is the same for like places.
+pub const BETWEEN_CHANGES: &str = "BetweenChanges";
 
 /// A crash that comes so long after a step precedes the node's next step.
 pub(super) const AT_ONCE: Duration = Duration::from_nanos(1);

@@ -1,0 +1,73 @@
+//! The initial files of a disk.
+
+use std::collections::BTreeMap;
+use std::fs::{self, Permissions};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::view::{OWN_FOLDERS, View};
+
+/// What the disk of a machine has at first, and how it keeps names. All paths are absolute, as the program sees them.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Layout {
+    /// Further folders of its own, beside [`OWN_FOLDERS`].
+    pub folders: Vec<PathBuf>,
+    /// Real files and folders that the program needs. It can read them even if they lie within one of its own folders.
+    pub visible: Vec<PathBuf>,
+    /// Files, each with its content.
+    pub texts: Vec<(PathBuf, String)>,
+    /// Files and folders, each with the real one of which it is a copy. A copy has the mode of its original. That of a folder has
+    /// only the content that is listed here, too.
+    pub copies: Vec<(PathBuf, PathBuf)>,
+    /// Whether a power failure undoes each creation, rename, link and removal whose directory was not synced.
+    pub loses_unsynced_names: bool,
+}
+
+impl Layout {
+    pub(super) fn view(&self, root: PathBuf) -> View {
+        let own: Vec<PathBuf> =
+            OWN_FOLDERS.iter().map(PathBuf::from).chain(self.folders.iter().cloned()).collect();
+        let visible = self.visible.iter().filter_map(|path| entry_of_own_folder(path, &own)).collect();
+        View { root, own, visible }
+    }
+
+    /// Makes the real files.
+    pub(super) fn write(&self, view: &View) -> io::Result<()> {
+        for folder in &view.own {
+            fs::create_dir_all(view.real(folder))?;
+        }
+        let mut modes: BTreeMap<PathBuf, Permissions> = BTreeMap::new();
+        for (path, original) in &self.copies {
+            let real = view.real(path);
+            let metadata = original.metadata()?;
+            if metadata.is_dir() {
+                fs::create_dir_all(&real)?;
+            } else {
+                create_parent(&real)?;
+                io::copy(&mut fs::File::open(original)?, &mut fs::File::create(&real)?)?;
+            }
+            modes.insert(real, metadata.permissions());
+        }
+        for (path, text) in &self.texts {
+            write_text(&view.real(path), text)?;
+        }
+        // A mode may forbid all further changes. So the modes come last, and that of a folder after those of its content.
+        modes.into_iter().rev().try_for_each(|(real, mode)| fs::set_permissions(real, mode))
+    }
+}
+
+/// Also makes the folders of the file.
+pub(super) fn write_text(real: &Path, text: &str) -> io::Result<()> {
+    create_parent(real)?;
+    fs::write(real, text)
+}
+
+fn create_parent(real: &Path) -> io::Result<()> {
+    real.parent().map_or(Ok(()), fs::create_dir_all)
+}
+
+/// The file or folder directly within an own folder that contains this path.
+fn entry_of_own_folder(path: &Path, own: &[PathBuf]) -> Option<PathBuf> {
+    own.iter().find_map(|folder| Some(folder.join(path.strip_prefix(folder).ok()?.iter().next()?)))
+}

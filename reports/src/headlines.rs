@@ -90,16 +90,9 @@ fn chosen<'e>(data: &Data<'e>, medium: Medium) -> Vec<&'e Column> {
     add(&mut all, words.filter_map(|word| column_for(data, word)));
     let along = experiment.charts.iter().map(|chart| chart.x.as_str());
     add(&mut all, shown.into_iter().chain(along).flat_map(|text| metrics_in(data, text)));
-    let main = main_metrics(data).into_iter().flatten();
-    add(&mut all, main.filter(|column| content(data, column) != Content::Nothing));
-    // If a scenario has no sweep and asks for nothing, a figure that no seed changes may be its very result.
-    if all.is_empty() && data.points().len() == 1 {
-        add(&mut all, others(data).filter(|column| content(data, column) != Content::Nothing));
-    }
-    add(&mut all, others(data).filter(|column| content(data, column) == Content::Varying));
-    // In a single run nothing can vary, and a table without a metric would say nothing.
-    if all.is_empty() || experiment.runs.len() == 1 {
-        add(&mut all, others(data).filter(|column| content(data, column) == Content::Constant));
+    match main_metrics(data) {
+        Some(main) => fill_with_main(&mut all, &main, data),
+        None => fill_with_others(&mut all, data),
     }
     if medium == Medium::Terminal {
         all.truncate(in_terminal);
@@ -111,6 +104,27 @@ fn chosen<'e>(data: &Data<'e>, medium: Medium) -> Vec<&'e Column> {
         all.insert(place.unwrap_or(all.len()).min(1), failed);
     }
     all
+}
+
+fn fill_with_main<'e>(all: &mut Vec<&'e Column>, main: &[&'e Column], data: &Data<'e>) {
+    add(all, main.iter().copied().filter(|column| content(data, column) != Content::Nothing));
+    // Zeros say more than a table without a metric.
+    if all.is_empty() {
+        let runs: Vec<&Run> = data.experiment.runs.iter().collect();
+        add(all, main.iter().copied().filter(|column| !data.pool(&column.name, &runs).is_empty()));
+    }
+}
+
+fn fill_with_others<'e>(all: &mut Vec<&'e Column>, data: &Data<'e>) {
+    // If a scenario has no sweep and asks for nothing, a figure that no seed changes may be its very result.
+    if all.is_empty() && data.points().len() == 1 {
+        add(all, others(data).filter(|column| content(data, column) != Content::Nothing));
+    }
+    add(all, others(data).filter(|column| content(data, column) == Content::Varying));
+    // In a single run nothing can vary, and a table without a metric would say nothing.
+    if all.is_empty() || data.experiment.runs.len() == 1 {
+        add(all, others(data).filter(|column| content(data, column) == Content::Constant));
+    }
 }
 
 /// Adds the metrics that are new, while there is room.

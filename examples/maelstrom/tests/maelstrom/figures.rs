@@ -90,7 +90,7 @@ fn each_fault_that_takes_the_leader_away_begins_a_failover() {
             .any(|row| row.starts_with("0,leader,0,0,") && row.ends_with(",2000000000"))
     );
     struck(r#"kind = "crash", target = 2"#).expect_near("failover_ms.n", 0.0, 0.0);
-    struck(r#"kind = "crash", target = [0, 1]"#).expect(0, &["failover_ms, censored", "at least 4000"]);
+    struck(r#"kind = "crash", target = "all""#).expect(0, &["failover_ms, censored", "at least 4000"]);
 }
 
 #[test]
@@ -234,10 +234,10 @@ fn writes_between_servers_are_counted_apart_from_packets() {
     };
     let warning = "large transfers meet packet loss";
     folder
-        .measure(3, &uploads(3 << 20), &rest(0.05))
+        .measure(3, &uploads(1 << 20), &rest(0.05))
         .expect_near("server_writes", 4.0, 0.0)
         .expect(0, &[warning]);
-    folder.measure(3, &uploads(3 << 20), &rest(0.0)).expect_none_of(&["warning"]);
+    folder.measure(3, &uploads(100_000), &rest(0.0)).expect_none_of(&["warning"]);
     folder.measure(3, &uploads(100), &rest(0.05)).expect(0, &[" packets\n"]).expect_none_of(&["warning"]);
     let ran = folder.run("run it.toml --out out");
     ran.expect(0, &["script (ms)", "server writes"]).expect_none_of(&["leader"]);
@@ -261,15 +261,17 @@ fn settings_and_computing_that_the_model_ignores_give_warnings() {
     let warnings =
         ["`class.0.speed` has no effect", "`network.hints` has no effect", "`cpu.cores` has no effect"];
     folder.run("check it.toml").expect(0, &warnings);
-    // No machine does 100 million turns of a loop in Python within 0.6 s.
+    // No machine does 60 million turns of a loop in Python within 0.6 s. The pauses keep each step short on a slow one.
     let code = "
 link = socket.socket(type=socket.SOCK_DGRAM)
 link.bind(('', 9000))
 if me == 1: link.sendto(b'work', ('n0', 9000))
 link.recv(4)
-for turn in range(100_000_000): pass
+for part in range(60):
+    for turn in range(1_000_000): pass
+    time.sleep(0.0001)
 time.sleep(99)";
     let run = "run = { duration = \"50ms\", seeds = 1 }";
     folder.measure(2, code, run).expect(0, &["a program has computed for longer than the run lasts"]);
-    folder.measure(2, &code.replace("100_000_000", "100"), run).expect_none_of(&["warning"]);
+    folder.measure(2, &code.replace("1_000_000", "100"), run).expect_none_of(&["warning"]);
 }

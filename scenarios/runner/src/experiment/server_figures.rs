@@ -67,17 +67,9 @@ const OF_PACKETS: [(&str, &str); 5] = [
     ("node_messages_out", "packets that each node sent to other nodes"),
 ];
 
-/// A report shows these first, and then the metrics from output.
-const MAIN_OF_CLIENTS: [&str; 2] = ["latency_ms", "answered"];
-/// It shows these after them.
-const MAIN_OF_SERVERS: [&str; 6] = [
-    "script_ms",
-    "failover_ms",
-    "first_leader_ms",
-    "split_brain_total_ms",
-    "leader_changes",
-    "server_writes",
-];
+/// These count only with the role `leader`, although each run has a column for most of them.
+const MAIN_OF_ELECTIONS: [&str; 4] =
+    ["failover_ms", "first_leader_ms", "split_brain_total_ms", "leader_changes"];
 
 const COMPUTING_IS_FREE: &str = "Computing takes no simulated time, so all times come from the network, the disks and the \
     programs' own waits. `step` in a class, or `cpu.step`, charges a fixed time for each packet, timer and request of a node.";
@@ -223,16 +215,30 @@ pub(crate) fn about(points: &[Point], columns: &[Column]) -> Vec<About> {
     if !points.iter().any(has_servers) {
         return Vec::new();
     }
-    let from_output = output_metrics(points).into_iter().map(|metric| metric.name);
-    let mut main: Vec<&str> = MAIN_OF_CLIENTS.into_iter().chain(from_output).chain(MAIN_OF_SERVERS).collect();
-    let has_leaders = points.iter().any(|point| point.ready.roles().contains(&"leader"));
-    main.retain(|name| columns.iter().any(|column| column.metric().name == *name));
-    // Each run has these two columns, also without roles.
-    main.retain(|name| has_leaders || !["first_leader_ms", "leader_changes"].contains(name));
     let has_free_syncs = points.iter().any(|point| point.scenario.disk.sync.is_none());
     let note = |text: &str| About { section: Section::Note, key: PROTOCOL.into(), value: text.into() };
-    let mut rows =
-        vec![main_metrics_row(&main), About::caveat(computing(points).into()), note(NO_CONGESTION_CONTROL)];
+    let mut rows = vec![About::caveat(computing(points).into()), note(NO_CONGESTION_CONTROL)];
     rows.extend(has_free_syncs.then(|| note(SYNCS_ARE_FREE)));
+    if points.iter().all(has_servers) {
+        rows.push(main_metrics_row(&main_metrics(points, columns)));
+    }
     rows
+}
+
+/// The most important one comes first.
+fn main_metrics(points: &[Point], columns: &[Column]) -> Vec<&'static str> {
+    let measured: Vec<&str> = columns.iter().map(|column| column.metric().name).collect();
+    let mut main = vec!["latency_ms", "answered", "failed"];
+    main.extend(output_metrics(points).iter().map(|metric| metric.name));
+    main.push("script_ms");
+    if points.iter().any(|point| point.ready.roles().contains(&"leader")) {
+        main.extend(MAIN_OF_ELECTIONS);
+    }
+    // Those of each kind of request, and the time until a set is stable.
+    let other_latencies =
+        measured.iter().filter(|name| name.ends_with("_latency_ms") && !main.contains(name));
+    main.extend(other_latencies.copied().collect::<Vec<_>>());
+    main.extend(["server_writes", "messages_per_operation"]);
+    main.retain(|name| measured.contains(name));
+    main
 }

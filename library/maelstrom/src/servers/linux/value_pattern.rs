@@ -83,8 +83,12 @@ impl ValuePattern {
 
     fn can_start_after(&self, head: &str) -> bool {
         match self.before.is_empty() {
-            // The 1 of `n1` is no number.
-            true => !head.ends_with(char::is_alphanumeric),
+            // Neither digit of `v1.5` begins a number.
+            true => {
+                let continues_number =
+                    head.strip_suffix(JOINERS).is_some_and(|it| it.ends_with(char::is_numeric));
+                !head.ends_with(char::is_alphanumeric) && !continues_number
+            }
             false => head.ends_with(&self.before),
         }
     }
@@ -100,6 +104,13 @@ impl ValuePattern {
             leading_unit(rest).filter(|printed| self.unit.is_some_and(|own| differ(own, *printed)));
         if let Some(printed) = other_unit.filter(|_| !self.before.trim().is_empty()) {
             return Some((Printed::Unreadable(format!("{word} {}", printed.unit)), rest));
+        }
+        // The letters of `12k` and `0x1f` belong to the number, unless they are its unit or a part of the pattern.
+        let suffix = leading_letters(rest);
+        if !suffix.is_empty() && leading_unit(rest).is_none() && !self.after.starts_with(char::is_alphabetic)
+        {
+            let behind = rest[suffix.len()..].strip_prefix(&self.after)?;
+            return Some((Printed::Unreadable(format!("{word}{suffix}")), behind));
         }
         let behind = rest.strip_prefix(&self.after)?;
         let number = word.replace(MINUS_SIGN, "-").parse().ok();
@@ -196,6 +207,8 @@ mod tests {
             ("{value} ms", "n1 ms, 3 tries, \u{2212}2e-1 ms", -0.2),
             ("put*in {value} ms*ok", "put 3 in 4 ms: ok", 4.0),
             ("row,*,{value},", "row,7,12,345", 12.0),
+            ("took {value}", "took 12ms", 12.0),
+            ("{value} ms", "v1.5 ms, 7 ms", 7.0),
             ("step {value}/", "step 3/10", 3.0),
         ] {
             assert_eq!(found(pattern, line), Some(Printed::Number(number)), "{line}");
@@ -208,9 +221,9 @@ mod tests {
     #[test]
     fn no_part_of_a_number_passes_for_the_whole() {
         let long = "9".repeat(200);
-        for text in
-            ["1,560", "1.5.2", "NaN", "-inf", "1_000", "0x1f", "12:30", "10-20", "1e999", "1m30", &long]
-        {
+        for text in [
+            "1,560", "1.5.2", "NaN", "-inf", "1_000", "0x1f", "12k", "12:30", "10-20", "1e999", "1m30", &long,
+        ] {
             for pattern in ["took {value} ms", "took {value}", "{value} ms"] {
                 let printed = found(pattern, &format!("took {text} ms"));
                 let is_skipped = text == long && printed.is_none();

@@ -207,7 +207,7 @@ time.sleep(100)"
     folder
         .servers(3, &code(2), &rest("leads", "follows"))
         .expect(0, &["✓ eventually one-leader", "✓ one-leader-per-term"]);
-    folder.run("run it.toml --out out").expect(0, &["leaderless"]);
+    folder.run("run it.toml --out out").expect(0, &["failover"]);
     assert!(folder.read("out/charts/timeline.svg").contains("follower"));
     folder.servers(3, &code(1), &rest("leads", "follows")).expect(0, &["✗ one-leader-per-term"]);
     folder.run("run it.toml --strict --no-report").expect(1, &["one-leader-per-term"]);

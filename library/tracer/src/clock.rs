@@ -20,7 +20,7 @@ pub(crate) const WALL_CLOCKS: u32 = 1 << libc::CLOCK_REALTIME
     | 1 << libc::CLOCK_TAI;
 
 /// A process has the first three words in this order.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub(crate) struct Clock {
     pub(crate) steady: u64,
     /// The wall clock minus the steady one. It wraps.

@@ -274,10 +274,14 @@ impl Tracer {
     /// Lets a stopped thread run until it waits or ends.
     fn run_thread(&mut self, mut thread: Id, process: Id) -> Result<(), Failure> {
         let mut signal = 0;
+        // What the process's copy of the clock shows, if that is known. Few handlers move the clock, so most stops need no write.
+        let mut copied = None;
         loop {
             self.prepare_resume(thread)?;
             let clock = self.processes[&process].clock;
-            self.clock.copy_to(Memory(thread), clock)?;
+            if copied.take() != Some(self.clock) {
+                self.clock.copy_to(Memory(thread), clock)?;
+            }
             system::resume(thread, std::mem::take(&mut signal))?;
             match self.next_stop(thread, process)? {
                 Change::Ended(_) => return Ok(()),
@@ -287,6 +291,7 @@ impl Tracer {
                 }
                 Change::Event(event) => {
                     self.clock.copy_from(Memory(thread), clock)?;
+                    copied = Some(self.clock);
                     let goes_on = match event {
                         libc::PTRACE_EVENT_SECCOMP => {
                             !self.hold_back(thread, process)? && self.take_call(thread, process)?

@@ -27,7 +27,12 @@ const DEFAULTS: [(OptionKey, i32); 10] = [
 ];
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Options(BTreeMap<OptionKey, Vec<u8>>);
+pub(crate) struct Options {
+    values: BTreeMap<OptionKey, Vec<u8>>,
+    /// These two follow from the values. Each step asks each connection for them several times.
+    keepalive: Option<Keepalive>,
+    user_timeout: Option<u64>,
+}
 
 /// In nanoseconds.
 #[derive(Clone, Copy, Debug)]
@@ -39,11 +44,13 @@ pub(super) struct Keepalive {
 
 impl Options {
     pub(crate) fn set(&mut self, key: OptionKey, value: Vec<u8>) {
-        self.0.insert(key, value);
+        self.values.insert(key, value);
+        self.keepalive = self.read_keepalive();
+        self.user_timeout = self.read_user_timeout();
     }
 
     pub(crate) fn bytes(&self, key: OptionKey) -> Option<&[u8]> {
-        self.0.get(&key).map(Vec::as_slice)
+        self.values.get(&key).map(Vec::as_slice)
     }
 
     pub(crate) fn number(&self, key: OptionKey) -> i32 {
@@ -72,7 +79,11 @@ impl Options {
         self.has(libc::SO_LINGER) && time == Some(&[0; 4])
     }
 
-    pub(super) fn keepalive(&self) -> Option<Keepalive> {
+    pub(super) const fn keepalive(&self) -> Option<Keepalive> {
+        self.keepalive
+    }
+
+    fn read_keepalive(&self) -> Option<Keepalive> {
         let positive = |name| self.number((IPPROTO_TCP, name)).max(1) as u64;
         self.has(libc::SO_KEEPALIVE).then(|| Keepalive {
             idle: positive(libc::TCP_KEEPIDLE) * NANOS_PER_SECOND,
@@ -82,7 +93,11 @@ impl Options {
     }
 
     /// How long data may stay unacknowledged, in nanoseconds.
-    pub(super) fn user_timeout(&self) -> Option<u64> {
+    pub(super) const fn user_timeout(&self) -> Option<u64> {
+        self.user_timeout
+    }
+
+    fn read_user_timeout(&self) -> Option<u64> {
         let milliseconds = self.number((IPPROTO_TCP, libc::TCP_USER_TIMEOUT));
         (milliseconds > 0).then(|| milliseconds as u64 * NANOS_PER_MILLISECOND)
     }

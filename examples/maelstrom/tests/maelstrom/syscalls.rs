@@ -179,6 +179,7 @@ ignored = [number for number in signal.valid_signals() if signal.getsignal(numbe
 print("ignored", sorted(set(map(int, ignored)) - {signal.SIGPIPE, signal.SIGXFSZ}))
 print("blocked", sorted(signal.pthread_sigmask(signal.SIG_BLOCK, [])))
 print("umask", oct(os.umask(0)), "descriptor", os.open(".", 0))
+print("modes", *(oct(os.stat(path).st_mode)[-3:] for path in ("/node", "given", "/etc/hosts", "/proc/self/stat", "given/text")))
 print("limits", *(resource.getrlimit(it)[0] for it in (resource.RLIMIT_STACK, resource.RLIMIT_CORE, resource.RLIMIT_NOFILE)))
 "#;
     let odd_shell = r#"
@@ -196,7 +197,16 @@ os.execv(sys.argv[1], sys.argv[1:])
     let mut command = Command::new("python3");
     command.args(["-c", odd_shell, SEEDBED]).args(REPLAY.split(' '));
     let odd = Ran::of(command.current_dir(&folder.0).env("TMPDIR", folder.0.join("tmp")));
-    odd.expect(0, &["ignored []", "blocked []", "umask 0o22 descriptor 3", "limits 8388608 0 "]);
+    odd.expect(
+        0,
+        &[
+            "ignored []",
+            "blocked []",
+            "umask 0o22 descriptor 3",
+            "modes 755 755 644 644 644",
+            "limits 8388608 0 ",
+        ],
+    );
     assert_eq!(odd.text, folder.run(REPLAY).text);
 }
 

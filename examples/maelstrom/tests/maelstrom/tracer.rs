@@ -118,7 +118,8 @@ prctl(SET_SECCOMP, FILTER, struct.pack("HP", 4, ctypes.addressof(rules)), 0, 0)
 os.execv(sys.argv[1], sys.argv[1:])
 "#
         );
-        behind(&folder, "python3", &script).expect(2, &[name, "--security-opt seccomp=unconfined"]);
+        behind(&folder, "python3", &script)
+            .expect(2, &[name, "kernel.yama.ptrace_scope", "--security-opt seccomp=unconfined"]);
     }
 }
 

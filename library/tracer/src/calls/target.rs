@@ -6,7 +6,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
 
 use super::{Answer, CallError, as_programs, as_programs_if, fail};
-use crate::disk::{Realm, normalised, stand_ins, way};
+use crate::disk::{Realm, create_folder, normalised, stand_ins, way, write_text};
 use crate::image::SCRATCH_BYTES;
 use crate::scheduler::Tracer;
 use crate::system::Id;
@@ -158,11 +158,12 @@ impl Tracer {
         let disk = self.kernel.disk();
         let folder = disk.view.real(format!("/proc/{known}").as_ref());
         let file = folder.join(entry);
-        if std::fs::create_dir(&folder).is_ok() {
+        if !folder.exists() {
+            create_folder(&folder)?;
             disk.adopt(&folder.metadata()?, disk.view.seen(&folder));
         }
         if let Some(text) = text {
-            std::fs::write(&file, text)?;
+            write_text(&file, &text)?;
             disk.adopt(&file.metadata()?, disk.view.seen(&file));
         }
         Ok(file)

@@ -3,9 +3,14 @@
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
 use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use super::view::{OWN_FOLDERS, View};
+
+/// The modes of what Seedbed makes. A program can see them, so they must not depend on the umask of this process.
+const FILE_MODE: u32 = 0o644;
+const FOLDER_MODE: u32 = 0o755;
 
 /// What the disk of a machine has at first, and how it keeps names. All paths are absolute, as the program sees them.
 #[derive(Clone, Debug, Default)]
@@ -35,14 +40,14 @@ impl Layout {
     /// Makes the real files.
     pub(super) fn write(&self, view: &View) -> io::Result<()> {
         for folder in &view.own {
-            fs::create_dir_all(view.real(folder))?;
+            create_folder(&view.real(folder))?;
         }
         let mut modes: BTreeMap<PathBuf, Permissions> = BTreeMap::new();
         for (path, original) in &self.copies {
             let real = view.real(path);
             let metadata = original.metadata()?;
             if metadata.is_dir() {
-                fs::create_dir_all(&real)?;
+                create_folder(&real)?;
             } else {
                 create_parent(&real)?;
                 io::copy(&mut fs::File::open(original)?, &mut fs::File::create(&real)?)?;
@@ -58,13 +63,24 @@ impl Layout {
 }
 
 /// Also makes the folders of the file.
-pub(super) fn write_text(real: &Path, text: &str) -> io::Result<()> {
+pub(crate) fn write_text(real: &Path, text: &str) -> io::Result<()> {
     create_parent(real)?;
-    fs::write(real, text)
+    fs::write(real, text)?;
+    fs::set_permissions(real, Permissions::from_mode(FILE_MODE))
+}
+
+/// Also makes the folders around it. One that exists stays as it is.
+pub(crate) fn create_folder(real: &Path) -> io::Result<()> {
+    if real.is_dir() {
+        return Ok(());
+    }
+    create_parent(real)?;
+    fs::create_dir(real)?;
+    fs::set_permissions(real, Permissions::from_mode(FOLDER_MODE))
 }
 
 fn create_parent(real: &Path) -> io::Result<()> {
-    real.parent().map_or(Ok(()), fs::create_dir_all)
+    real.parent().map_or(Ok(()), create_folder)
 }
 
 /// The file or folder directly within an own folder that contains this path.

@@ -29,6 +29,7 @@ use self::content::Content;
 pub(crate) use self::image::PAGE_BYTES;
 use self::journal::Journal;
 pub use self::layout::Layout;
+pub(crate) use self::layout::{create_folder, write_text};
 use self::limits::BYTES_PER_NEW_FILE;
 pub(crate) use self::listing::Listed;
 use self::listing::Listing;
@@ -137,7 +138,7 @@ impl Disk {
 
     fn fill(&mut self, layout: &Layout) -> io::Result<()> {
         for (path, text) in stand_ins::of_machine(&self.hosts, self.me) {
-            layout::write_text(&self.view.real(path.as_ref()), &text)?;
+            write_text(&self.view.real(path.as_ref()), &text)?;
         }
         layout.write(&self.view)?;
         if self.loses_unsynced_names {

@@ -63,6 +63,10 @@ impl Mix {
         }
     }
 
+    pub(crate) fn serving_nodes(&self) -> Option<Vec<NodeId>> {
+        self.own.as_ref()?.serving_nodes()
+    }
+
     fn command_of_library(&self, turn: Turn, dice: &mut Dice<'_>) -> Command {
         let MixSettings { keys, acts, reads, swaps, .. } = self.settings;
         let (key, value) = (dice.below(keys), turn.number + 1);

@@ -165,6 +165,11 @@ pub trait Commands: Send + Sync {
 
     /// See [`Configured::with_files`].
     fn with_files(&self, files: &dyn Files, problems: &mut Problems) -> Arc<dyn Commands>;
+
+    /// See [`Subject::serving_nodes`](seedbed_contract::Subject::serving_nodes).
+    fn serving_nodes(&self) -> Option<Vec<NodeId>> {
+        None
+    }
 }
 
 impl std::fmt::Debug for dyn Commands {

@@ -341,6 +341,10 @@ impl Subject for Opaque {
         mix.nodes = config.nodes;
     }
 
+    fn serving_nodes(_: &Config, mix: &Mix, _: u32) -> Option<Vec<NodeId>> {
+        mix.serving_nodes()
+    }
+
     fn command(mix: &Mix, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
         mix.command(turn, dice)
     }

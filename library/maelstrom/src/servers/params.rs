@@ -12,8 +12,9 @@ seedbed_contract::settings! {
     /// The program of each node. A class can have its own. Texts may hold `{index}`, `{member}`, `{nodes}`, `{name}`, `{address}`,
     /// `{folder}`, `{peers}`, and sums such as `{8001+index}`.
     pub(super) struct Params {
-        /// The command, with quotes as in a shell. A word that names a file beside the scenario becomes an absolute path.
-        pub run: Option<Spanned<String>> = None, in 1..=65_536;
+        /// The command, with quotes as in a shell. A word that names a file beside the scenario becomes an absolute path. The
+        /// nodes of a class without one, or with an empty one, send the HTTP requests of `[workload]`.
+        pub run: Option<Spanned<String>> = None, in 0..=65_536;
         /// Further variables of its environment, each as `NAME=VALUE`.
         pub env: Vec<Spanned<String>> = Vec::new(), in 0..=1000;
         /// Files that its disk has at first: each path with its text.
@@ -34,6 +35,10 @@ seedbed_contract::settings! {
         pub lists: BTreeMap<String, Spanned<List>> = BTreeMap::new();
         /// The date in UTC at which the run begins on its wall clock, such as `2027-03-01` or `2027-03-01 12:00:00`. Default: 2026-01-01.
         pub date: Option<Spanned<String>> = None, in 1..=40;
+        /// Its loopback reaches no other node, and that of no other node reaches it. Default: a port leads to the node that has it.
+        pub private_loopback: bool = false;
+        /// Its host name is `localhost`, for programs that differ by their ports and find each other by the name of their computer.
+        pub one_computer: bool = false;
         /// For each role, the patterns of the output by which the node takes it. `*` stands for any text, and `{term}` for a number.
         pub roles: BTreeMap<String, Several<Spanned<String>>> = BTreeMap::new();
         /// Patterns that violate the check `never-printed`.

@@ -10,9 +10,11 @@ use seedbed_contract::settings::{self, Node, Problem, Problems};
 use seedbed_contract::{Check, NodeId};
 use seedbed_runner::run::programs::locate_folder;
 use seedbed_runner::run::servers::{NodeSpec, nodes_of};
-use seedbed_runner::scenario::Scenario;
+use seedbed_runner::scenario::{Scenario, Workloads};
+use seedbed_tracer::__private::make_loopback_private;
 use seedbed_tracer::Host;
 
+use super::http::{Directory, SERVED};
 use super::lists::{self, Member};
 use super::model_limits::ModelSettings;
 use super::onlooker::{NEVER_PRINTED, SCRIPTS_PASS};
@@ -32,6 +34,8 @@ const RESERVED_ROLES: [&str; 7] = ["all", "any", "random", "minority", "majority
 pub(super) struct Cluster {
     servers: Vec<Server>,
     pub(super) hosts: Vec<Host>,
+    pub(super) directory: Directory,
+    pub(super) workloads: Workloads,
     pub(super) roles: &'static [&'static str],
     pub(super) checks: &'static [Check],
     pub(super) model: ModelSettings,
@@ -42,7 +46,7 @@ impl Cluster {
     pub(super) fn for_listing() -> Self {
         Self {
             roles: &[LEADER],
-            checks: &[ONE_LEADER_PER_TERM, NEVER_PRINTED, SCRIPTS_PASS],
+            checks: &[ONE_LEADER_PER_TERM, NEVER_PRINTED, SCRIPTS_PASS, SERVED],
             ..Self::default()
         }
     }
@@ -50,11 +54,16 @@ impl Cluster {
     pub(super) fn of(scenario: &Scenario, shared: &Node, files: &dyn Files) -> Result<Self, Problems> {
         let folder = settings::read::<Params>(shared)?.folder;
         let real_folder = locate_folder(&folder, files).map_err(|why| Problem::new(folder.span, why))?;
-        let mut cluster = Self::default();
+        let mut cluster = Self { workloads: scenario.workload.clone(), ..Self::default() };
         let mut addresses = BTreeSet::new();
         let mut members = Vec::new();
         for spec in nodes_of(scenario, shared)? {
-            let params: Params = settings::read(&spec.params)?;
+            let mut params: Params = settings::read(&spec.params)?;
+            let sends_http = sends_http(scenario, &spec, &params);
+            params.run = match sends_http {
+                true => Some(String::new().into()),
+                false => params.run.filter(|run| !run.is_empty()),
+            };
             if params.folder != folder {
                 return Err(Problem::new(params.folder.span, "a class cannot have its own `folder`").into());
             }
@@ -76,7 +85,8 @@ impl Cluster {
             }
             values.address = address.to_string();
             check_roles(&params, &spec)?;
-            cluster.hosts.push(host(&spec, address)?);
+            cluster.hosts.push(host(&spec, &params, address)?);
+            cluster.directory.add(&spec, address, !sends_http);
             members.push(Member { spec, params, values });
         }
         let classes: Vec<&str> = scenario.class.iter().map(|class| class.name.as_str()).collect();
@@ -110,6 +120,7 @@ impl Cluster {
             has_terms.then_some(ONE_LEADER_PER_TERM),
             has_never.then_some(NEVER_PRINTED),
             has_scripts.then_some(SCRIPTS_PASS),
+            self.has_http_clients().then_some(SERVED),
         ];
         checks.into_iter().flatten().collect()
     }
@@ -126,9 +137,20 @@ impl Cluster {
         self.servers.is_empty()
     }
 
+    pub(super) fn has_http_clients(&self) -> bool {
+        self.servers.iter().any(|server| server.sends_http)
+    }
+
     pub(super) fn has_leaders(&self) -> bool {
         self.roles.contains(&LEADER)
     }
+}
+
+/// Whether a node has no program on purpose. Without requests to send, or without a class, its command was rather forgotten.
+fn sends_http(scenario: &Scenario, spec: &NodeSpec, params: &Params) -> bool {
+    let has_requests = !(scenario.workload.is_empty() && scenario.script.command.is_empty());
+    let is_implied = has_requests && !spec.class.is_empty();
+    scenario.maelstrom.is_none() && params.run.as_ref().map_or(is_implied, |run| run.is_empty())
 }
 
 fn address_of(spec: &NodeSpec, params: &Params, values: &Placeholders) -> Result<Ipv4Addr, Problem> {
@@ -143,14 +165,14 @@ fn address_of(spec: &NodeSpec, params: &Params, values: &Placeholders) -> Result
         values.fill(text).parse().map_err(|_| Problem::new(text.span, "this is not an IPv4 address"))?;
     match address.octets() {
         [127, 0, ..] => Err(Problem::new(text.span, "127.0.0.0/16 is the loopback of each node")
-            .help("programs that differ by their ports on 127.0.0.1 need no `address`")),
+            .help("programs that differ by their ports or their addresses there need no `address`")),
         [0 | 224.., ..] | [.., 255, 255] => Err(Problem::new(text.span, "no machine can have this address")),
         _ => Ok(address),
     }
 }
 
 /// A node answers to `n0`, `n1` and so on, also if it has a name.
-fn host(spec: &NodeSpec, address: Ipv4Addr) -> Result<Host, Problem> {
+fn host(spec: &NodeSpec, params: &Params, address: Ipv4Addr) -> Result<Host, Problem> {
     let is_host_name =
         spec.name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter));
     if !is_host_name {
@@ -158,7 +180,16 @@ fn host(spec: &NodeSpec, address: Ipv4Addr) -> Result<Host, Problem> {
         return Err(problem.help("use letters, digits, `-`, `_` and `.` in `cluster.names`"));
     }
     let alias = Some(spec.node.to_string()).filter(|alias| *alias != spec.name);
-    Ok(Host::new(spec.name.clone(), alias.into_iter().collect(), address))
+    let mut host = match params.one_computer {
+        true => {
+            Host::new("localhost".into(), [spec.name.clone()].into_iter().chain(alias).collect(), address)
+        }
+        false => Host::new(spec.name.clone(), alias.into_iter().collect(), address),
+    };
+    if params.private_loopback {
+        make_loopback_private(&mut host);
+    }
+    Ok(host)
 }
 
 fn check_roles(params: &Params, spec: &NodeSpec) -> Result<(), Problem> {

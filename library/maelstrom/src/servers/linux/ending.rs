@@ -98,6 +98,8 @@ pub(super) struct Witness {
     /// The refusals of the present step that no earlier life has survived, and the time of the last one.
     of_step: Vec<Refusal>,
     refused_at: Time,
+    /// Sentences on where its connections have led, once it has ended.
+    pub(super) detours: Vec<String>,
 }
 
 impl Witness {
@@ -131,7 +133,8 @@ impl Witness {
     pub(super) fn cause_with_hints(&self) -> String {
         let cause = self.output.cause(self.now).unwrap_or_else(|| self.last_line().into());
         let hint = if self.output.lacks_file(self.now) { format!(". {HINT_TO_COPY}") } else { String::new() };
-        format!("{cause}{hint}{}", self.refusals_beside())
+        let detours: String = self.detours.iter().map(|detour| format!(". {detour}")).collect();
+        format!("{cause}{hint}{detours}{}", self.refusals_beside())
     }
 
     /// A remark that follows a violation, or nothing.
@@ -213,6 +216,7 @@ impl Witness {
         } else if self.output.lacks_file(self.now) {
             lines.push(format!("{HINT_TO_COPY}."));
         }
+        lines.extend(self.detours.iter().map(|detour| format!("{detour}.")));
         lines.extend(self.listed_refusals().map(|listed| listed + "."));
         // Failures of different classes are different bugs.
         let place = format!("the exit of {}", server.subject());

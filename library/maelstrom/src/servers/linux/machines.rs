@@ -57,7 +57,8 @@ pub(super) fn with<T>(cluster: &Cluster, node: NodeId, work: impl FnOnce(&mut Ho
             std::collections::btree_map::Entry::Occupied(known) => known.into_mut(),
             std::collections::btree_map::Entry::Vacant(place) => {
                 let root = folders::of_node(node, false)?.join("disk");
-                place.insert(Host::new(Machine::new(network, node.0, &root, &server.layout)?))
+                place
+                    .insert(Host::new(Machine::new(network, node.0, &root, &server.layout)?, network.clone()))
             }
         };
         work(host)
@@ -75,9 +76,15 @@ pub(super) fn sockets(node: NodeId) -> Vec<String> {
     OF_RUN.with_borrow(|run| Some(run.as_ref()?.hosts.get(&node)?.machine.sockets())).unwrap_or_default()
 }
 
+/// The network of the run, once it has a machine.
+pub(super) fn network() -> Option<Network> {
+    OF_RUN.with_borrow(|run| Some(run.as_ref()?.network.clone()))
+}
+
 /// A machine with its clocks.
 pub(super) struct Host {
     pub(super) machine: Machine,
+    pub(super) network: Network,
     /// The steady clock of a node begins anew with each life. That of its machine does so only after a power failure.
     pub(super) clocks: Clocks,
     /// The node's steady clock at the last step. `None` before the first life.
@@ -93,9 +100,10 @@ pub(super) struct Host {
 }
 
 impl Host {
-    const fn new(machine: Machine) -> Self {
+    const fn new(machine: Machine, network: Network) -> Self {
         Self {
             machine,
+            network,
             clocks: Clocks { steady: 0, wall: 0 },
             node_clock: None,
             has_power: false,

@@ -4,8 +4,10 @@ mod beside;
 mod client;
 mod clocks;
 mod cluster;
+mod detours;
 mod elections;
 mod ending;
+mod http;
 mod last_output;
 mod lists;
 mod machines;
@@ -28,7 +30,7 @@ use std::sync::Arc;
 
 use seedbed_contract::distribution::Files;
 use seedbed_contract::raw::RawWriter;
-use seedbed_contract::settings::{self, Node, Problem, Problems, Setting, Shape, Span, Value};
+use seedbed_contract::settings::{self, Node, Problems, Setting, Shape, Value};
 use seedbed_contract::{Check, Metric, NodeId, SystemInput, SystemOutput, Time};
 use seedbed_library::library::Description;
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker, Opaque};
@@ -37,6 +39,7 @@ use seedbed_runner::scenario::Scenario;
 use seedbed_tracer::Packet;
 
 use self::cluster::Cluster;
+use self::http::{Load, LoadSettings};
 use self::node::ServerNode;
 use self::onlooker::Watcher;
 use self::role_tables::RoleTables;
@@ -101,14 +104,12 @@ impl Definition for Servers {
     }
 
     fn load(&self) -> Option<Shape> {
-        Some(<()>::shape())
+        Some(LoadSettings::shape())
     }
 
     fn read_load(&self, command: Option<&Node>) -> Option<Result<Arc<dyn Commands>, Problems>> {
-        let span = command.map_or_else(Span::default, |command| command.span);
-        let message =
-            "the clients of servers get their requests from `[maelstrom]`, and not from `[workload]`";
-        Some(Err(Problem::new(span, message).into()))
+        let load = Load::read(command, &self.cluster.workloads, &self.cluster.directory);
+        Some(load.map(|load| Arc::new(load) as _))
     }
 
     fn around_run(&self, _: &dyn Fn() -> u64, run: &mut dyn FnMut()) {

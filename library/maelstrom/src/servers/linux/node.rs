@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use seedbed_contract::ready::fingerprint;
-use seedbed_contract::{Duration, NodeId, Time};
+use seedbed_contract::{CommandId, Duration, NodeId, Time};
 use seedbed_library::library::{Event, Io};
 use seedbed_library::opaque::{Call, Instance, Oracle, Question, Tree};
 use seedbed_runner::__private::BETWEEN_CHANGES;
@@ -17,7 +17,9 @@ use seedbed_tracer::{self as tracer, Failure, Output};
 use super::client::Client;
 use super::clocks;
 use super::cluster::{Cluster, LEADER};
+use super::detours;
 use super::ending::{Witness, remedy};
+use super::http::{self, HttpClient};
 use super::last_output::speaks_of_early_date;
 use super::machines::{self, Host};
 use super::meters::StepFigures;
@@ -59,6 +61,8 @@ struct Life {
     /// When the timer [`WAKE`] fires, by the machine's clock.
     wakes_at: Option<u64>,
     program: Program,
+    /// What a node without a program has in its place.
+    http: HttpClient,
     /// The output of the last step.
     printed: Vec<String>,
     figures: StepFigures,
@@ -108,7 +112,8 @@ impl Instance for ServerNode {
         life.figures = StepFigures::default();
         life.program.witness.begin_step(io.now);
         machines::with(cluster, io.me, |host| {
-            let mut step = Step { life, host, server: cluster.server(io.me), io: &mut io, forbidden: None };
+            let mut step =
+                Step { life, host, cluster, server: cluster.server(io.me), io: &mut io, forbidden: None };
             match call {
                 Call::Start(_) => step.boot(oracle.answer(Question::Bits).unwrap_or_default()),
                 Call::Step(event) => step.handle(event),
@@ -132,6 +137,7 @@ impl Instance for ServerNode {
 struct Step<'a> {
     life: &'a mut Life,
     host: &'a mut Host,
+    cluster: &'a Cluster,
     server: &'a Server,
     io: &'a mut Io,
     /// The first violation of `never` in this step.
@@ -145,7 +151,9 @@ impl Step<'_> {
         self.host.outlived.begin_life();
         let is_first_life = self.host.boot(self.io.now, self.wall(), seed)?;
         self.host.advance(self.io.now, Some(self.wall()))?;
-        self.launch_after(if is_first_life { self.server.start } else { Duration::ZERO });
+        if !self.server.sends_http {
+            self.launch_after(if is_first_life { self.server.start } else { Duration::ZERO });
+        }
         self.finish();
         Ok(())
     }
@@ -205,11 +213,19 @@ impl Step<'_> {
             Event::Command { id, command } if self.server.takes_requests => {
                 self.life.program.client.request(self.io, id, &command);
             }
+            Event::Command { id, command } if self.server.sends_http => self.http().begin(id, &command),
+            Event::Command { .. } if self.cluster.has_http_clients() => warn(
+                "a request goes to a node with a program, and is ignored. `to` chooses the client that sends it, and `url` the server",
+            ),
             Event::Command { .. } => warn("a command goes to a node that is no client, and is ignored"),
+            Event::Timer { name: http::TIMEOUT, number } => self.http().time_out(CommandId(number)),
             Event::Timer { name: WAKE, .. } => self.life.wakes_at = None,
             Event::Timer { name: LAUNCH, .. } => self.launch(),
             Event::Timer { name: SYNC, number } => self.host.machine.end_sync(number),
             _ => {}
+        }
+        if self.server.sends_http {
+            self.http().poll();
         }
         self.give_requests();
         self.run();
@@ -219,6 +235,10 @@ impl Step<'_> {
         }
         self.finish();
         Ok(())
+    }
+
+    fn http(&mut self) -> http::Step<'_> {
+        self.life.http.with(&mut self.host.machine, &self.cluster.directory, self.io)
     }
 
     /// Returns whether there were any.
@@ -276,7 +296,8 @@ impl Step<'_> {
                 self.life.program.witness.note(refusal, is_outlived);
             }
             tracer::Event::AmbiguousPort(port) => warn(format!(
-                "{} uses port {port} of 127.0.0.1, which several other nodes have. It reaches the one that has bound it last",
+                "{} uses port {port} of 127.0.0.1, which several other nodes have. It reaches the one that has bound it last. \
+                 If it means its own machine, set `params.private_loopback = true`",
                 subject()
             )),
             tracer::Event::Restless => {
@@ -395,7 +416,8 @@ impl Step<'_> {
     /// The program has ended. Its machine goes on.
     fn end(&mut self, failure: &Failure) {
         let server = self.server;
-        let Program { witness, .. } = std::mem::take(&mut self.life.program);
+        let Program { mut witness, .. } = std::mem::take(&mut self.life.program);
+        witness.detours = detours::hints(&self.host.network, self.cluster, self.io.me);
         self.host.outlived.end_program();
         let status = witness.own_exit(server, failure);
         match server.restart {

@@ -13,11 +13,13 @@ use seedbed_library::opaque::{Notice, Onlooker, Opaque};
 use seedbed_runner::__private::BETWEEN_CHANGES;
 use seedbed_runner::run::maelstrom::is_definite;
 use seedbed_runner::run::servers::{self, READY_METRIC};
-use seedbed_runner::run::warn_of_omission;
+use seedbed_runner::run::{warn, warn_of_omission};
 
 use super::cluster::{Cluster, LEADER};
+use super::http::{SERVED, Successes};
 use super::meters::Meters;
 use super::node::ServerNode;
+use super::{detours, machines};
 
 /// The notices of a program that starts, and that has ended. No role can have these names.
 pub(super) const STARTED: &str = "Start";
@@ -56,6 +58,8 @@ pub(super) const METRICS: [Metric; 5] = [
 pub(super) struct Watcher {
     cluster: Arc<Cluster>,
     nodes: Vec<Watched>,
+    /// Only with an HTTP load.
+    successes: Option<Successes>,
     meters: Meters,
     /// The roles that some node has taken.
     seen: BTreeSet<&'static str>,
@@ -89,7 +93,9 @@ impl Watcher {
             has_answered_init: false,
             has_exited: false,
         };
+        let last_start = cluster.nodes().map(|node| cluster.server(node).start).max().unwrap_or_default();
         Self {
+            successes: cluster.has_http_clients().then(|| Successes::new(last_start)),
             nodes: cluster.nodes().map(|_| node).collect(),
             meters: Meters::new(cluster.clone()),
             cluster,
@@ -134,7 +140,8 @@ impl Watcher {
                 findings.number(FIRST_LEADER, milliseconds(now.since(Time::ZERO)));
             }
         }
-        let has_requests = self.cluster.nodes().any(|node| self.cluster.server(node).takes_requests);
+        let has_requests = self.successes.is_some()
+            || self.cluster.nodes().any(|node| self.cluster.server(node).takes_requests);
         if !has_requests && (role == LEADER || !self.cluster.has_leaders()) {
             self.become_ready(now, findings);
         }
@@ -176,10 +183,14 @@ impl Watcher {
         if self.cluster.has_leaders() && !self.seen.contains(LEADER) {
             findings.unfinished(FIRST_LEADER, whole_run);
         }
-        let can_be_ready =
-            !self.cluster.roles.is_empty() || self.nodes.iter().any(|node| node.has_answered_init);
+        let can_be_ready = !self.cluster.roles.is_empty()
+            || self.successes.is_some()
+            || self.nodes.iter().any(|node| node.has_answered_init);
         if can_be_ready && !self.is_ready {
             findings.unfinished(READY_METRIC, whole_run);
+        }
+        if let Some(network) = machines::network() {
+            detours::warnings(&network, &self.cluster).into_iter().for_each(warn);
         }
         for role in self.unseen_roles() {
             warn_of_omission(findings, format!("no line of output matches a pattern of the role `{role}`"));
@@ -211,6 +222,9 @@ fn milliseconds(duration: Duration) -> f64 {
 impl Onlooker for Watcher {
     fn observe(&mut self, what: &Observation<'_, Opaque>, view: &dyn View<Opaque>, findings: &mut Findings) {
         self.meters.observe(what, view, findings);
+        if let Some(successes) = &mut self.successes {
+            successes.observe(what, view, findings);
+        }
         let now = view.now();
         match *what {
             Observation::Up { node, .. } => {
@@ -268,6 +282,8 @@ impl Onlooker for Watcher {
             self.doubt_about_leaders()
         } else if check == ONE_LEADER_PER_TERM.name {
             (!self.seen.contains(LEADER)).then(|| never_matched(LEADER))
+        } else if check == SERVED.name {
+            self.successes.as_ref()?.doubt()
         } else if check == NEVER_PRINTED.name {
             (self.starts_with_never == 0).then(|| "no program with `never` has started".into())
         } else if check == SCRIPTS_PASS.name {
@@ -281,7 +297,9 @@ impl Onlooker for Watcher {
     }
 
     fn cases(&self, check: &str) -> Option<u64> {
-        if check == NEVER_PRINTED.name {
+        if check == SERVED.name {
+            self.successes.as_ref().map(Successes::cases)
+        } else if check == NEVER_PRINTED.name {
             Some(self.starts_with_never)
         } else if check == SCRIPTS_PASS.name {
             Some(self.cluster.nodes().filter(|node| self.cluster.server(*node).is_script).count() as u64)

@@ -57,6 +57,8 @@ pub(super) struct Server {
     pub(super) restart: Option<Duration>,
     pub(super) is_script: bool,
     pub(super) takes_requests: bool,
+    /// It has no program, and is a client of the HTTP load.
+    pub(super) sends_http: bool,
     pub(super) variation: Variation,
 }
 
@@ -81,8 +83,10 @@ impl Server {
             );
         }
         let beside = Beside { folder: &params.folder, files };
-        let mut layout = layout(params, values, beside)?;
-        let (program, args) = command(run, values, beside, &layout)?;
+        let sends_http = run.is_empty();
+        let mut layout = if sends_http { Layout::default() } else { layout(params, values, beside)? };
+        let (program, args) =
+            if sends_http { Default::default() } else { command(run, values, beside, &layout)? };
         let mut env = environment(params, values)?;
         env.extend(super::client::environment(spec));
         layout.visible = needed_paths(&program, &args, &env, values);
@@ -124,14 +128,15 @@ impl Server {
             start: params.start,
             // A script has one verdict, also if it inherits this key.
             restart: params.restart.filter(|_| !params.script),
-            is_script: params.script,
+            is_script: params.script && !sends_http,
+            sends_http,
             takes_requests: spec.takes_requests,
             variation,
         })
     }
 
     pub(super) const fn is_client(&self) -> bool {
-        self.is_script || self.takes_requests
+        self.is_script || self.takes_requests || self.sends_http
     }
 
     /// The first one for a command says what will run.

@@ -7,11 +7,11 @@ use seedbed_sort::ColdSort;
 use super::probes::Probes;
 use crate::common::remarks::warn_of_results;
 use crate::common::run_outcome::RuleViolation;
+use crate::plan::Plan;
 use crate::plan::checks::Origin;
-use crate::plan::{Plan, WorkloadKind};
 use crate::scenario::Rule;
 
-/// Under load, a condition counts as true at the end of a run if it is so at some time in this last part of the healing.
+/// A condition that may flicker counts as true at the end of a run if it is so at some time in this last part of the healing.
 const LAST_PART_IS_ONE_IN: u64 = 10;
 
 /// The conditions of one run, each until it is decided.
@@ -24,8 +24,7 @@ pub struct Conditions<'a> {
     staying: Vec<Staying<'a>>,
     /// The conditions of `eventually` that give a warning if they are false at the end of the run, each with its rule's index.
     at_end: Vec<(usize, &'a str)>,
-    /// From this time after the healing on, it is enough that they are true once. Only a run with a workload has such a time: a
-    /// condition such as `converged` is false whenever a command is under way.
+    /// From this time after the healing on, it is enough that they are true once. `None` unless they may flicker.
     last_part: Option<Duration>,
     healed: Option<Time>,
     /// What the built-in checks say of the conditions that have not become true, by the index of the rule.
@@ -70,11 +69,12 @@ impl<'a> Conditions<'a> {
 
     /// The same for a run that continues for this time after it has healed.
     pub(super) fn healing_for(plan: &'a Plan, heal: Duration) -> Self {
-        let has_load = plan.workload.spec().kind() == WorkloadKind::Clients;
+        let may_flicker = plan.additions.final_conditions.may_flicker;
         let mut conditions = Self {
             staying: Vec::new(),
             at_end: Vec::new(),
-            last_part: has_load.then(|| heal - Duration::from_nanos(heal.as_nanos() / LAST_PART_IS_ONE_IN)),
+            last_part: may_flicker
+                .then(|| heal - Duration::from_nanos(heal.as_nanos() / LAST_PART_IS_ONE_IN)),
             always: Vec::new(),
             eventually: Vec::new(),
             healed: None,
@@ -96,7 +96,7 @@ impl<'a> Conditions<'a> {
                 }
                 Rule::Eventually(name, within) => {
                     conditions.eventually.push((index, name, within.unwrap_or(plan.heal)));
-                    if plan.additions.final_conditions.contains(name) {
+                    if plan.additions.final_conditions.names.contains(name) {
                         conditions.at_end.push((index, name));
                     }
                 }

@@ -205,7 +205,11 @@ impl<'a> Target<'a> {
             it.chart.clear();
             it.table.clear();
         });
-        Ok(Self { case: case.ok_or("the scenario is not valid without its bounds on metrics")?, ..target })
+        let mut case = case.ok_or("the scenario is not valid without its bounds on metrics")?;
+        if case.has_servers() {
+            case.heal = super::servers::heal(&case);
+        }
+        Ok(Self { case, ..target })
     }
 
     /// Tries all orders of events within the bounds of `[explore]`.

@@ -22,6 +22,7 @@ use super::novelty::Sighting;
 use super::swarm::{self, EVEN, Odds, Role, Wanted, is_crash, pick_role, pick_weighted, spread};
 use super::{Case, Line};
 use crate::registry::servers::nodes_of;
+use crate::workload::maelstrom::RECOVERY;
 
 /// The faults of a fresh run.
 const FAULTS_MAX: u64 = 3;
@@ -234,6 +235,14 @@ impl Harm {
         // Without any other kind of crash, `crash-in-step` stands for all three.
         preferred.into_iter().find(allows).or_else(|| allows(&FaultKind::CrashInStep).then_some(preferred[0]))
     }
+}
+
+/// How long the runs of a hunt may heal. A fault may last until the healing, after which `served` is judged only if the servers have
+/// had time to recover. A run ends as soon as they have served, so this costs little.
+pub(super) fn heal(file: &Case) -> Duration {
+    // The length of the healing is the deadline of `eventually`. A run without a healing waits for the servers anyway.
+    let is_fixed = file.heal.is_zero() || file.scenario.check.iter().any(|check| check.eventually.is_some());
+    if file.scenario.maelstrom.is_none() || is_fixed { file.heal } else { file.heal.max(RECOVERY) }
 }
 
 /// The cost of starting the programs of a run with these faults, in events.

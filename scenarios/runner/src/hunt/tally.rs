@@ -397,6 +397,12 @@ impl Tally {
                     "not tested: missing syncs of directories (`params.{LOSES_NAMES_KEY}` is off)"
                 ));
             }
+            if case.heal > case.scenario.run.heal {
+                let (own, file) = (case.heal, case.scenario.run.heal);
+                lines.push(format!(
+                    "runs heal for up to {own} and not {file}, so that the servers can recover"
+                ));
+            }
             lines.extend(self.judged_line(target));
         }
         lines

@@ -1,11 +1,12 @@
 //! Which checks a point has: those that its scenario names, and all other safety checks of its protocol.
 
 use seedbed_contract::ready::LINEARIZABLE;
-use seedbed_contract::settings::{Problem, Problems, Spanned};
+use seedbed_contract::settings::{Probability, Problem, Problems, Spanned};
 use seedbed_contract::{Check, Duration};
 
 use super::Plan;
 use super::declarations::Declarations;
+use crate::scenario::additions::FinalConditions;
 use crate::scenario::{self, Additions, Expect, Rule, Scenario, Unchecked};
 
 /// Where a rule of a plan comes from.
@@ -26,7 +27,7 @@ pub(crate) fn written(scenario: &Scenario) -> impl Iterator<Item = (usize, &scen
 
 /// The conditions that must become true at the point with these labels, and of which no check says that they must stay so, or are
 /// expected to fail.
-pub(crate) fn final_conditions(scenario: &Scenario, labels: &[(String, String)]) -> Vec<String> {
+pub(crate) fn final_conditions(scenario: &Scenario, labels: &[(String, String)]) -> FinalConditions {
     let checks = || written(scenario).map(|(_, check)| check).filter(|check| check.is_at(labels));
     let is_settled = |name: &&Spanned<String>| {
         let mut own =
@@ -34,7 +35,14 @@ pub(crate) fn final_conditions(scenario: &Scenario, labels: &[(String, String)])
         own.any(|check| check.stays() || check.expect == Expect::Violated)
     };
     let named = checks().filter_map(|check| check.eventually.as_ref());
-    named.filter(|name| !is_settled(name)).map(|name| name.value.clone()).collect()
+    let network = &scenario.network;
+    let loses_messages = [network.loss, network.corrupt].iter().any(|share| *share != Probability::NEVER)
+        || network.burst.is_some()
+        || network.link.iter().any(|link| link.loss.is_some() || link.burst.is_some());
+    FinalConditions {
+        names: named.filter(|name| !is_settled(name)).map(|name| name.value.clone()).collect(),
+        may_flicker: loses_messages || !scenario.workload.is_empty(),
+    }
 }
 
 impl Plan {

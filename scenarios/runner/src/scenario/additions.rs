@@ -24,14 +24,22 @@ pub struct Additions {
     pub crash_stop: Option<u32>,
     /// The maximum number of different servers that a hunt crashes in a run.
     pub(crate) crash_at_most: Option<u32>,
-    /// The conditions that give a warning if they are false at the end of a run in which `eventually` holds.
-    pub(crate) final_conditions: Vec<String>,
+    pub(crate) final_conditions: FinalConditions,
     /// The custom policies of `[policy]`. The built-in ones have become parameters.
     pub(crate) policy: Option<StoredValue>,
     /// The condition that ends the time before healing.
     pub(crate) end_when: Option<String>,
     /// How long a step may compute or be blocked, if the scenario says it.
     pub(crate) step_limit: Option<Duration>,
+}
+
+/// The conditions that give a warning if they are false at the end of a run in which `eventually` holds.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct FinalConditions {
+    pub(crate) names: Vec<String>,
+    /// Whether a sound protocol may make them false for a moment after the healing. `converged` is false while a command is under
+    /// way, and lost heartbeats can cause an election.
+    pub(crate) may_flicker: bool,
 }
 
 /// A whole scenario file.

@@ -31,6 +31,7 @@ use crate::plan::maelstrom::MaelstromPlan;
 pub use self::export::with_history;
 pub(crate) use self::maelstrom_run::MaelstromRun;
 pub use self::operation::is_definite;
+pub(crate) use self::outages::RECOVERY;
 pub use self::request_id::{Purpose, RequestId};
 pub use self::services::{SENDER_FIELD, SERVICE_FIELD, SERVICES};
 

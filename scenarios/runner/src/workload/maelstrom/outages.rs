@@ -7,7 +7,7 @@ use seedbed_sim::Loss;
 use seedbed_sim::fault::Action;
 
 /// Sound servers may need this long after a fault: they restart, hold elections, and replace stale connections.
-pub(super) const RECOVERY: Duration = Duration::from_secs(10);
+pub(crate) const RECOVERY: Duration = Duration::from_secs(10);
 /// The longest time between two retransmissions of TCP.
 const BACKOFF_MAX: Duration = Duration::from_secs(120);
 

@@ -2,6 +2,7 @@
 
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::process::Command;
+use std::sync::LazyLock;
 
 use crate::{Folder, Ran, SEEDBED};
 
@@ -10,13 +11,18 @@ const PRELUDE: &str = "import ctypes, errno, os, signal, struct, sys, threading,
 libc = ctypes.CDLL(None, use_errno=True)
 ";
 
+/// The interpreter itself. `python3` may be a script of a version manager, which takes a second to start under the tracer.
+static PYTHON: LazyLock<String> = LazyLock::new(|| {
+    Ran::of(Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"])).text
+});
+
 /// A folder with a scenario whose only node runs this Python code as a script.
 fn script(name: &str, code: &str, rest: &str) -> Folder {
     let folder = Folder::new(name);
     folder.write("script.py", &format!("{PRELUDE}{code}"));
     let head =
         "protocol = 'servers'\nstrict = true\ncluster.nodes = 1\nrun.duration = '100s'\nparams.script = true";
-    folder.write("script.toml", &format!("{head}\nparams.run = 'python3 -S script.py'\n{rest}"));
+    folder.write("script.toml", &format!("{head}\nparams.run = '\"{}\" -S script.py'\n{rest}", *PYTHON));
     folder
 }
 
@@ -78,7 +84,9 @@ fn the_log_of_a_server_repeats_and_leaves_its_digest() {
 fn the_log_of_a_program_repeats_and_leaves_its_digest() {
     let folder = Folder::new("log-of-program");
     let code = format!("{PRELUDE}{REVEALING}");
-    folder.python("-w echo --node-count 1 --time-limit 1 --no-repeat", &code).expect(0, &[]);
+    folder.write("node.py", include_str!("node.py"));
+    let test = "maelstrom test -w echo --node-count 1 --time-limit 1 --no-repeat --bin";
+    folder.run_with(test, &[&PYTHON, "node.py", &code]).expect(0, &[]);
     let replay = |options: &str| folder.run(&format!("replay store/latest/echo.toml --seed 0{options}"));
     let logged = replay(" --syscalls");
     logged.expect(0, &["read(0<pipe>", "/comm\")", "signal 23) = 0"]);
@@ -194,7 +202,7 @@ for limit, value in (resource.RLIMIT_STACK, 4 << 20), (resource.RLIMIT_NOFILE, 2
 os.execv(sys.argv[1], sys.argv[1:])
 "#;
     let folder = script("inherits", code, "params.files = { 'given/text' = 'x' }");
-    let mut command = Command::new("python3");
+    let mut command = Command::new(&*PYTHON);
     command.args(["-c", odd_shell, SEEDBED]).args(REPLAY.split(' '));
     let odd = Ran::of(command.current_dir(&folder.0).env("TMPDIR", folder.0.join("tmp")));
     odd.expect(
@@ -261,14 +269,15 @@ assert os.wait()[1] == 0
 "#;
     let folder = script("dumps", code, "");
     let mut command = folder.command(REPLAY, &[]);
-    // Root can trace a process that is not dumpable. Another user may not reach the program where it was built.
+    // Root can trace a process that is not dumpable. Another user may reach neither our build nor our Python.
     if folder.0.metadata().unwrap().uid() == 0 {
         const NOBODY: u32 = 65534;
         std::fs::set_permissions(folder.0.join("tmp"), PermissionsExt::from_mode(0o777)).unwrap();
         let copy = folder.0.join("seedbed");
         assert!(Command::new("cp").arg(SEEDBED).arg(&copy).status().unwrap().success());
         command = Command::new(copy);
-        command.args(REPLAY.split(' ')).current_dir(&folder.0).env("TMPDIR", folder.0.join("tmp"));
+        command.args(REPLAY.split(' ')).args(["--set", "params.run=python3 -S script.py"]);
+        command.current_dir(&folder.0).env("TMPDIR", folder.0.join("tmp"));
         std::os::unix::process::CommandExt::uid(&mut command, NOBODY)
             .env("PATH", "/usr/local/bin:/usr/bin:/bin");
     }

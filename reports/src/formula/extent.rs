@@ -175,4 +175,17 @@ mod tests {
             assert_eq!(side(relation.left).compare(relation.sign, side(relation.right)), expected, "{text}");
         }
     }
+
+    #[test]
+    fn only_a_share_of_commands_has_a_range() {
+        let range = |text| Formula::parse(text).unwrap().range_of_share().map(|it| (it.low, it.high));
+        assert_eq!(range("answered / commands"), Some((0.0, 1.0)));
+        assert_eq!(range("1 - read_failed / read_commands"), Some((0.0, 1.0)));
+        assert_eq!(range("100 * answered / commands"), Some((0.0, 100.0)));
+        for text in
+            ["sent / commands", "answered / read_commands", "answered[loss = 0] / commands", "answered"]
+        {
+            assert_eq!(range(text), None, "{text}");
+        }
+    }
 }

@@ -8,6 +8,7 @@ mod figures;
 mod http_load;
 mod machines;
 mod routing;
+mod server_clients;
 mod servers;
 mod syscalls;
 mod tools;

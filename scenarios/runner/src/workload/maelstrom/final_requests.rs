@@ -24,6 +24,7 @@ const GRACE: Duration = Duration::from_secs(3);
 pub(super) struct FinalRequests {
     plan: MaelstromPlan,
     stage: Stage,
+    next_stage: Option<Stage>,
     /// What must succeed in this stage, each on any node.
     tasks: Vec<Task>,
     /// When the last of them has succeeded.
@@ -42,9 +43,8 @@ pub(super) struct FinalRequests {
 enum Stage {
     /// Each node reads everything, because each may have a replica of its own.
     Reads,
-    /// These write, so they come last: a set need not show an element at once.
+    /// These write, so they mostly come last: a set need not show an element at once.
     Probes,
-    Done,
 }
 
 #[derive(Clone, Debug)]
@@ -104,9 +104,20 @@ pub(super) enum Ending {
 impl FinalRequests {
     /// Returns the first requests, too.
     pub(super) fn begin(plan: &MaelstromPlan, history: &[Operation], now: Time) -> (Self, Vec<Next>) {
+        let has_acknowledged = |kind| history.iter().any(|it| it.kind() == kind && it.is_ok());
+        let workload = plan.spec.workload.value;
+        let (stage, next_stage) = match workload.has_final_reads() {
+            // If faults have kept all writes from a set or a log, only a probe can show whether it keeps any.
+            true if !probed_kinds(workload).iter().copied().any(has_acknowledged) => {
+                (Stage::Probes, Some(Stage::Reads))
+            }
+            false if reads(plan, history).is_empty() => (Stage::Probes, None),
+            _ => (Stage::Reads, Some(Stage::Probes)),
+        };
         let mut this = Self {
             plan: plan.clone(),
-            stage: Stage::Reads,
+            stage,
+            next_stage,
             tasks: Vec::new(),
             all_done_at: None,
             clients: BTreeMap::new(),
@@ -114,14 +125,7 @@ impl FinalRequests {
             unused: unused_number(history),
             probes: 0,
         };
-        let reads = reads(plan, history);
-        let first = match reads.is_empty() {
-            true => this.begin_probes(now),
-            false => {
-                let polls = (this.workload() == Workload::Kafka).then(|| FinalPolls::after(history));
-                this.begin_stage(reads, polls.as_ref(), now)
-            }
-        };
+        let first = this.begin_stage(history, now, Duration::ZERO);
         (this, first)
     }
 
@@ -129,30 +133,21 @@ impl FinalRequests {
         self.plan.spec.workload.value
     }
 
-    fn begin_probes(&mut self, now: Time) -> Vec<Next> {
-        let kinds: &[&str] = match self.workload() {
-            Workload::Echo => &["echo"],
-            Workload::UniqueIds => &["generate"],
-            Workload::Broadcast => &["broadcast"],
-            Workload::GSet | Workload::GCounter | Workload::PnCounter => &["add"],
-            Workload::LinKv => &["write", "cas", "read"],
-            Workload::Kafka => &["send"],
-            Workload::TxnListAppend | Workload::TxnRwRegister => &["txn"],
+    fn begin_stage(&mut self, history: &[Operation], now: Time, pause: Duration) -> Vec<Next> {
+        let goals = match self.stage {
+            Stage::Reads => reads(&self.plan, history),
+            Stage::Probes => probed_kinds(self.workload()).iter().copied().map(Goal::Probe).collect(),
         };
-        self.stage = Stage::Probes;
-        self.begin_stage(kinds.iter().copied().map(Goal::Probe).collect(), None, now)
-    }
-
-    fn begin_stage(&mut self, goals: Vec<Goal>, polls: Option<&FinalPolls>, now: Time) -> Vec<Next> {
+        let polls = matches!(goals[..], [Goal::ReadLogs]).then(|| FinalPolls::after(history));
         self.tasks = goals.into_iter().map(|goal| Task { goal, is_done: false, failure: None }).collect();
         self.all_done_at = None;
-        self.last_progress = now;
+        self.last_progress = now + pause;
         let mut first = Vec::new();
         for &node in self.plan.request_nodes.clone().as_slice() {
             let number = RequestId::FINAL_CLIENT + node.0;
             let tasks = (0..self.tasks.len()).collect();
-            self.clients.insert(number, Client { node, tasks, pause: Duration::ZERO, polls: polls.cloned() });
-            first.push(self.next_of(number));
+            self.clients.insert(number, Client { node, tasks, pause: Duration::ZERO, polls: polls.clone() });
+            first.push(Next { pause, ..self.next_of(number) });
         }
         first
     }
@@ -187,14 +182,13 @@ impl FinalRequests {
             return vec![self.next_of(number)];
         }
         self.clients.remove(&number);
-        match self.stage {
-            _ if !self.clients.is_empty() => Vec::new(),
-            Stage::Reads => self.begin_probes(now),
-            Stage::Probes | Stage::Done => {
-                self.stage = Stage::Done;
-                Vec::new()
-            }
-        }
+        let Some(stage) = self.next_stage.take_if(|_| self.clients.is_empty()) else { return Vec::new() };
+        self.stage = stage;
+        self.begin_stage(
+            history,
+            now,
+            if stage == Stage::Reads { self.plan.spec.quiet } else { Duration::ZERO },
+        )
     }
 
     fn note_outcome(&mut self, history: &[Operation], place: usize, now: Time) {
@@ -239,8 +233,8 @@ impl FinalRequests {
     }
 
     /// Whether each request has succeeded on some node.
-    pub(super) fn is_served(&self) -> bool {
-        self.stage != Stage::Reads && !self.is_pending()
+    pub(super) const fn is_served(&self) -> bool {
+        self.next_stage.is_none() && !self.is_pending()
     }
 
     /// Whether no node has found the end of each log.
@@ -314,6 +308,18 @@ fn unused_number(history: &[Operation]) -> u64 {
         operation.accesses().iter().map(|access| access.key).chain(fields).filter_map(number).max()
     };
     history.iter().filter_map(highest).max().map_or(0, |highest| highest.saturating_add(1))
+}
+
+const fn probed_kinds(workload: Workload) -> &'static [&'static str] {
+    match workload {
+        Workload::Echo => &["echo"],
+        Workload::UniqueIds => &["generate"],
+        Workload::Broadcast => &["broadcast"],
+        Workload::GSet | Workload::GCounter | Workload::PnCounter => &["add"],
+        Workload::LinKv => &["write", "cas", "read"],
+        Workload::Kafka => &["send"],
+        Workload::TxnListAppend | Workload::TxnRwRegister => &["txn"],
+    }
 }
 
 /// A request that touches no data of the run. `count` is at least 1, and differs for each.

@@ -345,9 +345,11 @@ impl Judge {
         let needs_final_read = self.workload().has_final_reads();
         let mut final_reads =
             self.requests().filter(|it| needs_final_read && it.is_final() && OBSERVING.contains(&it.kind()));
-        let failed_final_read =
-            if final_reads.clone().any(Operation::is_ok) { None } else { final_reads.next() };
-        if let Some(first) = failed_final_read.filter(|_| !self.has_servers) {
+        // The final requests to servers may fail before they come to a read.
+        let lacks_final_read = needs_final_read
+            && (self.has_servers || final_reads.clone().next().is_some())
+            && !final_reads.clone().any(Operation::is_ok);
+        if let Some(first) = final_reads.next().filter(|_| lacks_final_read && !self.has_servers) {
             violate(SERVED, end, "no final read has succeeded. The first", &[first], findings);
         }
         if !self.requests().any(Operation::is_ok) {
@@ -403,9 +405,7 @@ impl Judge {
         }
         match judged.verdict {
             // Earlier reads may be stale, so they prove no loss.
-            _ if failed_final_read.is_some() => {
-                leave_unjudged(checks, "no final read has succeeded", findings)
-            }
+            _ if lacks_final_read => leave_unjudged(checks, "no final read has succeeded", findings),
             Verdict::Linearizable => self.check_final_polls(end, findings)?,
             // Sets and logs need no search, so they are undecided only if their operations tell too little.
             Verdict::Undecided { why } if matches!(object, Some(Object::Set | Object::Log)) => {

@@ -7,7 +7,6 @@ use super::{Due, MaelstromRun, Outgoing, Phase};
 use crate::plan::maelstrom::{MaelstromPlan, WORKLOAD};
 use crate::workload::maelstrom::backlog::{Backlog, Unsent};
 use crate::workload::maelstrom::final_requests::{Ending, FinalRequests, Next};
-use crate::workload::maelstrom::operation::Operation;
 use crate::workload::maelstrom::outages::{Change, Outage, RECOVERY};
 use crate::workload::maelstrom::rereads::Rereads;
 
@@ -200,7 +199,7 @@ impl MaelstromRun {
         } else if outages.has_lost_disk {
             "a node has lost its disk, after which servers may need an operator".into()
         } else if self.are_clients_stuck(outage) {
-            "no client has returned from a call that has met a fault: give each call a timeout".into()
+            "no client has returned from a call that has met a fault: give each call a timeout below `maelstrom.timeout`".into()
         } else {
             return None;
         })
@@ -210,7 +209,7 @@ impl MaelstromRun {
     fn are_clients_stuck(&self, outage: Outage) -> bool {
         let is_stuck = |node| {
             let of_node = self.judge.operations.iter().rev().filter(|operation| operation.node == node);
-            let first_unanswered = of_node.take_while(|operation| !Operation::has_reply(operation)).last();
+            let first_unanswered = of_node.take_while(|operation| !operation.has_reply()).last();
             first_unanswered.is_some_and(|operation| operation.call.time < outage.until)
         };
         // A node that is itself a server has no such excuse.

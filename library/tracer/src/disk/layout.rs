@@ -11,6 +11,8 @@ use super::view::{OWN_FOLDERS, View};
 /// The modes of what Seedbed makes. A program can see them, so they must not depend on the umask of this process.
 const FILE_MODE: u32 = 0o644;
 const FOLDER_MODE: u32 = 0o755;
+/// The copy of a file is the node's own, even if the original is protected.
+const OWNER_WRITES: u32 = 0o200;
 
 /// What the disk of a machine has at first, and how it keeps names. All paths are absolute, as the program sees them.
 #[derive(Clone, Debug, Default)]
@@ -22,8 +24,8 @@ pub struct Layout {
     pub visible: Vec<PathBuf>,
     /// Files, each with its content.
     pub texts: Vec<(PathBuf, String)>,
-    /// Files and folders, each with the real one of which it is a copy. A copy has the mode of its original. That of a folder has
-    /// only the content that is listed here, too.
+    /// Files and folders, each with the real one of which it is a copy. A copy has the mode of its original, but its owner can
+    /// write to a file. That of a folder has only the content that is listed here, too.
     pub copies: Vec<(PathBuf, PathBuf)>,
     /// Whether a power failure undoes each creation, rename, link and removal whose directory was not synced.
     pub loses_unsynced_names: bool,
@@ -52,7 +54,8 @@ impl Layout {
                 create_parent(&real)?;
                 io::copy(&mut fs::File::open(original)?, &mut fs::File::create(&real)?)?;
             }
-            modes.insert(real, metadata.permissions());
+            let own = if metadata.is_dir() { 0 } else { OWNER_WRITES };
+            modes.insert(real, Permissions::from_mode(metadata.permissions().mode() | own));
         }
         for (path, text) in &self.texts {
             write_text(&view.real(path), text)?;

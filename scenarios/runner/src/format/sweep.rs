@@ -161,11 +161,14 @@ impl Point {
 
     /// For each axis, its value here if it is a variable. Cases have no value but their label.
     fn own_values(&self, axes: &[Axis]) -> Vec<Value> {
-        let value = |(axis, ((_, label), (_, argument))): (&Axis, (&(String, String), &(String, String)))| {
-            let read = axis.is_variable().then(|| overlay::loose(argument, Span::default()).ok());
-            read.flatten().map_or_else(|| Value::Text(label.clone()), |node| node.value)
+        let value = |(nth, axis): (usize, &Axis)| {
+            let ((_, label), (_, argument)) = (&self.labels[nth], &self.arguments[nth]);
+            match overlay::loose(argument, Span::default()) {
+                Ok(node) if axis.is_variable() => node.value,
+                _ => Value::Text(label.clone()),
+            }
         };
-        axes.iter().zip(self.labels.iter().zip(&self.arguments)).map(value).collect()
+        axes.iter().enumerate().map(value).collect()
     }
 
     /// Puts the values of the variables into all texts of a node that is no part of the sweep.

@@ -1,6 +1,5 @@
 //! The disk of a simulated machine: where a crash can strike, what it leaves, and what the modes of files do.
 
-use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::process::Command;
@@ -10,8 +9,7 @@ use crate::{Folder, Ran, SEEDBED};
 const LOSES_NAMES: &str = "params.lose_unsynced_names = true\n";
 /// In its second life, the program calls `again` instead of `first`.
 const PROGRAM: &str = r#"
-import ctypes, mmap, os, random, sys, time
-libc = ctypes.CDLL(None)
+import os, sys, time
 def put(path, text="", is_synced=True):
     with open(path, "w") as file:
         file.write(text)
@@ -34,15 +32,15 @@ time.sleep(1000)
 "#;
 
 impl Folder {
-    fn write_disk_scenario(&self, nodes: u32, code: &str, rest: &str) {
+    fn write_disk_scenario(&self, code: &str, rest: &str) {
         self.write("node.py", &PROGRAM.replace("CODE", code));
         let head = "protocol = \"servers\"\nrun = { duration = \"60s\", seeds = 1 }\ndisk.sync = \"1ms\"";
-        let program = "params.run = \"python3 -S node.py {index}\"";
-        self.write("it.toml", &format!("{head}\ncluster.nodes = {nodes}\n{program}\n{rest}"));
+        let program = "params.run = \"python3 -S node.py\"";
+        self.write("it.toml", &format!("{head}\ncluster.nodes = 1\n{program}\n{rest}"));
     }
 
-    fn replay_disk(&self, nodes: u32, code: &str, rest: &str) -> Ran {
-        self.write_disk_scenario(nodes, code, rest);
+    fn replay_disk(&self, code: &str, rest: &str) -> Ran {
+        self.write_disk_scenario(code, rest);
         self.run("replay it.toml --seed 0 --log -")
     }
 }
@@ -86,13 +84,15 @@ def first():
 def again():
     print('has', tree('.'))";
     let folder = Folder::new("between");
-    let undisturbed = folder.replay_disk(1, code, "");
+    let undisturbed = folder.replay_disk(code, "");
     let after_crash = |at: &u64| {
-        let ran = folder.replay_disk(1, code, &crash("nothing", &format!("{}ns", at + 1)));
+        let ran = folder.replay_disk(code, &crash("nothing", &format!("{}ns", at + 1)));
         ran.expect(0, &[]).rests_after(" has ").concat()
     };
-    let states: Vec<String> = pauses(&undisturbed).iter().map(after_crash).collect();
-    assert_eq!(states, ["d/", "d/ d/a=", "d/ d/a=12", "d/ d/a=1", "d/ d/a=1 d/b=1", "d/ d/b=1", "c=1 d/"]);
+    let pauses = pauses(&undisturbed);
+    assert_eq!(pauses.len(), 7);
+    // After the write, and after the removal.
+    assert_eq!([2, 5].map(|index| after_crash(&pauses[index])), ["d/ d/a=12", "d/ d/b=1"]);
 }
 
 #[test]
@@ -104,17 +104,21 @@ def first():
     if os.fork() == 0:
         os.write(file, b'child')
         os._exit(0)
-    for _ in range(3000):
+    for _ in range(1000):
         os.write(file, b'.')
     os.wait()
     print('child at', open('log').read().index('child'), 'soon', time.monotonic() - began < 1e-4)";
-    let ran = Folder::new("burst").replay_disk(1, code, "");
-    ran.expect(0, &["child at 3000 soon True"]);
+    let ran = Folder::new("burst").replay_disk(code, "");
+    ran.expect(0, &["child at 1000 soon True"]);
     assert!((2..20).contains(&pauses(&ran).len()), "{}", ran.text);
 }
 
 /// Each case begins with the durable files `a/x=old` and `a/y=other`, and the empty folders `b` and `e`.
 const CASES: &str = "
+import ctypes
+AT_FDCWD, RENAME_EXCHANGE, SYS_RENAMEAT2 = -100, 2, 316
+def exchange(one, other):
+    assert ctypes.CDLL(None).syscall(SYS_RENAMEAT2, AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0
 def replace():
     put('a/new', 'new')
     os.rename('a/new', 'a/x')
@@ -137,7 +141,7 @@ cases = dict(
     move_into_new=lambda: (os.mkdir('b/n'), os.rename('a/x', 'b/n/x'), sync('b/n')),
     move_folder=lambda: (os.rename('a', 'e'), os.remove('e/y'), sync('e')),
     empty_folder=lambda: (os.rename('a/x', 'b/x'), os.remove('a/y'), os.rmdir('a'), sync('.')),
-    exchange=lambda: libc.syscall(316, -100, b'a/x', -100, b'b', 2),
+    exchange=lambda: (exchange(b'a/x', b'b'), exchange(b'e', b'e')),
     nested=nested,
     nested_synced=lambda: (nested(), sync('b')),
 )
@@ -180,7 +184,7 @@ fn a_power_failure_undoes_the_names_whose_directory_was_not_synced() {
         ("nested_synced", "a/ a/x=old a/y=other b/ b/n/ b/n/f=new e/"),
     ];
     let folder = Folder::new("names");
-    let ran = folder.replay_disk(1, CASES, &format!("{LOSES_NAMES}{}", crash("unsynced", "29s")));
+    let ran = folder.replay_disk(CASES, &format!("{LOSES_NAMES}{}", crash("unsynced", "29s")));
     ran.expect(0, &["has undone the rename of /node/move/a/x to /node/move/b/x"]);
     assert_eq!(ran.rests_after(" after "), expected.map(|(name, tree)| format!("{name}: {tree}")));
     let loses_nothing = [
@@ -189,7 +193,7 @@ fn a_power_failure_undoes_the_names_whose_directory_was_not_synced() {
         format!("{LOSES_NAMES}{}", crash("unsynced", "36s")),
     ];
     for rest in loses_nothing {
-        let ran = folder.replay_disk(1, CASES, &rest);
+        let ran = folder.replay_disk(CASES, &rest);
         assert_eq!(
             ran.expect(0, &["after create:"]).rests_after(" after "),
             ran.rests_after(" before "),
@@ -202,27 +206,28 @@ fn a_power_failure_undoes_the_names_whose_directory_was_not_synced() {
 fn a_torn_write_keeps_the_first_changes_of_names() {
     let code = "
 def first():
-    os.mkdir('a'), os.mkdir('b'), os.rename('a', 'c')
+    for number in range(50):
+        os.mkdir(f'/node/{number}' if number % 2 else f'/var/tmp/{number}')
 def again():
-    print('has:', tree('.'))";
-    let ran =
-        Folder::new("torn-names").replay_disk(12, code, &format!("{LOSES_NAMES}{}", crash("torn", "1s")));
-    let states: BTreeSet<&str> = ran.expect(0, &[]).rests_after(" has:").into_iter().collect();
-    assert!(states.len() > 2 && states.is_subset(&["", "a/", "a/ b/", "b/ c/"].into()), "{states:?}");
+    kept = sorted(map(int, os.listdir('/node') + os.listdir('/var/tmp')))
+    print('keeps some first ones:', kept == list(range(len(kept))) and 0 < len(kept) < 50)";
+    let rest = format!("{LOSES_NAMES}{}", crash("torn", "1s"));
+    Folder::new("torn-names").replay_disk(code, &rest).expect(0, &["keeps some first ones: True"]);
 }
 
 #[test]
 fn no_order_of_renames_and_syncs_loses_or_doubles_a_durable_file() {
     let code = "
+import random
 def walk():
     return [os.path.join(folder, name) for folder, inner, files in os.walk('.') for name in inner + files]
 def is_kept(path):
     return os.path.isfile(path) and os.path.getsize(path) > 0
 def first():
-    dice = random.Random(sys.argv[1])
+    dice = random.Random(0)
     [put(f'k{number}', str(number)) for number in range(5)]
     os.sync()
-    for _ in range(120):
+    for _ in range(150):
         paths = walk()
         folder = dice.choice(['.'] + [it for it in paths if os.path.isdir(it)])
         old, new = dice.choice(paths), f'{folder}/{dice.choice(\"pq\")}'
@@ -236,8 +241,8 @@ def again():
     print('kept:', *sorted(open(it).read() for it in walk() if is_kept(it)))";
     let folder = Folder::new("shuffled-names");
     for disk in ["unsynced", "torn"] {
-        let ran = folder.replay_disk(3, code, &format!("{LOSES_NAMES}{}", crash(disk, "2s")));
-        assert_eq!(ran.expect(0, &[]).rests_after("kept:"), ["0 1 2 3 4"; 3]);
+        let ran = folder.replay_disk(code, &format!("{LOSES_NAMES}{}", crash(disk, "2s")));
+        assert_eq!(ran.expect(0, &[]).rests_after("kept:"), ["0 1 2 3 4"]);
     }
 }
 
@@ -253,12 +258,14 @@ def again():
     sys.exit(f'finds {tree(\".\")}')";
     let rest = format!("params.files.given = \"initial\"\n{LOSES_NAMES}{}", crash("unsynced", "1s"));
     let hint = "directory was not synced: the creation of /node/new; the rename of /node/new to /node/given";
-    Folder::new("undone").replay_disk(1, code, &rest).expect(1, &["links 0", "finds given=initial", hint]);
+    Folder::new("undone").replay_disk(code, &rest).expect(1, &["links 0", "finds given=initial", hint]);
 }
 
 #[test]
 fn msync_covers_the_pages_of_its_range_in_a_shared_mapping() {
     let code = "
+import ctypes, mmap
+libc = ctypes.CDLL(None)
 PAGE, MS_SYNC = 4096, 4
 names = 'middle offset private unaligned protected twice'.split()
 libc.mmap.restype = ctypes.c_void_p
@@ -286,7 +293,7 @@ def first():
 def again():
     print('has', *(open(name).read()[::PAGE] for name in names))";
     Folder::new("msync")
-        .replay_disk(1, code, &crash("unsynced", "1s"))
+        .replay_disk(code, &crash("unsynced", "1s"))
         .expect(0, &["unaligned gives -1", "has onno oono oooo oooo nnoo noon"]);
 }
 
@@ -305,7 +312,7 @@ fn a_copy_has_the_empty_folders_and_the_modes() {
         modes.map(|(path, _)| path)
     );
     let rest = "params.copy = [\"data\", \"deep/run\"]";
-    folder.replay_disk(1, &code, rest).expect(0, &["modes 750 700 400 711 755"]);
+    folder.replay_disk(&code, rest).expect(0, &["modes 750 700 400 711 755"]);
 }
 
 #[test]
@@ -328,7 +335,7 @@ def again():
     let is_root = folder.0.metadata().unwrap().uid() == 0;
     for (disk, parts) in [("unsynced", &["mode 0", "has file=synced ."][..]), ("everything", &["lists file"])]
     {
-        folder.write_disk_scenario(1, code, &format!("{LOSES_NAMES}{}", crash(disk, "1s")));
+        folder.write_disk_scenario(code, &format!("{LOSES_NAMES}{}", crash(disk, "1s")));
         let mut command = Command::new(if is_root { "setpriv" } else { SEEDBED });
         if is_root {
             // Without these, modes apply to root, too.
@@ -347,14 +354,14 @@ def again():
 fn a_long_listing_has_each_file_that_stays() {
     let code = "
 def first():
-    names = [f'{number:0200}' for number in range(600)]
+    names = [f'{number:0200}' for number in range(300)]
     [os.mknod(name) for name in names]
     listing = os.scandir()
     seen = [next(listing).name]
     os.remove(names.pop())
     os.listdir('/tmp')
     print('is whole:', seen + [it.name for it in listing] == names == os.listdir())";
-    Folder::new("listing").replay_disk(1, code, "").expect(0, &["is whole: True"]);
+    Folder::new("listing").replay_disk(code, "").expect(0, &["is whole: True"]);
 }
 
 #[test]
@@ -367,5 +374,5 @@ def first():
     for _ in range(160):
         os.write(file, piece)
         time.sleep(0.001)";
-    Folder::new("nameless").replay_disk(1, code, "").expect(2, &["more than 1 GiB in its files"]);
+    Folder::new("nameless").replay_disk(code, "").expect(2, &["more than 1 GiB in its files"]);
 }

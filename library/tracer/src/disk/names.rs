@@ -128,7 +128,12 @@ impl Disk {
             },
             NameChange::Exchange { old, .. } => {
                 let old = self.view.real(old);
-                Operation::Exchange([self.move_of(&old, &real)?, self.move_of(&real, &old)?])
+                let moves = [self.move_of(&old, &real)?, self.move_of(&real, &old)?];
+                // A file that swaps with itself stays as it is.
+                if moves[0].inode == moves[1].inode {
+                    return Ok(None);
+                }
+                Operation::Exchange(moves)
             }
             NameChange::Rename { old, .. } => {
                 let moved = self.move_of(&self.view.real(old), &real)?;

@@ -250,7 +250,7 @@ step_languages() {
     python3 tests/tutorial/follow.py "$seedbed" maelstrom.md
 }
 
-step servers "etcd, Redis with Sentinel and PySyncObj as unmodified servers, and their tutorial"
+step servers "etcd, Redis with Sentinel, PySyncObj and our own nodes as unmodified servers, and their tutorial"
 step_servers() {
     need_programs
     need_conda etcd etcd=3.4.16
@@ -259,9 +259,28 @@ step_servers() {
     local file
     local path=$python_bin:$tools/etcd/bin:$tools/redis:$PATH
     for file in examples/servers/*.toml; do
-        PATH=$path "$seedbed" run "$file" --out "$scratch/servers/$(basename "$file" .toml)"
+        [ "$file" != examples/servers/kv.toml ] || continue
+        PATH=$path "$seedbed" run "$file" --seeds 1 --out "$scratch/servers/$(basename "$file" .toml)"
     done
+    run_own_nodes
     PATH=$path python3 tests/tutorial/follow.py "$seedbed" servers.md
+}
+
+# Without root, and through a power failure of all three. Another user may be unable to read the clone, or root's Python.
+run_own_nodes() {
+    need_debian /usr/bin/python3 python3
+    local folder
+    local without_root=()
+    folder=$(mktemp -d)
+    leftovers+=("$folder")
+    cp "$seedbed" examples/servers/kv.toml examples/servers/kv_client.py "$folder"
+    chmod -R a+rX "$folder"
+    if [ "$EUID" = 0 ]; then
+        chown nobody "$folder"
+        without_root=(setpriv --reuid=nobody --regid=nogroup --clear-groups)
+    fi
+    "${without_root[@]}" env --chdir "$folder" PATH="$folder:/usr/bin:/bin" HOME="$folder" TMPDIR="$folder" \
+        seedbed run kv.toml --no-report --set 'fault=[{ kind = "crash", target = "kv", at = "3s", lasts = "500ms" }]'
 }
 
 step cloud "clouds on several loopback addresses, with the clients of S3"

@@ -45,6 +45,7 @@ params.run = "sh -c 'echo $HOSTNAME knows {peers}'"
     replay(&folder, scenario, " --set quorum=1 --set size=6").expect(0, &["n3 knows n1,n2,n4,n5,n6"]);
     let unused = scenario.replace("\"quorum\"", "\"votes\"");
     replay(&folder, &unused, "").expect(2, &["nothing uses `{votes}`"]);
+    replay(&folder, &scenario.replace("quorum", "index"), "").expect(2, &["`{index}` is a placeholder"]);
 }
 
 #[test]

@@ -7,6 +7,9 @@ use crate::registry::servers::PROTOCOL;
 
 /// The top-level keys whose texts reach the programs, and so have placeholders.
 const WITH_PLACEHOLDERS: [&str; 3] = ["params", "class", "workload"];
+/// The placeholders of programs, of patterns and of the HTTP load. A variable would hide the one with its name.
+const PLACEHOLDERS: [&str; 11] =
+    ["index", "member", "nodes", "name", "address", "folder", "peers", "term", "value", "key", "number"];
 
 fn has_servers(document: &Document) -> bool {
     document.find("protocol").and_then(Node::text) == Some(PROTOCOL)
@@ -20,6 +23,11 @@ pub(super) fn braces_of(document: &Document, key: &str) -> Braces {
 
 /// Servers can also use a variable outside the sweep.
 pub(super) fn check_variables(document: &Document, axes: &[Axis]) -> Result<(), Problem> {
+    let hides_placeholder = |axis: &&Axis| axis.is_variable() && PLACEHOLDERS.contains(&axis.name());
+    if let Some(axis) = axes.iter().find(hides_placeholder).filter(|_| has_servers(document)) {
+        let problem = Problem::new(axis.span(), format!("`{{{}}}` is a placeholder of servers", axis.name()));
+        return Err(problem.help("give this axis another name, or a `key`"));
+    }
     let tops = WITH_PLACEHOLDERS.iter().filter(|_| has_servers(document));
     refuse_unused_variables(axes, &tops.filter_map(|top| document.find(top)).collect::<Vec<_>>())
 }

@@ -228,7 +228,7 @@ impl Axis {
     }
 
     /// Whether it sets no key by itself: its values are for formulas.
-    const fn is_variable(&self) -> bool {
+    pub(crate) const fn is_variable(&self) -> bool {
         self.key.is_none() && self.cases.is_none()
     }
 

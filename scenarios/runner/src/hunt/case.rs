@@ -481,7 +481,8 @@ impl Case {
 
     /// What is known of a run that differs when it is repeated.
     pub(super) fn why_unrepeatable(&self) -> String {
-        let difference = |workers: &Arc<Workers>| workers.difference(&AuditedRun::Case(SentCase::of(self)));
+        let difference =
+            |workers: &Arc<Workers>| workers.difference(&AuditedRun::Case(SentCase::of(self).into()));
         self.workers.as_ref().and_then(difference).unwrap_or_else(|| ARBITRARY.into())
     }
 

@@ -11,6 +11,7 @@ use seedbed_contract::{
 use seedbed_library::library::Reply;
 use seedbed_library::opaque::{Notice, Onlooker, Opaque};
 use seedbed_runner::__private::BETWEEN_CHANGES;
+pub(super) use seedbed_runner::__private::{EXITED, STARTED};
 use seedbed_runner::run::maelstrom::is_definite;
 use seedbed_runner::run::servers::{self, READY_METRIC};
 use seedbed_runner::run::{warn, warn_of_omission};
@@ -20,10 +21,6 @@ use super::http::{SERVED, Successes};
 use super::meters::Meters;
 use super::node::ServerNode;
 use super::{detours, machines};
-
-/// The notices of a program that starts, and that has ended. No role can have these names.
-pub(super) const STARTED: &str = "Start";
-pub(super) const EXITED: &str = "Exit";
 
 pub(super) const NEVER_PRINTED: Check =
     Check { name: servers::NEVER_PRINTED, about: "no program prints a pattern of `never`" };

@@ -95,7 +95,7 @@ pub(crate) enum AuditedRun {
     /// The first part of a run of the experiment.
     Point { point: usize, seed: u64 },
     /// A whole run of a hunt.
-    Case(SentCase),
+    Case(Box<SentCase>),
 }
 
 /// What two processes have found in the same run.

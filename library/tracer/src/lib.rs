@@ -56,8 +56,7 @@ pub use system::cores::Pinned;
 #[doc(hidden)]
 pub mod __private {
     pub use crate::calls::CallLog;
-    pub use crate::machine::boot;
-    pub use crate::machine::log_calls_of_machine;
+    pub use crate::machine::{boot, is_virtual_id, log_calls_of_machine, omit_pauses};
     pub use crate::meters::{take_writes, user_time};
     pub use crate::net::{Detour, TcpStream, detours, make_loopback_private};
 

@@ -287,6 +287,17 @@ pub fn boot(machine: &mut Machine, clocks: Clocks, bits: u64) -> io::Result<()> 
     machine.idle.disk().note_boot(bits)
 }
 
+/// The program that runs on a machine will not stand still between two changes of files.
+pub fn omit_pauses(machine: &mut Machine) {
+    machine.program.iter_mut().for_each(|tracer| tracer.pauses.omit());
+}
+
+/// Whether a number is in the range of the process IDs that programs see, which are drawn anew for each start.
+#[must_use]
+pub const fn is_virtual_id(id: i32) -> bool {
+    id >= crate::scheduler::VIRTUAL_IDS_FROM
+}
+
 /// Sets the log for the system calls of the program that runs on a machine.
 pub fn log_calls_of_machine(machine: &mut Machine, log: Option<CallLog>) {
     machine.program.iter_mut().for_each(|tracer| tracer.call_log = log);

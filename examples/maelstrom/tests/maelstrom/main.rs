@@ -1,6 +1,7 @@
 //! `seedbed maelstrom` and the protocols `program` and `servers`, as a user meets them.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod blame;
 mod conformance;
 mod disks;
 mod failures;

@@ -193,7 +193,7 @@ impl Tracer {
         };
         let behind_link = std::iter::successors(follow(&target.real), follow).take(LINKS_MAX).last();
         if !self.may_change(target)
-            || behind_link.as_ref().is_some_and(|real| !self.kernel.disk().view.has(real))
+            || behind_link.as_ref().is_some_and(|real| !self.kernel.disk().view.is_changeable(real))
         {
             return Ok(self.refuse_write(target));
         }

@@ -74,9 +74,14 @@ pub(crate) struct Pauses {
     visits: BTreeMap<u16, u64>,
     further_visits: u64,
     pause: Option<Pause>,
+    are_omitted: bool,
 }
 
 impl Pauses {
+    pub(crate) const fn omit(&mut self) {
+        self.are_omitted = true;
+    }
+
     /// The end of the present pause. Until then no thread runs, so the pause does not change their order.
     pub(crate) fn until(&self) -> Option<u64> {
         self.pause.map(|pause| pause.until)
@@ -99,6 +104,9 @@ impl Pauses {
 
     /// A thread is about to make a change. If a pause begins instead, returns a fingerprint of the two calls around it.
     pub(crate) fn before_change(&mut self, thread: Id, next: Signature) -> Option<u16> {
+        if self.are_omitted {
+            return None;
+        }
         let both = [self.previous?, next].into_iter().flat_map(|Signature(hash)| hash.to_le_bytes());
         let place = hash(both) as u16;
         let has_room = self.visits.len() < PLACES_MAX || self.visits.contains_key(&place);

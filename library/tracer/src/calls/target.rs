@@ -183,10 +183,17 @@ impl Tracer {
         })
     }
 
-    /// Whether the program may make, remove or rename it. A link among its folders may lead outside.
+    /// Whether the program may make, remove or rename it. A link among its folders may lead outside, or to the stand-ins.
     pub(super) fn may_change(&mut self, target: &Target) -> bool {
-        let parent = target.real.parent().and_then(|parent| parent.metadata().ok());
-        target.realm == Realm::Own && parent.is_none_or(|parent| self.kernel.disk().entry(&parent).is_some())
+        let Some((parent, name)) = target.real.parent().zip(target.real.file_name()) else { return false };
+        if target.realm != Realm::Own {
+            return false;
+        }
+        // Without its folder, the call fails as on Linux.
+        let Ok(metadata) = parent.metadata() else { return true };
+        let disk = self.kernel.disk();
+        disk.entry(&metadata).is_some()
+            && parent.canonicalize().is_ok_and(|parent| disk.view.is_changeable(&parent.join(name)))
     }
 
     /// The arguments of a call with the real paths of at most two targets.

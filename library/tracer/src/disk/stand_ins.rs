@@ -14,6 +14,9 @@ pub(crate) const MEMORY_BYTES: u64 = 4 << 30;
 pub(crate) const FREE_MEMORY_BYTES: u64 = 3 << 30;
 pub(crate) const KERNEL_RELEASE: &str = "6.1.0";
 
+/// More than Linux allows, because it must lie above the virtual IDs of processes and threads.
+const PID_MAX: u32 = 1 << 26;
+
 /// The folder of the modules that Seedbed gives to programs.
 const MODULES: &str = "/seedbed";
 const IN_ETC: [&str; 7] =
@@ -25,7 +28,7 @@ pub(super) fn replaces(seen: &Path) -> bool {
         || seen.strip_prefix("/etc").is_ok_and(|name| IN_ETC.iter().any(|known| name == Path::new(known)))
 }
 
-/// The paths and the texts of the stand-ins. Each boot fills the empty ones.
+/// The paths and the texts of the stand-ins. Each boot renews the boot ID and the uptime.
 pub(super) fn of_machine(hosts: &[Host], me: usize) -> Vec<(&'static str, String)> {
     let name = &hosts[me].names[0];
     let line =
@@ -69,7 +72,8 @@ pub(super) fn of_machine(hosts: &[Host], me: usize) -> Vec<(&'static str, String
         ("/proc/sys/fs/file-max", "1000000\n".into()),
         ("/proc/sys/kernel/hostname", format!("{name}\n")),
         ("/proc/sys/kernel/osrelease", format!("{KERNEL_RELEASE}\n")),
-        (BOOT_ID, String::new()),
+        ("/proc/sys/kernel/pid_max", format!("{PID_MAX}\n")),
+        (BOOT_ID, format!("00000000-0000-4000-8000-{:012x}\n", me + 1)),
         ("/proc/sys/net/core/somaxconn", "4096\n".into()),
         ("/proc/sys/vm/max_map_count", "262144\n".into()),
         ("/proc/sys/vm/overcommit_memory", "1\n".into()),

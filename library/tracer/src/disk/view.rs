@@ -48,6 +48,14 @@ impl View {
         real.starts_with(&self.root)
     }
 
+    /// Whether a program may make, remove or replace this name. The folders of `real` are no links.
+    pub(crate) fn is_changeable(&self, real: &Path) -> bool {
+        let seen = self.seen(real);
+        // The machine itself writes and removes files there, and must not follow a link out of its root.
+        let is_fixed = Path::new(MEMORY_FOLDER).starts_with(&seen) || seen.starts_with("/proc");
+        self.has(real) && self.realm(&seen) == Realm::Own && !is_fixed
+    }
+
     /// An absolute path without `.` and `..`. As for the kernel, `..` needs a folder before it, and leaves the target of a link.
     pub(crate) fn without_dots(&self, seen: &Path) -> io::Result<PathBuf> {
         let mut plain = PathBuf::from("/");

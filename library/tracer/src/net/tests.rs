@@ -414,3 +414,25 @@ fn a_packet_shows_its_kind_its_ports_and_its_text() {
         "Data :32768\u{2192}:80 SET a\u{21b5}\u{b7}b"
     );
 }
+
+#[test]
+fn a_connection_that_a_delayed_syn_opens_after_a_reboot_is_reset() {
+    let mut pair = Pair::new(Weather::default(), 0);
+    let listener = pair.listen();
+    let client = pair.dial();
+    let syn = pair.stacks[0].take_packets()[0].packet.encode();
+    pair.stacks[1].receive(0, Packet::decode(&syn).unwrap());
+    pair.run();
+    let server = pair.stacks[1].accept(listener).unwrap();
+    pair.write(1, server, b"old");
+    pair.run();
+    assert_eq!(pair.read(0, client, 9).unwrap(), b"old");
+
+    pair.stacks[1] = Stack::new(pair.stacks[1].network.clone(), 1);
+    pair.stacks[1].advance(pair.now);
+    let listener = pair.listen();
+    pair.stacks[1].receive(0, Packet::decode(&syn).unwrap());
+    pair.run();
+    assert!(pair.stacks[1].accept(listener).is_err());
+    assert_eq!(pair.read(0, client, 9), Err(Errno(libc::ECONNRESET)));
+}

@@ -1,5 +1,7 @@
 //! Decides who is to blame when a program ends: the program, or the model.
 
+mod refusals;
+
 use std::process::ExitStatus;
 
 use seedbed_contract::{Duration, Time};
@@ -8,6 +10,7 @@ use seedbed_runner::run::RunGuarantee;
 use seedbed_runner::run::panics::Panic;
 use seedbed_tracer::{Failure, Refusal};
 
+use self::refusals::{is_probe, lasting_part};
 use super::last_output::LastOutput;
 use super::server::Server;
 use crate::process::advice;
@@ -20,29 +23,6 @@ const HINT_TO_COPY: &str = "Its working folder has only what `copy` and `files` 
 const LISTED_MAX: usize = 5;
 /// The machine itself ends a step between two changes of files. Steps that are so close count as one.
 const SAME_STEP: Duration = Duration::from_micros(100);
-/// Loaders, allocators and runtimes look below these paths at each start, and do without what they seek. Such a refusal is in the
-/// step of each early failure, and explains none.
-const PROBED_BY_RUNTIMES: [&str; 19] = [
-    "/proc/cgroups",
-    "/proc/filesystems",
-    "/proc/net/if_inet6",
-    "/proc/net/ipv6_route",
-    "/proc/self/cgroup",
-    "/proc/self/coredump_filter",
-    "/proc/sys/crypto",
-    "/proc/sys/kernel",
-    "/proc/sys/net",
-    "/proc/sys/vm",
-    "/proc/version_signature",
-    "/run/nscd",
-    "/run/systemd",
-    "/sys/devices/system",
-    "/sys/fs/cgroup",
-    "/sys/fs/selinux",
-    "/sys/hypervisor",
-    "/sys/kernel/mm",
-    "/var/run/nscd",
-];
 
 /// Ends the run with exit code 2, which says nothing of the programs.
 pub(super) fn cannot_follow(message: &str) -> ! {
@@ -70,11 +50,11 @@ impl Outlived {
     }
 
     pub(super) fn has(&self, refusal: &Refusal) -> bool {
-        self.of_earlier_lives.contains(refusal)
+        self.of_earlier_lives.contains(&lasting_part(refusal))
     }
 
-    pub(super) fn note(&mut self, refusal: Refusal) {
-        remember(&mut self.of_running_program, refusal);
+    pub(super) fn note(&mut self, refusal: &Refusal) {
+        remember(&mut self.of_running_program, lasting_part(refusal));
     }
 }
 
@@ -82,11 +62,6 @@ fn remember(refusals: &mut Vec<Refusal>, refusal: Refusal) {
     if refusals.len() < REFUSALS_MAX && !refusals.contains(&refusal) {
         refusals.push(refusal);
     }
-}
-
-fn is_probe(refusal: &Refusal) -> bool {
-    let (Refusal::Hidden(path) | Refusal::ForeignSocket(path)) = refusal else { return false };
-    PROBED_BY_RUNTIMES.iter().any(|probed| path.starts_with(probed))
 }
 
 /// What one start of a program has printed last, and what the model has refused it.
@@ -98,6 +73,9 @@ pub(super) struct Witness {
     /// The refusals of the present step that no earlier life has survived, and the time of the last one.
     of_step: Vec<Refusal>,
     refused_at: Time,
+    /// The last refusal, if it is of the present step and a probe of runtimes, and its time.
+    last_probe: Option<Refusal>,
+    probed_at: Time,
     /// Sentences on where its connections have led, once it has ended.
     pub(super) detours: Vec<String>,
 }
@@ -108,6 +86,9 @@ impl Witness {
         if self.refused_at + SAME_STEP < now {
             self.of_step.clear();
         }
+        if self.probed_at + SAME_STEP < now {
+            self.last_probe = None;
+        }
     }
 
     pub(super) fn hear(&mut self, line: &str) {
@@ -116,8 +97,11 @@ impl Witness {
 
     pub(super) fn note(&mut self, refusal: Refusal, is_outlived: bool) {
         if is_probe(&refusal) {
+            self.last_probe = Some(refusal);
+            self.probed_at = self.now;
             return;
         }
+        self.last_probe = None;
         if !is_outlived {
             self.refused_at = self.now;
             remember(&mut self.of_step, refusal.clone());
@@ -132,9 +116,15 @@ impl Witness {
     /// For the violation of a check, in one line.
     pub(super) fn cause_with_hints(&self) -> String {
         let cause = self.output.cause(self.now).unwrap_or_else(|| self.last_line().into());
-        let hint = if self.output.lacks_file(self.now) { format!(". {HINT_TO_COPY}") } else { String::new() };
+        let hint = if self.lacks_own_file() { format!(". {HINT_TO_COPY}") } else { String::new() };
         let detours: String = self.detours.iter().map(|detour| format!(". {detour}")).collect();
         format!("{cause}{hint}{detours}{}", self.refusals_beside())
+    }
+
+    /// Whether it complains of a missing file that `copy` could give it.
+    fn lacks_own_file(&self) -> bool {
+        let is_named = |probe: &Refusal| probe.is_named_in(&self.output.excerpt(self.now));
+        self.output.lacks_file(self.now) && !self.last_probe.as_ref().is_some_and(is_named)
     }
 
     /// A remark that follows a violation, or nothing.
@@ -144,10 +134,11 @@ impl Witness {
 
     /// The latest first, because they are the likeliest to matter.
     fn listed_refusals(&self) -> Option<String> {
-        let mut listed: Vec<String> =
-            self.refusals.iter().rev().take(LISTED_MAX).map(Refusal::to_string).collect();
-        if self.refusals.len() > LISTED_MAX {
-            listed.push(format!("and {} more", self.refusals.len() - LISTED_MAX));
+        let mut refusals = self.last_probe.iter().chain(self.refusals.iter().rev());
+        let mut listed: Vec<String> = refusals.by_ref().take(LISTED_MAX).map(Refusal::to_string).collect();
+        let further = refusals.count();
+        if further > 0 {
+            listed.push(format!("and {further} more"));
         }
         (!listed.is_empty()).then(|| format!("Seedbed had refused it {}", listed.join("; ")))
     }
@@ -213,7 +204,7 @@ impl Witness {
             vec![format!("{} has ended ({status}){cause}", server.name), self.output.excerpt(self.now)];
         if let Some(loss) = loss {
             lines.push(loss);
-        } else if self.output.lacks_file(self.now) {
+        } else if self.lacks_own_file() {
             lines.push(format!("{HINT_TO_COPY}."));
         }
         lines.extend(self.detours.iter().map(|detour| format!("{detour}.")));

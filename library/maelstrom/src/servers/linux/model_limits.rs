@@ -46,6 +46,11 @@ impl ModelSettings {
             classes_with_step: with_step.map(|class| class.name.value.clone()).collect(),
         }
     }
+
+    /// Whether each step of the nodes of a class takes simulated time.
+    pub(super) fn has_step(&self, class: &str) -> bool {
+        self.has_step_for_all || self.classes_with_step.iter().any(|name| name == class)
+    }
 }
 
 #[derive(Clone)]
@@ -111,9 +116,7 @@ impl ModelLimits {
         let whole_run = Duration::from_nanos(end.since(Time::ZERO).as_nanos());
         for (node, computed) in cluster.nodes().zip(&self.computed) {
             let server = cluster.server(node);
-            let is_charged =
-                cluster.model.has_step_for_all || cluster.model.classes_with_step.contains(&server.class);
-            if *computed > whole_run && !is_charged {
+            if *computed > whole_run && !cluster.model.has_step(&server.class) {
                 let text = format!(
                     "{} has computed for longer than the run lasts, so one real core could not keep up. Computing takes no \
                      simulated time, which makes latency and throughput too good: `step` in its class charges for it",

@@ -193,6 +193,10 @@ impl Step<'_> {
             return self.end(&failure);
         }
         tracer::__private::log_calls_of_machine(&mut self.host.machine, crate::syscalls::log());
+        // The end of each pause is a step, which would be charged as if it were another request.
+        if self.cluster.model.has_step(&self.server.class) {
+            tracer::__private::omit_pauses(&mut self.host.machine);
+        }
         if self.server.is_script {
             self.host.machine.end_with_first_process();
         }
@@ -292,7 +296,7 @@ impl Step<'_> {
                     warn(format!("Seedbed refuses {} {refusal}{}", subject(), remedy(&refusal)));
                 }
                 let is_outlived = self.host.outlived.has(&refusal);
-                self.host.outlived.note(refusal.clone());
+                self.host.outlived.note(&refusal);
                 self.life.program.witness.note(refusal, is_outlived);
             }
             tracer::Event::AmbiguousPort(port) => warn(format!(

@@ -272,6 +272,11 @@ impl Connection {
                 self.hear_reset();
                 return false;
             }
+            _ if self.is_of_earlier_connection(segment) => {
+                self.break_with(libc::ECONNRESET);
+                self.due.push(Due::Control(Kind::Reset));
+                return false;
+            }
             (Phase::Accepting, Kind::Syn) => {
                 self.due.push(Due::Control(Kind::SynAck));
                 return false;
@@ -302,6 +307,15 @@ impl Connection {
             self.abort();
         }
         self.receiver.acknowledged() > before
+    }
+
+    /// Whether it acknowledges what this connection has never sent. After a reboot, a delayed `Syn` opens a connection once more,
+    /// whose peer still has the earlier one.
+    fn is_of_earlier_connection(&self, segment: &Segment) -> bool {
+        let selective = segment.blocks.iter().flatten().map(|block| block.end);
+        std::iter::once(segment.acknowledged)
+            .chain(selective)
+            .any(|end| end > self.sender.next() || self.scoreboard.is_within_segment(end))
     }
 
     fn hear_reset(&mut self) {

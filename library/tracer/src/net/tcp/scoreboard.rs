@@ -73,6 +73,11 @@ impl Scoreboard {
         }
     }
 
+    /// Whether a segment has bytes both before this offset and from it on.
+    pub(super) fn is_within_segment(&self, offset: u64) -> bool {
+        self.segments.range(..offset).next_back().is_some_and(|(_, sent)| offset < sent.end)
+    }
+
     /// When the next segment will count as lost, unless it is acknowledged before.
     pub(super) fn next_loss_at(&self, round_trip: RoundTrip) -> Option<u64> {
         self.overtaken(round_trip).next().map(|(lost_at, _)| lost_at)

@@ -5,17 +5,22 @@ use std::collections::BTreeMap;
 use seedbed_contract::{Check, CommandId, Duration, Findings, NodeId, Observation, Time, View};
 use seedbed_library::library::{Command, Reply};
 use seedbed_library::opaque::Opaque;
+use seedbed_runner::__private::warn_of_results;
 
 use super::request::Request;
 
-pub(crate) const SERVED: Check =
-    Check { name: "served", about: "each kind of request succeeds, and does so again after the last fault" };
+pub(crate) const SERVED: Check = Check {
+    name: "served",
+    about: "each kind of request succeeds, also after the last fault and up to the end",
+};
 
 /// How long servers may take after their start, and after a fault, before failures count against them.
 const START_TIME: Duration = Duration::from_secs(1);
 const RECOVERY_TIME: Duration = Duration::from_secs(5);
-/// After a fault, a single request may fail on a connection from before it.
-const FAILURES_AFTER_FAULT_MIN: u64 = 3;
+/// The longest time between two retransmissions of TCP.
+const BACKOFF_MAX: Duration = Duration::from_secs(120);
+/// Single requests fail on sound servers, too: after a fault, for example, on a connection from before it.
+const FAILURES_MIN: u64 = 3;
 
 /// Follows the requests and the faults of a run.
 #[derive(Clone, Debug)]
@@ -23,19 +28,34 @@ pub(crate) struct Successes {
     /// By the method and the path with its placeholders.
     kinds: BTreeMap<String, Kind>,
     open: BTreeMap<CommandId, Open>,
-    /// When a fault was last seen to hold, or to end.
-    last_fault: Option<Time>,
+    outage: Option<Outage>,
     is_faulty: bool,
-    /// The first change of links since there was no fault.
-    links_fault_since: Option<Time>,
+    /// When it has last looked for faults.
+    looked_at: Time,
     /// Requests from this time on must succeed, unless a fault follows.
     due_from: Time,
+}
+
+/// The last stretch of time with faults. A fault that strikes during the recovery prolongs it.
+#[derive(Clone, Copy, Debug)]
+struct Outage {
+    from: Time,
+    /// When a fault was last seen to hold, or to end.
+    until: Time,
+}
+
+impl Outage {
+    /// TCP doubles its timeout while a peer is silent. So afterwards, a connection can stall for as long again.
+    fn recovered_by(self) -> Time {
+        self.until + self.until.since(self.from).min(BACKOFF_MAX) + RECOVERY_TIME
+    }
 }
 
 #[derive(Clone, Debug)]
 struct Open {
     kind: String,
     sent: Time,
+    timeout: Option<Duration>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -43,9 +63,32 @@ struct Kind {
     last_sent: Option<Time>,
     /// When its latest successful request was sent.
     last_success: Option<Time>,
-    /// The failed requests that were sent from `due_from` on.
-    late_failures: u64,
+    /// When a request has last ended with a success.
+    answered_at: Time,
+    /// Whether that one has used up half of its timeout.
+    was_slow: bool,
+    /// The failed requests that were sent after that, and not before `due_from`.
+    late_failures: Streak,
     last_failure: Option<Failure>,
+}
+
+/// Some requests, by the times at which they were sent.
+#[derive(Clone, Copy, Debug, Default)]
+struct Streak {
+    count: u64,
+    first: Time,
+    last: Time,
+}
+
+impl Streak {
+    fn with(self, sent: Time) -> Self {
+        let first = if self.count == 0 { sent } else { self.first.min(sent) };
+        Self { count: self.count + 1, first, last: self.last.max(sent) }
+    }
+
+    fn is_long(self) -> bool {
+        self.count >= FAILURES_MIN && self.last.since(self.first) >= RECOVERY_TIME
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -60,9 +103,9 @@ impl Successes {
         Self {
             kinds: BTreeMap::new(),
             open: BTreeMap::new(),
-            last_fault: None,
+            outage: None,
             is_faulty: false,
-            links_fault_since: None,
+            looked_at: Time::ZERO,
             due_from: Time::ZERO + last_start + START_TIME,
         }
     }
@@ -79,15 +122,15 @@ impl Successes {
                 self.look_for_faults(view);
                 self.begin(id, command, now);
             }
-            Observation::Reply { id, reply, .. } => self.conclude(id, reply),
+            Observation::Reply { id, reply, .. } => {
+                self.look_for_faults(view);
+                self.conclude(id, reply, now);
+            }
             Observation::Links => {
-                // TCP doubles its timeout during a partition. So afterwards, a connection can stall for as long again.
-                let lasted = now.since(*self.links_fault_since.get_or_insert(now));
-                self.due_from = self.due_from.max(now + lasted);
-                self.is_faulty = true;
+                self.note_fault(now, now);
                 self.look_for_faults(view);
             }
-            Observation::Down { .. } => self.is_faulty = true,
+            Observation::Down { .. } => self.note_fault(now, now),
             Observation::Up { .. } | Observation::Healed if self.is_faulty => self.look_for_faults(view),
             Observation::End => {
                 self.look_for_faults(view);
@@ -100,53 +143,103 @@ impl Successes {
     fn look_for_faults(&mut self, view: &dyn View<Opaque>) {
         let is_faulty =
             !view.faults().is_empty() || (0..view.nodes()).any(|node| view.is_left_down(NodeId(node)));
-        if std::mem::replace(&mut self.is_faulty, is_faulty) || is_faulty {
-            self.last_fault = Some(view.now());
-            self.due_from = self.due_from.max(view.now() + RECOVERY_TIME);
-            self.kinds.values_mut().for_each(|kind| kind.late_failures = 0);
+        if self.is_faulty || is_faulty {
+            // A pause or a stalled disk begins without an observation, at some time since the last look.
+            self.note_fault(self.looked_at, view.now());
         }
-        self.links_fault_since.take_if(|_| !is_faulty);
+        self.is_faulty = is_faulty;
+        self.looked_at = view.now();
+    }
+
+    fn note_fault(&mut self, from: Time, until: Time) {
+        let prolonged = self.outage.filter(|last| self.is_faulty || from <= last.recovered_by());
+        let outage = Outage { from: prolonged.map_or(from, |last| last.from), until };
+        self.outage = Some(outage);
+        self.is_faulty = true;
+        self.due_from = self.due_from.max(outage.recovered_by());
+        // A fault does not excuse servers that had stopped before it.
+        for kind in self.kinds.values_mut().filter(|kind| !kind.late_failures.is_long()) {
+            kind.late_failures = Streak::default();
+        }
+    }
+
+    fn last_fault(&self) -> Option<Time> {
+        self.outage.map(|outage| outage.until)
     }
 
     fn begin(&mut self, id: CommandId, command: &Command, now: Time) {
         let Ok((request, url)) = Request::of(command) else { return };
+        let timeout = request.timeout_ms.map(|timeout| Duration::from_millis(timeout.into()));
         let kind = format!("{} {}", request.method, request.route.unwrap_or(url.target).escape_debug());
         self.kinds.entry(kind.clone()).or_default().last_sent = Some(now);
-        self.open.insert(id, Open { kind, sent: now });
+        self.open.insert(id, Open { kind, sent: now, timeout });
     }
 
-    fn conclude(&mut self, id: CommandId, reply: &Reply) {
-        let Some(Open { kind, sent }) = self.open.remove(&id) else { return };
+    fn conclude(&mut self, id: CommandId, reply: &Reply, now: Time) {
+        let Some(Open { kind, sent, timeout }) = self.open.remove(&id) else { return };
         let kind = self.kinds.get_mut(&kind).expect("its request has begun");
         if let Reply::Error(reason) = reply {
-            kind.late_failures += u64::from(sent >= self.due_from);
+            if sent >= self.due_from.max(kind.answered_at) {
+                kind.late_failures = kind.late_failures.with(sent);
+            }
             kind.last_failure =
                 Some(Failure { id, reason: reason.value().as_str().unwrap_or_default().into() });
         } else {
             kind.last_success = kind.last_success.max(Some(sent));
+            kind.answered_at = now;
+            kind.was_slow = timeout.is_some_and(|timeout| now.since(sent) * 2 >= timeout);
+            kind.late_failures = Streak::default();
         }
     }
 
     /// Whether it has succeeded since the last fault.
     fn is_served(&self, kind: &Kind) -> bool {
-        kind.last_success > self.last_fault
+        kind.last_success > self.last_fault()
+    }
+
+    /// Under overload, latencies grow until they reach the timeout. Servers that get stuck answer fast up to the last request.
+    fn seems_overloaded(&self) -> bool {
+        self.kinds.values().any(|kind| kind.was_slow)
+    }
+
+    /// For a violation, the words that say since when a kind has no success.
+    fn violated_since(&self, kind: &Kind) -> Option<String> {
+        let has_failures = kind.late_failures.count >= if self.outage.is_some() { FAILURES_MIN } else { 1 };
+        match self.last_fault() {
+            _ if kind.last_success.is_none() => has_failures.then(String::new),
+            Some(fault) if !self.is_served(kind) && kind.late_failures.first > fault => has_failures
+                .then(|| format!(" since the last fault has ended at {}", fault.since(Time::ZERO))),
+            _ => (kind.late_failures.is_long() && !self.seems_overloaded())
+                .then(|| format!(" since {}", kind.answered_at.since(Time::ZERO))),
+        }
+    }
+
+    /// Whether the last requests of a kind that has once succeeded all fail, or still wait.
+    fn has_stalled(&self, name: &str, kind: &Kind) -> bool {
+        let from = self.due_from.max(kind.answered_at);
+        let waiting = self.open.values().filter(|open| open.kind == name && open.sent >= from);
+        kind.last_success.is_some()
+            && waiting.fold(kind.late_failures, |streak, open| streak.with(open.sent)).is_long()
     }
 
     fn judge(&self, end: Time, findings: &mut Findings) {
-        let failures_min = if self.last_fault.is_some() { FAILURES_AFTER_FAULT_MIN } else { 1 };
         for (name, kind) in &self.kinds {
-            let is_violated = !self.is_served(kind) && kind.late_failures >= failures_min;
-            let Some(Failure { id, reason }) = kind.last_failure.as_ref().filter(|_| is_violated) else {
-                continue;
-            };
-            let when = match self.last_fault.filter(|_| kind.last_success.is_some()) {
-                Some(fault) => format!(" since the last fault has ended at {}", fault.since(Time::ZERO)),
-                None => String::new(),
-            };
-            findings.violation(SERVED.name, end, || {
-                format!("no `{name}` has succeeded{when}. The last one: {reason}")
-            });
-            findings.evidence.entry(SERVED.name).or_insert_with(|| vec![*id]);
+            if let Some((since, Failure { id, reason })) =
+                self.violated_since(kind).zip(kind.last_failure.as_ref())
+            {
+                findings.violation(SERVED.name, end, || {
+                    format!("no `{name}` has succeeded{since}. The last one: {reason}")
+                });
+                findings.evidence.entry(SERVED.name).or_insert_with(|| vec![*id]);
+            } else if self.has_stalled(name, kind) {
+                // In whole seconds, so that the runs of an experiment share the warning.
+                let seconds = kind.answered_at.0.div_ceil(Duration::from_secs(1).as_nanos());
+                let text = format!(
+                    "no `{name}` succeeds after {seconds}s: the later ones fail, or still wait at the end. The servers are \
+                     overloaded or stuck"
+                );
+                warn_of_results(findings, text);
+            }
         }
     }
 
@@ -160,7 +253,7 @@ impl Successes {
         }
         let is_unserved = |kind: &Kind| !self.is_served(kind);
         // A workload that has stopped before the last fault has no say, but one that still fails has.
-        let is_failing = |kind: &Kind| is_unserved(kind) && kind.last_sent > self.last_fault;
+        let is_failing = |kind: &Kind| is_unserved(kind) && kind.last_sent > self.last_fault();
         match self.kinds.is_empty() {
             true => Some("no request was sent".into()),
             false => (self.kinds.values().all(is_unserved) || self.kinds.values().any(is_failing))

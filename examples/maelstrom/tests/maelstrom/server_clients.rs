@@ -20,6 +20,8 @@ def apply(ticket, key, value):
     if ticket in seen:
         return "repeated"
     seen.add(ticket)
+    if is_restart and "deadlocks" in flags:
+        time.sleep(1000)
     if value is not None:
         if is_restart and "read-only" in flags:
             return "read-only"
@@ -34,6 +36,7 @@ def handle(peer):
         peer.sendall(json.dumps(apply(*json.loads(line))).encode() + b"\n")
 
 listener = socket.create_server(("", 7000))
+print("leading", flush=True)
 while True:
     _thread.start_new_thread(handle, (listener.accept()[0],))
 "#;
@@ -43,6 +46,7 @@ const CLIENT: &str = r#"
 import json, os, socket, sys, time
 from seedbed_client import serve
 session, count, stream = os.urandom(8).hex(), 0, None
+timeout = None if "patient" in sys.argv else 8 if "slow" in sys.argv else 0.5
 if "early" in sys.argv:
     held = socket.socket()
 
@@ -51,8 +55,10 @@ def ask(key, value=None):
     count += 1
     if "flaky" in sys.argv and count % 9 < 5:
         raise ValueError("odd")
+    if "broken" in sys.argv and count % 10:
+        raise ValueError("broken")
     try:
-        stream = stream or socket.create_connection(("n0", 7000), None if "patient" in sys.argv else 0.5).makefile("rw")
+        stream = stream or socket.create_connection(("n0", 7000), timeout).makefile("rw")
         print(json.dumps([f"{session}/{count}", key, value]), file=stream, flush=True)
         answer = json.loads(stream.readline())
     except Exception:
@@ -67,7 +73,10 @@ def step(action, key, value):
     return [action, key, found if action == "r" else value]
 
 if "threads" in sys.argv:
-    serve(thread_safe=True, echo=lambda text: time.sleep(0.1) or text)
+    serve(concurrency="threads", echo=lambda text: time.sleep(0.1) or text)
+if "counts" in sys.argv:
+    numbers = iter(range(10**6))
+    serve(concurrency=sys.argv[-1], generate=lambda: time.sleep(0.05) or next(numbers))
 if "g-set" in sys.argv:
     serve(add=lambda element: ask("set", element), read=lambda: ask("set"))
 if "kafka" in sys.argv:
@@ -89,13 +98,14 @@ impl Folder {
         self.write("store.py", STORE);
         self.write("client.py", CLIENT);
         let run = if rest.starts_with("run") { "" } else { TWO_SECONDS };
+        let roles = if store.contains("leads") { ", params.roles.leader = \"leading\"" } else { "" };
         let scenario = format!(
             r#"protocol = "servers"
 cluster.nodes = 2
 network.latency = "1ms"
 maelstrom = {{ to = "client", {maelstrom} }}
 class = [
-    {{ name = "store", count = 1, params.run = "python3 -S store.py {store}" }},
+    {{ name = "store", count = 1, params.run = "python3 -S store.py {store}"{roles} }},
     {{ name = "client", count = 1, params.run = "python3 -S client.py {client}" }},
 ]
 {run}{rest}"#
@@ -162,7 +172,7 @@ fn servers_must_serve_each_kind_again_unless_a_fault_or_a_short_healing_prevents
         .expect(0, &["? served", "the healing is too short"]);
     folder
         .store(["", ""], REGISTERS, &healed("heal = \"15s\", leave_down = 0"))
-        .expect(0, &["? served", "n0 stays down"]);
+        .expect(0, &["? served", "n0 stays down", "? linearizable", "not read again"]);
     let power_failure = "fault = [{ kind = \"crash\", target = 0, at = \"1500ms\", lasts = \"100ms\" }]";
     folder
         .store(["reads=0.3 writes=0.3", "patient"], REGISTERS, power_failure)
@@ -254,4 +264,79 @@ fn the_clients_of_a_node_are_concurrent_or_a_warning_says_why_not() {
         .expect(0, &["queue within the client program", "open sockets", "of the load is never sent"]);
     let ran = folder.store(["", "early threads"], "workload = \"echo\", rate = 40, clients_per_node = 8", "");
     assert!(ran.expect(0, &["✓ echo"]).metric("latency_ms.max") < 101.0, "{}", ran.text);
+}
+
+#[test]
+fn the_figures_end_at_the_planned_end() {
+    let folder = Folder::new("planned-end");
+    let rest = kill("at = \"1s\", lasts = \"60s\"")
+        + "check = [{ metric = \"failover_ms.max < 1\" }, { metric = \"unavailable_total_ms < 1100\" }]";
+    // The overtime restarts the store at 2 s, and it leads again at 5 s.
+    let ran = folder.store(["leads recovers=3", ""], REGISTERS, &rest);
+    ran.expect(1, &["✓ served", "failover_ms.max is at least 1000", "✓ unavailable_total_ms"]);
+
+    let pause = "fault = [{ kind = \"pause\", target = 0, at = \"1500ms\", lasts = \"60s\" }]";
+    folder.store(["", "patient"], REGISTERS, pause).expect(0, &["✓ served"]);
+    folder.run("replay it.toml --seed 0 --raw raw --tables requests").expect(0, &[]);
+    assert_eq!(folder.read("raw/requests.csv").matches(",open,").count(), 1);
+    assert!(folder.read("raw/run.csv").contains(",2000000000,true"));
+}
+
+#[test]
+fn an_early_fault_hides_no_lasting_failures_and_a_recovery_gives_no_warning() {
+    let folder = Folder::new("early-fault");
+    let rest =
+        format!("run = {{ duration = \"8s\", seeds = 1 }}\n{}", kill("at = \"300ms\", lasts = \"1s\""));
+    folder.store(["", "broken"], REGISTERS, &rest).expect(0, &["of the requests fail", "ValueError: broken"]);
+    let sound = folder.store(["recovers=3", ""], REGISTERS, &rest);
+    assert!(!sound.expect(0, &[]).text.contains("at least"), "{}", sound.text);
+}
+
+#[test]
+fn data_is_judged_only_if_it_is_read_again() {
+    let folder = Folder::new("unread");
+    let for_good = kill("at = \"1s\"");
+    folder.store(["", ""], REGISTERS, &for_good).expect(0, &["? linearizable", "not read again"]);
+    folder.store(["", ""], "workload = \"txn-list-append\"", &for_good).expect(0, &["? isolation"]);
+    // The store can be read, although this fault never ends.
+    let slow = "fault = [{ kind = \"slow\", from = 0, to = 1, at = \"1s\", by = \"5ms\" }]";
+    folder.store(["", ""], REGISTERS, slow).expect(0, &["✓ linearizable"]);
+}
+
+#[test]
+fn the_wait_for_a_client_counts_as_latency_only_around_a_fault() {
+    let folder = Folder::new("backlog");
+    let pause = "fault = [{ kind = \"pause\", target = 0, at = \"500ms\", lasts = \"900ms\" }]";
+    let ran =
+        folder.store(["", "patient"], "workload = \"txn-list-append\", max_txn_length = 1, rate = 5", pause);
+    // Of about ten requests, about four are due during the pause. The client sends only the first of them before its end.
+    assert!(ran.expect(0, &[]).metric("latency_ms.mean") > 130.0, "{}", ran.text);
+    let ran = folder.store(["reads=0.1 writes=0.1", ""], REGISTERS, "");
+    assert!(ran.expect(0, &[]).metric("latency_ms.max") < 105.0, "{}", ran.text);
+}
+
+#[test]
+fn a_violation_names_the_way_to_keep_one_process() {
+    let folder = Folder::new("copies");
+    let load = "workload = \"unique-ids\", rate = 15, clients_per_node = 2";
+    folder.store(["", "counts processes"], load, "").expect(1, &["✗ unique-ids", "concurrency=\"none\""]);
+    folder.store(["", "counts none"], load, "").expect(0, &["✓ unique-ids"]);
+}
+
+#[test]
+fn a_client_that_replies_late_is_no_excuse() {
+    let power_failure = "fault = [{ kind = \"crash\", target = 0, at = \"1500ms\", lasts = \"100ms\" }]";
+    Folder::new("late")
+        .store(["deadlocks reads=0.3 writes=0.3", "slow"], REGISTERS, power_failure)
+        .expect(1, &["✗ served"]);
+}
+
+#[test]
+fn the_final_reads_wait_for_silent_connections() {
+    let folder = Folder::new("silent");
+    let rest = format!("run = {{ duration = \"4s\", heal = \"3s\", seeds = 1 }}\n{}", kill("at = \"1s\""));
+    let maelstrom = "workload = \"g-set\", quiet = \"1s\", timeout = \"1s\", rate = 5";
+    folder.store(["", "g-set"], maelstrom, &rest).expect(0, &["✓ nothing-lost", "✓ served"]);
+    // The fault lasts for 3 s and ends at 4 s, so they come at 8 s.
+    folder.store(["forgets", "g-set"], maelstrom, &rest).expect(1, &["n1/final, 8"]);
 }

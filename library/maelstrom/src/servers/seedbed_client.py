@@ -13,7 +13,7 @@ import sys
 import time
 from collections import deque
 from collections.abc import Callable
-from typing import IO, Any, NamedTuple, NoReturn
+from typing import IO, Any, Literal, NamedTuple, NoReturn
 
 TIMEOUT = 0
 NOT_SUPPORTED = 10
@@ -130,8 +130,7 @@ def _answer(request: Body, handlers: dict[str, Handler]) -> Body:
 
 def _reply(message: Message, handlers: dict[str, Handler]) -> str:
     body = _answer(message["body"], handlers) | {"in_reply_to": message["body"]["msg_id"]}
-    if "queued_because" in message:
-        body["queued_because"] = message["queued_because"]
+    body |= {remark: message[remark] for remark in ("queued_because", "forked") if remark in message}
     return json.dumps({"src": message["dest"], "dest": message["src"], "body": body}, default=_plain) + "\n"
 
 
@@ -190,7 +189,7 @@ def _serve_in_turn(channel: _Channel, handlers: dict[str, Handler], obstacle: st
         if obstacle and time.monotonic() - began > INSTANT_S:
             if select.select([channel.requests], [], [], 0)[0]:
                 channel.receive()
-            channel.mark_waiting(f"{obstacle}. If threads can share its functions, pass `thread_safe=True` to `serve`")
+            channel.mark_waiting(f'{obstacle}. If threads can share its functions, pass `concurrency="threads"` to `serve`')
 
 
 def _serve_in_threads(channel: _Channel, handlers: dict[str, Handler]) -> NoReturn:
@@ -280,7 +279,7 @@ def _start_workers(count: int, handlers: dict[str, Handler]) -> list[_Worker]:
             # Its setup may work only once, as in creating a table. The other workers then take its requests.
             sys.stderr.write(f"a further client has not started: {type(error).__name__}: {error}\n")
 
-    workers = [_start_worker([], lambda: serve(thread_safe=False, **handlers))]
+    workers = [_start_worker([], lambda: serve(concurrency="none", **handlers))]
     while len(workers) < count:
         workers.append(_start_worker(workers, run_again))
     return [worker for worker in workers if worker.replies.readline()]
@@ -303,18 +302,21 @@ def _serve_in_processes(channel: _Channel, workers: list[_Worker]) -> NoReturn:
             idle.append(worker)
         while channel.waiting and idle:
             worker = idle.pop()
-            worker.requests.write(json.dumps(channel.waiting.popleft()) + "\n")
+            # With this remark, a violation can say that the processes may have made equal IDs.
+            worker.requests.write(json.dumps(channel.waiting.popleft() | {"forked": len(workers) > 1}) + "\n")
             worker.requests.flush()
             busy[worker.replies.fileno()] = worker
         channel.mark_waiting(f"all of its processes are busy ({len(workers)}). Add a node for clients")
 
 
-def serve(*, thread_safe: bool = False, **handlers: Handler) -> NoReturn:
+def serve(*, concurrency: Literal["processes", "threads", "none"] = "processes", **handlers: Handler) -> NoReturn:
     """Handles the requests of the workload.
 
-    If the node has several clients, each gets a process, in which the program runs from its start. With `thread_safe`, they are
-    threads of this process instead.
+    If the node has several clients, each gets a process, in which the program runs from its start. With the `concurrency`
+    "threads", they are threads of this process instead. With "none", this process handles one request at a time.
     """
+    if concurrency not in ("processes", "threads", "none"):
+        raise ValueError(f'`concurrency` must be "processes", "threads" or "none", and is {concurrency!r}')
     for name in handlers:
         if name not in SHAPES:
             raise TypeError(f"no workload has the request `{name}`. There are: {', '.join(SHAPES)}")
@@ -331,7 +333,9 @@ def serve(*, thread_safe: bool = False, **handlers: Handler) -> NoReturn:
     clients = int(os.environ.get("SEEDBED_CLIENTS", "1"))
     if clients == 1:
         _serve_in_turn(channel, handlers)
-    if thread_safe:
+    if concurrency == "none":
+        _serve_in_turn(channel, handlers, 'it has `concurrency="none"`')
+    if concurrency == "threads":
         _serve_in_threads(channel, handlers)
     if obstacle := _obstacle_to_processes(handlers):
         _serve_in_turn(channel, handlers, obstacle)

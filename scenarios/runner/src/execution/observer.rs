@@ -1,6 +1,7 @@
 //! Observes a running world, and passes its events to the probes and the workload.
 
 pub(crate) mod events;
+mod planned_end;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -50,6 +51,8 @@ pub struct Observer<P: Subject> {
     pub recorder: Option<Recorder<P>>,
     /// What was measured in the warm-up, which is left out.
     warm_up: Option<WarmUp>,
+    /// In the overtime: the findings of the planned end.
+    figures: Option<Box<Findings>>,
     /// Tells another thread that the run makes progress.
     pub(crate) monitor: Arc<Monitor>,
     /// Commands from recordings that have no reply yet.
@@ -124,6 +127,7 @@ impl<P: Subject> Observer<P> {
                 .filter(|plans| !plans.is_empty())
                 .map(|plans| Clients::new(plans, keys)),
             warm_up: None,
+            figures: None,
             request_log: RequestLog::new(&prepared.plan, RequestDetail::Charts),
             monitor: Arc::default(),
             recorded: BTreeSet::new(),
@@ -162,6 +166,7 @@ impl<P: Subject> Observer<P> {
 
     /// What was found, with what every run counts; and what could not be found out.
     pub fn finish(mut self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
+        self.leave_out_overtime();
         self.close_requests(end, None);
         let Self {
             mut findings,
@@ -290,6 +295,7 @@ impl<P: Subject> Observer<P> {
         }
         self.probe.observe(what, view, &mut self.findings);
         if is_end {
+            self.leave_out_overtime();
             self.probe.note_gaps(&self.checks_and_conditions, view, &mut self.findings);
             if let Some(raw) = &self.raw.0 {
                 raw.note_end(view.now());

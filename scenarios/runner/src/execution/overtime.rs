@@ -1,18 +1,51 @@
 //! A run of servers continues past its planned end, until the final requests of its workload have a verdict.
+//!
+//! Only its checks continue. Its figures and its conditions end as planned, because the overtime also ends faults.
 
 use seedbed_contract::{Subject, Time};
 use seedbed_sim::__private::end_temporary_faults;
-use seedbed_sim::Watch;
+use seedbed_sim::network::{Meter, Traffic};
+use seedbed_sim::{Tally, Watch, World};
 
 use super::run::Run;
 
+/// What a world has counted up to some time.
+#[derive(Clone)]
+pub(super) struct Counts {
+    pub(super) end: Time,
+    pub(super) traffic: Traffic,
+    pub(super) tally: Tally,
+    pub(super) meter: Option<Meter>,
+    /// The length of its trace of faults.
+    pub(super) faults: usize,
+}
+
+impl Counts {
+    pub(super) fn of<P: Subject>(world: &World<P>) -> Self {
+        Self {
+            end: world.now(),
+            traffic: world.traffic(),
+            tally: world.tally(),
+            meter: world.network().meter().cloned(),
+            faults: world.fault_trace().len(),
+        }
+    }
+}
+
 impl<P: Subject> Run<'_, P> {
+    /// Whether only the final requests of the workload keep it going.
+    pub(super) const fn is_in_overtime(&self) -> bool {
+        self.at_planned_end.is_some()
+    }
+
     /// The planned time of the run is over.
     pub(super) fn play_overtime(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         if !self.observer.workload.needs_overtime() || self.failure.is_some() || self.is_cut_short {
             return;
         }
-        self.is_in_overtime = true;
+        self.at_planned_end = Some(Counts::of(&self.world));
+        self.conditions.end(&self.observer.probe, &self.world, &mut self.observer.findings);
+        self.observer.end_figures(&self.world);
         // A `[[command]]` after the planned end is never sent.
         self.agenda.skip(Time::MAX);
         if self.healed.is_none() {

@@ -180,7 +180,7 @@ impl<P: Subject> PreparedRun<P> {
             events: 0,
             early_end: None,
             healed: None,
-            is_in_overtime: false,
+            at_planned_end: None,
             failure: None,
             is_cut_short: false,
         }

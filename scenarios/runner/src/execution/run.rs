@@ -10,6 +10,7 @@ use seedbed_sim::{Loss, Watch, World};
 use super::conditions::Conditions;
 use super::no_effect::Evidence;
 use super::observer::Observer;
+use super::overtime::Counts;
 use super::prepared_run::PreparedRun;
 use super::ready::Ready;
 use super::trial::Trial;
@@ -42,8 +43,8 @@ pub struct Run<'a, P: Subject> {
     /// When `run.end_when` has ended the time before healing.
     pub(super) early_end: Option<Time>,
     pub(crate) healed: Option<Time>,
-    /// Whether only the final requests of the workload keep it going.
-    pub(super) is_in_overtime: bool,
+    /// Only in the overtime.
+    pub(super) at_planned_end: Option<Counts>,
     pub(crate) failure: Option<RunFailure>,
 }
 
@@ -118,7 +119,9 @@ impl<P: Subject> Run<'_, P> {
             if self.failure.is_none() && self.trial.is_none() {
                 self.observer.end_policies(&self.world);
             }
-            self.conditions.end(&self.observer.probe, &self.world, &mut self.observer.findings);
+            if !self.is_in_overtime() {
+                self.conditions.end(&self.observer.probe, &self.world, &mut self.observer.findings);
+            }
             self.observer.observe(Observation::End, &self.world);
         }
         if self.prepared.nature() == Nature::Servers {
@@ -139,7 +142,7 @@ impl<P: Subject> Run<'_, P> {
     }
 
     fn look(&mut self) {
-        if self.conditions.are_open() {
+        if self.conditions.are_open() && !self.is_in_overtime() {
             self.conditions.look(&self.observer.probe, &self.world);
         }
     }
@@ -151,7 +154,7 @@ impl<P: Subject> Run<'_, P> {
                 self.is_cut_short = true;
                 return;
             }
-            if !self.is_in_overtime && self.ends_early() {
+            if !self.is_in_overtime() && self.ends_early() {
                 return self.observer.monitor.rest();
             }
             self.events += 1;
@@ -184,7 +187,7 @@ impl<P: Subject> Run<'_, P> {
                 self.observer.pass_on_requests(Some(&self.world));
                 continue;
             }
-            if (self.healed.is_some() || self.is_in_overtime) && self.is_over() {
+            if (self.healed.is_some() || self.is_in_overtime()) && self.is_over() {
                 return self.observer.monitor.rest();
             }
             let stop = next.min(written).min(limit);
@@ -202,7 +205,7 @@ impl<P: Subject> Run<'_, P> {
         let needs_time = |rule: &Rule| matches!(rule, Rule::Eventually(..));
         self.observer.workload.is_over()
             && self.agenda.next() == Time::MAX
-            && (self.is_in_overtime || !self.prepared.plan.rules.iter().any(needs_time))
+            && (self.is_in_overtime() || !self.prepared.plan.rules.iter().any(needs_time))
     }
 
     /// What there is too much of, if there is.
@@ -252,8 +255,8 @@ impl<P: Subject> Run<'_, P> {
             None => self.prepared.plan.unused(&evidence, &self.observer),
             Some(_) => Vec::new(),
         };
-        let (mut findings, undecided) =
-            self.observer.finish(self.world.now(), self.world.traffic(), self.world.tally());
+        let counts = self.at_planned_end.unwrap_or_else(|| Counts::of(&self.world));
+        let (mut findings, undecided) = self.observer.finish(counts.end, counts.traffic, counts.tally);
         for unused in unused {
             unused.note(&mut findings);
         }
@@ -261,13 +264,13 @@ impl<P: Subject> Run<'_, P> {
         if plan.counts_turnover {
             let from = Time::ZERO + plan.warmup;
             network_metrics::note_turnover(
-                self.world.fault_trace(),
+                &self.world.fault_trace()[..counts.faults],
                 from,
                 &description.metrics(),
                 &mut findings,
             );
         }
-        if let Some(meter) = self.world.network().meter() {
+        if let Some(meter) = &counts.meter {
             network_metrics::note_traffic(meter, &mut findings);
         }
         if let Some(graph) = self.graph.filter(|_| self.trial.is_none()) {
@@ -286,7 +289,7 @@ impl<P: Subject> Run<'_, P> {
             broken,
             faults: self.world.fault_trace().to_vec(),
             healed: self.healed,
-            end: self.world.now(),
+            end: counts.end,
             failure: self.failure.or(undecided),
             findings,
         }

@@ -100,6 +100,13 @@ impl<P: Subject> Workload<P> {
         matches!(self, Self::Maelstrom(run) if run.needs_overtime())
     }
 
+    /// The overtime begins.
+    pub(crate) fn end_figures(&mut self, now: Time) {
+        if let Self::Maelstrom(run) = self {
+            run.end_figures(now);
+        }
+    }
+
     /// A run without a healing goes into overtime.
     pub(crate) fn stop_clients(&mut self, now: Time) {
         if let Self::Maelstrom(run) = self {

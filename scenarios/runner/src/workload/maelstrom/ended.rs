@@ -25,12 +25,18 @@ const KINDS: [&str; 12] = [
 ];
 
 impl Operation {
-    /// For a run that is measured from `measured_from` until `end`.
-    pub(super) fn as_request(&self, workload: Workload, measured_from: Time, end: Time) -> Ended {
-        let mut request = Request::new(self.id.command(), self.call.time);
+    /// For a run that is measured from `measured_from` until `end`. The latency counts from `began`.
+    pub(super) fn as_request(
+        &self,
+        workload: Workload,
+        began: Time,
+        measured_from: Time,
+        end: Time,
+    ) -> Ended {
+        let mut request = Request::new(self.id.command(), began);
         request.client = self.id.client.into();
         request.node = Some(self.node);
-        request.is_measured = self.call.time >= measured_from;
+        request.is_measured = began >= measured_from;
         let outcome = match self.outcome {
             _ if self.end.is_none() => RequestOutcome::Open,
             _ if self.is_served(workload) => RequestOutcome::Succeeded,

@@ -237,6 +237,11 @@ impl FinalRequests {
         self.next_stage.is_none() && !self.is_pending()
     }
 
+    /// Whether some acknowledged data has yet to be read on any node.
+    pub(super) fn has_unread_data(&self) -> bool {
+        self.next_stage == Some(Stage::Reads) || self.stage == Stage::Reads && self.is_pending()
+    }
+
     /// Whether no node has found the end of each log.
     pub(super) fn has_unread_logs(&self) -> bool {
         self.tasks.iter().any(|task| matches!(task.goal, Goal::ReadLogs) && !task.is_done)

@@ -283,6 +283,7 @@ impl MaelstromRun {
             node,
             request,
             call,
+            due: now,
             end: None,
             outcome: Outcome::Unanswered,
             is_follow_up,
@@ -395,7 +396,8 @@ impl MaelstromRun {
         self.stop_load(now);
         if self.plan.spec.workload.has_final_reads() {
             self.phase = Phase::Quiet;
-            self.schedule(now + self.plan.spec.quiet, Due::FinalReads);
+            // Replicas cannot catch up while their connections are silent. Only servers have outages.
+            self.schedule(self.judge.outages.silent_until().max(now) + self.plan.spec.quiet, Due::FinalReads);
         } else if self.servers.is_some() {
             self.phase = Phase::Quiet;
             self.schedule(now, Due::FinalReads);
@@ -413,8 +415,10 @@ impl MaelstromRun {
         self.ended = self.judge.load(end).into();
     }
 
-    /// Measures and judges the run. `open` names the metric that counts open requests. A failure says why there is no verdict.
+    /// Measures and judges a run that was planned until `end`. `open` names the metric that counts open requests.
+    /// A failure says why there is no verdict.
     pub(crate) fn finish(self, end: Time, open: &'static str, findings: &mut Findings) -> Option<RunFailure> {
+        let end = self.end_of_overtime().unwrap_or(end);
         self.judge.finish(end, open, findings)
     }
 }

@@ -42,7 +42,8 @@ impl MaelstromRun {
                 self.stop_clients(now);
             }
             Observation::End => self.close(now),
-            Observation::Command { .. } | Observation::Reply { .. } | Observation::Links => {}
+            Observation::Reply { node, id, .. } => self.note_reply(node, id, now),
+            Observation::Command { .. } | Observation::Links => {}
         }
     }
 

@@ -38,6 +38,8 @@ pub(super) struct Operation {
     pub(super) node: NodeId,
     pub(super) request: Value,
     pub(super) call: Moment,
+    /// Before its call, if it has waited for a client of servers.
+    pub(super) due: Time,
     /// When its client has stopped waiting.
     pub(super) end: Option<Moment>,
     pub(super) outcome: Outcome,
@@ -58,6 +60,8 @@ pub(super) struct Remarks {
     pub(super) has_timed_out: bool,
     /// Why the request has had to wait within the client for another one.
     pub(super) queued_because: Option<String>,
+    /// Whether the reply comes from one of several copies of the client program.
+    pub(super) is_from_copy: bool,
 }
 
 /// A read or a write of a key.
@@ -81,6 +85,7 @@ impl Remarks {
             error: if is_error { text("text") } else { None },
             has_timed_out: is_error && has_timed_out,
             queued_because: text("queued_because"),
+            is_from_copy: reply.get("forked").is_some_and(|flag| flag == true),
         }
     }
 }

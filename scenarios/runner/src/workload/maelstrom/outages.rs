@@ -15,6 +15,8 @@ const BACKOFF_MAX: Duration = Duration::from_secs(120);
 pub(super) struct Outages {
     active: BTreeSet<Fault>,
     disks_stall_until: Time,
+    /// When a fault has last ended.
+    last_end: Time,
     /// In the order of time. A fault that strikes during a recovery prolongs the outage.
     all: Vec<Outage>,
     pub(super) has_lost_disk: bool,
@@ -68,6 +70,7 @@ impl Change {
 impl Outages {
     /// Returns whether the change has had an effect. The first start of a node ends no fault, for example.
     pub(super) fn apply(&mut self, change: Change, now: Time) -> bool {
+        let faults_before = self.active.len();
         let has_effect = match change {
             Change::Begins(fault) => self.active.insert(fault),
             Change::Ends(fault) => self.active.remove(&fault),
@@ -83,6 +86,9 @@ impl Outages {
                 self.last().is_some_and(|outage| outage.until > now)
             }
         };
+        if self.active.len() < faults_before {
+            self.last_end = now;
+        }
         if has_effect {
             let until = if self.active.is_empty() { now.max(self.disks_stall_until) } else { Time::MAX };
             match self.all.last_mut() {
@@ -102,10 +108,25 @@ impl Outages {
         self.active.iter().find_map(|fault| if let Fault::Down(node) = fault { Some(*node) } else { None })
     }
 
+    /// The last outage that has begun by this time.
+    pub(super) fn last_before(&self, time: Time) -> Option<Outage> {
+        self.all[..self.all.partition_point(|outage| outage.from <= time)].last().copied()
+    }
+
     /// Whether some part of this time has had a fault, or the recovery from one.
     pub(super) fn overlap(&self, from: Time, until: Time) -> bool {
-        let begun = &self.all[..self.all.partition_point(|outage| outage.from <= until)];
-        begun.last().is_some_and(|outage| from <= outage.recovered_by())
+        self.last_before(until).is_some_and(|outage| from <= outage.recovered_by())
+    }
+
+    /// Until when the faults that have an end may keep connections silent. Nobody can wait for the others.
+    pub(super) fn silent_until(&self) -> Time {
+        match self.last() {
+            None => Time::ZERO,
+            Some(Outage { from, until: Time::MAX }) => {
+                Outage { from, until: self.last_end.max(from) }.silent_until()
+            }
+            Some(outage) => outage.silent_until(),
+        }
     }
 }
 

@@ -1,23 +1,15 @@
 //! The figures of the load: which requests count, what has become of them, and whether enough have succeeded.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use seedbed_contract::{Findings, RequestOutcome, Time};
 
 use super::{Judge, leave_unjudged, violate};
-use crate::common::remarks::warn_of_results;
 use crate::plan::maelstrom::checks::{AVAILABLE, MESSAGES_PER_OPERATION};
 use crate::plan::maelstrom::kinds::{self, MetricNames};
 use crate::workload::ended::Ended;
 use crate::workload::maelstrom::backlog::Unsent;
-use crate::workload::maelstrom::operation::{Operation, Outcome};
-
-/// So many requests are never worth a warning.
-const FEW: usize = 3;
-/// A warning names the highest of these percentages that is reached. Equal warnings count once, so most seeds share one.
-const PERCENTAGES: [usize; 11] = [90, 80, 70, 60, 50, 40, 30, 20, 10, 5, 1];
-/// Sound servers fail now and then, for example while a leader changes without a fault.
-const FAILURES_PERCENT_MIN: usize = 5;
+use crate::workload::maelstrom::operation::Operation;
 
 impl Judge {
     /// The kinds of requests for which the client of the servers has no function.
@@ -31,21 +23,24 @@ impl Judge {
     }
 
     /// The operations that count. The final requests to servers are a check and no load, and may be repeated many times.
-    fn sent_load(&self) -> Vec<&Operation> {
+    pub(super) fn sent_load(&self) -> Vec<&Operation> {
         let left_out = self.left_out_kinds();
         let counts = |it: &&Operation| !(self.has_servers && it.is_final() || left_out.contains(it.kind()));
         self.requests().filter(counts).collect()
     }
 
-    fn unsent_load(&self) -> Vec<&Unsent> {
+    pub(super) fn unsent_load(&self) -> Vec<&Unsent> {
         let left_out = self.left_out_kinds();
         self.unsent.iter().filter(|unsent| !left_out.contains(unsent.kind)).collect()
     }
 
     /// All requests that count, for a run that is over at `end`.
     pub(in crate::workload::maelstrom) fn load(&self, end: Time) -> Vec<Ended> {
-        let sent =
-            self.sent_load().into_iter().map(|it| it.as_request(self.workload(), self.measured_from, end));
+        let sent = self.sent_load().into_iter().map(|it| {
+            // The wait for a client counts only if a fault may have caused it, as below.
+            let began = if self.outages.overlap(it.due, it.call.time) { it.due } else { it.call.time };
+            it.as_request(self.workload(), began, self.measured_from, end)
+        });
         let unsent = self.unsent_load().into_iter().zip(1..).map(|(unsent, number)| {
             // If a fault has held up the clients, it would have held up this request, too. Otherwise there are too few clients,
             // which says nothing of the latency, and gives a warning.
@@ -59,7 +54,7 @@ impl Judge {
     }
 
     pub(super) fn measure(&self, end: Time, open: &'static str, findings: &mut Findings) {
-        let mut load = self.load(end);
+        let mut load = self.load_at_planned_end.clone().unwrap_or_else(|| self.load(end));
         load.retain(|ended| ended.request.is_measured);
         measure(load.iter(), kinds::OF_ALL, findings);
         findings
@@ -108,50 +103,6 @@ impl Judge {
             (None, first) => findings.violation(AVAILABLE.name, first.map_or(end, |it| it.given_up), || why),
         }
     }
-
-    /// Warns of what spoils the figures or the checks at times at which neither a fault nor the start of the servers explains it.
-    fn warn_of_load(&self, findings: &mut Findings) {
-        let mut sent = self.sent_load();
-        let Some(ready) =
-            sent.iter().filter(|it| it.is_served(self.workload())).filter_map(|it| it.end).min()
-        else {
-            return;
-        };
-        let is_calm = |from: Time, until: Time| from >= ready.time && !self.outages.overlap(from, until);
-        sent.retain(|it| it.end.is_some_and(|end| is_calm(it.call.time, end.time)));
-        let mut warn = |text| warn_of_results(findings, text);
-
-        // A definite error is an answer of the servers, such as the abort of a transaction.
-        let failed = sent.iter().filter(|it| matches!(it.outcome, Outcome::Unknown | Outcome::Unanswered));
-        if let Some(percent) =
-            percentage(failed.clone().count(), sent.len()).filter(|it| *it >= FAILURES_PERCENT_MIN)
-        {
-            let reason = commonest(failed.map(|it| {
-                it.remarks.error.as_deref().unwrap_or(if it.has_reply() {
-                    "an indefinite error"
-                } else {
-                    "no reply"
-                })
-            }));
-            warn(format!(
-                "at least {percent} % of the requests fail at times without a fault, so they test nothing (most often: {reason})"
-            ));
-        }
-        let unsent = self.unsent_load().iter().filter(|it| is_calm(it.due, it.given_up)).count();
-        if let Some(percent) = percentage(unsent, unsent + sent.len()) {
-            warn(format!(
-                "at least {percent} % of the load is never sent, because all clients still wait for replies. That counts as \
-                 failed: raise `maelstrom.clients_per_node`, or lower `maelstrom.rate`"
-            ));
-        }
-        let queued = sent.iter().filter_map(|it| it.remarks.queued_because.as_deref());
-        if let Some(percent) = percentage(queued.clone().count(), sent.len()) {
-            let reason = commonest(queued);
-            warn(format!(
-                "at least {percent} % of the requests queue within the client program, which counts as latency: {reason}"
-            ));
-        }
-    }
 }
 
 fn measure<'a>(load: impl Iterator<Item = &'a Ended> + Clone, names: MetricNames, findings: &mut Findings) {
@@ -168,15 +119,4 @@ fn measure<'a>(load: impl Iterator<Item = &'a Ended> + Clone, names: MetricNames
             _ => {}
         }
     }
-}
-
-/// `None` if the part is too small for a warning.
-fn percentage(part: usize, whole: usize) -> Option<usize> {
-    PERCENTAGES.into_iter().find(|percent| part > FEW && 100 * part >= percent * whole)
-}
-
-fn commonest<'a>(texts: impl Iterator<Item = &'a str>) -> &'a str {
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    texts.for_each(|text| *counts.entry(text).or_default() += 1);
-    counts.into_iter().max_by_key(|(_, count)| *count).map_or("", |(text, _)| text)
 }

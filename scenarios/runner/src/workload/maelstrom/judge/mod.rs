@@ -2,6 +2,7 @@
 
 mod events;
 mod load;
+mod load_warnings;
 mod registers;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +28,7 @@ use crate::plan::maelstrom::checks::{
 };
 use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
 use crate::workload::anomalies::note_anomaly;
+use crate::workload::ended::Ended;
 
 /// The requests whose answers can show a violation. The client of a server may support none of them.
 const OBSERVING: [&str; 6] = ["cas", "echo", "generate", "poll", "read", "txn"];
@@ -35,6 +37,8 @@ const OBSERVING: [&str; 6] = ["cas", "echo", "generate", "poll", "read", "txn"];
 const OPERATIONS_MAX: usize = 1_000_000;
 const RESULTS_MAX: usize = 256 << 20;
 const SHORTEN: &str = "Shorten the run, or lower its rate";
+const COPIES: &str = ". The clients of a node have run in several processes. If those can make equal IDs, as from the host name and a \
+                      counter, pass `concurrency=\"none\"` to `serve`";
 
 #[derive(Clone, Debug)]
 pub(super) struct Judge {
@@ -45,6 +49,10 @@ pub(super) struct Judge {
     unsent: Vec<Unsent>,
     pub(super) outages: Outages,
     pub(super) ending: Option<Ending>,
+    /// For servers: whether the final reads have left out some acknowledged data.
+    pub(super) has_unread_data: bool,
+    /// Only from the beginning of an overtime on.
+    pub(super) load_at_planned_end: Option<Vec<Ended>>,
     /// The bytes of the results of the operations.
     results: usize,
     /// For each id that a node has returned, the place of its operation.
@@ -117,6 +125,8 @@ impl Judge {
             unsent: Vec::new(),
             outages: Outages::default(),
             ending: None,
+            has_unread_data: false,
+            load_at_planned_end: None,
             results: 0,
             ids: BTreeMap::new(),
             messages: 0,
@@ -246,7 +256,12 @@ impl Judge {
             }
             self.check_availability(end, findings);
             self.check_successes(end, findings);
-            let why = self.check_history(end, findings).err()?;
+            let verdict = self.check_history(end, findings);
+            self.mention_copies(findings);
+            if verdict.is_ok() {
+                self.doubt_unread_data(findings);
+            }
+            let why = verdict.err()?;
             leave_unjudged(of_workload(self.workload()), &why, findings);
             why
         } else {
@@ -255,6 +270,30 @@ impl Judge {
         };
         let message = format!("the workload has no verdict: {why}");
         Some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message })
+    }
+
+    /// The reads of the load may all have come before a loss.
+    fn doubt_unread_data(&self, findings: &mut Findings) {
+        let reason = match &self.ending {
+            _ if !self.has_unread_data => return,
+            Some(Ending::Unjudged(reason)) => reason,
+            _ => "the final reads have failed",
+        };
+        let reason = format!("acknowledged data was not read again: {reason}");
+        leave_unjudged(of_workload(self.workload()), &reason, findings);
+    }
+
+    /// Copies of a client that count their requests make equal IDs. Sound servers then take a new request for a repeated one.
+    fn mention_copies(&self, findings: &mut Findings) {
+        if !self.operations.iter().any(|operation| operation.remarks.is_from_copy) {
+            return;
+        }
+        let checks = of_workload(self.workload());
+        for violation in &mut findings.violations {
+            if checks.iter().any(|check| check.name == violation.check) {
+                violation.message.push_str(COPIES);
+            }
+        }
     }
 
     fn check_successes(&self, end: Time, findings: &mut Findings) {

@@ -1,6 +1,8 @@
 //! What the workload does only for unmodified servers. All other protocols stay comparable with Maelstrom.
 
-use seedbed_contract::{Dice, Duration, Keys, Life, Time};
+use std::collections::BTreeMap;
+
+use seedbed_contract::{CommandId, Dice, Duration, Keys, Life, NodeId, Time};
 use seedbed_sim::fault::Action;
 
 use super::{Due, MaelstromRun, Outgoing, Phase};
@@ -27,6 +29,9 @@ pub(super) struct ForServers {
     end_of_load: Option<Time>,
     /// Whether the scenario has a `run.heal`, and so says how long the servers have for their recovery.
     has_healed: bool,
+    /// When each node has last replied to a request that had timed out.
+    late_replies: BTreeMap<NodeId, Time>,
+    end_of_overtime: Option<Time>,
 }
 
 impl ForServers {
@@ -38,6 +43,8 @@ impl ForServers {
             final_requests: None,
             end_of_load: None,
             has_healed: false,
+            late_replies: BTreeMap::new(),
+            end_of_overtime: None,
         }
     }
 }
@@ -59,9 +66,13 @@ impl MaelstromRun {
             return None;
         }
         let servers = self.servers.as_mut()?;
-        if !self.idle.is_empty() && servers.backlog.pop().is_some() {
+        if !self.idle.is_empty()
+            && let Some(due) = servers.backlog.pop()
+        {
             self.turns += 1;
-            return self.ask(now, &mut Dice::new(keys, WORKLOAD, super::OF_CLIENTS, self.turns));
+            let outgoing = self.ask(now, &mut Dice::new(keys, WORKLOAD, super::OF_CLIENTS, self.turns))?;
+            self.judge.operations[self.open[&outgoing.id.command()]].due = due;
+            return Some(outgoing);
         }
         if servers.backlog.deadline().is_some_and(|deadline| deadline <= now) {
             let due = servers.backlog.pop()?;
@@ -104,6 +115,23 @@ impl MaelstromRun {
         self.servers.is_some()
     }
 
+    /// The figures show the requests as they are now, whatever becomes of the open ones in the overtime.
+    pub(crate) fn end_figures(&mut self, now: Time) {
+        self.judge.load_at_planned_end = Some(self.judge.load(now));
+    }
+
+    pub(super) fn end_of_overtime(&self) -> Option<Time> {
+        self.servers.as_ref()?.end_of_overtime
+    }
+
+    pub(in crate::workload::maelstrom) fn note_reply(&mut self, node: NodeId, id: CommandId, now: Time) {
+        if let Some(servers) = &mut self.servers
+            && !self.open.contains_key(&id)
+        {
+            servers.late_replies.insert(node, now);
+        }
+    }
+
     pub(super) fn stop_load(&mut self, now: Time) {
         let Some(servers) = &mut self.servers else { return };
         servers.end_of_load = Some(now);
@@ -120,7 +148,7 @@ impl MaelstromRun {
 
     /// Whether the messages between nodes no longer belong to the load.
     pub(super) fn is_after_load(&self) -> bool {
-        self.servers.is_some() && self.phase == Phase::Last
+        self.servers.is_some() && (self.phase == Phase::Last || self.judge.load_at_planned_end.is_some())
     }
 
     /// The operation at this place of the history has ended.
@@ -157,7 +185,10 @@ impl MaelstromRun {
             None => progress + patience,
             // The servers may still fail over, but their failure would show nothing.
             Some(outage) if outage.until > now => progress + timeout,
-            Some(outage) if self.is_healing_too_short(outage, now) => now,
+            // Final reads that have waited for silent connections may have begun only just now.
+            Some(outage) if self.is_healing_too_short(outage, now) => {
+                if self.plan.spec.workload.has_final_reads() { progress + timeout } else { now }
+            }
             Some(outage) => progress.max(outage.silent_until()) + patience,
         }
     }
@@ -171,11 +202,15 @@ impl MaelstromRun {
     }
 
     pub(super) fn close_for_servers(&mut self, now: Time) {
+        if let Some(servers) = &mut self.servers {
+            servers.end_of_overtime = Some(now);
+        }
         let Some(final_requests) = self.servers.as_ref().and_then(|servers| servers.final_requests.as_ref())
         else {
             return;
         };
         self.judge.has_unread_logs = final_requests.has_unread_logs();
+        self.judge.has_unread_data = final_requests.has_unread_data();
         self.judge.ending = Some(match (self.excuse_for_servers(now), final_requests.failure()) {
             _ if final_requests.is_served() => Ending::Served,
             (Some(excuse), _) => {
@@ -210,7 +245,10 @@ impl MaelstromRun {
         let is_stuck = |node| {
             let of_node = self.judge.operations.iter().rev().filter(|operation| operation.node == node);
             let first_unanswered = of_node.take_while(|operation| !operation.has_reply()).last();
+            // A client whose timeout is longer than that of the workload does return, only too late.
+            let late_reply = self.servers.as_ref().and_then(|servers| servers.late_replies.get(&node));
             first_unanswered.is_some_and(|operation| operation.call.time < outage.until)
+                && late_reply.is_none_or(|at| *at < outage.until)
         };
         // A node that is itself a server has no such excuse.
         self.plan.has_nodes_without_requests()

@@ -1,0 +1,30 @@
+//! The figures of a run end at its planned end. In the overtime that may follow, only its checks continue.
+
+use seedbed_contract::{Findings, Observation, Subject, View};
+
+use super::Observer;
+
+impl<P: Subject> Observer<P> {
+    /// Ends the metrics, the timeline and the raw tables, as if the run were over. What is open now is censored.
+    pub(in crate::execution) fn end_figures(&mut self, view: &dyn View<P>) {
+        self.workload.end_figures(view.now());
+        self.close_requests(view.now(), Some(view));
+        // The probe itself continues for its checks, and the copy takes its raw tables.
+        let mut probe = self.probe.clone();
+        probe.raw.0 = self.probe.raw.0.take();
+        let mut figures = self.findings.clone();
+        probe.observe(Observation::End, view, &mut figures);
+        self.figures = Some(Box::new(figures));
+        if let Some(mut raw) = self.raw.0.take() {
+            raw.observe(&Observation::End, view);
+            raw.note_end(view.now());
+        }
+    }
+
+    /// Keeps only the violations of the overtime, if the run has had one.
+    pub(super) fn leave_out_overtime(&mut self) {
+        let Some(figures) = self.figures.take() else { return };
+        let Findings { violations, violated, evidence, .. } = std::mem::take(&mut self.findings);
+        self.findings = Findings { violations, violated, evidence, ..*figures };
+    }
+}

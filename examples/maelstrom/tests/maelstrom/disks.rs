@@ -312,7 +312,7 @@ fn a_copy_has_the_empty_folders_and_the_modes() {
         modes.map(|(path, _)| path)
     );
     let rest = "params.copy = [\"data\", \"deep/run\"]";
-    folder.replay_disk(&code, rest).expect(0, &["modes 750 700 400 711 755"]);
+    folder.replay_disk(&code, rest).expect(0, &["modes 750 700 600 711 755"]);
 }
 
 #[test]

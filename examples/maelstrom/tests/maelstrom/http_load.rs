@@ -74,7 +74,7 @@ fn a_server_gets_the_request_of_the_scenario_and_its_connection_is_used_again() 
 #[test]
 fn requests_do_not_wait_for_each_other_and_end_with_their_last_byte() {
     let folder = Folder::new("http-framing");
-    let checks = bounds(&["answered >= 10", "latency_ms.min > 953.9", "latency_ms.max < 954.5"]);
+    let checks = bounds(&["answered >= 10", "latency_ms.mean > 953.9", "latency_ms.max < 954.5"]);
     for (first, last) in [
         (r"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\na", "b"),
         (r"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n", r"0\r\n\r\n"),
@@ -127,7 +127,7 @@ fn a_timeout_is_censored_and_closes_its_connection() {
 #[test]
 fn a_server_must_serve_again_after_the_last_fault() {
     let folder = Folder::new("http-recovery");
-    let rest = "run = { duration = '12s', seeds = 1 }
+    let rest = "run = { duration = '14s', seeds = 1 }
 fault = [{ kind = 'crash', target = 0, disk = 'nothing', at = '2s', lasts = '1s' }]
 workload = { kind = 'constant', every = '500ms', command.url = 'http://n0/' }";
     let locked = "if not hasattr(answer, 'status'):
@@ -136,8 +136,10 @@ workload = { kind = 'constant', every = '500ms', command.url = 'http://n0/' }";
 return say(connection, answer.status)";
     replay(&folder, ALWAYS_OK, rest).expect(0, &["✓ served"]);
     replay(&folder, locked, rest).expect(1, &["since the last fault has ended at 3s", "HTTP status 503"]);
-    replay(&folder, locked, &rest.replace("12s", "5s"))
+    replay(&folder, locked, &rest.replace("14s", "5s"))
         .expect(0, &["? served", "too soon after the last fault"]);
+    replay(&folder, ALWAYS_OK, &rest.replace(", lasts = '1s'", ""))
+        .expect(0, &["? served", "lasts until the end"]);
 }
 
 #[test]

@@ -18,10 +18,10 @@ def ask(host):
         print(me, 'asks', host, 'in vain')
 ";
 
-/// Replays three nodes that run this code, and then wait.
+/// Replays two nodes that run this code, and then wait.
 fn replay(folder: &Folder, code: &str, rest: &str) -> Ran {
     folder.write("node.py", &format!("{PRELUDE}{code}\ntime.sleep(100)"));
-    let head = "protocol = 'servers'\nrun = { duration = '3s', seeds = 1 }\ncluster.nodes = 3";
+    let head = "protocol = 'servers'\nrun = { duration = '3s', seeds = 1 }\ncluster.nodes = 2";
     folder.write("it.toml", &format!("{head}\nparams.run = 'python3 -S node.py {{index}}'\n{rest}"));
     folder.run("replay it.toml --seed 0 --log -")
 }
@@ -33,9 +33,8 @@ fn expect_no_warning(ran: &Ran) {
 
 #[test]
 fn nodes_with_one_port_differ_by_their_loopback_addresses() {
-    let code =
-        "serve(f'127.0.0.{me + 1}')\ntime.sleep(1)\nask(f'127.0.0.{(me + 1) % 3 + 1}')\nask('127.0.0.9')";
-    let answers = ["0 asks 127.0.0.2 and gets 1", "2 asks 127.0.0.1 and gets 0", "1 asks 127.0.0.9 in vain"];
+    let code = "serve(f'127.0.0.{me + 1}')\ntime.sleep(1)\nask(f'127.0.0.{2 - me}')\nask('127.0.0.9')";
+    let answers = ["0 asks 127.0.0.2 and gets 1", "1 asks 127.0.0.1 and gets 0", "1 asks 127.0.0.9 in vain"];
     expect_no_warning(replay(&Folder::new("aliases"), code, "").expect(0, &answers));
 }
 

@@ -29,6 +29,8 @@ pub(crate) struct Successes {
     kinds: BTreeMap<String, Kind>,
     open: BTreeMap<CommandId, Open>,
     outage: Option<Outage>,
+    /// When a fault was last seen to begin.
+    last_strike: Option<Time>,
     is_faulty: bool,
     /// When it has last looked for faults.
     looked_at: Time,
@@ -104,6 +106,7 @@ impl Successes {
             kinds: BTreeMap::new(),
             open: BTreeMap::new(),
             outage: None,
+            last_strike: None,
             is_faulty: false,
             looked_at: Time::ZERO,
             due_from: Time::ZERO + last_start + START_TIME,
@@ -129,8 +132,14 @@ impl Successes {
             Observation::Links => {
                 self.note_fault(now, now);
                 self.look_for_faults(view);
+                if self.is_faulty {
+                    self.last_strike = Some(now);
+                }
             }
-            Observation::Down { .. } => self.note_fault(now, now),
+            Observation::Down { .. } => {
+                self.note_fault(now, now);
+                self.last_strike = Some(now);
+            }
             Observation::Up { .. } | Observation::Healed if self.is_faulty => self.look_for_faults(view),
             Observation::End => {
                 self.look_for_faults(view);
@@ -143,6 +152,9 @@ impl Successes {
     fn look_for_faults(&mut self, view: &dyn View<Opaque>) {
         let is_faulty =
             !view.faults().is_empty() || (0..view.nodes()).any(|node| view.is_left_down(NodeId(node)));
+        if is_faulty && !self.is_faulty {
+            self.last_strike = Some(view.now());
+        }
         if self.is_faulty || is_faulty {
             // A pause or a stalled disk begins without an observation, at some time since the last look.
             self.note_fault(self.looked_at, view.now());
@@ -251,19 +263,20 @@ impl Successes {
                 "no `{name}` has succeeded, but the servers have had too little time without a fault. The last one: {last}"
             ));
         }
-        let is_unserved = |kind: &Kind| !self.is_served(kind);
-        // A workload that has stopped before the last fault has no say, but one that still fails has.
-        let is_failing = |kind: &Kind| is_unserved(kind) && kind.last_sent > self.last_fault();
-        match self.kinds.is_empty() {
-            true => Some("no request was sent".into()),
-            false => (self.kinds.values().all(is_unserved) || self.kinds.values().any(is_failing))
-                .then(|| "the requests end too soon after the last fault: raise `run.heal`".into()),
+        if self.kinds.is_empty() {
+            return Some("no request was sent".into());
         }
+        // Replicas may serve right through a fault. A workload that has stopped before it has no say, unless all have.
+        let is_unserved = |kind: &Kind| kind.last_success <= self.last_strike;
+        let is_failing = |kind: &Kind| is_unserved(kind) && kind.last_sent > self.last_strike;
+        let why = match self.is_faulty {
+            true => "requests have not succeeded since a fault that lasts until the end",
+            false => "the requests end too soon after the last fault: raise `run.heal`",
+        };
+        (self.kinds.values().all(is_unserved) || self.kinds.values().any(is_failing)).then(|| why.into())
     }
 
-    /// Many experiments end with their faults on purpose. If all kinds have succeeded before, that deserves no warning.
     pub(crate) fn cases(&self) -> u64 {
-        let ends_in_fault = self.is_faulty && self.kinds.values().all(|kind| kind.last_success.is_some());
-        if ends_in_fault { 0 } else { self.kinds.len() as u64 }
+        self.kinds.len() as u64
     }
 }

@@ -7,6 +7,7 @@ mod disks;
 mod failures;
 mod figures;
 mod http_load;
+mod hunts;
 mod machines;
 mod routing;
 mod server_clients;

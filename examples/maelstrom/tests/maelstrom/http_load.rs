@@ -109,9 +109,24 @@ fn each_failure_has_its_reason_and_a_load_without_success_is_not_green() {
 
 #[test]
 fn a_redirect_is_followed_with_its_body() {
-    let answer = r"return say(connection, 200) if path == '/b' else say(connection, 307, 'Location: /b\r\n')";
-    replay(&Folder::new("http-redirect"), answer, &ten_of("method = 'PUT', url = 'http://n0/a', body = 'x'"))
-        .expect(0, &["PUT /b {'Host': 'n0', 'Content-Type': 'text/plain', 'Content-Length': '1'} x"]);
+    let answer =
+        r"return say(connection, 200) if path == '/b' else say(connection, 307, 'Location: ../b\r\n')";
+    replay(
+        &Folder::new("http-redirect"),
+        answer,
+        &ten_of("method = 'PUT', url = 'http://n0/in/a', body = 'x'"),
+    )
+    .expect(0, &["PUT /b {'Host': 'n0', 'Content-Type': 'text/plain', 'Content-Length': '1'} x"]);
+}
+
+#[test]
+fn a_url_without_success_and_many_open_requests_give_warnings() {
+    let folder = Folder::new("http-warnings");
+    let urls =
+        "workload = { kind = 'constant', every = '100ms', command.url = ['http://n0/', 'http://n0:81/'] }";
+    replay(&folder, ALWAYS_OK, urls).expect(0, &["no request to n0:81 succeeds"]);
+    replay(&folder, "time.sleep(2.5)\nreturn say(connection, 200)", &ten_of("url = 'http://n0/'"))
+        .expect(0, &["still wait at the end"]);
 }
 
 #[test]

@@ -128,3 +128,19 @@ fn the_cause_is_shown_before_a_long_stack() {
     folder.run("explain it.toml --seed 0").expect(0, &[]);
     assert!(folder.read("incident.html").contains("at frame150."));
 }
+
+#[test]
+fn a_cluster_that_never_campaigns_has_no_excuse() {
+    let folder = Folder::new("no-candidate");
+    let scenario = r#"
+protocol = "servers"
+run = { duration = "2s", heal = "1s", leave_down = "leader" }
+params.roles = { leader = "leads", follower = "follows", candidate = "campaigns" }
+check = [{ eventually = "one-leader" }]
+class = [
+    { name = "first", count = 1, params.run = "sh -c 'echo leads; sleep 9'" },
+    { name = "others", count = 2, params.run = "sh -c 'echo follows; sleep 9'" },
+]"#;
+    folder.write("it.toml", scenario);
+    folder.run("replay it.toml --seed 0").expect(1, &["✗ eventually one-leader"]);
+}

@@ -151,7 +151,8 @@ impl Witness {
 
     /// Ends the run with exit code 2. `what` completes a sentence that begins with the name of the node.
     pub(super) fn give_up(&self, server: &Server, what: &str) -> ! {
-        cannot_follow(&format!("{} {what}\n{}", server.name, self.output.excerpt(self.now)))
+        let what = what.trim_end_matches('.');
+        cannot_follow(&format!("{} {what}.\n{}", server.name, self.output.excerpt(self.now)))
     }
 
     /// The same, if a refusal of this step may have caused what the program has done. Its output has no say in that.

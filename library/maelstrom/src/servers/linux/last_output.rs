@@ -10,6 +10,8 @@ const LINE_CHARACTERS_MAX: usize = 500;
 /// A message has so many of the last lines, and so many from the cause on.
 const TAIL_LINES: usize = 20;
 const CAUSE_LINES: usize = 4;
+/// So many lines, such as "shutting down", may follow the error that ends a program.
+const FAREWELL_LINES: usize = 3;
 /// A runtime may sleep a little between its last words and its exit.
 const LAST_WORDS_WITHIN: Duration = Duration::from_millis(500);
 
@@ -90,7 +92,7 @@ impl LastOutput {
         // A dump follows the first fatal line. Of mere errors, the last is the one that was not survived.
         exception
             .or_else(|| places.clone().find(|at| has(at, &SIGNS_OF_FATALITY)))
-            .or_else(|| places.clone().rfind(|at| has(at, &SIGNS_OF_ERROR)))
+            .or_else(|| places.clone().rev().take(FAREWELL_LINES + 1).find(|at| has(at, &SIGNS_OF_ERROR)))
             .or_else(|| places.clone().next_back())
     }
 
@@ -151,7 +153,7 @@ mod tests {
                 "thread 'main' panicked at a.rs:1:\ntoo late\nnote: more",
                 "thread 'main' panicked at a.rs:1: too late",
             ),
-            ("starts\nthe log is short", "the log is short"),
+            ("failed to detect a route\na\nb\nc\nthe log is short", "the log is short"),
         ] {
             assert_eq!(cause(text).as_deref(), Some(expected));
         }

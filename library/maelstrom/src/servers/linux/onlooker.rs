@@ -17,6 +17,7 @@ use seedbed_runner::run::servers::{self, READY_METRIC};
 use seedbed_runner::run::{warn, warn_of_omission};
 
 use super::cluster::{Cluster, LEADER};
+use super::elections::CANDIDATE;
 use super::http::{SERVED, Successes};
 use super::meters::Meters;
 use super::node::ServerNode;
@@ -33,6 +34,7 @@ const FIRST_LEADER: &str = "first_leader_ms";
 const LEADERLESS: &str = "leaderless_ms";
 const LEADER_CHANGES: &str = "leader_changes";
 const LEADERS: &str = "leaders";
+const FOLLOWER: &str = "follower";
 /// The states of the timeline besides the roles.
 const DOWN: &str = "down";
 const WITHOUT_ROLE: &str = "up";
@@ -200,7 +202,11 @@ impl Watcher {
 
     /// A wrong pattern for another role would leave a deposed leader in its role.
     fn doubt_about_leaders(&self) -> Option<String> {
-        let unseen = self.unseen_roles().next().map(never_matched);
+        // No pattern can hide a leader once that of `leader` is known to match. A leader steps down to a follower, and not to
+        // a candidate.
+        let is_leaderless = self.leaders == 0 && self.seen.contains(LEADER);
+        let is_harmless = |role: &str| is_leaderless || (role == CANDIDATE && self.seen.contains(FOLLOWER));
+        let unseen = self.unseen_roles().find(|role| !is_harmless(role)).map(never_matched);
         let is_endless = self.has_seen_rivals && self.cluster.roles == [LEADER];
         unseen.or_else(|| {
             is_endless.then(|| "no pattern shows that a leader steps down: add one for `follower`".into())

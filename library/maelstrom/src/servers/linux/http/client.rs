@@ -17,8 +17,8 @@ use super::response::{Reader, Response};
 
 /// The timer at which the client gives up a request. It has the number of the command.
 pub(crate) const TIMEOUT: &str = "timeout";
-/// A machine has so many ephemeral ports.
-const CONNECTIONS_MAX: usize = 1000;
+/// A server that accepts them all must stay well below the limit on the sockets of a machine.
+const CONNECTIONS_MAX: usize = 900;
 const REDIRECTS_MAX: u32 = 10;
 
 #[derive(Debug, Default)]
@@ -139,7 +139,10 @@ impl Step<'_> {
 
     fn connect(&mut self, server: SocketAddrV4) -> io::Result<TcpStream> {
         let HttpClient { busy, idle, .. } = self.client;
-        if busy.len() + idle.len() >= CONNECTIONS_MAX && !idle.is_empty() {
+        if busy.len() >= CONNECTIONS_MAX {
+            return Err(ErrorKind::AddrNotAvailable.into());
+        }
+        if busy.len() + idle.len() >= CONNECTIONS_MAX {
             idle.remove(0).0.close(self.machine);
         }
         TcpStream::connect(self.machine, server)
@@ -210,7 +213,7 @@ impl Step<'_> {
                 ErrorKind::TimedOut => "connection timed out",
                 ErrorKind::AddrNotAvailable => {
                     warn(format!(
-                        "requests fail because a client has {CONNECTIONS_MAX} open connections. Give its class more nodes, or \
+                        "requests fail because a client has {CONNECTIONS_MAX} open connections. Lower the rate, or \
                          shorten `workload.timeout`"
                     ));
                     "the client has no free port"

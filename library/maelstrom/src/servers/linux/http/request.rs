@@ -181,12 +181,30 @@ impl Url {
             [b'?', ..] => path,
             _ => path.trim_end_matches(|letter| letter != '/'),
         };
-        Self::parse(&format!("{SCHEME}{}{base}{location}", self.authority()))
+        let joined = Self::parse(&format!("{SCHEME}{}{base}{location}", self.authority()))?;
+        Ok(Self { target: without_dot_segments(&joined.target), ..joined })
     }
 
-    fn authority(&self) -> String {
+    pub(super) fn authority(&self) -> String {
         if self.port == DEFAULT_PORT { self.host.clone() } else { format!("{}:{}", self.host, self.port) }
     }
+}
+
+/// Resolves `.` and `..` in the path of a target (RFC 3986, section 5.2.4).
+fn without_dot_segments(target: &str) -> String {
+    let (path, query) = target.split_at(target.find('?').unwrap_or(target.len()));
+    let mut segments = Vec::new();
+    for segment in path.split('/').skip(1) {
+        match segment {
+            "." => {}
+            ".." => _ = segments.pop(),
+            _ => segments.push(segment),
+        }
+    }
+    if path.ends_with("/.") || path.ends_with("/..") {
+        segments.push("");
+    }
+    format!("/{}{query}", segments.join("/"))
 }
 
 impl fmt::Display for Url {

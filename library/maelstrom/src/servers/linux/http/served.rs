@@ -21,6 +21,8 @@ const RECOVERY_TIME: Duration = Duration::from_secs(5);
 const BACKOFF_MAX: Duration = Duration::from_secs(120);
 /// Single requests fail on sound servers, too: after a fault, for example, on a connection from before it.
 const FAILURES_MIN: u64 = 3;
+/// If one in so many requests still waits at the end, the latencies of the others say little.
+const WAITING_ONE_IN: u64 = 4;
 
 /// Follows the requests and the faults of a run.
 #[derive(Clone, Debug)]
@@ -28,6 +30,9 @@ pub(crate) struct Successes {
     /// By the method and the path with its placeholders.
     kinds: BTreeMap<String, Kind>,
     open: BTreeMap<CommandId, Open>,
+    requests: u64,
+    /// By the host and the port.
+    servers: BTreeMap<String, Server>,
     outage: Option<Outage>,
     /// When a fault was last seen to begin.
     last_strike: Option<Time>,
@@ -56,8 +61,16 @@ impl Outage {
 #[derive(Clone, Debug)]
 struct Open {
     kind: String,
+    server: String,
     sent: Time,
     timeout: Option<Duration>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Server {
+    has_succeeded: bool,
+    /// The failed requests that were not sent before `due_from`.
+    failures: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -105,6 +118,8 @@ impl Successes {
         Self {
             kinds: BTreeMap::new(),
             open: BTreeMap::new(),
+            requests: 0,
+            servers: BTreeMap::new(),
             outage: None,
             last_strike: None,
             is_faulty: false,
@@ -182,21 +197,26 @@ impl Successes {
     fn begin(&mut self, id: CommandId, command: &Command, now: Time) {
         let Ok((request, url)) = Request::of(command) else { return };
         let timeout = request.timeout_ms.map(|timeout| Duration::from_millis(timeout.into()));
+        let server = url.authority();
+        self.requests += 1;
         let kind = format!("{} {}", request.method, request.route.unwrap_or(url.target).escape_debug());
         self.kinds.entry(kind.clone()).or_default().last_sent = Some(now);
-        self.open.insert(id, Open { kind, sent: now, timeout });
+        self.open.insert(id, Open { kind, server, sent: now, timeout });
     }
 
     fn conclude(&mut self, id: CommandId, reply: &Reply, now: Time) {
-        let Some(Open { kind, sent, timeout }) = self.open.remove(&id) else { return };
+        let Some(Open { kind, server, sent, timeout }) = self.open.remove(&id) else { return };
+        let server = self.servers.entry(server).or_default();
         let kind = self.kinds.get_mut(&kind).expect("its request has begun");
         if let Reply::Error(reason) = reply {
+            server.failures += u64::from(sent >= self.due_from);
             if sent >= self.due_from.max(kind.answered_at) {
                 kind.late_failures = kind.late_failures.with(sent);
             }
             kind.last_failure =
                 Some(Failure { id, reason: reason.value().as_str().unwrap_or_default().into() });
         } else {
+            server.has_succeeded = true;
             kind.last_success = kind.last_success.max(Some(sent));
             kind.answered_at = now;
             kind.was_slow = timeout.is_some_and(|timeout| now.since(sent) * 2 >= timeout);
@@ -252,6 +272,24 @@ impl Successes {
                 );
                 warn_of_results(findings, text);
             }
+        }
+        self.warn_of_figures(findings);
+    }
+
+    fn warn_of_figures(&self, findings: &mut Findings) {
+        // If no server has answered, the check says so.
+        if self.servers.values().any(|server| server.has_succeeded) {
+            let silent =
+                self.servers.iter().filter(|(_, it)| !it.has_succeeded && it.failures >= FAILURES_MIN);
+            for (name, _) in silent {
+                warn_of_results(findings, format!("no request to {name} succeeds, although others do"));
+            }
+        }
+        let waiting = self.open.len() as u64;
+        if waiting > FAILURES_MIN && waiting * WAITING_ONE_IN >= self.requests {
+            let text = "a quarter of the requests or more still wait at the end. If a queue grows, they are the slowest, and \
+                        even the median is too low: set `workload.stop` well before the end of the run";
+            warn_of_results(findings, text.into());
         }
     }
 

@@ -31,4 +31,5 @@ class Store(SyncObj):
 
 
 store = Store(*sys.argv[1:])
-serve(**{name: partial(getattr(store, name), sync=True, timeout=1) for name in ("read", "write", "cas")})
+read, write, cas = (partial(method, sync=True, timeout=1) for method in (store.read, store.write, store.cas))
+serve(read=read, write=write, cas=cas)

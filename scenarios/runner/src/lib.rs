@@ -48,7 +48,6 @@ pub mod __private {
     pub use crate::execution::raw::folder::{RawFolder, Written};
     pub use crate::experiment::default_notes::default_notes;
     pub use crate::experiment::server_figures::{no_line_warning, series_name};
-    pub use crate::hunt::failure::AFTER_REFUSAL;
     pub use crate::hunt::search::doubtful_run;
     pub use crate::hunt::servers::crashes::note_on_crashes;
     pub use crate::hunt::servers::timeline::{BETWEEN_CHANGES, EXITED, STARTED};

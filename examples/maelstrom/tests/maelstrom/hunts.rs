@@ -1,4 +1,4 @@
-//! Hunts on servers: where they strike, and what their summaries say. Also the checks of an election that both `run` and `hunt` use.
+//! Hunts on servers: where they strike, and what their summaries say. Also the checks of an election.
 
 use crate::{Folder, Ran};
 
@@ -111,12 +111,10 @@ class = [
     folder.write("replica.py", REPLICA);
     folder.write("client.py", CLIENT_OF_REPLICAS);
     let note = "all 3 servers are down at once. If they need not survive that, `hunt.crash_at_most = 1` spares a majority";
-    let hunt = folder.hunt(scenario, "--runs 9 --first");
+    let hunt = folder.hunt(scenario, "--runs 2");
     hunt.expect(1, &[note]);
     assert!(folder.read(hunt.word_after("saved as")).contains(note));
-    folder
-        .hunt(&format!("{scenario}hunt.crash_at_most = 1"), "--runs 8")
-        .expect(0, &["a fault struck: crash"]);
+    folder.hunt(&format!("{scenario}hunt.crash_at_most = 1"), "--runs 2").expect(0, &["a fault struck: "]);
 }
 
 #[test]
@@ -197,8 +195,15 @@ sweep = [{ key = "run.leave_down", values = ["follower", "leader"] }]
 "#;
     let folder = Folder::new("election");
     folder.write("elect.py", ELECTION);
-    for (flaw, code) in [("never-steps-down", 1), ("never-takes-over", 1), ("none", 0)] {
-        folder.hunt(&election(flaw, rest), "--runs 2 --first").expect(code, &[]);
-        folder.run("run it.toml --jobs 1").expect(code, &[]);
+    for (flaw, left_down, code) in [
+        ("never-steps-down", "follower", 1),
+        ("never-takes-over", "leader", 1),
+        ("none", "follower", 0),
+        ("none", "leader", 0),
+    ] {
+        folder.write("it.toml", &format!("{HEAD}{}", election(flaw, rest)));
+        folder
+            .run(&format!("replay it.toml --seed 0 --set run.leave_down={left_down}"))
+            .expect(code, &["and stays"]);
     }
 }

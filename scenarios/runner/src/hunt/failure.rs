@@ -16,9 +16,6 @@ const LINE_MAX: usize = 400;
 /// The same for servers, whose messages quote a line of their output.
 const LINE_OF_SERVERS_MAX: usize = 4000;
 
-/// The place of a failure that a refusal of the model may have caused.
-pub const AFTER_REFUSAL: &str = "a call that Seedbed has refused";
-
 /// A violated check.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Failure {

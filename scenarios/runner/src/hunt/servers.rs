@@ -356,7 +356,9 @@ fn fault(
         let clients = case.ready.client_nodes().into_iter().filter(|node| !servers.contains(node));
         let companions = clients.filter(|_| EVEN.draw(dice)).map(|node| Selector::Index(node.0));
         let own = if let Selector::Union(parts) = target { parts } else { vec![target] };
-        target = union(own.into_iter().chain(companions).collect());
+        // With all nodes on one side, nothing would be cut.
+        let side = own.into_iter().chain(companions).take((case.scenario.cluster.nodes as usize - 1).max(1));
+        target = union(side.collect());
     }
     let mut lasts_ms = dice.within(lengths).as_millis();
     if case.heal.is_zero() {

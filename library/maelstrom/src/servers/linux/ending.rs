@@ -5,7 +5,7 @@ mod refusals;
 use std::process::ExitStatus;
 
 use seedbed_contract::{Duration, Time};
-use seedbed_runner::__private::{AFTER_REFUSAL, leave_last_output};
+use seedbed_runner::__private::leave_last_output;
 use seedbed_runner::run::RunGuarantee;
 use seedbed_runner::run::panics::Panic;
 use seedbed_tracer::{Failure, Refusal};
@@ -18,6 +18,8 @@ use crate::process::advice;
 const REFUSALS_MAX: usize = 256;
 /// A shell exits with these if it cannot execute a command, or cannot find it. The loader does so if a library is missing.
 const CANNOT_EXECUTE: [i32; 2] = [126, 127];
+/// The place of a failure that a refusal of the model may have caused.
+const AFTER_REFUSAL: &str = "a call that Seedbed has refused";
 const HINT_TO_COPY: &str = "Its working folder has only what `copy` and `files` name";
 /// A message lists so many refusals.
 const LISTED_MAX: usize = 5;

@@ -315,7 +315,12 @@ fn reordering_alone_causes_few_retransmissions() {
     for jitter_ms in [2, 20, 200] {
         let (mut pair, ids) = Pair::connected(Weather { jitter_ms, ..Weather::default() }, 0);
         pair.stream(ids, 2000, MILLISECOND / 2);
-        assert!(pair.retransmissions() < 100, "{} with a jitter of {jitter_ms} ms", pair.retransmissions());
+        // The jitter begins after the handshake, so the first flight may be taken for lost. It has four segments for each ms.
+        let at_first = pair.retransmissions();
+        assert!(at_first as u64 <= 4 * jitter_ms, "{at_first} with a jitter of {jitter_ms} ms");
+        pair.stream(ids, 2000, MILLISECOND / 2);
+        let later = pair.retransmissions() - at_first;
+        assert!(later < 20, "{later} more with a jitter of {jitter_ms} ms");
     }
 }
 

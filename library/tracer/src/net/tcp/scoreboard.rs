@@ -9,6 +9,9 @@ use std::ops::Range;
 use super::round_trip::RoundTrip;
 use crate::net::packet::Segment;
 
+/// Each true loss takes this part off the time for which reordering is expected. Linux forgets it after so many recoveries.
+const FORGETS_ONE_IN: u64 = 16;
+
 /// One transmission of a segment. Those of one instant leave in the order of their offsets.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 struct Transmission {
@@ -19,8 +22,9 @@ struct Transmission {
 #[derive(Clone, Copy, Debug)]
 struct Sent {
     end: u64,
+    /// The times of its first and of its last transmission.
+    first_at: u64,
     at: u64,
-    is_retransmitted: bool,
 }
 
 /// The latest transmission that is known to have arrived.
@@ -39,18 +43,19 @@ pub(super) struct Scoreboard {
     delivery: Option<Delivery>,
     /// The highest end of a segment that has arrived.
     delivered_end: u64,
-    has_seen_reordering: bool,
+    /// The longest round trip of a segment that was overtaken, and has still arrived.
+    reordered_round_trip: u64,
 }
 
 impl Scoreboard {
     pub(super) fn add(&mut self, offsets: Range<u64>, now: u64) {
-        self.insert(offsets.start, Sent { end: offsets.end, at: now, is_retransmitted: false });
+        self.insert(offsets.start, Sent { end: offsets.end, first_at: now, at: now });
     }
 
     /// Notes that the segments which begin at these offsets leave again.
     pub(super) fn retransmit(&mut self, offsets: Range<u64>, now: u64) {
         for (offset, sent) in self.remove(offsets) {
-            self.insert(offset, Sent { at: now, is_retransmitted: true, ..sent });
+            self.insert(offset, Sent { at: now, ..sent });
         }
     }
 
@@ -61,9 +66,13 @@ impl Scoreboard {
         for offsets in std::iter::once(0..segment.acknowledged).chain(selective) {
             for (offset, sent) in self.remove(offsets) {
                 // If the peer has seen nothing as late as the retransmission, then the original has arrived after all.
-                let was_spurious = sent.is_retransmitted && segment.echo < sent.at;
-                let is_original = !sent.is_retransmitted || was_spurious;
-                self.has_seen_reordering |= is_original && sent.end < delivered_before;
+                let is_retransmitted = sent.first_at < sent.at;
+                let was_spurious = is_retransmitted && segment.echo < sent.at;
+                if is_retransmitted && !was_spurious {
+                    self.reordered_round_trip -= self.reordered_round_trip / FORGETS_ONE_IN;
+                } else if sent.end < delivered_before {
+                    self.reordered_round_trip = self.reordered_round_trip.max(now - sent.first_at);
+                }
                 self.delivered_end = self.delivered_end.max(sent.end);
                 let transmission = Transmission { at: sent.at, offset };
                 if !was_spurious && self.delivery.is_none_or(|known| known.transmission < transmission) {
@@ -98,12 +107,14 @@ impl Scoreboard {
 
     /// For each segment that a later one has overtaken, when it counts as lost, and its offset. The earliest comes first.
     fn overtaken(&self, round_trip: RoundTrip) -> impl Iterator<Item = (u64, u64)> {
-        // Linux widens the window step by step up to the mean round trip, while it sees spurious retransmissions. A simulated
-        // link with jitter reorders far more often than a real one, so this takes all steps at once.
-        let window = if self.has_seen_reordering { round_trip.mean() } else { round_trip.least() / 4 };
+        // Linux widens its window step by step while it sees spurious retransmissions, up to the mean round trip. A simulated link
+        // with jitter reorders far more than a real one, and no congestion control limits the harm. So this waits half as long again
+        // as the slowest overtaken segment has taken, but no longer than two timeouts.
+        let for_reordering = (self.reordered_round_trip * 3 / 2).min(round_trip.timeout(1));
         self.delivery.into_iter().flat_map(move |delivery| {
             let earlier = self.transmissions.range(..delivery.transmission);
-            earlier.map(move |sent| (sent.at + delivery.round_trip + window, sent.offset))
+            let patience = for_reordering.max(delivery.round_trip + round_trip.least() / 4);
+            earlier.map(move |sent| (sent.at + patience, sent.offset))
         })
     }
 

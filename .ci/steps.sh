@@ -260,7 +260,7 @@ step_servers() {
     local path=$python_bin:$tools/etcd/bin:$tools/redis:$PATH
     for file in examples/servers/*.toml; do
         [ "$file" != examples/servers/kv.toml ] || continue
-        PATH=$path "$seedbed" run "$file" --seeds 1 --out "$scratch/servers/$(basename "$file" .toml)"
+        PATH=$path "$seedbed" run "$file" --quick --out "$scratch/servers/$(basename "$file" .toml)"
     done
     run_own_nodes
     PATH=$path python3 tests/tutorial/follow.py "$seedbed" servers.md

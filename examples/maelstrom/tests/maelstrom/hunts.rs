@@ -78,7 +78,7 @@ udp.bind(('', 7000))
 while True:
     element, client = udp.recvfrom(99)
     with open('set', 'ab') as file:
-        file.write(element + b' ')
+        file.write(element and element + b' ')
     udp.sendto(open('set', 'rb').read(), client)
 ";
 

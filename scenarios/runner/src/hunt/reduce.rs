@@ -12,6 +12,7 @@ use super::concrete::{self, Traffic};
 use super::crash_stop::has_restart;
 use super::liars::union;
 use super::line::{Part, kind_of, left_down};
+use super::servers::with_earlier_crash;
 use super::variants::{FEW_NODES, Invented, resize};
 use super::way::Way;
 use super::{Case, Failure, Line, Target};
@@ -130,6 +131,7 @@ impl<'a> Reducer<'a> {
         self.write_out_faults();
         self.remove_lines();
         self.revert_settings();
+        self.attempt_any(with_earlier_crash(&self.case).into_iter());
         self.keep_named_commands();
         self.shorten(SECOND);
         if self.has_clients() {

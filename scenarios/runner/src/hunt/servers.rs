@@ -4,6 +4,7 @@
 //! enough for a failover. They come while the servers work and the scripts run, or at a place that the [`Guide`] has chosen.
 
 pub(crate) mod crashes;
+mod earlier;
 mod guide;
 pub(crate) mod timeline;
 
@@ -14,6 +15,7 @@ use seedbed_contract::{Dice, Duration, FaultKind, NodeId};
 use seedbed_sim::fault::{Action, Selector, Timed};
 
 use self::crashes::Budget;
+pub(super) use self::earlier::with_earlier_crash;
 pub(super) use self::guide::{Guide, Tactic};
 use self::timeline::{AT_ONCE, Visit};
 use super::liars::union;
@@ -35,8 +37,6 @@ const CLOSE_GAP_MS_MAX: u64 = 2000;
 const FOLLOWS_AIMED_CRASH: Odds = Odds { part: 1, of: 2 };
 /// A crash strikes all servers, so that none keeps what the others lose.
 const CRASHES_ALL: Odds = Odds { part: 1, of: 4 };
-/// After an acknowledged write it mostly does. Otherwise it strikes a majority.
-const CRASHES_ALL_AFTER_WRITE: Odds = Odds { part: 3, of: 4 };
 /// A crashed server is back before a failover, and before the clients move on to other keys.
 const CRASH_IS_SHORT: Odds = Odds { part: 1, of: 2 };
 /// An aimed crash has done its harm at once.
@@ -122,9 +122,15 @@ impl Aim<'_> {
     }
 
     /// Cuts the power of all servers or of a majority, just after their steps at this time.
-    fn crash_most(self, dice: &mut Dice<'_>, case: &mut Case, at: Duration) -> Option<()> {
+    fn crash_most(
+        self,
+        dice: &mut Dice<'_>,
+        case: &mut Case,
+        at: Duration,
+        spares_minority: bool,
+    ) -> Option<()> {
         let mut victims = shuffled_servers(dice, case);
-        if !CRASHES_ALL_AFTER_WRITE.draw(dice) {
+        if spares_minority {
             victims.truncate(victims.len() / 2 + 1);
         }
         self.crash(dice, case, victims, at, Harm::PowerFailure)

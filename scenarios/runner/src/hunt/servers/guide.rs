@@ -62,6 +62,8 @@ const TURNS: [Tactic; 20] = [
 /// Among the places that were tried equally often, the rarest one comes first. The other runs keep many rare ones from crowding out
 /// the common ones.
 const PREFERS_RARE: Odds = Odds { part: 3, of: 4 };
+/// The first crashes after writes strike all servers, which shows a missing sync most surely. Each one in so many strikes a majority.
+const SPARES_MINORITY_ONE_IN: u64 = 4;
 /// A hunt remembers so many kinds of places.
 const PLACES_MAX: usize = 4096;
 /// A crash in the first start comes so many ticks after the start of the program, and all orders of magnitude are equally likely.
@@ -108,6 +110,8 @@ pub(in crate::hunt) struct Guide {
     ready_at: Option<Duration>,
     first: Option<FirstRun>,
     places: BTreeMap<Place, Known>,
+    /// The runs with [`Tactic::AfterWrite`] so far.
+    crashes_after_writes: u64,
 }
 
 impl Guide {
@@ -205,7 +209,9 @@ impl Guide {
             Some(known) => (known.case.up_to(known.visit.at, false), known.visit.at),
             None => (fresh.clone(), self.aim(roles).random_time(dice, fresh)),
         };
-        self.aim(roles).crash_most(dice, &mut case, at)?;
+        self.crashes_after_writes += 1;
+        let spares_minority = self.crashes_after_writes.is_multiple_of(SPARES_MINORITY_ONE_IN);
+        self.aim(roles).crash_most(dice, &mut case, at, spares_minority)?;
         Some(case)
     }
 

@@ -79,6 +79,7 @@ pub(in crate::hunt) struct Timeline {
     programs: Vec<Program>,
     /// Whether a server has written to its disk since the last answer to a client.
     has_written: bool,
+    has_answered: bool,
     pub(super) places: BTreeMap<Place, Visits>,
     /// The first start of each server.
     pub(super) first_starts: Vec<Visit>,
@@ -97,6 +98,7 @@ impl Timeline {
             healing: case.duration,
             programs,
             has_written: false,
+            has_answered: false,
             places: BTreeMap::new(),
             first_starts: Vec::new(),
             scripts: Vec::new(),
@@ -125,7 +127,9 @@ impl Timeline {
         for program in self.programs.iter_mut().filter(|program| program.starts == 1) {
             program.starting_until = Duration::ZERO;
         }
-        if std::mem::take(&mut self.has_written) {
+        // The writes before the first answer may be those of the start, and hold no data of a client.
+        let is_first = !std::mem::replace(&mut self.has_answered, true);
+        if std::mem::take(&mut self.has_written) && !is_first {
             self.visit(Place { stage: Stage::Acknowledged, calls: 0 }, Visit { at: now, node });
         }
     }
@@ -177,7 +181,7 @@ impl Timeline {
         let visits = self.places.entry(place).or_insert(Visits { count: 0, sample: visit });
         visits.count += 1;
         // Reservoir sampling: each visit so far is equally likely to be the kept one.
-        if fingerprint(&(self.seed, place, visits.count)).is_multiple_of(visits.count) {
+        if fingerprint(&(self.seed, place, visit.at.as_nanos())).is_multiple_of(visits.count) {
             visits.sample = visit;
         }
     }

@@ -8,6 +8,7 @@ FROM debian:stable-slim
 # A cache with an https:// origin, and the commands with an https:// API, need root certificates.
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 COPY --from=build /src/target/release/seedbed /usr/local/bin/seedbed
+COPY LICENSE-* THIRD-PARTY-NOTICES.txt /usr/local/share/doc/seedbed/
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["seedbed"]
 CMD ["--help"]

@@ -44,6 +44,21 @@ features_of() {
         grep -vE '^(mimalloc|libmimalloc-sys|seedbed|seedbed-python) '
 }
 
+step package "all crates and the source distribution can be packed, and CITATION.cff has their version"
+step_package() {
+    need_python_tools
+    local version
+    cargo metadata --no-deps --format-version 1 | python3 -c '
+import json, sys
+print(*("--package=" + crate["name"] for crate in json.load(sys.stdin)["packages"] if crate["publish"] != []))' >"$scratch/crates"
+    # A lock file for each crate would take most of the time.
+    xargs cargo package --quiet --no-verify --exclude-lockfile --allow-dirty --target-dir "$scratch/package-target" <"$scratch/crates"
+    "$python_bin/maturin" sdist --manifest-path python/Cargo.toml --out "$scratch/sdist"
+    .ci/notices --check "$scratch"/sdist/*.tar.gz
+    version=$(sed -n '0,/^version = /s/^version = "\(.*\)"$/\1/p' Cargo.toml)
+    grep -qxF "version: $version" CITATION.cff || fail "CITATION.cff does not have the version $version"
+}
+
 step ahead "begin the checks and builds of the last steps, on what the others leave of the cores"
 step_ahead() {
     if is_chosen lint; then
@@ -65,7 +80,7 @@ step_ahead() {
     fi
 }
 
-step scripts "lints and types of shell, Python and JavaScript, and the release workflow"
+step scripts "lints and types of shell, Python and JavaScript, and the workflows"
 step_scripts() {
     need_python_tools
     need_conda actionlint actionlint=1.7.12
@@ -88,7 +103,7 @@ lint_python_scripts() {
     local found=$scratch/scripts
     local config=benches/peers/pyproject.toml
     local mypy=("$python_bin/mypy" --config-file "$config" --cache-dir "$scratch/mypy")
-    local others=(benches/backups/memory.py benches/scheduler/native.py benches/builds/compare benches/flood benches/programs benches/servers docs/pictures/renew examples/maelstrom/*.py tests/mutants.py)
+    local others=(.ci/notices .ci/try-binary benches/backups/memory.py benches/scheduler/native.py benches/builds/compare benches/flood benches/programs benches/servers docs/pictures/renew examples/maelstrom/*.py tests/mutants.py)
     find benches/peers -type f -exec awk 'FNR == 1 && (/^#!.*python/ || FILENAME ~ /\.py$/) { print FILENAME }' {} + >"$found"
     [ -s "$found" ] || fail "there is no script in benches/peers"
     xargs "$python_bin/ruff" check --no-cache <"$found"
@@ -184,6 +199,7 @@ step_data() {
 step python "the wheel, with its tests, its notebook and its tutorials"
 step_python() {
     need_wheel
+    .ci/notices --check "$scratch"/wheel/*.whl
     "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses 2 python/tests
     python3 tests/tutorial/follow.py "$python_bin/seedbed" python.md
     python3 tests/tutorial/follow.py "$python_bin/seedbed" policy.md
@@ -355,8 +371,11 @@ step_tutorial() {
     fi
 }
 
-step lint "format and clippy"
+step lint "format, clippy, and the licences and notices of dependencies"
 step_lint() {
+    need_conda deny cargo-deny=0.19.0
+    "$tools/deny/bin/cargo-deny" --locked check licenses bans sources
+    .ci/notices --check
     cargo fmt --all --check
     cargo fmt --check --manifest-path examples/raft-rs/Cargo.toml
     cargo fmt --check --manifest-path examples/openraft/Cargo.toml

@@ -47,6 +47,12 @@ jobs:
           cd "$RUNNER_TEMP"
           seedbed new --python gossip
           seedbed run gossip/gossip.toml
+      - name: Run an unmodified server with the wheel
+        if: matrix.target == 'x86_64-unknown-linux-gnu'
+        run: |
+          cd "$RUNNER_TEMP"
+          seedbed new --servers store
+          seedbed run store/store.toml
       - uses: actions/setup-python@v6
         with:
           python-version: "3.x"
@@ -58,17 +64,18 @@ jobs:
           python -m pytest gossip
       - name: Build the binary
         run: cargo build --locked --profile dist -p seedbed ${{ matrix.features }}
-      - name: Run the quick start with the binary, and pack it
+      - name: Try the binary (golden digests, report, real engine, up and down), and pack it
         env:
           PROGRAM: target/dist/seedbed${{ matrix.suffix }}
           NAME: seedbed-${{ matrix.target }}
         run: |
-          "$PROGRAM" run quickstart --quick
+          python .ci/try-binary "$PROGRAM"
           mkdir "$NAME" packed
-          cp "$PROGRAM" README.md LICENSE-* "$NAME"
+          cp "$PROGRAM" README.md LICENSE-* THIRD-PARTY-NOTICES.txt "$NAME"
           tar czf "packed/$NAME.tar.gz" "$NAME"
           cp dist/*.whl packed
-      - uses: actions/upload-artifact@v5
+          python .ci/notices --check packed/*
+      - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.target }}
           path: packed
@@ -82,7 +89,8 @@ jobs:
         with:
           command: sdist
           args: --manifest-path python/Cargo.toml --out dist
-      - uses: actions/upload-artifact@v5
+      - run: .ci/notices --check dist/*
+      - uses: actions/upload-artifact@v6
         with:
           name: sdist
           path: dist

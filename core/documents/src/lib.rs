@@ -3,6 +3,49 @@
 //! [`stamp`] orders writes. [`document`] and [`collection`] define how states merge. [`store`] keeps
 //! collections with their indexes. [`reconcile`] finds the differences between two replicas. [`replica`]
 //! combines them into the protocol.
+//!
+//! # Example
+//!
+//! Two replicas change different fields of a document while they are offline. After a sync, both have both changes.
+//!
+//! ```
+//! use seedbed_contract::{Json, NodeId, Time};
+//! use seedbed_core_documents::{Change, DocumentId, Limits, Refusal, Schema, Store};
+//!
+//! const NOW: Time = Time::ZERO;
+//!
+//! /// Sends all states. The protocol finds the differences first, and sends only those.
+//! fn sync(from: &Store, to: &mut Store) -> Result<(), Refusal> {
+//!     for (name, state) in from.collection_states() {
+//!         to.apply(&Change::Collection { name: name.clone(), state: state.clone() }, NOW)?;
+//!     }
+//!     for change in from.changed_since(0) {
+//!         to.apply(&change, NOW)?;
+//!     }
+//!     Ok(())
+//! }
+//!
+//! let mut desk = Store::new(NodeId(0), Limits::default());
+//! let mut laptop = Store::new(NodeId(1), Limits::default());
+//! let anna = DocumentId::numbered(1);
+//! desk.create_collection(&"people".parse()?, Schema::default(), NOW)?;
+//! desk.put("people", anna, &Json::parse(r#"{"age": 37, "city": "Oslo"}"#)?, None, NOW)?;
+//! sync(&desk, &mut laptop)?;
+//!
+//! desk.update("people", anna, &Json::parse(r#"{"age": 38}"#)?, None, NOW)?;
+//! laptop.update("people", anna, &Json::parse(r#"{"city": "Rome"}"#)?, None, NOW)?;
+//! sync(&desk, &mut laptop)?;
+//! sync(&laptop, &mut desk)?;
+//!
+//! for replica in [&desk, &laptop] {
+//!     let document = replica.get("people", anna)?.body().value();
+//!     assert_eq!(document["age"], 38);
+//!     assert_eq!(document["city"], "Rome");
+//! }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! The manual has experiments with whole clusters, in `docs/cores/sync.md`.
 
 pub mod collection;
 pub mod document;

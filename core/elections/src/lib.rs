@@ -10,6 +10,31 @@
 //!
 //! All three share the commands and [`Notice`]s, the limits on timeouts ([`check_timing`]), the membership
 //! ([`Voters`]), and one [`ElectionProbe`], which measures and checks them through [`Elector`].
+//!
+//! # Example
+//!
+//! A node does no I/O, so a test can play its network. Here, one of three Raft nodes campaigns, and wins with a second vote.
+//!
+//! ```
+//! use seedbed_contract::testing::{Bench, notices, sends};
+//! use seedbed_contract::{CommandId, Input};
+//! use seedbed_core_elections::raft::{Config, Message, Parameters, Raft};
+//! use seedbed_core_elections::{Command, Notice};
+//!
+//! let parameters = Parameters { pre_vote: false, ..Parameters::default() };
+//! let mut node = Bench::<Raft>::new(Config::new(&parameters, 3)?, 0);
+//! node.start(Vec::new());
+//!
+//! let effects = node.step(Input::Command { id: CommandId(0), command: Command::Campaign });
+//! let requests = sends::<Raft>(&effects);
+//! assert!(matches!(requests[..], [(1, Message::RequestVote { .. }), (2, Message::RequestVote { .. })]));
+//!
+//! let effects = node.hear(1, Message::Vote { term: 1, granted: true });
+//! assert!(notices::<Raft>(&effects).contains(&Notice::Leading { term: 1 }));
+//! # Ok::<(), String>(())
+//! ```
+//!
+//! The manual has experiments with whole clusters, in `docs/cores/elections.md`.
 
 pub mod bully;
 mod census;

@@ -17,6 +17,36 @@
 //!   While a chunk waits for further copies, the gateway has its receipts renewed.
 //!
 //! All else is a hint, which may get lost or come from a deposed leader. No safety property depends on a clock.
+//!
+//! # Example
+//!
+//! Rendezvous hashing puts the copies of a chunk on the nodes with the least [distance](policy::Chunk::distance). So the loss of a
+//! node moves only its own copy. A [`PlacementPolicy`](policy::PlacementPolicy) can replace this rule.
+//!
+//! ```
+//! use seedbed_contract::NodeId;
+//! use seedbed_core_files::CHUNK;
+//! use seedbed_core_files::policy::Chunk;
+//!
+//! fn place(chunk: &Chunk, nodes: &[NodeId]) -> Vec<NodeId> {
+//!     let mut ranked = nodes.to_vec();
+//!     ranked.sort_by_key(|node| chunk.distance(*node));
+//!     ranked.truncate(chunk.copies);
+//!     ranked
+//! }
+//!
+//! let (hash, copies) = (0x5eed, 3);
+//! let chunk = Chunk::new(hash, CHUNK as u64, copies);
+//! let mut nodes: Vec<NodeId> = (0..6).map(NodeId).collect();
+//! let before = place(&chunk, &nodes);
+//!
+//! nodes.retain(|node| *node != before[0]);
+//! let after = place(&chunk, &nodes);
+//! assert_eq!(after[..2], before[1..], "two copies stay where they are");
+//! assert!(!before.contains(&after[2]), "repair makes the third on another node");
+//! ```
+//!
+//! The manual has experiments with whole clusters, in `docs/cores/storage.md`.
 
 mod admission;
 mod assembly;

@@ -35,7 +35,7 @@ pub use crate::registry::{Registry, programs, servers};
 pub mod driver {
     //! How the real engine attaches to a registered protocol. The package `seedbed-real` implements [`Driver`].
     //!
-    //! The hidden items are the parts of a run that both engines share. They may change in any version.
+    //! The hidden items are the parts of a run that both engines share. They are released, and so stay as they are.
 
     pub use crate::execution::driver::{Driver, Prepare};
     #[doc(hidden)]

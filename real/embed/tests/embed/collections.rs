@@ -113,7 +113,7 @@ async fn pages(node: &Node) -> Result<Collection<Value>, Error> {
     node.collection_with("pages", &Schema::new().counter("/n").set("/tags").multi_value("/title")).await
 }
 
-/// The cases of "Two replicas that create the same name" in `docs/cloud/documents.md`.
+/// The cases of "Two replicas that create the same name" in `docs/cores/merging.md`.
 #[test]
 fn patches_of_one_creation_merge_but_two_creations_do_not() {
     run("merge", |folder| async move {

@@ -95,10 +95,7 @@ impl Cells {
             (Verb::Delete, Some(version)) => (Kind::WriteIf, Id::ABSENT, version),
             (_, Some(_)) => return Err("only a write or a delete can have an `if`".into()),
             (Verb::Swap, None) => {
-                let (expected, value) = step
-                    .value
-                    .and_then(|value| value.pair())
-                    .ok_or("the value of a cas is [expected new]")?;
+                let (expected, value) = step.swap().ok_or("the value of a cas is [expected new]")?;
                 (Kind::Swap, id(texts, Some(value))?, id(texts, Some(expected))?.0)
             }
             (Verb::Append, None) => {
@@ -122,7 +119,7 @@ impl Cells {
         let stage = event.stage()?;
         let step = match event.verb()? {
             Some(Verb::Transaction) if stage == Stage::Done => single(event, keys)?,
-            Some(Verb::Transaction) => Step { verb: call.verb, key: None, value: None },
+            Some(Verb::Transaction) => Step { verb: call.verb, key: None, value: None, expected: None },
             verb => keys.step(event, verb.unwrap_or(call.verb))?,
         };
         if step.verb != call.verb {
@@ -199,7 +196,8 @@ impl Cells {
     fn result(&mut self, call: &Call, step: &Step<'_>, aside: &mut Aside) -> Result<Id, String> {
         let History { rows, texts, .. } = &mut self.history;
         let row = &mut rows[call.row as usize];
-        let told = step.value.and_then(Item::some);
+        // A flat cas to `nil` still tells what it has expected.
+        let told = step.value.and_then(Item::some).or(step.expected);
         match (call.verb, told) {
             (Verb::Read, _) => {
                 step.value
@@ -220,13 +218,13 @@ impl Cells {
                 self.has_late_values = true;
             }
             (_, Some(told)) => {
-                let is_same = match told.pair().filter(|_| call.verb == Verb::Swap) {
+                let is_same = match step.swap().filter(|_| call.verb == Verb::Swap) {
                     Some((expected, value)) => {
                         id(texts, Some(expected))?.0 == row.expected && id(texts, Some(value))? == row.value
                     }
                     None => call.verb != Verb::Swap && id(texts, Some(told))? == row.value,
                 };
-                if !is_same && !is_acknowledgement(told) {
+                if !is_same && (step.expected.is_some() || !is_acknowledgement(told)) {
                     return Err(format!(
                         "this answer has a different value from its call: {}. Nobody can tell which was written",
                         told.written()

@@ -269,6 +269,13 @@ impl<'a> Item<'a> {
         }
     }
 
+    /// The values of a list of three.
+    pub(super) fn triple(&self) -> Option<[Self; 3]> {
+        let mut inner = self.inner();
+        let values = [inner.next()?, inner.next()?, inner.next()?];
+        (self.kind() == Kind::List && inner.next().is_none()).then_some(values)
+    }
+
     /// Its tag, such as `#inst`.
     pub(super) fn tag(&self) -> Option<&'a [u8]> {
         let start = Some(self.nodes[0].tag).filter(|tag| *tag != NO_TAG)? as usize;

@@ -68,14 +68,21 @@ pub(super) struct Step<'a> {
     pub(super) key: Option<Item<'a>>,
     /// It can hold `nil`.
     pub(super) value: Option<Item<'a>>,
+    /// What a cas of the form `[key expected new]` expects. Its `value` is then the new one alone.
+    pub(super) expected: Option<Item<'a>>,
 }
 
 impl<'a> Step<'a> {
+    /// The expected and the new value of a cas.
+    pub(super) fn swap(&self) -> Option<(Item<'a>, Item<'a>)> {
+        self.expected.zip(self.value).or_else(|| self.value?.pair())
+    }
+
     /// A step of a transaction, such as `[:append 1 2]`.
     pub(super) fn of(item: Item<'a>) -> Option<Self> {
         let mut parts = item.inner();
         let verb = Verb::named(parts.next()?.name())?;
-        let step = Self { verb, key: Some(parts.next()?), value: parts.next() };
+        let step = Self { verb, key: Some(parts.next()?), value: parts.next(), expected: None };
         (item.kind() == Kind::List && verb != Verb::Transaction && parts.next().is_none()).then_some(step)
     }
 }

@@ -29,12 +29,21 @@ impl Keys {
     /// The key and the value of an event that is not a transaction. There is no key if the event names none.
     pub(super) fn step<'a>(self, event: &Event<'a>, verb: Verb) -> Result<Step<'a>, String> {
         let key = event.key.and_then(Item::some);
+        if self == Self::Pairs
+            && verb == Verb::Swap
+            && key.is_none()
+            && let Some([key, expected, new]) = event.value.and_then(|value| value.triple())
+        {
+            return Ok(Step { verb, key: Some(key), value: Some(new), expected: Some(expected) });
+        }
         match (self, key, event.value.and_then(|value| value.pair())) {
             (Self::One, Some(_), _) => {
                 Err("this event has a `key`, and operations before it have none".into())
             }
-            (Self::Pairs, None, Some((key, value))) => Ok(Step { verb, key: Some(key), value: Some(value) }),
-            _ => Ok(Step { verb, key, value: event.value }),
+            (Self::Pairs, None, Some((key, value))) => {
+                Ok(Step { verb, key: Some(key), value: Some(value), expected: None })
+            }
+            _ => Ok(Step { verb, key, value: event.value, expected: None }),
         }
     }
 
@@ -121,12 +130,16 @@ impl Survey {
                 }
             }
             Some(verb) => {
-                self.note(Step { verb, key: event.key, value: event.value }, stage, false);
+                self.note(Step { verb, key: event.key, value: event.value, expected: None }, stage, false);
                 self.locate_key(event, verb, stage, line);
             }
             // An answer need not repeat that it is one to a read.
             None if stage == Stage::Done => {
-                self.note(Step { verb: Verb::Read, key: event.key, value: event.value }, stage, false);
+                self.note(
+                    Step { verb: Verb::Read, key: event.key, value: event.value, expected: None },
+                    stage,
+                    false,
+                );
             }
             None => {}
         }
@@ -177,6 +190,11 @@ impl Survey {
                     }
                     _ => None,
                 }
+            }
+            (None, None)
+                if verb == Verb::Swap && is_asked && value.is_some_and(|value| value.triple().is_some()) =>
+            {
+                Some(Keys::Pairs)
             }
             (None, None) => {
                 self.has_bare_read |= is_read_call;

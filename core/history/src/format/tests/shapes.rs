@@ -309,3 +309,13 @@ fn logs_are_read_whatever_stands_before_their_events() {
         expect(&format!("{today}{rest}"), problem);
     }
 }
+
+#[test]
+fn a_cas_may_have_its_key_before_both_values() {
+    expect(&calls("write [:a 1]; write [:b 5]; cas [:a 1 2]; read [:a nil] > [:a 2]"), "good");
+    expect(&calls("cas [:a nil 1]; cas [:a [1 2]]; read [:a nil] > [:a 2]"), "good");
+    expect(&calls("write [:a 1]; cas [:a 1 2]; read [:a nil] > [:a 1]"), "bad");
+    expect(&calls("write [:a 1]; write [:b 5]; cas [:b 1 2]"), "bad");
+    expect(&calls("write [:a 1]; cas [:a 1 2] > [:a 1 nil]"), "line 4: this answer has a different value");
+    expect(&calls("write 1; cas [:a 1 2]"), "line 3: the value of a cas is [expected new]");
+}

@@ -7,13 +7,15 @@
 mod columns;
 mod fields;
 mod logs;
+mod margins;
 mod requests;
 mod sites;
 #[cfg(test)]
 mod tests;
 
+use seedbed_contract::__private::Notes;
 use seedbed_contract::distribution::{Reading, RowsUsed};
-use seedbed_contract::table::{ColumnName, excerpt};
+use seedbed_contract::table::{Cell, ColumnName, Decimal, cell, excerpt};
 
 use crate::sizes::SIZE_MAX;
 use columns::{Separator, has_columns, is_time_key_and_size};
@@ -111,18 +113,23 @@ impl Trace {
 }
 
 pub(super) fn read(text: &str, keys: &TraceKeys) -> Result<Trace, String> {
-    let lines = lines(text)?;
+    let mut notes = Notes::default();
+    let lines = margins::lines(text, &mut notes)?;
     if lines.is_empty() {
         return Err("the trace has no requests".into());
     }
-    let trace = if let Some(trace) = fields::read(text, &lines, keys) {
+    let mut trace = if let Some(trace) = fields::read(text, &lines, keys) {
         trace?
     } else if let Some(log) = log_of(&lines, keys) {
+        let lines = if log == Log::Twitter { margins::trim(&lines, keys, &mut notes) } else { &lines };
         let has_header = keys.header.unwrap_or_else(|| !log.has(lines[0]) && has_key_title(lines[0]));
         log.read(&lines[usize::from(has_header)..], keys)?
-    } else {
+    } else if keys.format == Some(TraceFormat::Lines) {
         without_operations(text, &lines, keys)?
+    } else {
+        without_operations(text, margins::trim(&lines, keys, &mut notes), keys)?
     };
+    notes.add_to(&mut trace.reading);
     if keys.size_column.is_some() && trace.sizes.len() != trace.keys.len() {
         return Err(
             "`size_column` is for tables: also give the position of the keys, as in `column = 2`".into()
@@ -173,32 +180,40 @@ fn without_operations(text: &str, lines: &[Line<'_>], keys: &TraceKeys) -> Resul
     }
 }
 
-fn lines(text: &str) -> Result<Vec<Line<'_>>, String> {
-    // Markdown draws a ruler below the titles of a table.
-    let is_ruler = |text: &str| text.contains("---") && text.chars().all(|sign| "-|:+ ".contains(sign));
-    let mut lines = Vec::new();
-    for (number, text) in (1..).zip(text.lines()) {
-        if text.trim().is_empty() || text.starts_with('#') || is_ruler(text) {
-            continue;
-        }
-        if lines.len() as u64 > REQUESTS_MAX {
-            return Err(too_many());
-        }
-        lines.push(Line { number, text });
-    }
-    // The traces of LIRS have a `*` between the numbers of blocks, which is not a request.
-    if are_mostly_integers(&lines) {
-        lines.retain(|line| line.text.trim() != "*");
-    }
-    Ok(lines)
-}
-
 fn too_many() -> String {
     format!("the trace has more than {REQUESTS_MAX} requests")
 }
 
+/// Also `7.0`, as pandas writes a column that has had a missing value. But `7.000` may be seven thousand.
 fn integer(text: &str) -> Option<u64> {
-    text.trim().parse().ok()
+    let text = text.trim();
+    let is_zero =
+        |fraction: &str| !matches!(fraction.len(), 0 | 3) && fraction.bytes().all(|digit| digit == b'0');
+    text.parse()
+        .ok()
+        .or_else(|| text.split_once('.').filter(|(_, fraction)| is_zero(fraction))?.0.parse().ok())
+}
+
+/// A whole number in any form of tables, such as `1200,0`, `1.2E+03` or `1,200`.
+fn bytes(text: &str) -> Option<u64> {
+    let whole = |decimal| match cell(text, Some(decimal)) {
+        Cell::Number(value, None) if value >= 0.0 && value.fract() == 0.0 => Some(value as u64),
+        _ => None,
+    };
+    integer(text).or_else(|| match (whole(Decimal::Point), whole(Decimal::Comma)) {
+        (Some(one), Some(other)) => (one == other).then_some(one),
+        // `1.234` may be a size in another unit.
+        (None, Some(_)) if !text.contains(',') => None,
+        (one, other) => one.or(other),
+    })
+}
+
+fn is_known_title(cell: &str) -> bool {
+    KEY_TITLES
+        .iter()
+        .chain(&OTHER_KEY_TITLES)
+        .chain(&OTHER_TITLES)
+        .any(|title| title.eq_ignore_ascii_case(cell))
 }
 
 fn is_number(text: &str) -> bool {
@@ -206,7 +221,7 @@ fn is_number(text: &str) -> bool {
 }
 
 fn are_mostly_integers(lines: &[Line<'_>]) -> bool {
-    let requests = lines.iter().filter(|line| line.text.trim() != "*").take(SAMPLE);
+    let requests = lines.iter().take(SAMPLE);
     requests.clone().filter(|line| integer(line.text).is_some()).count() * 2 > requests.count()
 }
 
@@ -216,11 +231,19 @@ fn key(text: &str) -> u64 {
 
 /// Each line is one key.
 fn whole_lines(lines: &[Line<'_>], keys: &TraceKeys) -> Trace {
-    let sample: Vec<Vec<&str>> = lines.iter().take(SAMPLE).map(|line| vec![line.text.trim()]).collect();
+    let sample: Vec<Vec<&str>> =
+        lines.iter().take(SAMPLE).map(|line| vec![line.text.trim().trim_matches('"')]).collect();
     // A word that comes again is a key, even if it could be a title.
     let comes_again = || lines[1..].iter().any(|line| line.text == lines[0].text);
     let has_header = keys.header.unwrap_or_else(|| has_titles(&sample) && !comes_again());
-    Trace::new("list of keys", lines[usize::from(has_header)..].iter().map(|line| key(line.text)).collect())
+    let mut trace = Trace::new(
+        "list of keys",
+        lines[usize::from(has_header)..].iter().map(|line| key(line.text)).collect(),
+    );
+    if has_header {
+        trace.reading.remarks.push(format!("below the header {:?}", excerpt(lines[0].text.trim())));
+    }
+    trace
 }
 
 /// Refuses a log of an unknown form: with the time in its key, hardly any request would be a hit.
@@ -263,14 +286,9 @@ fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<
     let commented =
         comment.map(|comment| separator.cells(comment)).filter(|cells| cells.len() == first.len());
     // A sentence may have as many words as there are columns.
-    let is_known = |cell: &&&str| {
-        KEY_TITLES
-            .iter()
-            .chain(&OTHER_KEY_TITLES)
-            .chain(&OTHER_TITLES)
-            .any(|title| title.eq_ignore_ascii_case(cell))
+    let are_titles = |cells: &Vec<&str>| {
+        keys.column.is_some() || cells.iter().filter(|cell| is_known_title(cell)).count() >= 2
     };
-    let are_titles = |cells: &Vec<&str>| keys.column.is_some() || cells.iter().filter(is_known).count() >= 2;
     let commented = commented.filter(are_titles).unwrap_or_default();
     let is_in_first_line =
         |title: &str| titled(&commented, title).is_none() || titled(first, title).is_some();
@@ -298,7 +316,12 @@ fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<
     let mut sizes = Vec::new();
     let fields = Fields::around(column, titles, keys);
     let mut requests = Requests::default();
-    for line in &lines[usize::from(has_header)..] {
+    let has_units = has_header
+        && matches!(&sample[..], [_, second, third, ..] if margins::are_units(second) && third.iter().any(|cell| is_number(cell)));
+    if has_units {
+        requests.skip();
+    }
+    for line in &lines[usize::from(has_header) + usize::from(has_units)..] {
         let cells = separator.cells(line.text);
         if cells.get(column).is_none_or(|cell| cell.is_empty()) {
             return Err(format!(
@@ -322,7 +345,7 @@ fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<
 }
 
 fn size(line: Line<'_>, cells: &[&str], column: usize) -> Result<u64, String> {
-    cells.get(column).and_then(|cell| integer(cell)).filter(|size| *size <= SIZE_MAX.0).ok_or_else(|| {
+    cells.get(column).and_then(|cell| bytes(cell)).filter(|size| *size <= SIZE_MAX.0).ok_or_else(|| {
         format!(
             "line {} has no number of bytes up to {SIZE_MAX} in column {}: it has {}",
             line.number,
@@ -337,12 +360,7 @@ fn has_titles(rows: &[Vec<&str>]) -> bool {
     let Some((first, rest)) = rows.split_first() else { return false };
     let is_title = |(column, title): (usize, &&str)| {
         let mut below = rest.iter().filter_map(|row| row.get(column));
-        let is_known = KEY_TITLES
-            .iter()
-            .chain(&OTHER_KEY_TITLES)
-            .chain(&OTHER_TITLES)
-            .any(|known| known.eq_ignore_ascii_case(title));
-        match is_known {
+        match is_known_title(title) {
             true => below.all(|cell| cell != title),
             false => {
                 title.starts_with(char::is_alphabetic)

@@ -106,6 +106,8 @@ pub use seedbed_settings::{
 /// For the other crates of this workspace only.
 #[doc(hidden)]
 pub mod __private {
+    pub use seedbed_settings::__private::*;
+
     pub use crate::leadership::terms::Terms;
     pub use crate::leadership::{Leader, Leadership, has_degraded_link, is_linked};
     pub use crate::policy::end::end_hooks;

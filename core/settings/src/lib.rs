@@ -20,3 +20,12 @@ pub mod table;
 mod time;
 
 pub use time::{Duration, Time};
+
+/// Plumbing for the other crates of Seedbed. It may change in any version.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::table::notes::Notes;
+    pub use crate::table::numeric_dates::{MomentColumns, spell_dates};
+    pub use crate::table::separator::only_blanks_give_values;
+    pub use crate::table::summary::{drop_summaries, is_summary, is_total};
+}

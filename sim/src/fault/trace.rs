@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_contract::__private::{MomentColumns, Notes, drop_summaries, spell_dates};
 use seedbed_contract::{Duration, NodeId, Time};
 use seedbed_sort::ColdSort;
 use thiserror::Error;
@@ -110,7 +111,7 @@ impl Trace {
     /// # Errors
     /// If the text is not such a trace. The error names the line.
     pub fn parse(text: &str, system: Option<u64>) -> Result<Self, TraceError> {
-        let table = Table::read(text, &Keys::default(), true)?;
+        let mut table = Table::read(text, &Keys::default(), true)?;
         if table.rows() == 0 {
             return Err(TraceError::Empty);
         }
@@ -123,6 +124,7 @@ impl Trace {
             let problem = format!("more than {OUTAGES_MAX} outages");
             return Err(table.wrong(body.first + OUTAGES_MAX, 0, problem).into());
         }
+        let notes = [drop_summaries(&mut table, &body), columns.spell_dates(&mut table, &body)];
         let dates = columns.dates(&table, &body)?;
         let hosts = columns.hosts(&table, &body);
         let mut records = Vec::new();
@@ -135,7 +137,9 @@ impl Trace {
             return Err(TraceError::NoSystem { system, known: known.join(", ") });
         }
         records.retain(|record| system.is_none_or(|system| record.system == system));
-        let trace = Self::of(&records, matches!(columns, Columns::Lanl(_))).ok_or(TraceError::Empty)?;
+        let trace =
+            Self::of(&records, matches!(columns, Columns::Lanl(_)), columns.has_dates(&table, &body, dates))
+                .ok_or(TraceError::Empty)?;
         let (form, chosen) = match &columns {
             Columns::Plain(chosen) => ("table", &chosen[..]),
             Columns::Lanl(chosen) => ("failure data of Los Alamos", &chosen[..]),
@@ -149,6 +153,7 @@ impl Trace {
         if rows != trace.spans.len() {
             reading.remarks.push(format!("from {rows} rows"));
         }
+        notes.into_iter().for_each(|notes| notes.add_to(&mut reading));
         Ok(Self { hosts: hosts.into_names(), reading, ..trace })
     }
 
@@ -159,9 +164,9 @@ impl Trace {
     }
 
     /// Joins outages that overlap, and gives the nodes new numbers if the trace has several systems.
-    fn of(records: &[TraceRecord], has_systems: bool) -> Option<Self> {
+    fn of(records: &[TraceRecord], has_systems: bool, has_dates: bool) -> Option<Self> {
         let first = records.iter().map(|record| record.from).min()?;
-        let is_calendar = has_systems || first > SECONDS_MAX as i64 * SECOND;
+        let is_calendar = has_dates || first > SECONDS_MAX as i64 * SECOND;
         let nodes: BTreeSet<_> = records.iter().map(|record| (record.system, record.node)).collect();
         let places: BTreeMap<_, u64> = nodes.into_iter().zip(0..).collect();
         let span = |record: &TraceRecord| {
@@ -242,12 +247,14 @@ const SECOND: i64 = 1_000_000_000;
 impl Columns {
     fn find(table: &Table<'_>, body: &Body) -> Result<Self, TraceError> {
         let lanl = ["System", "nodenumz", "Prob Started", "Prob Fixed"].map(|title| body.position(&[title]));
-        // `down`, `down_s` or `Down (h)`, but not `Down Time`.
+        // `down`, `down_s`, `down_date` or `Down (h)`, but not `Down Time`.
         let [node, down, up] = ["node", "down", "up"].map(|wanted| {
             (0..table.width()).find(|column| match words(body.title(*column)).as_slice() {
                 [word] => word.eq_ignore_ascii_case(wanted),
-                [word, _] => {
-                    word.eq_ignore_ascii_case(wanted) && Unit::of_moment(body.title(*column)).is_some()
+                [word, last] => {
+                    word.eq_ignore_ascii_case(wanted)
+                        && (Unit::of_moment(body.title(*column)).is_some()
+                            || last.eq_ignore_ascii_case("date"))
                 }
                 _ => false,
             })
@@ -279,6 +286,20 @@ impl Columns {
             true => Hosts::new(cells),
             false => Hosts::default(),
         }
+    }
+
+    /// Rewrites dates that are numbers as ordinary ones.
+    fn spell_dates(&self, table: &mut Table<'_>, body: &Body) -> Notes {
+        let (Self::Plain([node, down, up]) | Self::Lanl([_, node, down, up])) = *self;
+        let unit = body.moment_unit(down).or(body.moment_unit(up));
+        let advice = "use the titles `down_s` and `up_s`";
+        spell_dates(table, body, MomentColumns { columns: &[down, up], besides: &[node], unit, advice })
+    }
+
+    /// Whether the times are those of the calendar, and neither numbers nor times of day.
+    fn has_dates(&self, table: &Table<'_>, body: &Body, dates: Dates) -> bool {
+        let Self::Plain([_, down, _]) = *self else { return true };
+        dates.read(table.text(body.first, down)).is_some_and(|nanos| nanos >= 24 * HOUR as i64)
     }
 
     /// Whether the dates of the trace begin with the month or with the day.
@@ -409,6 +430,9 @@ mod tests {
             "\"Node\"\t\"Down_ms\"\t\"Up_ms\"\n0\t0\t1800000\n1\t3600000\t9000000\n",
             "node,down,up\n1,1700003600,1700009000\n0,1700000000,1700001800\n",
             "Failures (times in minutes)\nnode,down,up\n0,0,30\n1,60,150\n",
+            "node,down,up\n0,45351.97916667,45352\n1,45352.02083333,45352.08333333\n",
+            "node,down,up\n0,199602292330,199603010000\n1,199603010030,199603010200\n",
+            "node,down_date,down_time,up_date,up_time\n0,240229,233000,240301,000000\n1,240301,003000,240301,020000\n",
             "node,down_min,up_min\n0,0,30\n1,60,150\n",
             "node,down,up\n1,1700003600000,1700009000000\n0,1700000000000,1700001800000\n",
             "node,down,up\n0,2/29/2024 23:30,3/1/2024 0:00\n1,3/1/2024 0:30,3/1/2024 2:00\n",
@@ -418,6 +442,19 @@ mod tests {
             let trace = Trace::parse(text, None).unwrap_or_else(|error| panic!("{text:?}: {error}"));
             assert_eq!(shown(&trace, 2, 0, HOUR), meant, "{text:?}");
         }
+    }
+
+    #[test]
+    fn a_summary_is_no_outage() {
+        let read =
+            |last: &str| Trace::parse(&format!("host,down,up\na,10,20\nb,30,60\n{last}"), None).unwrap();
+        for last in ["Total,40,80", "TOTAL:,,", "Grand total,2,", "Sum,40,80", "Average,20,40\nMax,30,60"] {
+            assert_eq!(read(last), read(""), "{last}");
+            assert!(read(last).reading().to_string().contains("in line 4"), "{last}");
+        }
+        let host = read("max,70,90");
+        assert_eq!((host.nodes(), host.reading().doubts.len()), (3, 1));
+        assert_eq!(read("total-1,70,90").nodes(), 3);
     }
 
     #[test]

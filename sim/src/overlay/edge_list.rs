@@ -6,6 +6,9 @@
 mod doubts;
 mod titles;
 
+use std::collections::BTreeSet;
+
+use seedbed_contract::__private::{is_total, only_blanks_give_values};
 use seedbed_contract::import::ImportError;
 
 use super::GraphFile;
@@ -75,6 +78,12 @@ pub(super) fn read(text: &str) -> Result<GraphFile, ImportError> {
     doubts::check_stray_lines(rows, layout.ends, &file)?;
     doubts::check_numbers(rows, layout.ends, &file)?;
     file.doubts.extend(titles.and_then(|titles| doubts::of_weights(titles, rows)));
+    if let [others @ .., last] = rows
+        && is_total(last.cell(0))
+        && others.iter().all(|row| !row.cells.contains(&last.cell(0)))
+    {
+        file.doubts.push(format!("line {} counts as the others do: remove it if it sums them up", last.line));
+    }
     file.columns = layout.names.into();
     Ok(file)
 }
@@ -152,9 +161,27 @@ fn separator<'a>(lines: impl Iterator<Item = &'a str>) -> char {
         lines.filter(|line| line.contains(SEPARATORS) || line.contains(' ')).take(SAMPLE).collect();
     let splits_most = |separator: &char| {
         let split = sample.iter().filter(|line| cells(line, *separator).len() > 1).count();
-        split > 0 && split * 2 >= sample.len()
+        split > 0 && split * 2 >= sample.len() && !is_within_names(&sample, *separator)
     };
     SEPARATORS.into_iter().find(splits_most).unwrap_or(' ')
+}
+
+/// Whether spaces separate the cells, although the lines have this sign, as in Rocketfuel's `Oslo,+Norway Lund,+Sweden 4`.
+fn is_within_names(lines: &[&str], sign: char) -> bool {
+    let rows: Vec<Vec<&str>> = lines.iter().map(|line| cells(line, ' ')).collect();
+    let width = rows.last().map_or(0, Vec::len);
+    if sign == '\t' || width < 2 || rows.iter().skip(1).any(|row| row.len() != width) {
+        return false;
+    }
+    let names = |column: usize| -> BTreeSet<&str> {
+        rows.iter()
+            .filter_map(|row| row.get(column).copied())
+            .filter(|name| name.trim_matches(sign).contains(sign))
+            .collect()
+    };
+    // `Hub,Big Router 2` has a number after a space, too, but its second word is no such name.
+    let has_weights = width > 2 && !names(1).is_empty() && only_blanks_give_values(lines, sign);
+    has_weights || !names(0).is_disjoint(&names(1))
 }
 
 /// The cells of a line, without their quotes. A separator within quotes belongs to its cell.
@@ -168,4 +195,22 @@ fn cells(line: &str, separator: char) -> Vec<&str> {
         .filter(|cell| separator != ' ' || !cell.is_empty())
         .map(|cell| cell.trim().trim_matches('"'))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_may_have_commas_or_spaces() {
+        for (text, expected) in [
+            ("a,+x b,+y 4\na,+x c 7", ' '),
+            ("a,x b,y\nb,y c,z", ' '),
+            ("Node 1,Node 2\nNode 2,Node 3", ','),
+            ("Hub,Big Router 2\nHub,Big Router 3", ','),
+            ("a, b, 4\nb, c, 7", ','),
+        ] {
+            assert_eq!(separator(text.lines()), expected, "{text:?}");
+        }
+    }
 }

@@ -295,3 +295,42 @@ fn the_name_of_a_log_file_hides_no_site() {
     let log = trace(r#"access.log:10.0.0.1 - - [1 +0000] "GET /" 200 5 "s{K}.example""#);
     assert_read(&log, &TraceKeys { sites: Some(true), ..TraceKeys::default() });
 }
+
+#[test]
+fn what_spreadsheets_add_is_skipped_and_counted() {
+    for (above, line, below, remark) in [
+        ("Requests of May,,\n,,\ntime,key,size\n", "{T},/{K},512", "", "title rows skipped: 1"),
+        ("Trace\nExported: 2024-05-01, by ada\nurl;size\n", "/{K};512", "", "title rows skipped: 2"),
+        ("Requests of May\ntime key size\n", "{T} {K} 512", "", "title rows skipped: 1"),
+        ("Requests of May\n", "{T},{K},512.0", "", "title rows skipped: 1"),
+        ("Requests of May\n", "{K}", "", "title rows skipped: 1"),
+        ("Requests of May\nurl\n", "/{K}", "", "below the header \"url\""),
+        ("key;size\n===;===\n", "{K};512", ";\n\"\";\"\"\n", "separator lines skipped: 3"),
+        ("url,size\n", "/{K},512", "Total,5120\n", "summary rows skipped: 1"),
+        ("time,key,size\n", "{T},{K},512", "Sum,,5120\n", "summary rows skipped: 1"),
+        ("time,key,size\ns,-,bytes\n", "{T},{K},512", "", "lines skipped: 1"),
+        ("```\n\"key\"\n", "\"{K}\"", "```\n", "separator lines skipped: 2"),
+        ("Requests of May\n,time,key\n", "{T},{T},{K}", "", "title rows skipped: 1"),
+        ("", "/{K}", "# the end\n", "comments: 1"),
+    ] {
+        let text = format!("{above}{}{below}", trace(line));
+        assert_read(&text, &TraceKeys::default());
+        let reading = super::read(&text, &TraceKeys::default()).expect(&text).reading;
+        assert!(reading.to_string().contains(remark) && reading.doubts.is_empty(), "{reading:?}");
+    }
+    assert_eq!(read("in\n,\nall\ntotal\n", &TraceKeys::default()).map(|keys| keys.len()), Ok(4));
+    assert_eq!(
+        super::read("a\n#b\nc\n", &TraceKeys::default()).map(|trace| trace.reading.doubts.len()),
+        Ok(1)
+    );
+}
+
+#[test]
+fn whole_numbers_may_have_decimals() {
+    let keys = TraceKeys { size_column: Some(ColumnName::Position(2)), ..TraceKeys::default() };
+    let trace = super::read("key;size\n7;1200.0\n7.0;1200,00\n7;1.2E+03\n", &keys).expect("a table");
+    assert_eq!((trace.keys, trace.sizes), (vec![7; 3], vec![1200; 3]));
+    for size in ["1200.5", "1,000", "-1"] {
+        assert!(read(&format!("key;size\n7;{size}\n"), &keys).is_err(), "{size}");
+    }
+}

@@ -80,6 +80,7 @@ pub(super) fn samples(
     if missing > 0 {
         reading.remarks.push(format!("rows without a value: {missing}"));
     }
+    reading.doubts.extend(table.doubt_of_summaries(&body, column));
     Ok((samples, reading))
 }
 

@@ -91,7 +91,10 @@ impl Table<'_> {
         {
             first = 1;
         }
-        let is_unit = |text: &str| Unit::named(text.trim_matches(['(', ')', '[', ']'])).is_some();
+        let is_unit = |text: &str| {
+            let is_lone_title = first == 1 && text.eq_ignore_ascii_case("day");
+            !is_lone_title && Unit::named(text.trim_matches(['(', ')', '[', ']'])).is_some()
+        };
         let says_more = |row: &usize| {
             columns
                 .clone()

@@ -91,6 +91,9 @@ impl Dates {
             let has_seconds = text.matches(':').count() == 2;
             return clock(text).filter(|_| has_seconds).map(Stamp::Clock);
         }
+        if let Some(extended) = with_signs(text) {
+            return self.stamp(&extended);
+        }
         let (days, rest) = self.date(text, sign)?;
         let rest = rest.trim_start_matches(['T', 't', ' ', ':']);
         let (time, zone) = rest.split_at(rest.find(['Z', 'z', '+', '-', 'U', 'G']).unwrap_or(rest.len()));
@@ -122,6 +125,43 @@ impl Dates {
         };
         Some((days?, rest))
     }
+}
+
+/// A moment in the basic format of ISO 8601 or a similar one, such as `20240131T105400Z`, with dashes and colons.
+fn with_signs(text: &str) -> Option<String> {
+    let digits = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
+    if digits(text) != "YYYYMMDD".len() {
+        return None;
+    }
+    let time = text[8..].strip_prefix(['T', 't', ' ', '-', '_'])?;
+    let time = match digits(time) {
+        6 => format!("{}:{}:{}", &time[..2], &time[2..4], &time[4..]),
+        4 => format!("{}:{}", &time[..2], &time[2..]),
+        1 | 2 => time.to_owned(),
+        _ => return None,
+    };
+    Some(format!("{}-{}-{} {time}", &text[..4], &text[4..6], &text[6..8]))
+}
+
+/// The date so many days after the beginning of 1970, such as `2024-01-31`. It must be before 2100, which is no leap year.
+pub(super) fn written_day(days: i64) -> String {
+    const DAYS_OF_FOUR_YEARS: i64 = 4 * 365 + 1;
+    let mut year = 1970 + days / DAYS_OF_FOUR_YEARS * 4;
+    let mut rest = days % DAYS_OF_FOUR_YEARS;
+    loop {
+        for (month, length) in (1..).zip(month_lengths(year)) {
+            if rest < length {
+                return format!("{year}-{month:02}-{:02}", rest + 1);
+            }
+            rest -= length;
+        }
+        year += 1;
+    }
+}
+
+const fn month_lengths(year: i64) -> [i64; 12] {
+    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+    [31, if is_leap { 29 } else { 28 }, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
 }
 
 /// How many minutes a zone such as `Z`, `UTC` or `+02:00` is ahead of UTC.
@@ -166,8 +206,7 @@ fn clock(text: &str) -> Option<i64> {
 /// The days from 1970 to a year, month and day of the Gregorian calendar.
 fn days([year, month, day]: [&str; 3]) -> Option<i64> {
     let (month, year) = (whole(month, 1, 12)?, whole(year, 1970, 2_200)?);
-    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    let days = [31, if is_leap { 29 } else { 28 }, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
+    let days = month_lengths(year);
     let day = whole(day, 1, days[month as usize - 1])?;
     let before: i64 = days[..month as usize - 1].iter().sum();
     let leaps = |year: i64| year / 4 - year / 100 + year / 400;

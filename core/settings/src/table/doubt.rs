@@ -1,5 +1,6 @@
 //! Columns that hold something else than a reader wants, and rows that stand for several values.
 
+use super::summary::is_summary;
 use super::unit::has_any;
 use super::{Body, Cell, Columns, Table, TableError, Unit, Wanted, excerpt, words};
 
@@ -67,30 +68,6 @@ const COUNTS: [&str; 13] = [
     "pct",
     "%",
     "cumulative",
-];
-/// Names of rows that sum up others.
-const SUMMARIES: [&str; 21] = [
-    "sum",
-    "total",
-    "mean",
-    "average",
-    "avg",
-    "median",
-    "min",
-    "max",
-    "minimum",
-    "maximum",
-    "std",
-    "stddev",
-    "count",
-    "summe",
-    "gesamt",
-    "mittelwert",
-    "mittel",
-    "durchschnitt",
-    "25%",
-    "50%",
-    "75%",
 ];
 
 /// Whether a title names a distance, an amount of data, or something else that is not a time.
@@ -165,9 +142,10 @@ impl Table<'_> {
     /// Refuses rows such as `Total` and `mean` among others.
     fn check_names(&self, body: &Body, column: usize, key: &str) -> Result<(), TableError> {
         let name = |row: usize| self.text(row, 0).trim_end_matches(':');
-        let is_summary = |row: &usize| SUMMARIES.iter().any(|known| known.eq_ignore_ascii_case(name(*row)));
         let mut rows = body.first..self.rows();
-        let Some(row) = rows.clone().find(is_summary).filter(|_| column > 0) else { return Ok(()) };
+        let Some(row) = rows.clone().find(|row| is_summary(name(*row))).filter(|_| column > 0) else {
+            return Ok(());
+        };
         match rows.any(|other| name(other) != name(row)) {
             true => {
                 let problem = format!(

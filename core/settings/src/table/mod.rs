@@ -8,8 +8,11 @@
 mod columns;
 mod date;
 mod doubt;
+pub(crate) mod notes;
 mod number;
-mod separator;
+pub(crate) mod numeric_dates;
+pub(crate) mod separator;
+pub(crate) mod summary;
 mod time;
 mod unit;
 
@@ -209,7 +212,14 @@ impl<'a> Table<'a> {
                     {
                         last.1 = cell.1;
                     }
-                    Some(last) if date::is_moment(&text[last.0..cell.1]) && !has_titles() => last.1 = cell.1,
+                    // Two numbers may look like `20240131 1054` by chance.
+                    Some(last)
+                        if text[last.0..cell.1].contains([':', '-', '/'])
+                            && date::is_moment(&text[last.0..cell.1])
+                            && !has_titles() =>
+                    {
+                        last.1 = cell.1
+                    }
                     _ => cells.push(cell),
                 }
                 at = next + (text[next..].len() - text[next..].trim_start().len());
@@ -245,6 +255,27 @@ impl<'a> Table<'a> {
             true => Err(self.wrong(self.rows.len() - 1, 0, format!("more than {COLUMNS_MAX} columns"))),
             false => Ok(()),
         }
+    }
+
+    /// Keeps some rows, and replaces each cell for which `replacement` has a text.
+    fn rewrite(
+        &mut self,
+        keeps: impl Fn(usize) -> bool,
+        replacement: impl Fn(&Self, usize, usize) -> Option<String>,
+    ) {
+        let mut cells = String::with_capacity(self.cells.len());
+        let mut ends = Vec::with_capacity(self.ends.len());
+        let mut rows = Vec::with_capacity(self.rows());
+        for row in (0..self.rows()).filter(|row| keeps(*row)) {
+            rows.push(Row { line: self.line(row), first: ends.len() as u32 });
+            for column in 0..self.len(row) {
+                cells.push_str(replacement(self, row, column).as_deref().unwrap_or(self.text(row, column)));
+                ends.push(cells.len() as u32);
+            }
+        }
+        self.cells = cells;
+        self.ends = ends;
+        self.rows = rows;
     }
 
     fn start(&self, nth: usize) -> usize {

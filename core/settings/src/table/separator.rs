@@ -1,7 +1,7 @@
 //! What stands between the cells of a table: found in its first lines.
 
 use super::date::is_moment;
-use super::{Columns, Decimal};
+use super::{Cell, Columns, Decimal, cell};
 
 /// What stands between cells.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -53,9 +53,29 @@ impl Separator {
             {
                 Self::Blanks
             }
+            Self::Sign(sign @ (b',' | b';')) if only_blanks_give_values(&lines, char::from(sign)) => {
+                Self::Blanks
+            }
             found => found,
         })
     }
+}
+
+/// Whether blanks split most lines into cells with a number, and `sign` gives no number or date at all. Then the sign is a part of
+/// names, as in Rocketfuel's `Oslo,+Norway Lund,+Sweden 4`.
+pub fn only_blanks_give_values(lines: &[&str], sign: char) -> bool {
+    let is_value = |text: &str| {
+        let text = text.trim().trim_matches('"');
+        matches!(cell(text, None), Cell::Number(..) | Cell::Ambiguous) || is_moment(text)
+    };
+    // In `Jan 31,job 7`, the numbers belong to the names. So the sign must be in some first word, and no line may be like `from,to`.
+    let rows = || lines.iter().filter(|line| line.split_whitespace().any(is_value));
+    !lines.iter().any(|line| line.split(sign).any(is_value))
+        && lines.iter().all(|line| !line.contains(sign) || line.trim().contains(char::is_whitespace))
+        && rows()
+            .filter_map(|line| line.split_whitespace().next())
+            .any(|word| word.trim_end_matches(sign).contains(sign))
+        && rows().count() * 2 > lines.len()
 }
 
 /// Whether a line begins with a point in time such as `2024-01-31 10:54:00,250`.
@@ -214,6 +234,8 @@ mod tests {
             ("sep=|\r\na|b", Separator::Sign(b'|')),
             ("time rtt\n0.1  80\n0.2  81", Separator::Blanks),
             ("4 a\n 2 b\n1\tc\n", Separator::Blanks),
+            ("a,+x b,+y 4\nb,+y c 7", Separator::Blanks),
+            ("time,name\nJan 31,job 7\nFeb 1,job 8", Separator::Sign(b',')),
             ("rtt\n80\n81", Separator::Nothing),
             ("80,9\n81\n79,25", Separator::Nothing),
             ("Latency, in ms\n80,9\n81,2", Separator::Nothing),

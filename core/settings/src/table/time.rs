@@ -5,8 +5,10 @@ use std::borrow::Cow;
 use seedbed_sort::ColdSort;
 
 use super::columns::EPOCH;
-use super::date::{Dates, SECOND, Stamp, is_moment};
-use super::{Cell, Columns, Table, TableError, Unit, Wanted, excerpt};
+use super::date::{Dates, SECOND, Stamp, is_day, is_moment};
+use super::notes::Notes;
+use super::numeric_dates::{MomentColumns, spell_dates};
+use super::{Body, Cell, Columns, Table, TableError, Unit, Wanted, excerpt};
 use crate::Duration;
 use crate::distribution::Reading;
 
@@ -51,10 +53,10 @@ pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration
         "datum",
         "ankunft",
     ];
-    let table = Table::read(text, keys, false)?;
+    let mut table = Table::read(text, keys, false)?;
     let body = table.body();
     let wanted = Wanted { what: "the times", words: &WORDS, is_moment: true, besides: &[] };
-    let column = table.find(&body, &wanted, keys)?;
+    let (column, notes) = column_of_times(&mut table, &body, &wanted, keys)?;
     if table.rows() - body.first > ARRIVALS_MAX {
         return Err(table.wrong(body.first + ARRIVALS_MAX, column, "too many arrivals"));
     }
@@ -64,10 +66,6 @@ pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration
     let is_date = rows.first().is_some_and(|row| is_moment(table.text(*row, column)));
     let mut nanos = if is_date || halves.is_some() {
         dates(&table, column, &rows, halves)?
-    } else if keys.unit.is_none()
-        && let Some(nanos) = compact_dates(&table, column, &rows)
-    {
-        nanos
     } else {
         numbers(&table, column, &rows, keys.unit.or(body.moment_unit(column)))?
     };
@@ -92,24 +90,38 @@ pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration
             body.name(column)
         ));
     }
+    notes.add_to(&mut reading);
+    reading.doubts.extend(table.doubt_of_summaries(&body, column));
     Ok((times, reading))
 }
 
-/// Dates such as `20240131105400`, with or without seconds, from the first of them on. `None` unless all rows have one.
-fn compact_dates(table: &Table<'_>, column: usize, rows: &[usize]) -> Option<Vec<i64>> {
-    let read = |row: &usize| {
-        let text = table.text(*row, column);
-        let is_recent = text.starts_with("19") || text.starts_with("20");
-        if !is_recent || !matches!(text.len(), 12 | 14) || !text.bytes().all(|byte| byte.is_ascii_digit()) {
-            return None;
-        }
-        let [month, day, hour, minute, second] =
-            [4, 6, 8, 10, 12].map(|at| text.get(at..at + 2).unwrap_or("00"));
-        Dates::DayFirst.read(&format!("{}-{month}-{day} {hour}:{minute}:{second}", &text[..4]))
+/// Finds the column with the times, and rewrites it as ordinary dates if its numbers are dates.
+fn column_of_times(
+    table: &mut Table<'_>,
+    body: &Body,
+    wanted: &Wanted<'_>,
+    keys: &Columns,
+) -> Result<(usize, Notes), TableError> {
+    let is_open = keys.column.is_none() && keys.unit.is_none();
+    let dated = if is_open { table.numeric_date_with_clock(body) } else { None };
+    let column = match dated {
+        Some(column) => table.doubt(body, wanted, column, keys).map(|()| column)?,
+        None => table.find(body, wanted, keys)?,
     };
-    let nanos: Vec<i64> = rows.iter().map(read).collect::<Option<_>>()?;
-    let first = *nanos.iter().min()?;
-    Some(nanos.iter().map(|time| time - first).collect())
+    if keys.unit.is_some() || table.halves(body, column).is_some() {
+        return Ok((column, Notes::default()));
+    }
+    let unit = body.moment_unit(column);
+    let notes = spell_dates(
+        table,
+        body,
+        MomentColumns { columns: &[column], besides: &[], unit, advice: "say `unit = \"s\"`" },
+    );
+    // Now that the numbers are known to be whole days, another column may seem to have the exact times.
+    if !notes.remarks.is_empty() && is_day(table.text(body.first, column)) {
+        table.find(body, wanted, keys)?;
+    }
+    Ok((column, notes))
 }
 
 /// Dates and times of day, from the first of them on. `halves` are the columns of the date and of the time of day, if

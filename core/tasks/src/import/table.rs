@@ -1,5 +1,6 @@
 //! Task graphs and run times as tables: CSV with a row for each task.
 
+use seedbed_contract::__private::is_total;
 use seedbed_contract::Duration;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::Bytes;
@@ -76,6 +77,13 @@ pub(crate) fn independent_tasks(text: &str, unit: Duration) -> Result<Workflow, 
             "there are only titles, expected a row of run times for each task",
         ));
     }
+    if let Some(row) = rows.last().filter(|row| row.name.as_deref().is_some_and(is_total)) {
+        return Err(ImportError::text(
+            row.line,
+            1,
+            "this row sums up others, expected a task: remove or rename it",
+        ));
+    }
     let task = |(nth, row): (usize, &Row)| Task {
         name: row.name.clone().unwrap_or_else(|| nth.to_string()),
         work: unit,
@@ -116,6 +124,12 @@ pub fn times(text: &str, graph: &TaskGraph, unit: Duration) -> Result<Vec<Vec<Du
         }
         _ => None,
     };
+    let last_worker = if by_column.is_some() { names.last() } else { titles.last().filter(|_| columns > 1) };
+    if let Some(name) = last_worker.filter(|name| is_total(name)) {
+        let problem =
+            format!("{} sums up other run times, expected a worker: remove or rename it", excerpt(name));
+        return Err(ImportError::text(head, 1, problem));
+    }
     let (count, what) = if by_column.is_some() { (columns, "columns") } else { (rows.len(), "rows") };
     if count != tasks.len() {
         let problem =

@@ -2,7 +2,7 @@
 
 use seedbed_contract::Duration;
 use seedbed_contract::settings::{Bytes, DURATION_MAX};
-use seedbed_contract::table::{Cell, Dates, Table, Unit, cell};
+use seedbed_contract::table::{Cell, Table, Unit, cell};
 
 use super::layout::{Clock, Measure, Moments};
 use crate::hub::{CORES_MAX, UserId};
@@ -67,7 +67,7 @@ impl<'t> Row<'t> {
             }
             (_, Clock::Dates(form)) => {
                 let nanos =
-                    date(self.text(column), form).ok_or(bad("a date such as `2024-01-31 10:54:00`"))?;
+                    form.read(self.text(column)).ok_or(bad("a date such as `2024-01-31 10:54:00`"))?;
                 Ok(Some(nanos.into()))
             }
         }
@@ -166,16 +166,6 @@ fn nanos(value: f64, unit: Unit) -> Option<Moment> {
     const VALUE_MAX: f64 = 1e20;
     let whole = || value.trunc() as Moment * unit.nanos() as Moment;
     (value.abs() < VALUE_MAX).then(|| whole() + (value.fract() * unit.nanos()).round() as Moment)
-}
-
-/// A date in any form of tables, also as `20240131105400`, in nanoseconds.
-pub(super) fn date(text: &str, form: Dates) -> Option<i64> {
-    const COMPACT_DIGITS: usize = 14;
-    if text.len() != COMPACT_DIGITS || !text.bytes().all(|byte| byte.is_ascii_digit()) {
-        return form.read(text);
-    }
-    let [month, day, hour, minute, second] = [4, 6, 8, 10, 12].map(|at| &text[at..at + 2]);
-    form.read(&format!("{}-{month}-{day} {hour}:{minute}:{second}", &text[..4]))
 }
 
 /// A duration such as `26:03:04`, Slurm's `1-02:03:04`, or pandas' `1 days 02:03:04.5`. `03:04` may be hours or minutes.

@@ -1,7 +1,5 @@
 //! What may be wrong about the way in which a table of jobs was read. Each doubt names the key that settles it.
 
-use std::ops::Range;
-
 use seedbed_contract::Duration;
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::table::{Body, Cell, Table, Unit, words};
@@ -16,9 +14,6 @@ const LITTLE_RAM: Bytes = Bytes(1 << 20);
 /// Percent of a core come in such steps, and most jobs have at least half a core.
 const PERCENT_STEP: u32 = 5;
 const HALF_IN_PERCENT: u32 = 50;
-
-/// The years 2000 to 2049, as spreadsheets number their days.
-const SERIAL_DAYS: Range<f64> = 36_526.0..54_789.0;
 
 /// Larger numbers are Unix times, whose size tells their unit.
 const UNIX_TIME_MIN: f64 = 1e8;
@@ -39,7 +34,6 @@ impl Review<'_> {
         let all = [
             self.ram(),
             self.cores(),
-            self.days(),
             self.durations(),
             self.arrivals(),
             self.zero_start(),
@@ -75,20 +69,6 @@ impl Review<'_> {
         });
         let names: Vec<String> = columns.take(NAMED_MAX).map(|column| self.body.name(column)).collect();
         (!names.is_empty()).then(|| format!("not used: {}", names.join(" and ")))
-    }
-
-    fn days(&self) -> Option<String> {
-        let column = self.layout.arrival.or(self.layout.start).filter(|moments| moments.is_assumed)?.column;
-        let cells = || (self.body.first..self.table.rows()).map(|row| self.table.cell(row, column));
-        let is_day = |cell| matches!(cell, Cell::Number(day, None) if SERIAL_DAYS.contains(&day));
-        let has_clock = |cell| matches!(cell, Cell::Number(day, None) if day.fract() > 0.0);
-        let name = self.body.name(column);
-        (cells().all(|cell| cell == Cell::Missing || is_day(cell)) && cells().any(has_clock)).then(|| {
-            format!(
-                "the column {name} counts as seconds, but its numbers look like the dates of a spreadsheet: write \
-                 `columns.arrival = {{ column = {name}, unit = \"d\" }}`, or `unit = \"s\"`"
-            )
-        })
     }
 
     fn ram(&self) -> Option<String> {

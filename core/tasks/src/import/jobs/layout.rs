@@ -1,9 +1,10 @@
 //! Finds the column and the unit of each quantity in a table of jobs.
 
+use seedbed_contract::__private::{MomentColumns, Notes, spell_dates};
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::table::{Body, Cell, ColumnName, Dates, Table, TableError, Unit, excerpt, unclear};
 
-use super::cells::{Row, date};
+use super::cells::Row;
 use super::keys::{Column, CoreShare, CoreUnit, JobColumns, Source};
 use super::titles::{self, Role};
 
@@ -62,9 +63,49 @@ pub(super) enum Clock {
 }
 
 impl Layout {
+    /// Also rewrites dates that are numbers as ordinary ones.
+    ///
     /// # Errors
     /// If a key names a column that the table lacks, or if no columns tell how long the jobs ran.
-    pub(super) fn find(table: &Table<'_>, body: &Body, keys: &JobColumns) -> Result<Self, TableError> {
+    pub(super) fn find(
+        table: &mut Table<'_>,
+        body: &Body,
+        keys: &JobColumns,
+    ) -> Result<(Self, Notes), TableError> {
+        let mut layout = Self::of(table, body, keys)?;
+        let notes = layout.spell_dates(table, body);
+        if !notes.remarks.is_empty() {
+            layout = Self::of(table, body, keys)?;
+        }
+        layout.check(&Finder::new(table, body, keys)?)?;
+        Ok((layout, notes))
+    }
+
+    fn spell_dates(&self, table: &mut Table<'_>, body: &Body) -> Notes {
+        let moments = || [self.arrival, self.start, self.end, self.due].into_iter().flatten();
+        let columns: Vec<usize> = moments().map(|moments| moments.column).collect();
+        let besides: Vec<usize> = [self.duration, self.estimate, self.deadline]
+            .into_iter()
+            .flatten()
+            .map(|times| times.column)
+            .collect();
+        let unit = moments().find_map(|moments| match moments.clock {
+            Clock::Numbers(unit) if !moments.is_assumed => Some(unit),
+            _ => None,
+        });
+        spell_dates(
+            table,
+            body,
+            MomentColumns {
+                columns: &columns,
+                besides: &besides,
+                unit,
+                advice: "say `columns.unit = \"s\"`",
+            },
+        )
+    }
+
+    fn of(table: &Table<'_>, body: &Body, keys: &JobColumns) -> Result<Self, TableError> {
         let mut finder = Finder::new(table, body, keys)?;
         let mut arrival = finder.column(titles::ARRIVAL, source(&keys.arrival))?;
         let start = finder.column(titles::START, source(&keys.start))?;
@@ -92,7 +133,7 @@ impl Layout {
             (end, &keys.end),
             (due, &keys.due),
         ])?;
-        let layout = Self {
+        Ok(Self {
             is_gwf: finder.is_gwf,
             arrival,
             start,
@@ -107,8 +148,7 @@ impl Layout {
             priority: finder.column(titles::PRIORITY, keys.priority.as_ref())?,
             tasks: finder.column(titles::TASKS, keys.tasks.as_ref())?,
             status: finder.column(titles::STATUS, keys.status.as_ref())?,
-        };
-        layout.check(&finder).map(|()| layout)
+        })
     }
 
     /// Whether the table tells when its jobs arrive.
@@ -321,13 +361,8 @@ impl<'t> Finder<'t> {
 
     fn has_dates(&self, column: usize) -> bool {
         let is_date =
-            |text| [Dates::MonthFirst, Dates::DayFirst].iter().any(|form| date(text, *form).is_some());
-        let first = self.values(column).next();
-        // Fourteen digits may also be microseconds, but then not in all rows a date.
-        first.is_some_and(|row| match row.cell(column) {
-            Cell::Number(..) => self.values(column).all(|row| is_date(row.text(column))),
-            _ => is_date(row.text(column)),
-        })
+            |text| [Dates::MonthFirst, Dates::DayFirst].iter().any(|form| form.read(text).is_some());
+        self.values(column).next().is_some_and(|row| is_date(row.text(column)))
     }
 
     /// The least number in a column.

@@ -11,6 +11,7 @@ mod rows;
 mod tests;
 mod titles;
 
+use seedbed_contract::__private::drop_summaries;
 use seedbed_contract::Duration;
 use seedbed_contract::distribution::Reading;
 use seedbed_contract::import::swf_reading;
@@ -123,8 +124,9 @@ fn form(text: &str) -> Form {
 }
 
 fn table(text: &str, keys: &JobColumns) -> Result<(Jobs, Reading), TableError> {
-    let table = Table::read(text, &Columns { decimal: keys.decimal, ..Columns::default() }, true)?;
+    let mut table = Table::read(text, &Columns { decimal: keys.decimal, ..Columns::default() }, true)?;
     let body = table.body();
+    let summaries = drop_summaries(&mut table, &body);
     let rows = table.rows() - body.first;
     if rows == 0 {
         return Err(table.wrong(
@@ -140,7 +142,7 @@ fn table(text: &str, keys: &JobColumns) -> Result<(Jobs, Reading), TableError> {
             format!("expected at most {ARRIVALS_MAX} jobs"),
         ));
     }
-    let layout = Layout::find(&table, &body, keys)?;
+    let (layout, dates) = Layout::find(&mut table, &body, keys)?;
     let mut tally = Tally::default();
     let listed = tally.collect(&table, &body, &layout, keys)?;
     if listed.is_empty() {
@@ -158,6 +160,8 @@ fn table(text: &str, keys: &JobColumns) -> Result<(Jobs, Reading), TableError> {
     let review = Review { table: &table, body: &body, keys, layout: &layout, jobs: &list };
     reading.remarks.extend(review.unused());
     reading.doubts = review.doubts();
+    summaries.add_to(&mut reading);
+    dates.add_to(&mut reading);
     if let Some(first) = &tally.first_bad {
         reading
             .doubts

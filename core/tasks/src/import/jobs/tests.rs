@@ -58,6 +58,9 @@ fn every_quantity_is_found_by_its_title() {
 fn times_are_read_in_the_forms_that_tables_have() {
     for (text, json) in [
         ("submit_time,duration\n100,90\n130,1.5", "{}"),
+        ("job,submit_time,duration\na,100,90\nb,130,1.5\nTotal,230,91.5", "{}"),
+        ("date,time,duration\n240229,235950,90\n240301,000020,1.5", "{}"),
+        ("submit,duration\n45322.5,90\n45322.50034722,1.5", "{}"),
         (";Submit Time;Run Time\n0;100;90\n1;130;1,5", "{}"),
         ("arrival_ms\truntime (min)\n0\t1.5\n30000\t0.025", "{}"),
         ("created,deleted\n100,190\n130,131.5", "{}"),
@@ -229,7 +232,7 @@ fn a_mistake_gets_its_line_and_its_cause() {
         ),
         ("arrival,duration\n0,1\n5,-2", "{}", "in column \"duration\", found \"-2\""),
         ("arrival,duration\n0,1\n5,10:30", "{}", "line 3, column 3: expected a duration"),
-        ("arrival,duration\n0,1\nTotal,1", "{}", "line 3, column 1: expected a point in time"),
+        ("arrival,duration\n0,1\nsoon,1", "{}", "line 3, column 1: expected a point in time"),
         ("start,end\n0,1\n9,5", "{}", "line 3, column 3: expected an end that is 0 to 100 years after"),
         (
             "arrival,duration,cores\n0,1,1\n1,2,5,1",

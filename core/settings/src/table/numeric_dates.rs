@@ -1,0 +1,214 @@
+//! Dates that look like numbers: `20240131`, `240131` beside `105400`, and the day numbers of spreadsheets, such as `45322.45`.
+//!
+//! One cell does not tell them from seconds, but a column and its title mostly do. Such a column is rewritten as ordinary dates,
+//! so that the readers need to know only those.
+
+mod forms;
+#[cfg(test)]
+mod tests;
+
+use super::columns::EPOCH;
+use super::date::{is_clock, is_day};
+use super::notes::Notes;
+use super::unit::has_any;
+use super::{Body, Cell, Table, Unit, words};
+use forms::{ClockForm, DateForm, Number};
+
+/// Words of titles for dates.
+const DATE_WORDS: [&str; 9] =
+    ["date", "dates", "day", "datetime", "datum", "yymmdd", "yyyymmdd", "serial", "excel"];
+/// Words of titles for the time of day beside a date.
+const CLOCK_WORDS: [&str; 10] =
+    ["time", "of", "day", "clock", "zeit", "uhrzeit", "hhmmss", "hhmm", "utc", "local"];
+/// What logs write for an unknown time.
+const UNKNOWN: f64 = -1.0;
+
+/// The columns of a table that hold points in time on one clock.
+#[derive(Clone, Copy, Debug)]
+pub struct MomentColumns<'a> {
+    /// Their positions.
+    pub columns: &'a [usize],
+    /// Columns that hold something else, even if they look like a time of day.
+    pub besides: &'a [usize],
+    /// Their unit, if a key or the file names one.
+    pub unit: Option<Unit>,
+    /// How users name a unit, such as ``say `unit = "s"` ``.
+    pub advice: &'a str,
+}
+
+/// Rewrites these columns as ordinary dates if their numbers are dates, and joins each date with the time of day beside it.
+pub fn spell_dates(table: &mut Table<'_>, body: &Body, moments: MomentColumns<'_>) -> Notes {
+    let mut notes = Notes::default();
+    let mut single = Vec::new();
+    for &column in moments.columns {
+        let is_free = |other: usize| {
+            other == column || !moments.besides.contains(&other) && !moments.columns.contains(&other)
+        };
+        let mut pairs = (column.saturating_sub(1)..=column).filter(|day| is_free(*day) && is_free(day + 1));
+        match pairs.find_map(|day| table.date_and_clock(body, day)) {
+            Some(pair) => table.join(body, column, &pair, &mut notes),
+            None => single.push(column),
+        }
+    }
+    // Long dates speak for themselves. Other forms must fit all columns.
+    single.retain(|&column| {
+        let Some(form) = DateForm::evident(table.numbers(body, &[column])) else { return true };
+        table.spell(body, &[column], form, &mut notes);
+        false
+    });
+    notes.doubts.extend(single.first().and_then(|column| table.unused_dates(body, *column)));
+    single.retain(|&column| table.numbers(body, &[column]).next().is_some());
+    if !single.is_empty() && moments.unit.is_none_or(|unit| unit == Unit::D) {
+        table.guess(body, MomentColumns { columns: &single, ..moments }, &mut notes);
+    }
+    notes
+}
+
+/// A column of dates, followed by one with times of day. A form is `None` if its column is ordinary text.
+struct DateAndClock {
+    day: usize,
+    date: Option<DateForm>,
+    clock: Option<ClockForm>,
+}
+
+impl Table<'_> {
+    /// The only column of dates with times of day beside it, if one of both is written as numbers.
+    pub(super) fn numeric_date_with_clock(&self, body: &Body) -> Option<usize> {
+        let mut pairs = (0..self.width()).filter_map(|day| self.date_and_clock(body, day));
+        let pair = pairs.next()?;
+        (pairs.next().is_none() && (pair.date.is_some() || pair.clock.is_some())).then_some(pair.day)
+    }
+
+    fn date_and_clock(&self, body: &Body, day: usize) -> Option<DateAndClock> {
+        let day_words = words(body.title(day));
+        // `submit_time` belongs to `submit_date`, but `run_time` does not.
+        let belongs = |word: &&str| has_any(&[word], &CLOCK_WORDS) || has_any(&[word], &day_words);
+        if body.has_titles() && !has_any(&day_words, &DATE_WORDS)
+            || !words(body.title(day + 1)).iter().all(belongs)
+        {
+            return None;
+        }
+        let date = match is_day(self.text(body.first, day)) {
+            true => None,
+            false => Some(DateForm::of_days(self.numbers(body, &[day]), body.has_titles())?),
+        };
+        let clock = match is_clock(self.text(body.first, day + 1)) {
+            true => None,
+            false => Some(ClockForm::of(self.numbers(body, &[day + 1]), date, body.has_titles())?),
+        };
+        Some(DateAndClock { day, date, clock })
+    }
+
+    /// Writes the date and the time of day into `column`, which is one of the pair.
+    fn join(&mut self, body: &Body, column: usize, pair: &DateAndClock, notes: &mut Notes) {
+        let &DateAndClock { day, date, clock } = pair;
+        notes.remarks.push(format!(
+            "column {} as {} with column {} as {}",
+            body.name(day),
+            date.map_or("dates", DateForm::name),
+            body.name(day + 1),
+            clock.map_or("times of day", ClockForm::name)
+        ));
+        notes.doubts.extend(date.and_then(|form| form.doubt_of_order(self.numbers(body, &[day]))));
+        notes.doubts.extend(clock.and_then(|form| form.doubt(self.numbers(body, &[day + 1]))));
+        self.rewrite(
+            |_| true,
+            |table, row, at| {
+                if row < body.first || at != column || table.cell(row, at) == Cell::Missing {
+                    return None;
+                }
+                let date = date.and_then(|form| form.spell(table.number(row, day)?));
+                let clock = clock.and_then(|form| form.spell(table.number(row, day + 1)?));
+                let date = date.as_deref().unwrap_or(table.text(row, day));
+                Some(format!("{date} {}", clock.as_deref().unwrap_or(table.text(row, day + 1))))
+            },
+        );
+    }
+
+    fn guess(&mut self, body: &Body, moments: MomentColumns<'_>, notes: &mut Notes) {
+        let MomentColumns { columns, unit, advice, .. } = moments;
+        let name = body.name(columns[0]);
+        // Only the first title counts, because scheduling theory calls any deadline a due date.
+        let is_titled = unit.is_some() || names_dates(body.title(columns[0]));
+        let numbers = || self.numbers(body, columns);
+        if let Some(form) = DateForm::of(numbers(), is_titled) {
+            if !is_titled && !form.is_certain(numbers()) {
+                let confirm =
+                    if form == DateForm::Serial { "name the unit `d`" } else { "put `date` in the title" };
+                notes.doubts.push(format!(
+                    "the column {name} names no unit, and was read as {}: {advice} if it holds seconds, or else {confirm}",
+                    form.name()
+                ));
+            }
+            notes.doubts.extend(form.doubt_of_order(numbers()));
+            self.spell(body, columns, form, notes);
+        } else if unit.is_none() && numbers().any(|number| number.value < EPOCH) {
+            let sign = if is_titled {
+                Some("dates or days, by its title")
+            } else {
+                forms::resemblance(self.numbers(body, &columns[..1]))
+            };
+            notes.doubts.extend(sign.map(|sign| {
+                format!(
+                    "the column {name} counts as seconds, but it may hold {sign}: write dates as `2024-01-31 10:54:00`, or {advice}"
+                )
+            }));
+        }
+    }
+
+    fn spell(&mut self, body: &Body, columns: &[usize], form: DateForm, notes: &mut Notes) {
+        let remark = format!("dates as {}", form.name());
+        if !notes.remarks.contains(&remark) {
+            notes.remarks.push(remark);
+        }
+        self.rewrite(
+            |_| true,
+            |table, row, column| {
+                if row >= body.first && columns.contains(&column) {
+                    form.spell(table.number(row, column)?)
+                } else {
+                    None
+                }
+            },
+        );
+    }
+
+    /// A warning if a column has only times of day, while another one has several dates.
+    fn unused_dates(&self, body: &Body, column: usize) -> Option<String> {
+        if !is_clock(self.text(body.first, column)) {
+            return None;
+        }
+        let varies = |day: usize| {
+            (body.first..self.rows()).any(|row| self.text(row, day) != self.text(body.first, day))
+        };
+        let day =
+            (0..self.width()).find(|day| *day != column && names_dates(body.title(*day)) && varies(*day))?;
+        Some(format!(
+            "the dates in column {} are not used: write them into column {}, as in `2024-01-31 10:54:00`",
+            body.name(day),
+            body.name(column)
+        ))
+    }
+
+    fn number(&self, row: usize, column: usize) -> Option<Number<'_>> {
+        match self.cell(row, column) {
+            Cell::Number(value, None) if value != UNKNOWN => {
+                Some(Number { value, text: self.text(row, column) })
+            }
+            _ => None,
+        }
+    }
+
+    /// The bare numbers of some columns. The readers deal with all other cells.
+    fn numbers<'t>(&'t self, body: &Body, columns: &'t [usize]) -> impl Iterator<Item = Number<'t>> + Clone {
+        (body.first..self.rows())
+            .flat_map(move |row| columns.iter().filter_map(move |column| self.number(row, *column)))
+    }
+}
+
+/// `time_of_day` does not.
+fn names_dates(title: &str) -> bool {
+    let words = words(title);
+    has_any(&words, &DATE_WORDS)
+        && !words.windows(2).any(|pair| has_any(&pair[..1], &["of"]) && has_any(&pair[1..], &["day"]))
+}

@@ -1,0 +1,62 @@
+use crate::table::{Columns, Unit, arrivals_with_reading};
+
+const HOUR: f64 = 3_600.0;
+const DAY: f64 = 86_400.0;
+
+#[track_caller]
+fn expect(text: &str, unit: Option<Unit>, last: f64, doubts: usize) {
+    let (times, reading) = arrivals_with_reading(text, &Columns { unit, ..Columns::default() }).expect(text);
+    assert_eq!(times.last().map(|time| time.as_secs_f64()), Some(last), "{text:?}: {reading}");
+    assert_eq!(reading.doubts.len(), doubts, "{text:?}: {:?}", reading.doubts);
+}
+
+/// From 9:00 on February 28 to 12:00 on March 1 of a leap year.
+#[test]
+fn dates_and_times_of_day_may_be_numbers() {
+    for text in [
+        "Date,Time,Event\n240228,090000,read\n240301,120000,write",
+        "LineId,Date,Time,Pid\n1,80228,90000,148\n2,80301,120000,222",
+        "080228 090000 148 INFO a\n080301 120000 222 INFO b",
+        "date,time\n20240228,0900\n20240301,1200",
+        "date,time\n20240228.0,09:00:00\n20240301.0,12:00:00",
+        "date,time\n2024-02-28,090000\n2024-03-01,120000",
+        "date,time\n28022024,090000\n01032024,120000",
+        "ts\n20240228T090000Z\n20240301T130000+0100",
+        "ts,op\n20240228 090000,a\n20240301 120000,b",
+        "ts\n20240228-09:00:00\n20240301_1200",
+        "ts\n2024022809\n2024030112",
+        "ts\n20240228090000250\n20240301120000250",
+        "datetime\n240228090000\n240301120000",
+        "Datum;Nutzer\n45350,375;a\n45352,5;b",
+        "date,time\n45350,0.375\n45352,0.5",
+        "time\n45350.375\n45350.41666667\n45352.5",
+    ] {
+        expect(text, None, 2.0 * DAY + 3.0 * HOUR, 0);
+    }
+    for text in ["20241231\n20250102", "date\n991231\n000102\n", "day\n45657\n45659"] {
+        expect(text, None, 2.0 * DAY, 0);
+    }
+}
+
+#[test]
+fn a_guess_is_a_warning_until_a_unit_settles_it() {
+    let days = "time\n45350.25\n45352.25";
+    expect(days, None, 2.0 * DAY, 1);
+    expect(days, Some(Unit::D), 2.0 * DAY, 0);
+    expect(days, Some(Unit::S), 45_352.25, 0);
+    expect("date\n01022024\n01032024", None, DAY, 1);
+    for (text, last) in
+        [("date\n1\n5", 5.0), ("time\n240228\n240301", 240_301.0), ("time\n45350\n45352", 45_352.0)]
+    {
+        expect(text, None, last, 1);
+        expect(text, Some(Unit::S), last, 0);
+    }
+}
+
+#[test]
+fn seconds_stay_seconds() {
+    expect("time\n0\n45352.25", None, 45_352.25, 0);
+    expect("time\n43200\n46800", None, 46_800.0, 0);
+    expect("time_s\n45350.25\n45352.25", None, 45_352.25, 0);
+    expect("date\n1701011010\n1701011020", None, 10.0, 0);
+}

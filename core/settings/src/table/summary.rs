@@ -1,0 +1,154 @@
+//! Rows that sum up others, such as `Total` and `mean`. A host may be called `max` and a job `sum`, so few names are proof enough.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::date::is_moment;
+use super::notes::Notes;
+use super::unit::has_any;
+use super::{Body, Cell, Table, excerpt};
+
+/// Words that hardly name anything but a sum.
+const TOTALS: [&str; 10] = [
+    "total",
+    "totals",
+    "subtotal",
+    "overall",
+    "summe",
+    "zwischensumme",
+    "gesamt",
+    "gesamtsumme",
+    "gesamtergebnis",
+    "insgesamt",
+];
+/// Further names of rows that sum up others.
+const SUMMARIES: [&str; 18] = [
+    "sum",
+    "mean",
+    "average",
+    "avg",
+    "median",
+    "min",
+    "max",
+    "minimum",
+    "maximum",
+    "std",
+    "stddev",
+    "count",
+    "mittelwert",
+    "mittel",
+    "durchschnitt",
+    "25%",
+    "50%",
+    "75%",
+];
+/// A name that more than one in so many rows have is a category.
+const ROWS_PER_SUBTOTAL_MIN: usize = 3;
+/// The relative error of a sum or a mean that was rounded.
+const ROUNDING: f64 = 1e-3;
+
+/// Whether a cell is a label such as `Total:`, `Total (3 hosts)` or `Grand total`.
+pub fn is_total(label: &str) -> bool {
+    let mut words = bare(label).split_whitespace().map(bare);
+    let Some(first) = words.next() else { return false };
+    // Spreadsheets name a subtotal after its group, as in `web1 Total`.
+    let ends_so =
+        |last: &str| last == "Total" || has_any(&[first], &["grand", "sub"]) && has_any(&[last], &TOTALS);
+    has_any(&[first], &TOTALS) || words.next_back().is_some_and(ends_so)
+}
+
+/// Whether a cell may be the label of a sum or of another statistic.
+pub fn is_summary(label: &str) -> bool {
+    is_total(label) || has_any(&[bare(label)], &SUMMARIES)
+}
+
+/// Removes the rows that surely sum up others, and warns of last rows that may.
+pub fn drop_summaries(table: &mut Table<'_>, body: &Body) -> Notes {
+    let Summaries { certain, possible } = table.summaries(body);
+    let mut notes = Notes::default();
+    notes.doubts.extend(possible.map(|row| table.counted_summary(row)));
+    if let Some(first) = certain.first() {
+        notes.remarks.push(format!("summary rows skipped: {} ({})", certain.len(), table.labelled(*first)));
+        table.rewrite(|row| !certain.contains(&row), |_, _, _| None);
+    }
+    notes
+}
+
+struct Summaries {
+    certain: BTreeSet<usize>,
+    possible: Option<usize>,
+}
+
+impl Table<'_> {
+    /// A warning for a reader that takes all rows, if one seems to sum up others.
+    pub(crate) fn doubt_of_summaries(&self, body: &Body, column: usize) -> Option<String> {
+        let Summaries { certain, possible } = self.summaries(body);
+        let row = certain.into_iter().chain(possible).find(|row| self.cell(*row, column) != Cell::Missing)?;
+        Some(self.counted_summary(row))
+    }
+
+    fn summaries(&self, body: &Body) -> Summaries {
+        let rows = body.first..self.rows();
+        let mut by_label: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        for row in rows.clone().filter(|row| is_summary(self.label(*row))) {
+            by_label.entry(self.label(row)).or_default().push(row);
+        }
+        by_label.retain(|label, own| {
+            own.len() == 1 || is_total(label) && own.len() * ROWS_PER_SUBTOTAL_MIN <= rows.len()
+        });
+        let named: BTreeSet<usize> = by_label.into_values().flatten().collect();
+        let Some(last) = rows.clone().rfind(|row| !named.contains(row)) else {
+            return Summaries { certain: BTreeSet::new(), possible: None };
+        };
+        let is_certain = |row: &usize| {
+            let column = self.label_column(*row);
+            let is_among_values =
+                matches!(self.cell(last, column), Cell::Number(..)) || is_moment(self.text(last, column));
+            is_total(self.label(*row)) || is_among_values || *row > last && self.adds_up(body, last, *row)
+        };
+        let mut certain: BTreeSet<usize> = named.iter().copied().filter(is_certain).collect();
+        // What follows a summary at the end is one, too.
+        let footer = last + 1..self.rows();
+        certain.extend(footer.clone().find(|row| certain.contains(row)).unwrap_or(footer.end)..footer.end);
+        let possible = footer.into_iter().find(|row| !certain.contains(row));
+        Summaries { certain, possible }
+    }
+
+    /// Whether each number of a row is the sum or the mean of its column, down to the row `last`.
+    fn adds_up(&self, body: &Body, last: usize, row: usize) -> bool {
+        let number = |row: usize, column: usize| match self.cell(row, column) {
+            Cell::Number(value, _) => Some(value),
+            _ => None,
+        };
+        let fits = |column: usize| {
+            let Some(own) = number(row, column) else { return !is_moment(self.text(row, column)) };
+            let above = (body.first..=last).filter_map(|row| number(row, column));
+            let sum: f64 = above.clone().sum();
+            [sum, sum / above.count() as f64].iter().any(|value| (value - own).abs() <= own.abs() * ROUNDING)
+        };
+        last > body.first && (0..self.len(row)).all(fits)
+    }
+
+    /// The first column in which a row has words.
+    fn label_column(&self, row: usize) -> usize {
+        (0..self.len(row))
+            .find(|column| bare(self.text(row, *column)).starts_with(char::is_alphabetic))
+            .unwrap_or(0)
+    }
+
+    fn label(&self, row: usize) -> &str {
+        self.text(row, self.label_column(row))
+    }
+
+    fn labelled(&self, row: usize) -> String {
+        format!("{:?} in line {}", excerpt(self.label(row)), self.line(row))
+    }
+
+    fn counted_summary(&self, row: usize) -> String {
+        format!("the row {} counts as the others do: remove it if it sums them up", self.labelled(row))
+    }
+}
+
+/// A label without its colon and its markup.
+fn bare(label: &str) -> &str {
+    label.trim_matches([':', '*', '(', ')', ' '])
+}

@@ -20,14 +20,16 @@ class Context(_native.Context):
 
     Effects are carried out after the step, in their order. A duration is a number of seconds, a text such as "100ms", or a
     `timedelta`. A task may keep its `cx` for the whole life of its node.
+
+    Attributes:
+        dice: The random draws that a protocol in Rust has.
+        random: The same draws with the methods of the module `random`.
     """
 
     __slots__ = ()
 
     dice: ClassVar[Dice] = DICE
-    """The random draws that a protocol in Rust has."""
     random: ClassVar[Random] = RANDOM
-    """The same draws with the methods of the module `random`."""
 
     def spawn(self, coroutine: Coroutine[Any, Any, T]) -> Task[T]:
         """Starts a task in this step. An exception that nobody awaits fails the run, and a crash drops the task."""
@@ -92,14 +94,16 @@ class View(_native.View):
     """All nodes at the present moment. `view[3]` is the object of node 3, or None if that is down.
 
     Iterating over the view gives the objects of the nodes that are up.
+
+    Attributes:
+        params: The values of `[params]`.
+        probe: The probe of this run.
     """
 
     __slots__ = ("params", "probe")
 
     params: Any
-    """The values of `[params]`."""
     probe: Any
-    """The probe of this run."""
 
     def __iter__(self) -> Iterator[Any]:
         return iter(self.up.values())

@@ -8,33 +8,39 @@ from typing import Any
 
 @dataclass(frozen=True, kw_only=True)
 class Finding:
-    """A violated check, with a short scenario that shows it."""
+    """A violated check, with a short scenario that shows it.
+
+    Attributes:
+        check: The name of the check.
+        message: What is wrong in the saved scenario.
+        at: The simulated time of the violation, in seconds. It is 0 for one that has no time.
+        point: The value of each axis of the sweep.
+        run: The first run of the hunt that has shown it.
+        count: The number of runs that have shown it.
+        changes: The settings that the hunt has changed for it.
+        path: The saved scenario, for `seedbed.run` and for the commands `replay` and `explain`.
+        scenario: The text of that file.
+    """
 
     check: str
-    """The name of the check."""
     message: str
-    """What is wrong in the saved scenario."""
     at: float
-    """The simulated time of the violation, in seconds. It is 0 for one that has no time."""
     point: dict[str, str]
-    """The value of each axis of the sweep."""
     run: int
-    """The first run of the hunt that has shown it."""
     count: int
-    """The number of runs that have shown it."""
     changes: list[str]
-    """The settings that the hunt has changed for it."""
     path: Path
-    """The saved scenario, for `seedbed.run` and for the commands `replay` and `explain`."""
     scenario: str = field(repr=False)
-    """The text of that file."""
 
 
 class HuntFailure(AssertionError):
-    """A hunt has found a violation, or fails in strict mode."""
+    """A hunt has found a violation, or fails in strict mode.
+
+    Attributes:
+        findings: What `hunt` would have returned with `raises=False`.
+    """
 
     findings: list[Finding]
-    """What `hunt` would have returned with `raises=False`."""
 
 
 class Outcome:

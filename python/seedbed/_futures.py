@@ -26,12 +26,15 @@ class Cancelled(BaseException):
 
 
 class TooFewAnswers(TimeoutError):
-    """`cx.quorum` or `cx.wait` has not got as many answers as it needs."""
+    """`cx.quorum` or `cx.wait` has not got as many answers as it needs.
+
+    Attributes:
+        answers: All answers so far, including those that were not accepted.
+    """
 
     def __init__(self, need: int, answers: dict[int, Any]) -> None:
         super().__init__(f"fewer than {need} answers were accepted in time")
         self.answers = answers
-        """All answers so far, including those that were not accepted."""
 
 
 class Waiter(Protocol):

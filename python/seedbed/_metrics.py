@@ -56,16 +56,20 @@ class Declaration:
 
 
 class Metric(Declaration):
-    """A column of the results. Without `unit`, a name that ends in `_ms`, `_us`, `_s` or `_bytes` gives the unit.
-
-    A negative time gives a warning, unless the metric is `signed`, as the offset of a clock is.
-    """
+    """A column of the results."""
 
     kind: ClassVar[str]
     # For the metrics of a class that an earlier version has pickled.
     _is_signed = False
 
     def __init__(self, about: str = "", *, unit: str | None = None, signed: bool = False) -> None:
+        """Declares a metric in the body of a class. It has the name of its attribute.
+
+        Args:
+            about: What it measures, for reports.
+            unit: The unit in tables and charts. Default: that of a name which ends in `_ms`, `_us`, `_s` or `_bytes`.
+            signed: Whether a time may be negative without a warning, as the offset of a clock may.
+        """
         super().__init__(about)
         self._unit = unit
         self._is_signed = signed
@@ -111,6 +115,14 @@ class Number(Metric):
         unit: str | None = None,
         signed: bool = False,
     ) -> None:
+        """Declares a metric in the body of a class. It has the name of its attribute.
+
+        Args:
+            about: What it measures, for reports.
+            at_end: Computes the number from the view at the end of the run.
+            unit: The unit in tables and charts. Default: that of a name which ends in `_ms`, `_us`, `_s` or `_bytes`.
+            signed: Whether a time may be negative without a warning, as the offset of a clock may.
+        """
         super().__init__(about, unit=unit, signed=signed)
         self.at_end = at_end
 
@@ -200,6 +212,12 @@ class Check(Rule):
     counted = False
 
     def __init__(self, about: str = "", *, counted: bool = False) -> None:
+        """Declares a check in the body of a class. It has the name of its attribute, with `-` in the place of `_`.
+
+        Args:
+            about: What must be true, for reports.
+            counted: Whether it holds only in runs that call `require`.
+        """
         super().__init__(about)
         self.counted = counted
 
@@ -225,6 +243,12 @@ class Condition(Rule):
     """A statement about all nodes at one moment. A scenario can demand it with `eventually` or `always`."""
 
     def __init__(self, about: str, holds: Callable[[View], object]) -> None:
+        """Declares a condition in the body of a class. It has the name of its attribute, with `-` in the place of `_`.
+
+        Args:
+            about: What must be true, for reports.
+            holds: Gets the view, and returns whether the statement is true now.
+        """
         super().__init__(about)
         self.holds = holds
 

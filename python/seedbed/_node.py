@@ -13,22 +13,27 @@ _RECENT_VALUES = 4
 
 
 class Turn:
-    """What `Node.command` knows of the command that it makes. All numbers count from 0."""
+    """What `Node.command` knows of the command that it makes. All numbers count from 0.
+
+    Attributes:
+        dice: Random draws, like `cx.dice`.
+        random: The same draws with the methods of the module `random`.
+        number: The number of commands that all clients have sent before this one.
+        client: The number of the client.
+        nth: The number of commands that this client has sent before this one.
+        nodes: The number of nodes.
+        load: The values of `[workload.command]`, with the names and types that `class Load` declares.
+    """
 
     dice: ClassVar[Dice] = DICE
     random: ClassVar[Random] = RANDOM
 
     def __init__(self, number: int, client: int, nth: int, nodes: int, load: Any) -> None:
         self.number = number
-        """The number of commands that all clients have sent before this one."""
         self.client = client
-        """The number of the client."""
         self.nth = nth
-        """The number of commands that this client has sent before this one."""
         self.nodes = nodes
-        """The number of nodes."""
         self.load = load
-        """The values of `[workload.command]`, with the names and types that `class Load` declares."""
 
 
 class RegisterLoad:
@@ -45,23 +50,26 @@ class Node:
     Override the handlers that the protocol needs. Each may be `async def`. Keep all state in attributes of `self`: globals and
     class attributes would be shared by all nodes. A nested `class Params` declares the keys of `[params]`, and a nested
     `class Probe` looks at all nodes from outside.
+
+    Attributes:
+        params: The values of `[params]`, with the names and types that `class Params` declares.
+        roles: All that the attribute `role` can be. Faults and clients can select nodes by these.
+        ready_checks: Any of "one-leader-per-term", "same-entries", "agreement", "no-gaps" and "linearizable".
+        lies: The names of the lies that `lie` tells for a Byzantine node.
+        bears: The fault kinds that `seedbed hunt` adds, such as "crash". By default, all but full and lost disks.
+        crash_stop: Names the fault model crash-stop: at most this many nodes crash, and none restarts. A function gets the number
+            of nodes.
     """
 
     __slots__ = ("params",)
 
     params: Any
-    """The values of `[params]`, with the names and types that `class Params` declares."""
 
     roles: ClassVar[Sequence[str]] = ()
-    """All that the attribute `role` can be. Faults and clients can select nodes by these."""
     ready_checks: ClassVar[Sequence[str]] = ()
-    """Any of "one-leader-per-term", "same-entries", "agreement", "no-gaps" and "linearizable"."""
     lies: ClassVar[Sequence[str]] = ()
-    """The names of the lies that `lie` tells for a Byzantine node."""
     bears: ClassVar[Sequence[str] | None] = None
-    """The fault kinds that `seedbed hunt` adds, such as "crash". By default, all but full and lost disks."""
     crash_stop: ClassVar[int | Callable[[int], int] | None] = None
-    """Names the fault model crash-stop: at most this many nodes crash, and none restarts. A function gets the number of nodes."""
 
     def on_start(self, cx: Context, log: list[Any]) -> Any:
         """Begins a life. `log` has the records that have survived the earlier lives, oldest first."""

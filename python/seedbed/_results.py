@@ -31,11 +31,14 @@ def load(folder: str | os.PathLike[str]) -> "Results":
 
 
 class Results:
-    """The results of one experiment. A notebook shows their table and their charts. The DataFrames need pandas."""
+    """The results of one experiment. A notebook shows their table and their charts. The DataFrames need pandas.
+
+    Attributes:
+        folder: The folder with the CSV files, the charts and the report.
+    """
 
     def __init__(self, folder: str | os.PathLike[str]) -> None:
         self.folder = Path(folder).resolve()
-        """The folder with the CSV files, the charts and the report."""
         if (self.folder / "runs.journal").is_file():
             raise SeedbedError(f"the experiment in {folder} is not finished: run it again, and it continues where it has stopped")
         if not (self.folder / "runs.csv").is_file():

@@ -35,7 +35,12 @@ NO_ANSWER = _NoAnswer()
 
 @final
 class Answer:
-    """If `on_message` returns this, the caller gets `value`, and simulated bandwidths count `size` bytes for it."""
+    """If `on_message` returns this, the caller gets `value`, and simulated bandwidths count `size` bytes for it.
+
+    Attributes:
+        size: The bytes that it takes on a simulated link.
+        value: What the caller gets.
+    """
 
     __slots__ = ("size", "value")
 

@@ -14,20 +14,28 @@ _COUNTS = ("held", "violated", "not_judged", "not_exercised", "uncounted")
 
 @dataclass(frozen=True, kw_only=True)
 class Verdict:
-    """A check, and the number of runs with each outcome."""
+    """A check, and the number of runs with each outcome.
+
+    Attributes:
+        check: The name of the check.
+        role: One of "named", "expected" to be violated, "unnamed" by the scenario and judged anyway, or "unchecked".
+        held: The number of runs in which it has held.
+        violated: The number of runs that have violated it.
+        not_judged: The number of runs that could not judge it.
+        reason: Why runs have not judged it.
+        not_exercised: The runs in which nothing could have violated it. If `[[check]]` asks for it, they count as not judged
+            instead.
+        uncounted: Those runs of `held` in which `require` never ran. See `Check`.
+    """
 
     check: str
     role: str
-    """One of "named", "expected" to be violated, "unnamed" by the scenario and judged anyway, or "unchecked"."""
     held: int
     violated: int
     not_judged: int = 0
     reason: str = ""
-    """Why runs have not judged it."""
     not_exercised: int = 0
-    """The runs in which nothing could have violated it. If `[[check]]` asks for it, they count as not judged instead."""
     uncounted: int = 0
-    """Those runs of `held` in which `require` never ran. See `Check`."""
 
     @property
     def outcome(self) -> Literal["held", "violated", "not judged", "not exercised"]:

@@ -12,10 +12,10 @@ class Policy:
     state in `__init__`, which takes no arguments and can read `self.params`. Keep all of it in attributes of `self`.
     """
 
-    __slots__ = ("params",)
+    # `help()` shows the text of a slot also for the classes that inherit it.
+    __slots__ = {"params": "The values of `[policy.params.KIND]`, with the names and types that `class Params` declares."}
 
     params: Any
-    """The values of `[policy.params.KIND]`, with the names and types that `class Params` declares."""
 
     def on_end(self, cx: Context, /) -> None:
         """The run has reached its end. The policy may set metrics, and save what it has learned to a file.

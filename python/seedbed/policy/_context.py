@@ -17,16 +17,19 @@ _metrics: dict[str, Any] = {}
 
 
 class Context:
-    """The first argument of each method of a policy. A unit test makes its own, with a seed and a time."""
+    """The first argument of each method of a policy. A unit test makes its own, with a seed and a time.
+
+    Attributes:
+        now: The clock of the node or of its log, in seconds. Its origin means nothing. A test may set it.
+        dice: Random draws, as a policy in Rust has them.
+        random: The same, with the methods of the module `random`.
+        metrics: Only in a test: what policies have measured since this context was made. Samples and series are lists.
+    """
 
     now: float
-    """The clock of the node or of its log, in seconds. Its origin means nothing. A test may set it."""
     dice: Dice
-    """Random draws, as a policy in Rust has them."""
     random: Random
-    """The same, with the methods of the module `random`."""
     metrics: dict[str, Any]
-    """Only in a test: what policies have measured since this context was made. Samples and series are lists."""
 
     def __init__(self, seed: int = 0, now: float = 0.0) -> None:
         global _metrics

@@ -11,25 +11,37 @@ from ._context import Context
 
 @dataclass(frozen=True)
 class Wait:
-    """No worker gets the task now. The hub asks again when one gets room, and at the latest after this positive time."""
+    """No worker gets the task now. The hub asks again when one gets room, and at the latest after this positive time.
+
+    Attributes:
+        seconds: The longest wait: seconds, a text such as "100ms", or a `timedelta`.
+    """
 
     seconds: Delay
 
 
 @dataclass(frozen=True)
 class Need:
-    """The task needs this many more answers, including the pending ones. Zero is legal only while some are pending."""
+    """The task needs this many more answers, including the pending ones. Zero is legal only while some are pending.
+
+    Attributes:
+        count: The number of answers that are still needed.
+    """
 
     count: int
 
 
 @dataclass(frozen=True)
 class Accept:
-    """The hub accepts this answer, or the one with this `id`."""
+    """The hub accepts this answer, or the one with this `id`.
+
+    Attributes:
+        answer: One of `Votes.answers`, or its `id`.
+        confidence: What users are told of its support, from 0 to 1. None stands for its share of the answers.
+    """
 
     answer: Answer | int
     confidence: float | None = None
-    """What users are told of its support, from 0 to 1. None stands for its share of the answers."""
 
 
 @dataclass(frozen=True)
@@ -39,20 +51,29 @@ class Fail:
 
 @dataclass(frozen=True)
 class Replicate:
-    """The worker gets the task, and the hub keeps this positive number in `Votes.replicas`, for `verdict` to act on."""
+    """The worker gets the task, and the hub keeps this positive number in `Votes.replicas`, for `verdict` to act on.
+
+    Attributes:
+        count: The value for `Votes.replicas`.
+    """
 
     count: int
 
 
 Verdict: TypeAlias = Need | Accept | Fail
+"""What `TrustPolicy.verdict` decides."""
 Draw: TypeAlias = Literal["work", "spot-check", "refuse"] | Replicate
+"""What `TrustPolicy.draw` gives a worker: the task, a job with a known answer, or nothing."""
 TrustChange: TypeAlias = float | Literal["blacklist"] | None
 """A number is the new trust. With None, the parameters `gain`, `loss` and `blacklist` apply, as for built-in policies."""
 Judgement: TypeAlias = Literal["confirmed", "unconfirmed", "refuted"]
 """An answer is "unconfirmed" if it is the accepted one, but no other worker has given it."""
 Ending: TypeAlias = Literal["validated", "failed", "cancelled"]
+"""How a task has ended."""
 Search: TypeAlias = Literal["emptiest", "fullest", "random", "sample", "next"]
+"""The values of `NodePolicy.search`."""
 Overtaking: TypeAlias = Literal["allowed", "never", "backfill"]
+"""The values of `QueuePolicy.overtaking`. With "backfill", a task may start if that does not delay the first one in line."""
 
 
 class HubPolicy(Policy):
@@ -78,14 +99,15 @@ class HubPolicy(Policy):
 
 
 class NodePolicy(HubPolicy):
-    """Decides which worker gets a task: `policy.node`."""
+    """Decides which worker gets a task: `policy.node`.
+
+    Attributes:
+        search: Which workers the policy sees if there are more than the parameter `candidates`. With "emptiest" and "fullest", it
+            sees all, sorted by their `id`. With "random" and "sample", it sees a uniform sample of so many, and with "next" so
+            many after the one that it chose last.
+    """
 
     search: Search = "emptiest"
-    """Which workers the policy sees if there are more than the parameter `candidates`.
-
-    With "emptiest" and "fullest", it sees all, sorted by their `id`. With "random" and "sample", it sees a uniform sample of so
-    many, and with "next" so many after the one that it chose last.
-    """
 
     def choose(self, cx: Context, task: Task, workers: list[Worker], /) -> Worker | int | Wait:
         """Returns one of `workers`, or its `id`, for the next copy of a task. There is at least one, and each may take it."""
@@ -93,15 +115,16 @@ class NodePolicy(HubPolicy):
 
 
 class QueuePolicy(HubPolicy):
-    """Decides which task is next: `policy.queue`."""
+    """Decides which task is next: `policy.queue`.
+
+    Attributes:
+        is_dynamic: Whether the order of waiting tasks can change. If so, the hub renews all their keys before each assignment.
+            The time for that grows with the square of the queue's length. A `BatchPolicy` can rank once for many assignments.
+        overtaking: Whether a task may start while an earlier one waits for room.
+    """
 
     is_dynamic: bool = False
-    """Whether the order of waiting tasks can change. If so, the hub renews all their keys before each assignment.
-
-    The time for that grows with the square of the queue's length. A `BatchPolicy` can rank once for many assignments.
-    """
     overtaking: Overtaking = "allowed"
-    """Whether a task may start while an earlier one waits for room."""
 
     def key(self, cx: Context, task: Task, /) -> float | tuple[float, ...]:
         """The key of a task that has become ready. The smallest key is next; of equals, the task that was submitted first."""
@@ -109,10 +132,13 @@ class QueuePolicy(HubPolicy):
 
 
 class WorkflowPolicy(HubPolicy):
-    """Decides where the tasks of a workflow run, and in which order: `policy.workflow`."""
+    """Decides where the tasks of a workflow run, and in which order: `policy.workflow`.
+
+    Attributes:
+        plans_bags: Whether it also plans submissions of several independent tasks.
+    """
 
     plans_bags: bool = False
-    """Whether it also plans submissions of several independent tasks."""
 
     def plan(self, cx: Context, workflow: Workflow, /) -> Plan:
         """Plans a workflow that the hub has accepted. Begin with `Plan(workflow)`, and place every task."""
@@ -132,12 +158,16 @@ class BatchPolicy(HubPolicy):
 
 
 class TrustPolicy(HubPolicy):
-    """Decides how many copies of a task to compute, which answer to accept, and how trust changes: `policy.trust`."""
+    """Decides how many copies of a task to compute, which answer to accept, and how trust changes: `policy.trust`.
+
+    Attributes:
+        checks_voters: Whether the voters of a task get spot-checks when no other worker is left for it.
+        accepts_majority: Whether the hub waits for pending answers that could make a majority, if no worker is left to replace a
+            lost copy.
+    """
 
     checks_voters: bool = False
-    """Whether the voters of a task get spot-checks when no other worker is left for it."""
     accepts_majority: bool = False
-    """Whether the hub waits for pending answers that could make a majority, if no worker is left to replace a lost copy."""
 
     def verdict(self, cx: Context, task: Task, votes: Votes, /) -> Verdict:
         """Evaluates the votes on a task. The hub asks when an attempt begins, and whenever its votes may have changed."""

@@ -93,8 +93,8 @@ step_scripts() {
     # The page's scripts are one module.
     cat transport/runtime/src/http/page/*.js systems/*/src/*.js >"$scratch/page.mjs"
     cp scenarios/runner/src/explain/incident.js "$scratch/incident.mjs"
-    cp examples/maelstrom/broadcast.js "$scratch"
-    env --chdir "$scratch" npx --yes oxlint@1.99.0 --deny-warnings page.mjs incident.mjs broadcast.js
+    cp examples/maelstrom/broadcast.js docs/site/ranking.js "$scratch"
+    env --chdir "$scratch" npx --yes oxlint@1.99.0 --deny-warnings page.mjs incident.mjs broadcast.js ranking.js
 }
 
 # Those in benches/peers are found by their ending or their first line.
@@ -107,10 +107,11 @@ lint_python_scripts() {
     find benches/peers -type f -exec awk 'FNR == 1 && (/^#!.*python/ || FILENAME ~ /\.py$/) { print FILENAME }' {} + >"$found"
     [ -s "$found" ] || fail "there is no script in benches/peers"
     xargs "$python_bin/ruff" check --no-cache <"$found"
-    "$python_bin/ruff" check --no-cache --config $config tests benches/networks "${others[@]}"
+    "$python_bin/ruff" check --no-cache --config $config tests benches/networks docs/site "${others[@]}"
     "${mypy[@]}" benches/networks/*.py
     "${mypy[@]}" "${others[@]}"
     "${mypy[@]}" tests/released/*.py
+    "${mypy[@]}" docs/site/*.py tests/site/*.py
     # Modules of two folders may have the same name, so each folder is checked by itself.
     for folder in $(xargs dirname <"$found" | sort -u); do
         grep "^$folder/[^/]*$" "$found" | MYPYPATH=python xargs "${mypy[@]}"
@@ -457,4 +458,25 @@ expect_violation() {
     local code=0
     "$@" || code=$?
     [ $code = 1 ] || fail "'$*' has ended with $code, and not with 1"
+}
+
+step site "the manual with gallery, search and API references in target/site; its links, and its use in a browser"
+step_site() {
+    need_programs
+    need_python_tools
+    need_conda site mdbook=0.5.2 lychee=0.23.0
+    need_debian chromium chromium
+    local site=$target/site
+    local size=()
+    [ "$profile" = debug ] || size=(--full)
+    "${rustdoc_of_all[@]}"
+    rm -rf "$site"
+    # If the step `scenarios` has run, most results for the gallery are there already.
+    PATH=$tools/site/bin:$PATH "$python_bin/python" docs/site/build.py "${size[@]}" --seedbed "$seedbed" \
+        --results "$scratch/debug" --rustdoc "$target/checks/doc" --out "$site"
+    # rustdoc has checked the links of its own pages.
+    find "$site" -path "$site/rust" -prune -o -name '*.html' -print >"$scratch/site-pages"
+    "$tools/site/bin/lychee" --offline --include-fragments --no-progress --files-from "$scratch/site-pages"
+    "$python_bin/python" tests/site/browse.py "$site" "$seedbed"
+    echo "Open $site/index.html"
 }

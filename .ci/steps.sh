@@ -172,7 +172,7 @@ step_build() {
 step tests "cargo test --workspace"
 step_tests() {
     # Many tests wait for real clusters, so one more thread than cores keeps these busy.
-    RUST_TEST_THREADS=$(($(nproc) + 1)) cargo test --workspace
+    RUST_TEST_THREADS=$(($(nproc) + 1)) cargo test --workspace --no-fail-fast
     count_document_cases
 }
 
@@ -306,17 +306,24 @@ step_cloud() {
     need_python_tools
     need_pip --requirement tests/cloud/tools.txt
     need_conda s3 awscli=2.36.47 rclone=1.73.3 restic=0.18.1
-    # The tests mostly wait, so several files run at a time. The tests of one file share their clouds.
-    SEEDBED=$seedbed PATH=$PATH:$tools/s3/bin \
-        "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses 4 --dist loadfile --basetemp "$scratch/clouds" tests/cloud
+    # An idle node of a debug build takes a tenth of a core, and a test has up to six. With more than one test for each core,
+    # heartbeats leave a slow machine no time for the tests.
+    PATH=$PATH:$tools/s3/bin test_deployed cloud "$(nproc)"
+}
+
+# test_deployed FOLDER PROCESSES: runs the tests in tests/FOLDER. Those of one file share their nodes.
+test_deployed() {
+    local hang_seconds=600
+    SEEDBED=$seedbed "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses "$2" --dist loadfile \
+        --timeout $hang_seconds --durations 5 --basetemp "$scratch/$1" "tests/$1"
 }
 
 step networks "deployed nodes on far, narrow and one-sided networks, with locks, hung disks and applications"
 step_networks() {
     need_programs
     need_python_tools
-    SEEDBED=$seedbed \
-        "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses 4 --dist loadfile --basetemp "$scratch/networks" tests/networks
+    # These tests mostly wait.
+    test_deployed networks 4
 }
 
 step pages "the pages of a cloud and of an incident in a browser, and the exports of an incident"

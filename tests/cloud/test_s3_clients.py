@@ -10,16 +10,11 @@ from stores import found
 ALSO_WITH_SHARED_CHUNKS = pytest.mark.parametrize("cloud", ["plain", "secure", "sharing"], indirect=True)
 
 
-@pytest.fixture(scope="module")
-def sharing(tmp_path_factory):
-    """Three machines without TLS, with a chunker and deduplication."""
-    with Cloud(tmp_path_factory.mktemp("sharing"), tls=False) as cloud:
-        yield found(cloud, "beta", "gamma")
-
-
-@pytest.fixture(params=["plain", "secure"])
-def cloud(request):
-    return request.getfixturevalue(request.param)
+@pytest.fixture(scope="module", params=["plain", "secure"])
+def cloud(request, tmp_path_factory):
+    """Three machines. `sharing` has a chunker and deduplication. One cloud runs at a time, because idle nodes take CPU time."""
+    with Cloud(tmp_path_factory.mktemp(request.param), tls=request.param == "secure") as cloud:
+        yield found(cloud, "beta", "gamma") if request.param == "sharing" else cloud.found("beta", "gamma")
 
 
 @pytest.fixture

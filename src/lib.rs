@@ -44,7 +44,7 @@
 //! [`chunks`] is a model of a published store, with its flaws.
 
 mod program;
-#[cfg(all(test, feature = "real"))]
+#[cfg(all(test, feature = "real", unix))]
 mod reference;
 
 pub use program::{Cli, check, check_str, cli, hunt};
@@ -57,7 +57,7 @@ pub use seedbed_library::{Library, check_library, library, opaque};
 pub use seedbed_reports as reports;
 pub use seedbed_scenarios as scenarios;
 pub use seedbed_sim as sim;
-#[cfg(feature = "real")]
+#[cfg(all(feature = "real", unix))]
 pub use seedbed_system_log::{hook::LogAccess, voters};
-#[cfg(feature = "real")]
+#[cfg(all(feature = "real", unix))]
 pub use seedbed_transport as transport;

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 /// What a request allocates on one thread is freed on another: the system's allocator takes a third of a
 /// node's time for it.
-#[cfg(feature = "real")]
+#[cfg(all(feature = "real", unix))]
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -13,9 +13,9 @@ use seedbed_library::Library;
 use seedbed_library::opaque::Program;
 use seedbed_scenarios::run::Registry;
 use seedbed_scenarios::run::guests::Loader;
-#[cfg(feature = "real")]
+#[cfg(all(feature = "real", unix))]
 use seedbed_system_log::{hook::LogAccess, voters::Replicated};
-#[cfg(feature = "real")]
+#[cfg(all(feature = "real", unix))]
 use seedbed_transport::{host::JobRunner, http::Resources};
 
 /// The `seedbed` command, with the protocols that it can run.
@@ -43,7 +43,7 @@ impl Cli {
     /// As a service of a cloud, it is part of backups, restores, rescues, the status and changes of members.
     #[must_use]
     pub fn machine<M: MachineSubject>(self, name: &'static str) -> Self {
-        #[cfg(feature = "real")]
+        #[cfg(all(feature = "real", unix))]
         {
             self.protocol_with_log::<Group<M>, M, ()>(
                 name,
@@ -52,7 +52,7 @@ impl Cli {
                 JobRunner::registered(),
             )
         }
-        #[cfg(not(feature = "real"))]
+        #[cfg(not(all(feature = "real", unix)))]
         {
             self.protocol::<Group<M>>(name)
         }
@@ -60,7 +60,7 @@ impl Cli {
 
     /// Like [`protocol_with`](Self::protocol_with), for a protocol with a replicated log. Clouds treat that log like the one of a
     /// [`machine`](Self::machine).
-    #[cfg(feature = "real")]
+    #[cfg(all(feature = "real", unix))]
     #[must_use]
     pub fn protocol_with_log<P: Replicated<Owner>, M: seedbed_core::contract::Machine, Owner: 'static>(
         self,
@@ -93,9 +93,9 @@ impl Cli {
     /// Adds nodes of any opaque kind under this name, such as a library whose clocks are simulated.
     #[must_use]
     pub fn program(self, name: &'static str, program: Program) -> Self {
-        #[cfg(feature = "real")]
+        #[cfg(all(feature = "real", unix))]
         let driver = Some(seedbed_real::opaque_driver());
-        #[cfg(not(feature = "real"))]
+        #[cfg(not(all(feature = "real", unix)))]
         let driver = None;
         Self { registry: self.registry.register(|registry| program.add_to(registry, name, driver)) }
     }
@@ -104,7 +104,7 @@ impl Cli {
     ///
     /// The module [`http::rest`](seedbed_transport::http::rest) shows how to write resources. A protocol
     /// without resources and job runners of its own takes [`Resources::none`] and [`JobRunner::registered`].
-    #[cfg(feature = "real")]
+    #[cfg(all(feature = "real", unix))]
     #[must_use]
     pub fn protocol_with<P: Subject>(
         mut self,
@@ -124,7 +124,7 @@ impl Cli {
     /// let functions = Functions::default().with("shout", Repeat::Allowed, |input| Ok(input.bytes.to_ascii_uppercase()));
     /// let exit_code = seedbed::cli().functions(functions).run();
     /// ```
-    #[cfg(feature = "real")]
+    #[cfg(all(feature = "real", unix))]
     #[must_use]
     pub fn functions(self, functions: seedbed_transport::services::Functions) -> Self {
         Self { registry: self.registry.with_functions(functions) }
@@ -155,7 +155,7 @@ fn simulator() -> seedbed_framework::Cli {
 }
 
 /// All subcommands, without any protocol.
-#[cfg(feature = "real")]
+#[cfg(all(feature = "real", unix))]
 pub(crate) fn commands() -> seedbed_framework::Cli {
     seedbed_system_cloud::extend_nodes();
     seedbed_real::commands::add_to(simulator())
@@ -170,13 +170,13 @@ pub(crate) fn commands() -> seedbed_framework::Cli {
         .commands::<seedbed_system_users::Command>()
 }
 
-#[cfg(not(feature = "real"))]
+#[cfg(not(all(feature = "real", unix)))]
 fn commands() -> seedbed_framework::Cli {
     simulator().lacking(REAL_COMMANDS)
 }
 
 /// The subcommands that need the real engine.
-#[cfg(any(test, not(feature = "real")))]
+#[cfg(any(test, not(all(feature = "real", unix))))]
 const REAL_COMMANDS: &[&str] = &[
     "ask",
     "backup",
@@ -231,7 +231,7 @@ fn registry_with<P: Subject>(name: &'static str) -> seedbed_framework::scenarios
     Registry::ours().with::<P>(name).into()
 }
 
-#[cfg(all(test, feature = "real"))]
+#[cfg(all(test, feature = "real", unix))]
 mod tests {
     #[test]
     fn a_program_without_the_real_engine_knows_which_commands_it_lacks() {

@@ -147,7 +147,7 @@ impl Check {
             _ => (self.register)(UNNAMED),
         };
         let registry = self.policies.iter().cloned().fold(registry, Registry::with_policy_definition);
-        let file = self.file.canonicalize().unwrap_or_else(|_| self.file.clone());
+        let file = dunce::canonicalize(&self.file).unwrap_or_else(|_| self.file.clone());
         Ok((Experiment::read(&Source::of(document, &file), &registry, self.request.clone())?, registry))
     }
 }

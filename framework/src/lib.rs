@@ -19,6 +19,8 @@ mod check;
 pub mod commands;
 pub mod embedding;
 mod program;
+#[cfg(windows)]
+mod wildcards;
 
 pub use check::{Check, check, check_str, hunt};
 pub use program::{Cli, cli};

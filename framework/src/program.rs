@@ -24,6 +24,7 @@ const EXAMPLES: &str = "Examples:
   seedbed run quickstart --seeds 100 --set cluster.nodes=7 --out /tmp/seven
   seedbed replay quickstart --seed 3 --set protocol=raft --log -
   seedbed new first.toml
+  seedbed new --servers store
   seedbed list raft
 
 Exit codes:
@@ -158,6 +159,14 @@ impl Cli {
             ));
             return FAILED;
         }
+        #[cfg(windows)]
+        let arguments = match crate::wildcards::expand(&self.arguments(), arguments) {
+            Ok(arguments) => arguments,
+            Err(error) => {
+                tell(&error);
+                return FAILED;
+            }
+        };
         let matches = self.parse(arguments);
         seedbed_runner::__private::show_streams_with(crate::commands::progress::of_stream);
         let group = matches.subcommand_name().and_then(|name| self.group_of(name));
@@ -176,7 +185,7 @@ impl Cli {
     }
 
     pub(crate) fn recording_tools(&self) -> anyhow::Result<&'static dyn RecordingTools> {
-        let advice = self.registry.library().larger_program;
+        let advice = seedbed_runner::__private::way_to_real_engine(&self.registry);
         self.recordings.ok_or_else(|| {
             anyhow::anyhow!("this program can only simulate, so it reads no recordings: {advice}")
         })
@@ -244,6 +253,7 @@ impl Cli {
         match example.split_whitespace().collect::<Vec<_>>()[..] {
             ["new", _] => has_scenario("template"),
             ["new", _, "--from", name] => has_scenario(name),
+            ["new", "--servers", _] => self.registry.find("servers").is_some(),
             ["list", "raft"] => self.registry.find("raft").is_some(),
             ["run" | "replay" | "hunt" | "shrink" | "crashpoints" | "why", name, ..] if is_name(name) => {
                 has_scenario(name)

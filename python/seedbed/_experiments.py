@@ -2,7 +2,6 @@
 
 import hashlib
 import os
-import shlex
 import tempfile
 import warnings
 from collections.abc import Iterable, Mapping, Sequence
@@ -15,6 +14,7 @@ from ._findings import Finding, HuntFailure, Outcome
 from ._host import command_name
 from ._results import Results
 from ._scenarios import Protocol, Scenario
+from ._shell import quoted_file
 from ._subprocess import Finished, execute
 
 # A failure tells of this many checks.
@@ -193,7 +193,7 @@ def hunt(
     parts = [finished.printed[finished.printed.find("\u2717") :].partition("see why:")[0].rstrip()]
     command = command_name()
     for finding in outcome.findings:
-        file = shlex.quote(str(finding.path))
+        file = quoted_file(str(finding.path))
         parts += [finding.scenario.rstrip(), f"    {command} replay {file} --seed 0 --log -\n    {command} explain {file}"]
     failure = HuntFailure("\n\n".join([*parts, f"The seed of this hunt is {seed}."]))
     failure.findings = outcome.findings

@@ -153,15 +153,19 @@ class _Printed(io.TextIOBase):
 
 def command_name() -> str:
     """The words with which a user runs this installation's command. Another `seedbed` may come first in the path."""
-    import shlex
     import shutil
     import sysconfig
 
+    from ._shell import quoted_program
+
     script = shutil.which("seedbed", path=sysconfig.get_path("scripts"))
-    if script is None:
-        return f"{shlex.quote(sys.executable)} -m seedbed"
     found = shutil.which("seedbed")
-    return "seedbed" if found is not None and os.path.samefile(found, script) else shlex.quote(script)
+    if script is not None and found is not None and os.path.samefile(found, script):
+        return "seedbed"
+    # Under cmd, the launcher that pip makes for a script cannot read a path with quotes in its middle.
+    if script is None or (os.name == "nt" and " " in script):
+        return f"{quoted_program(sys.executable)} -m seedbed"
+    return quoted_program(script)
 
 
 def close_standard_streams() -> None:

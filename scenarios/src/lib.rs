@@ -2,16 +2,16 @@
 //!
 //! This crate joins the packages `seedbed-runner` and `seedbed-real`, which know no protocol, with all built-in systems.
 
-#[cfg(feature = "real")]
+#[cfg(all(feature = "real", unix))]
 pub mod explain;
 pub mod library;
 pub mod run;
 
-#[cfg(feature = "real")]
+#[cfg(all(feature = "real", unix))]
 pub use seedbed_real::{deploy, engine as real};
-#[cfg(not(feature = "real"))]
+#[cfg(not(all(feature = "real", unix)))]
 pub use seedbed_runner::explain;
 pub use seedbed_runner::{explore, format, hunt, input, scenario};
 /// Recordings of real nodes, for those who replay them.
-#[cfg(feature = "real")]
+#[cfg(all(feature = "real", unix))]
 pub use seedbed_runtime::recording;

@@ -22,6 +22,7 @@ mod judge;
 mod keys;
 mod library;
 mod no_effect;
+mod portable;
 #[cfg(feature = "real")]
 mod recorded;
 mod released;

@@ -1,7 +1,14 @@
 //! Where results go: `results/SCENARIO/TIME` with a link `latest` beside it, or exactly where the user says.
 
+#[cfg(not(windows))]
+#[path = "folder/unix.rs"]
+mod system;
+#[cfg(windows)]
+#[path = "folder/windows.rs"]
+mod system;
+
 use std::fs::{File, TryLockError};
-use std::io::{ErrorKind, IsTerminal};
+use std::io::{ErrorKind, IsTerminal, Write, stderr};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -9,6 +16,7 @@ use anyhow::{Context, Result, bail};
 use seedbed_runner::run::Experiment;
 use serde_json::json;
 
+pub(super) use self::system::{sync_file, sync_names};
 use super::repeated::{EXPERIMENT, INPUTS, experiment_name, inputs};
 use crate::embedding::Embedding;
 
@@ -101,7 +109,17 @@ impl Folder {
     }
 
     fn linked_in(self, home: &Path) -> Self {
-        let latest = Some(home.join("latest")).filter(|latest| link(&self.path, latest).is_ok());
+        let latest = home.join("latest");
+        // Copying or zipping a project can turn the link into a folder, whose results would pass for the newest.
+        if latest.symlink_metadata().is_ok_and(|it| it.is_dir()) && latest.join(NOTE).exists() {
+            // Nobody may be listening.
+            let _ = writeln!(
+                stderr(),
+                "warning: {} is a folder and not a link, so it keeps its older results: rename or remove it",
+                latest.display()
+            );
+        }
+        let latest = link(&self.path, &latest).is_ok().then_some(latest);
         Self { latest, ..self }
     }
 
@@ -114,11 +132,12 @@ impl Folder {
 
     fn unless_busy(path: &Path) -> Result<Option<Self>> {
         std::fs::create_dir_all(path).with_context(|| format!("cannot create {}", path.display()))?;
-        // Not every system can lock a folder.
-        let lock = File::open(path).ok();
-        if let Some(Err(TryLockError::WouldBlock)) = lock.as_ref().map(File::try_lock) {
-            return Ok(None);
-        }
+        let lock = match system::lock(path) {
+            Ok(lock) => Some(lock),
+            Err(TryLockError::WouldBlock) => return Ok(None),
+            // Some file systems have no locks.
+            Err(TryLockError::Error(_)) => None,
+        };
         // Better now than after an hour of runs.
         let note = File::options().append(true).create(true).open(path.join(NOTE));
         note.with_context(|| format!("cannot write to {}", path.display()))?;
@@ -131,7 +150,8 @@ impl Folder {
 
     /// The path to show: the link, unless a later command has moved it.
     pub(super) fn shown(&self) -> &Path {
-        let leads_here = |link: &&Path| link.read_link().is_ok_and(|name| self.path.ends_with(name));
+        let leads_here =
+            |link: &&Path| link.read_link().is_ok_and(|target| target.file_name() == self.path.file_name());
         self.latest.as_deref().filter(leads_here).unwrap_or(&self.path)
     }
 
@@ -201,14 +221,7 @@ pub fn free(home: &Path, began: SystemTime) -> PathBuf {
 /// # Errors
 /// If the system cannot make the link.
 pub fn link(path: &Path, latest: &Path) -> std::io::Result<()> {
-    let name = path.file_name().map(PathBuf::from).unwrap_or_default();
-    if latest.is_symlink() {
-        std::fs::remove_file(latest)?;
-    }
-    #[cfg(unix)]
-    return std::os::unix::fs::symlink(name, latest);
-    #[cfg(not(unix))]
-    return std::os::windows::fs::symlink_dir(name, latest);
+    system::link(path, latest)
 }
 
 /// The columns of the terminal, or of a page where there is none.

@@ -26,9 +26,10 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
+use seedbed_runner::__private::quoted_program;
 use seedbed_runner::explain::RecordedRun;
 use seedbed_runner::format::Report;
-use seedbed_runner::run::{Registry, quoted};
+use seedbed_runner::run::Registry;
 
 pub(crate) use self::repeated::hash_program;
 use crate::Cli;
@@ -232,13 +233,15 @@ pub fn program() -> String {
     let path = PathBuf::from(std::env::args_os().next().unwrap_or_default());
     let name = path.file_stem().unwrap_or_default().to_string_lossy();
     let folders = std::env::var_os("PATH").unwrap_or_default();
-    let file = path.file_name().unwrap_or_default();
+    // cmd passes the name as it was typed, perhaps without its folder and without `.exe`.
+    let own = if cfg!(windows) { std::env::current_exe().unwrap_or_default() } else { path.clone() };
+    let file = own.file_name().unwrap_or_default();
     let installed =
         std::env::split_paths(&folders).map(|folder| folder.join(file)).find(|file| file.is_file());
-    if installed.is_some_and(|installed| installed.canonicalize().ok() == path.canonicalize().ok()) {
+    if installed.is_some_and(|installed| installed.canonicalize().ok() == own.canonicalize().ok()) {
         return name.into_owned();
     }
-    quoted(&path.to_string_lossy())
+    quoted_program(&path.to_string_lossy())
 }
 
 /// Results for standard output: on a terminal the tick of a check is green and its cross red.

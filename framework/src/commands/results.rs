@@ -3,8 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
-use std::fs::File;
-use std::io::{Write, stderr};
+use std::io::{ErrorKind, Write, stderr};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,7 +12,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
 use seedbed_runner::__private::{default_notes, note_on_finding};
-use seedbed_runner::run::{Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally};
+use seedbed_runner::run::{
+    COPY, Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally,
+};
 
 use super::folder::{self, Folder, RESULTS};
 use super::repeated::{EXPERIMENT, experiment_name};
@@ -165,7 +166,7 @@ impl Filling {
     pub(super) fn give_up(&mut self, problem: &str) -> anyhow::Error {
         let kept = self.kept();
         // The count has only what is written, so it is true even if this fails.
-        let _ = self.journal.take().map(Journal::finish);
+        close(self.journal.take());
         match kept.load(Ordering::Relaxed) {
             0 => anyhow::anyhow!("{problem}"),
             kept => anyhow::anyhow!(
@@ -209,7 +210,7 @@ impl Filling {
         let Self { folder, runs, before, journal, is_part, has_report, .. } = self;
         let new = runs.len() - before;
         // What is not in the journal is still in memory.
-        let kept = journal.map_or(Ok(()), Journal::finish);
+        close(journal);
         let note = if is_part { None } else { note_on_finding(experiment, &runs) };
         let JudgedResults { results: Results { mut tables, tally }, verdicts, stalled_runs, .. } =
             runs.judged_results(experiment);
@@ -226,15 +227,15 @@ impl Filling {
         folder.note_run(experiment, jobs, ran, new)?;
         // The journal is not needed once the tables are on the disk.
         let is_cheap_to_repeat = !has_report && before == 0 && ran < UNSYNCED_WORK_MAX;
-        if is_cheap_to_repeat || sync(path).is_ok() {
-            let _ = std::fs::remove_file(path.join(JOURNAL));
-            FINISHED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.into());
+        if !is_cheap_to_repeat {
+            sync(path, &rendered.files)
+                .context("the results may not be on the disk, so repeat the command")?;
         }
-        if let Err(error) = kept {
-            super::tell(
-                &anyhow::Error::new(error).context("the finished runs could not be kept while others ran"),
-            );
+        let journal = path.join(JOURNAL);
+        if journal.exists() {
+            std::fs::remove_file(&journal).with_context(|| format!("cannot remove {}", journal.display()))?;
         }
+        FINISHED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.into());
         if !is_part {
             print(&marked(&rendered.terminal(folder::width())))?;
             for note in default_notes(experiment) {
@@ -270,15 +271,40 @@ impl Filling {
     }
 }
 
-/// Makes the files of a folder durable.
-fn sync(dir: &Path) -> std::io::Result<()> {
-    for entry in std::fs::read_dir(dir)? {
-        let path = entry?.path();
-        if path.is_file() {
-            File::open(path)?.sync_all()?;
+/// Waits for the journal's last sync, and reports any failure.
+fn close(journal: Option<Journal>) {
+    if let Some(Err(error)) = journal.map(Journal::finish) {
+        super::tell(
+            &anyhow::Error::new(error).context("the finished runs could not be kept while others ran"),
+        );
+    }
+}
+
+/// Makes the results in a folder durable. It may also hold files of the user, such as a log that the shell keeps open.
+fn sync(dir: &Path, rendered: &[PathBuf]) -> Result<()> {
+    let cannot = |path: &Path| format!("cannot sync {}", path.display());
+    for entry in std::fs::read_dir(dir).with_context(|| cannot(dir))? {
+        let path = entry.with_context(|| cannot(dir))?.path();
+        let is_result = path.extension().is_some_and(|ending| ending == "csv")
+            || [COPY, folder::NOTE, PAGE].iter().any(|name| path.ends_with(name))
+            || rendered.contains(&path);
+        if is_result && path.metadata().is_ok_and(|file| file.is_file() && !file.permissions().readonly()) {
+            folder::sync_file(&path).with_context(|| cannot(&path))?;
         }
     }
-    if cfg!(unix) { File::open(dir)?.sync_all() } else { Ok(()) }
+    match folder::sync_names(dir) {
+        // Some network and shared file systems never sync a folder. No experiment could finish there.
+        Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => {
+            // Nobody may be listening.
+            let _ = writeln!(
+                stderr(),
+                "warning: {}: {error}. A power failure may lose these results",
+                cannot(dir)
+            );
+            Ok(())
+        }
+        synced => synced.with_context(|| cannot(dir)),
+    }
 }
 
 fn verdict(tally: Tally) -> Verdict {

@@ -42,6 +42,7 @@ pub mod __private {
     pub use crate::common::event_log::{SyscallLog, log_syscall, logs_syscalls};
     pub use crate::common::last_output::leave_last_output;
     pub use crate::common::remarks::{note_uncounted, warn_of_results};
+    pub use crate::common::shell::quoted_program;
     pub use crate::common::step_limit::step_limit;
     pub use crate::execution::observer::events::{note_fault, pass_on_requests};
     pub use crate::execution::prepared_run::initial_log;
@@ -53,6 +54,7 @@ pub mod __private {
     pub use crate::hunt::servers::timeline::{BETWEEN_CHANGES, EXITED, STARTED};
     pub use crate::hunt::tally::{checks_without_cases, warning_lines};
     pub use crate::registry::policies::refuse_outside_simulator;
+    pub use crate::registry::refuse::way_to_real_engine;
     pub use crate::registry::streams::{StreamProgress, show_streams_with};
 }
 

@@ -7,7 +7,7 @@ pub use crate::batch::judgement::{CheckOutcome, JudgedCheck, Judgement};
 pub use crate::batch::precision::Precision;
 pub use crate::batch::runs::{FinishedRun, Runs, Shard};
 pub use crate::batch::supervise::{Replay, replay};
-pub use crate::batch::tables::{quoted, replay_command};
+pub use crate::batch::tables::replay_command;
 pub use crate::batch::{
     ARBITRARY, Job, JudgedResults, Results, Tally, run_all, run_all_real, run_some, run_some_real, watchdog,
 };
@@ -20,6 +20,7 @@ pub use crate::common::remarks::{unjudged, warn, warn_of_omission};
 pub use crate::common::run_failure::{RunFailure, RunGuarantee};
 pub use crate::common::run_outcome::{RuleViolation, RunOutcome};
 pub use crate::common::scratch::Scratch;
+pub use crate::common::shell::quoted;
 pub use crate::execution::past::Past;
 pub use crate::execution::prepared_run::Options;
 pub use crate::execution::ready::Ready;

@@ -1,11 +1,11 @@
 //! Runs a scenario: every point of its sweep with every seed.
 
-#[cfg(feature = "real")]
+#[cfg(all(feature = "real", unix))]
 mod real;
-#[cfg(any(test, not(feature = "real")))]
+#[cfg(any(test, not(all(feature = "real", unix))))]
 mod simulated;
 
-#[cfg(feature = "real")]
+#[cfg(all(feature = "real", unix))]
 pub use seedbed_real::Entry;
 use seedbed_runner::run;
 pub use seedbed_runner::run::*;

@@ -5,7 +5,7 @@ use super::Registry;
 
 macro_rules! protocols {
     ($($name:literal $(or $alias:literal)? => $protocol:ty,)*) => {
-        #[cfg(not(feature = "real"))]
+        #[cfg(not(all(feature = "real", unix)))]
         impl Registry {
             /// Our own protocols.
             #[must_use]

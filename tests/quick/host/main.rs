@@ -1,5 +1,7 @@
 //! Hosts: one behaviour per test.
 
+#![cfg(unix)]
+
 mod chunks;
 mod elections;
 mod fixture;

@@ -1,5 +1,7 @@
 //! What every link keeps, whatever carries it: order within a lane, loss at disconnect, back-pressure, limits, close.
 
+#![cfg(unix)]
+
 mod fixture;
 mod services;
 

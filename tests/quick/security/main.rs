@@ -1,5 +1,7 @@
 //! Strangers are refused, over real sockets.
 
+#![cfg(unix)]
+
 mod fixture;
 mod handshake;
 mod join;

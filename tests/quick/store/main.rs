@@ -1,5 +1,7 @@
 //! Stores on real disks: their logs, their faults, and the data of an earlier release.
 
+#![cfg(unix)]
+
 mod faults;
 mod log;
 mod released;

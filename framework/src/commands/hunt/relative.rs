@@ -19,8 +19,8 @@ const PARAMS_OF_SERVERS: &str = "protocol = \"servers\"\nparams = ";
 /// working folder, it names that code by a relative path.
 pub(super) fn for_file(text: &str, path: &Path) -> String {
     let from_file = |code: &str| {
-        let folder = std::path::absolute(path).ok()?.parent()?.canonicalize().ok()?;
-        relative(Path::new(code), &folder, &Path::new(".").canonicalize().ok()?)
+        let folder = dunce::canonicalize(std::path::absolute(path).ok()?.parent()?).ok()?;
+        relative(Path::new(code), &folder, &dunce::canonicalize(".").ok()?)
     };
     // The scenario has such a line, and each of its classes may have one.
     let with_guest = |line: &str| {

@@ -21,7 +21,7 @@ use self::policy::Language;
 use self::textbook::Chapter;
 use super::{Done, Verdict, print, program};
 
-/// Write a commented scenario, a policy, a protocol in Python, or a crate with a protocol or a library, as a starting point.
+/// Write a starting point: a scenario, a policy, a protocol in Python or Rust, or a test of a library or an unmodified server.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed new first.toml
@@ -100,6 +100,9 @@ impl New {
         let known = |texts| library::find(texts, from);
         let (text, verb) = match (known(library.scenarios), known(library.clusters)) {
             (Some(scenario), _) => (scenario, "run"),
+            (None, Some(_)) if !cfg!(unix) => {
+                bail!("`{from}` is a cluster, and the real engine needs Linux or macOS")
+            }
             (None, Some(cluster)) => (cluster, "up"),
             (None, None) if Chapter::named(from).is_ok() => {
                 bail!(

@@ -205,7 +205,7 @@ impl Source {
         if said.contains("://") || said.starts_with("git@") {
             return Ok(Self::Repository { url: said.into(), commit: None });
         }
-        let folder = Path::new(said).canonicalize().with_context(|| format!("--seedbed {said}"))?;
+        let folder = dunce::canonicalize(said).with_context(|| format!("--seedbed {said}"))?;
         if !is_ours(&folder) {
             bail!(
                 "--seedbed {said}: this folder does not hold the crate `seedbed`; name the folder of its Cargo.toml"

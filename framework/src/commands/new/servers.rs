@@ -2,10 +2,16 @@
 
 use std::path::Path;
 
+use anyhow::ensure;
+
 use super::python::Names;
 use crate::commands::{Done, Verdict, print, program};
 
 pub(super) fn write(name: &str) -> Done {
+    ensure!(
+        cfg!(all(target_os = "linux", target_arch = "x86_64")),
+        "unmodified servers need Linux on x86-64, so nothing was written"
+    );
     let scenario = format!("{}.toml", Names::of(name)?.module);
     let files = [
         ("server.py", include_str!("../../../template/servers/server.py")),

@@ -63,7 +63,8 @@ impl Chapter {
         );
         let rows: String =
             files.iter().map(|file| format!("| `{}` | {} |\n", file.path, summary(&file.text))).collect();
-        let readme = README.replace("FILES\n", &rows).replace("CHAPTER", self.name).replace("NAME", name);
+        let readme =
+            README.replace("FILES", rows.trim_end()).replace("CHAPTER", self.name).replace("NAME", name);
         files.push(CrateFile { path: "README.md".into(), text: readme });
         Ok(files)
     }
@@ -104,7 +105,7 @@ fn read(folder: &Path, is_wanted: impl Fn(&str) -> bool) -> Result<Vec<CrateFile
         let entry = entry.with_context(|| cannot(folder))?;
         if let Some(name) = entry.file_name().to_str().filter(|name| is_wanted(name)) {
             let text = fs::read_to_string(entry.path()).with_context(|| cannot(&entry.path()))?;
-            files.push(CrateFile { path: name.into(), text });
+            files.push(CrateFile { path: name.into(), text: text.replace("\r\n", "\n") });
         }
     }
     files.cold_sort_by(|one, other| one.path.cmp(&other.path));

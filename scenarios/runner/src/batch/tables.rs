@@ -11,6 +11,7 @@ use super::warnings::{drop_warnings_of_seen_lines, warnings};
 use super::{JudgedResults, Results, Tally, bounds, graphs, inputs, verdicts};
 use crate::common::engine::Engine;
 use crate::common::run_failure::RunGuarantee;
+use crate::common::shell::{quoted, quoted_assignment};
 use crate::experiment::named_check::NamedCheck;
 use crate::experiment::{Experiment, Point, charts, server_figures};
 use crate::plan::metrics::{self, Column};
@@ -335,7 +336,7 @@ fn commonest(
 fn program(experiment: &Experiment) -> String {
     match experiment.request.program.as_str() {
         "" => "seedbed".into(),
-        name => quoted(name),
+        name => name.into(),
     }
 }
 
@@ -360,20 +361,9 @@ fn sets(experiment: &Experiment, asked: &[(String, String)], axes: &[(String, St
     let sets: String = asked
         .iter()
         .chain(axes)
-        .map(|(key, value)| format!(" --set {}", quoted(&format!("{key}={value}"))))
+        .map(|(key, value)| format!(" --set {}", quoted_assignment(key, value)))
         .collect();
     format!("{quick}{sets}")
-}
-
-/// An argument as a POSIX shell takes it.
-#[must_use]
-pub fn quoted(argument: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_=./:,+%@".contains(letter);
-    if argument.chars().all(is_plain) {
-        argument.into()
-    } else {
-        format!("'{}'", argument.replace('\'', "'\\''"))
-    }
 }
 
 fn about(experiment: &Experiment) -> Vec<reports::About> {

@@ -12,5 +12,6 @@ pub(crate) mod remarks;
 pub(crate) mod run_failure;
 pub(crate) mod run_outcome;
 pub(crate) mod scratch;
+pub(crate) mod shell;
 pub(crate) mod step_limit;
 pub(crate) mod text;

@@ -2,6 +2,7 @@
 //! command asked in addition to it. Whoever runs the copy gets the same digests.
 
 use std::any::Any;
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -83,6 +84,11 @@ impl Asked {
     }
 }
 
+/// A text without the line ends of Windows. Editors and Git choose these, and no run depends on them.
+pub(super) fn with_line_feeds(text: &str) -> Cow<'_, str> {
+    if text.contains('\r') { text.replace("\r\n", "\n").into() } else { text.into() }
+}
+
 /// The scenario's part of a copy.
 pub(super) fn original(text: &str) -> &str {
     text.rfind(MARK).map_or(text, |end| &text[..end])
@@ -128,15 +134,9 @@ impl Files for Remembered<'_> {
         }
         let text = match self.copies.get(name) {
             None => self.files.read(name)?,
-            Some(copy) => {
-                let text = self.files.read(copy)?;
-                if !copy.contains(&hash(&text)) {
-                    return Err(format!(
-                        "{copy} is not the file that the results were made with: it has changed"
-                    ));
-                }
-                text
-            }
+            Some(copy) => as_copied(self.files.read(copy)?, copy).ok_or_else(|| {
+                format!("{copy} is not the file that the results were made with: it has changed")
+            })?,
         };
         self.read.borrow_mut().insert(name.into(), text.clone());
         Ok(text)
@@ -164,6 +164,17 @@ impl Files for Remembered<'_> {
     }
 }
 
+/// The text whose hash is in the name of its copy. Git may have converted the line ends of a result folder, in either direction.
+fn as_copied(text: String, copy: &str) -> Option<String> {
+    let is_original = |text: &String| copy.contains(&hash(text));
+    if is_original(&text) {
+        return Some(text);
+    }
+    let unix = with_line_feeds(&text).into_owned();
+    let windows = unix.replace('\n', "\r\n");
+    [unix, windows].into_iter().find(is_original)
+}
+
 fn hash(text: &str) -> String {
     blake3::hash(text.as_bytes()).to_hex()[..DIGITS].to_owned()
 }
@@ -183,7 +194,7 @@ impl Experiment {
         self.request.sets.iter().for_each(|(key, value)| add(&format!("{key}={value}")));
         for (name, text) in &self.files {
             add(name);
-            add(text);
+            add(&with_line_feeds(text));
         }
         add(&seedbed_sim::MODEL_VERSION.to_string());
         hasher.finalize().to_hex().to_string()
@@ -195,7 +206,7 @@ impl Experiment {
     /// If a file cannot be written; with its path.
     pub fn write_copy(&self, dir: &Path) -> Result<(), (PathBuf, std::io::Error)> {
         let copy = dir.join(COPY);
-        if std::fs::read_to_string(&copy).is_ok_and(|known| !known.contains(MARK)) {
+        if std::fs::read_to_string(&copy).is_ok_and(|known| !with_line_feeds(&known).contains(MARK)) {
             let error =
                 std::io::Error::other("it is a file of yours, which is not replaced: choose another folder");
             return Err((copy, error));

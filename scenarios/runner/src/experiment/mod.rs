@@ -88,7 +88,7 @@ pub struct Request {
     pub seeds: Option<Seeds>,
     /// What is to run it: it must be able to.
     pub engine: Engine,
-    /// What the command is called in reports; `seedbed`, if nothing is said.
+    /// What the command is called in reports, with any quotes that a shell needs; `seedbed`, if nothing is said.
     pub program: String,
     /// What reports call the file, if not by its path.
     pub file: Option<PathBuf>,
@@ -190,7 +190,7 @@ impl Experiment {
     /// All that is wrong, with the places.
     pub fn read(source: &Source, registry: &Registry, request: Request) -> Result<Self, Report> {
         let document = source.document(registry.library())?;
-        let text: Arc<str> = copy::original(&document.text()).into();
+        let text: Arc<str> = copy::original(&copy::with_line_feeds(&document.text())).into();
         let mut document = document.with_aliases(registry.key_names().older.clone());
         let asked = part::<Asked>(&document, copy::KEY)?;
         document.remove(copy::KEY);
@@ -397,7 +397,12 @@ impl Experiment {
     /// Whether all its input files have the same content as those of another experiment.
     #[must_use]
     pub fn has_files_of(&self, other: &Self) -> bool {
-        self.files.iter().all(|(name, text)| other.files.get(name).is_none_or(|known| known == text))
+        self.files.iter().all(|(name, text)| {
+            other
+                .files
+                .get(name)
+                .is_none_or(|known| copy::with_line_feeds(known) == copy::with_line_feeds(text))
+        })
     }
 
     /// Whether it also fails on a violation of an unnamed safety check, and on a named check that no run could judge.

@@ -30,6 +30,7 @@ pub use schema::{json_schema, listing};
 pub use sweep::{Axis, Case, POINTS_MAX, Point, expand};
 pub(crate) use sweep::{expand_beside, refuse_unused_variables};
 pub(crate) use table_aliases::TableAliases;
+pub(crate) use tree::BACKSLASH_HELP;
 pub use tree::DEPTH_MAX;
 
 /// The largest file that is read, in bytes.

@@ -9,6 +9,9 @@ use toml_parser::lexer::TokenKind;
 /// Values may be nested, and keys dotted, to this depth.
 pub const DEPTH_MAX: usize = 32;
 
+/// For a path that is written as on Windows.
+pub(crate) const BACKSLASH_HELP: &str = "in double quotes, `\\` begins an escape: use `/` in a path, also on Windows, or write `\\\\` for a backslash";
+
 /// A whole document.
 pub(super) fn document(text: &str, source: u16) -> Result<Node, Problems> {
     let mut reader = Reader { text, source, offset: 0, problems: Problems::default() };
@@ -34,6 +37,14 @@ fn with_line_feeds(written: &str) -> Option<String> {
     }
     let written = written.replace("\r\n", "\n");
     DeValue::parse(&written).ok()?.get_ref().as_str().map(str::to_owned)
+}
+
+fn is_after_backslash_in_string(text: &str, at: usize) -> bool {
+    toml_parser::Source::new(text).lex().any(|token| {
+        matches!(token.kind(), TokenKind::BasicString | TokenKind::MlBasicString)
+            && at <= token.span().end()
+            && text.get(token.span().start()..at).is_some_and(|before| before.contains('\\'))
+    })
 }
 
 fn too_deep(span: Span) -> Problem {
@@ -72,9 +83,13 @@ impl Reader<'_> {
     /// The parser's own complaint.
     fn misformed(&self, error: &toml::de::Error, text: &str) -> Problem {
         let span = self.span(error.span().unwrap_or(text.len()..text.len()));
-        match error.message().split_once(", expected ") {
+        let problem = match error.message().split_once(", expected ") {
             Some((message, expected)) => Problem::new(span, message).expected(expected),
             None => Problem::new(span, error.message()),
+        };
+        match error.span().is_some_and(|span| is_after_backslash_in_string(text, span.start)) {
+            true => problem.help(BACKSLASH_HELP),
+            false => problem,
         }
     }
 

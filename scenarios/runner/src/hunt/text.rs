@@ -73,7 +73,7 @@ impl Target<'_> {
         // The new file may lie in another folder than the files that it names.
         self.files.0.iter().fold(text + &blocks, |text, (name, content)| {
             let quoted = |text: &str| Value::Text(text.into()).to_string();
-            match (programs::located(name, content), self.path.with_file_name(name).canonicalize()) {
+            match (programs::located(name, content), dunce::canonicalize(self.path.with_file_name(name))) {
                 (Some(_), _) if case.has_servers() => text,
                 // A program may well have the name of its workload.
                 (Some((program, path)), _) => {
@@ -116,7 +116,7 @@ impl Target<'_> {
     /// The name of a protocol or policy that holds in any folder.
     fn located(&self, protocol: &str) -> String {
         let located = GuestName::parse(protocol).and_then(|GuestName { file, class }| {
-            let path = self.path.with_file_name("").join(file).canonicalize().ok()?;
+            let path = dunce::canonicalize(self.path.with_file_name("").join(file)).ok()?;
             Some(format!("{}:{class}", path.display()))
         });
         located.unwrap_or_else(|| protocol.into())

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use seedbed_sim::distribution::Files;
 
 use super::{programs, summaries};
+use crate::format::BACKSLASH_HELP;
 use crate::{input, library};
 
 /// The files that a scenario names, each read once. Built-in files, such as `data/aws-one-way-ms.csv`, need not exist.
@@ -44,6 +45,10 @@ impl Beside {
         let path = self.folder.join(name);
         match library::data(name) {
             Some(text) if self.is_built_in || !path.exists() => Ok(text.into()),
+            // "data\trace.csv" is valid TOML, and has a tab.
+            _ if name.contains(['\t', '\n', '\r', '\x08', '\x0c', '\x1b']) && !path.exists() => {
+                Err(format!("{name:?} cannot be read, and has a control character; {BACKSLASH_HELP}"))
+            }
             _ => read_limited(&path),
         }
     }

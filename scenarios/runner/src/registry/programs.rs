@@ -47,7 +47,7 @@ pub(crate) fn describe(name: &str, folder: &Path) -> Result<String, String> {
     }
     // The file itself may be a link on purpose, as the interpreter of a virtual environment is.
     let parent = std::path::absolute(&path)
-        .and_then(|whole| whole.with_file_name("").canonicalize())
+        .and_then(|whole| dunce::canonicalize(whole.with_file_name("")))
         .map_err(unreadable)?;
     let whole = parent.join(path.file_name().unwrap_or_default());
     let whole = whole.to_str().ok_or_else(|| format!("the path {} is not UTF-8", whole.display()))?;
@@ -57,7 +57,8 @@ pub(crate) fn describe(name: &str, folder: &Path) -> Result<String, String> {
 }
 
 fn describe_folder(path: &Path) -> Result<String, String> {
-    let whole = path.canonicalize().map_err(|error| format!("{} cannot be read: {error}", path.display()))?;
+    let whole =
+        dunce::canonicalize(path).map_err(|error| format!("{} cannot be read: {error}", path.display()))?;
     if !whole.is_dir() {
         return Err(format!("{} is not a folder", path.display()));
     }

@@ -16,6 +16,16 @@ const MEASURED: &str =
 
 const REAL_BYTES: &str = "carries real bytes only";
 
+/// What a user can do who needs the real engine, and whose program lacks it.
+#[must_use]
+pub fn way_to_real_engine(registry: &Registry) -> &'static str {
+    if cfg!(unix) {
+        registry.library().larger_program
+    } else {
+        "the real engine needs Linux or macOS. On Windows, try WSL 2"
+    }
+}
+
 /// Refuses a workload by what its files have turned out to hold.
 pub(crate) fn refuse_workload(root: &Node, key: &str, why: &str) -> Problem {
     Problem::new(place(root, &["workload", "command", key]), format!("the real engine {REAL_BYTES}"))
@@ -30,7 +40,7 @@ pub(crate) fn refuse(scenario: &Scenario, root: &Node, registry: &Registry) -> R
         problems.push(problem.help(help));
     };
     if registry.find(&scenario.protocol).is_some_and(|entry| entry.attachment().is_none()) {
-        cannot(&["protocol"], "is not part of this program", registry.library().larger_program);
+        cannot(&["protocol"], "is not part of this program", way_to_real_engine(registry));
     }
     if scenario.cluster.nodes > NODES_MAX {
         let why = format!("runs at most {NODES_MAX} nodes");

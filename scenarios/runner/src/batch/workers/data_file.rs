@@ -153,7 +153,8 @@ impl DataFile {
 
     fn two_versions(&self) -> String {
         format!(
-            "the data file {} has changed between the runs, so they are not of one experiment: run it again in a new folder",
+            "the data file {} has changed between the runs, so they are not of one experiment: run it again in a new folder. \
+             Your code reads its bytes, so other line ends are a change, too",
             self.name.display()
         )
     }

@@ -97,6 +97,19 @@ def test_an_interrupt_leaves_no_process_behind(folder, how):
     wait_until(lambda: not processes_in(folder.path))
 
 
+def test_the_command_and_its_workers_outlive_a_hangup_under_nohup(folder):
+    source = """
+    import os, signal
+    class Mine(seedbed.Node):
+        def on_start(self, cx, log):
+            # The command leads the session.
+            os.kill(os.getsid(0), signal.SIGHUP)
+            signal.raise_signal(signal.SIGHUP)
+    """
+    folder.protocol(source)
+    subprocess.run(["nohup", SEEDBED, "run", "mine.toml", "--jobs", "2"], start_new_session=True, check=True, timeout=300)
+
+
 def wait_until(is_so):
     for _ in range(600):
         if is_so():

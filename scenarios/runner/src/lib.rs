@@ -56,6 +56,8 @@ pub mod __private {
     pub use crate::registry::policies::refuse_outside_simulator;
     pub use crate::registry::refuse::way_to_real_engine;
     pub use crate::registry::streams::{StreamProgress, show_streams_with};
+    #[cfg(unix)]
+    pub use crate::signals::nohup::is_under_nohup;
 }
 
 #[cfg(test)]

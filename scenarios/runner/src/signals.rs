@@ -1,10 +1,13 @@
 //! Requests of the system, or of who sits at the terminal, to stop.
 
+#[cfg(unix)]
+pub(crate) mod nohup;
+
 use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
-/// Hears SIGINT, SIGTERM and SIGHUP, which end this process no more.
+/// Hears SIGINT, SIGTERM and SIGHUP, which end this process no more. Under `nohup`, SIGHUP stays ignored.
 #[derive(Debug)]
 pub struct Signals(Receiver<i32>);
 
@@ -24,7 +27,7 @@ impl Signals {
         Self::listen_with(Hangup::Heard)
     }
 
-    /// The same without SIGHUP, so that `nohup` keeps its effect.
+    /// The same without SIGHUP, which keeps the effect that it has.
     ///
     /// # Errors
     /// If the system refuses.
@@ -63,7 +66,10 @@ impl Signals {
 fn forward(sender: Sender<i32>, hangup: Hangup) -> io::Result<()> {
     use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
-    let heard = [SIGINT, SIGTERM].into_iter().chain((hangup == Hangup::Heard).then_some(SIGHUP));
+    // A handler would undo `nohup`, also for the children of this process. In contrast, a shell ignores SIGINT for each background
+    // job of a script, and such scripts still use it to stop the job.
+    let hears_hangup = hangup == Hangup::Heard && !nohup::is_under_nohup();
+    let heard = [SIGINT, SIGTERM].into_iter().chain(hears_hangup.then_some(SIGHUP));
     let mut signals = signal_hook::iterator::Signals::new(heard)?;
     let send_all = move || signals.forever().try_for_each(|signal| sender.send(signal));
     std::thread::Builder::new().name("signals".into()).spawn(send_all).map(drop)

@@ -12,7 +12,7 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
-from . import _generators, _native, _uuids
+from . import _distributions, _generators, _native, _uuids
 from ._dice import DICE, RANDOM
 from ._patching import BuiltIn, after_import, set_on_native_class
 from ._paths import is_importing_library
@@ -25,6 +25,7 @@ def install(is_deployed: bool) -> None:
     """Must come before the user's imports, which may take the functions by their names."""
     _install_chance()
     _install_clocks()
+    _install_time_zone()
     _install_calendar()
     after_import("logging", _log_like_print)
     # The nodes of a real cluster have no run whose seed they could follow.
@@ -33,6 +34,7 @@ def install(is_deployed: bool) -> None:
 
 
 def _install_chance() -> None:
+    _distributions.install()
     for name in random.__all__:
         if isinstance(getattr(getattr(random, name), "__self__", None), random.Random):
             setattr(random, name, getattr(RANDOM, name))
@@ -63,11 +65,20 @@ def _install_clocks() -> None:
         _replace(time, "clock_gettime_ns", lambda real: _numbered_clock(real, time.time_ns, time.monotonic_ns))
 
 
-def _install_calendar() -> None:
-    # No digest may depend on the machine's time zone.
-    if hasattr(time, "tzset"):
-        os.environ["TZ"] = "UTC0"
+def _install_time_zone() -> None:
+    """No digest may depend on the machine's time zone."""
+    os.environ["TZ"] = "UTC0"
+    if sys.platform == "win32":
+        import ctypes
+
+        # Python has no `time.tzset` there. This is what it would do, with the C runtime that Python itself uses.
+        ctypes.CDLL("ucrtbase")._tzset()
+        vars(time).update(timezone=0, altzone=0, daylight=0, tzname=("UTC", "UTC"))
+    else:
         time.tzset()
+
+
+def _install_calendar() -> None:
     for name in ("gmtime", "localtime", "ctime"):
         _replace(time, name, _of_present_time)
     _replace(time, "asctime", lambda real: lambda moment=None: real(moment or time.localtime()))

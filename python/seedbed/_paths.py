@@ -15,6 +15,7 @@ _REPLACEMENTS = frozenset(
         "_ambient",
         "_data",
         "_dice",
+        "_distributions",
         "_executors.files",
         "_executors.variables",
         "_generators",

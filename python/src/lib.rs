@@ -12,6 +12,7 @@ mod context;
 mod dice;
 mod executor;
 mod interpreter;
+mod math;
 mod names;
 mod node;
 mod params;
@@ -45,6 +46,8 @@ mod _native {
     use crate::executor::{WorkerProcess, build_of};
     #[pymodule_export]
     use crate::interpreter::{note_hang, stuck_threads};
+    #[pymodule_export]
+    use crate::math::PortableMath;
     #[pymodule_export]
     use crate::policy::bindings;
     #[pymodule_export]

@@ -1,6 +1,10 @@
 """Random draws follow the run's seed, or a warning says that they do not."""
 
+import random
+
+import pytest
 import seedbed
+from conftest import printed
 
 
 def drawing(top, draws):
@@ -86,3 +90,50 @@ def test_a_class_from_a_script_leaves_the_generators_of_its_caller_behind(folder
     results = seedbed.load("out")
     assert same_in_both_runs(results, draws) == []
     assert results.warnings == []
+
+
+def test_distributions_keep_the_sequences_of_the_standard_library(folder):
+    calls = [
+        ("betavariate", [0.5, 2]),
+        ("expovariate", [3]),
+        *(("gammavariate", [shape, 2]) for shape in (0.1, 0.9, 1, 7)),
+        ("gauss", [1, 2]),
+        ("lognormvariate", [0, 1]),
+        ("normalvariate", [1, 2]),
+        ("paretovariate", [1.5]),
+        ("vonmisesvariate", [1, 2]),
+        ("weibullvariate", [2, 0.7]),
+    ]
+    if hasattr(random, "binomialvariate"):
+        calls += [("binomialvariate", [20, 0.1]), ("binomialvariate", [1000, 0.4])]
+    source = f"""
+    import random
+    class Mine(seedbed.Node):
+        def on_start(self, cx, log):
+            generator = random.Random(1)
+            for name, arguments in {calls}:
+                print(sum(getattr(generator, name)(*arguments) for _ in range(200)))
+    """
+    folder.protocol(source, nodes=1)
+    generator = random.Random(1)
+    expected = [sum(getattr(generator, name)(*arguments) for _ in range(200)) for name, arguments in calls]
+    assert list(map(float, printed(folder.log()))) == pytest.approx(expected, rel=1e-12)
+
+
+def test_no_distribution_uses_the_rounding_of_the_system(folder):
+    source = """
+    import dis, random
+    EXACT = {"ceil", "fabs", "floor", "isfinite", "sqrt"}
+    class Mine(seedbed.Node):
+        def on_start(self, cx, log):
+            print({it.__name__ for it in vars(random).values() if getattr(it, "__module__", None) == "math"} - EXACT)
+            names = [name for name in random.__all__ if name.endswith("variate")]
+            methods = [getattr(source, name) for source in (random, cx.random, random.Random()) for name in names]
+            print([method for method in methods if any(it.argrepr == "**" for it in dis.get_instructions(method))])
+            try:
+                cx.random.lognormvariate(1000, 1)
+            except OverflowError:
+                print("overflow")
+    """
+    folder.protocol(source, nodes=1)
+    assert printed(folder.log()) == ["set()", "[]", "overflow"]

@@ -15,6 +15,7 @@ use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::plain;
 use seedbed_real::commands::{Done, Verdict};
 
+use super::collisions::Targets;
 use super::remote::{self, PIECE, Remote, StoredFile, folder};
 use super::transfer::{Extent, Outcome, Transfer};
 use super::{checksum, last_part};
@@ -46,10 +47,11 @@ pub(super) fn get(remote: &mut Remote, name: &str, path: Option<&Path>) -> Done 
         .with_context(|| format!("cannot use the folder {}", root.display()))?;
     let extent = if single.is_some() { Extent::File } else { Extent::Folder };
     let transfer = Transfer::new(extent, files.iter().map(|file| file.size))?;
+    let mut targets = Targets::default();
     for file in &files {
         let below = file.name.strip_prefix(&prefix).map_or(own.to_owned(), |rest| folder(own) + rest);
         transfer.file(remote, &file.name, file.size, |remote, report| {
-            save(remote, file, &opened, &below, report)
+            save(remote, file, &opened, &below, &mut targets, report)
                 .with_context(|| plain(&format!("cannot download {}", file.name)))
         })?;
     }
@@ -97,21 +99,49 @@ fn save(
     file: &StoredFile,
     root: &File,
     below: &str,
+    targets: &mut Targets,
     report: &dyn Fn(u64),
 ) -> anyhow::Result<Outcome> {
     check_name(below)?;
     let (mut parts, mut folder) = (below.split('/'), root.try_clone()?);
     let own = parts.next_back().unwrap_or(below);
     for part in parts {
-        // Opening it tells what is wrong.
-        let _ = mkdirat(&folder, part, Mode::from(0o777));
-        folder = open(&folder, part, OFlags::DIRECTORY)
+        let opened = match open(&folder, part, OFlags::DIRECTORY) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+                match mkdirat(&folder, part, Mode::from(0o777)) {
+                    Ok(()) | Err(Errno::EXIST) => open(&folder, part, OFlags::DIRECTORY),
+                    Err(error) => bail!("cannot create the folder {}: {error}", plain(part)),
+                }
+            }
+            opened => opened,
+        };
+        folder = opened
             .with_context(|| format!("cannot open {} as a folder, without following links", plain(part)))?;
     }
+    if let Some(earlier) = targets.collision(&folder, own)? {
+        bail!(
+            "it would replace {}, because this file system does not tell their names apart: download it by itself, under \
+             another name",
+            plain(earlier)
+        );
+    }
+    let outcome = save_in(remote, file, &folder, own, report);
+    // After a failure, the file of an earlier download is still there.
+    targets.note(&folder, own, &file.name)?;
+    outcome
+}
+
+fn save_in(
+    remote: &mut Remote,
+    file: &StoredFile,
+    folder: &File,
+    own: &str,
+    report: &dyn Fn(u64),
+) -> anyhow::Result<Outcome> {
     let expected: Option<blake3::Hash> = file.blake3.as_ref().and_then(|hash| hash.parse().ok());
-    check_replaceable(&folder, own)?;
+    check_replaceable(folder, own)?;
     if let Some(expected) = expected
-        && let Ok(old) = open(&folder, own, OFlags::RDONLY)
+        && let Ok(old) = open(folder, own, OFlags::RDONLY)
         && old.metadata()?.len() == file.size
         && checksum(&old)? == expected.to_string()
     {
@@ -122,15 +152,15 @@ fn save(
         blake3::hash(format!("{} {} {}", file.version, file.modified, file.name).as_bytes())
     });
     let partial = format!(".{content}.partial");
-    let mut out = open(&folder, &partial, OFlags::RDWR | OFlags::CREATE | OFlags::APPEND)?;
+    let mut out = open(folder, &partial, OFlags::RDWR | OFlags::CREATE | OFlags::APPEND)?;
     out.try_lock().context("another process downloads it")?;
-    if let Ok(old) = open(&folder, own, OFlags::RDONLY) {
+    if let Ok(old) = open(folder, own, OFlags::RDONLY) {
         out.set_permissions(old.metadata()?.permissions())?;
     }
     if let Err(error) = fetch(remote, file, out.metadata()?.len(), &mut out, report) {
         if out.metadata()?.len() == 0 {
             // There is nothing to resume.
-            unlinkat(&folder, &partial, AtFlags::empty())?;
+            unlinkat(folder, &partial, AtFlags::empty())?;
         }
         return Err(error);
     }
@@ -140,13 +170,13 @@ fn save(
         None => out.metadata()?.len() == file.size,
     };
     if !is_right {
-        unlinkat(&folder, &partial, AtFlags::empty())?;
+        unlinkat(folder, &partial, AtFlags::empty())?;
         bail!("the download has a wrong checksum, and was removed: try again");
     }
     out.sync_data()?;
     // The download may have taken hours.
-    check_replaceable(&folder, own)?;
-    renameat(&folder, &partial, &folder, own)?;
+    check_replaceable(folder, own)?;
+    renameat(folder, &partial, folder, own)?;
     Ok(Outcome::Transferred)
 }
 

@@ -1,6 +1,7 @@
 //! `seedbed files`: the store for files, over the HTTP API of any node.
 
 mod admin;
+mod collisions;
 mod download;
 mod remote;
 mod share;

@@ -20,6 +20,7 @@ fn what_is_up_is_not_started_twice_and_what_is_down_stays_so() {
     let down = fixture.seedbed(["down", "--dir", "five"]);
     assert_eq!((down.code, down.out.contains("5 nodes stopped")), (Some(0), true), "{down:?}");
     assert_eq!(fixture.home().running().unwrap(), []);
+    assert!((0..5).all(|node| !fixture.path(&format!("five/n{node}/pid")).exists()));
     let down = fixture.seedbed(["down", "--dir", "five"]);
     assert_eq!((down.code, down.out.contains("no node runs")), (Some(0), true), "{down:?}");
 
@@ -46,6 +47,21 @@ fn up_starts_the_nodes_that_have_ended_and_down_stops_all() {
     let down = fixture.seedbed(["down", "--dir", "five"]);
     assert!(down.out.contains("5 nodes stopped"), "{down:?}");
     assert_eq!(fixture.end(node), Some(0));
+}
+
+#[test]
+fn down_spares_a_process_that_has_got_the_number_of_a_node() {
+    let mut fixture = Fixture::new("stranger");
+    fixture.write_cluster("five.toml", FIVE);
+    fixture.succeed(&["up", "five.toml", "--dir", "five", "--only"]);
+    let mut sleep = std::process::Command::new("sleep");
+    sleep.arg("600");
+    let stranger = fixture.launch(sleep, "shown");
+    let stranger = fixture.child(stranger);
+    // A note without a start time, as on macOS.
+    fixture.write("five/n0/pid", &format!("{} 0", stranger.pid()));
+    assert!(fixture.succeed(&["down", "--dir", "five"]).contains("no node runs"));
+    assert!(stranger.is_alive() && !fixture.path("five/n0/pid").exists());
 }
 
 #[test]
@@ -116,7 +132,7 @@ fn a_wrong_file_is_shown_where_it_is_wrong_and_nothing_is_made() {
     assert_eq!((told.code, told.err.contains("name the file of the cluster")), (Some(2), true), "{told:?}");
 }
 
-fn signal(fixture: &Fixture, child: usize, signal: Signal) {
+pub(crate) fn signal(fixture: &Fixture, child: usize, signal: Signal) {
     let pid = rustix::process::Pid::from_raw(fixture.child(child).pid() as i32).expect("a number");
     rustix::process::kill_process(pid, signal).expect("it runs");
 }

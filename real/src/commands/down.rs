@@ -48,6 +48,13 @@ impl Down {
         }
         let count = running.len();
         let embedded = home.embedded()?;
+        for (index, process) in home.forget_stale_processes()? {
+            told += &format!(
+                "process {} was left alone, because it does not hold the store of n{index}. If that node is still starting, \
+                 repeat the command\n",
+                process.pid()
+            );
+        }
         for index in &embedded {
             told += &format!("n{index} runs inside an application, and stops only with it\n");
         }
@@ -62,7 +69,7 @@ impl Down {
 }
 
 /// A process that answers at the address of the node's HTTP API must say that it is this node. One that does
-/// not answer was started by us at the moment that we noted: it is asked to stop in any case.
+/// not answer has the noted start time, or the lock of the node's store: it is asked to stop in any case.
 fn refuse_strangers(home: &Home, nodes: &[NodePlan], index: u32, process: &Process) -> anyhow::Result<()> {
     let Some(node) = nodes.iter().find(|node| *node.file.node == index) else { return Ok(()) };
     let status = node.file.api.listen.as_ref().and_then(|api| StatusPoller::of(home, Some(node)).status(api));

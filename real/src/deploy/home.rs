@@ -22,6 +22,7 @@ use seedbed_contract::NodeId;
 use seedbed_contract::settings::{Node, Problem, Problems, Table, Value};
 use seedbed_runner::format::Report;
 use seedbed_runner::run::{Entry, Registry};
+use seedbed_runtime::__private::note_background_error;
 use seedbed_runtime::identity::KeyFileError;
 use seedbed_sort::ColdSort;
 
@@ -175,11 +176,26 @@ impl Home {
         let process = |folder: PathBuf| {
             let index = index_of(&folder)?;
             let process = Process::read(&pid_path(&folder)).filter(Process::is_alive)?;
-            Some((index, process))
+            is_node_process(&process, &folder).then_some((index, process))
         };
         let mut running: Vec<_> = self.folders()?.into_iter().filter_map(process).collect();
         running.cold_sort_by_key(|(index, _)| *index);
         Ok(running)
+    }
+
+    /// Removes the notes of processes that do not run their nodes. Returns the live ones among them, with the nodes' numbers.
+    pub(crate) fn forget_stale_processes(&self) -> Result<Vec<(u32, Process)>, HomeError> {
+        let mut strangers = Vec::new();
+        for folder in self.folders()? {
+            let Some(process) = Process::read(&pid_path(&folder)) else { continue };
+            if !process.is_alive() {
+                forget_process(&folder);
+            } else if !is_node_process(&process, &folder) {
+                forget_process(&folder);
+                strangers.extend(index_of(&folder).map(|index| (index, process)));
+            }
+        }
+        Ok(strangers)
     }
 
     /// The numbers of the nodes that run inside applications. Their processes are not noted, so that no command signals them.
@@ -496,10 +512,20 @@ pub(super) fn note_this_process(folder: &Path) {
     let here = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     let Ok(folder) = &fs::canonicalize(here) else { return };
     let is_home = folder.parent().is_some_and(|home| home.join("lock").exists() && home.join(TOKEN).exists());
-    if let Some(process) = Process::of(std::process::id()).filter(|_| is_home) {
-        // Whoever started it has noted it, too.
-        let _ = replace(&pid_path(folder), format!("{process}\n").as_bytes());
+    if let Some(process) = Process::of(std::process::id()).filter(|_| is_home)
+        && Process::read(&pid_path(folder)) != Some(process)
+        && let Err(error) = replace(&pid_path(folder), format!("{process}\n").as_bytes())
+        // `seedbed up` may have written the same note at the same moment.
+        && Process::read(&pid_path(folder)) != Some(process)
+    {
+        note_background_error(format!("`seedbed down` will not find this process: {error}"));
     }
+}
+
+/// Whether a live process that is noted in this folder is its node. Without a start time, the number may be a stranger's by now.
+/// But whoever locks the node's store also renews the note, so the note is right while the store is locked.
+fn is_node_process(process: &Process, folder: &Path) -> bool {
+    process.has_start_time() || locked_store(&folder.join("data")).is_some()
 }
 
 /// Removes the note of a process that has run the node in `folder`.

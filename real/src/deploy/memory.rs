@@ -18,9 +18,15 @@ fn of_machine() -> Option<u64> {
     u64::try_from(bytes).ok()
 }
 
+/// As macOS tells it.
 #[cfg(not(target_os = "linux"))]
 fn of_machine() -> Option<u64> {
-    None
+    static BYTES: std::sync::OnceLock<Option<u64>> = std::sync::OnceLock::new();
+    *BYTES.get_or_init(|| {
+        let output =
+            std::process::Command::new("/usr/sbin/sysctl").args(["-n", "hw.memsize"]).output().ok()?;
+        String::from_utf8_lossy(&output.stdout).trim().parse().ok()
+    })
 }
 
 /// The lowest limit of a control group and those above it: `0::/PATH` in version 2, `N:memory:/PATH` in version 1.
@@ -45,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    #[cfg(target_os = "linux")]
+    #[cfg(any(target_os = "linux", target_os = "macos"))]
     fn the_machine_has_a_plausible_amount_of_memory() {
         assert!((64 << 20..1 << 50).contains(&of_machine().unwrap()));
     }

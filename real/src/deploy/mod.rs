@@ -60,6 +60,7 @@ pub use process::{Process, ProcessParseError};
 pub use seedbed_runner::signals::Signals;
 pub use seedbed_runtime::Limits;
 pub use seedbed_runtime::identity::{SecretKey, Token};
+pub(crate) use serve::require_files_for_members;
 pub use serve::{NodeRunner, ServeError};
 pub use service::{Run, Service, ServiceTable};
 pub use site::{CloudExtension, Site, extend_clouds};

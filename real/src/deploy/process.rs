@@ -37,6 +37,11 @@ impl Process {
         started(self.pid) == Some(self.started)
     }
 
+    /// Whether it can be told from a later process with the same number.
+    pub(super) fn has_start_time(&self) -> bool {
+        self.started != 0
+    }
+
     /// Asks it to stop. It may have ended already.
     pub fn ask_to_stop(&self) {
         self.send(Signal::TERM);

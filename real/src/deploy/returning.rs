@@ -222,7 +222,13 @@ async fn await_members(plan: &NodePlan, roster: &RosterService, wait: Duration) 
     while roster.others().is_subset(&known) && !roster.is_outdated() {
         tokio::select! {
             () = sleep_until(deadline) => break,
-            Ok((stream, _)) = listener.accept(), if handshakes.len() < plan.file.limits.handshakes_max => {
+            accepted = listener.accept(), if handshakes.len() < plan.file.limits.handshakes_max => {
+                let stream = match accepted {
+                    Ok((stream, _)) => stream,
+                    Err(error) if error.kind() == std::io::ErrorKind::ConnectionAborted => continue,
+                    // A node that cannot hear the members must not conclude that none has called.
+                    Err(error) => return Err(ServeError::Listen { address: plan.file.listen.clone(), error }),
+                };
                 let acceptor = acceptor.clone();
                 handshakes.spawn(timeout(plan.file.limits.handshake.into(), async move { acceptor.admit(stream).await }));
             }

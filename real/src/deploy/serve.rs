@@ -14,8 +14,8 @@ use seedbed_contract::{NodeId, Subject};
 use seedbed_runner::format::Report;
 use seedbed_runner::run::Registry;
 use seedbed_runtime::__private::{
-    follow_joined_addresses, open_spooled_events, refused_as_duplicate, start_member_link,
-    until_refused_as_duplicate,
+    follow_joined_addresses, open_spooled_events, refused_as_duplicate, require_open_files,
+    start_member_link, until_refused_as_duplicate,
 };
 use seedbed_runtime::host::{ExitReason, JobRunner, LifeHandle};
 use seedbed_runtime::http::events::EventLog;
@@ -227,6 +227,8 @@ pub(super) async fn live(
     owner: &mut dyn Owner,
 ) -> Result<(), ServeError> {
     let plan = node.plan.clone();
+    require_files_for_members(plan.file.member.len())
+        .map_err(|error| ServeError::System(error.to_string()))?;
     if plan.is_cloud()
         && let Some(advice) = missing_certificate(&plan.file, &plan.home)
     {
@@ -293,6 +295,15 @@ pub(super) async fn live(
         }
         ended => Err(ServeError::Life(ended)),
     }
+}
+
+/// Raises the limit on open files, and checks that it lets a node reach all members of its cluster.
+pub(crate) fn require_files_for_members(members: usize) -> io::Result<()> {
+    /// A connection for each lane, and one to exchange rosters.
+    const PER_MEMBER: u64 = 3;
+    /// For stores, listeners and runtimes.
+    const OWN: u64 = 32;
+    require_open_files(OWN + PER_MEMBER * members as u64, &format!("a node in a cluster of {members}"))
 }
 
 /// A retired node of a cloud serves no data, not even from its cache.
@@ -390,7 +401,11 @@ pub(super) fn make_folder(path: &Path) -> Result<(), ServeError> {
     if path.is_dir() {
         return Ok(());
     }
-    let sync = |()| fs::File::open(path.join("..")).map_or(Ok(()), |folder| folder.sync_all());
+    let sync = |()| match fs::File::open(path.join("..")) {
+        // A service may be allowed to enter that folder, but not to read it.
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
+        opened => opened?.sync_all(),
+    };
     let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(path);
     made.and_then(sync).map_err(|error| ServeError::Failed { path: path.into(), error })
 }

@@ -5,6 +5,7 @@
 //! blobs, [`Watch`](host::Watch) looks on. The [`http`] API shows its state and takes commands. Nothing here knows a protocol.
 
 pub mod agreement;
+mod background_errors;
 pub mod clock;
 pub mod durations;
 pub mod host;
@@ -12,6 +13,7 @@ pub mod http;
 pub mod identity;
 pub mod limits;
 pub mod link;
+mod open_files;
 pub mod recording;
 mod spool;
 pub mod store;
@@ -22,9 +24,9 @@ pub use limits::Limits;
 /// Plumbing between the crates of Seedbed. It may change in any version.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::background_errors::{note_accept_error, note_background_error, take_background_errors};
     pub use crate::host::handle::{command_transfer, disk_activities};
     pub use crate::http::admission::{Admission, Admitted};
-    pub use crate::http::crowd::raise_file_limit;
     pub use crate::http::events::observer::set_findings;
     pub use crate::http::events::open_spooled_events;
     pub use crate::http::health::{Findings, Room};
@@ -37,6 +39,7 @@ pub mod __private {
         refused_as_duplicate, start_member_link, until_refused_as_duplicate,
     };
     pub use crate::link::excuse::{Excuse, MemberEvents};
+    pub use crate::open_files::{raise_file_limit, require_open_files};
     pub use crate::spool::Spool;
     pub use crate::store::activity::DiskActivity;
 

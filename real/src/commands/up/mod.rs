@@ -16,7 +16,7 @@ use clap::Args;
 use seedbed_runner::run::Registry;
 
 use super::{Done, Verdict, assignment, print};
-use crate::deploy::{ClusterPlan, Home, HomeError, NodeFolder, Signals};
+use crate::deploy::{ClusterPlan, Home, HomeError, NodeFolder, Signals, require_files_for_members};
 pub(super) use fleet::STOP;
 use fleet::{Fleet, ending};
 pub(super) use poller::StatusPoller;
@@ -64,6 +64,8 @@ impl Up {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
         let plan = ClusterPlan::load(&self.file, &self.set, registry)?;
         let home = Home::at(self.dir.clone().unwrap_or_else(|| usual_home(&plan.name)));
+        // The nodes inherit the limit. This process needs as many files to choose their ports.
+        require_files_for_members(*plan.file.nodes as usize)?;
         // Heard from now on, so that no node is left behind.
         let signals = Signals::listen().context("cannot listen for signals")?;
         let _lock = home.lock()?;

@@ -12,7 +12,9 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use seedbed_contract::{GaugeValue, NodeId};
-use seedbed_runtime::__private::{Findings, disk_activities, set_findings, waiting_peers};
+use seedbed_runtime::__private::{
+    Findings, disk_activities, set_findings, take_background_errors, waiting_peers,
+};
 use seedbed_runtime::http::events::NodeSnapshot;
 use seedbed_runtime::http::{Health, Stall};
 use seedbed_runtime::link::Peers;
@@ -64,6 +66,7 @@ impl Monitor {
         loop {
             let passed = std::mem::replace(&mut looked, Instant::now()).elapsed();
             self.look(passed.min(COUNTED_MAX));
+            take_background_errors().iter().for_each(|error| self.site.log.warn(error));
             tokio::time::sleep(TICK).await;
         }
     }

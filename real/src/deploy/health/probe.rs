@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use seedbed_runtime::__private::{DiskActivity, Room, room};
+use seedbed_runtime::__private::{DiskActivity, Room, note_background_error, room};
 use seedbed_runtime::store::pack;
 
 use super::TICK;
@@ -63,9 +63,17 @@ fn run(targets: &[Target], is_alive: &mpsc::Receiver<Infallible>) {
         }
         if written.elapsed() >= WRITE_EVERY {
             for Target { folder, activity, .. } in targets {
-                // An error is an answer, too. The store meets it at its next write, and knows what to do about it.
-                let _ = activity.during(|| write_to_store(folder));
-                let _ = activity.during(|| File::open(folder.join(pack::FOLDER))?.sync_all());
+                let of_store = activity.during(|| write_to_store(folder));
+                let of_pack = activity.during(|| File::open(folder.join(pack::FOLDER))?.sync_all());
+                // Most services have no pack. The store meets any other error at its next write, and decides whether to stop.
+                if let Err(error) = of_store.and(of_pack)
+                    && error.kind() != io::ErrorKind::NotFound
+                {
+                    note_background_error(format!(
+                        "a trial write in {} has failed: {error}",
+                        folder.display()
+                    ));
+                }
             }
             written = Instant::now();
         }

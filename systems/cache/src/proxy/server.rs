@@ -11,7 +11,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use seedbed_contract::NodeId;
 use seedbed_core_cache::Cache;
-use seedbed_runtime::__private::raise_file_limit;
+use seedbed_runtime::__private::{note_accept_error, raise_file_limit};
 use seedbed_runtime::http::{ApiState, HostedNode, HttpLimits, Token, WriteTimeout};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::runtime::{Builder, Runtime};
@@ -50,9 +50,16 @@ impl CacheServer {
         let address = listener.local_addr()?;
         let runtime = Builder::new_multi_thread().thread_name("cache").enable_all().build()?;
         let edge = Arc::new(Edge::new(me, api, origin, address));
-        runtime.spawn(Arc::clone(&edge).follow());
-        runtime.spawn(accept(listener, edge));
-        Ok(Some(Self { runtime: Some(runtime), address }))
+        let listener = {
+            let _inside = runtime.enter();
+            TcpListener::from_std(listener)
+        };
+        // Its `drop` ends the runtime without blocking, also after an error.
+        let handle = runtime.handle().clone();
+        let server = Self { runtime: Some(runtime), address };
+        handle.spawn(accept(listener?, Arc::clone(&edge)));
+        handle.spawn(edge.follow());
+        Ok(Some(server))
     }
 }
 
@@ -83,13 +90,14 @@ fn listen(first: SocketAddr, node: NodeId) -> io::Result<TcpListener> {
     }
 }
 
-async fn accept(listener: std::net::TcpListener, edge: Arc<Edge>) -> io::Result<()> {
+async fn accept(listener: TcpListener, edge: Arc<Edge>) {
     // Each client may need a connection to the origin, and the other services need files, too.
     let room = CONNECTIONS_MAX.min(raise_file_limit() / 3);
     let room = Arc::new(Semaphore::new(room as usize));
-    let listener = TcpListener::from_std(listener)?;
     while let Ok(place) = Arc::clone(&room).acquire_owned().await {
-        let Ok((stream, client)) = listener.accept().await else {
+        let accepted = listener.accept().await;
+        let Ok((stream, client)) = accepted.inspect_err(|error| note_accept_error("cache clients", error))
+        else {
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
@@ -111,5 +119,4 @@ async fn accept(listener: std::net::TcpListener, edge: Arc<Edge>) -> io::Result<
                 .await
         });
     }
-    Ok(())
 }

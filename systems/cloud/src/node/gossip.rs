@@ -10,7 +10,7 @@ use axum::http::StatusCode;
 use futures_util::future::join_all;
 use seedbed_contract::NodeId;
 use seedbed_real::deploy::private_files::replace;
-use seedbed_runtime::__private::Spool;
+use seedbed_runtime::__private::{Spool, note_background_error};
 use seedbed_runtime::http::{AuditRecord, Problem};
 use seedbed_runtime::identity::Statement;
 use serde::{Deserialize, Serialize};
@@ -48,7 +48,11 @@ impl Names {
     pub(super) fn open(path: PathBuf) -> std::io::Result<Self> {
         let known = std::fs::read(&path).ok().and_then(|text| serde_json::from_slice(&text).ok());
         // Without the file, a dead node shows by its number after a restart.
-        let save = move |contents: Vec<Vec<u8>>| _ = contents.last().map(|content| replace(&path, content));
+        let save = move |contents: Vec<Vec<u8>>| {
+            if let Some(Err(error)) = contents.last().map(|content| replace(&path, content)) {
+                note_background_error(format!("cannot save the names of the members: {error}"));
+            }
+        };
         Ok(Self { spool: Spool::start("names", save)?, known: Mutex::new(known.unwrap_or_default()) })
     }
 

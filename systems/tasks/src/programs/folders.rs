@@ -12,6 +12,8 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
+use seedbed_runtime::__private::note_background_error;
+
 use super::process::{Ending, Launch, Ran};
 
 /// The number of logs that a worker keeps.
@@ -54,7 +56,12 @@ impl Folders {
         let text = [head.as_bytes(), b"--- stdout\n", stdout, b"\n--- stderr\n", &ran.stderr].concat();
         let folder = self.root.join(LOGS);
         let path = folder.join(format!("{program}-{}.log", launch.run));
-        let _ = make_private(&folder).and_then(|()| fs::write(&path, text));
+        if let Err(error) = make_private(&folder).and_then(|()| fs::write(&path, text)) {
+            note_background_error(format!(
+                "cannot keep the output of a program in {}: {error}",
+                folder.display()
+            ));
+        }
         let mut logs = self.logs().lock().unwrap_or_else(PoisonError::into_inner);
         logs.push_back(path);
         let excess = logs.len().saturating_sub(LOGS_MAX);

@@ -16,6 +16,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
 use super::packing::Packing;
+use crate::background_errors::note_background_error;
 use crate::store::activity::{DiskActivity, note_progress};
 use crate::store::pack::{Caching, Pack};
 use crate::store::{Store, StoreError};
@@ -267,7 +268,11 @@ impl Blobs for JobBlobs {
 
     fn blob(&self, id: BlobId) -> Option<Blob> {
         if let Some(pack) = &self.pack {
-            return pack.load(id).ok()?;
+            let loaded = pack.load(id);
+            if let Err(error @ StoreError::Failed { .. }) = &loaded {
+                note_background_error(format!("cannot read a blob for a job: {error}"));
+            }
+            return loaded.ok()?;
         }
         let (to, shown) = sync_channel(1);
         self.shared.blob(BlobTask::Show { id, to });

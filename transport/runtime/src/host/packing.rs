@@ -8,6 +8,7 @@ use std::{io, thread};
 use seedbed_contract::{BlobId, BlobInput, Tag};
 
 use super::disk::{BlobTask, Report, Shared};
+use crate::background_errors::note_background_error;
 use crate::store::StoreError;
 use crate::store::activity::note_progress;
 use crate::store::pack::Pack;
@@ -79,7 +80,11 @@ fn write(pack: &Pack, shared: &Shared, tasks: &Receiver<BlobTask>) -> Result<(),
             report_lost(shared, activity.during(|| pack.check_next_segments()));
         }
         // What cannot be freed is listed again in the next life, which deletes it anew.
-        let pause = if activity.during(|| pack.reclaim()).unwrap_or(false) { Duration::ZERO } else { PAUSE };
+        let has_freed = activity.during(|| pack.reclaim()).unwrap_or_else(|error| {
+            note_background_error(format!("cannot free the space of deleted chunks: {error}"));
+            false
+        });
+        let pause = if has_freed { Duration::ZERO } else { PAUSE };
         if batch.is_empty() {
             match tasks.recv_timeout(pause) {
                 Err(RecvTimeoutError::Disconnected) => return Ok(()),

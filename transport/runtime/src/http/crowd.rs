@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use axum::http::Extensions;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::task::AbortHandle;
 
 /// The most connections that have shown no key. It bounds the memory that strangers can take.
@@ -35,13 +34,6 @@ impl Connection {
     pub(super) fn has_shown_key(&self) -> bool {
         self.has_shown_key.load(Ordering::Relaxed)
     }
-}
-
-/// Lets the process open as many files as the system allows, and returns that number.
-pub fn raise_file_limit() -> u64 {
-    let maximum = getrlimit(Resource::Nofile).maximum;
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
-    getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
 }
 
 /// The open connections of a server, the oldest first.

@@ -18,7 +18,7 @@ mod cloud;
 pub mod conditions;
 mod cors;
 mod credentials;
-pub(crate) mod crowd;
+mod crowd;
 mod error;
 pub mod events;
 mod figure;

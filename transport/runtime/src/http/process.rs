@@ -2,12 +2,15 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
+
+use rustix::time::{ClockId, clock_gettime};
 
 use super::figure::Figure;
 use super::health::{Findings, Room};
 
-/// Ticks of the CPU time that Linux tells, per second.
-const TICKS: f64 = 100.0;
+/// Has an entry for each open file of the process that reads it.
+const OPEN_FILES: &str = if cfg!(target_os = "linux") { "/proc/self/fd" } else { "/dev/fd" };
 
 /// The memory, CPU time and open files of this process. What the system does not tell is left out.
 pub(super) fn figures() -> Vec<Figure> {
@@ -18,22 +21,15 @@ pub(super) fn figures() -> Vec<Figure> {
         let about = "Resident memory of the process.";
         figures.push(Figure::gauge("process_resident_memory_bytes", about, (kib << 10) as f64));
     }
-    if let Some(seconds) = fs::read_to_string("/proc/self/stat").ok().and_then(|stat| cpu_seconds(&stat)) {
+    if let Ok(time) = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)) {
+        let seconds = time.as_secs_f64();
         let about = "CPU time of the process.";
         figures.push(Figure { value: seconds, ..Figure::counter("process_cpu_seconds_total", about, 0) });
     }
-    if let Ok(files) = fs::read_dir("/proc/self/fd") {
+    if let Ok(files) = fs::read_dir(OPEN_FILES) {
         figures.push(Figure::gauge("process_open_fds", "Open files.", files.count() as f64));
     }
     figures
-}
-
-/// The CPU time of a process. Its name stands in brackets, and may hold anything.
-fn cpu_seconds(stat: &str) -> Option<f64> {
-    let (_, rest) = stat.rsplit_once(')')?;
-    let ticks: Option<u64> =
-        rest.split_whitespace().skip(11).take(2).map(|ticks| ticks.parse::<u64>().ok()).sum();
-    Some(ticks? as f64 / TICKS)
 }
 
 /// The room on the disk with this folder.
@@ -66,12 +62,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_cpu_time_is_read_behind_any_name() {
-        let stat = "7 (a) b) S 1 7 7 0 -1 4194304 100 0 0 0 250 50 0 0 20 0 1 0 9";
-        assert_eq!(cpu_seconds(stat), Some(3.0));
-        assert_eq!(cpu_seconds("7"), None);
-        let names: Vec<&str> = figures().iter().map(|figure| figure.name).collect();
-        assert!(names.contains(&"process_resident_memory_bytes"), "{names:?}");
+    fn the_process_has_its_figures() {
+        let has = |name| figures().iter().any(|figure| figure.name == name && figure.value > 0.0);
+        assert!(has("process_cpu_seconds_total") && has("process_open_fds"));
+        assert_eq!(has("process_resident_memory_bytes"), cfg!(target_os = "linux"));
         assert!(disk(Path::new("/"), &Findings::default()).iter().all(|figure| figure.value >= 0.0));
     }
 }

@@ -31,6 +31,7 @@ use super::routes;
 use super::settings::{HttpLimits, Settings};
 use super::stop::StopSignal;
 use super::write_timeout::WriteTimeout;
+use crate::background_errors::note_accept_error;
 
 /// The buffer of a connection grows to this size while a long body arrives.
 const READ_MAX: usize = 256 << 10;
@@ -222,7 +223,7 @@ async fn serve(listener: TcpListener, port: Port, mut stop: StopSignal) {
             Some(_) = connections.join_next() => continue,
             accepted = listener.accept() => accepted,
         };
-        let Ok((stream, _)) = accepted else {
+        let Ok((stream, _)) = accepted.inspect_err(|error| note_accept_error("HTTP clients", error)) else {
             // No file is left, say. Others may close theirs in a moment.
             tokio::time::sleep(PAUSE).await;
             continue;

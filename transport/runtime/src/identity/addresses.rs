@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     ADDRESS_MAX, FIRST_JOINED, RosterService, RosterServiceError, Statement, StatementError, roster,
 };
+use crate::background_errors::note_background_error;
 
 const FORMAT: u32 = 1;
 /// How often in one life a node corrects what others say of its address. Two running copies of a node would never stop.
@@ -116,6 +117,12 @@ impl AddressBook {
         };
         write().map_err(|error| RosterServiceError::Failed { path: self.path.clone(), error })
     }
+
+    fn save_or_log(&self) {
+        if let Err(error) = self.save() {
+            note_background_error(format!("cannot save the addresses of the members: {error}"));
+        }
+    }
 }
 
 /// Like [`RosterService::follow_addresses`], but only for the nodes that have joined.
@@ -150,7 +157,7 @@ impl RosterService {
         }
         if book.saved != before {
             // A full disk must not prevent the start. The next start then comes to the same result.
-            let _ = book.save();
+            book.save_or_log();
         }
         for node in self.others() {
             if let Some(address) = book.address_of(node) {
@@ -202,7 +209,7 @@ impl RosterService {
         if book.saved.hints.get(&node).is_some_and(is_obsolete) {
             book.saved.hints.remove(&node);
             // A hint that stays on the disk costs one attempt at the next start.
-            let _ = book.save();
+            book.save_or_log();
         }
     }
 

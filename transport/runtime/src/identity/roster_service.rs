@@ -29,6 +29,7 @@ use super::token::TokenId;
 use super::{
     Member, PublicKey, Roster, SecretKey, SignedStatement, Statement, StatementError, node_for, roster,
 };
+use crate::background_errors::note_background_error;
 
 /// Shared by all that must know; clones are the same.
 #[derive(Clone)]
@@ -527,7 +528,10 @@ impl fmt::Debug for RosterService {
 
 impl Ledger {
     fn save(&mut self) -> io::Result<()> {
-        self.kept.save(&self.file)
+        // The callers pass on only that it has failed, and often to another node.
+        self.kept.save(&self.file).inspect_err(|error| {
+            note_background_error(format!("cannot save {}: {error}", self.file.display()))
+        })
     }
 }
 

@@ -30,6 +30,7 @@ use super::peers::Peer;
 use super::stream::{Carrier, Session, Shared, Stage};
 use super::window::Windows;
 use crate::Limits;
+use crate::background_errors::note_accept_error;
 
 /// How long the higher node leaves the dialling to the lower one.
 const HEAD_START: Duration = Duration::from_millis(500);
@@ -117,7 +118,7 @@ async fn accept<C: Carrier>(shared: Arc<Shared>, carrier: Arc<C>, running: Runni
             () = shared.until(Stage::Closing) => return,
             accepted = carrier.accept() => accepted,
         };
-        let Ok((raw, from)) = accepted else {
+        let Ok((raw, from)) = accepted.inspect_err(|error| note_accept_error("other nodes", error)) else {
             // Out of files, perhaps: that may pass.
             tokio::time::sleep(shared.config.limits.reconnect_min.into()).await;
             continue;

@@ -19,6 +19,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 use tokio::sync::watch;
 
+use crate::background_errors::note_background_error;
 use crate::spool::Spool;
 use file::File;
 
@@ -324,7 +325,8 @@ pub fn open_spooled_events(path: &Path, file_max: u64) -> std::io::Result<EventL
         let unwritten = Arc::clone(&ring.unwritten);
         let write = move |all: Vec<Lines>| {
             let bytes: Vec<&[u8]> = all.iter().map(|lines| &*lines.bytes).collect();
-            if file.append(&bytes.concat()).is_err() {
+            if let Err(error) = file.append(&bytes.concat()) {
+                note_background_error(format!("cannot write events to their file: {error}"));
                 unwritten.fetch_add(all.iter().map(|lines| lines.count).sum(), Relaxed);
             }
         };

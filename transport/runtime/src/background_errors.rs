@@ -1,0 +1,43 @@
+//! Errors of sockets and disks that have no caller to return to, and that a node outlives. A deployed node logs them.
+//!
+//! Their usual causes, such as the limit on open files, concern the whole process. So it has one list for all of its nodes.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// The most different errors that are kept.
+const ERRORS_MAX: usize = 64;
+/// An error that lasts is reported once in this time.
+const REPEAT_AFTER: Duration = Duration::from_secs(60);
+
+/// Each text, and when it was taken.
+static ERRORS: Mutex<BTreeMap<String, Option<Instant>>> = Mutex::new(BTreeMap::new());
+
+/// Keeps a line for the log.
+pub fn note_background_error(text: String) {
+    let mut errors = ERRORS.lock().unwrap_or_else(PoisonError::into_inner);
+    if errors.len() < ERRORS_MAX {
+        errors.entry(text).or_default();
+    }
+}
+
+/// The same for an error of `accept`, unless the other side has only given up. `whose` is a plural, such as `clients`.
+pub fn note_accept_error(whose: &str, error: &io::Error) {
+    if !matches!(error.kind(), io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset) {
+        note_background_error(format!("cannot accept connections of {whose}: {error}"));
+    }
+}
+
+/// The lines that are to be logged now.
+pub fn take_background_errors() -> Vec<String> {
+    let mut errors = ERRORS.lock().unwrap_or_else(PoisonError::into_inner);
+    errors.retain(|_, taken| taken.is_none_or(|taken| taken.elapsed() < REPEAT_AFTER));
+    let mut lines = Vec::new();
+    for (text, taken) in errors.iter_mut().filter(|(_, taken)| taken.is_none()) {
+        *taken = Some(Instant::now());
+        lines.push(text.clone());
+    }
+    lines
+}

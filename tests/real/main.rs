@@ -18,6 +18,7 @@ mod kv_mishaps;
 mod load;
 mod log_upgrades;
 mod lost_disks;
+mod machine;
 mod mishaps;
 mod node;
 mod programs;

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use seedbed_contract::{Blob, BlobId, BlobState, Store, Subject};
 use seedbed_runtime::host::JobRunner;
+use seedbed_runtime::store::StoreError;
 use seedbed_runtime::store::log::{blob_ids, read_blob};
 
 /// Probes see the bytes of blobs up to this length.
@@ -44,10 +45,10 @@ impl DiskView {
     }
 
     /// Looks at a store that has been closed: the node's last writes and deletions may or may not have reached it.
-    pub(super) fn read(&mut self, store: &Path) {
-        // A lost disk has no folder.
-        self.synced = blob_ids(store).unwrap_or_default().into_iter().collect();
+    pub(super) fn read(&mut self, store: &Path) -> Result<(), StoreError> {
+        self.synced = blob_ids(store)?.into_iter().collect();
         self.shown.retain(|id, _| self.synced.contains(id));
+        Ok(())
     }
 
     pub(super) fn state(&self, id: BlobId) -> BlobState {

@@ -17,6 +17,7 @@ use seedbed_runtime::store::log::{Log, Options};
 use seedbed_sort::ColdSort;
 
 use super::links::Links;
+use super::machine::{FileBudget, OnFailure};
 use super::wire::Shapes;
 
 /// What was measured, each in ascending order.
@@ -30,6 +31,8 @@ pub struct Measurements {
     pub sync: Vec<Span>,
 }
 
+/// A sender and a receiver.
+const NODES: u32 = 2;
 /// The latency under which messages are measured, so that they wait as in an experiment.
 const LATENCY: Span = Span::from_millis(3);
 /// Pauses between two measurements: something else may run on the cores meanwhile.
@@ -41,6 +44,7 @@ const PAUSE_WIDTH_US: u64 = 18_000;
 /// # Errors
 /// If the machine gives no sockets, threads or files.
 pub fn calibrate(samples: usize, scratch: &Path) -> io::Result<Measurements> {
+    let _files = FileBudget::reserve(NODES)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     runtime.block_on(async {
         let mut pauses = Pauses { alarm: Alarm::new()?, keys: Keys::from_seed(0), drawn: 0 };
@@ -48,7 +52,12 @@ pub fn calibrate(samples: usize, scratch: &Path) -> io::Result<Measurements> {
         for _ in 0..samples {
             slack.push(pauses.pass().await);
         }
-        let overhead = overhead(samples, &mut pauses).await?;
+        let (failures, mut failed) = tokio::sync::mpsc::unbounded_channel();
+        let on_failure: OnFailure = Arc::new(move |_, message| _ = failures.send(message));
+        let overhead = tokio::select! {
+            measured = overhead(samples, &mut pauses, on_failure) => measured?,
+            Some(message) = failed.recv() => return Err(io::Error::other(message)),
+        };
         let sync = sync(samples, &mut pauses, scratch.join("calibrate")).await?;
         Ok(Measurements { overhead: sorted(overhead), slack: sorted(slack), sync: sorted(sync) })
     })
@@ -92,11 +101,11 @@ impl FaultPolicy for Steady {
 }
 
 /// Sends messages from one node to another, one at a time: both are here, so that one clock tells how long each takes.
-async fn overhead(samples: usize, pauses: &mut Pauses) -> io::Result<Vec<Span>> {
+async fn overhead(samples: usize, pauses: &mut Pauses, on_failure: OnFailure) -> io::Result<Vec<Span>> {
     let (limits, [from, to]) = (Limits::default(), [NodeId(0), NodeId(1)]);
-    let links = Links::new(2, &Shapes::new()).await?;
-    let mut sender = links.join(from, Life(0), &limits).await?;
-    let receiver = links.join(to, Life(0), &limits).await?;
+    let links = Links::new(NODES, &Shapes::new(), on_failure).await?;
+    let mut sender = links.join(from, Life(0), &limits)?;
+    let receiver = links.join(to, Life(0), &limits)?;
     let mut receiver = FaultyLink::new(receiver, Steady, Cuts::default())?;
     while !matches!(sender.receive().await, Some(Incoming::Up(_)) | None) {}
     let (told, mut came) = tokio::sync::mpsc::unbounded_channel();

@@ -243,7 +243,9 @@ impl<P: Subject> Cluster<P> {
     fn gone(&mut self, node: NodeId, observer: &mut Observer<P>) {
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
         member.is_paused = false;
-        member.disk_view.read(&self.lives.store(node));
+        if let Err(error) = member.disk_view.read(&self.lives.store(node)) {
+            (self.lives.on_failure)(node, format!("cannot list its blobs: {error}"));
+        }
         if member.state.take().is_some() {
             observer.observe(Observation::Down { node }, self);
         }
@@ -256,14 +258,16 @@ impl<P: Subject> Cluster<P> {
         match &mut member.phase {
             Phase::Up { handle, disk, .. } => {
                 handle.kill();
-                // What cannot be written is lost, as in any crash.
+                // The `WatchedStore` reports an error.
                 let _ = disk.crash(match loss {
                     Loss::Unsynced | Loss::Everything => store::Loss::Unsynced,
                     Loss::Torn => store::Loss::Torn(draw),
                     Loss::Nothing => store::Loss::Nothing,
                 });
                 if loss == Loss::Everything {
-                    let _ = std::fs::remove_dir_all(store);
+                    if let Err(error) = std::fs::remove_dir_all(store) {
+                        (self.lives.on_failure)(node, format!("cannot empty its disk: {error}"));
+                    }
                     member.disk_view.is_replaced = true;
                 }
                 member.phase = Phase::Ending { restart: false };

@@ -8,7 +8,7 @@ use std::time::{Duration as Span, Instant};
 
 use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{CommandId, Duration, Life, NodeId, Observation, Protocol, Purpose, Subject, Time};
-use seedbed_runner::__private::{initial_log, pass_on_requests};
+use seedbed_runner::__private::{initial_log, pass_on_requests, warn_of_results};
 use seedbed_runner::run::RunFailure;
 use seedbed_runner::run::RunGuarantee;
 use seedbed_runner::run::RunOutcome;
@@ -19,6 +19,7 @@ use seedbed_runner::run::driver::Observer;
 use seedbed_runner::run::driver::PanicPlaces;
 use seedbed_runner::run::driver::PreparedRun;
 use seedbed_runner::run::driver::{caught, left_down};
+use seedbed_runner::scenario::Rule;
 use seedbed_runtime::Limits;
 use seedbed_runtime::clock::Skew;
 use seedbed_runtime::host::JobRunner;
@@ -33,6 +34,7 @@ use super::cluster::{Cluster, Due, Phase};
 use super::fault_policy::SimulatedNetwork;
 use super::life::{BeginError, Disk, Lives, is_damage, table};
 use super::links::Links;
+use super::machine::{FileBudget, OnFailure};
 use super::streams::Streams;
 use super::watcher::{ObservedEvent, Step};
 use super::wire::Shape;
@@ -68,6 +70,8 @@ pub(super) enum Event<P: Protocol> {
     Ended(ExitReason),
     /// Its life did not begin.
     NotBegun(BeginError),
+    /// A socket or the real disk has failed, in any of its lives.
+    MachineFailed(String),
 }
 
 /// Runs a scenario at one point with one seed, in real time; stores lie below `scratch`. Its nodes may record to a folder.
@@ -106,6 +110,7 @@ struct RealRun<'a, P: Subject> {
     healed: Option<Time>,
     failure: Option<RunFailure>,
     panics: PanicPlaces,
+    _files: FileBudget,
 }
 
 /// Nodes find each other again sooner than they would in earnest: in a simulation nobody has to. Nor does
@@ -114,6 +119,10 @@ fn limits() -> Limits {
     Limits {
         reconnect_min: Duration::from_millis(20),
         reconnect_max: Duration::from_millis(100),
+        // All peers call at once, and to repeat their handshakes would only add to the load.
+        handshakes_max: 1_024,
+        handshake: Duration::from_secs(3_600),
+        hello: Duration::from_secs(3_600),
         dead: Duration::from_secs(3_600),
         frame: Duration::from_secs(3_600),
         command: Duration::from_secs(86_400),
@@ -155,6 +164,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
         let (plan, mut network) = (&prepared.plan, prepared.plan.setup.network.clone());
         let ((_, keys), (seed, key)) = (plan.first_keys(&plan.script, seed), plan.seed_of_nodes(seed));
         plan.script.message.iter().for_each(|message| network.script(message.rule()));
+        let files = FileBudget::reserve(plan.setup.nodes)?;
         let panics = PanicPlaces::default();
         let runtime = runtime(panics.clone())?;
         let folder = (0..).map(|number| scratch.join(format!("run-{number}")));
@@ -168,8 +178,13 @@ impl<'a, P: Subject> RealRun<'a, P> {
         created?;
         let (nodes, names) = (plan.setup.nodes, plan.setup.names.clone());
         let shapes = Shape::of_all(&network, nodes);
-        let links = Arc::new(runtime.block_on(Links::new(nodes, &shapes))?);
         let (tell, news) = channel();
+        let failures = tell.clone();
+        let on_failure: OnFailure = Arc::new(move |node, message| {
+            // The run may be over.
+            let _ = failures.send(NodeEvent::now::<P>(node, Life(0), Event::MachineFailed(message)));
+        });
+        let links = runtime.block_on(Links::new(nodes, &shapes, on_failure.clone()))?;
         let config = prepared.config_of(seed);
         let config = P::config_for_real_engine(&config).map_or(config, Arc::new);
         let initial_log = initial_log(prepared).iter().map(postcard::to_allocvec).collect::<Result<_, _>>();
@@ -188,6 +203,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
             hints: plan.setup.hints,
             links,
             news: tell,
+            on_failure,
             limits: limits(),
             services: jobs.clone(),
             // What a file says is checked; what a protocol says of its nodes may be more than there are
@@ -211,6 +227,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
             healed: None,
             failure: None,
             panics,
+            _files: files,
         })
     }
 
@@ -244,6 +261,10 @@ impl<'a, P: Subject> RealRun<'a, P> {
             self.conditions.heal(now);
             self.look();
             self.until(now + plan.heal);
+        }
+        // The protocol has had no chance to reach the state that the final checks expect.
+        if self.failure.as_ref().is_some_and(|failure| failure.owed == RunGuarantee::Machine) {
+            return;
         }
         self.conditions.end(&self.observer.probe, &self.cluster, &mut self.observer.findings);
         self.observer.observe(Observation::End, &self.cluster);
@@ -383,7 +404,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
             Event::NotBegun(BeginError::Store(error)) => {
                 self.fail(RunGuarantee::Machine, format!("{node}: {error}"));
             }
-            Event::NotBegun(BeginError::Machine(message)) => {
+            Event::NotBegun(BeginError::Machine(message)) | Event::MachineFailed(message) => {
                 self.fail(RunGuarantee::Machine, format!("{node}: {message}"));
             }
         }
@@ -443,6 +464,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
     }
 
     fn outcome(mut self) -> RunOutcome {
+        let overload = self.cluster.lives.links.overload();
         self.cluster.kill_all();
         let end = self.cluster.elapsed();
         let (traffic, tally) = (self.cluster.traffic(), self.cluster.tally);
@@ -464,14 +486,18 @@ impl<'a, P: Subject> RealRun<'a, P> {
         }
         // Nobody has counted them.
         findings.numbers.remove("records_lost");
-        RunOutcome {
-            digest: None,
-            findings,
-            broken: self.conditions.finish(self.failure.is_none()),
-            faults: trace,
-            healed: self.healed,
-            end,
-            failure: self.failure.or(undecided),
+        let mut broken = self.conditions.finish(self.failure.is_none());
+        let mut failure = self.failure.or(undecided);
+        if let Some(message) = overload {
+            warn_of_results(&mut findings, message.clone());
+            // A slow machine excuses a missed deadline, but no violation of safety.
+            let rules = &self.prepared.plan.rules;
+            let before = broken.len();
+            broken.retain(|violation| !matches!(rules[violation.rule], Rule::Eventually(..)));
+            if broken.len() < before {
+                failure.get_or_insert(RunFailure { owed: RunGuarantee::Machine, at: None, message });
+            }
         }
+        RunOutcome { digest: None, findings, broken, faults: trace, healed: self.healed, end, failure }
     }
 }

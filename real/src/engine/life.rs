@@ -25,6 +25,7 @@ use super::blobs::with_listing;
 use super::conduct::{Event, NodeEvent};
 use super::fault_policy::{SimulatedFaults, SimulatedNetwork};
 use super::links::Links;
+use super::machine::{OnFailure, WatchedStore};
 use super::sending::SendingLink;
 use super::watcher::Watcher;
 
@@ -46,6 +47,7 @@ pub(super) struct Lives<P: Subject> {
     pub(super) hints: Option<Duration>,
     pub(super) links: Arc<Links>,
     pub(super) news: Sender<NodeEvent>,
+    pub(super) on_failure: OnFailure,
     pub(super) limits: Limits,
     /// Who does jobs, and how many a node does at once: the nodes take these numbers in turn.
     pub(super) services: JobRunner<P>,
@@ -77,7 +79,9 @@ impl<P: Subject> Lives<P> {
         let disk = Settings { seed, ..self.disk.clone() };
         let initial_log = self.initial_log.clone();
         let limits = setup.limits.clone();
-        let foundation = Foundation { store, initial_log, links, disk, node, number, limits, policy, peers };
+        let on_failure = self.on_failure.clone();
+        let foundation =
+            Foundation { store, initial_log, links, on_failure, disk, node, number, limits, policy, peers };
         let (network, record) = (self.network.clone(), self.record.clone());
         let policies = self.policies.clone();
         let future = async move {
@@ -110,6 +114,7 @@ struct Foundation {
     store: PathBuf,
     initial_log: Arc<[Vec<u8>]>,
     links: Arc<Links>,
+    on_failure: OnFailure,
     disk: Settings,
     node: NodeId,
     number: u32,
@@ -127,7 +132,7 @@ pub(super) enum BeginError {
     Machine(String),
 }
 
-type Parts = (FaultyLink<SendingLink, SimulatedFaults>, OpenedStore<FaultyStore<Log>>, Disk);
+type Parts = (FaultyLink<SendingLink, SimulatedFaults>, OpenedStore<FaultyStore<WatchedStore>>, Disk);
 
 impl Foundation {
     /// The compiler makes the code of a future where it is polled. In a box, that is here, and not in each system's crate.
@@ -137,14 +142,15 @@ impl Foundation {
     }
 
     async fn open_and_connect(self) -> Result<Parts, BeginError> {
-        let Self { store, initial_log, links, disk, node, number, limits, policy, peers } = self;
+        let Self { store, initial_log, links, on_failure, disk, node, number, limits, policy, peers } = self;
         let machine = |error: std::io::Error| BeginError::Machine(error.to_string());
         let opened = tokio::task::spawn_blocking(move || open_store(&store, &initial_log)).await;
         let opened = opened.map_err(|error| BeginError::Machine(error.to_string()))?;
-        let (mut opened, faults) = FaultyStore::around(opened.map_err(BeginError::Store)?, disk);
+        let opened = WatchedStore::around(opened.map_err(BeginError::Store)?, node, on_failure);
+        let (mut opened, faults) = FaultyStore::around(opened, disk);
         // One whose disk was replaced counts its lives from zero, but addresses must not come again.
         opened.life = Life(opened.life.0.max(number));
-        let link = links.join(node, opened.life, &limits).await.map_err(machine)?;
+        let link = links.join(node, opened.life, &limits).map_err(machine)?;
         let link = SendingLink { link, faults: policy.clone() };
         let mut link = FaultyLink::new(link, policy, Cuts::default()).map_err(machine)?;
         // Whoever cannot be reached then may never be.
@@ -180,7 +186,7 @@ pub(super) fn table(distribution: Option<&Distribution>) -> Vec<Span> {
 }
 
 /// What a life has its disk's faults from.
-pub(super) type Disk = Faults<Log>;
+pub(super) type Disk = Faults<WatchedStore>;
 
 /// Whether a store that cannot be opened is damaged, which halts its node and nothing else.
 pub(super) const fn is_damage(error: &StoreError) -> bool {

@@ -3,55 +3,86 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration as Span;
 
+use rustix::io::Errno;
 use seedbed_contract::{Life, NodeId};
 use seedbed_runtime::Limits;
 use seedbed_runtime::identity::{Member, Roster, SecretKey};
 use seedbed_runtime::link::tls::Tls;
 use seedbed_runtime::link::{Carrier, Config, Session, StreamLink};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpSocket};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio::time::timeout;
 
+use super::machine::OnFailure;
 use super::timers::Timers;
 use super::wire::{Shapes, Wire};
 
 /// Where each node listens and what it proves itself with, in all of its lives.
 pub(super) struct Links {
-    nodes: Vec<(SocketAddr, SecretKey)>,
-    /// Bound and never listening: nobody else gets a node's port while the node is down, and nobody is answered there.
-    _reserved: Vec<TcpSocket>,
+    nodes: Vec<Endpoint>,
     members: Vec<Member>,
-    wires: Arc<Wires>,
+    /// By sender and receiver.
+    wires: BTreeMap<(NodeId, NodeId), Arc<Wire>>,
+    on_failure: OnFailure,
+    has_slow_handshake: AtomicBool,
 }
 
-/// By sender and receiver.
-type Wires = BTreeMap<(NodeId, NodeId), Arc<Wire>>;
+struct Endpoint {
+    /// It listens for the whole run, so nobody else gets the port while the node is down. Each life accepts from a duplicate:
+    /// systems differ in whether a second socket may bind to the address, and in which of the two then gets the connections.
+    listener: std::net::TcpListener,
+    address: SocketAddr,
+    key: SecretKey,
+    /// How many lives accept connections. The last one may still be closing when the next one begins.
+    acceptors: watch::Sender<u32>,
+}
 
-/// A port that the last life has just let go of may be taken for a moment.
-const BIND_ATTEMPTS: u32 = 200;
-const BIND_PAUSE: Span = Span::from_millis(5);
+/// On the loopback, only an overloaded machine takes so long for a handshake.
+const SLOW_HANDSHAKE: Span = Span::from_secs(1);
+
+impl Endpoint {
+    async fn new() -> io::Result<Self> {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?.into_std()?;
+        let address = listener.local_addr()?;
+        Ok(Self { listener, address, key: SecretKey::generate()?, acceptors: watch::Sender::new(0) })
+    }
+}
 
 impl Links {
     /// Finds a free port for each of so many nodes.
-    pub(super) async fn new(nodes: u32, shapes: &Shapes) -> io::Result<Self> {
-        let reserved = (0..nodes).map(|_| reserve()).collect::<io::Result<Vec<_>>>()?;
-        let nodes = reserved
-            .iter()
-            .map(|socket| Ok((socket.local_addr()?, SecretKey::generate()?)))
-            .collect::<io::Result<Vec<_>>>()?;
-        let member = |(id, (address, key)): (u32, &(SocketAddr, SecretKey))| {
-            Member::new(NodeId(id), address.to_string(), true, key.public())
+    pub(super) async fn new(count: u32, shapes: &Shapes, on_failure: OnFailure) -> io::Result<Arc<Self>> {
+        let mut nodes = Vec::new();
+        for _ in 0..count {
+            nodes.push(Endpoint::new().await?);
+        }
+        let member = |(id, node): (u32, &Endpoint)| {
+            Member::new(NodeId(id), node.address.to_string(), true, node.key.public())
         };
         let members = (0..).zip(&nodes).map(member).collect();
         let timers = Timers::start()?;
         let wires = shapes.iter().map(|(ends, shape)| (*ends, Arc::new(Wire::new(*shape, timers.clone()))));
-        Ok(Self { nodes, _reserved: reserved, members, wires: Arc::new(wires.collect()) })
+        let has_slow_handshake = AtomicBool::new(false);
+        Ok(Arc::new(Self { nodes, members, wires: wires.collect(), on_failure, has_slow_handshake }))
+    }
+
+    /// What to tell the user if the machine was too slow to connect the nodes.
+    pub(super) fn overload(&self) -> Option<String> {
+        self.has_slow_handshake.load(Ordering::Relaxed).then(|| {
+            format!(
+                "this machine is overloaded: it took more than {SLOW_HANDSHAKE:?} to connect two nodes, whose messages were lost \
+                 meanwhile. Use fewer nodes or jobs, or an optimised build"
+            )
+        })
     }
 
     /// The link of one life of a node.
-    pub(super) async fn join(&self, me: NodeId, life: Life, limits: &Limits) -> io::Result<StreamLink> {
+    pub(super) fn join(self: &Arc<Self>, me: NodeId, life: Life, limits: &Limits) -> io::Result<StreamLink> {
         let config = Config {
             me,
             life,
@@ -62,14 +93,15 @@ impl Links {
             limits: limits.clone(),
             bulk_runtime: None,
         };
-        let (address, key) = self.nodes.get(me.0 as usize).ok_or(io::ErrorKind::NotFound)?;
+        let own = self.nodes.get(me.0 as usize).ok_or(io::ErrorKind::NotFound)?;
         let roster = Roster::new(self.members.iter().cloned()).map_err(io::Error::other)?;
-        let tls = Tls::new(bind(*address).await?, key.clone(), roster).map_err(io::Error::other)?;
-        let carrier = ShapedTls { tls, me, wires: self.wires.clone() };
-        let link = StreamLink::start(config, carrier, Arc::new(()));
-        for (peer, (address, _)) in (0..).map(NodeId).zip(&self.nodes) {
+        let listener = TcpListener::from_std(own.listener.try_clone()?)?;
+        let tls = Tls::new(listener, own.key.clone(), roster).map_err(io::Error::other)?;
+        let link = StreamLink::start(config, ShapedTls::new(tls, me, Arc::clone(self)), Arc::new(()));
+        for (peer, endpoint) in (0..).map(NodeId).zip(&self.nodes) {
             if peer != me {
-                link.peers().insert(peer, Some(address.to_string()));
+                // Only the lower node dials. Otherwise, a slow start would need twice the sockets and handshakes.
+                link.peers().insert(peer, (me < peer).then(|| endpoint.address.to_string()));
             }
         }
         Ok(link)
@@ -80,7 +112,7 @@ impl Links {
 struct ShapedTls {
     tls: Tls,
     me: NodeId,
-    wires: Arc<Wires>,
+    links: Arc<Links>,
 }
 
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -88,9 +120,29 @@ trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 
 impl ShapedTls {
+    fn new(tls: Tls, me: NodeId, links: Arc<Links>) -> Self {
+        links.nodes[me.0 as usize].acceptors.send_modify(|count| *count += 1);
+        Self { tls, me, links }
+    }
+
+    async fn connect(&self, peer: NodeId, address: &str) -> io::Result<Session<<Tls as Carrier>::Stream>> {
+        let mut handshake = pin!(self.tls.dial(peer, address));
+        if let Ok(session) = timeout(SLOW_HANDSHAKE, &mut handshake).await {
+            return session;
+        }
+        self.links.has_slow_handshake.store(true, Ordering::Relaxed);
+        handshake.await
+    }
+
+    fn report(&self, action: &str, error: &io::Error) {
+        if is_of_machine(error) {
+            (self.links.on_failure)(self.me, format!("cannot {action}: {error}"));
+        }
+    }
+
     fn shaped(&self, session: Session<<Tls as Carrier>::Stream>) -> Session<Box<dyn Stream>> {
         let Session { stream, peer, lost } = session;
-        let stream: Box<dyn Stream> = match peer.and_then(|peer| self.wires.get(&(peer, self.me))) {
+        let stream: Box<dyn Stream> = match peer.and_then(|peer| self.links.wires.get(&(peer, self.me))) {
             Some(wire) => Box::new(wire.clone().attach(stream)),
             None => Box::new(stream),
         };
@@ -103,7 +155,7 @@ impl Carrier for ShapedTls {
     type Stream = Box<dyn Stream>;
 
     async fn accept(&self) -> io::Result<(Self::Raw, String)> {
-        self.tls.accept().await
+        self.tls.accept().await.inspect_err(|error| self.report("accept a connection", error))
     }
 
     async fn greet(&self, raw: Self::Raw) -> io::Result<Option<Session<Self::Stream>>> {
@@ -111,47 +163,27 @@ impl Carrier for ShapedTls {
     }
 
     async fn dial(&self, peer: NodeId, address: &str) -> io::Result<Session<Self::Stream>> {
-        Ok(self.shaped(self.tls.dial(peer, address).await?))
+        let mut acceptors = self.links.nodes[peer.0 as usize].acceptors.subscribe();
+        let session = tokio::select! {
+            biased;
+            // The port of a node that is down still listens, so the system would not refuse the connection.
+            _ = acceptors.wait_for(|count| *count == 0) => return Err(io::ErrorKind::ConnectionRefused.into()),
+            session = self.connect(peer, address) => session,
+        };
+        Ok(self.shaped(session.inspect_err(|error| self.report("connect to another node", error))?))
     }
 }
 
-/// A free port, held so that others may listen there who share it knowingly.
-fn reserve() -> io::Result<TcpSocket> {
-    let socket = TcpSocket::new_v4()?;
-    socket.set_reuseaddr(true)?;
-    socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
-    Ok(socket)
+impl Drop for ShapedTls {
+    fn drop(&mut self) {
+        self.links.nodes[self.me.0 as usize].acceptors.send_modify(|count| *count -= 1);
+    }
 }
 
-async fn bind(address: SocketAddr) -> io::Result<TcpListener> {
-    for _ in 0..BIND_ATTEMPTS {
-        match TcpListener::bind(address).await {
-            Err(error) if error.kind() == io::ErrorKind::AddrInUse => tokio::time::sleep(BIND_PAUSE).await,
-            bound => return bound,
-        }
-    }
-    TcpListener::bind(address).await
-}
-
-#[cfg(test)]
-mod tests {
-    use std::io::ErrorKind;
-
-    use super::*;
-
-    /// Life after life at one address, refused between them, and nobody else can have the port.
-    #[tokio::test]
-    async fn a_port_is_kept_while_nobody_listens() {
-        let reserved = reserve().unwrap();
-        let address = reserved.local_addr().unwrap();
-        for _ in 0..3 {
-            let listener = bind(address).await.unwrap();
-            drop(tokio::net::TcpStream::connect(address).await.unwrap());
-            drop(listener);
-            let refused = tokio::net::TcpStream::connect(address).await.unwrap_err();
-            assert_eq!(refused.kind(), ErrorKind::ConnectionRefused);
-        }
-        let stranger = TcpSocket::new_v4().unwrap();
-        assert_eq!(stranger.bind(address).unwrap_err().kind(), ErrorKind::AddrInUse);
-    }
+/// Whether the error of a socket has another cause than a crash of the node at its other end.
+fn is_of_machine(error: &io::Error) -> bool {
+    // macOS gives the last two for an option and a write on a connection that is being reset.
+    const OF_PEER: [Errno; 6] =
+        [Errno::CONNRESET, Errno::CONNABORTED, Errno::NOTCONN, Errno::PIPE, Errno::INVAL, Errno::PROTOTYPE];
+    Errno::from_io_error(error).is_some_and(|code| !OF_PEER.contains(&code))
 }

@@ -12,6 +12,7 @@ mod conduct;
 mod fault_policy;
 mod life;
 mod links;
+mod machine;
 mod sending;
 mod streams;
 mod timers;

@@ -7,7 +7,6 @@ use seedbed_reports::__private::PACKETS;
 use seedbed_reports::{self as reports, CheckRole};
 
 use super::bounds::{self, Kept};
-use crate::common::engine::Engine;
 use crate::common::remarks::Remarks;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::{RuleViolation, RunOutcome};
@@ -127,9 +126,9 @@ impl Experiment {
         }
     }
 
-    /// Whether a run with this failure has hit the last limit in real time, which says nothing of its protocol.
+    /// Whether this failure is the machine's, such as a lack of time or of sockets. It says nothing of the protocol.
     pub(super) fn is_stall(&self, owed: RunGuarantee) -> bool {
-        owed == RunGuarantee::Machine && self.request.engine == Engine::Sim
+        owed == RunGuarantee::Machine
     }
 
     pub(super) fn judge_failure(&self, point: &Point, failure: &RunFailure) -> JudgedCheck {

@@ -148,7 +148,7 @@ pub(crate) fn count(experiment: &Experiment, runs: &[FinishedRun]) -> Verdicts {
                 &mut verdicts,
                 owed.name(),
                 CheckRole::Named,
-                "the run ends within the last limit in real time",
+                "the machine has the time and the resources to finish the run",
             );
             row.not_judged += 1;
             row.held = runs.len() as u64 - row.not_judged;

@@ -69,6 +69,8 @@ def printed(log):
 
 def processes_in(path):
     """The other processes whose working folder this is."""
+    if sys.platform != "linux":
+        pytest.skip("only Linux lists processes in /proc")
     found = []
     for process in Path("/proc").glob("[0-9]*"):
         try:

@@ -1,11 +1,17 @@
 """These tests run the program that the variable SEEDBED names. They find aws, rclone and restic on the PATH."""
 
 import itertools
+import sys
 
 import pytest
 from clouds import Cloud
 
 BUCKETS = itertools.count()
+
+
+def pytest_runtest_setup() -> None:
+    if sys.platform != "linux":
+        pytest.skip("the tests of clouds need Linux: many loopback addresses, /proc and namespaces")
 
 
 @pytest.fixture(scope="module")

@@ -241,6 +241,13 @@ fn write_steadily(load: &Load) {
 /// What the process of a replica holds in memory, in bytes.
 fn memory(fixture: &Fixture, node: u32) -> u64 {
     let pid = fixture.process(node).expect("it runs").pid();
+    if !cfg!(target_os = "linux") {
+        let ps = std::process::Command::new("ps")
+            .args(["-o", "rss=", "-p", &pid.to_string()])
+            .output()
+            .expect("ps");
+        return String::from_utf8_lossy(&ps.stdout).trim().parse::<u64>().expect("a number") << 10;
+    }
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).expect("it runs");
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).expect("Linux");
     line.trim().trim_end_matches(" kB").parse::<u64>().expect("a number") << 10

@@ -257,7 +257,11 @@ impl Fixture {
     fn end_node(&mut self, node: u32, signal: fn(&Process)) {
         let process = self.process(node).unwrap_or_else(|| panic!("n{node} does not run"));
         signal(&process);
-        assert!(process.wait(LIMIT), "n{node} does not end");
+        within(&format!("the end of n{node}"), || {
+            // Outside Linux, a child counts as alive until it is buried.
+            self.children.iter_mut().for_each(|child| drop(child.try_wait()));
+            (!process.is_alive()).then_some(())
+        });
         // Those that the test has started itself are its own to bury.
         self.children.iter_mut().for_each(|child| drop(child.try_wait()));
     }
@@ -440,7 +444,7 @@ fn loopback(turn: u8) -> Ipv4Addr {
 
 /// Ends whatever was started with a file of this folder: its name stands in the arguments.
 fn end_all(folder: &Path) {
-    let Ok(processes) = fs::read_dir("/proc") else { return };
+    let Ok(processes) = fs::read_dir("/proc") else { return end_noted(folder) };
     for entry in processes.flatten() {
         let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };
         let Some(process) = Process::of(pid) else { continue };
@@ -453,6 +457,13 @@ fn end_all(folder: &Path) {
         if is_node && (arguments.any(|argument| is_ours(&argument)) || home()) {
             process.kill();
         }
+    }
+}
+
+/// Without `/proc`, only the nodes that the clusters in this folder have noted can be found.
+fn end_noted(folder: &Path) {
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        Home::at(entry.path()).running().unwrap_or_default().iter().for_each(|(_, process)| process.kill());
     }
 }
 

@@ -125,7 +125,7 @@ fn programs_answer_fail_and_are_exported() {
     }
 }
 
-#[cfg(target_os = "linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "it finds processes in /proc")]
 #[test]
 fn no_task_is_lost_and_no_process_is_left() {
     let mut fixture = up("programs-left", "farm", FARM);
@@ -160,7 +160,7 @@ fn no_task_is_lost_and_no_process_is_left() {
     assert!(hub.done("task export --from 2").lines().filter(|row| row.ends_with(",1,0")).count() >= 3);
 }
 
-#[cfg(target_os = "linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "it finds processes in /proc")]
 #[test]
 fn a_cancellation_reaches_a_worker_that_the_hub_has_given_up() {
     let fixture = up("programs-given-up", "farm", &format!("faults = true{FARM}"));

@@ -37,6 +37,7 @@ fn a_download_never_replaces_a_link() {
 }
 
 #[test]
+#[cfg_attr(target_os = "macos", ignore = "macOS refuses such long paths, and names that are not UTF-8")]
 fn the_transfer_of_a_folder_goes_on_past_bad_files() {
     let fixture = one_node("transfers-folders");
     let admin = Client::of(&fixture, 0, ADMIN);

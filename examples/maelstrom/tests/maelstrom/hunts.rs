@@ -67,7 +67,9 @@ while sleep 2; do echo data > new; sync; {removal} mv new state; : >> saved; don
     folder.hunt_shell(&code(""), keys, "--runs 4").expect(0, &["crash-in-step 3", names]);
     let with_names =
         folder.hunt_shell(&code(""), &format!("{keys}params.lose_unsynced_names = true"), "--runs 1");
-    assert!(!with_names.text.contains(names), "{}", with_names.text);
+    assert!(!with_names.text.contains("not tested"), "{}", with_names.text);
+    let with_step = r#"class = [{ name = "slow", step = "1ms" }]"#;
+    folder.hunt_shell(&code(""), with_step, "--runs 1").expect(0, &["not tested: crashes between changes"]);
 }
 
 /// Appends each element to a file, which it never syncs.
@@ -114,7 +116,9 @@ class = [
     let hunt = folder.hunt(scenario, "--runs 2");
     hunt.expect(1, &[note]);
     assert!(folder.read(hunt.word_after("saved as")).contains(note));
-    folder.hunt(&format!("{scenario}hunt.crash_at_most = 1"), "--runs 2").expect(0, &["a fault struck: "]);
+    folder
+        .hunt(&format!("{scenario}hunt.crash_at_most = 1"), "--runs 8")
+        .expect(0, &["a fault struck: crash"]);
 }
 
 #[test]
@@ -205,5 +209,8 @@ sweep = [{ key = "run.leave_down", values = ["follower", "leader"] }]
         folder
             .run(&format!("replay it.toml --seed 0 --set run.leave_down={left_down}"))
             .expect(code, &["and stays"]);
+    }
+    for (flaw, code) in [("never-steps-down", 1), ("never-takes-over", 1), ("none", 0)] {
+        folder.hunt(&election(flaw, rest), "--runs 2 --first").expect(code, &[]);
     }
 }

@@ -307,6 +307,19 @@ pub(super) fn nodes_with(case: &Case, key: &str) -> Vec<NodeId> {
     specs.into_iter().filter(|spec| is_on(&spec.params)).map(|spec| spec.node).collect()
 }
 
+/// Whether `step` charges some server, which then does not pause between its changes of files.
+pub(super) fn has_server_with_step(case: &Case) -> bool {
+    let scenario = &case.scenario;
+    let Some(params) = &scenario.params else { return false };
+    let has_step = |name: &str| {
+        scenario.cpu.step.is_some()
+            || scenario.class.iter().any(|class| class.name.value == name && class.step.is_some())
+    };
+    let servers = servers(case);
+    let specs = nodes_of(scenario, params).expect("the scenario of a case is valid");
+    specs.iter().any(|spec| servers.contains(&spec.node) && has_step(&spec.class))
+}
+
 fn scripts(case: &Case) -> Vec<NodeId> {
     nodes_with(case, SCRIPT_KEY)
 }

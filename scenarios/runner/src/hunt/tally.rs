@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::line::{kind_of, kind_of_crash};
 use super::servers::crashes::is_out_of_crashes;
-use super::servers::nodes_with;
 use super::servers::timeline::Timeline;
+use super::servers::{has_server_with_step, nodes_with};
 use super::swarm::is_crash;
 use super::{Case, Failure, Line, Target, concrete};
 use crate::common::remarks::{Gaps, Remarks};
@@ -396,6 +396,9 @@ impl Tally {
                 lines.push(format!(
                     "not tested: missing syncs of directories (`params.{LOSES_NAMES_KEY}` is off)"
                 ));
+            }
+            if self.has_used_disk && has_server_with_step(case) {
+                lines.push("not tested: crashes between changes of files, on servers with a `step`".into());
             }
             if case.heal > case.scenario.run.heal {
                 let (own, file) = (case.heal, case.scenario.run.heal);

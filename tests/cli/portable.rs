@@ -6,7 +6,7 @@ use crate::fixture::Fixture;
 
 const SCENARIO: &str = r#"protocol = "raft"
 cluster.nodes = 3
-network.latency = { distribution = "empirical", file = "delays.csv", unit = "1ms" }
+network.latency = { distribution = "empirical", file = "delays.csv", unit = "ms" }
 run = { seeds = 2, duration = "2s" }
 "#;
 const DELAYS: &str = "1\n2\n3\n";

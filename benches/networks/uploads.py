@@ -1,6 +1,7 @@
-"""Upload speed with and without a chunker and deduplication: `SEEDBED=target/release/seedbed python uploads.py OTHER_PROGRAM`.
+"""Upload speed with and without a chunker and deduplication: `SEEDBED=target/release/seedbed python uploads.py [OTHER_PROGRAM]`.
 
-Each measurement uploads new random files to a new cluster of three nodes. The other program has no policies.
+Each measurement uploads new random files to a new cluster of three nodes. The ratios are to the other program, if there is one,
+without policies.
 """
 
 import argparse
@@ -52,12 +53,13 @@ def measure(contender: Contender, contents: list[bytes]) -> Speed:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("other")
+    parser.add_argument("other", nargs="?")
     parser.add_argument("--rounds", type=int, default=6)
     parser.add_argument("--files", type=int, default=4, help=f"each has {FILE_MIB} MiB")
     arguments = parser.parse_args()
     own = os.environ["SEEDBED"]
-    contenders = {"other": Contender(arguments.other), "no policies": Contender(own), "both": Contender(own, BOTH_POLICIES)}
+    contenders = {"other": Contender(arguments.other)} if arguments.other else {}
+    contenders |= {"no policies": Contender(own), "both": Contender(own, BOTH_POLICIES)}
     contents = [os.urandom(FILE_MIB * MIB) for _ in range(arguments.files)]
     names = list(contenders)
     rounds = []
@@ -66,7 +68,7 @@ def main() -> None:
         rounds.append({name: measure(contenders[name], contents) for name in names[first:] + names[:first]})
     for name in names:
         for field, unit in enumerate(["MiB/s", "MiB per CPU second"]):
-            ratios = [speeds[name][field] / speeds["other"][field] for speeds in rounds]
+            ratios = [speeds[name][field] / speeds[names[0]][field] for speeds in rounds]
             speed = statistics.median(speeds[name][field] for speeds in rounds)
             print(f"{name}: {speed:.0f} {unit}, ratio {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})")
 

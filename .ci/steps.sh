@@ -85,7 +85,7 @@ step_scripts() {
     need_python_tools
     need_conda actionlint actionlint=1.7.12
     "$python_bin/shellcheck" --external-sources --check-sourced .ci/run .ci/timed-rustc .ci/platforms .ci/installs benches/engines \
-        docs/pictures/renew-textbook examples/cluster/slurm.sh
+        .ci/wine/make-linker docs/pictures/renew-textbook examples/cluster/slurm.sh
     "$tools/actionlint/bin/actionlint" -shellcheck "$python_bin/shellcheck" .github/workflows/*.yml
     lint_python_scripts
     lint_python_package

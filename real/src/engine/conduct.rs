@@ -264,6 +264,12 @@ impl<'a, P: Subject> RealRun<'a, P> {
         }
         // The protocol has had no chance to reach the state that the final checks expect.
         if self.failure.as_ref().is_some_and(|failure| failure.owed == RunGuarantee::Machine) {
+            // Probes still complete their metrics.
+            let violated = self.observer.findings.violated.clone();
+            let violations = self.observer.findings.violations.clone();
+            self.observer.observe(Observation::End, &self.cluster);
+            self.observer.findings.violated = violated;
+            self.observer.findings.violations = violations;
             return;
         }
         self.conditions.end(&self.observer.probe, &self.cluster, &mut self.observer.findings);

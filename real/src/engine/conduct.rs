@@ -115,8 +115,12 @@ struct RealRun<'a, P: Subject> {
 
 /// Nodes find each other again sooner than they would in earnest: in a simulation nobody has to. Nor does
 /// anybody give up a command or a job there, or a connection whose latency is long.
-fn limits() -> Limits {
+fn limits(nodes: u32) -> Limits {
+    /// Each socket pings. At the usual rate, the sockets of 64 nodes would leave a small machine no time for the protocol.
+    const PINGS_PER_SECOND: u64 = 500;
+    let sockets = 2 * u64::from(nodes).pow(2);
     Limits {
+        ping: Limits::default().ping.max(Duration::from_secs(sockets / PINGS_PER_SECOND)),
         reconnect_min: Duration::from_millis(20),
         reconnect_max: Duration::from_millis(100),
         // All peers call at once, and to repeat their handshakes would only add to the load.
@@ -204,7 +208,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
             links,
             news: tell,
             on_failure,
-            limits: limits(),
+            limits: limits(nodes),
             services: jobs.clone(),
             // What a file says is checked; what a protocol says of its nodes may be more than there are
             // threads for.

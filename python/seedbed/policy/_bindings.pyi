@@ -27,27 +27,31 @@ class Task:
     cores: int = ...
     """The cores that it occupies."""
     ram: int = ...
-    """The memory that it occupies."""
+    """The memory that it occupies, in bytes."""
     tags: list[str] = ...
     """The tags that its worker must have."""
     work: float = ...
-    """Its run time at speed 1."""
+    """Its run time at speed 1, in seconds."""
     work_ns: int = ...
+    """`work` in nanoseconds."""
     estimate: float = ...
-    """The run time that its user expects, if it comes from a job log. Otherwise, `work`."""
+    """The run time that its user expects, if it comes from a job log, in seconds. Otherwise, `work`."""
     estimate_ns: int = ...
+    """`estimate` in nanoseconds."""
     input: int = ...
-    """The data that its worker must receive, besides the outputs of its dependencies."""
+    """The data that its worker must receive, besides the outputs of its dependencies, in bytes."""
     output: int = ...
-    """The data that it produces."""
+    """The data that it produces, in bytes."""
     priority: int = ...
     """Higher values are more urgent."""
     submitted: float = ...
-    """When the hub accepted it."""
+    """When the hub accepted it, in seconds."""
     submitted_ns: int = ...
+    """`submitted` in nanoseconds."""
     deadline: float | None = ...
-    """When it should be done."""
+    """When it should be done, in seconds."""
     deadline_ns: int | None = ...
+    """`deadline` in nanoseconds."""
     min_trust: float = ...
     """The trust that its worker must have."""
     overlap: int | None = ...
@@ -66,7 +70,7 @@ class Worker:
     cores: int = ...
     """The number of its cores."""
     ram: int = ...
-    """The amount of its memory."""
+    """The amount of its memory, in bytes."""
     tags: list[str] = ...
     """Its tags."""
     speed: float = ...
@@ -78,20 +82,23 @@ class Worker:
     taken_cores: int = ...
     """The cores that running and waiting copies need. With push binding, they can exceed `cores`."""
     free_ram: int = ...
-    """The memory that no running or waiting copy needs."""
+    """The memory that no running or waiting copy needs, in bytes."""
     load: float = ...
     """`taken_cores / cores`."""
     copies: int = ...
     """The number of its running and waiting copies."""
     backlog: float = ...
-    """The time that these copies take in full, if spread evenly over its cores."""
+    """The time that its copies take in full, if spread evenly over its cores, in seconds."""
     backlog_ns: int = ...
+    """`backlog` in nanoseconds."""
     run_time: float = ...
-    """The time that the task in question takes there. Set only for `choose`."""
+    """The time that the task in question takes there, in seconds. Set only for `choose`."""
     run_time_ns: int = ...
+    """`run_time` in nanoseconds."""
     transfer_time: float = ...
-    """The time to send it the data of that task which it lacks. Set only for `choose`."""
+    """The time to send it the data that it lacks for the task in question, in seconds. Set only for `choose`."""
     transfer_time_ns: int = ...
+    """`transfer_time` in nanoseconds."""
     trust: float = ...
     """The hub's trust in it, between the parameters `lowest` and `highest`."""
     reputation: float = ...
@@ -111,9 +118,9 @@ class Worker:
     idle_watts: float = ...
     """Its power while it is idle, by its `[[class]]`. Otherwise 0."""
     busy_watts: float = ...
-    """Its power while all its cores are busy, likewise."""
+    """Its power while all its cores are busy, by its `[[class]]`. Otherwise 0."""
     price: float = ...
-    """Its price for an hour, with all cores, likewise."""
+    """Its price for an hour, with all cores, by its `[[class]]`. Otherwise 0."""
 
 @_record
 class CopyResult:
@@ -124,8 +131,9 @@ class CopyResult:
     outcome: Literal["answered", "failed", "expired", "lost", "revoked"] = ...
     """How it ended."""
     took: float = ...
-    """The time since its assignment."""
+    """The time since its assignment, in seconds."""
     took_ns: int = ...
+    """`took` in nanoseconds."""
 
 @_record
 class Votes:
@@ -158,11 +166,13 @@ class Slot:
     core: int = ...
     """The position of the core."""
     start: float = ...
-    """When the task starts."""
+    """When the task starts, in seconds."""
     start_ns: int = ...
+    """`start` in nanoseconds."""
     finish: float = ...
-    """When it ends."""
+    """When it ends, in seconds."""
     finish_ns: int = ...
+    """`finish` in nanoseconds."""
 
 @_record
 class Running:
@@ -173,10 +183,11 @@ class Running:
     cores: int = ...
     """Its cores on this worker."""
     ram: int = ...
-    """Its memory."""
+    """Its memory, in bytes."""
     remaining: float = ...
-    """The time until its expected end. Zero if it has overrun its estimate."""
+    """The time until its expected end, in seconds. Zero if it has overrun its estimate."""
     remaining_ns: int = ...
+    """`remaining` in nanoseconds."""
 
 @_record
 class Placement:
@@ -213,7 +224,7 @@ class Usage:
     used: int = ...
     """The sum of the sizes of the stored objects."""
     items: int = ...
-    """Their number."""
+    """The number of the stored objects."""
 
 @_record
 class Chunk:
@@ -266,11 +277,13 @@ class Peer:
     id: int = ...
     """The member."""
     since_synced: float | None = ...
-    """The time since a session with it left no difference, whoever opened it. None if none has."""
+    """The time since a session with it left no difference, whoever opened it, in seconds. None if none has."""
     since_synced_ns: int | None = ...
+    """`since_synced` in nanoseconds."""
     since_chosen: float | None = ...
-    """The time since the policy chose it. None if it has not."""
+    """The time since the policy chose it, in seconds. None if it has not."""
     since_chosen_ns: int | None = ...
+    """`since_chosen` in nanoseconds."""
     sessions: int = ...
     """The sessions with it that are under way."""
 
@@ -283,16 +296,20 @@ class Session:
     is_complete: bool = ...
     """False if the peer was silent or has declined, or the connection has broken."""
     took: float = ...
-    """The time since it was opened."""
+    """The time since it was opened, in seconds."""
     took_ns: int = ...
+    """`took` in nanoseconds."""
     documents: int = ...
     """The documents that it has transferred."""
     bytes: int = ...
-    """Their bytes."""
+    """The bytes of the documents that it has transferred."""
 
 @final
 class Workflow:
-    """A graph of tasks, and the cores on which it can run. Methods name both by their positions in `tasks` and `cores`."""
+    """A graph of tasks, and the cores on which it can run. Methods name both by their positions in `tasks` and `cores`.
+
+    Times are in seconds, and sizes in bytes.
+    """
 
     def __new__(cls, tasks: Sequence[Task], edges: Sequence[tuple[int, int, int]], cores: Sequence[Worker]) -> Self:
         """For tests. An edge is a task, its successor, and the bytes between them."""
@@ -328,10 +345,10 @@ class Workflow:
         """The data that a task passes to its successor. Zero if there is no such edge."""
 
     def transfer(self, task: int, successor: int, from_core: int, to_core: int) -> float:
-        """The time that these data take from one core to another. Zero within a worker."""
+        """The time that the `data` of an edge take from one core to another. Zero within a worker."""
 
     def mean_transfer(self, task: int, successor: int) -> float:
-        """The mean of that time over all pairs of different cores."""
+        """The mean of `transfer` over all pairs of different cores."""
 
     def upward_rank(self, task: int) -> float:
         """The longest path from the start of a task to the end of the workflow, by mean costs and transfers."""
@@ -373,7 +390,7 @@ class Batch:
     """The waiting tasks and the workers, and what a policy has decided for them. It works only during one call of `schedule`.
 
     Methods name tasks and workers by their positions in `tasks` and `workers`, and raise an `IndexError` if there is no such
-    position. Times count from now, and include the decisions so far.
+    position. Times are in seconds from now, and include the decisions so far.
     """
 
     def __new__(cls, tasks: Sequence[Task], workers: Sequence[Worker]) -> Self:
@@ -386,7 +403,7 @@ class Batch:
 
     @property
     def workers(self) -> Sequence[Worker]:
-        """The workers as they were when the call began, sorted by their `id`. They are built in the same way."""
+        """The workers as they were when the call began, sorted by their `id`. Each read builds a record."""
 
     def fits(self, task: int, worker: int) -> bool:
         """Whether a worker may compute the whole task once it has room: it is large and trusted enough, has the tags, and has

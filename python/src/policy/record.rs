@@ -6,13 +6,17 @@ use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple};
 
 /// Declares the class `$class` for the record `$record`. A test builds it from keywords, and other fields are as in `$default`.
+///
+/// The doc comments are what `help()` shows. `tests/test_help.py` compares them with those of the stub.
 macro_rules! record {
     (
+        $(#[doc = $class_doc:tt])+
         $class:ident($record:ty) = $default:expr;
-        fields: $($field:ident),*;
-        times: $($time:ident / $nanos:ident),*;
+        fields: $(#[doc = $field_doc:tt] $field:ident),*;
+        times: $(#[doc = $time_doc:tt] $time:ident / $nanos:ident),*;
         $($methods:tt)*
     ) => {
+        $(#[doc = $class_doc])+
         #[pyclass(frozen, module = "seedbed.policy")]
         pub(crate) struct $class(pub(in crate::policy) $record);
 
@@ -43,6 +47,7 @@ macro_rules! record {
                 }
 
                 $(
+                    #[doc = $field_doc]
                     #[getter]
                     fn $field<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {
                         self.0.$field.to_python(py)
@@ -50,11 +55,13 @@ macro_rules! record {
                 )*
 
                 $(
+                    #[doc = $time_doc]
                     #[getter]
                     fn $time<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {
                         self.0.$time.to_python(py)
                     }
 
+                    #[doc = concat!("`", stringify!($time), "` in nanoseconds.")]
                     #[getter]
                     fn $nanos<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {
                         field::Nanos::exact(self.0.$time).to_python(py)

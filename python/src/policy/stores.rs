@@ -135,48 +135,114 @@ impl Answer for NodeId {
 }
 
 record! {
+    /// An object that clients ask for.
     Item(cache::Item) = cache::Item::new(0, 1);
-    fields: key, size, path, is_copy;
+    fields:
+        /// Identifies it. In the protocol `cache`, this is a hash of the path.
+        key,
+        /// The room that it takes: bytes in the protocol `cache`, and 1 in `edges`.
+        size,
+        /// Its path and query. Empty in `edges`.
+        path,
+        /// Whether another node owns it, so that a miss goes there and not to the origin.
+        is_copy;
     times: ;
 }
 
 record! {
+    /// How full a cache is, in the unit of `Item.size`.
     Usage(cache::Usage) = cache::Usage::new(0);
-    fields: capacity, used, items;
+    fields:
+        /// The room for objects.
+        capacity,
+        /// The sum of the sizes of the stored objects.
+        used,
+        /// The number of the stored objects.
+        items;
     times: ;
 }
 
 record! {
+    /// A chunk that needs its places.
     Chunk(files::Chunk) = files::Chunk::new(0, 0, 1);
-    fields: id, size, copies, holders;
+    fields:
+        /// 64 uniform bits of its hash.
+        id,
+        /// Its length in bytes.
+        size,
+        /// The number of nodes to choose: the parameter `copies`, or the number of candidates if that is less.
+        copies,
+        /// The nodes that have a copy, in ascending order. Empty during the upload.
+        holders;
     times: ;
+    /// A hash of the chunk and a node's `id`. Rendezvous hashing takes the nodes with the least distance per weight.
     fn distance(&self, node: u32) -> u64 {
         self.0.distance(NodeId(node))
     }
 }
 
 record! {
+    /// What the catalogue knows of a storage node.
     Server(files::Server) = files::Server::new(NodeId(0));
-    fields: id, zone, weight, capacity, used, chunks, is_up;
+    fields:
+        /// The node.
+        id,
+        /// What may fail together, such as a rack or a region. If it is empty, the node is a zone of its own.
+        zone,
+        /// Its share of the chunks, relative to other nodes.
+        weight,
+        /// The most bytes of chunks that it can hold, if there is a limit.
+        capacity,
+        /// The bytes of its chunks. For a holder, they include the chunk in question.
+        used,
+        /// The number of its chunks.
+        chunks,
+        /// Whether the leader hears it. A silent holder stays a candidate until `repair_after` has passed.
+        is_up;
     times: ;
 }
 
 record! {
+    /// A round of anti-entropy.
     Round(documents::Round) = documents::Round::new(NodeId(0), 1);
-    fields: number, me;
+    fields:
+        /// Counts the rounds since the replica has started, from 1.
+        number,
+        /// The replica that chooses.
+        me;
     times: ;
 }
 
 record! {
+    /// What a replica has learnt of another member since it has started.
     Peer(documents::Peer) = documents::Peer::new(NodeId(0));
-    fields: id, sessions;
-    times: since_synced / since_synced_ns, since_chosen / since_chosen_ns;
+    fields:
+        /// The member.
+        id,
+        /// The sessions with it that are under way.
+        sessions;
+    times:
+        /// The time since a session with it left no difference, whoever opened it, in seconds. None if none has.
+        since_synced / since_synced_ns,
+        /// The time since the policy chose it, in seconds. None if it has not.
+        since_chosen / since_chosen_ns;
 }
 
 record! {
+    /// How a session has ended.
     Session(documents::Session) = documents::Session::new(NodeId(0));
-    fields: peer, is_complete, documents, bytes;
-    times: took / took_ns;
+    fields:
+        /// The other side.
+        peer,
+        /// False if the peer was silent or has declined, or the connection has broken.
+        is_complete,
+        /// The documents that it has transferred.
+        documents,
+        /// The bytes of the documents that it has transferred.
+        bytes;
+    times:
+        /// The time since it was opened, in seconds.
+        took / took_ns;
 }
 
 impl ToPython for Arc<str> {

@@ -12,14 +12,20 @@ use super::field::{FromPython, ToPython};
 use super::record::record;
 use crate::dice::seconds;
 
+/// A graph of tasks, and the cores on which it can run. Methods name both by their positions in `tasks` and `cores`.
+///
+/// Times are in seconds, and sizes in bytes.
 #[pyclass(frozen, module = "seedbed.policy")]
 pub(crate) struct Workflow {
     workflow: hub::Workflow,
     // These are made once, because policies index them in loops.
+    /// The tasks, in the order of their submission.
     #[pyo3(get)]
     tasks: Py<PyTuple>,
+    /// The worker of each core, the fastest first.
     #[pyo3(get)]
     cores: Py<PyTuple>,
+    /// All tasks in topological order: each follows its predecessors.
     #[pyo3(get)]
     order: Py<PyTuple>,
 }
@@ -76,30 +82,37 @@ impl Workflow {
         Self::of(tasks.py(), workflow.map_err(PyValueError::new_err)?)
     }
 
+    /// The tasks that this one directly depends on.
     fn predecessors(&self, task: usize) -> PyResult<Vec<usize>> {
         Ok(self.workflow.predecessors(self.task(task)?).to_vec())
     }
 
+    /// The tasks that directly depend on this one.
     fn successors(&self, task: usize) -> PyResult<Vec<usize>> {
         Ok(self.workflow.successors(self.task(task)?).to_vec())
     }
 
+    /// The time that a task takes on a core, including the transfer of its own input.
     fn cost(&self, task: usize, core: usize) -> PyResult<f64> {
         Ok(seconds(self.workflow.cost(self.task(task)?, self.core(core)?).as_nanos()))
     }
 
+    /// Whether the worker of a core has the cores, memory, tags and trust that a task needs. Each task fits some core.
     fn fits(&self, task: usize, core: usize) -> PyResult<bool> {
         Ok(self.workflow.fits(self.task(task)?, self.core(core)?))
     }
 
+    /// The mean of a task's cost over all cores.
     fn mean_cost(&self, task: usize) -> PyResult<f64> {
         Ok(self.workflow.mean_cost(self.task(task)?))
     }
 
+    /// The data that a task passes to its successor. Zero if there is no such edge.
     fn data(&self, task: usize, successor: usize) -> PyResult<u64> {
         Ok(self.workflow.data(self.task(task)?, self.task(successor)?).0)
     }
 
+    /// The time that the `data` of an edge take from one core to another. Zero within a worker.
     fn transfer(&self, task: usize, successor: usize, from_core: usize, to_core: usize) -> PyResult<f64> {
         let time = self.workflow.transfer(
             self.task(task)?,
@@ -110,14 +123,17 @@ impl Workflow {
         Ok(seconds(time.as_nanos()))
     }
 
+    /// The mean of `transfer` over all pairs of different cores.
     fn mean_transfer(&self, task: usize, successor: usize) -> PyResult<f64> {
         Ok(self.workflow.mean_transfer(self.task(task)?, self.task(successor)?))
     }
 
+    /// The longest path from the start of a task to the end of the workflow, by mean costs and transfers.
     fn upward_rank(&self, task: usize) -> PyResult<f64> {
         Ok(self.workflow.upward_rank(self.task(task)?))
     }
 
+    /// The longest path from the start of the workflow to the start of a task, by mean costs and transfers.
     fn downward_rank(&self, task: usize) -> PyResult<f64> {
         Ok(self.workflow.downward_rank(self.task(task)?))
     }
@@ -127,6 +143,7 @@ impl Workflow {
     }
 }
 
+/// A plan in the making. It computes all times itself, so it is always feasible.
 #[pyclass(module = "seedbed.policy")]
 pub(crate) struct Plan {
     pub(super) plan: hub::Plan,
@@ -145,28 +162,38 @@ impl Plan {
         Self { plan: hub::Plan::new(&workflow.workflow) }
     }
 
+    /// The unplaced tasks whose predecessors are all placed, in ascending order. The plan is finished when there are
+    /// none.
     fn ready(&self) -> Vec<usize> {
         self.plan.ready()
     }
 
+    /// The earliest slot of a ready task on a core: its data have arrived, and the core is idle for long enough, if need be
+    /// between two other tasks. Its worker then has room for all cores and the memory of the task. If the task does not fit that
+    /// worker, the slot is centuries away.
     fn earliest(&self, task: usize, core: usize) -> PyResult<Slot> {
         self.check(task, core)?;
         Ok(Slot::of(self.plan.earliest(task, core)))
     }
 
+    /// Gives a ready task its `earliest` slot on a core. If the task does not fit there, it reserves nothing: the node policy
+    /// will place it, and the run warns.
     fn place(&mut self, task: usize, core: usize) -> PyResult<Slot> {
         self.check(task, core)?;
         Ok(Slot::of(self.plan.place(task, core)))
     }
 
+    /// The slot of a task, if it is placed.
     fn slot(&self, task: usize) -> Option<Slot> {
         self.plan.slot(task).map(Slot::of)
     }
 
+    /// When the last of the placed tasks ends.
     fn makespan(&self) -> f64 {
         seconds(self.plan.makespan().as_nanos())
     }
 
+    /// An independent plan, in which to try an alternative.
     fn copy(&self) -> Self {
         Self { plan: self.plan.clone() }
     }
@@ -181,9 +208,16 @@ pub(super) struct SlotFields {
 }
 
 record! {
+    /// Where and when a task runs. Times count from the start of the workflow.
     Slot(SlotFields) = SlotFields::default();
-    fields: core;
-    times: start / start_ns, finish / finish_ns;
+    fields:
+        /// The position of the core.
+        core;
+    times:
+        /// When the task starts, in seconds.
+        start / start_ns,
+        /// When it ends, in seconds.
+        finish / finish_ns;
 }
 
 impl Slot {

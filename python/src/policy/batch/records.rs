@@ -121,9 +121,18 @@ pub(in crate::policy) struct RunningFields {
 }
 
 record! {
+    /// A copy that occupies a worker.
     Running(RunningFields) = RunningFields { task: TaskId(0), cores: 1, ram: Bytes(0), remaining: Duration::ZERO };
-    fields: task, cores, ram;
-    times: remaining / remaining_ns;
+    fields:
+        /// The `id` of its task.
+        task,
+        /// Its cores on this worker.
+        cores,
+        /// Its memory, in bytes.
+        ram;
+    times:
+        /// The time until its expected end, in seconds. Zero if it has overrun its estimate.
+        remaining / remaining_ns;
 }
 
 impl Running {
@@ -142,8 +151,17 @@ pub(in crate::policy) struct PlacementFields {
 }
 
 record! {
+    /// What a batch policy has decided for a task.
     Placement(PlacementFields) = PlacementFields::default();
-    fields: task, worker, parts, starts;
+    fields:
+        /// The position of the task.
+        task,
+        /// The position of the worker that computes it.
+        worker,
+        /// The position of each of its workers, and its cores there.
+        parts,
+        /// True after `start`, and False after `assign`.
+        starts;
     times: ;
 }
 

@@ -319,6 +319,10 @@ fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<
     let has_units = has_header
         && matches!(&sample[..], [_, second, third, ..] if margins::are_units(second) && third.iter().any(|cell| is_number(cell)));
     if has_units {
+        let unit = size_column.and_then(|column| sample[1].get(column));
+        if let Some(unit) = unit.filter(|unit| margins::is_above_bytes(unit)) {
+            return Err(format!("line {} gives the sizes in {unit}: write them in bytes", lines[1].number));
+        }
         requests.skip();
     }
     for line in &lines[usize::from(has_header) + usize::from(has_units)..] {

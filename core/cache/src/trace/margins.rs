@@ -143,9 +143,15 @@ fn count_totals(lines: &[Line<'_>], separator: Separator<'_>) -> usize {
 
 /// Whether a row has only units and dashes, as in `s,-,bytes`.
 pub(super) fn are_units(cells: &[&str]) -> bool {
-    const UNITS: [&str; 12] = ["", "-", "ns", "us", "ms", "s", "sec", "seconds", "b", "bytes", "kb", "mb"];
-    let is_unit = |cell: &&str| {
-        UNITS.iter().any(|unit| unit.eq_ignore_ascii_case(cell.trim_matches(['(', ')', '[', ']'])))
-    };
-    cells.len() > 1 && cells.iter().all(is_unit)
+    const UNITS: [&str; 10] = ["", "-", "ns", "us", "ms", "s", "sec", "seconds", "b", "bytes"];
+    cells.len() > 1 && cells.iter().all(|cell| is_one_of(&UNITS, cell) || is_above_bytes(cell))
+}
+
+/// Whether a cell names a larger unit than the byte.
+pub(super) fn is_above_bytes(cell: &str) -> bool {
+    is_one_of(&["kb", "mb"], cell)
+}
+
+fn is_one_of(units: &[&str], cell: &str) -> bool {
+    units.iter().any(|unit| unit.eq_ignore_ascii_case(cell.trim_matches(['(', ')', '[', ']'])))
 }

@@ -334,3 +334,10 @@ fn whole_numbers_may_have_decimals() {
         assert!(read(&format!("key;size\n7;{size}\n"), &keys).is_err(), "{size}");
     }
 }
+
+#[test]
+fn sizes_in_kilobytes_do_not_pass_for_bytes() {
+    let keys = TraceKeys { size_column: Some(ColumnName::Position(3)), ..TraceKeys::default() };
+    assert!(read("time,key,size\ns,-,bytes\n1,a,12", &keys).is_ok());
+    assert!(read("time,key,size\ns,-,KB\n1,a,12", &keys).unwrap_err().contains("sizes in KB"));
+}

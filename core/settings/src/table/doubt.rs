@@ -1,6 +1,6 @@
 //! Columns that hold something else than a reader wants, and rows that stand for several values.
 
-use super::summary::is_summary;
+use super::summary::{has_other_words, is_summary};
 use super::unit::has_any;
 use super::{Body, Cell, Columns, Table, TableError, Unit, Wanted, excerpt, words};
 
@@ -143,7 +143,9 @@ impl Table<'_> {
     fn check_names(&self, body: &Body, column: usize, key: &str) -> Result<(), TableError> {
         let name = |row: usize| self.text(row, 0).trim_end_matches(':');
         let mut rows = body.first..self.rows();
-        let Some(row) = rows.clone().find(|row| is_summary(name(*row))).filter(|_| column > 0) else {
+        let sums_up =
+            |row: &usize| is_summary(name(*row)) && (row + 1 == self.rows() || !has_other_words(name(*row)));
+        let Some(row) = rows.clone().find(sums_up).filter(|_| column > 0) else {
             return Ok(());
         };
         match rows.any(|other| name(other) != name(row)) {

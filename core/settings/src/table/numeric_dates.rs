@@ -40,12 +40,15 @@ pub struct MomentColumns<'a> {
 pub fn spell_dates(table: &mut Table<'_>, body: &Body, moments: MomentColumns<'_>) -> Notes {
     let mut notes = Notes::default();
     let mut single = Vec::new();
+    let may_be_dates = moments.unit.is_none_or(|unit| unit == Unit::D);
     for &column in moments.columns {
         let is_free = |other: usize| {
             other == column || !moments.besides.contains(&other) && !moments.columns.contains(&other)
         };
         let mut pairs = (column.saturating_sub(1)..=column).filter(|day| is_free(*day) && is_free(day + 1));
-        match pairs.find_map(|day| table.date_and_clock(body, day)) {
+        let pair = pairs.find_map(|day| table.date_and_clock(body, day));
+        // With a unit such as seconds, `1200` is no time of day.
+        match pair.filter(|pair| may_be_dates || pair.clock.is_none()) {
             Some(pair) => table.join(body, column, &pair, &mut notes),
             None => single.push(column),
         }
@@ -58,7 +61,7 @@ pub fn spell_dates(table: &mut Table<'_>, body: &Body, moments: MomentColumns<'_
     });
     notes.doubts.extend(single.first().and_then(|column| table.unused_dates(body, *column)));
     single.retain(|&column| table.numbers(body, &[column]).next().is_some());
-    if !single.is_empty() && moments.unit.is_none_or(|unit| unit == Unit::D) {
+    if !single.is_empty() && may_be_dates {
         table.guess(body, MomentColumns { columns: &single, ..moments }, &mut notes);
     }
     notes
@@ -142,11 +145,19 @@ impl Table<'_> {
             }
             notes.doubts.extend(form.doubt_of_order(numbers()));
             self.spell(body, columns, form, notes);
+        } else if unit.is_none()
+            && let Some(odd) = forms::odd_among_dates(numbers())
+        {
+            notes.doubts.push(format!(
+                "the column {name} was not read as dates, only because `{}` is no date: correct that, or {advice}",
+                odd.text
+            ));
         } else if unit.is_none() && numbers().any(|number| number.value < EPOCH) {
             let sign = if is_titled {
                 Some("dates or days, by its title")
             } else {
                 forms::resemblance(self.numbers(body, &columns[..1]))
+                    .or_else(|| forms::resemblance(numbers()))
             };
             notes.doubts.extend(sign.map(|sign| {
                 format!(

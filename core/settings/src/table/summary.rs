@@ -61,7 +61,14 @@ pub fn is_summary(label: &str) -> bool {
     is_total(label) || has_any(&[bare(label)], &SUMMARIES)
 }
 
-/// Removes the rows that surely sum up others, and warns of last rows that may.
+/// Whether a label has other words than those of a summary, as `Total Recall` and `web1 Total` do. It may then be a name.
+pub(super) fn has_other_words(label: &str) -> bool {
+    let before_remark = bare(label).split('(').next().unwrap_or_default();
+    let is_of_summary = |word: &str| is_summary(word) || has_any(&[word], &["grand", "sub"]);
+    !before_remark.split_whitespace().all(is_of_summary)
+}
+
+/// Removes the rows that surely sum up others, and warns of rows that may.
 pub fn drop_summaries(table: &mut Table<'_>, body: &Body) -> Notes {
     let Summaries { certain, possible } = table.summaries(body);
     let mut notes = Notes::default();
@@ -99,17 +106,26 @@ impl Table<'_> {
         let Some(last) = rows.clone().rfind(|row| !named.contains(row)) else {
             return Summaries { certain: BTreeSet::new(), possible: None };
         };
+        // After other cells, the word rather describes an outage or a job, as in `total power loss`.
+        let begins_with_total = |row: usize| {
+            is_total(self.label(row))
+                && (0..self.label_column(row)).all(|column| self.cell(row, column) == Cell::Missing)
+        };
         let is_certain = |row: &usize| {
             let column = self.label_column(*row);
             let is_among_values =
                 matches!(self.cell(last, column), Cell::Number(..)) || is_moment(self.text(last, column));
-            is_total(self.label(*row)) || is_among_values || *row > last && self.adds_up(body, last, *row)
+            let lacks_cell = (0..self.len(last))
+                .any(|at| self.cell(*row, at) == Cell::Missing && self.cell(last, at) != Cell::Missing);
+            let is_evident = begins_with_total(*row) && (lacks_cell || !has_other_words(self.label(*row)));
+            is_evident || is_among_values || *row > last && self.adds_up(body, last, *row)
         };
         let mut certain: BTreeSet<usize> = named.iter().copied().filter(is_certain).collect();
         // What follows a summary at the end is one, too.
         let footer = last + 1..self.rows();
         certain.extend(footer.clone().find(|row| certain.contains(row)).unwrap_or(footer.end)..footer.end);
-        let possible = footer.into_iter().find(|row| !certain.contains(row));
+        let possible =
+            named.difference(&certain).copied().find(|row| footer.contains(row) || begins_with_total(*row));
         Summaries { certain, possible }
     }
 
@@ -151,4 +167,27 @@ impl Table<'_> {
 /// A label without its colon and its markup.
 fn bare(label: &str) -> &str {
     label.trim_matches([':', '*', '(', ')', ' '])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::table::Columns;
+
+    #[test]
+    fn a_row_that_only_mentions_a_total_stays() {
+        for (middle, rows, doubts) in [
+            ("3,100,200,total power loss", 4, 0),
+            ("3,100,200,total", 4, 0),
+            ("Compute Total,100,200,fan", 4, 1),
+            ("web1 Total,,200,", 3, 0),
+            ("Total (1 host),100,200,fan", 3, 0),
+        ] {
+            let text = format!("node,down,up,cause\nweb1,10,20,fan\n{middle}\nweb2,300,400,disk");
+            let mut table = Table::read(&text, &Columns::default(), false).unwrap();
+            let body = table.body();
+            let notes = drop_summaries(&mut table, &body);
+            assert_eq!((table.rows(), notes.doubts.len()), (rows, doubts), "{middle}");
+        }
+    }
 }

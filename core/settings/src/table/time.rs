@@ -8,7 +8,8 @@ use super::columns::EPOCH;
 use super::date::{Dates, SECOND, Stamp, is_day, is_moment};
 use super::notes::Notes;
 use super::numeric_dates::{MomentColumns, spell_dates};
-use super::{Body, Cell, Columns, Table, TableError, Unit, Wanted, excerpt};
+use super::unit::has_any;
+use super::{Body, Cell, Columns, Table, TableError, Unit, Wanted, excerpt, words};
 use crate::Duration;
 use crate::distribution::Reading;
 
@@ -17,6 +18,10 @@ pub const ARRIVALS_MAX: usize = 10_000_000;
 
 /// Times that go back more often than once in so many rows are in no order.
 const ROWS_PER_STEP_BACK_MIN: usize = 3;
+
+/// Words of titles that name a time of arrival more surely than `date` and `time` do.
+const ARRIVAL_WORDS: [&str; 8] =
+    ["submit", "submitted", "submission", "arrival", "arrived", "timestamp", "zeitstempel", "ankunft"];
 
 /// What a point in time looks like, for messages.
 pub(super) const EXPECTED: &str = "a time in seconds or a date such as `2024-01-31 10:54:00`";
@@ -104,7 +109,12 @@ fn column_of_times(
 ) -> Result<(usize, Notes), TableError> {
     let is_open = keys.column.is_none() && keys.unit.is_none();
     let dated = if is_open { table.numeric_date_with_clock(body) } else { None };
-    let column = match dated {
+    // Beside a column that is called so, the dates may be something else, such as deadlines.
+    let names_arrivals = |column: usize| has_any(&words(body.title(column)), &ARRIVAL_WORDS);
+    let has_rival = |day: &usize| {
+        (0..table.width()).any(|other| !(*day..=day + 1).contains(&other) && names_arrivals(other))
+    };
+    let column = match dated.filter(|day| !has_rival(day)) {
         Some(column) => table.doubt(body, wanted, column, keys).map(|()| column)?,
         None => table.find(body, wanted, keys)?,
     };

@@ -22,6 +22,8 @@ const LIKELY_SERIAL_DAYS: Range<f64> = 32_874.0..54_789.0;
 const DAYS_PER_YEAR: f64 = 366.0;
 /// Few recordings are longer.
 const YEARS_MAX: f64 = 10.0;
+/// With so many decimals, few days are a whole number of seconds by chance.
+const DECIMALS_MIN: usize = 7;
 const MILLIS_PER_DAY: i64 = 86_400_000;
 
 /// A cell with a bare number.
@@ -93,7 +95,12 @@ impl DateForm {
             return Some(form);
         }
         if !is_titled {
+            // Seconds since midnight have the same size as day numbers. Fine fractions of no whole seconds speak for them.
+            let are_fine_seconds = numbers.clone().any(|number| number.fraction().len() >= DECIMALS_MIN)
+                && numbers.span() > DAYS_PER_YEAR
+                && !Self::Serial.is_certain(numbers.clone());
             let is_likely = may_be_serial(&numbers)
+                && !are_fine_seconds
                 && !numbers.are(Number::is_whole)
                 && numbers.span() < YEARS_MAX * DAYS_PER_YEAR;
             return is_likely.then_some(Self::Serial);
@@ -119,9 +126,7 @@ impl DateForm {
 
     /// Whether the numbers alone leave no doubt that they have this form.
     pub(super) fn is_certain<'t>(self, numbers: impl Numbers<'t>) -> bool {
-        /// With so many decimals, few days are a whole number of seconds by chance.
-        const DECIMALS_MIN: usize = 7;
-        /// What rounding to those decimals can change.
+        /// What rounding to `DECIMALS_MIN` decimals can change.
         const ERROR_MILLIS: i64 = 5;
         match self {
             Self::Compact(pattern) => pattern.starts_with("YYYY"),
@@ -289,6 +294,19 @@ pub(super) fn resemblance<'t>(numbers: impl Numbers<'t>) -> Option<&'static str>
         (is_long && !are_multiples(1000.0) && ClockForm::WithSeconds.fits(&numbers))
             .then_some(ClockForm::WithSeconds.name())
     }
+}
+
+/// The first number that is no date, if most are dates with their whole year.
+pub(super) fn odd_among_dates<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t>> {
+    /// So many numbers show whether most are dates.
+    const SAMPLE: usize = 100;
+    let sample = numbers.clone().take(SAMPLE);
+    let mostly_fits = |form: &DateForm| {
+        2 * sample.clone().filter(|number| form.nanos(*number).is_some()).count() > sample.clone().count()
+    };
+    let patterns = LONG.into_iter().chain(MEDIUM).filter(|pattern| pattern.starts_with("YYYY"));
+    let form = patterns.map(DateForm::Compact).find(mostly_fits)?;
+    numbers.clone().find(|number| form.nanos(*number).is_none())
 }
 
 fn may_be_serial<'t>(numbers: &impl Numbers<'t>) -> bool {

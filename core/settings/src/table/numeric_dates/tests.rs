@@ -54,8 +54,24 @@ fn a_guess_is_a_warning_until_a_unit_settles_it() {
 }
 
 #[test]
+fn one_wrong_date_is_named() {
+    for text in ["time\n20240228\n20240230\n20240301", "date\n20240228090000\n20240230090000\n20240301090000"]
+    {
+        let (_, reading) = arrivals_with_reading(text, &Columns::default()).unwrap();
+        assert!(reading.doubts.iter().any(|doubt| doubt.contains("`20240230")), "{:?}", reading.doubts);
+    }
+}
+
+#[test]
+fn deadlines_are_no_arrivals() {
+    let text = "arrival_s,due_date,due_time\n0,20240301,120000\n5,20240305,130000";
+    expect(text, None, 5.0, 0);
+}
+
+#[test]
 fn seconds_stay_seconds() {
     expect("time\n0\n45352.25", None, 45_352.25, 0);
+    expect("time\n34200.017459617\n37799.5", None, 37_799.5, 1);
     expect("time\n43200\n46800", None, 46_800.0, 0);
     expect("time_s\n45350.25\n45352.25", None, 45_352.25, 0);
     expect("date\n1701011010\n1701011020", None, 10.0, 0);

@@ -93,16 +93,18 @@ impl Layout {
             Clock::Numbers(unit) if !moments.is_assumed => Some(unit),
             _ => None,
         });
-        spell_dates(
-            table,
-            body,
-            MomentColumns {
-                columns: &columns,
-                besides: &besides,
-                unit,
-                advice: "say `columns.unit = \"s\"`",
-            },
-        )
+        let advice = "say `columns.unit = \"s\"`";
+        let mut notes =
+            spell_dates(table, body, MomentColumns { columns: &columns, besides: &besides, unit, advice });
+        // Where the other times are such dates, a deadline may be one, too.
+        if !notes.remarks.is_empty()
+            && let Some(Measure { column, is_assumed: true, .. }) = self.deadline
+        {
+            let besides = [columns, besides].concat();
+            let deadlines = MomentColumns { columns: &[column], besides: &besides, unit: None, advice };
+            notes.doubts.extend(spell_dates(table, body, deadlines).doubts);
+        }
+        notes
     }
 
     fn of(table: &Table<'_>, body: &Body, keys: &JobColumns) -> Result<Self, TableError> {

@@ -145,6 +145,7 @@ fn deadlines_are_durations_or_points_in_time() {
         ("arrival,duration,deadline\n10,1,60\n100,1,120", r#"{"due": "deadline"}"#),
         ("arrival,duration,due_date\n10,1,60\n100,1,120", "{}"),
         ("arrival,duration,deadline\n1700000000,1,1700000050\n1700000100,1,1700000120", "{}"),
+        ("arrival,duration,deadline\n20240131100000,1,20240131100050\n20240131110000,1,20240131110020", "{}"),
         (
             "arrival,duration,deadline\n2024-01-31 10:00,1,2024-01-31 10:00:50\n2024-01-31 11:00,1,2024-01-31 11:00:20",
             "{}",

@@ -171,8 +171,13 @@ step_build() {
 
 step tests "cargo test --workspace"
 step_tests() {
+    local packages=(--workspace)
+    # The README's second command runs the very same test programs.
+    if is_chosen readme; then
+        packages+=(--exclude seedbed-quick-tests)
+    fi
     # Many tests wait for real clusters, so one more thread than cores keeps these busy.
-    RUST_TEST_THREADS=$(($(nproc) + 1)) cargo test --workspace --no-fail-fast
+    RUST_TEST_THREADS=$(($(nproc) + 1)) cargo test "${packages[@]}" --no-fail-fast
     count_document_cases
 }
 
@@ -201,7 +206,7 @@ step python "the wheel, with its tests, its notebook and its tutorials"
 step_python() {
     need_wheel
     .ci/notices --check "$scratch"/wheel/*.whl
-    "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses 2 python/tests
+    "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses 2 --durations 5 python/tests
     python3 tests/tutorial/follow.py "$python_bin/seedbed" python.md
     python3 tests/tutorial/follow.py "$python_bin/seedbed" policy.md
 }
@@ -407,7 +412,7 @@ step_docs() {
     "${rustdoc_of_all[@]}"
 }
 
-step release "the framework and the cores in release, and the kernel's digests there"
+step release "the framework and the elections in release, and the kernel's digests there"
 step_release() {
     need_small_release
     cargo test "${small_release[@]}" golden:: | tee "$scratch/golden"

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -14,6 +15,8 @@ const REPEAT_AFTER: Duration = Duration::from_secs(60);
 
 /// Each text, and when it was taken.
 static ERRORS: Mutex<BTreeMap<String, Option<Instant>>> = Mutex::new(BTreeMap::new());
+
+static JOBS_WITHOUT_THREAD: AtomicU64 = AtomicU64::new(0);
 
 /// Keeps a line for the log.
 pub fn note_background_error(text: String) {
@@ -28,6 +31,27 @@ pub fn note_accept_error(whose: &str, error: &io::Error) {
     if !matches!(error.kind(), io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset) {
         note_background_error(format!("cannot accept connections of {whose}: {error}"));
     }
+}
+
+/// The same for an option that only makes a socket faster, so that its connection can go on without it.
+pub fn note_socket_option(name: &str, outcome: io::Result<()>) {
+    // BSD kernels refuse all options in these ways once the other side has given up.
+    let is_closed = |kind| matches!(kind, io::ErrorKind::ConnectionReset | io::ErrorKind::InvalidInput);
+    if let Err(error) = outcome
+        && !is_closed(error.kind())
+    {
+        note_background_error(format!("cannot set {name}, so responses may be slower: {error}"));
+    }
+}
+
+pub(crate) fn note_job_without_thread(error: &io::Error) {
+    JOBS_WITHOUT_THREAD.fetch_add(1, Ordering::Relaxed);
+    note_background_error(format!("a job has failed, because no thread could be started for it: {error}"));
+}
+
+/// How many jobs of this process have failed because the system gave them no thread.
+pub fn jobs_without_thread() -> u64 {
+    JOBS_WITHOUT_THREAD.load(Ordering::Relaxed)
 }
 
 /// The lines that are to be logged now.

@@ -24,7 +24,10 @@ pub use limits::Limits;
 /// Plumbing between the crates of Seedbed. It may change in any version.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::background_errors::{note_accept_error, note_background_error, take_background_errors};
+    pub use crate::background_errors::{
+        jobs_without_thread, note_accept_error, note_background_error, note_socket_option,
+        take_background_errors,
+    };
     pub use crate::host::handle::{command_transfer, disk_activities};
     pub use crate::http::admission::{Admission, Admitted};
     pub use crate::http::events::observer::set_findings;
@@ -42,6 +45,7 @@ pub mod __private {
     pub use crate::open_files::{raise_file_limit, require_open_files};
     pub use crate::spool::Spool;
     pub use crate::store::activity::DiskActivity;
+    pub use crate::store::pack::reader::read_packed;
 
     /// The peers for which bulk data waits, or whose bulk lane is down, and for how long none has left.
     #[must_use]

@@ -76,10 +76,22 @@ impl FaultKind {
     }
 }
 
-/// Each node takes several open files, and the usual soft limit is 1,024.
+/// Each node takes several open files, and the usual soft limit is 1,024, or 256 on macOS.
 pub(crate) fn raise_open_files_limit() {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     seedbed_tracer::raise_open_files_limit();
+    #[cfg(all(unix, not(all(target_os = "linux", target_arch = "x86_64"))))]
+    {
+        use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+        /// `OPEN_MAX` of macOS, whose kernel may refuse more, whatever the hard limit is.
+        const WANTED: u64 = 10_240;
+        let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+        let wanted = maximum.map_or(WANTED, |maximum| maximum.min(WANTED));
+        if current.is_some_and(|current| current < wanted) {
+            // If the old limit stays and is too low, the program that cannot start names it.
+            let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum });
+        }
+    }
 }
 
 /// Starts a program. In virtual time, the seed decides all its random draws.

@@ -11,7 +11,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use seedbed_contract::NodeId;
 use seedbed_core_cache::Cache;
-use seedbed_runtime::__private::{note_accept_error, raise_file_limit};
+use seedbed_runtime::__private::{note_accept_error, note_socket_option, raise_file_limit};
 use seedbed_runtime::http::{ApiState, HostedNode, HttpLimits, Token, WriteTimeout};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::runtime::{Builder, Runtime};
@@ -77,7 +77,10 @@ fn listen(first: SocketAddr, node: NodeId) -> io::Result<TcpListener> {
         socket.set_reuseaddr(true)?;
         // With little unsent data in the kernel, large responses take turns.
         #[cfg(target_os = "linux")]
-        let _ = socket2::SockRef::from(&socket).set_tcp_notsent_lowat(32 << 10);
+        note_socket_option(
+            "TCP_NOTSENT_LOWAT",
+            socket2::SockRef::from(&socket).set_tcp_notsent_lowat(32 << 10),
+        );
         socket
             .bind(SocketAddr::new(first.ip(), port))
             .map_err(|error| io::Error::other(format!("port {port}: {error}")))?;
@@ -105,7 +108,7 @@ async fn accept(listener: TcpListener, edge: Arc<Edge>) {
         tokio::spawn(async move {
             // The connection holds its place until it ends.
             let _place = place;
-            let _ = stream.set_nodelay(true);
+            note_socket_option("TCP_NODELAY", stream.set_nodelay(true));
             let edge = &edge;
             let service = service_fn(move |request| async move {
                 Ok::<_, Infallible>(edge.serve(request, client.ip()).await)

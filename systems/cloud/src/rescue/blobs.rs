@@ -9,6 +9,8 @@ use anyhow::{Context, Result};
 use data_encoding::HEXLOWER;
 use seedbed_contract::BlobId;
 use seedbed_core_files::Catalogue;
+use seedbed_runtime::__private::read_packed;
+use seedbed_runtime::store::StoreError;
 use seedbed_runtime::store::log::{blob_ids, read_blob};
 use seedbed_runtime::store::pack::{self, PackReader};
 
@@ -38,8 +40,22 @@ impl Chunks {
 
     /// A chunk that no folder has is left out. The check of the backup names its file.
     pub(super) fn write(&self, archive: &mut Writer<impl Write>) -> io::Result<()> {
-        let load = |id: &BlobId| self.packs.iter().find_map(|pack| pack.load(*id));
-        self.needed.iter().filter_map(load).try_for_each(|chunk| archive.chunk(&chunk))
+        let mut told = BTreeSet::new();
+        for id in &self.needed {
+            let chunk = self.packs.iter().find_map(|pack| {
+                read_packed(pack, *id).unwrap_or_else(|error| {
+                    // The notes of the backup are written already, and a bad sector must not end a rescue.
+                    if told.insert(error.to_string()) {
+                        eprintln!("warning: a copy of a chunk cannot be read: {error}");
+                    }
+                    None
+                })
+            });
+            if let Some(chunk) = chunk {
+                archive.chunk(&chunk)?;
+            }
+        }
+        Ok(())
     }
 }
 
@@ -55,7 +71,11 @@ impl Modules {
             let store = source.path.join("store");
             let ids = blob_ids(&store).inspect_err(|error| about.notes.push(error.to_string()));
             for id in ids.unwrap_or_default() {
-                if let Ok(Some(_)) = read_blob(&store, id) {
+                let module = read_blob(&store, id);
+                if let Err(error @ StoreError::Failed { .. }) = &module {
+                    about.notes.push(error.to_string());
+                }
+                if let Ok(Some(_)) = module {
                     intact.insert(id, store.clone());
                 } else {
                     damaged.insert(id);

@@ -56,7 +56,7 @@ impl Service<Uri> for Connector {
             let stream =
                 tokio::time::timeout(CONNECT, connecting).await.map_err(|_| "no connection in time")??;
             #[cfg(target_os = "linux")]
-            limit_unsent(&stream);
+            limit_unsent(&stream)?;
             Ok(stream)
         })
     }
@@ -64,11 +64,15 @@ impl Service<Uri> for Connector {
 
 /// Otherwise the system takes megabytes of a request at once, which hides its progress.
 #[cfg(target_os = "linux")]
-fn limit_unsent(stream: &<Unlimited as Service<Uri>>::Response) {
+fn limit_unsent(stream: &<Unlimited as Service<Uri>>::Response) -> std::io::Result<()> {
     const UNSENT_MAX: u32 = 128 << 10;
     let tcp = match stream {
         hyper_rustls::MaybeHttpsStream::Http(plain) => plain,
         hyper_rustls::MaybeHttpsStream::Https(tls) => tls.inner().get_ref().0.inner(),
     };
-    let _ = socket2::SockRef::from(tcp.inner()).set_tcp_notsent_lowat(UNSENT_MAX);
+    match socket2::SockRef::from(tcp.inner()).set_tcp_notsent_lowat(UNSENT_MAX) {
+        // Some emulations of Linux lack the option. Requests work without it.
+        Err(error) if matches!(error.raw_os_error(), Some(libc::ENOPROTOOPT | libc::EOPNOTSUPP)) => Ok(()),
+        outcome => outcome,
+    }
 }

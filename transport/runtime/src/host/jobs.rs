@@ -13,6 +13,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
 use super::disk::JobBlobs;
+use crate::background_errors::note_job_without_thread;
 use crate::task;
 
 /// Does jobs: given the configuration and the node's blobs. None ends a job without an outcome.
@@ -206,7 +207,9 @@ impl<P: Protocol> Jobs<P> {
             let _ = done.send(outcome.ok().flatten().map(|outcome| (job, outcome)));
         });
         // Without a thread the other end is dropped, and the job has failed.
-        drop(thread::Builder::new().name("job".into()).spawn(work));
+        if let Err(error) = thread::Builder::new().name("job".into()).spawn(work) {
+            note_job_without_thread(&error);
+        }
         task::spawn(attend(ended, self.limits.time, is_cancelled, self.tell.clone()));
     }
 }

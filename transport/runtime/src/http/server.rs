@@ -31,7 +31,7 @@ use super::routes;
 use super::settings::{HttpLimits, Settings};
 use super::stop::StopSignal;
 use super::write_timeout::WriteTimeout;
-use crate::background_errors::note_accept_error;
+use crate::background_errors::{note_accept_error, note_socket_option};
 
 /// The buffer of a connection grows to this size while a long body arrives.
 const READ_MAX: usize = 256 << 10;
@@ -279,9 +279,9 @@ fn crowded() -> Problem {
 async fn converse(stream: TcpStream, connection: Connection, port: Port, mut stop: StopSignal) {
     let Port { app, router, keep_alive, headers_max } = port;
     // Answers are small and someone waits for them.
-    let _ = stream.set_nodelay(true);
+    note_socket_option("TCP_NODELAY", stream.set_nodelay(true));
     #[cfg(target_os = "linux")]
-    let _ = SockRef::from(&stream).set_tcp_notsent_lowat(UNSENT_MAX);
+    note_socket_option("TCP_NOTSENT_LOWAT", SockRef::from(&stream).set_tcp_notsent_lowat(UNSENT_MAX));
     let HttpLimits { head_max, head, write, .. } = *app.limits();
     let secured = tokio::select! {
         secured = tokio::time::timeout(head, secure(stream, &app, router)) => secured,

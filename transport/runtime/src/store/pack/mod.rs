@@ -5,7 +5,7 @@
 
 mod appender;
 mod losses;
-mod reader;
+pub(crate) mod reader;
 mod segment;
 
 use std::collections::BTreeMap;
@@ -24,6 +24,7 @@ use self::segment::{EXTENSION, Extent, SIZE, TABLE};
 use super::StoreError;
 use super::activity::note_progress;
 use super::files::{self, damaged, failed, refused};
+use crate::background_errors::note_background_error;
 
 /// The folder of a pack, beside the store of its node.
 pub const FOLDER: &str = "chunks";
@@ -298,7 +299,11 @@ impl Pack {
         file.sync_data()?;
         for extent in &extents {
             note_progress();
-            extent.punch(&file);
+            // The blob is gone either way, and its blocks return with the segment.
+            if let Err(error) = extent.punch(&file) {
+                let folder = self.dir.display();
+                note_background_error(format!("cannot free the space of deleted blobs in {folder}: {error}"));
+            }
         }
         Ok(true)
     }
@@ -385,6 +390,20 @@ mod tests {
         blobs.iter().for_each(|blob| pack.remove(blob.id()));
         while pack.reclaim().unwrap() {}
         fs::remove_dir(&dir).expect("no segment is left");
+    }
+
+    #[test]
+    fn a_reader_tells_an_unreadable_blob_from_a_missing_one() {
+        let dir = std::env::temp_dir().join(format!("seedbed-pack-reader-{}", std::process::id()));
+        let (stored, missing) = (Blob::new(*b"stored"), Blob::new(*b"missing"));
+        let pack = Pack::open(&dir).unwrap();
+        pack.put(&stored, Caching::Bypass).unwrap();
+        pack.sync().unwrap();
+        let reader = PackReader::open(&dir);
+        assert_eq!(reader::read_packed(&reader, stored.id()).unwrap().as_ref(), Some(&stored));
+        fs::remove_dir_all(&dir).unwrap();
+        assert!(matches!(reader::read_packed(&reader, stored.id()), Err(StoreError::Failed { .. })));
+        assert_eq!(reader::read_packed(&reader, missing.id()).unwrap(), None);
     }
 
     #[test]

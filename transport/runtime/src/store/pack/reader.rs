@@ -52,10 +52,24 @@ impl PackReader {
     /// The blob, if the pack has an intact copy that the disk can read.
     #[must_use]
     pub fn load(&self, id: BlobId) -> Option<Blob> {
-        let first = self.extents.partition_point(|(other, _)| *other < id);
-        self.extents[first..].iter().take_while(|(other, _)| *other == id).find_map(|(_, extent)| {
-            let file = File::open(&self.paths[extent.segment as usize]).ok()?;
-            extent.read(&file, id).ok()?
-        })
+        read_packed(self, id).ok().flatten()
     }
+}
+
+/// The blob, if the pack has an intact copy.
+///
+/// # Errors
+/// If no copy was intact, and one could not be read.
+pub fn read_packed(pack: &PackReader, id: BlobId) -> Result<Option<Blob>, StoreError> {
+    let first = pack.extents.partition_point(|(other, _)| *other < id);
+    let mut failure = None;
+    for (_, extent) in pack.extents[first..].iter().take_while(|(other, _)| *other == id) {
+        let path = &pack.paths[extent.segment as usize];
+        match File::open(path).and_then(|file| extent.read(&file, id)) {
+            Ok(Some(blob)) => return Ok(Some(blob)),
+            Ok(None) => {}
+            Err(error) => failure = Some(failed(path)(error)),
+        }
+    }
+    failure.map_or(Ok(None), Err)
 }

@@ -103,16 +103,17 @@ impl Extent {
 
     /// Gives the blocks back. A file system that cannot do that frees them with the segment.
     #[cfg(target_os = "linux")]
-    pub(super) fn punch(self, file: &File) {
-        let _ = fallocate(
-            file,
-            FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE,
-            self.offset.into(),
-            (self.end() - self.offset).into(),
-        );
+    pub(super) fn punch(self, file: &File) -> io::Result<()> {
+        let hole = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
+        match fallocate(file, hole, self.offset.into(), (self.end() - self.offset).into()) {
+            Ok(()) | Err(rustix::io::Errno::OPNOTSUPP) => Ok(()),
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Other systems free the blocks with the segment.
     #[cfg(not(target_os = "linux"))]
-    pub(super) fn punch(self, _: &File) {}
+    pub(super) fn punch(self, _: &File) -> io::Result<()> {
+        Ok(())
+    }
 }

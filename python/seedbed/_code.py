@@ -61,10 +61,10 @@ class Code:
                 raise LoadError(f"{paths} would both be the module `{module}`\nrename one of them")
 
     def hash(self) -> str:
-        """Tells the texts of its modules from any others, wherever their files are."""
+        """Tells the texts of its modules from any others, wherever their files are, and whatever their line ends."""
         import hashlib
 
-        texts = sorted(file.text for file in self.files.values() if file.text)
+        texts = sorted(file.text.replace("\r\n", "\n") for file in self.files.values() if file.text)
         return hashlib.sha256("\0".join(texts).encode()).hexdigest()[:_HASH_DIGITS]
 
     def _include(self, file: str) -> str:

@@ -91,7 +91,9 @@ def _version_of(path: str) -> _Version | None:
         status = os.stat(path)
     except (OSError, ValueError):
         return None
-    return _Version(status.st_ino, status.st_size, status.st_ctime_ns) if stat.S_ISREG(status.st_mode) else None
+    # On Windows, `st_ctime` is the time of creation.
+    changed_ns = status.st_mtime_ns if sys.platform == "win32" else status.st_ctime_ns
+    return _Version(status.st_ino, status.st_size, changed_ns) if stat.S_ISREG(status.st_mode) else None
 
 
 class DataFiles:

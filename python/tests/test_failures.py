@@ -77,6 +77,22 @@ def test_steps_that_never_return_or_end_their_process_end_their_runs_alone(folde
     assert not processes_in(folder.path)
 
 
+@pytest.mark.parametrize("command", [["run", "--seeds", "2"], ["hunt", "--runs", "2"]])
+def test_a_process_that_cannot_start_is_no_violation(folder, command):
+    # Only the command itself gets through this module, as if the system had no memory left for a worker.
+    source = """
+    import os, pathlib
+    first = pathlib.Path("first")
+    if not first.exists(): first.symlink_to(f"/proc/{os.getpid()}")
+    if first.readlink().name != str(os.getpid()): os._exit(9)
+    class Mine(seedbed.Node):
+        def on_start(self, cx, log): pass
+    """
+    folder.protocol(source)
+    shown = folder.seedbed(command[0], "mine.toml", *command[1:], code=2)
+    assert "exit status: 9" in shown and "no-panic" not in shown
+
+
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGKILL])
 def test_an_interrupt_leaves_no_process_behind(folder, how):
     source = """

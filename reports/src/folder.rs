@@ -21,6 +21,38 @@ const RECORDS_MAX: usize = 10_000_000;
 const COLUMNS_MAX: usize = 2_000;
 const FIELD_BYTES_MAX: usize = 1 << 20;
 
+/// The tables that an experiment may write into its folder before its report is drawn.
+pub const RESULT_TABLES: &[&str] = &[
+    "runs.csv",
+    About::FILE,
+    Parameter::FILE,
+    Column::FILE,
+    Sample::FILE,
+    Span::FILE,
+    Bar::FILE,
+    BarNode::FILE,
+    Fault::FILE,
+    Series::FILE,
+    Check::FILE,
+    Violation::FILE,
+    SeenFlaw::FILE,
+    PointSetting::FILE,
+    Chart::FILE,
+    Reference::FILE,
+    Table::FILE,
+    Answer::FILE,
+    Link::FILE,
+    Degree::FILE,
+    Expected::FILE,
+    crate::CheckVerdict::FILE,
+    crate::RunVerdict::FILE,
+    crate::RunWarning::FILE,
+    crate::PairedComparison::FILE,
+    RequestCount::FILE,
+    RequestMark::FILE,
+    RequestStep::FILE,
+];
+
 /// The columns that every `runs.csv` has, besides the experiment's own.
 const META: [(&str, &str); 5] = [
     ("point", "index of the point in the sweep"),
@@ -407,6 +439,7 @@ fn check_periods(file: &str, periods: impl Iterator<Item = (f64, f64)>) -> Resul
 
 pub(crate) fn write_rows<R: Row>(dir: &Path, rows: &[R]) -> Result<()> {
     let path = dir.join(R::FILE);
+    debug_assert!(RESULT_TABLES.contains(&R::FILE), "nothing would sync {}", R::FILE);
     let mut writer = writer(&path)?;
     let header = writer.write_record(R::COLUMNS);
     let written = header.and_then(|()| rows.iter().try_for_each(|row| writer.serialize(row)));

@@ -1,6 +1,8 @@
 //! Commands on a machine with low limits, and under `nohup`.
 
+use std::path::PathBuf;
 use std::process::Command;
+use std::time::Duration;
 
 use rustix::process::Signal;
 
@@ -57,6 +59,42 @@ fn a_run_that_runs_out_of_sockets_has_no_verdict() {
     let setup = r#"ulimit -n 700 && for file in {10..250}; do eval "exec $file<many.toml"; done"#;
     let shown = run_after(&mut fixture, setup, RUN_MANY, 2);
     assert!(shown.contains("Too many open files") && !shown.contains("violated"), "{shown}");
+}
+
+#[test]
+fn a_run_that_the_machine_freezes_violates_no_bound_and_no_condition() {
+    let mut fixture = Fixture::new("frozen");
+    let runs = [("bound", "metric = 'elections < 0'"), ("condition", "always = 'one-leader'")].map(
+        |(name, check)| {
+            let scenario = MANY.replace("16", "3").replace("'2s'", "'6s'");
+            fixture.write(&format!("{name}.toml"), &format!("{scenario}check = [{{ {check} }}]\n"));
+            let arguments =
+                format!("run {name}.toml --engine real --no-report --out {name} >{name}.log 2>&1");
+            (
+                name,
+                start_after(
+                    &mut fixture,
+                    &format!("mkdir {name}.tmp && export TMPDIR=$PWD/{name}.tmp"),
+                    &arguments,
+                ),
+            )
+        },
+    );
+    for (name, run) in runs {
+        let entries =
+            |folder: PathBuf| std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
+        let scratch = || entries(fixture.path(&format!("{name}.tmp")));
+        within("the store of a node", || scratch().flat_map(entries).flat_map(entries).next());
+        signal(&fixture, run, Signal::STOP);
+    }
+    std::thread::sleep(Duration::from_millis(1_500));
+    runs.iter().for_each(|(_, run)| signal(&fixture, *run, Signal::CONT));
+    for (name, run) in runs {
+        let code = fixture.end(run);
+        let shown = fixture.read(&format!("{name}.log"));
+        assert_eq!(code, Some(2), "{shown}");
+        assert!(shown.contains("this machine is overloaded") && !shown.contains("violated"), "{shown}");
+    }
 }
 
 #[test]

@@ -44,9 +44,10 @@ def test_an_experiment_finishes_and_the_next_gets_a_new_folder() -> None:
     assert all((folder / "runs.csv").exists() for folder in Path("results/small").iterdir())
 
 
-def test_a_log_in_the_result_folder_does_not_disturb() -> None:
+@pytest.mark.parametrize("name", ["log.txt", "mine.csv"])
+def test_an_open_file_in_the_result_folder_does_not_disturb(name: str) -> None:
     Path("out").mkdir()
-    typed(r"seedbed run small.toml --out out >out\log.txt")
+    typed(rf"seedbed run small.toml --out out >out\{name}")
 
 
 def test_shards_with_other_line_ends_merge_and_compare() -> None:

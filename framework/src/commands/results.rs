@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
-use seedbed_runner::__private::{default_notes, note_on_finding};
+use seedbed_reports::__private::RESULT_TABLES;
+use seedbed_runner::__private::{FOLDER_OF_COPIES, default_notes, note_on_finding};
 use seedbed_runner::run::{
     COPY, Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally,
 };
@@ -280,30 +281,48 @@ fn close(journal: Option<Journal>) {
     }
 }
 
-/// Makes the results in a folder durable. It may also hold files of the user, such as a log that the shell keeps open.
+/// Makes the results in a folder durable. It may also hold files of the user, such as a table that a spreadsheet has locked.
 fn sync(dir: &Path, rendered: &[PathBuf]) -> Result<()> {
+    let is_result = |path: &Path| {
+        let mut names = RESULT_TABLES.iter().chain(&[COPY, folder::NOTE, PAGE]);
+        names.any(|name| path == dir.join(name))
+            || path.starts_with(dir.join(FOLDER_OF_COPIES))
+            || rendered.iter().any(|file| file == path)
+    };
+    if let Some(error) = sync_chosen(dir, &is_result)? {
+        // Nobody may be listening.
+        let _ = writeln!(
+            stderr(),
+            "warning: cannot sync {}: {error}. A power failure may lose these results",
+            dir.display()
+        );
+    }
+    Ok(())
+}
+
+/// Syncs the chosen entries of a folder, recursively, and then the folder. Some network and shared file systems never sync a folder.
+/// No experiment could finish there, so their refusal is returned as a value.
+fn sync_chosen(dir: &Path, is_chosen: &dyn Fn(&Path) -> bool) -> Result<Option<std::io::Error>> {
     let cannot = |path: &Path| format!("cannot sync {}", path.display());
+    let mut refusal = None;
     for entry in std::fs::read_dir(dir).with_context(|| cannot(dir))? {
-        let path = entry.with_context(|| cannot(dir))?.path();
-        let is_result = path.extension().is_some_and(|ending| ending == "csv")
-            || [COPY, folder::NOTE, PAGE].iter().any(|name| path.ends_with(name))
-            || rendered.contains(&path);
-        if is_result && path.metadata().is_ok_and(|file| file.is_file() && !file.permissions().readonly()) {
+        let entry = entry.with_context(|| cannot(dir))?;
+        let path = entry.path();
+        if !is_chosen(&path) {
+            continue;
+        }
+        if entry.file_type().with_context(|| cannot(&path))?.is_dir() {
+            refusal = refusal.or(sync_chosen(&path, is_chosen)?);
+        } else if path.metadata().is_ok_and(|file| file.is_file() && !file.permissions().readonly()) {
             folder::sync_file(&path).with_context(|| cannot(&path))?;
         }
     }
     match folder::sync_names(dir) {
-        // Some network and shared file systems never sync a folder. No experiment could finish there.
+        Ok(()) => Ok(refusal),
         Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => {
-            // Nobody may be listening.
-            let _ = writeln!(
-                stderr(),
-                "warning: {}: {error}. A power failure may lose these results",
-                cannot(dir)
-            );
-            Ok(())
+            Ok(Some(error))
         }
-        synced => synced.with_context(|| cannot(dir)),
+        Err(error) => Err(error).with_context(|| cannot(dir)),
     }
 }
 

@@ -3,12 +3,15 @@
 //! A deployed node may pack its blobs. Here, each is a file of the node's store, so that the faults of disks reach it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use seedbed_contract::{Blob, BlobId, BlobState, Store, Subject};
+use seedbed_contract::{Blob, BlobId, BlobState, NodeId, Store, Subject};
 use seedbed_runtime::host::JobRunner;
 use seedbed_runtime::store::StoreError;
 use seedbed_runtime::store::log::{blob_ids, read_blob};
+
+use super::machine::OnFailure;
 
 /// Probes see the bytes of blobs up to this length.
 const SHOWN_MAX: u64 = 128 << 10;
@@ -61,18 +64,37 @@ impl DiskView {
 }
 
 /// Lets the jobs of a node list the blobs of its store, if its protocol expects a pack.
-pub(super) fn with_listing<P: Subject>(jobs: JobRunner<P>, folder: PathBuf) -> JobRunner<P> {
+pub(super) fn with_listing<P: Subject>(
+    jobs: JobRunner<P>,
+    folder: PathBuf,
+    node: NodeId,
+    on_failure: OnFailure,
+) -> JobRunner<P> {
     if !P::PACKS_BLOBS {
         return jobs;
     }
     JobRunner::none().with("perform", move |config, job, store| {
-        jobs.perform(config, job, &Listed { store, folder: &folder })
+        jobs.perform(config, job, &Listed { store, folder: &folder, node, on_failure: &on_failure })
     })
 }
 
 struct Listed<'a> {
     store: &'a dyn Store,
     folder: &'a Path,
+    node: NodeId,
+    on_failure: &'a OnFailure,
+}
+
+impl Listed<'_> {
+    /// Tells the run of an error of the machine. A file that the node or a fault has just removed or damaged is none.
+    fn watch<T>(&self, result: Result<T, StoreError>) -> Option<T> {
+        if let Err(failure @ StoreError::Failed { error, .. }) = &result
+            && error.kind() != ErrorKind::NotFound
+        {
+            (self.on_failure)(self.node, format!("cannot list its blobs: {failure}"));
+        }
+        result.ok()
+    }
 }
 
 impl Store for Listed<'_> {
@@ -86,8 +108,8 @@ impl Store for Listed<'_> {
 
     fn list(&self, after: Option<BlobId>, limit: usize) -> Option<Vec<(BlobId, u64)>> {
         let ids: BTreeSet<BlobId> =
-            blob_ids(self.folder).ok()?.into_iter().filter(|id| Some(*id) > after).collect();
-        let with_length = |id| Some((id, read_blob(self.folder, id).ok()??.length()));
+            self.watch(blob_ids(self.folder))?.into_iter().filter(|id| Some(*id) > after).collect();
+        let with_length = |id| Some((id, self.watch(read_blob(self.folder, id))??.length()));
         Some(ids.into_iter().filter_map(with_length).take(limit).collect())
     }
 }

@@ -8,7 +8,7 @@ use std::time::{Duration as Span, Instant};
 
 use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{CommandId, Duration, Life, NodeId, Observation, Protocol, Purpose, Subject, Time};
-use seedbed_runner::__private::{initial_log, pass_on_requests, warn_of_results};
+use seedbed_runner::__private::{initial_log, pass_on_requests, warn_of_overload};
 use seedbed_runner::run::RunFailure;
 use seedbed_runner::run::RunGuarantee;
 use seedbed_runner::run::RunOutcome;
@@ -20,6 +20,7 @@ use seedbed_runner::run::driver::PanicPlaces;
 use seedbed_runner::run::driver::PreparedRun;
 use seedbed_runner::run::driver::{caught, left_down};
 use seedbed_runner::scenario::Rule;
+use seedbed_runtime::__private::jobs_without_thread;
 use seedbed_runtime::Limits;
 use seedbed_runtime::clock::Skew;
 use seedbed_runtime::host::JobRunner;
@@ -32,6 +33,7 @@ use seedbed_sim::fault::Schedule;
 
 use super::cluster::{Cluster, Due, Phase};
 use super::fault_policy::SimulatedNetwork;
+use super::lag::Lag;
 use super::life::{BeginError, Disk, Lives, is_damage, table};
 use super::links::Links;
 use super::machine::{FileBudget, OnFailure};
@@ -110,6 +112,9 @@ struct RealRun<'a, P: Subject> {
     healed: Option<Time>,
     failure: Option<RunFailure>,
     panics: PanicPlaces,
+    lag: Lag,
+    /// The count of the process when this run began.
+    jobs_without_thread: u64,
     _files: FileBudget,
 }
 
@@ -193,6 +198,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
         let config = P::config_for_real_engine(&config).map_or(config, Arc::new);
         let initial_log = initial_log(prepared).iter().map(postcard::to_allocvec).collect::<Result<_, _>>();
         let initial_log = initial_log.map_err(std::io::Error::other)?;
+        let lag = Lag::watch(&runtime);
         let lives = Lives {
             runtime,
             folder,
@@ -231,6 +237,8 @@ impl<'a, P: Subject> RealRun<'a, P> {
             healed: None,
             failure: None,
             panics,
+            lag,
+            jobs_without_thread: jobs_without_thread(),
             _files: files,
         })
     }
@@ -374,6 +382,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
     fn take(&mut self, news: NodeEvent) {
         self.count();
         let NodeEvent { node, life, at, event } = news;
+        self.lag.note_backlog(at.elapsed());
         self.cluster.advance(at);
         let Ok(event) = event.downcast::<Event<P>>() else { return };
         match *event {
@@ -473,8 +482,16 @@ impl<'a, P: Subject> RealRun<'a, P> {
         self.failure.get_or_insert(RunFailure { owed, at, message });
     }
 
+    /// The sign that this machine has not kept up, if there is one.
+    fn overload(&self) -> Option<String> {
+        if jobs_without_thread() > self.jobs_without_thread {
+            return Some("the system gave no thread for a job (see `ulimit -u`)".into());
+        }
+        self.cluster.lives.links.overload().or_else(|| self.lag.overload())
+    }
+
     fn outcome(mut self) -> RunOutcome {
-        let overload = self.cluster.lives.links.overload();
+        let overload = self.overload();
         self.cluster.kill_all();
         let end = self.cluster.elapsed();
         let (traffic, tally) = (self.cluster.traffic(), self.cluster.tally);
@@ -498,12 +515,16 @@ impl<'a, P: Subject> RealRun<'a, P> {
         findings.numbers.remove("records_lost");
         let mut broken = self.conditions.finish(self.failure.is_none());
         let mut failure = self.failure.or(undecided);
-        if let Some(message) = overload {
-            warn_of_results(&mut findings, message.clone());
-            // A slow machine excuses a missed deadline, but no violation of safety.
+        if let Some(sign) = overload {
+            let message =
+                format!("this machine is overloaded: {sign}. Use fewer nodes or jobs, or an optimised build");
+            warn_of_overload(&mut findings, message.clone());
+            // A condition may depend on timing, but a safety property must hold on a slow machine, too.
             let rules = &self.prepared.plan.rules;
             let before = broken.len();
-            broken.retain(|violation| !matches!(rules[violation.rule], Rule::Eventually(..)));
+            broken.retain(|violation| {
+                !matches!(rules[violation.rule], Rule::Always(..) | Rule::Eventually(..))
+            });
             if broken.len() < before {
                 failure.get_or_insert(RunFailure { owed: RunGuarantee::Machine, at: None, message });
             }

@@ -71,7 +71,7 @@ impl<P: Subject> Lives<P> {
         let setup = Setup {
             limits: Limits { jobs_max, ..self.limits.clone() },
             key: Some(self.key),
-            services: with_listing(self.services.clone(), store.clone()),
+            services: with_listing(self.services.clone(), store.clone(), node, self.on_failure.clone()),
             skew,
             ..Setup::new(node, self.config.clone())
         };

@@ -71,13 +71,10 @@ impl Links {
         Ok(Arc::new(Self { nodes, members, wires: wires.collect(), on_failure, has_slow_handshake }))
     }
 
-    /// What to tell the user if the machine was too slow to connect the nodes.
+    /// The sign of overload, if the machine was too slow to connect the nodes.
     pub(super) fn overload(&self) -> Option<String> {
         self.has_slow_handshake.load(Ordering::Relaxed).then(|| {
-            format!(
-                "this machine is overloaded: it took more than {SLOW_HANDSHAKE:?} to connect two nodes, whose messages were lost \
-                 meanwhile. Use fewer nodes or jobs, or an optimised build"
-            )
+            format!("it took more than {SLOW_HANDSHAKE:?} to connect two nodes, whose messages were lost meanwhile")
         })
     }
 

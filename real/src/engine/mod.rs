@@ -10,6 +10,7 @@ mod calibrate;
 mod cluster;
 mod conduct;
 mod fault_policy;
+mod lag;
 mod life;
 mod links;
 mod machine;

@@ -2,9 +2,8 @@
 
 use super::runs::FinishedRun;
 use super::workers::executor::Remote;
-use super::workers::{Audit, AuditedRun, Order, Workers};
+use super::workers::{Audit, AuditedRun, NoAnswer, Order, Workers};
 use super::{Job, finish, is_audited_first, is_repeated};
-use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::experiment::Experiment;
 use crate::registry::guests;
@@ -72,10 +71,9 @@ fn order_of_guest(experiment: &Experiment, Job { point, seed }: Job, difference:
     Order::Run { point, seed, seeds: experiment.seeds.clone(), difference }
 }
 
-/// A run that ends its process counts as a panic.
-fn or_lost(experiment: &Experiment, job: Job, answer: Result<FinishedRun, String>) -> FinishedRun {
-    answer.unwrap_or_else(|message| {
-        let failure = Some(RunFailure { owed: RunGuarantee::NoPanic, at: None, message });
+fn or_lost(experiment: &Experiment, job: Job, answer: Result<FinishedRun, NoAnswer>) -> FinishedRun {
+    answer.unwrap_or_else(|cause| {
+        let failure = Some(cause.into_failure());
         finish(experiment, job, RunOutcome { failure, ..RunOutcome::default() })
     })
 }

@@ -8,6 +8,7 @@ mod idle_axes;
 pub(crate) mod inputs;
 pub(crate) mod journal;
 pub(crate) mod judgement;
+pub(crate) mod overload;
 pub(crate) mod precision;
 mod requests;
 pub(crate) mod runs;
@@ -251,7 +252,8 @@ pub fn run_some_real(
 ) -> Vec<FinishedRun> {
     run_each(jobs, (progress, keep), &|job| {
         let point = &experiment.points[job.point];
-        let mut run = finish(experiment, job, point.ready.run_real(job.seed, scratch));
+        let outcome = overload::excuse_bounds(experiment, point, point.ready.run_real(job.seed, scratch));
+        let mut run = finish(experiment, job, outcome);
         if experiment.workers_of(point).is_some() {
             // The nodes of a guest have run on many threads of this process.
             run.warnings.extend(crate::registry::guests::told());

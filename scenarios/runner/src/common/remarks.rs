@@ -31,6 +31,9 @@ pub(crate) struct Remarks {
     /// Those that come from [`warn_of_results`].
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) of_results: BTreeSet<String>,
+    /// The warning of [`warn_of_overload`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) overload: Option<String>,
 }
 
 /// Why a check without a violation has not held in a run.
@@ -106,6 +109,12 @@ pub fn warn_of_results(findings: &mut Findings, text: String) {
         remarks.of_results.insert(text.clone());
     });
     add_warning(findings, text);
+}
+
+/// Warns that the machine has not kept up with a real run.
+pub fn warn_of_overload(findings: &mut Findings, text: String) {
+    Remarks::change(findings, |remarks| remarks.overload = Some(text.clone()));
+    warn_of_results(findings, text);
 }
 
 /// Moves the warnings of this thread into the findings of the run that has just ended.

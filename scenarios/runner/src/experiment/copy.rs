@@ -50,7 +50,7 @@ pub(super) const KEY: &str = "request";
 /// The name of the copy.
 pub const COPY: &str = "scenario.toml";
 /// The folder of the files that the scenario names.
-const FOLDER: &str = "files";
+pub const FOLDER: &str = "files";
 /// Stands between the scenario and what was asked in addition to it.
 const MARK: &str =
     "\n\n# `seedbed run` has added the rest: what the command asked beside the file.\n[request]\n";

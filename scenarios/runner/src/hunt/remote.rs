@@ -13,9 +13,9 @@ use super::novelty::Coverage;
 use super::sends::LossyCrash;
 use super::tally::Reach;
 use super::{Case, Failure, Line};
-use crate::batch::workers::Order;
 use crate::batch::workers::executor::Remote;
-use crate::common::run_failure::RunGuarantee;
+use crate::batch::workers::{NoAnswer, Order};
+use crate::common::run_failure::RunFailure;
 use crate::execution::ready::Ready;
 use crate::execution::trial::BranchEnd;
 use crate::registry::Registry;
@@ -122,7 +122,7 @@ impl Case {
         let order = Order::Case(SentCase::of(self), CaseOrder::Judge { variation, coverage_seed });
         match workers.ask(&order) {
             Ok(CaseAnswer(outcome)) => outcome.judged(),
-            Err(message) => Some(lost(message)),
+            Err(cause) => Some(lost(cause)),
         }
     }
 
@@ -132,7 +132,7 @@ impl Case {
         let audit = CaseOrder::Judge { variation: Variation::Audit, coverage_seed: None };
         match workers.ask_two(&Order::Case(SentCase::of(self), audit)) {
             Ok([CaseAnswer(first), CaseAnswer(second)]) => Some([first.judged()?, second.judged()?]),
-            Err(message) => Some([lost(message.clone()), lost(message)]),
+            Err(cause) => Some([lost(cause.clone()), lost(cause)]),
         }
     }
 
@@ -182,9 +182,10 @@ impl Outcome {
     }
 }
 
-/// A run that has ended its process.
-fn lost(message: String) -> Ran<Coverage> {
-    let failure = Failure { is_late: true, ..Failure::of_run(RunGuarantee::NoPanic, None, message) };
+/// A run that has ended its process, or has got none.
+fn lost(cause: NoAnswer) -> Ran<Coverage> {
+    let RunFailure { owed, message, .. } = cause.into_failure();
+    let failure = Failure { is_late: true, ..Failure::of_run(owed, None, message) };
     Ran {
         early_end: None,
         failures: vec![failure],

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::lock;
 use crate::common::engine::Engine;
 use crate::experiment::Experiment;
+use crate::experiment::copy::FOLDER as COPIES;
 use crate::experiment::result_folders::is_result_folder;
 use crate::registry::guests;
 
@@ -61,6 +62,14 @@ fn hash_of(path: &Path) -> io::Result<String> {
     }
 }
 
+/// Results move between systems, and only Windows knows `\` as a separator.
+fn with_slashes(path: &Path) -> PathBuf {
+    match path.to_str() {
+        Some(text) if cfg!(windows) => text.replace('\\', "/").into(),
+        _ => path.into(),
+    }
+}
+
 impl DataFile {
     /// Makes a file part of the experiment whose guest reads it now. The arguments become the fields.
     ///
@@ -82,6 +91,7 @@ impl DataFile {
     ) -> io::Result<()> {
         let bytes = content.metadata()?.len();
         let hash = hash_of(content)?;
+        let name = with_slashes(&name);
         // People pass results on, and files such as `.env` hold secrets.
         let is_hidden = name
             .components()
@@ -95,9 +105,11 @@ impl DataFile {
             None
         } else {
             // Neighbours stay neighbours, and keep their names.
-            let folder = format!("{is_from_working_folder} {}", name.with_file_name("").display());
+            let folder =
+                format!("{is_from_working_folder} {}", with_slashes(&name.with_file_name("")).display());
             let folder = blake3::hash(folder.as_bytes()).to_hex();
-            name.file_name().map(|file| Path::new("files").join(&folder[..FOLDER_DIGITS]).join(file))
+            name.file_name()
+                .map(|file| with_slashes(&Path::new(COPIES).join(&folder[..FOLDER_DIGITS]).join(file)))
         };
         lock(&READ).push(Self { name, is_from_working_folder, path, copy, bytes, hash });
         Ok(())
@@ -174,7 +186,7 @@ fn listed_in(results: &Path) -> Result<BTreeSet<DataFile>, String> {
     let files = files.map_err(|error| format!("cannot read {}: {error}", path.display()))?;
     // Results may come from somebody else, and `merge` writes to these paths.
     let is_inside = |copy: &PathBuf| {
-        copy.starts_with("files") && copy.components().all(|part| matches!(part, Component::Normal(_)))
+        copy.starts_with(COPIES) && copy.components().all(|part| matches!(part, Component::Normal(_)))
     };
     if !files.iter().filter_map(|file| file.copy.as_ref()).all(is_inside) {
         return Err(format!("{} names a copy outside the folder `files`", path.display()));

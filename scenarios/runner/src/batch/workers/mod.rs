@@ -28,6 +28,7 @@ pub use serve::{Parent, Start, serve, serve_each};
 
 use self::process::WorkerProcess;
 use self::transcript::Transcript;
+use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::experiment::sets::Set;
 use crate::hunt::{CaseOrder, SentCase};
 use crate::registry::guests::{self, Loader};
@@ -116,6 +117,25 @@ struct Answer<T> {
     data_files: Vec<DataFile>,
 }
 
+/// Why no worker has answered an order.
+#[derive(Clone, Debug)]
+pub(crate) enum NoAnswer {
+    /// No process could be started, or made ready. The order has had no part in that.
+    NotStarted(String),
+    /// The process has failed while it carried out the order.
+    Failed(String),
+}
+
+impl NoAnswer {
+    /// The failure of the run that was ordered. One that ends its process counts as a panic.
+    pub(crate) fn into_failure(self) -> RunFailure {
+        match self {
+            Self::NotStarted(message) => RunFailure { owed: RunGuarantee::Machine, at: None, message },
+            Self::Failed(message) => RunFailure { owed: RunGuarantee::NoPanic, at: None, message },
+        }
+    }
+}
+
 /// The workers of one experiment. They start when runs need them, so there are about as many as runs at a time.
 pub(crate) struct Workers {
     loader: Arc<dyn Loader>,
@@ -139,11 +159,11 @@ impl Workers {
     ///
     /// # Errors
     /// Why its process has not answered.
-    pub(crate) fn ask<T: DeserializeOwned>(&self, order: &Order) -> Result<T, String> {
-        let mut worker = self.take()?;
+    pub(crate) fn ask<T: DeserializeOwned>(&self, order: &Order) -> Result<T, NoAnswer> {
+        let mut worker = self.take().map_err(NoAnswer::NotStarted)?;
         let answer = worker.ask(&order.encode());
         self.put_back(worker);
-        accept(&answer?, Some(self))
+        answer.and_then(|answer| accept(&answer, Some(self))).map_err(NoAnswer::Failed)
     }
 
     /// The warnings about the data files of the result folder since the last call.
@@ -156,7 +176,7 @@ impl Workers {
     ///
     /// # Errors
     /// Why one of them has not answered.
-    pub(crate) fn ask_two<T: DeserializeOwned>(&self, order: &Order) -> Result<[T; 2], String> {
+    pub(crate) fn ask_two<T: DeserializeOwned>(&self, order: &Order) -> Result<[T; 2], NoAnswer> {
         let (first, second) = self.ask_two_if(order, |_| true)?;
         Ok([first, second.expect("the second is always needed")])
     }
@@ -166,9 +186,10 @@ impl Workers {
         &self,
         order: &Order,
         needs_second: fn(&T) -> bool,
-    ) -> Result<(T, Option<T>), String> {
-        let mut worker = self.take()?;
-        let first = accept(&worker.ask(&order.encode())?, Some(self))?;
+    ) -> Result<(T, Option<T>), NoAnswer> {
+        let mut worker = self.take().map_err(NoAnswer::NotStarted)?;
+        let answer = worker.ask(&order.encode());
+        let first = answer.and_then(|answer| accept(&answer, Some(self))).map_err(NoAnswer::Failed)?;
         if !needs_second(&first) {
             self.put_back(worker);
             return Ok((first, None));
@@ -192,8 +213,13 @@ impl Workers {
         let audit = |has_steps| {
             let has_digest =
                 |first: &Option<Transcript>| first.as_ref().is_some_and(|it| it.digest.is_some());
-            let (first, second) =
-                self.ask_two_if(&Order::Audit { run: run.clone(), has_steps }, has_digest).ok()?;
+            let answers = self.ask_two_if(&Order::Audit { run: run.clone(), has_steps }, has_digest);
+            if let Err(NoAnswer::NotStarted(cause)) = &answers {
+                guests::warn(format!(
+                    "two processes could not compare a run, so it may not be deterministic: {cause}"
+                ));
+            }
+            let (first, second) = answers.ok()?;
             first.zip(second?)
         };
         let Some((first, second)) = audit(false) else { return Audit::default() };

@@ -387,7 +387,7 @@ step_tutorial() {
 step lint "format, clippy, and the licences and notices of dependencies"
 step_lint() {
     need_conda deny cargo-deny=0.19.0
-    "$tools/deny/bin/cargo-deny" --locked check licenses bans sources
+    "$tools/deny/bin/cargo-deny" --locked --workspace check licenses bans sources
     .ci/notices --check
     cargo fmt --all --check
     cargo fmt --check --manifest-path examples/raft-rs/Cargo.toml

@@ -58,4 +58,4 @@ jobs:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v3
       - run: micromamba create --yes --prefix "$RUNNER_TEMP/deny" --channel conda-forge cargo-deny
-      - run: PATH=$RUNNER_TEMP/deny/bin:$PATH cargo deny check advisories
+      - run: PATH=$RUNNER_TEMP/deny/bin:$PATH cargo deny --workspace check advisories

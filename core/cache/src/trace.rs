@@ -127,7 +127,9 @@ pub(super) fn read(text: &str, keys: &TraceKeys) -> Result<Trace, String> {
     } else if keys.format == Some(TraceFormat::Lines) {
         without_operations(text, &lines, keys)?
     } else {
-        without_operations(text, margins::trim(&lines, keys, &mut notes), keys)?
+        let rows = margins::trim(&lines, keys, &mut notes);
+        notes.doubts.extend(margins::doubt_of_totals(rows));
+        without_operations(text, rows, keys)?
     };
     notes.add_to(&mut trace.reading);
     if keys.size_column.is_some() && trace.sizes.len() != trace.keys.len() {
@@ -362,6 +364,9 @@ fn size(line: Line<'_>, cells: &[&str], column: usize) -> Result<u64, String> {
 /// Whether the first row has titles: a known one, or a word above a column of numbers.
 fn has_titles(rows: &[Vec<&str>]) -> bool {
     let Some((first, rest)) = rows.split_first() else { return false };
+    // Files that were joined repeat their header. With a single known title, such a row may as well be a request.
+    let may_repeat = first.iter().filter(|cell| is_known_title(cell)).count() > 1;
+    let rest: Vec<&Vec<&str>> = rest.iter().filter(|row| !(may_repeat && *row == first)).collect();
     let is_title = |(column, title): (usize, &&str)| {
         let mut below = rest.iter().filter_map(|row| row.get(column));
         match is_known_title(title) {

@@ -141,6 +141,24 @@ fn count_totals(lines: &[Line<'_>], separator: Separator<'_>) -> usize {
     (end..lines.len()).find(is_first).map_or(0, |first| lines.len() - first)
 }
 
+/// A warning if a subtotal stands among the requests. Its capital letter tells it from the keys around it.
+pub(super) fn doubt_of_totals(rows: &[Line<'_>]) -> Option<String> {
+    fn label<'t>(line: &Line<'t>) -> &'t str {
+        let mut cells = line.text.split(SEPARATORS).map(|cell| cell.trim().trim_matches('"'));
+        cells.find(|cell| !cell.is_empty()).unwrap_or_default()
+    }
+    let is_capital = |line: &Line<'_>| label(line).starts_with(char::is_uppercase);
+    let is_subtotal =
+        |pair: &&[Line<'_>]| is_capital(&pair[1]) && !is_capital(&pair[0]) && is_total(label(&pair[1]));
+    // The first row may be a header.
+    let total = rows.get(1..)?.windows(2).find(is_subtotal)?[1];
+    Some(format!(
+        "the row {:?} in line {} counts as a request: remove it if it sums up others",
+        excerpt(label(&total)),
+        total.number
+    ))
+}
+
 /// Whether a row has only units and dashes, as in `s,-,bytes`.
 pub(super) fn are_units(cells: &[&str]) -> bool {
     const UNITS: [&str; 10] = ["", "-", "ns", "us", "ms", "s", "sec", "seconds", "b", "bytes"];

@@ -341,3 +341,12 @@ fn sizes_in_kilobytes_do_not_pass_for_bytes() {
     assert!(read("time,key,size\ns,-,bytes\n1,a,12", &keys).is_ok());
     assert!(read("time,key,size\ns,-,KB\n1,a,12", &keys).unwrap_err().contains("sizes in KB"));
 }
+
+#[test]
+fn joined_tables_repeat_their_header_and_may_have_subtotals() {
+    let part = "key,size\na,10\nb,20\na,10\n";
+    let joined = super::read(&part.repeat(2), &TraceKeys::default()).unwrap();
+    assert_eq!((joined.keys.len(), joined.reading.doubts.len()), (6, 0), "{}", joined.reading);
+    let summed = super::read(&format!("{part}Total,40\nb,20\n"), &TraceKeys::default()).unwrap();
+    assert!(summed.reading.doubts[0].contains("\"Total\" in line 5"), "{:?}", summed.reading.doubts);
+}

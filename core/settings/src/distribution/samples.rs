@@ -81,6 +81,7 @@ pub(super) fn samples(
         reading.remarks.push(format!("rows without a value: {missing}"));
     }
     reading.doubts.extend(table.doubt_of_summaries(&body, column));
+    reading.doubts.extend(table.doubt_of_comments());
     Ok((samples, reading))
 }
 

@@ -336,6 +336,27 @@ impl<'a> Table<'a> {
         lines.filter_map(|line| Some(line.strip_prefix('#')?.trim()))
     }
 
+    /// A warning if skipped lines below the first row look like rows, as those with the `#N/A` of a spreadsheet do.
+    pub(crate) fn doubt_of_comments(&self) -> Option<String> {
+        let above: Vec<&str> = self.comments().collect();
+        let is_row = |comment: &str| {
+            let has_cells = match self.separator {
+                Separator::Sign(sign) if self.width > 1 => comment.contains(char::from(sign)),
+                _ => comment.split_whitespace().count() == self.width,
+            };
+            // Files that were joined repeat their first comments.
+            comment.starts_with(char::is_alphanumeric) && has_cells && !above.contains(&comment.trim())
+        };
+        let below = (1_u32..).zip(self.text.lines()).skip(self.line(0) as usize);
+        let mut lines = below.filter(|(_, text)| text.strip_prefix('#').is_some_and(is_row));
+        let (first, _) = lines.next()?;
+        Some(format!(
+            "rows that begin with `#` were skipped: {}, from line {first} on. Put a cell that begins so in quotes, and a blank \
+             after the `#` of a comment",
+            1 + lines.count()
+        ))
+    }
+
     /// A problem at a cell.
     pub fn wrong(&self, row: usize, column: usize, problem: impl Into<String>) -> TableError {
         let line = self.line(row);

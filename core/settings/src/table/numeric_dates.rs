@@ -53,6 +53,7 @@ pub fn spell_dates(table: &mut Table<'_>, body: &Body, moments: MomentColumns<'_
             None => single.push(column),
         }
     }
+    table.blank_zeros_among_dates(body, MomentColumns { columns: &single, ..moments }, &mut notes);
     // Long dates speak for themselves. Other forms must fit all columns.
     single.retain(|&column| {
         let Some(form) = DateForm::evident(table.numbers(body, &[column])) else { return true };
@@ -128,6 +129,30 @@ impl Table<'_> {
         );
     }
 
+    /// Logs write 0 for the start or the end of a job that has none yet. No form of dates would fit such a column.
+    fn blank_zeros_among_dates(&mut self, body: &Body, moments: MomentColumns<'_>, notes: &mut Notes) {
+        let MomentColumns { columns, unit, .. } = moments;
+        let zeros = self.numbers(body, columns).filter(|number| number.value == 0.0).count();
+        if zeros == 0 {
+            return;
+        }
+        let first = || self.numbers(body, &columns[..1]);
+        let is_titled = unit.is_some() || names_dates(body.title(columns[0]));
+        // In the first column, a 0 rather speaks for seconds, unless the other numbers leave no doubt.
+        let has_dates = DateForm::evident(first().filter(|number| number.value != 0.0)).is_some()
+            || unit.is_none_or(|unit| unit == Unit::D) && DateForm::of(first(), is_titled).is_some();
+        if has_dates {
+            notes.remarks.push(format!("times of 0 read as missing: {zeros}"));
+            self.rewrite(
+                |_| true,
+                |table, row, column| {
+                    let is_zero = table.number(row, column).is_some_and(|number| number.value == 0.0);
+                    (row >= body.first && columns.contains(&column) && is_zero).then(String::new)
+                },
+            );
+        }
+    }
+
     fn guess(&mut self, body: &Body, moments: MomentColumns<'_>, notes: &mut Notes) {
         let MomentColumns { columns, unit, advice, .. } = moments;
         let name = body.name(columns[0]);
@@ -151,6 +176,13 @@ impl Table<'_> {
             notes.doubts.push(format!(
                 "the column {name} was not read as dates, only because `{}` is no date: correct that, or {advice}",
                 odd.text
+            ));
+        } else if unit.is_none()
+            && let Some(pattern) = forms::unread_pattern(numbers())
+        {
+            notes.doubts.push(format!(
+                "the column {name} was not read as dates, but its digits look like {pattern}: write dates as \
+                 `2024-01-31 10:54:00`, or {advice}"
             ));
         } else if unit.is_none() && numbers().any(|number| number.value < EPOCH) {
             let sign = if is_titled {

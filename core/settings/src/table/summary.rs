@@ -68,11 +68,12 @@ pub(super) fn has_other_words(label: &str) -> bool {
     !before_remark.split_whitespace().all(is_of_summary)
 }
 
-/// Removes the rows that surely sum up others, and warns of rows that may.
+/// Removes the rows that surely sum up others, and warns of rows that may. Also warns of rows that passed for comments.
 pub fn drop_summaries(table: &mut Table<'_>, body: &Body) -> Notes {
     let Summaries { certain, possible } = table.summaries(body);
     let mut notes = Notes::default();
     notes.doubts.extend(possible.map(|row| table.counted_summary(row)));
+    notes.doubts.extend(table.doubt_of_comments());
     if let Some(first) = certain.first() {
         notes.remarks.push(format!("summary rows skipped: {} ({})", certain.len(), table.labelled(*first)));
         table.rewrite(|row| !certain.contains(&row), |_, _, _| None);
@@ -126,6 +127,19 @@ impl Table<'_> {
         certain.extend(footer.clone().find(|row| certain.contains(row)).unwrap_or(footer.end)..footer.end);
         let possible =
             named.difference(&certain).copied().find(|row| footer.contains(row) || begins_with_total(*row));
+        // A total that is too frequent to be skipped, or a last row that lacks its name, may still be a sum.
+        let is_frequent_total = |row: &usize| {
+            !named.contains(row) && begins_with_total(*row) && !has_other_words(self.label(*row))
+        };
+        let is_nameless_sum = |row: &usize| {
+            *row > body.first
+                && self.cell(*row, 0) == Cell::Missing
+                && self.cell(row - 1, 0) != Cell::Missing
+                && self.adds_up(body, row - 1, *row)
+        };
+        let frequent_total =
+            rows.clone().find(is_frequent_total).filter(|_| !rows.clone().all(|row| is_frequent_total(&row)));
+        let possible = possible.or(frequent_total).or(Some(last).filter(is_nameless_sum));
         Summaries { certain, possible }
     }
 
@@ -173,6 +187,24 @@ fn bare(label: &str) -> &str {
 mod tests {
     use super::*;
     use crate::table::Columns;
+
+    #[test]
+    fn doubtful_rows_get_a_warning_with_their_line() {
+        for (rows, line) in [
+            ("a,10,20 Total,10,20 c,50,60 d,70,80 Total,120,140", Some(3)),
+            ("a,0,5 b,10,7 c,20,8 ,30,20", Some(5)),
+            ("a,0,5 #N/A,10,7 c,20,8", Some(3)),
+            ("a,0,5 b,10,7 c,20,8 ,31,2", None),
+            ("a,0,5 #\tb,10,7 c,20,8", None),
+        ] {
+            let text = format!("node,down,up\n{}", rows.replace(' ', "\n"));
+            let mut table = Table::read(&text, &Columns::default(), false).unwrap();
+            let body = table.body();
+            let doubts = drop_summaries(&mut table, &body).doubts;
+            assert_eq!(doubts.len(), usize::from(line.is_some()), "{rows}: {doubts:?}");
+            assert!(line.is_none_or(|line| doubts[0].contains(&format!("line {line} "))), "{doubts:?}");
+        }
+    }
 
     #[test]
     fn a_row_that_only_mentions_a_total_stays() {

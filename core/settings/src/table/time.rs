@@ -97,6 +97,7 @@ pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration
     }
     notes.add_to(&mut reading);
     reading.doubts.extend(table.doubt_of_summaries(&body, column));
+    reading.doubts.extend(table.doubt_of_comments());
     Ok((times, reading))
 }
 

@@ -12,6 +12,17 @@ const LONG: [&str; 4] = ["YYYYMMDDhhmmss", "YYYYMMDDhhmm", "YYYYMMDDhhmmssfff", 
 const MEDIUM: [&str; 4] = ["YYYYMMDD", "YYYYMMDDhh", "YYMMDDhhmmss", "YYMMDDhhmm"];
 /// These do.
 const SHORT: [&str; 5] = ["YYMMDD", "DDMMYY", "MMDDYY", "DDMMYYYY", "MMDDYYYY"];
+/// These are never read, because their digits also fit other forms.
+const YEAR_LAST: [&str; 8] = [
+    "DDMMYYhhmm",
+    "MMDDYYhhmm",
+    "DDMMYYhhmmss",
+    "MMDDYYhhmmss",
+    "DDMMYYYYhhmm",
+    "MMDDYYYYhhmm",
+    "DDMMYYYYhhmmss",
+    "MMDDYYYYhhmmss",
+];
 /// The years 2001 to 2032. Such a number is a Unix time, even if its digits fit a pattern.
 const UNIX_TIMES: Range<f64> = 1e9..1.99e9;
 
@@ -145,7 +156,10 @@ impl DateForm {
             }
             Self::Serial => other.span(&numbers) < self.span(&numbers),
         };
-        let rival = Self::short(&numbers).find(is_rival)?;
+        // With the year and the day swapped, a few days become years.
+        let is_shorter = |other: &Self| other.fits(&numbers) && other.span(&numbers) < self.span(&numbers);
+        let year_last = || YEAR_LAST.map(Self::Compact).into_iter().find(is_shorter);
+        let rival = Self::short(&numbers).find(is_rival).or_else(year_last)?;
         Some(format!(
             "the dates were read as {}, but may be {}: write them as `2024-01-31`",
             self.name(),
@@ -163,6 +177,7 @@ impl DateForm {
     /// The number as an ordinary date, which need not exist.
     pub(super) fn spell(self, number: Number<'_>) -> Option<String> {
         match self {
+            Self::Compact(_) if UNIX_TIMES.contains(&number.value) => None,
             Self::Compact(pattern) => spell_digits(pattern, number),
             Self::Serial if !SERIAL_DAYS.contains(&number.value) || number.text.starts_with('0') => None,
             Self::Serial => {
@@ -198,8 +213,7 @@ fn spell_digits(pattern: &str, number: Number<'_>) -> Option<String> {
     let has_clock = pattern.contains('h');
     // A date alone may have lost the zero before it.
     let is_long_enough = number.digits().len() + usize::from(!has_clock) >= pattern.len();
-    if !is_long_enough || UNIX_TIMES.contains(&number.value) || !number.is_whole() && !pattern.ends_with('s')
-    {
+    if !is_long_enough || !number.is_whole() && !pattern.ends_with('s') {
         return None;
     }
     let digits = number.padded(pattern.len())?;
@@ -294,6 +308,30 @@ pub(super) fn resemblance<'t>(numbers: impl Numbers<'t>) -> Option<&'static str>
         (is_long && !are_multiples(1000.0) && ClockForm::WithSeconds.fits(&numbers))
             .then_some(ClockForm::WithSeconds.name())
     }
+}
+
+/// The pattern that numbers resemble, which would otherwise pass for Unix times or seconds without a warning.
+pub(super) fn unread_pattern<'t>(numbers: impl Numbers<'t>) -> Option<&'static str> {
+    /// Unix times that differ only in their last two digits fit a pattern too easily.
+    const SPAN_MIN: f64 = 100.0;
+    // This finds the hour 24, a time of day after the decimal point, and the `2.02401E+13` of a spreadsheet.
+    let begins_with_month = |number: Number<'_>| {
+        let digits = format!("{:.0}", libm::trunc(number.value));
+        let is_round = digits.get(6..).is_some_and(|rest| rest.bytes().all(|digit| digit == b'0'));
+        digits.len() >= "YYYYMMDD".len()
+            && ("1970".."2100").contains(&&digits[..4])
+            && ("01"..="12").contains(&&digits[4..6])
+            && (is_round || ("01"..="31").contains(&&digits[6..8]))
+    };
+    if numbers.are(begins_with_month) {
+        return Some("YYYYMMDD");
+    }
+    let fits = |pattern: &&str| {
+        numbers.are(|number| {
+            spell_digits(pattern, number).is_some_and(|text| Dates::DayFirst.read(&text).is_some())
+        })
+    };
+    ["YYMMDDhhmm"].into_iter().chain(YEAR_LAST).find(fits).filter(|_| numbers.span() >= SPAN_MIN)
 }
 
 /// The first number that is no date, if most are dates with their whole year.

@@ -1,4 +1,5 @@
-use crate::table::{Columns, Unit, arrivals_with_reading};
+use super::{MomentColumns, spell_dates};
+use crate::table::{Cell, Columns, Table, Unit, arrivals_with_reading};
 
 const HOUR: f64 = 3_600.0;
 const DAY: f64 = 86_400.0;
@@ -75,4 +76,35 @@ fn seconds_stay_seconds() {
     expect("time\n43200\n46800", None, 46_800.0, 0);
     expect("time_s\n45350.25\n45352.25", None, 45_352.25, 0);
     expect("date\n1701011010\n1701011020", None, 10.0, 0);
+}
+
+#[test]
+fn digits_that_look_like_another_form_of_dates_get_a_warning() {
+    for (cells, pattern) in [
+        ("1901311054 1901312254 1902011054", "YYMMDDhhmm"),
+        ("202401312300 202401312400 202402012400", "YYYYMMDD"),
+        ("20240131.105400 20240201.105400", "YYYYMMDD"),
+        ("2.02401E+13 2.02402E+13", "YYYYMMDD"),
+        ("0102241054 2102241054 2902242254", "DDMMYYhhmm"),
+        ("150124105400 160124105400 170124105400", "DDMMYYhhmmss"),
+    ] {
+        let text = format!("date\n{}", cells.replace(' ', "\n"));
+        let (_, reading) = arrivals_with_reading(&text, &Columns::default()).unwrap();
+        assert!(reading.doubts.iter().any(|doubt| doubt.contains(pattern)), "{cells}: {:?}", reading.doubts);
+    }
+    expect("time\n1706698440\n1706702040", None, HOUR, 0);
+    expect("time\n1706698440000\n1706702040000", None, HOUR, 0);
+}
+
+#[test]
+fn a_zero_among_dates_is_missing() {
+    for (submitted, ended) in [("20240131105900", "20240131110030"), ("45322.5", "45322.75")] {
+        let text = format!("submit_date,end\n{submitted},{ended}\n{submitted},0");
+        let mut table = Table::read(&text, &Columns::default(), true).unwrap();
+        let body = table.body();
+        let moments = MomentColumns { columns: &[0, 1], besides: &[], unit: None, advice: "" };
+        let notes = spell_dates(&mut table, &body, moments);
+        assert!(table.text(1, 1).starts_with("2024-01-31 "), "{}", table.text(1, 1));
+        assert_eq!((table.cell(2, 1), notes.doubts), (Cell::Missing, Vec::new()));
+    }
 }

@@ -53,6 +53,10 @@ pub const RESULT_TABLES: &[&str] = &[
     RequestStep::FILE,
 ];
 
+/// What a report may add to them, besides its charts.
+pub const REPORT_FILES: &[&str] =
+    &["summary.csv", "differences.csv", "tables.tex", "figures.tex", "tables.md", "report.md", "report.html"];
+
 /// The columns that every `runs.csv` has, besides the experiment's own.
 const META: [(&str, &str); 5] = [
     ("point", "index of the point in the sweep"),

@@ -60,7 +60,7 @@ pub use verdicts::{CheckRole, CheckVerdict, RunResult, RunVerdict, RunWarning, V
 #[doc(hidden)]
 pub mod __private {
     pub use crate::chart::PACKETS;
-    pub use crate::folder::RESULT_TABLES;
+    pub use crate::folder::{REPORT_FILES, RESULT_TABLES};
     pub use crate::main_metrics::main_metrics_row;
     pub use crate::requests::{REQUEST_METRICS, RequestResult, RequestTables, TimedRequest, shows_requests};
     pub use crate::scale::{shown_unit, split_unit};

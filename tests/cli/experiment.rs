@@ -347,6 +347,21 @@ fn a_run_without_an_end_is_ended() {
 }
 
 #[test]
+fn results_replace_no_file_of_the_user() {
+    let fixture = Fixture::new("own-files");
+    fixture.write("small.toml", SMALL);
+    fixture.run("small.toml", "out", &[]);
+    for (index, (name, _)) in fixture.files("out").iter().enumerate() {
+        let (folder, own) = (format!("own-{index}"), format!("own-{index}/{name}"));
+        std::fs::create_dir_all(fixture.path(&format!("{folder}/charts"))).expect("a folder");
+        fixture.write(&own, "mine");
+        let told = fixture.seedbed(["run", "small.toml", "--out", &folder]);
+        assert_eq!(told.code, 2, "{name}: {told:?}");
+        assert_eq!(std::fs::read_to_string(fixture.path(&own)).expect("it is there"), "mine");
+    }
+}
+
+#[test]
 fn a_report_is_drawn_again_from_the_tables_alone() {
     let fixture = Fixture::new("redrawn");
     fixture.write("small.toml", SMALL);

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
-use seedbed_reports::__private::RESULT_TABLES;
+use seedbed_reports::__private::{REPORT_FILES, RESULT_TABLES};
 use seedbed_runner::__private::{FOLDER_OF_COPIES, default_notes, note_on_finding};
 use seedbed_runner::run::{
     COPY, Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally,
@@ -81,6 +81,7 @@ impl Filling {
             );
         }
         let folder = Folder::create(&experiment.name(), out)?;
+        refuse_files_of_user(folder.path())?;
         experiment.keep_data_in(folder.path()).map_err(anyhow::Error::msg)?;
         Ok(Self::of(folder, false))
     }
@@ -99,6 +100,7 @@ impl Filling {
         } else if table.exists() {
             folder::noted(&dir, EXPERIMENT).is_some_and(|known| known == name)
         } else {
+            refuse_files_of_user(&dir)?;
             return self.begin(experiment, name);
         };
         if !is_ours {
@@ -269,6 +271,27 @@ impl Filling {
             );
         }
         Ok(if is_part { Verdict::Holds } else { verdict(tally) })
+    }
+}
+
+/// Refuses a folder without results if results would replace one of its files, such as the `faults.csv` that a scenario reads.
+fn refuse_files_of_user(dir: &Path) -> Result<()> {
+    // What is left of earlier results is not the user's.
+    if folder::noted(dir, EXPERIMENT).is_some() {
+        return Ok(());
+    }
+    let named = RESULT_TABLES.iter().chain(REPORT_FILES).chain(&[folder::NOTE]).map(|name| dir.join(name));
+    let charts =
+        std::fs::read_dir(dir.join("charts")).into_iter().flatten().flatten().map(|entry| entry.path());
+    let is_chart = |path: &PathBuf| {
+        path.extension().is_some_and(|ending| ["svg", "png", "pdf"].iter().any(|it| ending == *it))
+    };
+    match named.chain(charts.filter(is_chart)).find(|path| path.is_file()) {
+        Some(path) => bail!(
+            "the results could replace {}, a file of yours: choose another folder with --out",
+            path.display()
+        ),
+        None => Ok(()),
     }
 }
 

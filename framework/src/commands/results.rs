@@ -286,7 +286,9 @@ fn refuse_files_of_user(dir: &Path) -> Result<()> {
     let is_chart = |path: &PathBuf| {
         path.extension().is_some_and(|ending| ["svg", "png", "pdf"].iter().any(|it| ending == *it))
     };
-    match named.chain(charts.filter(is_chart)).find(|path| path.is_file()) {
+    // Opening the folder has made an empty `run.json`, to see that it is writable.
+    let has_content = |path: &PathBuf| path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
+    match named.chain(charts.filter(is_chart)).find(has_content) {
         Some(path) => bail!(
             "the results could replace {}, a file of yours: choose another folder with --out",
             path.display()

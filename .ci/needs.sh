@@ -61,6 +61,19 @@ need_programs() {
     [ "$profile" = debug ] || cargo build --release -p seedbed -p seedbed-embed --bins "${embedding[@]}"
 }
 
+# The program seedbed-elections and the kernel's tests in release. One selection serves both, so that they share their libraries.
+small_release=(--release -p seedbed-elections -p seedbed-quick-tests --test kernel)
+# Cargo builds the dependencies of all quick tests. Neither the program nor the kernel's digests run these, so optimising them is waste.
+for unused in seedbed-core-{cache,documents,files,log,published,tasks} seedbed-runtime \
+    axum http hyper proptest regex-syntax ring rustls rustls-webpki tokio; do
+    small_release+=(--config "profile.release.package.$unused.opt-level=0")
+done
+small_release_build=(cargo build "${small_release[@]}" --bin seedbed-elections)
+need_small_release() {
+    wait_for_builds_ahead
+    "${small_release_build[@]}"
+}
+
 # With clippy as the compiler of the example alone, one build lints it and makes the program. Its hunt is too short to repay an
 # optimised runner.
 raft_rs_build=(env RUSTC_WORKSPACE_WRAPPER="$(command -v clippy-driver)" CLIPPY_ARGS=-Dwarnings

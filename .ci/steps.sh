@@ -71,6 +71,9 @@ step_ahead() {
     if is_chosen docs; then
         build_ahead "${rustdoc_of_all[@]}"
     fi
+    if is_chosen release; then
+        build_ahead "${small_release_build[@]}"
+    fi
     if is_chosen raft-rs; then
         need_debian protoc protobuf-compiler
         build_ahead "${raft_rs_build[@]}"
@@ -409,22 +412,22 @@ step_docs() {
     "${rustdoc_of_all[@]}"
 }
 
-step scenarios "every built-in scenario, small; builds with and without assertions write the same bytes"
+step release "the framework and the elections in release, and the kernel's digests there"
+step_release() {
+    need_small_release
+    cargo test "${small_release[@]}" golden:: | tee "$scratch/golden"
+    grep -q 'test result: ok. [1-9]' "$scratch/golden" || fail "no test of digests has run"
+}
+
+step scenarios "every built-in scenario, small; release and debug builds write the same bytes"
 step_scenarios() {
     need_programs
+    need_small_release
     local file name library
-    local other_build=$seedbed
+    local optimised=$target/release/seedbed-elections
     local debug_runs=()
     local compared=()
-    if [ "$profile" = release ]; then
-        cargo test --release -p seedbed-quick-tests --test kernel golden:: | tee "$scratch/golden"
-        grep -q 'test result: ok. [1-9]' "$scratch/golden" || fail "no test of digests has run"
-    else
-        # The README's first command has built this. It differs from a debug build in its assertions, its checks of overflows and
-        # its level of optimisation, so a build in release would show little more.
-        cargo build --profile quick -p seedbed-elections
-        other_build=$target/quick/seedbed-elections
-    fi
+    [ "$profile" = debug ] || optimised=$seedbed
     # The folder is also that of a crate.
     mapfile -t library < <(find scenarios -maxdepth 1 -name '*.toml' ! -name Cargo.toml | sort)
     "$seedbed" check "${library[@]}"
@@ -432,18 +435,18 @@ step_scenarios() {
         name=$(basename "$(dirname "$file")")-$(basename "$file" .toml)
         debug_runs+=("$file" --out "$scratch/debug/$name")
         # seedbed-elections refuses the scenarios of other protocols.
-        if [ "$profile" = release ] || "$other_build" check "$file" >/dev/null 2>&1; then
+        if [ "$profile" = release ] || "$optimised" check "$file" >/dev/null 2>&1; then
             # A report has commands with the name of its program, so both builds are called by one name.
-            (exec -a seedbed "$other_build" run "$file" --quick --jobs 2 --out "$scratch/other/$name")
+            (exec -a seedbed "$optimised" run "$file" --quick --jobs 2 --out "$scratch/release/$name")
             compared+=("$name")
         fi
     done
     # Each of these takes one core, so two run at a time.
     printf '%s\0' "${debug_runs[@]}" | PATH=$target/debug:$PATH xargs -0 -n 3 -P 2 seedbed run --quick --jobs 1 >/dev/null
     for name in "${compared[@]}"; do
-        diff -r -q -x run.json "$scratch/other/$name" "$scratch/debug/$name"
+        diff -r -q -x run.json "$scratch/release/$name" "$scratch/debug/$name"
     done
-    echo "$((${#debug_runs[@]} / 3)) scenarios have run, and ${#compared[@]} of them also with $other_build"
+    echo "$((${#debug_runs[@]} / 3)) scenarios have run, and ${#compared[@]} of them also in release"
     [ "${#compared[@]}" -gt 0 ]
 }
 

@@ -156,8 +156,11 @@ impl DateForm {
             }
             Self::Serial => other.span(&numbers) < self.span(&numbers),
         };
-        // With the year and the day swapped, a few days become years.
-        let is_shorter = |other: &Self| other.fits(&numbers) && other.span(&numbers) < self.span(&numbers);
+        // With the year and the day swapped, a few days become years. A year of four digits leaves no such doubt.
+        let has_short_year = matches!(self, Self::Compact(pattern) if pattern.starts_with("YYMM"));
+        let is_shorter = |other: &Self| {
+            has_short_year && other.fits(&numbers) && other.span(&numbers) < self.span(&numbers)
+        };
         let year_last = || YEAR_LAST.map(Self::Compact).into_iter().find(is_shorter);
         let rival = Self::short(&numbers).find(is_rival).or_else(year_last)?;
         Some(format!(

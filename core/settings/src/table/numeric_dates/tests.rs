@@ -92,6 +92,8 @@ fn digits_that_look_like_another_form_of_dates_get_a_warning() {
         let (_, reading) = arrivals_with_reading(&text, &Columns::default()).unwrap();
         assert!(reading.doubts.iter().any(|doubt| doubt.contains(pattern)), "{cells}: {:?}", reading.doubts);
     }
+    // These digits would also fit DDMMYYhhmm.
+    expect("date\n2012011510\n2012011523", None, 13.0 * HOUR, 0);
     expect("time\n1706698440\n1706702040", None, HOUR, 0);
     expect("time\n1706698440000\n1706702040000", None, HOUR, 0);
 }

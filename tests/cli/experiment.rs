@@ -352,7 +352,8 @@ fn results_replace_no_file_of_the_user() {
     fixture.write("small.toml", SMALL);
     fixture.run("small.toml", "out", &[]);
     for (index, (name, _)) in fixture.files("out").iter().enumerate() {
-        let (folder, own) = (format!("own-{index}"), format!("own-{index}/{name}"));
+        let folder = format!("own-{index}");
+        let own = format!("{folder}/{name}");
         std::fs::create_dir_all(fixture.path(&format!("{folder}/charts"))).expect("a folder");
         fixture.write(&own, "mine");
         let told = fixture.seedbed(["run", "small.toml", "--out", &folder]);

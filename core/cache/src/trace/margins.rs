@@ -148,13 +148,13 @@ pub(super) fn doubt_of_totals(rows: &[Line<'_>]) -> Option<String> {
         cells.find(|cell| !cell.is_empty()).unwrap_or_default()
     }
     let is_capital = |line: &Line<'_>| label(line).starts_with(char::is_uppercase);
-    let is_subtotal =
-        |pair: &&[Line<'_>]| is_capital(&pair[1]) && !is_capital(&pair[0]) && is_total(label(&pair[1]));
-    // The first row may be a header.
-    let total = rows.get(1..)?.windows(2).find(is_subtotal)?[1];
+    // The first row may be a header, so it is neither of a pair.
+    let mut neighbours = rows.iter().skip(1).zip(rows.iter().skip(2));
+    let (_, total) =
+        neighbours.find(|(above, row)| is_capital(row) && !is_capital(above) && is_total(label(row)))?;
     Some(format!(
         "the row {:?} in line {} counts as a request: remove it if it sums up others",
-        excerpt(label(&total)),
+        excerpt(label(total)),
         total.number
     ))
 }

@@ -137,9 +137,11 @@ impl Table<'_> {
                 && self.cell(row - 1, 0) != Cell::Missing
                 && self.adds_up(body, row - 1, *row)
         };
-        let frequent_total =
-            rows.clone().find(is_frequent_total).filter(|_| !rows.clone().all(|row| is_frequent_total(&row)));
-        let possible = possible.or(frequent_total).or(Some(last).filter(is_nameless_sum));
+        // If all rows are called so, there are no others that they could sum up.
+        let are_all_totals = rows.clone().all(|row| is_frequent_total(&row));
+        let frequent_total = if are_all_totals { None } else { rows.clone().find(is_frequent_total) };
+        let nameless_sum = is_nameless_sum(&last).then_some(last);
+        let possible = possible.or(frequent_total).or(nameless_sum);
         Summaries { certain, possible }
     }
 

@@ -122,7 +122,6 @@ async fn who_never_reads_is_hung_up_on() {
     .await;
     let mut stream = fixture.connect().await;
     stream.write_all(b"GET /api/v1/events HTTP/1.1\r\nHost: localhost\r\n\r\n").await.unwrap();
-    // Says more than any buffer between the two holds, until the place of the stream is free.
     let is_free = async || {
         let mut other = fixture.connect().await;
         other
@@ -132,6 +131,7 @@ async fn who_never_reads_is_hung_up_on() {
         // Only the head counts. The short limit on writes also ends this long answer if a busy machine delays its reader.
         crate::fixture::until(&mut other, "\r\n\r\n").await.starts_with("HTTP/1.1 200")
     };
+    // Says more than any buffer between the two holds, until the place of the stream is free.
     within(async {
         while !is_free().await {
             for number in 0..1_000 {

@@ -334,7 +334,12 @@ pub(super) fn unread_pattern<'t>(numbers: impl Numbers<'t>) -> Option<&'static s
             spell_digits(pattern, number).is_some_and(|text| Dates::DayFirst.read(&text).is_some())
         })
     };
-    ["YYMMDDhhmm"].into_iter().chain(YEAR_LAST).find(fits).filter(|_| numbers.span() >= SPAN_MIN)
+    if numbers.span() < SPAN_MIN {
+        return None;
+    }
+    // Readers know this pattern, but its dates of 2010 to 2019 lie among the Unix times.
+    let hidden_by_unix_times = "YYMMDDhhmm";
+    std::iter::once(hidden_by_unix_times).chain(YEAR_LAST).find(fits)
 }
 
 /// The first number that is no date, if most are dates with their whole year.

@@ -395,7 +395,8 @@ mod tests {
     #[test]
     fn a_reader_tells_an_unreadable_blob_from_a_missing_one() {
         let dir = std::env::temp_dir().join(format!("seedbed-pack-reader-{}", std::process::id()));
-        let (stored, missing) = (Blob::new(*b"stored"), Blob::new(*b"missing"));
+        let stored = Blob::new(*b"stored");
+        let missing = Blob::new(*b"missing");
         let pack = Pack::open(&dir).unwrap();
         pack.put(&stored, Caching::Bypass).unwrap();
         pack.sync().unwrap();

@@ -16,6 +16,7 @@ pub mod progress;
 mod repeated;
 mod replay;
 mod report;
+mod result_files;
 mod results;
 pub mod run;
 mod schema;

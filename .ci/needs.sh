@@ -61,32 +61,48 @@ need_programs() {
     [ "$profile" = debug ] || cargo build --release -p seedbed -p seedbed-embed --bins "${embedding[@]}"
 }
 
-# The program seedbed-elections and the kernel's tests in release. One selection serves both, so that they share their libraries.
-small_release=(--release -p seedbed-elections -p seedbed-quick-tests --test kernel)
-# Cargo builds the dependencies of all quick tests. Neither the program nor the kernel's digests run these, so optimising them is waste.
-for unused in seedbed-core-{cache,documents,files,log,published,tasks} seedbed-runtime \
-    axum http hyper proptest regex-syntax ring rustls rustls-webpki tokio; do
-    small_release+=(--config "profile.release.package.$unused.opt-level=0")
-done
+# The program seedbed-elections and the kernel's digests in release. One selection serves both, so that they share their libraries.
+small_release=(--release -p seedbed-elections --test digests)
 small_release_build=(cargo build "${small_release[@]}" --bin seedbed-elections)
 need_small_release() {
     wait_for_builds_ahead
     "${small_release_build[@]}"
 }
 
-# With clippy as the compiler of the example alone, one build lints it and makes the program. Its hunt is too short to repay an
-# optimised runner.
-raft_rs_build=(env RUSTC_WORKSPACE_WRAPPER="$(command -v clippy-driver)" CLIPPY_ARGS=-Dwarnings
+# Crates outside the workspace share the dependencies that they compile. Their programs still appear in their own folders.
+outside_builds=(env CARGO_BUILD_BUILD_DIR="$target/outside")
+
+# Builds a crate with the manifest of `seedbed new --protocol`, with and without the real engine. The tutorial then has to compile
+# only its own code.
+build_ahead_for_tutorial() {
+    local package folder
+    for package in framework real; do
+        folder=$scratch/template-$package
+        mkdir -p "$folder/src"
+        touch "$folder/src/lib.rs"
+        cp Cargo.lock "$folder"
+        sed "s|FRAMEWORK|package = \"seedbed-$package\", path = \"$PWD/$package\"|" framework/template/manifest.toml >"$folder/Cargo.toml"
+        build_ahead "${outside_builds[@]}" cargo test --no-run --manifest-path "$folder/Cargo.toml" --target-dir "$folder/target"
+    done
+}
+
+# This is what `cargo clippy -- -D warnings` sets. In this form, it also serves commands that build or document.
+with_clippy=(env RUSTC_WORKSPACE_WRAPPER="$(command -v clippy-driver)" CLIPPY_ARGS=-Dwarnings)
+
+# One build lints the example and makes its program. Its hunt is too short to repay an optimised runner.
+raft_rs_build=("${outside_builds[@]}" "${with_clippy[@]}"
     cargo build --locked --manifest-path examples/raft-rs/Cargo.toml --target-dir "$target/raft-rs"
     --config profile.dev.package.seedbed-runner.opt-level=0)
 
-# Cargo locks its folder, so the checks have one of their own, and can run beside the tests.
-cargo_for_checks=(env CARGO_TARGET_DIR="$target/checks" RUSTDOCFLAGS="-D warnings" cargo)
-clippy_of_all=("${cargo_for_checks[@]}" clippy --workspace --all-targets --features "seedbed-benches/harnesses,seedbed-python/extension"
-    -- -D warnings)
-clippy_of_simulator=("${cargo_for_checks[@]}" clippy -p seedbed --no-default-features -- -D warnings)
-clippy_of_guard=("${cargo_for_checks[@]}" clippy -p seedbed-released --features guard -- -D warnings)
-rustdoc_of_all=("${cargo_for_checks[@]}" doc --workspace --no-deps)
+# Cargo locks its folder, so the checks have one of their own, and can run beside the tests. With the features of seedbed-python,
+# each check gives the dependencies the same features as the first, and so reuses the crates that this has checked.
+cargo_for_checks=("${with_clippy[@]}" CARGO_TARGET_DIR="$target/checks" RUSTDOCFLAGS="-D warnings" cargo)
+wheel_as_in_tests=seedbed-python/extension,seedbed-python/as-in-tests
+clippy_of_all=("${cargo_for_checks[@]}" check --workspace --all-targets --features "seedbed-benches/harnesses,$wheel_as_in_tests")
+clippy_of_simulator=("${cargo_for_checks[@]}" check -p seedbed -p seedbed-python --no-default-features
+    --features seedbed-python/dependencies-as-in-tests)
+clippy_of_guard=("${cargo_for_checks[@]}" check -p seedbed-released -p seedbed-python --features "guard,$wheel_as_in_tests")
+rustdoc_of_all=("${cargo_for_checks[@]}" doc --workspace --no-deps --features "$wheel_as_in_tests")
 
 # build_ahead COMMAND...: begins a build with the lowest priority. Many steps wait for real nodes, and leave the cores idle.
 # One such build runs at a time, so that they do not crowd out the nodes' own threads of low priority.

@@ -71,6 +71,9 @@ step_ahead() {
     if is_chosen docs; then
         build_ahead "${rustdoc_of_all[@]}"
     fi
+    if is_chosen tutorial; then
+        build_ahead_for_tutorial
+    fi
     if is_chosen release; then
         build_ahead "${small_release_build[@]}"
     fi
@@ -373,7 +376,7 @@ step_examples() {
 step tutorial "its three chapters, and the pages on embedding and on native programs, as a reader follows them"
 step_tutorial() {
     need_programs
-    python3 tests/tutorial/follow.py "$seedbed"
+    "${outside_builds[@]}" python3 tests/tutorial/follow.py "$seedbed"
     python3 tests/tutorial/follow.py "$seedbed" embed.md
     python3 tests/tutorial/follow.py "$seedbed" jobs.md
     need_debian bwrap bubblewrap
@@ -415,7 +418,7 @@ step_docs() {
 step release "the framework and the elections in release, and the kernel's digests there"
 step_release() {
     need_small_release
-    cargo test "${small_release[@]}" golden:: | tee "$scratch/golden"
+    cargo test "${small_release[@]}" | tee "$scratch/golden"
     grep -q 'test result: ok. [1-9]' "$scratch/golden" || fail "no test of digests has run"
 }
 

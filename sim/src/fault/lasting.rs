@@ -39,6 +39,9 @@ impl Lasting {
             Action::DiskFull { node, full: false } => _ = self.full.remove(&node),
             Action::ClockDrift { node, ppb: 0 } => _ = self.drifting.remove(&node),
             Action::ClockDrift { node, .. } => _ = self.drifting.insert(node),
+            // Such a fault strikes no link, like one of the leader's links while no node leads. Thousands of them may overlap, and
+            // each call of `active` would copy them all.
+            Action::Disturb { ref from, ref to, .. } if from.is_empty() || to.is_empty() => {}
             Action::Disturb { number, ref from, ref to, how } => {
                 let kind = match how {
                     Disturbance::Cut => FaultKind::Cut,
@@ -84,5 +87,26 @@ impl Lasting {
             _ => true,
         });
         active
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fault_without_senders_or_receivers_does_not_last() {
+        let cut = |from: &[u32], to: &[u32]| Action::Disturb {
+            number: 1,
+            from: from.iter().copied().map(NodeId).collect(),
+            to: to.iter().copied().map(NodeId).collect(),
+            how: Disturbance::Cut,
+        };
+        let mut lasting = Lasting::default();
+        for action in [cut(&[], &[1]), cut(&[0], &[]), cut(&[0], &[1])] {
+            lasting.note(&action, Time::ZERO);
+        }
+        let struck = ActiveFault::Links { kind: FaultKind::Cut, from: vec![NodeId(0)], to: vec![NodeId(1)] };
+        assert_eq!(lasting.links, [(1, struck)]);
     }
 }

@@ -191,7 +191,7 @@ impl Leadership {
     }
 }
 
-/// A fault of links may strike none, such as one of the leader's links while no node leads.
+/// A fault of links may strike none, such as one from a node to itself.
 fn strikes_link(fault: &ActiveFault) -> bool {
     matches!(fault, ActiveFault::Links { from, to, .. } if from.iter().any(|one| to.iter().any(|other| one != other)))
 }

@@ -124,16 +124,19 @@ def test_a_scrub_names_every_file_of_a_lost_chunk_and_an_upload_heals_them(cloud
     for name, content in files.items():
         store.put(name, content)
 
-    def damaged() -> list[str]:
-        return [file["name"] for file in json.loads(store.do("GET", "storage/damaged"))["files"]]
+    def damaged() -> dict[str, str]:
+        return {file["name"]: file["damage"] for file in json.loads(store.do("GET", "storage/damaged"))["files"]}
 
+    # Until a new node has compared its disk with the catalogue, all its files are listed as unreachable.
+    cloud.wait_for_copies()
     damage_first_chunk(cloud)
     cloud.seedbed("files", "scrub")
-    assert wait_for("the loss", damaged) == ["first", "late"]
+    wait_for("the loss", lambda: "lost" in damaged().values())
+    assert damaged() == {"first": "lost", "late": "lost"}
     said = cloud.seedbed("cloud", "backup", cloud.folder / "backup.tar", status=1)
     assert all(name in said.out + said.err for name in ("first", "late")) and "unharmed" not in said.out + said.err
     store.put("healing", shared * 2)
-    assert damaged() == [] and all(store.has(name, content) for name, content in files.items())
+    assert damaged() == {} and all(store.has(name, content) for name, content in files.items())
 
 
 def test_an_upload_does_not_rely_on_a_rotten_copy(cloud: Cloud) -> None:

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The steps of .ci/run, in their order. Each begins with what it needs, so that it can run alone. Any command that fails ends the run.
 
-step layers "which crates depend on which, and that builds can share them"
+background_step layers "which crates depend on which, and that builds can share them"
 step_layers() {
     local crate
     for crate in sort settings history contract sim reports runner framework library isolate tokio tracer maelstrom runtime real; do
@@ -44,7 +44,7 @@ features_of() {
         grep -vE '^(mimalloc|libmimalloc-sys|seedbed|seedbed-python) '
 }
 
-step package "all crates and the source distribution can be packed, and CITATION.cff has their version"
+background_step package "all crates and the source distribution can be packed, and CITATION.cff has their version"
 step_package() {
     need_python_tools
     local version
@@ -59,31 +59,7 @@ print(*("--package=" + crate["name"] for crate in json.load(sys.stdin)["packages
     grep -qxF "version: $version" CITATION.cff || fail "CITATION.cff does not have the version $version"
 }
 
-step ahead "begin the checks and builds of the last steps, on what the others leave of the cores"
-step_ahead() {
-    if is_chosen lint; then
-        build_ahead "${clippy_of_all[@]}"
-        build_ahead "${clippy_of_simulator[@]}"
-    fi
-    if is_chosen released; then
-        build_ahead "${clippy_of_guard[@]}"
-    fi
-    if is_chosen docs; then
-        build_ahead "${rustdoc_of_all[@]}"
-    fi
-    if is_chosen tutorial; then
-        build_ahead_for_tutorial
-    fi
-    if is_chosen release; then
-        build_ahead "${small_release_build[@]}"
-    fi
-    if is_chosen raft-rs; then
-        need_debian protoc protobuf-compiler
-        build_ahead "${raft_rs_build[@]}"
-    fi
-}
-
-step scripts "lints and types of shell, Python and JavaScript, and the workflows"
+background_step scripts "lints and types of shell, Python and JavaScript, and the workflows"
 step_scripts() {
     need_python_tools
     need_conda actionlint actionlint=1.7.12
@@ -146,6 +122,145 @@ lint_python_of_servers() {
     "$python_bin/ruff" check --no-cache --config $config "${all[@]}" examples/maelstrom/tests/maelstrom/conformance
     MYPYPATH=$module "$python_bin/mypy" --config-file $config --cache-dir "$scratch/mypy" --no-site-packages \
         --ignore-missing-imports --allow-subclassing-any --allow-untyped-decorators "${all[@]}"
+}
+
+background_step lint "format, clippy, and the licences and notices of dependencies"
+step_lint() {
+    need_conda deny cargo-deny=0.19.0
+    "$tools/deny/bin/cargo-deny" --locked --workspace check licenses bans sources
+    .ci/notices --check
+    cargo fmt --all --check
+    cargo fmt --check --manifest-path examples/raft-rs/Cargo.toml
+    cargo fmt --check --manifest-path examples/openraft/Cargo.toml
+    cargo fmt --check --manifest-path benches/peers/kernel/Cargo.toml
+    "${clippy_of_all[@]}"
+    "${clippy_of_simulator[@]}"
+}
+
+background_step released "programs that were written against a release still compile"
+step_released() {
+    if [[ $(rustc --print host-tuple) == *64*-linux-gnu ]]; then
+        "${clippy_of_guard[@]}"
+    else
+        not_run "the guard needs 64-bit Linux with glibc."
+    fi
+}
+
+background_step docs "the documentation of all crates"
+step_docs() {
+    "${rustdoc_of_all[@]}"
+}
+
+background_step template "the manifest of a new protocol's crate, with and without the real engine"
+step_template() {
+    local package folder
+    # The tutorial reuses the dependencies that this compiles.
+    for package in framework real; do
+        folder=$scratch/template-$package
+        mkdir -p "$folder/src"
+        touch "$folder/src/lib.rs"
+        cp Cargo.lock "$folder"
+        sed "s|FRAMEWORK|package = \"seedbed-$package\", path = \"$PWD/$package\"|" framework/template/manifest.toml >"$folder/Cargo.toml"
+        "${outside_builds[@]}" cargo test --no-run --manifest-path "$folder/Cargo.toml" --target-dir "$folder/target"
+    done
+}
+
+background_step release "the simulator and the elections, compiled as in release, and the kernel's digests there"
+step_release() {
+    need_small_release
+    cargo test "${small_release[@]}" | tee "$scratch/golden"
+    grep -q 'test result: ok. [1-9]' "$scratch/golden" || fail "no test of digests has run"
+}
+
+background_step scenarios "every built-in scenario, small; release and debug builds write the same bytes"
+step_scenarios() {
+    need_programs
+    need_small_release
+    local file name library
+    local optimised=$target/quick/seedbed-elections
+    local debug_runs=()
+    local compared=()
+    [ "$profile" = debug ] || optimised=$seedbed
+    # The folder is also that of a crate.
+    mapfile -t library < <(find scenarios -maxdepth 1 -name '*.toml' ! -name Cargo.toml | sort)
+    "$seedbed" check "${library[@]}"
+    for file in "${library[@]}" tests/golden/*.toml; do
+        name=$(basename "$(dirname "$file")")-$(basename "$file" .toml)
+        debug_runs+=("$file" --out "$scratch/debug/$name")
+        # seedbed-elections refuses the scenarios of other protocols.
+        if [ "$profile" = release ] || "$optimised" check "$file" >/dev/null 2>&1; then
+            # A report has commands with the name of its program, so both builds are called by one name.
+            (exec -a seedbed "$optimised" run "$file" --quick --jobs 2 --out "$scratch/release/$name")
+            compared+=("$name")
+        fi
+    done
+    # Each of these takes one core, so two run at a time.
+    printf '%s\0' "${debug_runs[@]}" | PATH=$target/debug:$PATH xargs -0 -n 3 -P 2 seedbed run --quick --jobs 1 >/dev/null
+    for name in "${compared[@]}"; do
+        diff -r -q -x run.json "$scratch/release/$name" "$scratch/debug/$name"
+    done
+    echo "$((${#debug_runs[@]} / 3)) scenarios have run, and ${#compared[@]} of them also in release"
+    [ "${#compared[@]}" -gt 0 ]
+}
+
+background_step oracles "each built-in policy of the scheduler against a plain model"
+step_oracles() {
+    need_programs
+    need_python_tools
+    "$python_bin/python" tests/oracles/compare.py "$seedbed" --workers 10 70
+}
+
+background_step examples "a protocol in its own crate, the textbook, the small examples and the kernel's harness"
+step_examples() {
+    need_programs
+    local program scenario workload
+    "$target/debug/rumour" list rumour
+    "$target/debug/rumour" run examples/rumour/rumour.toml --quick --out "$scratch/rumour"
+    for scenario in examples/textbook/*.toml; do
+        [ "$(basename "$scenario")" != Cargo.toml ] || continue
+        "$target/debug/textbook" run "$scenario" --quick --out "$scratch/textbook/$(basename "$scenario" .toml)"
+    done
+    # This example is a whole command line, which the step cloud runs as a cloud.
+    "$target/debug/examples/own_service" list sum
+    for program in examples/*.rs; do
+        [ "$program" != examples/own_service.rs ] || continue
+        "$target/debug/examples/$(basename "$program" .rs)"
+    done
+    for workload in pingpong phold gossip idle; do
+        "$target/debug/examples/kernel_harness" "$workload" 100 10000
+    done
+}
+
+background_step raft-rs "the hunt finds the known bug of a published library, and each saved run still shows its own"
+step_raft_rs() {
+    need_debian protoc protobuf-compiler
+    local file
+    local folder=examples/raft-rs
+    local program=$target/raft-rs/debug/raft-rs
+    # One build lints the example and makes its program. Its hunt is too short to repay an optimised runner.
+    "${outside_builds[@]}" "${with_clippy[@]}" cargo build --locked --manifest-path $folder/Cargo.toml --target-dir "$target/raft-rs" \
+        --config profile.dev.package.seedbed-runner.opt-level=0
+    expect_violation "$program" hunt $folder/raft-rs.toml --runs 400 --no-shrink --out "$scratch/raft-rs"
+    [ -s "$scratch/raft-rs/raft-rs-next-above-matched.toml" ] || fail "the hunt has missed the known bug"
+    for file in "$folder"/bugs/0.7.0-*.toml; do
+        expect_violation "$program" replay "$file" --seed 0 >"$scratch/replay"
+        grep "^✗" "$scratch/replay"
+    done
+}
+
+expect_violation() {
+    local code=0
+    "$@" || code=$?
+    [ $code = 1 ] || fail "'$*' has ended with $code, and not with 1"
+}
+
+background_step bugs "the hunt finds the planted bugs"
+step_bugs() {
+    need_programs
+    # A search is seeded, and ends at its bug within seconds. The time limit only ends one that would never find it.
+    "$seedbed" score scenarios/bugs/{cache,files,liveness,raft}.toml --tries 1 --for 30min --plain-for 100ms
+    # The run that shows `answer-early` takes minutes to shrink in a debug build.
+    "$seedbed" score scenarios/bugs/scheduler.toml --tries 1 --for 30min --plain-for 100ms --no-shrink
 }
 
 step readme "the README's blocks of commands: the first report, the quick tests and the example"
@@ -217,11 +332,9 @@ step_python() {
 step pythons "the same wheel on the oldest and the newest Python that it admits"
 step_pythons() {
     local version
-    local oldest
     local newest=3.15
-    oldest=$(sed -n 's/^requires-python = ">=\(.*\)"$/\1/p' python/pyproject.toml)
     [ -d "$scratch/wheel" ] || need_wheel
-    for version in "$oldest" "$newest"; do
+    for version in "$oldest_python" "$newest"; do
         if is_chosen python && [[ $("$python_bin/python" --version) == "Python $version."* ]]; then
             echo "The step python runs all tests on Python $version."
             continue
@@ -248,22 +361,6 @@ step_cores() {
             "$seedbed" "$verb" "$name" --quick --out "$scratch/$name"
         fi
     done
-}
-
-step oracles "each built-in policy of the scheduler against a plain model"
-step_oracles() {
-    need_programs
-    need_python_tools
-    "$python_bin/python" tests/oracles/compare.py "$seedbed" --workers 10 70
-}
-
-step bugs "the hunt finds the planted bugs"
-step_bugs() {
-    need_programs
-    # A search is seeded, and ends at its bug within seconds. The time limit only ends one that would never find it.
-    "$seedbed" score scenarios/bugs/{cache,files,liveness,raft}.toml --tries 1 --for 10min --plain-for 100ms
-    # The run that shows `answer-early` takes minutes to shrink in a debug build.
-    "$seedbed" score scenarios/bugs/scheduler.toml --tries 1 --for 10min --plain-for 100ms --no-shrink
 }
 
 step languages "programs for Maelstrom in other languages than Rust, and their tutorial"
@@ -352,27 +449,6 @@ step_caching() {
     python3 benches/peers/cache/conformance --built "$target/$profile"
 }
 
-step examples "a protocol in its own crate, the textbook, the small examples and the kernel's harness"
-step_examples() {
-    need_programs
-    local program scenario workload
-    "$target/debug/rumour" list rumour
-    "$target/debug/rumour" run examples/rumour/rumour.toml --quick --out "$scratch/rumour"
-    for scenario in examples/textbook/*.toml; do
-        [ "$(basename "$scenario")" != Cargo.toml ] || continue
-        "$target/debug/textbook" run "$scenario" --quick --out "$scratch/textbook/$(basename "$scenario" .toml)"
-    done
-    # This example is a whole command line, which the step cloud runs as a cloud.
-    "$target/debug/examples/own_service" list sum
-    for program in examples/*.rs; do
-        [ "$program" != examples/own_service.rs ] || continue
-        "$target/debug/examples/$(basename "$program" .rs)"
-    done
-    for workload in pingpong phold gossip idle; do
-        "$target/debug/examples/kernel_harness" "$workload" 100 10000
-    done
-}
-
 step tutorial "its three chapters, and the pages on embedding and on native programs, as a reader follows them"
 step_tutorial() {
     need_programs
@@ -387,94 +463,6 @@ step_tutorial() {
     fi
 }
 
-step lint "format, clippy, and the licences and notices of dependencies"
-step_lint() {
-    need_conda deny cargo-deny=0.19.0
-    "$tools/deny/bin/cargo-deny" --locked --workspace check licenses bans sources
-    .ci/notices --check
-    cargo fmt --all --check
-    cargo fmt --check --manifest-path examples/raft-rs/Cargo.toml
-    cargo fmt --check --manifest-path examples/openraft/Cargo.toml
-    cargo fmt --check --manifest-path benches/peers/kernel/Cargo.toml
-    wait_for_builds_ahead
-    "${clippy_of_all[@]}"
-    "${clippy_of_simulator[@]}"
-}
-
-step released "programs that were written against a release still compile"
-step_released() {
-    if [[ $(rustc --print host-tuple) == *64*-linux-gnu ]]; then
-        "${clippy_of_guard[@]}"
-    else
-        not_run "the guard needs 64-bit Linux with glibc."
-    fi
-}
-
-step docs "the documentation of all crates"
-step_docs() {
-    "${rustdoc_of_all[@]}"
-}
-
-step release "the framework and the elections in release, and the kernel's digests there"
-step_release() {
-    need_small_release
-    cargo test "${small_release[@]}" | tee "$scratch/golden"
-    grep -q 'test result: ok. [1-9]' "$scratch/golden" || fail "no test of digests has run"
-}
-
-step scenarios "every built-in scenario, small; release and debug builds write the same bytes"
-step_scenarios() {
-    need_programs
-    need_small_release
-    local file name library
-    local optimised=$target/release/seedbed-elections
-    local debug_runs=()
-    local compared=()
-    [ "$profile" = debug ] || optimised=$seedbed
-    # The folder is also that of a crate.
-    mapfile -t library < <(find scenarios -maxdepth 1 -name '*.toml' ! -name Cargo.toml | sort)
-    "$seedbed" check "${library[@]}"
-    for file in "${library[@]}" tests/golden/*.toml; do
-        name=$(basename "$(dirname "$file")")-$(basename "$file" .toml)
-        debug_runs+=("$file" --out "$scratch/debug/$name")
-        # seedbed-elections refuses the scenarios of other protocols.
-        if [ "$profile" = release ] || "$optimised" check "$file" >/dev/null 2>&1; then
-            # A report has commands with the name of its program, so both builds are called by one name.
-            (exec -a seedbed "$optimised" run "$file" --quick --jobs 2 --out "$scratch/release/$name")
-            compared+=("$name")
-        fi
-    done
-    # Each of these takes one core, so two run at a time.
-    printf '%s\0' "${debug_runs[@]}" | PATH=$target/debug:$PATH xargs -0 -n 3 -P 2 seedbed run --quick --jobs 1 >/dev/null
-    for name in "${compared[@]}"; do
-        diff -r -q -x run.json "$scratch/release/$name" "$scratch/debug/$name"
-    done
-    echo "$((${#debug_runs[@]} / 3)) scenarios have run, and ${#compared[@]} of them also in release"
-    [ "${#compared[@]}" -gt 0 ]
-}
-
-step raft-rs "the hunt finds the known bug of a published library, and each saved run still shows its own"
-step_raft_rs() {
-    wait_for_builds_ahead
-    need_debian protoc protobuf-compiler
-    local file
-    local folder=examples/raft-rs
-    local program=$target/raft-rs/debug/raft-rs
-    "${raft_rs_build[@]}"
-    expect_violation "$program" hunt $folder/raft-rs.toml --runs 400 --no-shrink --out "$scratch/raft-rs"
-    [ -s "$scratch/raft-rs/raft-rs-next-above-matched.toml" ] || fail "the hunt has missed the known bug"
-    for file in "$folder"/bugs/0.7.0-*.toml; do
-        expect_violation "$program" replay "$file" --seed 0 >"$scratch/replay"
-        grep "^✗" "$scratch/replay"
-    done
-}
-
-expect_violation() {
-    local code=0
-    "$@" || code=$?
-    [ $code = 1 ] || fail "'$*' has ended with $code, and not with 1"
-}
-
 step site "the manual with gallery, search and API references in target/site; its links, and its use in a browser"
 step_site() {
     need_programs
@@ -484,6 +472,7 @@ step_site() {
     local site=$target/site
     local size=()
     [ "$profile" = debug ] || size=(--full)
+    wait_for_step scenarios
     "${rustdoc_of_all[@]}"
     rm -rf "$site"
     # If the step `scenarios` has run, most results for the gallery are there already.

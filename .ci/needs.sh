@@ -49,9 +49,9 @@ oldest_python=$(sed -n 's/^requires-python = ">=\(.*\)"$/\1/p' python/pyproject.
 # Makes conda-forge's build of that Python the `python3` of all steps. What a version manager has compiled is usually a third slower,
 # and starts through a shell script, which under the tracer takes longer than most tested programs.
 use_own_python() {
-    need_conda "python-$oldest_python" "python=$oldest_python" pip
+    need_conda own-python "python=$oldest_python" pip
     mkdir -p "$tools/path"
-    ln -sf "$tools/python-$oldest_python/bin/python3" "$tools/path"
+    ln -sf "$tools/own-python/bin/python3" "$tools/path"
     PATH=$tools/path:$PATH
 }
 
@@ -85,15 +85,21 @@ need_programs() {
     touch "$scratch/has-programs"
 }
 
-# The program seedbed-elections and the kernel's digests. One selection serves both, so that they share their libraries.
-# The profile `quick` is `release` without optimisation, and the README's first command has compiled its dependencies. So only the
-# crates that a simulation runs are compiled again, and optimised as in release.
-small_release=(--profile quick -p seedbed-elections --test digests)
-for simulating in seedbed-{settings,sort,history,contract,sim,core-elections,elections}; do
-    small_release+=(--config "profile.quick.package.$simulating.opt-level=3")
-done
-need_small_release() {
-    cargo build "${small_release[@]}" --bin seedbed-elections
+# optimised_cargo VERB ARGUMENT...: cargo for the program seedbed-elections and the kernel's digests. One selection serves both, so that
+# they share their libraries.
+optimised_cargo() {
+    local crate
+    local settings=(--release)
+    if [ "$profile" = debug ]; then
+        # The profile `quick` is `release` without optimisation, and the README's first command compiles its dependencies. Only the
+        # crates that a simulation runs are compiled again, and optimised as in release.
+        wait_for_step readme
+        settings=(--profile quick)
+        for crate in settings sort history contract sim core-elections elections; do
+            settings+=(--config "profile.quick.package.seedbed-$crate.opt-level=3")
+        done
+    fi
+    cargo "$@" "${settings[@]}" -p seedbed-elections --test digests
 }
 
 # Crates outside the workspace share the dependencies that they compile. Their programs still appear in their own folders.
@@ -106,7 +112,7 @@ with_clippy=(env RUSTC_WORKSPACE_WRAPPER="$(command -v clippy-driver)" CLIPPY_AR
 # each check gives the dependencies the same features as the first, and so reuses the crates that this has checked.
 cargo_for_checks=("${with_clippy[@]}" CARGO_TARGET_DIR="$target/checks" RUSTDOCFLAGS="-D warnings" cargo)
 wheel_as_in_tests="seedbed-python/extension,seedbed-python/as-in-tests"
-clippy_of_all=("${cargo_for_checks[@]}" check --workspace --all-targets --features "seedbed-benches/harnesses,$wheel_as_in_tests")
+clippy_of_workspace=("${cargo_for_checks[@]}" check --workspace --features "seedbed-benches/harnesses,$wheel_as_in_tests")
 clippy_of_simulator=("${cargo_for_checks[@]}" check -p seedbed -p seedbed-python --no-default-features
     --features seedbed-python/dependencies-as-in-tests)
 clippy_of_guard=("${cargo_for_checks[@]}" check -p seedbed-released -p seedbed-python --features "guard,$wheel_as_in_tests")

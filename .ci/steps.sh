@@ -133,7 +133,8 @@ step_lint() {
     cargo fmt --check --manifest-path examples/raft-rs/Cargo.toml
     cargo fmt --check --manifest-path examples/openraft/Cargo.toml
     cargo fmt --check --manifest-path benches/peers/kernel/Cargo.toml
-    "${clippy_of_all[@]}"
+    "${clippy_of_workspace[@]}" --all-targets
+    "${clippy_of_workspace[@]}" --test digests
     "${clippy_of_simulator[@]}"
 }
 
@@ -167,20 +168,21 @@ step_template() {
 
 background_step release "the simulator and the elections, compiled as in release, and the kernel's digests there"
 step_release() {
-    need_small_release
-    cargo test "${small_release[@]}" | tee "$scratch/golden"
+    optimised_cargo test | tee "$scratch/golden"
     grep -q 'test result: ok. [1-9]' "$scratch/golden" || fail "no test of digests has run"
 }
 
 background_step scenarios "every built-in scenario, small; release and debug builds write the same bytes"
 step_scenarios() {
     need_programs
-    need_small_release
     local file name library
-    local optimised=$target/quick/seedbed-elections
+    local optimised=$seedbed
     local debug_runs=()
     local compared=()
-    [ "$profile" = debug ] || optimised=$seedbed
+    if [ "$profile" = debug ]; then
+        optimised_cargo build --bin seedbed-elections
+        optimised=$target/quick/seedbed-elections
+    fi
     # The folder is also that of a crate.
     mapfile -t library < <(find scenarios -maxdepth 1 -name '*.toml' ! -name Cargo.toml | sort)
     "$seedbed" check "${library[@]}"

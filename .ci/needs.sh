@@ -46,19 +46,13 @@ need_conda() {
 # The oldest Python that the wheel admits.
 oldest_python=$(sed -n 's/^requires-python = ">=\(.*\)"$/\1/p' python/pyproject.toml)
 
-# Makes conda-forge's build of that Python the `python3` of all steps. What a version manager has compiled is usually a third slower,
-# and starts through a shell script, which under the tracer takes longer than most tested programs.
-use_own_python() {
-    need_conda own-python "python=$oldest_python" pip
-    mkdir -p "$tools/path"
-    ln -sf "$tools/own-python/bin/python3" "$tools/path"
-    PATH=$tools/path:$PATH
-}
-
 # need_pip ARGUMENT...: installs Python packages, whose programs are then in $python_bin.
 need_pip() {
-    # Debian's python3 may lack what puts pip into a new environment, so the pip that is there installs into it.
-    [ -x "$python_bin/python" ] || alone python3 -m venv --without-pip "$tools/python"
+    if [ ! -x "$python_bin/python" ]; then
+        # The build of conda-forge needs a quarter less time than one that a version manager has compiled.
+        need_conda base-python "python=$oldest_python"
+        alone "$tools/base-python/bin/python" -m venv --without-pip "$tools/python"
+    fi
     alone python3 -m pip --python "$python_bin/python" install --quiet --disable-pip-version-check "$@"
 }
 

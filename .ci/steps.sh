@@ -256,15 +256,6 @@ expect_violation() {
     [ $code = 1 ] || fail "'$*' has ended with $code, and not with 1"
 }
 
-background_step bugs "the hunt finds the planted bugs"
-step_bugs() {
-    need_programs
-    # A search is seeded, and ends at its bug within seconds. The time limit only ends one that would never find it.
-    "$seedbed" score scenarios/bugs/{cache,files,liveness,raft}.toml --tries 1 --for 30min --plain-for 100ms
-    # The run that shows `answer-early` takes minutes to shrink in a debug build.
-    "$seedbed" score scenarios/bugs/scheduler.toml --tries 1 --for 30min --plain-for 100ms --no-shrink
-}
-
 step readme "the README's blocks of commands: the first report, the quick tests and the example"
 step_readme() {
     local command
@@ -363,6 +354,15 @@ step_cores() {
             "$seedbed" "$verb" "$name" --quick --out "$scratch/$name"
         fi
     done
+}
+
+step bugs "the hunt finds the planted bugs"
+step_bugs() {
+    need_programs
+    # A search is seeded, and ends at its bug within seconds. The time limit only ends one that would never find it.
+    "$seedbed" score scenarios/bugs/{cache,files,liveness,raft}.toml --tries 1 --for 10min --plain-for 100ms
+    # The run that shows `answer-early` takes minutes to shrink in a debug build.
+    "$seedbed" score scenarios/bugs/scheduler.toml --tries 1 --for 10min --plain-for 100ms --no-shrink
 }
 
 step languages "programs for Maelstrom in other languages than Rust, and their tutorial"

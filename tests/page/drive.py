@@ -12,7 +12,11 @@ from console import MARKUP, NARROW, WIDE, Console, running
 from playwright.sync_api import expect, sync_playwright
 
 LONG_NUMBER = 9007199254740993
-SETTINGS = ["service.tasks.params.patience=2s", "service.cache.origin=files:site", "service.cache.listen=127.0.0.1:0"]
+TIMEOUT_S = 30
+# The page can show missing copies only until repair replaces them.
+REPAIR_AFTER_S = 20
+SETTINGS = ["service.tasks.params.patience=2s", "service.cache.origin=files:site", "service.cache.listen=127.0.0.1:0",
+            f"service.files.params.repair_after={REPAIR_AFTER_S}s"]
 # Each view, and a text that it must show.
 VIEWS = {"Nodes": "5 of 5 nodes are ready", "Documents": str(LONG_NUMBER), "Keys and values": MARKUP, "Tasks": "no worker",
          "Files": MARKUP, "Users": "read kv: shop/", "Traffic": "2 min ago", "Events": "Task 1 has failed",
@@ -62,13 +66,17 @@ def a_dead_voter_shows_and_its_copies_are_replaced(console, cloud):
     console.show("Files")
     file_actions.upload(console, "ü.html", content)
     expect(console.outcome).to_contain_text("Uploaded “ü.html”")
+    all_copies_in_place = console.main.get_by_text("complete", exact=True)
+    expect(all_copies_in_place).to_be_visible()
     cloud.kill("n2")
-    for view, text in [("Nodes", "4 of 5 nodes are ready"), ("Traffic", "The figures lack n2"), ("Files", "some are missing")]:
+    # The files come first, because only their state ends by itself.
+    for view, text in [("Files", "some are missing"), ("Nodes", "4 of 5 nodes are ready"), ("Traffic", "The figures lack n2")]:
         console.show(view)
         expect(console.main).to_contain_text(text)
         console.expect_sentence("warning", "the next failure stops the cloud")
         console.photograph(f"dead-voter-{view}")
-    expect(console.main).to_contain_text("complete")
+    console.show("Files")
+    expect(all_copies_in_place).to_be_visible(timeout=(REPAIR_AFTER_S + TIMEOUT_S) * 1000)
     with console.page.expect_download() as download:
         console.press("Download ü.html")
     assert download.value.path().read_bytes() == content
@@ -136,7 +144,7 @@ def drive(page, program, pictures=None):
 
 
 def main():
-    expect.set_options(timeout=30_000)
+    expect.set_options(timeout=TIMEOUT_S * 1000)
     chromium = shutil.which("chromium") or sys.exit("`chromium` is not installed")
     with sync_playwright() as playwright:
         drive(playwright.chromium.launch(executable_path=chromium).new_page(), *sys.argv[1:3])

@@ -33,12 +33,17 @@ need_redis() {
 
 # need_conda NAME PACKAGE...: installs packages of conda-forge into $tools/NAME.
 need_conda() {
-    local prefix=$tools/$1
+    alone install_conda "$tools/$1" "${@:2}"
+}
+
+# install_conda PREFIX PACKAGE...
+install_conda() {
+    local prefix=$1
     shift
     # The list is written last, so an interrupted install is repeated.
     if [ "$(cat "$prefix/packages" 2>/dev/null)" != "$*" ]; then
         rm -rf "$prefix"
-        alone micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "$@"
+        micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "$@"
         echo "$*" >"$prefix/packages"
     fi
 }

@@ -41,7 +41,7 @@ impl Lasting {
             Action::ClockDrift { node, .. } => _ = self.drifting.insert(node),
             // Such a fault strikes no link, like one of the leader's links while no node leads. Thousands of them may overlap, and
             // each call of `active` would copy them all.
-            Action::Disturb { ref from, ref to, .. } if from.is_empty() || to.is_empty() => {}
+            Action::Disturb { .. } if !action.has_target() => {}
             Action::Disturb { number, ref from, ref to, how } => {
                 let kind = match how {
                     Disturbance::Cut => FaultKind::Cut,
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_without_senders_or_receivers_does_not_last() {
+    fn a_fault_that_strikes_no_link_does_not_last() {
         let cut = |from: &[u32], to: &[u32]| Action::Disturb {
             number: 1,
             from: from.iter().copied().map(NodeId).collect(),
@@ -103,7 +103,7 @@ mod tests {
             how: Disturbance::Cut,
         };
         let mut lasting = Lasting::default();
-        for action in [cut(&[], &[1]), cut(&[0], &[]), cut(&[0], &[1])] {
+        for action in [cut(&[], &[1]), cut(&[0], &[]), cut(&[0], &[0]), cut(&[0], &[1])] {
             lasting.note(&action, Time::ZERO);
         }
         let struck = ActiveFault::Links { kind: FaultKind::Cut, from: vec![NodeId(0)], to: vec![NodeId(1)] };

@@ -191,7 +191,7 @@ impl Leadership {
     }
 }
 
-/// A fault of links may strike none, such as one from a node to itself.
+/// A fault of links may strike none that a probe knows, such as one that cuts off a second twin.
 fn strikes_link(fault: &ActiveFault) -> bool {
     matches!(fault, ActiveFault::Links { from, to, .. } if from.iter().any(|one| to.iter().any(|other| one != other)))
 }

@@ -1,5 +1,5 @@
 //! Golden digests: what these scenarios come to, event by event, is fixed. Debug and release builds and every
-//! machine must give the same; CI runs this test in both builds.
+//! machine must give the same. The step `scenarios` of CI compares the builds.
 //!
 //! The digests change only in a commit that raises `MODEL_VERSION` and says why. A failure prints the table as it would
 //! have to be: `cargo test --test cli golden`.

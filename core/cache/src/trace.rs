@@ -129,6 +129,7 @@ pub(super) fn read(text: &str, keys: &TraceKeys) -> Result<Trace, String> {
     } else {
         let rows = margins::trim(&lines, keys, &mut notes);
         notes.doubts.extend(margins::doubt_of_totals(rows));
+        notes.doubts.extend(margins::doubt_of_nameless_sum(rows));
         without_operations(text, rows, keys)?
     };
     notes.add_to(&mut trace.reading);
@@ -231,6 +232,27 @@ fn key(text: &str) -> u64 {
     integer(text).unwrap_or_else(|| crate::hash(text.trim().as_bytes()))
 }
 
+/// The key in a cell. Unlike a whole line, a cell such as `7,0` is not two numbers.
+fn key_in_cell(text: &str) -> u64 {
+    let number = text.contains(',').then(|| integer(&text.replace(',', ".")));
+    number.flatten().unwrap_or_else(|| key(text))
+}
+
+/// A warning if a spreadsheet seems to have written this in place of a key. Different objects may then pass for one.
+fn doubt_of_key(text: &str) -> Option<String> {
+    const ERRORS: [&str; 5] = ["#N/A", "#VALUE!", "#REF!", "NaN", "nan"];
+    let text = text.trim();
+    let is_rounded = || {
+        let (mantissa, exponent) = text.split_once('+')?;
+        let mantissa = mantissa.strip_suffix('E')?;
+        let is_short = mantissa.len() <= "1.23457".len() && is_number(&mantissa.replace(',', "."));
+        Some(is_short && integer(exponent)? >= mantissa.len() as u64)
+    };
+    (ERRORS.contains(&text) || is_rounded() == Some(true)).then(|| {
+        format!("{text:?} counts as one key, but may stand for several whose text a spreadsheet has lost: export the keys as text")
+    })
+}
+
 /// Each line is one key.
 fn whole_lines(lines: &[Line<'_>], keys: &TraceKeys) -> Trace {
     let sample: Vec<Vec<&str>> =
@@ -244,7 +266,10 @@ fn whole_lines(lines: &[Line<'_>], keys: &TraceKeys) -> Trace {
     );
     if has_header {
         trace.reading.remarks.push(format!("below the header {:?}", excerpt(lines[0].text.trim())));
+    } else if keys.header.is_none() {
+        trace.reading.doubts.extend(margins::doubt_of_title(lines));
     }
+    trace.reading.doubts.extend(lines.iter().find_map(|line| doubt_of_key(line.text)));
     trace
 }
 

@@ -39,7 +39,18 @@ pub(super) fn lines<'t>(text: &'t str, notes: &mut Notes) -> Result<Vec<Line<'t>
         format!("line {number} begins with `#`, so it was skipped: put keys that begin so in quotes, and a blank after the `#` of a comment")
     }));
     drop_signs(&mut lines, notes);
+    if let Some(footer) = lines.pop_if(|line| is_row_count(line.text)) {
+        notes.remarks.push(format!("{:?} in line {} skipped", footer.text.trim(), footer.number));
+    }
     Ok(lines)
+}
+
+/// Whether a line is a footer such as `(40 rows)`, which the shells of databases print.
+fn is_row_count(text: &str) -> bool {
+    let inside = text.trim().strip_prefix('(').and_then(|text| text.strip_suffix(')'));
+    inside.and_then(|inside| inside.split_once(' ')).is_some_and(|(count, what)| {
+        count.parse::<u64>().is_ok() && ["row", "rows", "rows affected"].contains(&what)
+    })
 }
 
 /// Drops rulers, code fences, rows of empty cells, and the `*` of LIRS. In a list of words, such signs may be keys.
@@ -157,6 +168,32 @@ pub(super) fn doubt_of_totals(rows: &[Line<'_>]) -> Option<String> {
         excerpt(label(total)),
         total.number
     ))
+}
+
+/// A warning if only the last row lacks its first cell, as the sums below a table do.
+pub(super) fn doubt_of_nameless_sum(rows: &[Line<'_>]) -> Option<String> {
+    let lacks_first = |line: &Line<'_>| line.text.starts_with(SEPARATORS);
+    // The first row may be a header, whose first title pandas leaves out.
+    let [_, above @ .., last] = rows else { return None };
+    (lacks_first(last) && !above.is_empty() && !above.iter().any(lacks_first)).then(|| {
+        format!(
+            "line {} lacks its first cell, and counts as a request: remove it if it sums up others",
+            last.number
+        )
+    })
+}
+
+/// A warning if a list of keys without blanks begins with a sentence.
+pub(super) fn doubt_of_title(lines: &[Line<'_>]) -> Option<String> {
+    let is_sentence = |line: &Line<'_>| line.text.trim().contains(' ');
+    let (first, rest) = lines.split_first()?;
+    (is_sentence(first) && rest.len() > 1 && !rest.iter().any(is_sentence)).then(|| {
+        format!(
+            "{:?} in line {} counts as a request: say `header = true` if it is a title, or else `header = false`",
+            excerpt(first.text),
+            first.number
+        )
+    })
 }
 
 /// Whether a row has only units and dashes, as in `s,-,bytes`.

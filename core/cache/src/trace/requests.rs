@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use seedbed_contract::Duration;
 use seedbed_contract::table::{Dates, Unit, excerpt};
 
-use super::{Trace, TraceKeys, integer, key};
+use super::{Trace, TraceKeys, doubt_of_key, integer, key, key_in_cell};
 
 /// What a line says of a request. What it does not say is empty.
 #[derive(Clone, Copy, Default)]
@@ -51,6 +51,8 @@ pub(super) struct Requests {
     /// The hashes of each site and an address beside it.
     pairs: BTreeSet<[u64; 2]>,
     skipped: usize,
+    /// The warning of the first key that seems damaged.
+    doubt_of_key: Option<String>,
     /// The earliest and the latest time, in nanoseconds.
     times: Option<[i64; 2]>,
 }
@@ -70,7 +72,10 @@ impl Requests {
             let [first, last] = self.times.unwrap_or([time; 2]);
             self.times = Some([first.min(time), last.max(time)]);
         }
-        let plain = key(request.key);
+        if self.doubt_of_key.is_none() {
+            self.doubt_of_key = doubt_of_key(request.key);
+        }
+        let plain = key_in_cell(request.key);
         self.keys.push(plain);
         let site = match request.site {
             None => return self.keys_with_sites.push(plain),
@@ -146,6 +151,7 @@ impl Requests {
                     .into(),
             );
         }
+        trace.reading.doubts.extend(self.doubt_of_key);
         if self.skipped > 0 {
             trace.reading.remarks.push(format!("lines skipped: {}", self.skipped));
         }

@@ -350,3 +350,25 @@ fn joined_tables_repeat_their_header_and_may_have_subtotals() {
     let summed = super::read(&format!("{part}Total,40\nb,20\n"), &TraceKeys::default()).unwrap();
     assert!(summed.reading.doubts[0].contains("\"Total\" in line 5"), "{:?}", summed.reading.doubts);
 }
+
+#[test]
+fn what_may_be_no_request_gets_a_warning() {
+    for (text, doubt) in [
+        ("time,key\n1,a\n2,#N/A\n3,a", "\"#N/A\" counts as one key"),
+        ("key\n1.23457E+14\n1.23457E+14", "\"1.23457E+14\" counts as one key"),
+        ("time;key\n1;1,23457E+14\n2;7", "\"1,23457E+14\" counts as one key"),
+        ("Trace of March\n/a\n/b\n/a", "\"Trace of March\" in line 1"),
+        ("time,key,size\n1,7,10\n2,8,10\n,2,20", "line 4 lacks its first cell"),
+    ] {
+        let doubts = super::read(text, &TraceKeys::default()).expect(text).reading.doubts;
+        assert!(matches!(&doubts[..], [only] if only.contains(doubt)), "{text:?}: {doubts:?}");
+    }
+}
+
+#[test]
+fn keys_may_have_a_decimal_comma_and_the_footer_of_a_database_is_no_key() {
+    for text in ["time;key\n1;1200\n2;1200,0", " key\n-----\n 1200\n 1200\n(2 rows)\n"] {
+        let trace = super::read(text, &TraceKeys::default()).expect(text);
+        assert_eq!((trace.keys, trace.reading.doubts), (vec![1200; 2], Vec::new()), "{text:?}");
+    }
+}

@@ -10,10 +10,12 @@ pub struct Notes {
     pub remarks: Vec<String>,
     /// Guesses that may be wrong.
     pub doubts: Vec<String>,
+    /// Whether dates were the day numbers of a spreadsheet. Their differences count days, too.
+    pub has_day_numbers: bool,
 }
 
 impl Notes {
-    /// Appends both to a reading.
+    /// Appends the remarks and the doubts to a reading.
     pub fn add_to(self, reading: &mut Reading) {
         reading.remarks.extend(self.remarks);
         reading.doubts.extend(self.doubts);

@@ -6,6 +6,7 @@
 mod forms;
 #[cfg(test)]
 mod tests;
+mod unjoined;
 
 use super::columns::EPOCH;
 use super::date::{is_clock, is_day};
@@ -54,17 +55,19 @@ pub fn spell_dates(table: &mut Table<'_>, body: &Body, moments: MomentColumns<'_
         }
     }
     table.blank_zeros_among_dates(body, MomentColumns { columns: &single, ..moments }, &mut notes);
+    let first_single = single.first().copied();
     // Long dates speak for themselves. Other forms must fit all columns.
     single.retain(|&column| {
         let Some(form) = DateForm::evident(table.numbers(body, &[column])) else { return true };
         table.spell(body, &[column], form, &mut notes);
         false
     });
-    notes.doubts.extend(single.first().and_then(|column| table.unused_dates(body, *column)));
     single.retain(|&column| table.numbers(body, &[column]).next().is_some());
     if !single.is_empty() && may_be_dates {
         table.guess(body, MomentColumns { columns: &single, ..moments }, &mut notes);
     }
+    notes.doubts.extend(first_single.and_then(|column| table.doubt_of_unjoined(body, column, moments)));
+    notes.doubts.extend(single.iter().find_map(|column| table.doubt_of_lost_digits(body, *column)));
     notes
 }
 
@@ -113,6 +116,7 @@ impl Table<'_> {
             body.name(day + 1),
             clock.map_or("times of day", ClockForm::name)
         ));
+        notes.has_day_numbers |= date == Some(DateForm::Serial);
         notes.doubts.extend(date.and_then(|form| form.doubt_of_order(self.numbers(body, &[day]))));
         notes.doubts.extend(clock.and_then(|form| form.doubt(self.numbers(body, &[day + 1]))));
         self.rewrite(
@@ -139,8 +143,14 @@ impl Table<'_> {
         let first = || self.numbers(body, &columns[..1]);
         let is_titled = unit.is_some() || names_dates(body.title(columns[0]));
         // In the first column, a 0 rather speaks for seconds, unless the other numbers leave no doubt.
-        let has_dates = DateForm::evident(first().filter(|number| number.value != 0.0)).is_some()
-            || unit.is_none_or(|unit| unit == Unit::D) && DateForm::of(first(), is_titled).is_some();
+        let others = || first().filter(|number| number.value != 0.0);
+        let are_day_numbers = || {
+            DateForm::of(others(), is_titled) == Some(DateForm::Serial)
+                && (is_titled || DateForm::Serial.is_certain(others()))
+        };
+        let has_dates = DateForm::evident(others()).is_some()
+            || unit.is_none_or(|unit| unit == Unit::D)
+                && (DateForm::of(first(), is_titled).is_some() || are_day_numbers());
         if has_dates {
             notes.remarks.push(format!("times of 0 read as missing: {zeros}"));
             self.rewrite(
@@ -200,6 +210,7 @@ impl Table<'_> {
     }
 
     fn spell(&mut self, body: &Body, columns: &[usize], form: DateForm, notes: &mut Notes) {
+        notes.has_day_numbers |= form == DateForm::Serial;
         let remark = format!("dates as {}", form.name());
         if !notes.remarks.contains(&remark) {
             notes.remarks.push(remark);
@@ -216,19 +227,13 @@ impl Table<'_> {
         );
     }
 
-    /// A warning if a column has only times of day, while another one has several dates.
-    fn unused_dates(&self, body: &Body, column: usize) -> Option<String> {
-        if !is_clock(self.text(body.first, column)) {
-            return None;
-        }
-        let varies = |day: usize| {
-            (body.first..self.rows()).any(|row| self.text(row, day) != self.text(body.first, day))
-        };
-        let day =
-            (0..self.width()).find(|day| *day != column && names_dates(body.title(*day)) && varies(*day))?;
+    fn doubt_of_lost_digits(&self, body: &Body, column: usize) -> Option<String> {
+        let columns = [column];
+        let rounded =
+            self.numbers(body, &columns).find(|number| number.value >= EPOCH && number.has_lost_digits())?;
         Some(format!(
-            "the dates in column {} are not used: write them into column {}, as in `2024-01-31 10:54:00`",
-            body.name(day),
+            "times such as `{}` in column {} seem to have lost digits: save them from the spreadsheet as numbers with all digits",
+            rounded.text,
             body.name(column)
         ))
     }

@@ -43,6 +43,9 @@ const SUMMARIES: [&str; 18] = [
 ];
 /// A name that more than one in so many rows have is a category.
 const ROWS_PER_SUBTOTAL_MIN: usize = 3;
+/// A row with an unknown name is suspect only if so many of its numbers sum up so many rows. Fewer do that by chance.
+const SUMS_MIN: usize = 2;
+const SUMMANDS_MIN: usize = 3;
 /// The relative error of a sum or a mean that was rounded.
 const ROUNDING: f64 = 1e-3;
 
@@ -141,23 +144,37 @@ impl Table<'_> {
         let are_all_totals = rows.clone().all(|row| is_frequent_total(&row));
         let frequent_total = if are_all_totals { None } else { rows.clone().find(is_frequent_total) };
         let nameless_sum = is_nameless_sum(&last).then_some(last);
-        let possible = possible.or(frequent_total).or(nameless_sum);
+        let named_sum = self.is_named_sum(body, last).then_some(last);
+        let possible = possible.or(frequent_total).or(nameless_sum).or(named_sum);
         Summaries { certain, possible }
     }
 
     /// Whether each number of a row is the sum or the mean of its column, down to the row `last`.
     fn adds_up(&self, body: &Body, last: usize, row: usize) -> bool {
-        let number = |row: usize, column: usize| match self.cell(row, column) {
-            Cell::Number(value, _) => Some(value),
-            _ => None,
-        };
         let fits = |column: usize| {
-            let Some(own) = number(row, column) else { return !is_moment(self.text(row, column)) };
-            let above = (body.first..=last).filter_map(|row| number(row, column));
+            let Some(own) = self.amount(row, column) else { return !is_moment(self.text(row, column)) };
+            let above = (body.first..=last).filter_map(|row| self.amount(row, column));
             let sum: f64 = above.clone().sum();
-            [sum, sum / above.count() as f64].iter().any(|value| (value - own).abs() <= own.abs() * ROUNDING)
+            is_about(sum, own) || is_about(sum / above.count() as f64, own)
         };
         last > body.first && (0..self.len(row)).all(fits)
+    }
+
+    /// Whether a row has a name, in any language, and each of its numbers is the sum of those above.
+    fn is_named_sum(&self, body: &Body, row: usize) -> bool {
+        let amounts = || (0..self.len(row)).filter_map(|column| Some((column, self.amount(row, column)?)));
+        let sum = |column: usize| (body.first..row).filter_map(|row| self.amount(row, column)).sum();
+        row >= body.first + SUMMANDS_MIN
+            && bare(self.label(row)).starts_with(char::is_alphabetic)
+            && amounts().filter(|(_, own)| *own != 0.0).count() >= SUMS_MIN
+            && amounts().all(|(column, own)| is_about(sum(column), own))
+    }
+
+    fn amount(&self, row: usize, column: usize) -> Option<f64> {
+        match self.cell(row, column) {
+            Cell::Number(value, _) => Some(value),
+            _ => None,
+        }
     }
 
     /// The first column in which a row has words.
@@ -180,6 +197,10 @@ impl Table<'_> {
     }
 }
 
+fn is_about(exact: f64, rounded: f64) -> bool {
+    (exact - rounded).abs() <= rounded.abs() * ROUNDING
+}
+
 /// A label without its colon and its markup.
 fn bare(label: &str) -> &str {
     label.trim_matches([':', '*', '(', ')', ' '])
@@ -195,6 +216,10 @@ mod tests {
         for (rows, line) in [
             ("a,10,20 Total,10,20 c,50,60 d,70,80 Total,120,140", Some(3)),
             ("a,0,5 b,10,7 c,20,8 ,30,20", Some(5)),
+            ("a,10,50 b,110,150 c,210,250 All,330,450", Some(5)),
+            ("a,10,50 b,110,150 c,210,250 合计,330,450", Some(5)),
+            ("a,10,50 b,110,150 c,210,250 d,330,370", None),
+            ("a,10,50 b,10,50 c,10,50 d,10,50", None),
             ("a,0,5 #N/A,10,7 c,20,8", Some(3)),
             ("a,0,5 b,10,7 c,20,8 ,31,2", None),
             ("a,0,5 #\tb,10,7 c,20,8", None),

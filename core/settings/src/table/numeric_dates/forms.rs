@@ -30,6 +30,9 @@ const UNIX_TIMES: Range<f64> = 1e9..1.99e9;
 const SERIAL_DAYS: Range<f64> = 25_569.0..73_051.0;
 /// The years 1990 to 2049.
 const LIKELY_SERIAL_DAYS: Range<f64> = 32_874.0..54_789.0;
+/// The same years in other numberings of days. No reader takes these for dates.
+const OTHER_DAY_NUMBERS: [(&str, Range<f64>); 2] =
+    [("day numbers of MATLAB", 726_834.0..748_749.0), ("Julian days", 2_447_892.5..2_469_807.5)];
 const DAYS_PER_YEAR: f64 = 366.0;
 /// Few recordings are longer.
 const YEARS_MAX: f64 = 10.0;
@@ -73,7 +76,16 @@ impl<'t> Number<'t> {
         libm::trunc(self.value) == self.value
     }
 
-    /// The milliseconds in so many days. Spreadsheets keep no finer times.
+    fn without_fraction(self) -> Self {
+        Self { value: libm::trunc(self.value), text: self.digits() }
+    }
+
+    /// Whether a spreadsheet has saved it as it shows a long number: with six digits, as in `1.70937E+12`.
+    pub(super) fn has_lost_digits(self) -> bool {
+        self.text.split_once("E+").is_some_and(|(mantissa, _)| mantissa.len() <= "1.70937".len())
+    }
+
+    /// The milliseconds in so many days, or the nearest that fit. Spreadsheets keep no finer times.
     fn millis(self) -> i64 {
         libm::round(self.value * MILLIS_PER_DAY as f64) as i64
     }
@@ -142,7 +154,7 @@ impl DateForm {
         match self {
             Self::Compact(pattern) => pattern.starts_with("YYYY"),
             Self::Serial => {
-                numbers.are(|number| (number.millis() + ERROR_MILLIS) % 1000 <= 2 * ERROR_MILLIS)
+                numbers.are(|number| (number.millis() % 1000 + ERROR_MILLIS) % 1000 <= 2 * ERROR_MILLIS)
                     && !numbers.are(|number| number.fraction().len() < DECIMALS_MIN)
             }
         }
@@ -303,10 +315,17 @@ pub(super) fn resemblance<'t>(numbers: impl Numbers<'t>) -> Option<&'static str>
     let are_multiples =
         |step: f64| numbers.are(|number| number.value % step == 0.0 && !number.text.starts_with('0'));
     let is_long = numbers.are(|number| number.digits().len() >= "YYMMDD".len());
-    if may_be_serial(&numbers) && !are_multiples(10.0) && (is_brief || !numbers.are(Number::is_whole)) {
+    let may_be_days = !are_multiples(10.0) && (is_brief || !numbers.are(Number::is_whole));
+    let mut numberings =
+        OTHER_DAY_NUMBERS.into_iter().filter(|(_, days)| numbers.are(|number| days.contains(&number.value)));
+    // A time of day may follow the decimal point.
+    let days = numbers.clone().map(Number::without_fraction);
+    if may_be_days && may_be_serial(&numbers) {
         Some(DateForm::Serial.name())
-    } else if is_long && let Some(form) = DateForm::short(&numbers).next() {
+    } else if is_long && let Some(form) = DateForm::short(&days).next() {
         Some(form.name())
+    } else if may_be_days && let Some((name, _)) = numberings.next() {
+        Some(name)
     } else {
         (is_long && !are_multiples(1000.0) && ClockForm::WithSeconds.fits(&numbers))
             .then_some(ClockForm::WithSeconds.name())
@@ -342,8 +361,24 @@ pub(super) fn unread_pattern<'t>(numbers: impl Numbers<'t>) -> Option<&'static s
     std::iter::once(hidden_by_unix_times).chain(YEAR_LAST).find(fits)
 }
 
-/// The first number that is no date, if most are dates with their whole year.
+/// The first number that is no date, if most are dates.
 pub(super) fn odd_among_dates<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t>> {
+    odd_among_compact_dates(numbers.clone()).or_else(|| odd_among_day_numbers(numbers))
+}
+
+fn odd_among_day_numbers<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t>> {
+    /// A count and a sum below each of two columns. With more, the numbers are rather seconds since midnight.
+    const ODD_MAX: usize = 4;
+    let is_day = |number: &Number<'_>| LIKELY_SERIAL_DAYS.contains(&number.value);
+    let days = numbers.clone().filter(is_day);
+    let mut others = numbers.filter(|number| !is_day(number));
+    let count = others.clone().take(ODD_MAX + 1).count();
+    let are_few = count <= ODD_MAX && count < days.clone().count();
+    others.next().filter(|_| are_few && DateForm::of(days, false) == Some(DateForm::Serial))
+}
+
+/// Only dates with their whole year are distinct enough for this.
+fn odd_among_compact_dates<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t>> {
     /// So many numbers show whether most are dates.
     const SAMPLE: usize = 100;
     let sample = numbers.clone().take(SAMPLE);

@@ -1,5 +1,5 @@
 use super::{MomentColumns, spell_dates};
-use crate::table::{Cell, Columns, Table, Unit, arrivals_with_reading};
+use crate::table::{Cell, ColumnName, Columns, Table, Unit, arrivals_with_reading};
 
 const HOUR: f64 = 3_600.0;
 const DAY: f64 = 86_400.0;
@@ -108,5 +108,62 @@ fn a_zero_among_dates_is_missing() {
         let notes = spell_dates(&mut table, &body, moments);
         assert!(table.text(1, 1).starts_with("2024-01-31 "), "{}", table.text(1, 1));
         assert_eq!((table.cell(2, 1), notes.doubts), (Cell::Missing, Vec::new()));
+    }
+}
+
+#[test]
+fn unix_times_may_have_an_exponent() {
+    expect("timestamp\n1.709370000000000000e+12\n1.709370005000000000e+12", None, 5.0, 0);
+    let (times, reading) =
+        arrivals_with_reading("timestamp\n1.70937E+12\n1.70938E+12", &Columns::default()).unwrap();
+    assert_eq!(times[1].as_secs_f64(), 10_000.0);
+    assert!(matches!(&reading.doubts[..], [only] if only.contains("lost digits")), "{:?}", reading.doubts);
+}
+
+#[test]
+fn a_stray_number_does_not_turn_day_numbers_into_seconds_in_silence() {
+    expect("timestamp\n45353.427083333\n45355.427083333\n0", None, 2.0 * DAY, 0);
+    expect("date\n0\n45353.25\n45355.25", None, 2.0 * DAY, 0);
+    for stray in ["0", "2", "90708.5"] {
+        let text = format!("timestamp\n45353.25\n45355.25\n{stray}");
+        let keys = Columns { column: Some(ColumnName::Position(1)), ..Columns::default() };
+        let doubts = arrivals_with_reading(&text, &keys).unwrap().1.doubts;
+        assert!(
+            matches!(&doubts[..], [only] if only.contains(&format!("`{stray}` is no date"))),
+            "{doubts:?}"
+        );
+    }
+}
+
+#[test]
+fn other_numberings_of_days_get_a_warning() {
+    for (cells, form) in [
+        ("240302.1015 240304.0903", "YYMMDD"),
+        ("739313.43 739315.38", "MATLAB"),
+        ("2460371.93 2460373.88", "Julian"),
+    ] {
+        let text = format!("time\n{}", cells.replace(' ', "\n"));
+        let doubts = arrivals_with_reading(&text, &Columns::default()).unwrap().1.doubts;
+        assert!(matches!(&doubts[..], [only] if only.contains(form)), "{cells}: {doubts:?}");
+    }
+}
+
+#[test]
+fn the_unused_half_of_a_date_and_a_time_is_named() {
+    let flights = "FL_DATE,DEP_TIME\n20240302,1015\n20240303,900\n20240304,2215";
+    for (text, column, doubt) in [
+        (flights, 1, Some("times of day in column \"DEP_TIME\"")),
+        (flights, 2, Some("dates in column \"FL_DATE\"")),
+        ("ERDAT;ERZET\n20240302;081500\n20240303;121500", 1, Some("times of day in column \"ERZET\"")),
+        ("date,hour\n20240302,10\n20240303,7", 1, Some("times of day in column \"hour\"")),
+        ("Date,Time\n2024-03-02,0.25\n2024-03-03,0.5", 2, Some("dates in column \"Date\"")),
+        ("20240302,read,101500\n20240304,read,075138", 1, Some("times of day in column 3")),
+        ("date,response_time,size\n20240302,0.25,1015\n20240303,0.5,1200", 1, None),
+        ("date,offset\n20240302,1015\n20240303,1200", 2, None),
+    ] {
+        let keys = Columns { column: Some(ColumnName::Position(column)), ..Columns::default() };
+        let doubts = arrivals_with_reading(text, &keys).expect(text).1.doubts;
+        assert_eq!(doubts.len(), usize::from(doubt.is_some()), "{text:?}: {doubts:?}");
+        assert!(doubt.is_none_or(|doubt| doubts[0].contains(doubt)), "{text:?}: {doubts:?}");
     }
 }

@@ -19,6 +19,8 @@ const HALF_IN_PERCENT: u32 = 50;
 const UNIX_TIME_MIN: f64 = 1e8;
 /// A start so long before all others is suspect.
 const LONG_GAP: Duration = Duration::from_secs(3_600);
+/// Few jobs run for more days.
+const DAYS_MAX: f64 = 31.0;
 
 /// A table and the jobs that it has given.
 pub(super) struct Review<'a> {
@@ -35,6 +37,7 @@ impl Review<'_> {
             self.ram(),
             self.cores(),
             self.durations(),
+            self.durations_in_days(),
             self.arrivals(),
             self.zero_start(),
             self.deadlines(),
@@ -112,6 +115,30 @@ impl Review<'_> {
         Some(format!(
             "the column {name} names no unit, so it counts as seconds, while other times are in {other}: write \
              `columns.{key} = {{ column = {name}, unit = \"{other}\" }}`, or `unit = \"s\"`"
+        ))
+    }
+
+    /// In a spreadsheet, the difference of two dates is a number of days.
+    fn durations_in_days(&self) -> Option<String> {
+        let Layout { has_day_numbers: true, duration, estimate, deadline, .. } = self.layout else {
+            return None;
+        };
+        let may_be_days = |column: usize| {
+            let mut numbers =
+                (self.body.first..self.table.rows()).filter_map(|row| match self.table.cell(row, column) {
+                    Cell::Number(value, None) => Some(value),
+                    _ => None,
+                });
+            numbers.clone().all(|value| value <= DAYS_MAX) && numbers.any(|value| value.fract() != 0.0)
+        };
+        let spans = [("duration", duration), ("estimate", estimate), ("deadline", deadline)];
+        let (key, times) = spans.into_iter().find_map(|(key, times)| {
+            Some((key, times.filter(|times| times.is_assumed && may_be_days(times.column))?))
+        })?;
+        let name = self.body.name(times.column);
+        Some(format!(
+            "the column {name} names no unit, so it counts as seconds, while the dates count days: write \
+             `columns.{key} = {{ column = {name}, unit = \"d\" }}`, or `unit = \"s\"`"
         ))
     }
 

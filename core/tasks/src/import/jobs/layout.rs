@@ -21,6 +21,8 @@ const EPOCH: f64 = 1e9;
 #[derive(Debug)]
 pub(super) struct Layout {
     pub(super) is_gwf: bool,
+    /// Whether the points in time were the day numbers of a spreadsheet.
+    pub(super) has_day_numbers: bool,
     pub(super) arrival: Option<Moments>,
     pub(super) start: Option<Moments>,
     pub(super) end: Option<Moments>,
@@ -77,6 +79,7 @@ impl Layout {
         if !notes.remarks.is_empty() {
             layout = Self::of(table, body, keys)?;
         }
+        layout.has_day_numbers = notes.has_day_numbers;
         layout.check(&Finder::new(table, body, keys)?)?;
         Ok((layout, notes))
     }
@@ -137,6 +140,7 @@ impl Layout {
         ])?;
         Ok(Self {
             is_gwf: finder.is_gwf,
+            has_day_numbers: false,
             arrival,
             start,
             end,

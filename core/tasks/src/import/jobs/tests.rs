@@ -196,6 +196,11 @@ fn a_guess_that_may_be_wrong_names_the_key_that_settles_it() {
         ("duration,memory\n1,0.01", "`columns.ram = false`", r#"{"ram": false}"#),
         ("duration,cpu\n1,100\n1,50", "look like percent", r#"{"cores": {"column": 2, "unit": "cores"}}"#),
         ("submit,duration\n45322.5,9", "a spreadsheet", r#"{"arrival": {"column": 1, "unit": "d"}}"#),
+        (
+            "submit,duration\n45353.427083333,0.0625",
+            "dates count days",
+            r#"{"duration": {"column": 2, "unit": "d"}}"#,
+        ),
         ("arrival_ms,duration\n0,100", "other times are in ms", r#"{"unit": "s"}"#),
         ("arrival,duration,deadline\n0,1,9\n5,1,12", "`columns.due = \"deadline\"`", r#"{"deadline": 3}"#),
         ("time,duration,event\n0,1,FINISH", "rows are events", r#"{"status": 3, "finished": ["FINISH"]}"#),

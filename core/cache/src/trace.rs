@@ -246,6 +246,7 @@ fn doubt_of_key(text: &str) -> Option<String> {
         let (mantissa, exponent) = text.split_once('+')?;
         let mantissa = mantissa.strip_suffix('E')?;
         let is_short = mantissa.len() <= "1.23457".len() && is_number(&mantissa.replace(',', "."));
+        // A smaller exponent, as in `1.2E+02`, leaves no digits out.
         Some(is_short && integer(exponent)? >= mantissa.len() as u64)
     };
     (ERRORS.contains(&text) || is_rounded() == Some(true)).then(|| {

@@ -55,6 +55,7 @@ pub fn spell_dates(table: &mut Table<'_>, body: &Body, moments: MomentColumns<'_
         }
     }
     table.blank_zeros_among_dates(body, MomentColumns { columns: &single, ..moments }, &mut notes);
+    // A column of ordinary text leaves `single` below, but may still be one half of a date and a time.
     let first_single = single.first().copied();
     // Long dates speak for themselves. Other forms must fit all columns.
     single.retain(|&column| {

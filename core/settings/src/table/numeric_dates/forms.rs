@@ -31,14 +31,21 @@ const SERIAL_DAYS: Range<f64> = 25_569.0..73_051.0;
 /// The years 1990 to 2049.
 const LIKELY_SERIAL_DAYS: Range<f64> = 32_874.0..54_789.0;
 /// The same years in other numberings of days. No reader takes these for dates.
-const OTHER_DAY_NUMBERS: [(&str, Range<f64>); 2] =
-    [("day numbers of MATLAB", 726_834.0..748_749.0), ("Julian days", 2_447_892.5..2_469_807.5)];
+const OTHER_NUMBERINGS: [DayNumbering; 2] = [
+    DayNumbering { name: "day numbers of MATLAB", days: 726_834.0..748_749.0 },
+    DayNumbering { name: "Julian days", days: 2_447_892.5..2_469_807.5 },
+];
 const DAYS_PER_YEAR: f64 = 366.0;
 /// Few recordings are longer.
 const YEARS_MAX: f64 = 10.0;
 /// With so many decimals, few days are a whole number of seconds by chance.
 const DECIMALS_MIN: usize = 7;
 const MILLIS_PER_DAY: i64 = 86_400_000;
+
+struct DayNumbering {
+    name: &'static str,
+    days: Range<f64>,
+}
 
 /// A cell with a bare number.
 #[derive(Clone, Copy)]
@@ -154,6 +161,7 @@ impl DateForm {
         match self {
             Self::Compact(pattern) => pattern.starts_with("YYYY"),
             Self::Serial => {
+                // The first remainder keeps the sum from overflowing, since any number may be tested.
                 numbers.are(|number| (number.millis() % 1000 + ERROR_MILLIS) % 1000 <= 2 * ERROR_MILLIS)
                     && !numbers.are(|number| number.fraction().len() < DECIMALS_MIN)
             }
@@ -316,16 +324,15 @@ pub(super) fn resemblance<'t>(numbers: impl Numbers<'t>) -> Option<&'static str>
         |step: f64| numbers.are(|number| number.value % step == 0.0 && !number.text.starts_with('0'));
     let is_long = numbers.are(|number| number.digits().len() >= "YYMMDD".len());
     let may_be_days = !are_multiples(10.0) && (is_brief || !numbers.are(Number::is_whole));
-    let mut numberings =
-        OTHER_DAY_NUMBERS.into_iter().filter(|(_, days)| numbers.are(|number| days.contains(&number.value)));
+    let fits = |numbering: &DayNumbering| numbers.are(|number| numbering.days.contains(&number.value));
     // A time of day may follow the decimal point.
     let days = numbers.clone().map(Number::without_fraction);
     if may_be_days && may_be_serial(&numbers) {
         Some(DateForm::Serial.name())
     } else if is_long && let Some(form) = DateForm::short(&days).next() {
         Some(form.name())
-    } else if may_be_days && let Some((name, _)) = numberings.next() {
-        Some(name)
+    } else if may_be_days && let Some(numbering) = OTHER_NUMBERINGS.into_iter().find(fits) {
+        Some(numbering.name)
     } else {
         (is_long && !are_multiples(1000.0) && ClockForm::WithSeconds.fits(&numbers))
             .then_some(ClockForm::WithSeconds.name())
@@ -371,10 +378,12 @@ fn odd_among_day_numbers<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t>> {
     const ODD_MAX: usize = 4;
     let is_day = |number: &Number<'_>| LIKELY_SERIAL_DAYS.contains(&number.value);
     let days = numbers.clone().filter(is_day);
-    let mut others = numbers.filter(|number| !is_day(number));
-    let count = others.clone().take(ODD_MAX + 1).count();
-    let are_few = count <= ODD_MAX && count < days.clone().count();
-    others.next().filter(|_| are_few && DateForm::of(days, false) == Some(DateForm::Serial))
+    let odd: Vec<Number<'t>> = numbers.filter(|number| !is_day(number)).take(ODD_MAX + 1).collect();
+    if odd.len() > ODD_MAX || odd.len() >= days.clone().count() {
+        return None;
+    }
+    let would_be_dates = DateForm::of(days, false) == Some(DateForm::Serial);
+    if would_be_dates { odd.first().copied() } else { None }
 }
 
 /// Only dates with their whole year are distinct enough for this.

@@ -21,23 +21,28 @@ impl Table<'_> {
     ) -> Option<String> {
         let mut others = (0..self.width()).filter(|other| *other != column);
         let is_free = |other: usize| !moments.columns.contains(&other) && !moments.besides.contains(&other);
-        let (what, unused) = if is_clock(self.text(body.first, column)) {
-            ("dates", others.find(|day| names_dates(body.title(*day)) && self.varies(body, *day))?)
-        } else if moments.unit.is_none() && self.may_be_clock(body, column) {
-            (
-                "dates",
-                others.find(|day| is_free(*day) && self.has_days(body, *day) && self.varies(body, *day))?,
+        let doubt = |half: &str, unused: usize| {
+            format!(
+                "the {half} in column {} are not used: write them into column {}, as in `2024-01-31 10:54:00`",
+                body.name(unused),
+                body.name(column)
             )
-        } else if self.has_days(body, column) {
-            ("times of day", others.find(|clock| is_free(*clock) && self.may_be_clock(body, *clock))?)
-        } else {
-            return None;
         };
-        Some(format!(
-            "the {what} in column {} are not used: write them into column {}, as in `2024-01-31 10:54:00`",
-            body.name(unused),
-            body.name(column)
-        ))
+        // A date that never changes makes no difference to the distances between the times.
+        if is_clock(self.text(body.first, column)) {
+            let day = others.find(|day| names_dates(body.title(*day)) && self.varies(body, *day))?;
+            Some(doubt("dates", day))
+        } else if moments.unit.is_none() && self.may_be_clock(body, column) {
+            // Numbers may also be seconds, so the other column needs more than a title.
+            let day =
+                others.find(|day| is_free(*day) && self.has_days(body, *day) && self.varies(body, *day))?;
+            Some(doubt("dates", day))
+        } else if self.has_days(body, column) {
+            let clock = others.find(|clock| is_free(*clock) && self.may_be_clock(body, *clock))?;
+            Some(doubt("times of day", clock))
+        } else {
+            None
+        }
     }
 
     fn varies(&self, body: &Body, column: usize) -> bool {

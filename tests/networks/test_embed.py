@@ -5,11 +5,13 @@ import pathlib
 import re
 import signal
 import subprocess
+import tarfile
 
 import pytest
 from deployment import FIRST_PORT, empty, wait_for
 
 SOURCES = pathlib.Path(__file__).parents[2] / "real/embed/examples"
+STORED = pathlib.Path(__file__).parents[1] / "stored/e589482/embedded.tar.xz"
 
 
 @pytest.fixture
@@ -125,3 +127,17 @@ def test_commands_work_with_an_embedded_node_and_never_stop_it(site):
     restored = site.add("restored", relayed=False)
     embed(restored, "notes")
     wait_for_notes(restored, "milk", "tea")
+
+
+def test_the_stored_nodes_of_e589482_keep_their_notes_and_tokens(site):
+    with tarfile.open(STORED) as archive:
+        archive.extractall(site.folder, filter="tar")
+    for file in site.folder.rglob("NODE.toml"):
+        file.write_text(file.read_text().replace("127.0.0.1", site.host))
+    desk = site.add("desk", relayed=False)
+    embed(desk, "notes", "tea")
+    wait_for_notes(desk, "buy milk", "call Anna", "tea")
+    voter = site.add("voter/n0", relayed=False)
+    embed(voter, "leader")
+    # An empty store would begin with 3, as the stored one did.
+    assert next_leader([voter], 0)[1] > 3

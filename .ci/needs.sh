@@ -91,12 +91,15 @@ optimised_cargo() {
     local settings=(--release)
     if [ "$profile" = debug ]; then
         # The profile `quick` is `release` without optimisation, and the README's first command compiles its dependencies. Only the
-        # crates that a simulation runs are compiled again, and optimised as in release.
+        # crates that a simulation runs are compiled again, and optimised as in release. The short run optimises only the test of
+        # digests (see timed-rustc), which instantiates the kernel.
         wait_for_step readme
         settings=(--profile quick)
-        for crate in settings sort history contract sim core-elections elections; do
-            settings+=(--config "profile.quick.package.seedbed-$crate.opt-level=3")
-        done
+        if $is_full; then
+            for crate in settings sort history contract sim core-elections elections; do
+                settings+=(--config "profile.quick.package.seedbed-$crate.opt-level=3")
+            done
+        fi
     fi
     cargo "$@" "${settings[@]}" -p seedbed-elections --test digests
 }

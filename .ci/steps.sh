@@ -162,12 +162,15 @@ step_template() {
         touch "$folder/src/lib.rs"
         cp Cargo.lock "$folder"
         sed "s|FRAMEWORK|package = \"seedbed-$package\", path = \"$PWD/$package\"|" framework/template/manifest.toml >"$folder/Cargo.toml"
+        cargo tree --manifest-path "$folder/Cargo.toml" --depth 1
+        in_full "building a new crate on seedbed-$package" || continue
         "${outside_builds[@]}" cargo test --no-run --manifest-path "$folder/Cargo.toml" --target-dir "$folder/target"
     done
 }
 
 background_step release "the simulator and the elections, compiled as in release, and the kernel's digests there"
 step_release() {
+    in_full "optimising the libraries below the test of digests" || true
     optimised_cargo test | tee "$scratch/golden"
     grep -q 'test result: ok. [1-9]' "$scratch/golden" || fail "no test of digests has run"
 }
@@ -180,6 +183,7 @@ step_scenarios() {
     local debug_runs=()
     local compared=()
     if [ "$profile" = debug ]; then
+        in_full "optimising the build that the debug build is compared with" || true
         optimised_cargo build --bin seedbed-elections
         optimised=$target/quick/seedbed-elections
     fi
@@ -201,7 +205,7 @@ step_scenarios() {
     for name in "${compared[@]}"; do
         diff -r -q -x run.json "$scratch/release/$name" "$scratch/debug/$name"
     done
-    echo "$((${#debug_runs[@]} / 3)) scenarios have run, and ${#compared[@]} of them also in release"
+    echo "$((${#debug_runs[@]} / 3)) scenarios have run, and ${#compared[@]} of them also with ${optimised#"$target"/}"
     [ "${#compared[@]}" -gt 0 ]
 }
 
@@ -235,10 +239,12 @@ step_examples() {
 
 background_step raft-rs "the hunt finds the known bug of a published library, and each saved run still shows its own"
 step_raft_rs() {
-    need_debian protoc protobuf-compiler
     local file
     local folder=examples/raft-rs
     local program=$target/raft-rs/debug/raft-rs
+    cargo tree --locked --manifest-path $folder/Cargo.toml --depth 1
+    in_full "building, linting and hunting the example; only its manifest and lock file are checked" || return 0
+    need_debian protoc protobuf-compiler
     # One build lints the example and makes its program. Its hunt is too short to repay an optimised runner.
     "${outside_builds[@]}" "${with_clippy[@]}" cargo build --locked --manifest-path $folder/Cargo.toml --target-dir "$target/raft-rs" \
         --config profile.dev.package.seedbed-runner.opt-level=0
@@ -288,7 +294,7 @@ step_tests() {
         packages+=(--exclude seedbed-quick-tests)
     fi
     # Many tests wait for real clusters, so one more thread than cores keeps these busy.
-    RUST_TEST_THREADS=$(($(nproc) + 1)) cargo test "${packages[@]}" --no-fail-fast
+    RUST_TEST_THREADS=$(($(nproc) + 1)) tiered_cargo_test "${packages[@]}" --no-fail-fast
     count_document_cases
 }
 
@@ -317,8 +323,9 @@ step python "the wheel, with its tests, its notebook and its tutorials"
 step_python() {
     need_wheel
     .ci/notices --check "$scratch"/wheel/*.whl
-    "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses 2 --durations 5 python/tests
+    tiered_pytest --numprocesses 2 python/tests
     python3 tests/tutorial/follow.py "$python_bin/seedbed" python.md
+    in_full "docs/tutorial/policy.md" || return 0
     python3 tests/tutorial/follow.py "$python_bin/seedbed" policy.md
 }
 
@@ -329,9 +336,10 @@ step_pythons() {
     [ -d "$scratch/wheel" ] || need_wheel
     for version in "$oldest_python" "$newest"; do
         if is_chosen python && [[ $("$python_bin/python" --version) == "Python $version."* ]]; then
-            echo "The step python runs all tests on Python $version."
+            echo "The step python runs the tests on Python $version."
             continue
         fi
+        [ "$version" != $newest ] || in_full "Python $newest" || continue
         need_wheel_on "$version"
         # These are the tests that depend on the interpreter.
         "$tools/python-$version/bin/python" -m pytest --quiet -p no:cacheprovider --numprocesses 2 \
@@ -360,9 +368,12 @@ step bugs "the hunt finds the planted bugs"
 step_bugs() {
     need_programs
     # A search is seeded, and ends at its bug within seconds. The time limit only ends one that would never find it.
-    "$seedbed" score scenarios/bugs/{cache,files,liveness,raft}.toml --tries 1 --for 10min --plain-for 100ms
+    local score=("$seedbed" score --tries 1 --for 10min --plain-for 100ms)
+    "${score[@]}" scenarios/bugs/raft.toml
+    in_full "the planted bugs of the cache, of files, of liveness and of the scheduler" || return 0
+    "${score[@]}" scenarios/bugs/{cache,files,liveness}.toml
     # The run that shows `answer-early` takes minutes to shrink in a debug build.
-    "$seedbed" score scenarios/bugs/scheduler.toml --tries 1 --for 10min --plain-for 100ms --no-shrink
+    "${score[@]}" scenarios/bugs/scheduler.toml --no-shrink
 }
 
 step languages "programs for Maelstrom in other languages than Rust, and their tutorial"
@@ -370,13 +381,16 @@ step_languages() {
     need_programs
     need_conda go go-nocgo=1.26.3
     "$tools/go/bin/gofmt" examples/maelstrom/broadcast.go | diff examples/maelstrom/broadcast.go -
-    python3 tests/programs/languages.py "$target/debug" "$tools/go/bin/go"
     python3 tests/tutorial/follow.py "$seedbed" maelstrom.md
+    in_full "equal digests in repeated runs of Go, Python, JavaScript and tokio" || return 0
+    python3 tests/programs/languages.py "$target/debug" "$tools/go/bin/go"
 }
 
 step servers "etcd, Redis with Sentinel, PySyncObj and our own nodes as unmodified servers, and their tutorial"
 step_servers() {
     need_programs
+    run_own_nodes
+    in_full "etcd, Redis, Sentinel, PySyncObj, the quorum example, and docs/tutorial/servers.md" || return 0
     need_conda etcd etcd=3.4.16
     need_redis
     need_pip redis==8.2.1 pysyncobj==0.3.17
@@ -386,7 +400,6 @@ step_servers() {
         [ "$file" != examples/servers/kv.toml ] || continue
         PATH=$path "$seedbed" run "$file" --quick --out "$scratch/servers/$(basename "$file" .toml)"
     done
-    run_own_nodes
     PATH=$path python3 tests/tutorial/follow.py "$seedbed" servers.md
 }
 
@@ -421,8 +434,7 @@ step_cloud() {
 # test_deployed FOLDER PROCESSES: runs the tests in tests/FOLDER. Those of one file share their nodes.
 test_deployed() {
     local hang_seconds=600
-    SEEDBED=$seedbed "$python_bin/pytest" --quiet -p no:cacheprovider --numprocesses "$2" --dist loadfile \
-        --timeout $hang_seconds --durations 5 --basetemp "$scratch/$1" "tests/$1"
+    SEEDBED=$seedbed tiered_pytest --numprocesses "$2" --dist loadfile --timeout $hang_seconds --basetemp "$scratch/$1" "tests/$1"
 }
 
 step networks "deployed nodes on far, narrow and one-sided networks, with locks, hung disks and applications"
@@ -438,11 +450,12 @@ step_pages() {
     need_programs
     need_python_tools
     need_debian chromium chromium
+    "$python_bin/python" tests/page/drive.py "$seedbed"
+    in_full "the page and the exports of an incident" || return 0
     need_debian tshark tshark
     env --chdir "$scratch" npm pack --silent mermaid@13.0.0
     tar -xf "$scratch/mermaid-13.0.0.tgz" --directory "$scratch" package/dist/mermaid.min.js
     "$python_bin/python" tests/page/incident.py "$seedbed" "$scratch/package/dist/mermaid.min.js"
-    "$python_bin/python" tests/page/drive.py "$seedbed"
 }
 
 step caching "the conformance of the HTTP cache"
@@ -454,7 +467,11 @@ step_caching() {
 step tutorial "its three chapters, and the pages on embedding and on native programs, as a reader follows them"
 step_tutorial() {
     need_programs
-    "${outside_builds[@]}" python3 tests/tutorial/follow.py "$seedbed"
+    if in_full "chapters 2 and 3, which build a crate"; then
+        "${outside_builds[@]}" python3 tests/tutorial/follow.py "$seedbed"
+    else
+        python3 tests/tutorial/follow.py "$seedbed" 1-experiment.md
+    fi
     python3 tests/tutorial/follow.py "$seedbed" embed.md
     python3 tests/tutorial/follow.py "$seedbed" jobs.md
     need_debian bwrap bubblewrap

@@ -48,7 +48,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
       - name: Install Rust
         run: rustup toolchain install stable --profile minimal --component clippy,rustfmt && rustup default stable
-      - run: .ci/run
+      - run: .ci/run --full
 
   advisories:
     if: github.event_name != 'pull_request'

@@ -1,4 +1,5 @@
-# Builds the wheels, the source distribution and the binaries of a release, and keeps them as artifacts. It publishes nothing.
+# Runs all checks, builds the wheels, the source distribution and the binaries of a release, and keeps them as artifacts.
+# It publishes nothing.
 name: release
 
 on:
@@ -14,7 +15,23 @@ defaults:
     shell: bash
 
 jobs:
+  all-steps:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - uses: mamba-org/setup-micromamba@v3
+      - name: Install Rust
+        run: rustup toolchain install stable --profile minimal --component clippy,rustfmt && rustup default stable
+      - run: .ci/run --full
+
   build:
+    needs: all-steps
     name: ${{ matrix.target }}
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 240
@@ -82,6 +99,7 @@ jobs:
           if-no-files-found: error
 
   sdist:
+    needs: all-steps
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5

@@ -172,39 +172,8 @@ pub(crate) fn commands() -> seedbed_framework::Cli {
 
 #[cfg(not(all(feature = "real", unix)))]
 fn commands() -> seedbed_framework::Cli {
-    simulator().lacking(REAL_COMMANDS)
+    simulator().lacking(seedbed_framework::__private::REAL_COMMANDS)
 }
-
-/// The subcommands that need the real engine.
-#[cfg(any(test, not(all(feature = "real", unix))))]
-const REAL_COMMANDS: &[&str] = &[
-    "ask",
-    "backup",
-    "cache",
-    "calibrate",
-    "call",
-    "cloud",
-    "docs",
-    "down",
-    "events",
-    "files",
-    "function",
-    "join",
-    "key",
-    "kv",
-    "members",
-    "node",
-    "restore",
-    "share",
-    "shares",
-    "status",
-    "task",
-    "token",
-    "up",
-    "user",
-    "view",
-    "whatif",
-];
 
 /// Tests a protocol with the scenario of a file.
 ///
@@ -239,6 +208,6 @@ mod tests {
         let names = all.get_subcommands().map(|command| command.get_name());
         let mut lacking: Vec<_> = names.filter(|name| simulator.heading_of(name).is_none()).collect();
         lacking.sort_unstable();
-        assert_eq!(lacking, super::REAL_COMMANDS);
+        assert_eq!(lacking, seedbed_framework::__private::REAL_COMMANDS);
     }
 }

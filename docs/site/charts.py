@@ -19,7 +19,6 @@ PREVIEW_TITLES = {
     "files-chunk-size": "Space saved after insertions into a small file",
     "files-durability": "Share of files lost in a shortened run",
     "files-year": "Repair traffic in a shortened run",
-    "sync-bytes": "Bytes to find d scattered differences in a small collection, without the documents",
     "sync-skew": "Updates that were acknowledged but lost at once, in a shortened run",
 }
 

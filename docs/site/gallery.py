@@ -109,7 +109,7 @@ seedbed run my-{name}.toml
 def shortening(scenario: Scenario) -> str:
     """How the run of a preview differs from the full experiment."""
     full = dict(dotted(scenario.keys))
-    quick = dict(scenario.keys["quick"])
+    quick = {key: value for key, value in scenario.keys["quick"].items() if key not in ("question", "chart")}
     changes = ["a smaller sweep"] if quick.pop("sweep", None) else []
     values = dict(dotted(quick))
     if scenario.name in PREVIEW_SEEDS:

@@ -29,3 +29,10 @@ pub use seedbed_contract::{choice, history, ordered, settings, variants, written
 pub use seedbed_reports as reports;
 pub use seedbed_runner as scenarios;
 pub use seedbed_sim as sim;
+
+/// Plumbing between the crates of Seedbed. It may change in any version.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::commands::unoptimised::note_for_nodes;
+    pub use crate::program::REAL_COMMANDS;
+}

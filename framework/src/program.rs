@@ -154,8 +154,10 @@ impl Cli {
         if let Some(name) =
             self.lacking.iter().find(|name| arguments.get(1).is_some_and(|asked| asked == **name))
         {
+            let advice = seedbed_runner::__private::way_to_real_engine(&self.registry);
             tell(&anyhow::anyhow!(
-                "this program has the simulator alone, and `{name}` needs the real engine, which runs on Linux and macOS"
+                "this program has the simulator alone, and `{name}` needs the real engine, which runs on Linux and macOS\n\
+                 help: {advice}"
             ));
             return FAILED;
         }
@@ -271,3 +273,33 @@ fn with_negative_numbers(command: clap::Command) -> clap::Command {
     };
     command.mut_args(allow).mut_subcommands(with_negative_numbers)
 }
+
+/// The subcommands of the full build that need the real engine.
+pub const REAL_COMMANDS: &[&str] = &[
+    "ask",
+    "backup",
+    "cache",
+    "calibrate",
+    "call",
+    "cloud",
+    "docs",
+    "down",
+    "events",
+    "files",
+    "function",
+    "join",
+    "key",
+    "kv",
+    "members",
+    "node",
+    "restore",
+    "share",
+    "shares",
+    "status",
+    "task",
+    "token",
+    "up",
+    "user",
+    "view",
+    "whatif",
+];

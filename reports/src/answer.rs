@@ -9,6 +9,7 @@ use crate::data::Data;
 use crate::figures::{ESTIMATES, estimate, never_seen};
 use crate::formula::{Formula, Relation, Unit};
 use crate::paired::Direction;
+use crate::preview::Preview;
 use crate::rows::{Answer, Role, Row, Run, Statistic};
 use crate::scale::{Scale, shown_unit, split_unit};
 use crate::stats::Interval;
@@ -72,7 +73,7 @@ struct Computed {
 }
 
 /// The parts of an answer that the results support.
-#[derive(Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Said {
     pub(crate) parts: Vec<String>,
     /// What qualifies them, and what is left out.
@@ -143,6 +144,11 @@ fn part<'e>(answer: &Answer, data: &Data<'e>, terms: &Terms<'_, 'e>) -> std::res
     };
     const NO_VALUE: &str = "these runs have no value for it";
     let pieces = pieces(&answer.text)?;
+    let is_bare_claim = pieces.iter().all(|piece| matches!(piece, Piece::Prose(_)));
+    // A figure shows how uncertain it is. A condition does not, and may hold by chance in a few short runs.
+    if is_bare_claim && Preview::of(data.experiment).is_some() {
+        return left_out("a preview cannot support a claim without figures");
+    }
     let mut notes = Vec::new();
     match answer.condition()? {
         Some((relation, sides)) => match is_true(relation, &sides, data, terms) {
@@ -154,9 +160,7 @@ fn part<'e>(answer: &Answer, data: &Data<'e>, terms: &Terms<'_, 'e>) -> std::res
             None => return left_out(NO_VALUE),
         },
         // Only the checks stand for a claim that has neither figures nor a condition.
-        None if pieces.iter().all(|piece| matches!(piece, Piece::Prose(_)))
-            && data.experiment.has_failed() =>
-        {
+        None if is_bare_claim && data.experiment.has_failed() => {
             return left_out("a check did not come out as expected");
         }
         None => {}

@@ -121,18 +121,13 @@ impl CheckVerdict {
     }
 }
 
-/// How many checks came to each result: `7 held, 2 broken as expected`. Other safety checks follow unless all are routine.
+/// How many checks came to each result: `7 held, 2 broken as expected`. Other safety checks are counted apart only if one of
+/// them needs attention.
 pub(crate) fn results(checks: &[Check], verdicts: &Verdicts) -> String {
     let named: Vec<CheckResult> = checks.iter().map(|check| verdicts.of(check).result()).collect();
     let others: Vec<CheckResult> = verdicts.others().map(CheckVerdict::result).collect();
-    if checks.iter().any(|check| verdicts.of(check).implied)
-        && verdicts.others().all(CheckVerdict::is_routine)
-    {
+    if named.is_empty() || verdicts.others().all(CheckVerdict::is_routine) {
         counted(&[named, others].concat())
-    } else if named.is_empty() {
-        counted(&others)
-    } else if verdicts.others().all(CheckVerdict::is_routine) {
-        counted(&named)
     } else {
         format!("{}; other safety checks: {}", counted(&named), counted(&others))
     }

@@ -29,6 +29,7 @@ mod opening;
 mod overlay;
 mod page;
 mod paired;
+mod preview;
 mod quantity;
 mod ranking;
 mod render;
@@ -62,6 +63,7 @@ pub mod __private {
     pub use crate::chart::PACKETS;
     pub use crate::folder::{REPORT_FILES, RESULT_TABLES};
     pub use crate::main_metrics::main_metrics_row;
+    pub use crate::preview::{ALL_RUNS, Preview};
     pub use crate::requests::{REQUEST_METRICS, RequestResult, RequestTables, TimedRequest, shows_requests};
     pub use crate::scale::{shown_unit, split_unit};
     pub use crate::verdicts::{requests_of, requests_of_mut};

@@ -3,6 +3,7 @@
 use crate::CheckRole;
 use crate::chart::Figure;
 use crate::grid::{Grid, markdown_text};
+use crate::preview::Preview;
 use crate::render::Report;
 use crate::rows::Section;
 
@@ -11,6 +12,10 @@ pub(crate) fn report(report: &Report<'_, '_>) -> String {
     let (experiment, opening) = (report.data.experiment, &report.opening);
     let mut blocks =
         vec![format!("# {}", prose(&opening.title)), format!("**Question:** {}", prose(&opening.question))];
+    if let Some(preview) = Preview::of(experiment) {
+        blocks.push(format!("**Preview:** {}", prose(&preview.sentences())));
+        blocks.push(format!("    {}", preview.whole_command.replace(char::is_control, " ")));
+    }
     for (at, part) in opening.answer.iter().enumerate() {
         blocks.push(if at == 0 { format!("**Answer:** {}", prose(part)) } else { prose(part) });
     }

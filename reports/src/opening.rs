@@ -3,13 +3,14 @@
 //! A scenario need not have any of them. Its first chart then gives the question and the answer, and without a chart its
 //! first metric does.
 
+use crate::answer::Said;
 use crate::broken::{self, CheckResult};
 use crate::chart::{Figure, Finding, finding, grouped, spoken};
 use crate::data::Data;
 use crate::main_metrics::main_metrics;
 use crate::rows::{About, Chart, ChartKind, Column, Run, Section, Verdict};
 use crate::scale::split_unit;
-use crate::{Experiment, Quantity, Relation, Result, Verdicts, answer};
+use crate::{Experiment, Quantity, Relation, Verdicts};
 use seedbed_sort::ColdSort;
 
 /// The name of the chart of a scenario that has none.
@@ -48,15 +49,16 @@ impl Opening {
         data: &Data<'_>,
         verdicts: &Verdicts,
         figures: &[Figure],
+        said: Said,
         winners: Vec<String>,
-    ) -> Result<Opening> {
+    ) -> Opening {
         let experiment = data.experiment;
         let head = |key: &str| {
             let is_it =
                 |row: &&About| row.section == Section::Head && row.key == key && !row.value.is_empty();
             experiment.about.iter().find(is_it).map(|row| row.value.clone())
         };
-        let answer::Said { parts: mut answer, notes: mut caveats } = answer::say(data)?;
+        let Said { parts: mut answer, notes: mut caveats } = said;
         let mut question = head("question");
         if answer.is_empty() || question.is_none() {
             let found = experiment.charts.iter().find_map(|chart| finding(chart, data));
@@ -81,14 +83,14 @@ impl Opening {
         }
         answer.extend(crate::failures::sentence(data));
         caveats.extend(experiment.about.iter().filter(|row| row.is_caveat()).map(|row| row.value.clone()));
-        Ok(Opening {
+        Opening {
             title: head("title").unwrap_or_else(|| "Experiment".into()),
             question: question.unwrap_or_else(|| "Do the checks hold?".into()),
             answer,
             caveats,
             verdict: verdict(experiment, verdicts, data.points().len()),
             main: figures.iter().position(|figure| !figure.is_empty),
-        })
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use crate::figures::{measured, plain, ranged};
 use crate::grid::{Cell, Grid};
 use crate::html::{Part, charts, command, document, folded, prose, table};
 use crate::markup::{Markup, put};
+use crate::preview::{ALL_RUNS, Preview};
 use crate::render::Report;
 use crate::rows::{About, PARAMETERS_OF, Parameter, PointSetting, Role, Run, Section, Violation};
 use crate::summary::Summary;
@@ -58,6 +59,10 @@ fn head(report: &Report<'_, '_>) -> Markup {
     let is_bad = experiment.has_failed() || report.verdicts.others().any(|check| check.violated > 0);
     let class = if is_bad { "answer bad" } else { "answer" };
     put!(head, "<div class=\"{}\" id=\"answer\">\n", class);
+    if let Some(preview) = Preview::of(experiment) {
+        put!(head, "<p><strong>Preview:</strong> {}</p>\n", prose(&preview.sentences()));
+        put!(head, "{}", command(preview.whole_command));
+    }
     for part in &opening.answer {
         put!(head, "<p>{}</p>\n", prose(part));
     }
@@ -292,7 +297,9 @@ fn notes(experiment: &Experiment) -> Markup {
 fn reproduce(experiment: &Experiment) -> Markup {
     let mut part = Markup::default();
     for About { key, value, .. } in about(experiment, Section::Reproduce) {
-        if !key.is_empty() {
+        if key == ALL_RUNS && Preview::of(experiment).is_some() {
+            put!(part, "<p>this preview</p>\n");
+        } else if !key.is_empty() {
             put!(part, "<p>{}</p>\n", key);
         }
         put!(part, "{}", command(value));

@@ -3,6 +3,7 @@
 use crate::chart::{Measure, named};
 use crate::data::Data;
 use crate::paired::Direction;
+use crate::preview::Preview;
 use crate::rows::Run;
 use crate::stats::{Evidence, Standing, mean};
 use crate::terms::Terms;
@@ -43,7 +44,9 @@ pub(crate) fn first<'e>(
         if name.contains(',') { format!("\"{name}\"") } else { name }
     };
     let is_single = points.iter().all(|runs| runs.len() == 1);
-    if is_single && evidence.iter().all(|it| it.bound().is_some()) {
+    // One seed may be all that a scenario needs, as for a trace. In a preview, it only saves time.
+    let is_whole = Preview::of(data.experiment).is_none();
+    if is_single && is_whole && evidence.iter().all(|it| it.bound().is_some()) {
         let equal: Vec<String> =
             (0..points.len()).filter(|at| center(*at) == center(best)).map(name).collect();
         return Some(listed(&equal, "or") + " (in a single run)");

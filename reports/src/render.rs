@@ -1,5 +1,6 @@
 //! Draws everything that a run folder's CSV files say, and nothing else: the same again from a copied folder.
 
+use crate::answer::{self, Said};
 use crate::chart::{Drawing, Figure};
 use crate::data::Data;
 use crate::grid::Grid;
@@ -27,10 +28,11 @@ pub struct Rendered {
     pub files: Vec<PathBuf>,
     /// What its checks came to.
     pub verdicts: Verdicts,
-    results: Grid,
+    pub(crate) results: Grid,
     /// What is said of failed commands.
-    failures: Option<String>,
-    matrices: Vec<Grid>,
+    pub(crate) failures: Option<String>,
+    pub(crate) matrices: Vec<Grid>,
+    pub(crate) answer: Said,
 }
 
 /// All that a page or a text is made of.
@@ -62,16 +64,9 @@ impl Report<'_, '_> {
 }
 
 impl Rendered {
-    /// The results as text for a terminal of `width` columns: tables, then each check with a tick or a cross.
+    /// The results as text for a terminal of `width` columns: tables, each check with a tick or a cross, and the scenario's answer.
     pub fn terminal(&self, width: usize) -> String {
-        terminal::print(
-            &self.experiment,
-            &self.verdicts,
-            &self.results,
-            self.failures.as_deref(),
-            &self.matrices,
-            width,
-        )
+        terminal::print(self, width)
     }
 }
 
@@ -116,6 +111,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let mut files = vec![dir.join("summary.csv")];
     files.extend(paired::write(&differences, &data, dir)?);
     matrices.extend(differences.iter().map(|table| table.grid(&data)));
+    let answer = answer::say(&data)?;
     if extent == Extent::Csv {
         drop(data);
         return Ok(Rendered {
@@ -127,6 +123,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
             results,
             failures,
             matrices,
+answer,
         });
     }
     let charts = dir.join("charts");
@@ -161,7 +158,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     write("figures.tex", latex::figures(&experiment, &rows, &figures))?;
     write("tables.md", grids.iter().map(Grid::markdown).collect::<Vec<_>>().join("\n"))?;
     let winners = differences.iter().filter_map(|table| table.answer(&data)).collect();
-    let opening = Opening::new(&data, &verdicts, &figures, winners)?;
+    let opening = Opening::new(&data, &verdicts, &figures, answer.clone(), winners);
     let overlay = overlay::table(&data).map(|grid| grid.limited(RESULT_ROWS_MAX, "summary.csv"));
     let report = Report {
         data: &data,
@@ -185,6 +182,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
         results,
         failures,
         matrices,
+answer,
     })
 }
 

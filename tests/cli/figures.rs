@@ -165,13 +165,13 @@ fn a_check_that_broke_as_expected_has_not_held() {
     let diff = fixture.seedbed(["diff", "out", "out", "--out", "diff"]);
     for text in [&told.out, &page, &diff.out] {
         assert!(
-            text.contains("1 held, 1 broken as expected") && !text.contains("every check held"),
+            text.contains("4 held, 1 broken as expected") && !text.contains("every check held"),
             "{text}"
         );
     }
     let told = fixture.seedbed(["run", "a.toml", "--out", "unseen", "--set", "nodes=1"]);
     assert_eq!(
-        (told.code, told.out.contains("1 held, 1 expected to break but unbroken")),
+        (told.code, told.out.contains("2 held, 1 expected to break but unbroken")),
         (1, true),
         "{told:?}"
     );
@@ -189,7 +189,7 @@ fn a_check_that_broke_as_expected_has_not_held() {
             format!("\"silent: broken, as expected\",\"a known flaw that must be seen: {seen}\",{counts}");
         fixture.write("out/checks.csv", format!("name,about,holds,violated\n{row}\n"));
         let told = fixture.seedbed(["report", "out"]);
-        assert!(told.out.contains(&format!("\n{said}\n")), "{seen}: {}", told.out);
+        assert!(told.out.contains(&format!("\n3 held, {said}, 1 not exercised\n")), "{seen}: {}", told.out);
     }
 }
 

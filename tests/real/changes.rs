@@ -22,7 +22,11 @@ fn down(fixture: &Fixture) {
 fn starts(fixture: &Fixture, sets: &[&str]) -> String {
     let output = up(fixture, sets);
     assert_eq!(output.code, Some(0), "{sets:?}: {output:?}");
-    output.err
+    output
+        .err
+        .split_inclusive('\n')
+        .filter(|line| !line.starts_with("note: this is a slow debug build"))
+        .collect()
 }
 
 #[track_caller]

@@ -91,7 +91,9 @@ impl List {
                     names.extend(registry.names().filter_map(|name| registry.alias(name)));
                     let hint = nearest(name, names.iter().copied())
                         .map_or_else(String::new, |near| format!("; did you mean `{near}`?"));
-                    bail!("unknown name `{name}`: expected one of {}{hint}", names.join(", "));
+                    let advice =
+                        library.elsewhere().map_or_else(String::new, |advice| format!("\nhelp: {advice}"));
+                    bail!("unknown name `{name}`: expected one of {}{hint}{advice}", names.join(", "));
                 }
             },
         };

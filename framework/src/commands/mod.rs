@@ -21,7 +21,7 @@ mod results;
 pub mod run;
 mod schema;
 mod shard;
-mod unoptimised;
+pub(crate) mod unoptimised;
 
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::{Path, PathBuf};

@@ -11,13 +11,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
-use seedbed_runner::__private::{default_notes, note_on_finding};
+use seedbed_runner::__private::{arguments_of_whole, default_notes, note_on_finding};
 use seedbed_runner::run::{Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally};
 
 use super::folder::{self, Folder, RESULTS};
 use super::repeated::{EXPERIMENT, experiment_name};
 use super::result_files::{refuse_files_of_user, sync};
-use super::{Verdict, marked, print};
+use super::{Verdict, marked, print, unoptimised};
 
 /// The runs that are finished while others are not.
 const JOURNAL: &str = "runs.journal";
@@ -239,6 +239,11 @@ impl Filling {
         FINISHED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.into());
         if !is_part {
             print(&marked(&rendered.terminal(folder::width())))?;
+            if let Some(arguments) = arguments_of_whole(experiment)
+                && let Some(program) = unoptimised::program_in_release()
+            {
+                print(&format!("It runs much faster after a longer build:\n  {program} {arguments}\n"))?;
+            }
             for note in default_notes(experiment) {
                 print(&format!("note: {note}\n"))?;
             }

@@ -1,4 +1,4 @@
-//! The note that a long experiment is faster in a release build.
+//! The notes that long experiments and deployed nodes are faster in a release build.
 
 use std::io::{Write, stderr};
 use std::sync::Once;
@@ -51,6 +51,20 @@ pub(super) fn watch<T>(total: usize, threads: usize, work: impl FnOnce(&(dyn Fn(
         });
         work(&|count| done.store(count, Ordering::Relaxed))
     })
+}
+
+/// What a node says when it starts, unless it is optimised.
+#[must_use]
+pub fn note_for_nodes() -> Option<&'static str> {
+    applies().then_some("this is a slow debug build: for real use, build with `--release`")
+}
+
+/// The command that runs this program in release, if `cargo run` has started it unoptimised.
+pub(super) fn program_in_release() -> Option<String> {
+    let package = std::env::var("CARGO_PKG_NAME").ok()?;
+    // The variable may be inherited from another program that cargo has started.
+    let is_own = std::env::current_exe().ok()?.file_stem()? == package.as_str();
+    (applies() && is_own).then(|| format!("cargo run --release -p {package} --"))
 }
 
 /// The users of an embedded command, such as the wheel's, do not call cargo.

@@ -553,6 +553,9 @@ async fn start(
     }
     let api = servers.api.as_ref().map(HttpServer::address);
     tokio::spawn(tell_summary(site.node(), shared.peers, api));
+    if let Some(note) = seedbed_framework::__private::note_for_nodes() {
+        log.info(format_args!("{note}"));
+    }
     log.info(format_args!(
         "n{} of {} runs {}, epoch {}, life {}; it listens on {}{}",
         *file.node,

@@ -32,15 +32,21 @@ pub(crate) fn lines(experiment: &Experiment, verdicts: &Verdicts) -> String {
     for check in single {
         text += &own_lines(experiment, verdicts, check, width);
     }
-    let held = names(&routine, CheckResult::Held).len();
-    if held > 0 {
-        text += &format!("✓  {}\n", safety_checks_held(held, !asked.is_empty()));
+    let held = names(&routine, CheckResult::Held);
+    let not_exercised = names(&routine, CheckResult::NotExercised);
+    // No check is counted twice: with a total at the end, the lines above it only give names.
+    let has_total = !asked.is_empty();
+    if has_total {
+        text += &shared_line("✓  other checks held", &held);
+    } else if !held.is_empty() {
+        text += &format!("✓  {}\n", safety_checks_held(held.len(), false));
     }
-    text += &match names(&routine, CheckResult::NotExercised) {
-        many if many.len() > NAMES_MAX => format!("–  {} not exercised\n", many.len()),
-        few => shared_line("–  not exercised", &few),
-    };
-    if !asked.is_empty() {
+    if not_exercised.len() <= NAMES_MAX {
+        text += &shared_line("–  not exercised", &not_exercised);
+    } else if !has_total {
+        text += &format!("–  {} not exercised\n", not_exercised.len());
+    }
+    if has_total {
         text += &format!("\n{}\n", broken::results(&experiment.checks, verdicts));
     }
     text

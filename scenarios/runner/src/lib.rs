@@ -38,6 +38,7 @@ pub mod run;
 pub mod __private {
     pub use crate::batch::overload::excuse_bounds;
     pub use crate::batch::precision::precision_remarks;
+    pub use crate::batch::preview::arguments_of_whole;
     pub use crate::batch::supervise::replay_with_tables;
     pub use crate::batch::verdicts::note_on_finding;
     pub use crate::common::event_log::{SyscallLog, log_syscall, logs_syscalls};
@@ -45,6 +46,7 @@ pub mod __private {
     pub use crate::common::remarks::{note_uncounted, warn_of_overload, warn_of_results};
     pub use crate::common::shell::quoted_program;
     pub use crate::common::step_limit::step_limit;
+    pub use crate::execution::event_loop::EventLoop;
     pub use crate::execution::observer::events::{note_fault, pass_on_requests};
     pub use crate::execution::prepared_run::initial_log;
     pub use crate::execution::raw::folder::{RawFolder, Written};

@@ -4,6 +4,7 @@ mod commands;
 pub mod rest;
 
 use clap::Subcommand;
+use seedbed_loop_documents as _; // Only a crate that is named lends its optimised code.
 use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
 use seedbed_real::deploy::Operations;

@@ -1,6 +1,7 @@
 //! The elections and SWIM, for both engines. The package `seedbed-elections` in `program/` only simulates them.
 
 use seedbed_core_elections::{bully, raft, ring, swim};
+use seedbed_loop_elections as _; // Only a crate that is named lends its optimised code.
 use seedbed_real::Registration;
 use seedbed_runner::run::Registry;
 

@@ -10,6 +10,7 @@ mod s3;
 use std::sync::LazyLock;
 
 use clap::Subcommand;
+use seedbed_loop_files as _; // Only a crate that is named lends its optimised code.
 use seedbed_real::Registration;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};

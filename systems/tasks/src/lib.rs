@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 
 use clap::Subcommand;
 use seedbed_core_tasks::cluster::{Cluster, Record};
+use seedbed_loop_tasks as _; // Only a crate that is named lends its optimised code.
 use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
 use seedbed_real::deploy::{LogHook, Operations};

@@ -237,7 +237,8 @@ impl Source {
 
     /// Reads the record of `cargo install`: a line `"NAME VERSION (SOURCE)" = [PROGRAMS]` for each package.
     fn installed(record: &str) -> Option<Self> {
-        let line = record.lines().find_map(|line| line.strip_prefix("\"seedbed "))?;
+        let line_of = |start: &str| record.lines().find(|line| line.starts_with(start));
+        let line = line_of("\"seedbed ").or_else(|| line_of("\"seedbed-cores "))?;
         let source = line.split_once('(')?.1.split_once(')')?.0;
         if let Some(folder) = source.strip_prefix("path+file://") {
             return Some(PathBuf::from(folder)).filter(|folder| is_ours(folder)).map(Self::Folder);

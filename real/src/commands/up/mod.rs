@@ -101,6 +101,10 @@ impl Up {
             return Ok(Verdict::Holds);
         }
         let fleet = Fleet::start(folders, plan.code())?;
+        if let Some(note) = seedbed_framework::__private::note_for_nodes() {
+            // The nodes say it only in their logs. Nobody may be listening here.
+            let _ = writeln!(std::io::stderr(), "note: {note}");
+        }
         let head = match joins {
             true => format!(
                 "{}: started {} of {} nodes again; the others run on",

@@ -10,6 +10,7 @@ pub(crate) mod journal;
 pub(crate) mod judgement;
 pub(crate) mod overload;
 pub(crate) mod precision;
+pub(crate) mod preview;
 mod requests;
 pub(crate) mod runs;
 pub(crate) mod setup;

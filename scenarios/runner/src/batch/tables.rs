@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_reports::__private::requests_of_mut;
+use seedbed_reports::__private::{ALL_RUNS, requests_of_mut};
 use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdicts};
 
 use super::runs::FinishedRun;
 use super::setup::{parameters, protocols, setup};
 use super::warnings::{drop_warnings_of_seen_lines, warnings};
-use super::{JudgedResults, Results, Tally, bounds, graphs, inputs, verdicts};
+use super::{JudgedResults, Results, Tally, bounds, graphs, inputs, preview, verdicts};
 use crate::common::engine::Engine;
 use crate::common::run_failure::RunGuarantee;
 use crate::common::shell::{quoted, quoted_assignment};
@@ -398,9 +398,10 @@ fn about(experiment: &Experiment) -> Vec<reports::About> {
         quoted(&experiment.path.display().to_string()),
         sets(experiment, &experiment.request.sets, &[])
     );
-    add(Section::Reproduce, "the whole experiment", run);
+    add(Section::Reproduce, ALL_RUNS, run);
     let first = &experiment.points[0];
     add(Section::Reproduce, "one run, event by event", replay_command(experiment, first, seeds.start));
+    rows.extend(preview::rows(experiment, &program(experiment)).into_iter().flatten());
     // The strict mode changes no figure.
     let changes: Vec<_> = experiment.plain_sets.iter().filter(|(key, _)| key != "strict").cloned().collect();
     let options = sets(experiment, &changes, &[]);

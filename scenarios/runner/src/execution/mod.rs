@@ -7,6 +7,7 @@ pub(crate) mod conditions;
 pub(crate) mod details;
 pub(crate) mod driver;
 mod early_end;
+pub(crate) mod event_loop;
 pub(crate) mod no_effect;
 pub(crate) mod observer;
 mod overtime;

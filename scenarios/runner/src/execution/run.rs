@@ -148,6 +148,7 @@ impl<P: Subject> Run<'_, P> {
     }
 
     /// Continues until `limit`, or until it gets too much.
+    #[inline(never)] // See `event_loop.rs`.
     pub fn until(&mut self, limit: Time, log: &mut Option<&mut dyn Watch<P>>) {
         while self.failure.is_none() {
             if self.trial.is_some() && self.has_violation() {

@@ -104,6 +104,8 @@ pub struct Experiment {
     pub request: Request,
     /// What was set in addition to the axes of its sweep.
     pub plain_sets: Vec<Set>,
+    /// What `--quick` has set.
+    pub(crate) quick: crate::format::Assignments,
     /// The names of the axes of its sweep.
     pub axes: Vec<String>,
     /// All points, in order: at least one.
@@ -341,6 +343,7 @@ impl Experiment {
             text,
             request,
             plain_sets,
+            quick: assigned.quick,
             axes,
             points,
             seeds,

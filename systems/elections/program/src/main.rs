@@ -4,7 +4,9 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use seedbed_core_elections::{bully, raft, ring, swim};
+use seedbed_framework::__private::REAL_COMMANDS;
 use seedbed_framework::scenarios::library::{Builtin, Library};
+use seedbed_loop_elections as _; // Only a crate that is named lends its optimised code.
 
 /// The built-in scenarios that need no other protocol, in the order of their names.
 const SCENARIOS: [&str; 6] = [
@@ -16,8 +18,9 @@ const SCENARIOS: [&str; 6] = [
     "template",
 ];
 
-const FULL_BUILD: &str = "`seedbed-elections` only simulates elections and SWIM. For the full build of Seedbed, give \
-                         the same arguments to `cargo run --release --`";
+const FULL_BUILD: &str = "`seedbed-elections` only simulates elections and SWIM. Give the same arguments to \
+                          `cargo run --profile quick -p seedbed-cores --` to simulate the other cores, or to \
+                          `cargo run --profile quick --` for the full build";
 
 fn main() -> ExitCode {
     seedbed_framework::cli()
@@ -26,6 +29,7 @@ fn main() -> ExitCode {
         .protocol::<ring::Ring>("ring")
         .protocol::<swim::Swim>("swim")
         .register(|registry| registry.with_library(library()))
+        .lacking(REAL_COMMANDS)
         .run()
 }
 

@@ -1,0 +1,60 @@
+//! What the results of `--quick` say of the experiment in its full size.
+
+use seedbed_reports::__private::Preview;
+use seedbed_reports::About;
+
+use crate::common::engine::Engine;
+use crate::common::shell::{quoted, quoted_assignment};
+use crate::experiment::Experiment;
+
+/// A longer value, such as the cases of a sweep, is not shown.
+const VALUE_BYTES_MAX: usize = 30;
+/// These only adapt the report to the shorter runs.
+const TEXT_KEYS: [&str; 2] = ["question", "chart"];
+
+/// The rows of `about.csv` that mark a preview. `None` unless `--quick` has set something.
+pub(super) fn rows(experiment: &Experiment, program: &str) -> Option<[About; 2]> {
+    let whole_command = format!("{program} {}", arguments_of_whole(experiment)?);
+    Some(Preview { changes: &changes(experiment).join(", "), whole_command: &whole_command }.rows())
+}
+
+/// The assignments of `[quick]` that have shaped the runs.
+fn changes(experiment: &Experiment) -> Vec<String> {
+    let seeds = (experiment.seeds.end - experiment.seeds.start).to_string();
+    let mut changes = Vec::new();
+    for (key, node) in &experiment.quick.0 {
+        let key = key.as_str();
+        let value = node.value.to_string();
+        let is_overridden = experiment.plain_sets.iter().any(|(set_key, _)| set_key == key)
+            || (key == "run.seeds" && value != seeds);
+        if !is_overridden && !TEXT_KEYS.contains(&top_key(key)) {
+            changes
+                .push(format!("{key} = {}", if value.len() <= VALUE_BYTES_MAX { &value } else { "(...)" }));
+        }
+    }
+    changes
+}
+
+/// The arguments that run the whole experiment, if this is a preview of it.
+#[must_use]
+pub fn arguments_of_whole(experiment: &Experiment) -> Option<String> {
+    if changes(experiment).is_empty() {
+        return None;
+    }
+    // The copy in a result folder would apply `--quick` again.
+    let file = experiment.copy_of.as_ref().unwrap_or(&experiment.path);
+    let mut arguments = format!("run {}", quoted(&file.display().to_string()));
+    if experiment.request.engine == Engine::Real {
+        arguments += " --engine real";
+    }
+    for (key, value) in &experiment.request.sets {
+        if top_key(key) != "quick" {
+            arguments += &format!(" --set {}", quoted_assignment(key, value));
+        }
+    }
+    Some(arguments)
+}
+
+fn top_key(path: &str) -> &str {
+    path.split_once('.').map_or(path, |(top, _)| top)
+}

@@ -1,8 +1,9 @@
 //! Where a check was broken: in which runs, and at which points of the sweep alone.
 
+use seedbed_sort::ordered::OrderedSet;
+
 use crate::rows::Check;
 use crate::{CheckRole, CheckVerdict, Verdicts};
-use std::collections::BTreeSet;
 
 /// So many values of one key are listed.
 const VALUES_MAX: usize = 3;
@@ -155,7 +156,7 @@ fn counted(results: &[CheckResult]) -> String {
 /// Which keys had only some of their values in the runs that broke a check: `, only at flaw = own-value`. Each run is given with
 /// its values and whether it did.
 pub fn only_at<'a>(names: &[&str], runs: impl Iterator<Item = (Vec<&'a str>, bool)>) -> String {
-    let mut values = vec![(BTreeSet::new(), BTreeSet::new()); names.len()];
+    let mut values = vec![(OrderedSet::new(), OrderedSet::new()); names.len()];
     for (keys, is_broken) in runs {
         for ((all, broken), key) in values.iter_mut().zip(keys) {
             all.insert(key);

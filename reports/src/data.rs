@@ -2,6 +2,8 @@
 
 mod extent;
 
+use seedbed_sort::ordered::{OrderedMap, OrderedSet};
+
 use crate::censored::Censored;
 use crate::failures::{Failed, FailingKind};
 use crate::paired::ComparedMetric;
@@ -11,7 +13,6 @@ use crate::rows::{Column, Role, Run, Value};
 use crate::scale::Scale;
 use crate::stats::{self, Pool};
 use crate::{Experiment, Quantity, sample_columns, sample_values};
-use std::collections::{BTreeMap, BTreeSet};
 
 type RunId = (u32, u64);
 
@@ -19,20 +20,20 @@ pub(crate) struct Data<'e> {
     pub(crate) experiment: &'e Experiment,
     pub(crate) requests: &'e RequestTables,
     /// By point.
-    pub(crate) failing_kinds: BTreeMap<u32, FailingKind<'e>>,
+    pub(crate) failing_kinds: OrderedMap<u32, FailingKind<'e>>,
     /// The scale of each column in the table of results. Charts and other tables prefer it.
-    pub(crate) scales: BTreeMap<&'e str, Scale>,
-    keys: BTreeMap<&'e str, usize>,
+    pub(crate) scales: OrderedMap<&'e str, Scale>,
+    keys: OrderedMap<&'e str, usize>,
     /// For each key, its values and their places in the reader's order.
-    levels: Vec<BTreeMap<&'e str, usize>>,
-    values: BTreeMap<&'e str, usize>,
-    columns: BTreeMap<&'e str, &'e Column>,
+    levels: Vec<OrderedMap<&'e str, usize>>,
+    values: OrderedMap<&'e str, usize>,
+    columns: OrderedMap<&'e str, &'e Column>,
     /// The finished and the unfinished values of each run.
-    samples: BTreeMap<&'e str, BTreeMap<RunId, [Vec<f64>; 2]>>,
+    samples: OrderedMap<&'e str, OrderedMap<RunId, [Vec<f64>; 2]>>,
     /// The metrics of the scenario's comparisons.
     pub(crate) compared: Vec<ComparedMetric>,
     /// By metric and point: see [`extent::remainders`].
-    remainders: BTreeMap<&'e str, BTreeMap<u32, f64>>,
+    remainders: OrderedMap<&'e str, OrderedMap<u32, f64>>,
 }
 
 impl<'e> Data<'e> {
@@ -40,7 +41,7 @@ impl<'e> Data<'e> {
         let position = |roles: &[Role]| {
             places(&experiment.columns_of(roles).map(|column| column.name.as_str()).collect::<Vec<_>>())
         };
-        let mut samples: BTreeMap<&str, BTreeMap<RunId, [Vec<f64>; 2]>> = BTreeMap::new();
+        let mut samples: OrderedMap<&str, OrderedMap<RunId, [Vec<f64>; 2]>> = OrderedMap::new();
         for sample in &experiment.samples {
             let of_metric = samples.entry(&sample.metric).or_default();
             let of_run = of_metric.entry((sample.point, sample.seed)).or_default();
@@ -49,8 +50,8 @@ impl<'e> Data<'e> {
         Data {
             experiment,
             requests: RequestTables::EMPTY,
-            failing_kinds: BTreeMap::new(),
-            scales: BTreeMap::new(),
+            failing_kinds: OrderedMap::new(),
+            scales: OrderedMap::new(),
             keys: position(&[Role::Key]),
             levels: (0..experiment.columns_of(&[Role::Key]).count())
                 .map(|at| levels(experiment, at))
@@ -199,8 +200,8 @@ impl<'e> Data<'e> {
     }
 
     /// The runs of each point, by the point's index.
-    pub(crate) fn points(&self) -> BTreeMap<u32, Vec<&'e Run>> {
-        let mut points: BTreeMap<u32, Vec<&Run>> = BTreeMap::new();
+    pub(crate) fn points(&self) -> OrderedMap<u32, Vec<&'e Run>> {
+        let mut points: OrderedMap<u32, Vec<&Run>> = OrderedMap::new();
         for run in &self.experiment.runs {
             points.entry(run.point).or_default().push(run);
         }
@@ -209,7 +210,7 @@ impl<'e> Data<'e> {
 
     /// Runs by what they have under a key, in the reader's order; all under `""` for the empty name.
     pub(crate) fn by_key(&self, key: &str, runs: &[&'e Run]) -> Vec<(&'e str, Vec<&'e Run>)> {
-        let mut levels: BTreeMap<(usize, &str), Vec<&Run>> = BTreeMap::new();
+        let mut levels: OrderedMap<(usize, &str), Vec<&Run>> = OrderedMap::new();
         for run in runs {
             let level = self.key(run, key);
             levels.entry((self.place(key, level), level)).or_default().push(run);
@@ -226,7 +227,7 @@ impl<'e> Data<'e> {
 
     /// Runs by their values of some keys, in the reader's order.
     pub(crate) fn by_keys(&self, keys: &[&str], runs: &[&'e Run]) -> Vec<Vec<&'e Run>> {
-        let mut cells: BTreeMap<Vec<usize>, Vec<&Run>> = BTreeMap::new();
+        let mut cells: OrderedMap<Vec<usize>, Vec<&Run>> = OrderedMap::new();
         for run in runs {
             let places = keys.iter().map(|key| self.place(key, self.key(run, key)));
             cells.entry(places.collect()).or_default().push(run);
@@ -266,8 +267,8 @@ impl<'e> Data<'e> {
 }
 
 /// Quantities by value; words as the sweep lists them.
-fn levels(experiment: &Experiment, key: usize) -> BTreeMap<&str, usize> {
-    let mut seen = BTreeSet::new();
+fn levels(experiment: &Experiment, key: usize) -> OrderedMap<&str, usize> {
+    let mut seen = OrderedSet::new();
     let runs = experiment.runs.iter().map(|run| run.keys[key].as_str());
     let mut listed: Vec<&str> = runs.filter(|level| seen.insert(*level)).collect();
     if Quantity::parse_all(listed.iter().copied()).is_some() {
@@ -276,6 +277,6 @@ fn levels(experiment: &Experiment, key: usize) -> BTreeMap<&str, usize> {
     places(&listed)
 }
 
-fn places<'n>(names: &[&'n str]) -> BTreeMap<&'n str, usize> {
+fn places<'n>(names: &[&'n str]) -> OrderedMap<&'n str, usize> {
     names.iter().copied().zip(0..).collect()
 }

@@ -1,6 +1,6 @@
 //! Failed commands. A refusal has no latency, so a system that refuses its hardest commands looks fast.
 
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 use crate::data::Data;
 use crate::formula::Unit;
@@ -50,8 +50,8 @@ pub(crate) struct FailingKind<'e> {
 
 impl<'e> FailingKind<'e> {
     /// The worst one of each point that has any.
-    pub(crate) fn by_point(requests: &'e RequestTables) -> BTreeMap<u32, Self> {
-        let mut all: BTreeMap<(u32, u32, &str), Failed> = BTreeMap::new();
+    pub(crate) fn by_point(requests: &'e RequestTables) -> OrderedMap<u32, Self> {
+        let mut all: OrderedMap<(u32, u32, &str), Failed> = OrderedMap::new();
         for row in &requests.counts {
             let failed = all.entry((row.point, row.workload, &row.kind)).or_default();
             failed.add(if row.reason.is_empty() { 0 } else { row.requests }, row.requests);
@@ -59,7 +59,7 @@ impl<'e> FailingKind<'e> {
         all.retain(|_, failed| {
             failed.count > FEW && failed.count.saturating_mul(FEW_ONE_IN) >= failed.commands
         });
-        let mut worst: BTreeMap<u32, Self> = BTreeMap::new();
+        let mut worst: OrderedMap<u32, Self> = OrderedMap::new();
         for ((point, workload, kind), failed) in all {
             if worst.get(&point).is_none_or(|known| known.failed.share() < failed.share()) {
                 worst.insert(
@@ -105,7 +105,7 @@ pub(crate) fn sentence(data: &Data<'_>) -> Option<String> {
 
 /// Older folders have no reasons.
 fn commonest_reason<'e>(data: &Data<'e>, point: u32, kind: Option<&FailingKind<'_>>) -> Option<&'e str> {
-    let mut counts: BTreeMap<&str, u128> = BTreeMap::new();
+    let mut counts: OrderedMap<&str, u128> = OrderedMap::new();
     let failures = data.requests.counts.iter().filter(|row| row.point == point && !row.reason.is_empty());
     for row in failures.filter(|row| kind.is_none_or(|kind| kind.has(row))) {
         *counts.entry(&row.reason).or_default() += u128::from(row.requests);
@@ -164,8 +164,8 @@ impl Failed {
 }
 
 /// The points at which more than a few commands have failed. Each is judged alone, so that healthy ones cannot hide it.
-fn by_point<'e>(data: &Data<'e>, runs: &[&'e Run]) -> BTreeMap<u32, Failed> {
-    let mut points: BTreeMap<u32, Failed> = BTreeMap::new();
+fn by_point<'e>(data: &Data<'e>, runs: &[&'e Run]) -> OrderedMap<u32, Failed> {
+    let mut points: OrderedMap<u32, Failed> = OrderedMap::new();
     for run in runs {
         if let Some(own) = Failed::of_run(data, run) {
             points.entry(run.point).or_default().add(own.count, own.commands);

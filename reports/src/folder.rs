@@ -3,13 +3,14 @@
 //! The files follow RFC 4180 with LF line ends and hold nothing that changes when a run is repeated. Reading
 //! trusts nothing: sizes are bounded, and damage is reported with the file, the line and what was expected.
 
+use seedbed_sort::ordered::OrderedSet;
+
 use crate::data::Data;
 use crate::requests::{RequestCount, RequestMark, RequestStep};
 use crate::rows::*;
 use crate::scale::{shown_unit, split_unit};
 use crate::terms::Terms;
 use crate::{Error, Result, chart, opening, overlay, stats};
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 
@@ -274,7 +275,7 @@ impl Experiment {
             }
         }
         check_names(Table::FILE, self.tables.iter().map(|table| table.name.as_str()))?;
-        let mut seen = BTreeSet::new();
+        let mut seen = OrderedSet::new();
         let mut keys = std::collections::BTreeMap::new();
         let key_count = self.columns_of(&[Role::Key]).count();
         let value_count = self.columns_of(&[Role::Metric, Role::Text]).count();
@@ -311,7 +312,7 @@ impl Experiment {
     }
 
     fn check_columns(&self) -> Result<()> {
-        let mut names: BTreeSet<&str> = META.iter().map(|(name, _)| *name).collect();
+        let mut names: OrderedSet<&str> = META.iter().map(|(name, _)| *name).collect();
         for (index, column) in self.columns.iter().enumerate() {
             if column.role == Role::Meta || column.name.is_empty() || !names.insert(&column.name) {
                 let problem = format!("the column name `{}` is empty, reserved or used twice", column.name);
@@ -401,7 +402,7 @@ fn parse_run(
 }
 
 fn check_names<'n>(file: &str, names: impl Iterator<Item = &'n str>) -> Result<()> {
-    let mut seen = BTreeSet::new();
+    let mut seen = OrderedSet::new();
     for (index, name) in names.enumerate() {
         if !seen.insert(name) || index >= DRAWN_MAX {
             let problem =
@@ -414,7 +415,7 @@ fn check_names<'n>(file: &str, names: impl Iterator<Item = &'n str>) -> Result<(
 
 fn check_refers(
     file: &str,
-    runs: &BTreeSet<(u32, u64)>,
+    runs: &OrderedSet<(u32, u64)>,
     referring: impl Iterator<Item = (u32, u64)>,
 ) -> Result<()> {
     let mut known = None;

@@ -1,12 +1,13 @@
 //! Which metrics the table of results shows, and in which units. `summary.csv` has all of them.
 
+use seedbed_sort::ordered::OrderedMap;
+
 use crate::data::Data;
 use crate::formula::{Formula, Relation, Unit};
 use crate::main_metrics::main_metrics;
 use crate::rows::{Column, Role, Run, Statistic, Value};
 use crate::scale::{Scale, shown_unit, split_unit};
 use crate::summary::Summary;
-use std::collections::BTreeMap;
 
 /// The most metrics in the table, apart from [`FAILED`].
 const HEADLINES_MAX: usize = 5;
@@ -48,7 +49,7 @@ pub(crate) fn headlines<'e>(data: &Data<'e>, summary: &[Summary], medium: Medium
 }
 
 /// The scales of all columns, by their names.
-pub(crate) fn scales<'e>(data: &Data<'e>, summary: &[Summary]) -> BTreeMap<&'e str, Scale> {
+pub(crate) fn scales<'e>(data: &Data<'e>, summary: &[Summary]) -> OrderedMap<&'e str, Scale> {
     data.experiment
         .columns
         .iter()

@@ -1,12 +1,13 @@
 //! The part of a report about the overlay: its degrees, components and diameter, and pictures of small graphs.
 
+use seedbed_sort::ordered::OrderedMap;
+
 use crate::Result;
 use crate::chart::{self, Drawing, Figure, Graph};
 use crate::data::Data;
 use crate::figures::plain;
 use crate::grid::{Cell, Grid};
 use crate::rows::{Degree, Link, Run};
-use std::collections::BTreeMap;
 
 /// The metrics that describe an overlay, with the headings of their columns.
 const METRICS: [(&str, &str); 5] = [
@@ -95,9 +96,9 @@ fn figures<'e>(data: &Data<'e>, runs: &[&'e Run]) -> Vec<String> {
 /// Draws each small graph that the experiment has, and the degrees of all. A chart of the scenario keeps its name.
 pub(crate) fn charts(data: &Data<'_>) -> Result<Vec<(Drawing, Figure)>> {
     let experiment = data.experiment;
-    let mut links: BTreeMap<(u32, u64), Vec<&Link>> = BTreeMap::new();
+    let mut links: OrderedMap<(u32, u64), Vec<&Link>> = OrderedMap::new();
     experiment.links.iter().for_each(|link| links.entry((link.point, link.seed)).or_default().push(link));
-    let mut degrees: BTreeMap<(u32, u64), Vec<&Degree>> = BTreeMap::new();
+    let mut degrees: OrderedMap<(u32, u64), Vec<&Degree>> = OrderedMap::new();
     experiment.degrees.iter().for_each(|row| degrees.entry((row.point, row.seed)).or_default().push(row));
     let keys = keys(data, &with_overlay(data));
     let label = |id: (u32, u64)| {

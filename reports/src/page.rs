@@ -1,6 +1,8 @@
 //! `report.html`: the question, the answer and the main chart; then what broke, all results, and how to repeat them. Long
 //! tables come last.
 
+use seedbed_sort::ordered::{OrderedMap, OrderedSet};
+
 use crate::censored::{self, MARK};
 use crate::data::Data;
 use crate::figures::{measured, plain, ranged};
@@ -12,7 +14,6 @@ use crate::render::Report;
 use crate::rows::{About, PARAMETERS_OF, Parameter, PointSetting, Role, Run, Section, Violation};
 use crate::summary::Summary;
 use crate::{Experiment, checks};
-use std::collections::{BTreeMap, BTreeSet};
 
 const VIOLATIONS_MAX: usize = 30;
 /// So that one check's violations leave room for the others'.
@@ -175,9 +176,9 @@ fn violations(experiment: &Experiment, all: &[Violation], file: &str) -> Markup 
 
 /// The violations that a page lists: of each check the first one in each of the first few runs.
 fn listed(violations: &[Violation]) -> Vec<&Violation> {
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut counts: OrderedMap<&str, usize> = OrderedMap::new();
     let mut listed = Vec::new();
-    let mut runs = BTreeSet::new();
+    let mut runs = OrderedSet::new();
     for violation in violations {
         if !runs.insert((&violation.check, violation.point, violation.seed)) {
             continue;
@@ -227,16 +228,16 @@ fn setup(experiment: &Experiment) -> Markup {
 fn cases(experiment: &Experiment) -> Option<Grid> {
     let axes: Vec<&str> = experiment.columns_of(&[Role::Key]).map(|key| key.name.as_str()).collect();
     let mut keys: Vec<&str> = Vec::new();
-    let mut points: BTreeMap<u32, BTreeMap<&str, &str>> = BTreeMap::new();
+    let mut points: OrderedMap<u32, OrderedMap<&str, &str>> = OrderedMap::new();
     for PointSetting { point, key, value } in &experiment.settings {
         points.entry(*point).or_default().insert(key, value);
         if !keys.contains(&key.as_str()) {
             keys.push(key);
         }
     }
-    let labels: BTreeMap<u32, &Vec<String>> =
+    let labels: OrderedMap<u32, &Vec<String>> =
         experiment.runs.iter().map(|run| (run.point, &run.keys)).collect();
-    let row = |(point, settings): (&u32, &BTreeMap<&str, &str>)| {
+    let row = |(point, settings): (&u32, &OrderedMap<&str, &str>)| {
         let labels = labels.get(point)?.iter().cloned();
         let values =
             keys.iter().map(|key| settings.get(key).map_or("–", |value| value.trim_matches('"')).into());

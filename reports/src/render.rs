@@ -123,7 +123,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
             results,
             failures,
             matrices,
-answer,
+            answer,
         });
     }
     let charts = dir.join("charts");
@@ -182,7 +182,7 @@ answer,
         results,
         failures,
         matrices,
-answer,
+        answer,
     })
 }
 

@@ -1,5 +1,7 @@
 //! The tables of a report: results by point, and matrices of outcomes compared with what was expected.
 
+use seedbed_sort::ordered::OrderedMap;
+
 use crate::baseline;
 use crate::censored::{self, Censored, MARK};
 use crate::chart::{Measure, named, with_unit};
@@ -14,7 +16,6 @@ use crate::stats::Pool;
 use crate::summary::Summary;
 use crate::terms::Terms;
 use crate::{Error, Result};
-use std::collections::BTreeMap;
 
 pub(crate) const MATRIX_SIDE_MAX: usize = 100;
 
@@ -242,7 +243,7 @@ fn outcome<'e>(
 
 /// The commonest outcome of some runs, alone and with its count: `stable 28/30`.
 pub(crate) fn commonest<'e>(data: &Data<'e>, metric: &str, runs: &[&'e Run]) -> Option<(String, String)> {
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    let mut counts: OrderedMap<String, usize> = OrderedMap::new();
     for run in runs {
         match data.value(run, metric) {
             Value::Text(text) => *counts.entry(text.clone()).or_default() += 1,

@@ -1,19 +1,20 @@
 //! What names in formulas stand for: metrics, swept keys and parameters, also those of the run with the same seed at
 //! another point.
 
+use seedbed_sort::ordered::{OrderedMap, OrderedSet};
+
 use crate::data::Data;
 use crate::formula::{Extent, Formula, Place, Unit};
 use crate::quantity::Quantity;
 use crate::rows::{Column, Role, Run, Value, Verdict};
 use crate::stats::Pool;
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// In a formula, this name is 1 for a run that broke a check, as expected or not, and 0 for any other run.
 pub const BROKEN: &str = "broken";
 
 /// Runs by seed and swept values.
-type Index<'e> = BTreeMap<(u64, Vec<&'e str>), &'e Run>;
+type Index<'e> = OrderedMap<(u64, Vec<&'e str>), &'e Run>;
 
 /// The names of an experiment.
 pub(crate) struct Terms<'d, 'e> {
@@ -21,7 +22,7 @@ pub(crate) struct Terms<'d, 'e> {
     /// Made when a formula compares points.
     runs: OnceCell<Index<'e>>,
     /// The runs that showed a known flaw, by point and seed. Made when a formula asks for them.
-    flawed: OnceCell<BTreeSet<(u32, u64)>>,
+    flawed: OnceCell<OrderedSet<(u32, u64)>>,
 }
 
 impl<'d, 'e> Terms<'d, 'e> {
@@ -60,7 +61,7 @@ impl<'d, 'e> Terms<'d, 'e> {
 
     /// The runs from which a formula takes a name when it is computed for these runs, each once.
     pub(crate) fn sources(&self, formula: &Formula, name: &str, runs: &[&'e Run]) -> Vec<&'e Run> {
-        let mut sources = BTreeMap::new();
+        let mut sources = OrderedMap::new();
         for places in formula.places_of(name) {
             let source = |run: &&'e Run| if places.is_empty() { Some(*run) } else { self.other(run, places) };
             sources.extend(runs.iter().filter_map(source).map(|run| ((run.point, run.seed), run)));

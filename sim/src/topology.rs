@@ -14,8 +14,7 @@ mod light;
 mod tables;
 mod unnamed;
 
-use std::collections::BTreeMap;
-
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, choice, settings};
 use thiserror::Error;
 
@@ -169,7 +168,7 @@ enum Ways {
         /// `[from][to]`.
         ways: Vec<Vec<Option<Duration>>>,
         /// Why some regions cannot be used.
-        unusable: BTreeMap<usize, TopologyError>,
+        unusable: OrderedMap<usize, TopologyError>,
         /// Whether the ways are the shortest ones.
         has_detours: bool,
     },

@@ -35,7 +35,6 @@ mod leadership;
 mod machine;
 mod observe;
 mod occasion;
-pub mod ordered;
 mod overlay;
 pub mod policy;
 mod popularity;
@@ -80,6 +79,7 @@ pub use protocol::{Data, LAZY_DELAY, Lane, Never, Protocol, Wire};
 pub use run_event::{Request, RequestOutcome, RunEvent};
 #[doc(hidden)]
 pub use seedbed_settings::splitmix;
+pub use seedbed_sort::ordered;
 pub use speed::Speed;
 pub use stopwatch::Stopwatch;
 pub use subject::{Answer, Check, Gauge, GaugeValue, Metric, MetricKind, Place, Store, Subject, Turn};

@@ -1,8 +1,10 @@
-//! A stable sort for cold code, which is compiled once.
+//! A stable sort for cold code, which is compiled once, and [maps and sets](ordered) that compile quickly.
 //!
 //! The standard library's sorts are compiled anew for each type and each closure, to several kilobytes of machine code.
 //! [`ColdSort`] sorts indices through a trait object instead. That costs an allocation, and an indirect call for each
 //! comparison. So code that runs for each event or each sample keeps the standard sorts.
+
+pub mod ordered;
 
 use std::cmp::Ordering;
 

@@ -1,10 +1,9 @@
 //! `seedbed status`: what nodes are at the moment.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use anyhow::bail;
 use clap::Args;
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 pub use seedbed_framework::commands::columns::aligned;
 use seedbed_runtime::http::Health;
 use seedbed_sort::ColdSort;
@@ -59,8 +58,8 @@ impl Status {
     pub(super) fn execute(&self) -> Done {
         let clients = self.endpoints.clients()?;
         let (mut statuses, mut unreachable) = (Vec::new(), Vec::new());
-        let mut duplicates = BTreeSet::new();
-        let mut troubles = BTreeSet::new();
+        let mut duplicates = OrderedSet::new();
+        let mut troubles = OrderedSet::new();
         let mut members = Vec::new();
         for client in &clients {
             match client.get("/api/v1/status") {
@@ -122,7 +121,7 @@ fn duplicate_warnings(members: &[Value]) -> Vec<String> {
 fn troubles_of(status: &Value, members: &[Value]) -> Vec<String> {
     // The status comes last, because it tells more of its node than the summary.
     let running = members.iter().chain([status]).filter(|member| member["up"] == true);
-    let by_node: BTreeMap<NodeId, &Value> =
+    let by_node: OrderedMap<NodeId, &Value> =
         running.filter_map(|member| Some((NodeId::deserialize(&member["node"]).ok()?, member))).collect();
     let mut troubles = Vec::new();
     for (node, member) in by_node {

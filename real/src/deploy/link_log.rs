@@ -1,9 +1,9 @@
 //! What the link of a node tells, in the log of the node.
 
-use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_runtime::__private::{Excuse, MemberEvents};
 use seedbed_runtime::http::Lanes;
 use seedbed_runtime::identity::RosterService;
@@ -19,7 +19,7 @@ pub(super) struct LinkLog {
     lanes: Lanes,
     roster_service: RosterService,
     refusals: Refusals,
-    unreachable: Mutex<BTreeMap<NodeId, String>>,
+    unreachable: Mutex<OrderedMap<NodeId, String>>,
 }
 
 impl LinkLog {

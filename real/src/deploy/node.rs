@@ -1,9 +1,9 @@
 //! The file that describes one node: who it is, whom it knows, where its things lie.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::choice;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Node, Problem, Problems, Spanned};
 use seedbed_contract::{NodeId, Place};
@@ -161,7 +161,7 @@ pub struct NodePlan {
     /// The hooks of its protocols that have a replicated log.
     pub(super) logs: LogHooks,
     /// By the names of its services.
-    pub(super) policies: BTreeMap<String, AgreedPolicies>,
+    pub(super) policies: OrderedMap<String, AgreedPolicies>,
     /// Whether it was read from a file. Only then can a `programs.toml` lie beside it.
     is_on_disk: bool,
     /// That list, once the node is about to run.

@@ -3,9 +3,9 @@
 //! `ClusterFile`, `NodeFile` and `Service` are frozen, so the table is kept as `params.policy`. In that place it reaches the files of
 //! nodes, machines that join, and backups. Releases without policies refuse it as an unknown parameter.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::settings::{self, Node, Problem, Problems, Spanned, Value};
 use seedbed_runner::__private::refuse_outside_simulator;
@@ -42,7 +42,7 @@ impl NodeFile {
     }
 
     /// Leaves out services whose policies are invalid: reading the file reports those.
-    pub(super) fn policies_by_service(&self, registry: &Registry) -> BTreeMap<String, AgreedPolicies> {
+    pub(super) fn policies_by_service(&self, registry: &Registry) -> OrderedMap<String, AgreedPolicies> {
         let of_service =
             |run: Run<'_>| Some((run.service?.to_owned(), AgreedPolicies::of_run(run, registry).ok()?));
         self.protocols().filter_map(of_service).collect()

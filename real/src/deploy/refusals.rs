@@ -2,11 +2,11 @@
 //!
 //! This decides the level of a line in the log, and never who is admitted.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_runtime::__private::Excuse;
 use seedbed_runtime::identity::{PublicKey, Roster};
 use tokio::time::{Instant, sleep};
@@ -28,9 +28,9 @@ pub(super) struct Refusals {
 
 #[derive(Default)]
 struct State {
-    open: BTreeSet<Excuse>,
+    open: OrderedSet<Excuse>,
     /// When each member has last made a connection.
-    connected: BTreeMap<NodeId, Instant>,
+    connected: OrderedMap<NodeId, Instant>,
 }
 
 impl Refusals {

@@ -2,10 +2,10 @@
 //!
 //! A deployed node may pack its blobs. Here, each is a file of the node's store, so that the faults of disks reach it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Blob, BlobId, BlobState, NodeId, Store, Subject};
 use seedbed_runtime::host::JobRunner;
 use seedbed_runtime::store::StoreError;
@@ -28,8 +28,8 @@ pub(super) enum BlobChange {
 /// The disk of one node. The real one is ahead of what a probe has observed, so this follows the steps instead.
 #[derive(Default)]
 pub(super) struct DiskView {
-    synced: BTreeSet<BlobId>,
-    shown: BTreeMap<BlobId, Blob>,
+    synced: OrderedSet<BlobId>,
+    shown: OrderedMap<BlobId, Blob>,
     /// Whether a fault has emptied it since its node last started.
     pub(super) is_replaced: bool,
 }
@@ -107,7 +107,7 @@ impl Store for Listed<'_> {
     }
 
     fn list(&self, after: Option<BlobId>, limit: usize) -> Option<Vec<(BlobId, u64)>> {
-        let ids: BTreeSet<BlobId> =
+        let ids: OrderedSet<BlobId> =
             self.watch(blob_ids(self.folder))?.into_iter().filter(|id| Some(*id) > after).collect();
         let with_length = |id| Some((id, self.watch(read_blob(self.folder, id))??.length()));
         Some(ids.into_iter().filter_map(with_length).take(limit).collect())

@@ -3,10 +3,11 @@
 //!
 //! The sender asks, and the receiver drops, doubles or delays the message. That delay leaves out what the `wire` has added.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration as Span, Instant};
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Keys, Lane, Life, NodeId, Purpose};
 use seedbed_runtime::link::fault_injection::{Fate, FaultPolicy, Passage};
 use seedbed_sim::Drop;
@@ -25,7 +26,7 @@ struct Shared {
     traffic: Traffic,
     shapes: Shapes,
     /// By sender, receiver and lane.
-    lanes: BTreeMap<(NodeId, NodeId, Lane), LaneState>,
+    lanes: OrderedMap<(NodeId, NodeId, Lane), LaneState>,
 }
 
 #[derive(Debug, Default)]
@@ -49,7 +50,7 @@ impl SimulatedNetwork {
             network,
             traffic: Traffic::default(),
             shapes,
-            lanes: BTreeMap::new(),
+            lanes: OrderedMap::new(),
         })))
     }
 

@@ -1,6 +1,5 @@
 //! The links of a run: TLS over sockets on this machine's loopback, with keys made for the run.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::pin::pin;
@@ -9,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration as Span;
 
 use rustix::io::Errno;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Life, NodeId};
 use seedbed_runtime::Limits;
 use seedbed_runtime::identity::{Member, Roster, SecretKey};
@@ -28,7 +28,7 @@ pub(super) struct Links {
     nodes: Vec<Endpoint>,
     members: Vec<Member>,
     /// By sender and receiver.
-    wires: BTreeMap<(NodeId, NodeId), Arc<Wire>>,
+    wires: OrderedMap<(NodeId, NodeId), Arc<Wire>>,
     on_failure: OnFailure,
     has_slow_handshake: AtomicBool,
 }

@@ -1,9 +1,9 @@
 //! Precise sleeps for many tasks. Those of tokio end up to 2 ms late, and an [`Alarm`] for each task would cost a thread.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::time::Instant;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_runtime::clock::Alarm;
 use tokio::sync::{mpsc, oneshot};
 
@@ -36,7 +36,7 @@ impl Timers {
 }
 
 async fn wake_when_due(mut sleepers: mpsc::UnboundedReceiver<Sleeper>, mut alarm: Alarm) {
-    let mut waiting: BTreeMap<Instant, Vec<oneshot::Sender<()>>> = BTreeMap::new();
+    let mut waiting: OrderedMap<Instant, Vec<oneshot::Sender<()>>> = OrderedMap::new();
     loop {
         while let Some(first) = waiting.first_entry()
             && *first.key() <= Instant::now()

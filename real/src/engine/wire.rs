@@ -3,13 +3,13 @@
 //! They act below the link, so they also delay its acknowledgements: a window that is too small lowers the throughput, as it
 //! does between distant machines. What differs from message to message acts above the link, in `fault_policy`.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration as Span, Instant};
 
 use seedbed_contract::__private::MIN_PEER_RATE;
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_sim::network::{Link, Network};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
@@ -40,7 +40,7 @@ pub(super) struct Shape {
 }
 
 /// The shapes of all links that need a wire, by sender and receiver.
-pub(super) type Shapes = BTreeMap<(NodeId, NodeId), Shape>;
+pub(super) type Shapes = OrderedMap<(NodeId, NodeId), Shape>;
 
 impl Shape {
     pub(super) fn of_all(network: &Network, nodes: u32) -> Shapes {

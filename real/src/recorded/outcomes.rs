@@ -1,7 +1,8 @@
 //! What has become of the recorded commands and jobs. A recording has only inputs, so it takes a replay to learn the replies.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{CommandId, Duration, Effect, EffectOf, Input, InputOf, NodeId, Subject, Time};
 use seedbed_runner::run::driver::RecordedCommand;
@@ -19,24 +20,24 @@ pub(super) struct Outcomes<P: Subject> {
     /// The time of the futures.
     futures: std::ops::Range<Time>,
     /// The commands that are open in that time, by their numbers in the order of arrival.
-    pub(super) commands: BTreeMap<usize, RecordedCommand<P>>,
-    arrived: BTreeSet<(NodeId, CommandId)>,
+    pub(super) commands: OrderedMap<usize, RecordedCommand<P>>,
+    arrived: OrderedSet<(NodeId, CommandId)>,
     /// The numbers of those without a reply.
-    open: BTreeMap<(NodeId, CommandId), usize>,
+    open: OrderedMap<(NodeId, CommandId), usize>,
     pub(super) jobs: Vec<DoneJob<P>>,
     /// When the running jobs began, by their nodes and fingerprints.
-    running: BTreeMap<(NodeId, u64), Time>,
+    running: OrderedMap<(NodeId, u64), Time>,
 }
 
 impl<P: Subject> Outcomes<P> {
     pub(super) const fn new(futures: std::ops::Range<Time>) -> Self {
         Self {
             futures,
-            commands: BTreeMap::new(),
-            arrived: BTreeSet::new(),
-            open: BTreeMap::new(),
+            commands: OrderedMap::new(),
+            arrived: OrderedSet::new(),
+            open: OrderedMap::new(),
             jobs: Vec::new(),
-            running: BTreeMap::new(),
+            running: OrderedMap::new(),
         }
     }
 

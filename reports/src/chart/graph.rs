@@ -12,7 +12,7 @@ use super::{Counts, Drawing, Figure, draw_on_sheets, panels};
 use crate::Result;
 use crate::rows::{Degree, Link};
 use layout::Layout;
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 /// The nodes of a graph with at most so many show their names.
 const NAMED_MAX: usize = 30;
@@ -32,7 +32,7 @@ pub(crate) struct Graph<'e> {
 impl<'e> Graph<'e> {
     /// The graph with these links, unless it is too large to draw.
     pub(crate) fn new(links: &[&'e Link]) -> Option<Graph<'e>> {
-        let (mut names, mut places) = (Vec::new(), BTreeMap::new());
+        let (mut names, mut places) = (Vec::new(), OrderedMap::new());
         for name in
             links.iter().flat_map(|link| [&link.node, &link.neighbour]).filter(|name| !name.is_empty())
         {

@@ -12,7 +12,7 @@ use crate::rows::{Role, Run};
 use crate::scale::split_unit;
 use crate::stats::Pool;
 use seedbed_sort::ColdSort;
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 /// With more points than this on a line, markers would only hide it.
 const MARKERS_MAX: usize = 60;
@@ -102,7 +102,7 @@ pub(super) fn over_time(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let end = rows.clone().map(|row| row.t_s).chain(spans).fold(0.0, f64::max);
     let (from, to) = plot.window(end);
     let unit = Unit::of(to - from);
-    let mut traces: BTreeMap<(u32, u64), Vec<(f64, f64)>> = Default::default();
+    let mut traces: OrderedMap<(u32, u64), Vec<(f64, f64)>> = Default::default();
     rows.for_each(|row| {
         traces.entry((row.point, row.seed)).or_default().push((unit.at(row.t_s), scale.value(row.value)))
     });
@@ -124,7 +124,7 @@ pub(super) fn over_time(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
             .map(|(at, value)| (at >= begun).then_some(value))
             .collect()
     };
-    let traces: BTreeMap<(u32, u64), Vec<Option<f64>>> =
+    let traces: OrderedMap<(u32, u64), Vec<Option<f64>>> =
         traces.into_iter().map(|(run, trace)| (run, values_of(&trace))).collect();
     let at = |group: &Group<'_>, moment: usize| -> Pool {
         let value = |run: &&Run| {

@@ -6,7 +6,7 @@ use super::scene::{Align, Ink, Mark, Point, Scene, Type};
 use crate::{Error, Result};
 use pdf_writer::types::{CidFontType, FontFlags, SystemInfo, UnicodeCmap};
 use pdf_writer::{Content, Filter, Finish, Name, Pdf, Rect, Ref, Str, TextStr};
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 use subsetter::GlyphRemapper;
 use ttf_parser::Face;
 
@@ -217,7 +217,7 @@ impl Fonts {
             is_bold,
             name,
             glyphs: GlyphRemapper::new(),
-            letters: BTreeMap::new(),
+            letters: OrderedMap::new(),
         })
     }
 
@@ -233,7 +233,7 @@ struct Subset {
     name: &'static [u8],
     glyphs: GlyphRemapper,
     /// The letter of each new glyph.
-    letters: BTreeMap<u16, char>,
+    letters: OrderedMap<u16, char>,
 }
 
 impl Subset {

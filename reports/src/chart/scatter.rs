@@ -11,7 +11,7 @@ use super::{Counts, Group, Plot, hidden};
 use crate::rows::Run;
 use crate::stats::{Interval, Pool};
 use seedbed_sort::ColdSort;
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 /// More dots than this in one frame make a page too heavy.
 const DOTS_MAX: usize = 4_000;
@@ -158,7 +158,7 @@ fn lines_of<'e>(
 ) -> Vec<Vec<Stop<'e>>> {
     let Some(along) = &plot.along else { return Vec::new() };
     let x_bounds = along.bounds(plot.data, &plot.terms);
-    let mut lines: BTreeMap<Vec<&str>, Vec<&Run>> = BTreeMap::new();
+    let mut lines: OrderedMap<Vec<&str>, Vec<&Run>> = OrderedMap::new();
     for run in &group.runs {
         lines.entry(other_keys.iter().map(|key| plot.data.key(run, key)).collect()).or_default().push(run);
     }

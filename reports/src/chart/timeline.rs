@@ -11,7 +11,7 @@ use super::strip::Strip;
 use crate::quantity::sort_naturally;
 use crate::rows::{Fault, Run, Span};
 use seedbed_sort::ColdSort;
-use std::collections::{BTreeMap, BTreeSet};
+use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 
 const PANELS_MAX: usize = 4;
 /// The most lanes and spans of all panels together.
@@ -43,7 +43,7 @@ struct Panel<'e> {
 
 /// Draws one panel for each group: the first of its runs that has spans.
 pub(super) fn draw(plot: &Plot<'_, '_>) -> Scene {
-    let known: BTreeSet<(u32, u64)> =
+    let known: OrderedSet<(u32, u64)> =
         plot.data.experiment.spans.iter().map(|span| (span.point, span.seed)).collect();
     let groups = plot.data.by_key(&plot.chart.group, &plot.runs);
     let mut notes = Vec::new();
@@ -189,7 +189,7 @@ fn panel<'e>(plot: &Plot<'_, 'e>, run: &'e Run, count: usize, notes: &mut Vec<St
     };
     limit("lanes", lanes.len(), LANES_MAX / count);
     lanes.truncate(LANES_MAX / count);
-    let shown: BTreeSet<&str> = lanes.iter().copied().collect();
+    let shown: OrderedSet<&str> = lanes.iter().copied().collect();
     spans.retain(|span| shown.contains(span.lane.as_str()));
     limit("spans", spans.len(), SPANS_MAX / count);
     limit("faults", faults.len(), FAULTS_MAX);
@@ -216,7 +216,7 @@ pub(super) fn merged<'e>(faults: impl Iterator<Item = &'e Fault>) -> Vec<Fault> 
 
 /// A state of much of the time is the calm background for the others, `down` is empty, the others take colours by rank.
 fn inks_of_states<'e>(panels: &[Panel<'e>], seconds: f64) -> Vec<(&'e str, Ink)> {
-    let mut times: BTreeMap<&str, f64> = BTreeMap::new();
+    let mut times: OrderedMap<&str, f64> = OrderedMap::new();
     for span in panels.iter().flat_map(|panel| &panel.spans) {
         *times.entry(&span.state).or_default() += span.to_s - span.from_s;
     }

@@ -1,5 +1,7 @@
 //! Several experiments as one, so that their distributions are drawn like the series of any chart.
 
+use seedbed_sort::ordered::OrderedMap;
+
 use super::{Match, Row};
 use crate::Experiment;
 use crate::chart::with_unit;
@@ -7,7 +9,6 @@ use crate::data::Data;
 use crate::figures::{plain, probability, ranged};
 use crate::rows::{Chart, ChartKind, Column, Role, Run, Sample};
 use crate::scale::split_unit;
-use std::collections::BTreeMap;
 
 /// So many charts are drawn; the rest is in the tables.
 pub(super) const CHARTS_MAX: usize = 60;
@@ -36,7 +37,7 @@ pub(super) fn join(
     joined.columns.extend(metrics.iter().map(|column| (**column).clone()));
     for (side, data) in data.iter().enumerate() {
         // What a run is called in the joined experiment.
-        let mut places = BTreeMap::new();
+        let mut places = OrderedMap::new();
         for (point, at) in matches.iter().enumerate() {
             for (nth, run) in at.runs[side].iter().enumerate() {
                 let place = (point as u32, (labels.len() * nth + side) as u64);

@@ -15,7 +15,7 @@ use crate::stats::{
 };
 use crate::{Error, Experiment, Result};
 use seedbed_sort::ColdSort;
-use std::collections::{BTreeMap, BTreeSet};
+use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 use std::path::Path;
 
 /// The most folders that are compared at once: each is a column of the tables and a letter.
@@ -213,7 +213,7 @@ impl Side {
 /// The metrics that all have: what is sampled, what each run has, then figures of what is sampled.
 fn common<'e>(experiments: &'e [Experiment], notes: &mut Vec<String>) -> Vec<&'e Column> {
     let measured = |experiment: &'e Experiment| experiment.columns_of(&[Role::Metric, Role::Sample]);
-    let (mut alike, mut unlike, mut names) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let (mut alike, mut unlike, mut names) = (Vec::new(), Vec::new(), OrderedMap::new());
     for column in experiments.iter().flat_map(measured) {
         *names.entry(column.name.as_str()).or_insert(0) += 1;
     }
@@ -258,10 +258,10 @@ fn matched<'e>(data: &[Data<'e>], notes: &mut Vec<String>) -> (Vec<String>, Vec<
     };
     let all: Vec<Vec<&Run>> = data.iter().map(|data| data.experiment.runs.iter().collect()).collect();
     let sides = || data.iter().zip(&all);
-    let varying: BTreeSet<&str> = sides().flat_map(|(data, runs)| data.varying(runs)).collect();
+    let varying: OrderedSet<&str> = sides().flat_map(|(data, runs)| data.varying(runs)).collect();
     // A key with one value on each side, as after `--set protocol=ring`, may be the very thing that is compared.
     let tells_sides_apart = |key: &str| {
-        let values: BTreeSet<&str> =
+        let values: OrderedSet<&str> =
             sides().filter_map(|(data, runs)| Some(data.key(runs.first()?, key))).collect();
         values.len() > 1 && !varying.contains(key)
     };
@@ -270,13 +270,13 @@ fn matched<'e>(data: &[Data<'e>], notes: &mut Vec<String>) -> (Vec<String>, Vec<
     let values = |data: &Data<'e>, run: &'e Run| -> Vec<String> {
         keys.iter().map(|key| data.key(run, key).to_owned()).collect()
     };
-    let mut points: Vec<BTreeMap<Vec<String>, Vec<&Run>>> = vec![BTreeMap::new(); data.len()];
+    let mut points: Vec<OrderedMap<Vec<String>, Vec<&Run>>> = vec![OrderedMap::new(); data.len()];
     for (data, points) in data.iter().zip(&mut points) {
         for runs in data.points().into_values() {
             points.entry(values(data, runs[0])).or_default().extend(runs);
         }
     }
-    let count: usize = points.iter().map(BTreeMap::len).sum();
+    let count: usize = points.iter().map(OrderedMap::len).sum();
     let mut matches = Vec::new();
     for first in data[0].points().into_values() {
         let keys = values(&data[0], first[0]);

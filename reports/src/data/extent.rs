@@ -1,6 +1,6 @@
 //! Between which limits the figure of a run lies if some of its values are censored, and which statistic describes such a metric.
 
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 use super::{Data, RunId};
 use crate::censored;
@@ -12,13 +12,13 @@ use crate::stats::{mean, quantile};
 ///
 /// Under a steady load, a few requests are always open when a run ends. If they are rare, and a finished one has taken longer than
 /// any of them so far, nothing sets them apart: each gets the longest finished value on top. Nothing limits what has timed out or starved.
-pub(super) fn remainders(samples: &BTreeMap<RunId, [Vec<f64>; 2]>) -> BTreeMap<u32, f64> {
+pub(super) fn remainders(samples: &OrderedMap<RunId, [Vec<f64>; 2]>) -> OrderedMap<u32, f64> {
     #[derive(Default)]
     struct Seen {
         count: usize,
         longest: f64,
     }
-    let mut points: BTreeMap<u32, [Seen; 2]> = BTreeMap::new();
+    let mut points: OrderedMap<u32, [Seen; 2]> = OrderedMap::new();
     for ((point, _), of_run) in samples {
         for (seen, values) in points.entry(*point).or_default().iter_mut().zip(of_run) {
             seen.count += values.len();

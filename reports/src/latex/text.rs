@@ -1,6 +1,6 @@
 //! Text that LaTeX shows as it is, in any script.
 
-use std::collections::BTreeSet;
+use seedbed_sort::ordered::OrderedSet;
 
 /// Greek letters have commands of their own, but only as symbols.
 const GREEK: &str = "α alpha β beta γ gamma δ delta ε varepsilon ζ zeta η eta θ theta ι iota κ kappa λ lambda μ mu ν nu \
@@ -102,7 +102,7 @@ pub(super) enum Alphabet {
 impl Alphabet {
     /// The alphabet of escaped text, and what pdfLaTeX lacks of it.
     pub(super) fn of(text: &str) -> (Alphabet, String) {
-        let others: BTreeSet<char> = text.chars().filter(|c| !c.is_ascii()).collect();
+        let others: OrderedSet<char> = text.chars().filter(|c| !c.is_ascii()).collect();
         let beyond: Vec<String> =
             others.iter().filter(|c| !is_in_t1(**c)).take(40).map(char::to_string).collect();
         let alphabet = match (others.is_empty(), beyond.is_empty()) {

@@ -1,6 +1,6 @@
 //! Which side of a comparison has won, in words.
 
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 use super::{Difference, Differences, Direction};
 use crate::censored::MARK;
@@ -31,9 +31,9 @@ impl<'e> Differences<'e> {
     pub(super) fn verdict(&self, data: &Data<'e>) -> Option<String> {
         let name = |row: &Difference<'e>| data.key(row.baseline.run, &self.asked.axis);
         let runs: Vec<_> = self.rows.iter().map(|row| row.baseline.run).collect();
-        let mut baselines: BTreeMap<Outcome, Vec<String>> = BTreeMap::new();
+        let mut baselines: OrderedMap<Outcome, Vec<String>> = OrderedMap::new();
         for (baseline, points) in data.by_key(&self.asked.axis, &runs) {
-            let mut rows: BTreeMap<Outcome, Vec<&Difference<'e>>> = BTreeMap::new();
+            let mut rows: OrderedMap<Outcome, Vec<&Difference<'e>>> = OrderedMap::new();
             for row in self.rows.iter().filter(|row| name(row) == baseline) {
                 rows.entry(self.outcome(row)).or_default().push(row);
             }

@@ -7,10 +7,10 @@ mod steps;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
+use seedbed_sort::ordered::OrderedMap;
 use serde::{Deserialize, Serialize};
 
 use crate::Result;
@@ -191,8 +191,8 @@ impl RequestTables {
     }
 
     /// The rows of each point and seed.
-    pub fn by_run(&self) -> BTreeMap<(u32, u64), Self> {
-        let mut runs: BTreeMap<(u32, u64), Self> = BTreeMap::new();
+    pub fn by_run(&self) -> OrderedMap<(u32, u64), Self> {
+        let mut runs: OrderedMap<(u32, u64), Self> = OrderedMap::new();
         for row in &self.counts {
             runs.entry((row.point, row.seed)).or_default().counts.push(row.clone());
         }

@@ -6,7 +6,7 @@
 use super::student::two_sided;
 use super::{CONFIDENCE, Interval, mean, standard_deviation, student_quantile};
 use seedbed_sort::ColdSort;
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 /// A figure and its 95 % interval, if there is one.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -56,7 +56,7 @@ pub struct Contrast {
 /// Compares two samples, one value for each run; `None` if one is empty. `paired` says that runs with the same seed had
 /// the same random draws; then seeds that both samples have are compared in pairs, if that leaves out less than half.
 pub fn contrast(a: &[(u64, f64)], b: &[(u64, f64)], paired: bool) -> Option<Contrast> {
-    let others: BTreeMap<u64, f64> = b.iter().copied().collect();
+    let others: OrderedMap<u64, f64> = b.iter().copied().collect();
     let pairs: Vec<[f64; 2]> =
         a.iter().filter_map(|(seed, value)| Some([*value, *others.get(seed)?])).collect();
     if paired && pairs.len() > 1 && 2 * pairs.len() >= a.len().min(b.len()) {

@@ -1,8 +1,9 @@
 //! The values that several runs gave for one metric, kept apart by run.
 
+use seedbed_sort::ordered::OrderedMap;
+
 use super::ranks::{order_statistics, shares};
 use super::{Interval, mean, mean_interval, standard_deviation};
-use std::collections::BTreeMap;
 
 /// One or many values from each of several runs.
 ///
@@ -52,7 +53,7 @@ impl Pool {
     /// The same with the seed of each run.
     pub fn seeded<'v>(runs: impl IntoIterator<Item = (u64, &'v [f64], &'v [f64])>) -> Pool {
         let mut pool = Pool::default();
-        let mut seeds: BTreeMap<u64, (u32, Vec<f64>)> = BTreeMap::new();
+        let mut seeds: OrderedMap<u64, (u32, Vec<f64>)> = OrderedMap::new();
         for (seed, finished, unfinished) in runs {
             if finished.is_empty() && unfinished.is_empty() {
                 continue;

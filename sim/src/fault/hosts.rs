@@ -1,6 +1,6 @@
 //! Numbers for the hosts that a failure trace names.
 
-use std::collections::{BTreeMap, BTreeSet};
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 /// The titles of a column with hosts, besides `node`.
 pub(super) const HOST_TITLES: [&str; 8] =
@@ -18,11 +18,11 @@ pub(super) fn is_name(cell: &str) -> bool {
 
 /// The place of each host in the order of all names.
 #[derive(Debug, Default)]
-pub(super) struct Hosts<'a>(BTreeMap<&'a str, u64>);
+pub(super) struct Hosts<'a>(OrderedMap<&'a str, u64>);
 
 impl<'a> Hosts<'a> {
     pub(super) fn new(names: impl Iterator<Item = &'a str>) -> Self {
-        let distinct: BTreeSet<&str> = names.filter(|name| !name.is_empty()).collect();
+        let distinct: OrderedSet<&str> = names.filter(|name| !name.is_empty()).collect();
         let mut names: Vec<&str> = distinct.into_iter().collect();
         names.sort_by_cached_key(|name| natural(name));
         Self(names.into_iter().zip(0..).collect())
@@ -38,7 +38,7 @@ impl<'a> Hosts<'a> {
 
     /// The names by their places.
     pub(super) fn into_names(self) -> Vec<String> {
-        let by_place: BTreeMap<u64, &str> = self.0.into_iter().map(|(name, place)| (place, name)).collect();
+        let by_place: OrderedMap<u64, &str> = self.0.into_iter().map(|(name, place)| (place, name)).collect();
         by_place.into_values().map(String::from).collect()
     }
 }

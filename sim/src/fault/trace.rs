@@ -1,8 +1,7 @@
 //! Failure traces: recordings of the times at which nodes were down.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use seedbed_contract::__private::{MomentColumns, Notes, drop_summaries, spell_dates};
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Duration, NodeId, Time};
 use seedbed_sort::ColdSort;
 use thiserror::Error;
@@ -131,7 +130,7 @@ impl Trace {
         for row in body.first..table.rows() {
             records.extend(columns.read(&table, &body, row, dates, &hosts)?);
         }
-        let systems: BTreeSet<u64> = records.iter().map(|record| record.system).collect();
+        let systems: OrderedSet<u64> = records.iter().map(|record| record.system).collect();
         if let Some(system) = system.filter(|system| !systems.contains(system)) {
             let known: Vec<String> = systems.iter().map(u64::to_string).collect();
             return Err(TraceError::NoSystem { system, known: known.join(", ") });
@@ -167,8 +166,8 @@ impl Trace {
     fn of(records: &[TraceRecord], has_systems: bool, has_dates: bool) -> Option<Self> {
         let first = records.iter().map(|record| record.from).min()?;
         let is_calendar = has_dates || first > SECONDS_MAX as i64 * SECOND;
-        let nodes: BTreeSet<_> = records.iter().map(|record| (record.system, record.node)).collect();
-        let places: BTreeMap<_, u64> = nodes.into_iter().zip(0..).collect();
+        let nodes: OrderedSet<_> = records.iter().map(|record| (record.system, record.node)).collect();
+        let places: OrderedMap<_, u64> = nodes.into_iter().zip(0..).collect();
         let span = |record: &TraceRecord| {
             let place = if has_systems { places[&(record.system, record.node)] } else { record.node };
             let zero = if is_calendar { first } else { 0 };
@@ -192,7 +191,7 @@ impl Trace {
     /// The number of nodes that have outages.
     #[must_use]
     pub fn nodes(&self) -> usize {
-        self.spans.iter().map(|span| span.place).collect::<BTreeSet<_>>().len()
+        self.spans.iter().map(|span| span.place).collect::<OrderedSet<_>>().len()
     }
 
     /// The namesake of each host of the trace, in a cluster whose first nodes have these names. `None` if no host has one.
@@ -200,7 +199,7 @@ impl Trace {
     /// # Errors
     /// The name of a host without a namesake, if others have one.
     pub fn namesakes(&self, names: &[String]) -> Result<Option<Vec<NodeId>>, &str> {
-        let nodes: BTreeMap<&String, NodeId> = names.iter().zip((0..).map(NodeId)).collect();
+        let nodes: OrderedMap<&String, NodeId> = names.iter().zip((0..).map(NodeId)).collect();
         if !self.hosts.iter().any(|host| nodes.contains_key(host)) {
             return Ok(None);
         }

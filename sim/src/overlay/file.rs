@@ -1,7 +1,6 @@
 //! A graph as a file has it, and the numbers that its nodes get in a cluster.
 
-use std::collections::BTreeMap;
-
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{NodeId, Overlay};
 use seedbed_sort::ColdSort;
 
@@ -14,9 +13,9 @@ use crate::topology::graphml::outline::outline;
 #[derive(Clone, Debug, Default)]
 pub struct GraphFile {
     /// The place of each node by its id. Places follow the order in which the file first names the nodes.
-    places: BTreeMap<String, usize>,
+    places: OrderedMap<String, usize>,
     /// The labels of the nodes that have one, by their places.
-    labels: BTreeMap<usize, String>,
+    labels: OrderedMap<usize, String>,
     /// The places of both ends.
     pub(crate) links: Vec<[usize; 2]>,
     pub(crate) is_directed: bool,
@@ -98,7 +97,7 @@ impl GraphFile {
 
     /// The node of each place, or `None` if the file and the cluster have no name in common.
     fn by_names(&self, names: &[String]) -> Result<Option<Vec<NodeId>>, String> {
-        let mut unused: BTreeMap<&String, NodeId> = names.iter().zip((0..).map(NodeId)).collect();
+        let mut unused: OrderedMap<&String, NodeId> = names.iter().zip((0..).map(NodeId)).collect();
         let (mut nodes, mut stranger) = (vec![NodeId(0); self.places.len()], None);
         for (id, place) in &self.places {
             match unused.remove(id).or_else(|| unused.remove(self.labels.get(place)?)) {

@@ -1,8 +1,7 @@
 //! Formats that declare how many nodes they have, and number them from 1: Matrix Market, Pajek and DIMACS.
 
-use std::collections::BTreeSet;
-
 use seedbed_contract::import::{ImportError, excerpt};
+use seedbed_contract::ordered::OrderedSet;
 
 use super::GraphFile;
 
@@ -96,7 +95,7 @@ fn check_count(file: &GraphFile, declared: usize, line: &Line<'_>) -> Result<(),
 }
 
 fn lacks_way_back(arcs: &[[usize; 2]]) -> bool {
-    let all: BTreeSet<_> = arcs.iter().collect();
+    let all: OrderedSet<_> = arcs.iter().collect();
     arcs.iter().any(|&[from, to]| !all.contains(&[to, from]))
 }
 

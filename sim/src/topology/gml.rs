@@ -2,8 +2,9 @@
 //!
 //! GML is a list of keys with values. A value is a number, a text in quotes, or another such list in brackets.
 
-use std::collections::BTreeSet;
 use std::fmt::Write;
+
+use seedbed_contract::ordered::OrderedSet;
 
 use super::{TopologyError, excerpt, malformed};
 
@@ -141,7 +142,7 @@ impl<'a> Tokens<'a> {
 struct Translation<'a> {
     xml: String,
     line_breaks: u32,
-    keys: BTreeSet<&'a str>,
+    keys: OrderedSet<&'a str>,
 }
 
 impl<'a> Translation<'a> {

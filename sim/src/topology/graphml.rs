@@ -4,10 +4,10 @@ mod latency;
 pub(crate) mod outline;
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
 
 use roxmltree::{Document, Node, ParsingOptions};
 use seedbed_contract::Duration;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use super::light::{FIBRE_KM_PER_S, Position};
 use super::{LATENCY_MAX, LINKS_MAX, MapKeys, REGIONS_MAX, TopologyError, excerpt, malformed, name};
@@ -140,7 +140,7 @@ struct Attribute<'a> {
 }
 
 /// The attributes of an element by lower-case name.
-type Attributes<'a> = BTreeMap<String, Attribute<'a>>;
+type Attributes<'a> = OrderedMap<String, Attribute<'a>>;
 
 struct Source<'a> {
     document: &'a Document<'a>,
@@ -150,14 +150,14 @@ struct Source<'a> {
 /// The attributes that the text declares.
 struct Declared<'a> {
     /// Their names by key.
-    titles: BTreeMap<&'a str, &'a str>,
+    titles: OrderedMap<&'a str, &'a str>,
     /// What holds for elements of a kind that do not say otherwise.
     defaults: Vec<(&'a str, Attribute<'a>)>,
 }
 
 impl<'a> Declared<'a> {
     fn new(root: Node<'a, 'a>) -> Self {
-        let (mut titles, mut defaults) = (BTreeMap::new(), Vec::new());
+        let (mut titles, mut defaults) = (OrderedMap::new(), Vec::new());
         for key in elements(root, "key").take(KEYS_MAX) {
             let Some(id) = key.attribute("id") else { continue };
             let title = key.attribute("attr.name").unwrap_or(id);
@@ -221,7 +221,7 @@ impl<'a> Source<'a> {
         &self,
         root: Node<'a, 'a>,
         nodes: &[(Node<'a, 'a>, Attributes<'a>)],
-    ) -> Result<(BTreeMap<&'a str, usize>, Vec<Site>), TopologyError> {
+    ) -> Result<(OrderedMap<&'a str, usize>, Vec<Site>), TopologyError> {
         if nodes.is_empty() {
             let graph = elements(root, "graph").next().unwrap_or(root);
             return Err(self.wrong(graph, "the graph has no node"));
@@ -230,7 +230,7 @@ impl<'a> Source<'a> {
             // A group of yEd is a frame around its nodes.
             text(attributes, "hyperedge") == Some("1") || elements(node, "graph").next().is_some()
         };
-        let (mut labels, mut ids) = (BTreeMap::<_, usize>::new(), BTreeMap::new());
+        let (mut labels, mut ids) = (OrderedMap::<_, usize>::new(), OrderedMap::new());
         for (index, (node, attributes)) in nodes.iter().enumerate() {
             let id = node.attribute("id").ok_or_else(|| self.wrong(*node, "the node has no id"))?;
             if index == REGIONS_MAX {
@@ -243,7 +243,7 @@ impl<'a> Source<'a> {
                 *labels.entry(label(*node, attributes)).or_default() += 1;
             }
         }
-        let mut names = BTreeSet::new();
+        let mut names = OrderedSet::new();
         let mut sites = Vec::with_capacity(nodes.len());
         for (node, attributes) in nodes {
             let (id, is_junction) =
@@ -269,7 +269,7 @@ impl<'a> Source<'a> {
         &self,
         edge: Node<'a, 'a>,
         attributes: &Attributes<'a>,
-        ids: &BTreeMap<&str, usize>,
+        ids: &OrderedMap<&str, usize>,
         sayings: &Sayings,
     ) -> Result<Link, TopologyError> {
         let end = |which| {

@@ -1,6 +1,6 @@
 //! How a matrix of latencies lies in its table: where the names of its regions stand, if it has any.
 
-use std::collections::{BTreeMap, BTreeSet};
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use super::cells::{folded, is_number, is_text, text};
 use super::unnamed::{bare, below_names, beside_names};
@@ -45,7 +45,7 @@ pub(super) fn find(table: &Table<'_>) -> Result<Option<Layout>, TableError> {
             None => bare(table, first)?,
         }
     } else {
-        let columns: BTreeSet<usize> = [0, 1, table.width() - 1].into_iter().collect();
+        let columns: OrderedSet<usize> = [0, 1, table.width() - 1].into_iter().collect();
         for column in columns {
             if let Some(header) = header(table, column) {
                 return named(table, column, header).map(Some);
@@ -74,7 +74,7 @@ impl Header {
 
 /// Finds the row that has the names of this column again.
 fn header(table: &Table<'_>, column: usize) -> Option<Header> {
-    let names: BTreeSet<String> = (0..table.rows()).map(|row| folded(text(table, row, column))).collect();
+    let names: OrderedSet<String> = (0..table.rows()).map(|row| folded(text(table, row, column))).collect();
     let longest = (1..table.rows()).map(|row| table.len(row)).max().unwrap_or(0);
     // A row that begins with a number has latencies.
     for row in (0..table.rows().min(TITLES_MAX)).filter(|row| !is_number(table, *row, column)) {
@@ -122,7 +122,7 @@ fn named(table: &Table<'_>, column: usize, header: Header) -> Result<Layout, Tab
     let has_corner = header.shift == 0;
     let mut layout = Layout { header: Some(header.row), column, has_corner, ..Layout::default() };
     let below = header.row + 1..table.rows();
-    let mut known: BTreeMap<String, usize> = BTreeMap::new();
+    let mut known: OrderedMap<String, usize> = OrderedMap::new();
     let is_exact = needs_exact_names(table, column, header);
     let key = |name: &str| if is_exact { name.to_owned() } else { folded(name) };
     let end = table.len(header.row) + header.shift;
@@ -187,9 +187,9 @@ fn remarks(table: &Table<'_>, header: usize) -> usize {
 
 /// Whether two names of rows, or two of columns, differ only in case and punctuation. Otherwise these do not count.
 fn needs_exact_names(table: &Table<'_>, column: usize, header: Header) -> bool {
-    let are_confused = |names: BTreeSet<&str>| {
+    let are_confused = |names: OrderedSet<&str>| {
         let names = names.iter().copied().filter(|name| !name.is_empty());
-        names.clone().map(folded).collect::<BTreeSet<_>>().len() < names.count()
+        names.clone().map(folded).collect::<OrderedSet<_>>().len() < names.count()
     };
     let titles = (0..table.width()).filter(|other| *other != column).map(|other| header.title(table, other));
     are_confused(titles.collect())

@@ -1,10 +1,9 @@
 //! Latencies on a map: how long light takes, along the shortest way.
 
-use std::collections::BTreeMap;
-
 use petgraph::algo::dijkstra;
 use petgraph::graph::{DiGraph, NodeIndex};
 use seedbed_contract::Duration;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_sort::ColdSort;
 
 use super::TopologyError;
@@ -53,7 +52,7 @@ pub(super) struct Net {
     graph: DiGraph<(), u64>,
     regions: Vec<(String, NodeIndex)>,
     /// The links whose latency was measured, by their ends. Other ways do not replace them.
-    measured: BTreeMap<(NodeIndex, NodeIndex), u64>,
+    measured: OrderedMap<(NodeIndex, NodeIndex), u64>,
     is_measured: bool,
     /// The ends of links that do not say how long they take. No way leads over them.
     silent: Vec<[String; 2]>,
@@ -64,7 +63,7 @@ impl Net {
     pub(super) fn new(map: Graph, detours: bool) -> Result<Self, TopologyError> {
         let mut graph = DiGraph::<(), u64>::with_capacity(map.sites.len(), 2 * map.links.len());
         let nodes: Vec<NodeIndex> = map.sites.iter().map(|_| graph.add_node(())).collect();
-        let (mut measured, mut silent, mut is_measured) = (BTreeMap::new(), Vec::new(), true);
+        let (mut measured, mut silent, mut is_measured) = (OrderedMap::new(), Vec::new(), true);
         for (link, takes) in map.links.iter().zip(times(&map)?) {
             let Some(takes) = takes else {
                 silent.push([link.from, link.to].map(|site| map.sites[site].name.clone()));

@@ -1,8 +1,7 @@
 //! Latencies in tables: a matrix, or a list of pairs.
 
-use std::collections::BTreeMap;
-
 use seedbed_contract::Duration;
+use seedbed_contract::ordered::OrderedMap;
 
 use super::cells::{cell, is_number, is_text, text};
 use super::layout::{self, Layout, in_line};
@@ -20,7 +19,7 @@ pub(super) struct Latencies {
     /// The latency from each to each, where the table has one.
     pub(super) ways: Ways,
     /// Why some regions cannot be used.
-    pub(super) unusable: BTreeMap<usize, TopologyError>,
+    pub(super) unusable: OrderedMap<usize, TopologyError>,
     /// Whether the table may say each latency once.
     is_half: bool,
     pub(super) reading: Reading,
@@ -131,7 +130,7 @@ fn matrix(table: &Table<'_>, layout: Layout, keys: &MapKeys) -> Result<Latencies
     };
 
     let mut ways = vec![vec![None; layout.names.len()]; layout.names.len()];
-    let mut unusable = BTreeMap::new();
+    let mut unusable = OrderedMap::new();
     let is_lonely: Vec<bool> = (0..ways.len()).map(|region| layout.is_lonely(region)).collect();
     let end = layout.columns.iter().map(|(column, _)| column + 1).max().unwrap_or(0);
     for &(row, from) in &layout.rows {
@@ -185,8 +184,8 @@ fn pairs(table: &Table<'_>, keys: &MapKeys) -> Result<Latencies, TopologyError> 
         is_halved: is_halved(speaks.as_deref(), keys).map_err(wrong)?,
     };
 
-    let mut known: BTreeMap<&str, usize> = BTreeMap::new();
-    let mut ways: BTreeMap<(usize, usize), Vec<Duration>> = BTreeMap::new();
+    let mut known: OrderedMap<&str, usize> = OrderedMap::new();
+    let mut ways: OrderedMap<(usize, usize), Vec<Duration>> = OrderedMap::new();
     for row in body.first..table.rows() {
         let mut pair = [0; 2];
         for (region, column) in pair.iter_mut().zip(ends) {

@@ -3,8 +3,9 @@
 //! Only their order can tell which row belongs to which column. So the numbers must show that the order is the same: see
 //! [`Square`].
 
-use std::collections::BTreeSet;
 use std::ops::Range;
+
+use seedbed_contract::ordered::OrderedSet;
 
 use super::cells::{cell, is_number, is_text, text};
 use super::layout::{Layout, in_line};
@@ -109,7 +110,7 @@ pub(super) fn bare(table: &Table<'_>, first: usize) -> Result<Option<Layout>, Ta
 }
 
 fn are_distinct(names: &[String]) -> bool {
-    names.iter().collect::<BTreeSet<_>>().len() == names.len()
+    names.iter().collect::<OrderedSet<_>>().len() == names.len()
 }
 
 /// Whether cells are 0, 1, 2 and so on, or the same from 1.

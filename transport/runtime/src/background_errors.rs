@@ -2,11 +2,12 @@
 //!
 //! Their usual causes, such as the limit on open files, concern the whole process. So it has one list for all of its nodes.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
+
+use seedbed_contract::ordered::OrderedMap;
 
 /// The most different errors that are kept.
 const ERRORS_MAX: usize = 64;
@@ -14,7 +15,7 @@ const ERRORS_MAX: usize = 64;
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
 
 /// Each text, and when it was taken.
-static ERRORS: Mutex<BTreeMap<String, Option<Instant>>> = Mutex::new(BTreeMap::new());
+static ERRORS: Mutex<OrderedMap<String, Option<Instant>>> = Mutex::new(OrderedMap::new());
 
 static JOBS_WITHOUT_THREAD: AtomicU64 = AtomicU64::new(0);
 

@@ -8,7 +8,7 @@ mod graph;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 use self::graph::Graph;
 use super::record::{Fate, NONE};
@@ -194,7 +194,7 @@ impl Dependencies {
         if hops.is_empty() {
             return None;
         }
-        let mut reasons: BTreeMap<(u32, u32), Dependency> =
+        let mut reasons: OrderedMap<(u32, u32), Dependency> =
             hops.iter().map(|hop| (*hop, Dependency::Anti)).collect();
         for edge in edges {
             if let (Some(known), Some(why)) = (reasons.get_mut(&(edge.from, edge.to)), edge.why) {
@@ -232,7 +232,7 @@ impl Dependencies {
 
 /// The places of the first and the second copy of a transaction that is twice on a path.
 fn both_copies(path: &[u32], copies: u32) -> Option<(usize, usize)> {
-    let places: BTreeMap<u32, usize> =
+    let places: OrderedMap<u32, usize> =
         path.iter().copied().zip(0..).filter(|(node, _)| *node < copies).collect();
     let mut firsts = places.iter().filter(|(node, _)| node.is_multiple_of(2));
     firsts.find_map(|(node, place)| Some((*place, *places.get(&(node + 1))?)))

@@ -3,7 +3,7 @@
 //! Other tools have other names for the key, the value, the times and the outcome. Without such a field, a history means
 //! something else, so the reader refuses it.
 
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 use super::Problem;
 use super::data::{Item, Kind};
@@ -119,7 +119,7 @@ const NAMES_MAX: usize = 1_000;
 pub(super) struct Fields {
     /// The names that the caller wants left aside.
     ignored: Vec<String>,
-    seen: BTreeMap<Vec<u8>, Field>,
+    seen: OrderedMap<Vec<u8>, Field>,
     /// The refusal of the first unknown field in the answer to a read. It counts if all reads have `nil` as their value.
     pub(super) possible_result: Option<Problem>,
 }

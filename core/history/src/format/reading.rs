@@ -1,8 +1,7 @@
 //! How a file was read, so that its owner can see whether Seedbed has understood it.
 
-use std::collections::BTreeMap;
-
 use seedbed_settings::Duration;
+use seedbed_sort::ordered::OrderedMap;
 
 use super::Model;
 use crate::{Object, Verdict};
@@ -66,7 +65,7 @@ impl Reading {
 
 /// Counts what the reader leaves aside.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Aside(BTreeMap<Phrase, u64>);
+pub(super) struct Aside(OrderedMap<Phrase, u64>);
 
 /// A noun, and the words after it.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]

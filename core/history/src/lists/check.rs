@@ -1,9 +1,8 @@
 //! What reads say by themselves: whose elements they are, and whether the steps of one transaction agree.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hashbrown::HashTable;
 use seedbed_settings::Time;
+use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 
 use super::{Row, Step, Transactions, What};
 use crate::record::{Fate, NONE};
@@ -66,7 +65,7 @@ impl Transactions {
     }
 
     /// The lists whose reads may have seen appends that were taken back.
-    fn dirty_lists(&self) -> BTreeSet<u32> {
+    fn dirty_lists(&self) -> OrderedSet<u32> {
         let may_be_read =
             |row: &Row| row.fate != Fate::Done && self.isolation() == Isolation::ReadUncommitted;
         let unsure = (0..).zip(&self.rows).filter(|(_, row)| may_be_read(row));
@@ -95,7 +94,7 @@ impl Transactions {
     /// A dirty read may have another order than the longest read, but no other elements than those that were appended.
     fn check_odd_reads(&self, appends: &HashTable<(u32, u32)>) -> Result<(), Verdict> {
         for (&list, odd) in &self.odd {
-            let mut seen = BTreeSet::new();
+            let mut seen = OrderedSet::new();
             for &value in &odd.values {
                 let why = match appends.find(hashed(list, value), |(step, _)| self.is(*step, list, value)) {
                     None => self.odd_element("unexpected", list, value, "which nobody had appended"),
@@ -180,7 +179,7 @@ impl Transactions {
     /// Compares what each transaction read with its own steps before.
     fn agree(&self, writers: &Writers) -> Result<(), Verdict> {
         let reads_repeat = self.isolation() >= Isolation::SnapshotIsolation;
-        let mut known: BTreeMap<u32, Own> = BTreeMap::new();
+        let mut known: OrderedMap<u32, Own> = OrderedMap::new();
         for (number, _) in (0..).zip(&self.rows).filter(|(_, row)| row.fate != Fate::Failed && row.count > 1)
         {
             known.clear();
@@ -218,7 +217,7 @@ impl Transactions {
     fn refuse_intermediate_reads(&self, writers: &Writers) -> Result<(), Verdict> {
         // For each element that was read, whether its transaction has appended to the list again.
         let mut has_successor: Vec<Vec<bool>> = writers.of.iter().map(|of| vec![false; of.len()]).collect();
-        let mut last: BTreeMap<u32, u32> = BTreeMap::new();
+        let mut last: OrderedMap<u32, u32> = OrderedMap::new();
         for number in 0..self.rows.len() as u32 {
             last.clear();
             let appends = self

@@ -10,9 +10,8 @@ mod graph;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use hashbrown::HashTable;
+use seedbed_sort::ordered::OrderedMap;
 
 use super::record::{Clock, Fate, NONE};
 use super::value::{Id, Texts};
@@ -31,7 +30,7 @@ pub struct Transactions {
     /// The level at which they are judged, if it is not the highest.
     pub(super) isolation: Option<Isolation>,
     /// For each list, the first read that contradicts an earlier one.
-    odd: BTreeMap<u32, OddRead>,
+    odd: OrderedMap<u32, OddRead>,
 }
 
 #[derive(Clone, Debug)]

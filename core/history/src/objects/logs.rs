@@ -1,8 +1,7 @@
 //! Logs of messages with offsets. Offsets may have gaps, so only an offset that some answer has shown can be skipped.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use seedbed_sort::ColdSort;
+use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 
 use super::{Act, LogStep, Message, Operations, Row};
 use crate::record::Fate;
@@ -12,8 +11,8 @@ use crate::verdict::Verdict;
 /// What the answers tell of one log.
 #[derive(Default)]
 struct Log<'a> {
-    entries: BTreeMap<i64, Entry<'a>>,
-    values: BTreeMap<Id, Sends<'a>>,
+    entries: OrderedMap<i64, Entry<'a>>,
+    values: OrderedMap<Id, Sends<'a>>,
     /// The poll that has returned the greatest offset, with that offset.
     furthest: Option<(i64, &'a Row)>,
 }
@@ -45,7 +44,7 @@ struct Poll<'a> {
 }
 
 pub(super) fn check(all: &Operations) -> Result<(), Verdict> {
-    let mut logs: BTreeMap<Id, Log<'_>> = BTreeMap::new();
+    let mut logs: OrderedMap<Id, Log<'_>> = OrderedMap::new();
     let steps = || all.rows.iter().flat_map(|row| steps_of(row).iter().map(move |step| (row, step)));
     for (row, step) in steps() {
         if let LogStep::Send { key, value, .. } = *step {
@@ -84,8 +83,8 @@ pub(super) fn check(all: &Operations) -> Result<(), Verdict> {
 }
 
 pub(super) fn count_unpolled(all: &Operations) -> usize {
-    let mut sent = BTreeSet::new();
-    let mut polled = BTreeSet::new();
+    let mut sent = OrderedSet::new();
+    let mut polled = OrderedSet::new();
     for step in all.rows.iter().flat_map(steps_of) {
         match step {
             LogStep::Send { key, offset, .. } => sent.extend(offset.map(|offset| (*key, offset))),
@@ -103,7 +102,7 @@ fn in_order_of_calls(all: &Operations) -> Vec<&Row> {
 
 /// The acknowledged sends of one client to one log must get rising offsets.
 fn check_sends(all: &Operations) -> Result<(), Verdict> {
-    let mut last_sends = BTreeMap::new();
+    let mut last_sends = OrderedMap::new();
     for row in in_order_of_calls(all) {
         for step in steps_of(row) {
             let LogStep::Send { key, offset: Some(offset), .. } = *step else { continue };
@@ -125,9 +124,9 @@ fn check_sends(all: &Operations) -> Result<(), Verdict> {
 
 /// For each log, the last final poll of a client to which it is assigned. Jepsen does not mark its final polls: they follow an
 /// `assign` that seeks to the beginning.
-fn last_final_polls(all: &Operations) -> BTreeMap<Id, &Row> {
-    let mut assignments: BTreeMap<Id, &Act> = BTreeMap::new();
-    let mut last = BTreeMap::new();
+fn last_final_polls(all: &Operations) -> OrderedMap<Id, &Row> {
+    let mut assignments: OrderedMap<Id, &Act> = OrderedMap::new();
+    let mut last = OrderedMap::new();
     for row in in_order_of_calls(all).into_iter().filter(|row| row.fate == Fate::Done) {
         if matches!(row.act, Act::Assign { .. } | Act::Subscribe) {
             assignments.insert(row.client, &row.act);
@@ -147,8 +146,8 @@ fn steps_of(row: &Row) -> &[LogStep] {
 
 /// All polls that have succeeded. One that names no offset continues after the last poll of its client.
 fn polls(all: &Operations) -> Vec<Poll<'_>> {
-    let mut positions: BTreeMap<Id, BTreeMap<Id, (i64, &Row)>> = BTreeMap::new();
-    let (mut polls, mut subscribers) = (Vec::new(), BTreeSet::new());
+    let mut positions: OrderedMap<Id, OrderedMap<Id, (i64, &Row)>> = OrderedMap::new();
+    let (mut polls, mut subscribers) = (Vec::new(), OrderedSet::new());
     for row in in_order_of_calls(all) {
         let own = positions.entry(row.client).or_default();
         match &row.act {

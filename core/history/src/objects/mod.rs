@@ -8,10 +8,9 @@ mod sets;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use seedbed_settings::Time;
 use seedbed_sort::ColdSort;
+use seedbed_sort::ordered::OrderedMap;
 
 use super::Isolation;
 use super::record::{Clock, Fate, NONE};
@@ -136,8 +135,8 @@ impl Operations {
     }
 
     /// The operations on each set or counter.
-    fn by_key(&self) -> BTreeMap<Id, Vec<&Row>> {
-        let mut all: BTreeMap<Id, Vec<&Row>> = BTreeMap::new();
+    fn by_key(&self) -> OrderedMap<Id, Vec<&Row>> {
+        let mut all: OrderedMap<Id, Vec<&Row>> = OrderedMap::new();
         self.rows.iter().for_each(|row| all.entry(row.key).or_default().push(row));
         all
     }

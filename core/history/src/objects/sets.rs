@@ -1,10 +1,9 @@
 //! Sets that only grow. An element is *known* from its acknowledgement, or from the first read that has it. It is *lost* if the
 //! last read lacks it, and began after that.
 
-use std::collections::BTreeMap;
-
 use seedbed_settings::Duration;
 use seedbed_sort::ColdSort;
+use seedbed_sort::ordered::OrderedMap;
 
 use super::{Act, Operations, Row};
 use crate::record::{Clock, Fate};
@@ -30,9 +29,9 @@ struct Set<'a> {
     /// In the order of their calls.
     reads: Vec<Read<'a>>,
     /// For each element, its first addition that has not failed.
-    added: BTreeMap<Id, &'a Row>,
+    added: OrderedMap<Id, &'a Row>,
     /// For each known element, the operation whose answer has made it known.
-    known: BTreeMap<Id, &'a Row>,
+    known: OrderedMap<Id, &'a Row>,
 }
 
 pub(super) fn assess(all: &Operations) -> Assessment {
@@ -56,7 +55,7 @@ pub(super) fn assess(all: &Operations) -> Assessment {
 
 impl<'a> Set<'a> {
     fn new(all: &'a Operations, rows: &[&'a Row]) -> Self {
-        let mut set = Self { all, reads: Vec::new(), added: BTreeMap::new(), known: BTreeMap::new() };
+        let mut set = Self { all, reads: Vec::new(), added: OrderedMap::new(), known: OrderedMap::new() };
         let mut rows = rows.to_vec();
         rows.cold_sort_by_key(|row| row.call);
         for row in rows {

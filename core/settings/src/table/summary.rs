@@ -1,6 +1,6 @@
 //! Rows that sum up others, such as `Total` and `mean`. A host may be called `max` and a job `sum`, so few names are proof enough.
 
-use std::collections::{BTreeMap, BTreeSet};
+use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 
 use super::date::is_moment;
 use super::notes::Notes;
@@ -85,7 +85,7 @@ pub fn drop_summaries(table: &mut Table<'_>, body: &Body) -> Notes {
 }
 
 struct Summaries {
-    certain: BTreeSet<usize>,
+    certain: OrderedSet<usize>,
     possible: Option<usize>,
 }
 
@@ -99,16 +99,16 @@ impl Table<'_> {
 
     fn summaries(&self, body: &Body) -> Summaries {
         let rows = body.first..self.rows();
-        let mut by_label: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        let mut by_label: OrderedMap<&str, Vec<usize>> = OrderedMap::new();
         for row in rows.clone().filter(|row| is_summary(self.label(*row))) {
             by_label.entry(self.label(row)).or_default().push(row);
         }
         by_label.retain(|label, own| {
             own.len() == 1 || is_total(label) && own.len() * ROWS_PER_SUBTOTAL_MIN <= rows.len()
         });
-        let named: BTreeSet<usize> = by_label.into_values().flatten().collect();
+        let named: OrderedSet<usize> = by_label.into_values().flatten().collect();
         let Some(last) = rows.clone().rfind(|row| !named.contains(row)) else {
-            return Summaries { certain: BTreeSet::new(), possible: None };
+            return Summaries { certain: OrderedSet::new(), possible: None };
         };
         // After other cells, the word rather describes an outage or a job, as in `total power loss`.
         let begins_with_total = |row: usize| {
@@ -124,7 +124,7 @@ impl Table<'_> {
             let is_evident = begins_with_total(*row) && (lacks_cell || !has_other_words(self.label(*row)));
             is_evident || is_among_values || *row > last && self.adds_up(body, last, *row)
         };
-        let mut certain: BTreeSet<usize> = named.iter().copied().filter(is_certain).collect();
+        let mut certain: OrderedSet<usize> = named.iter().copied().filter(is_certain).collect();
         // What follows a summary at the end is one, too.
         let footer = last + 1..self.rows();
         certain.extend(footer.clone().find(|row| certain.contains(row)).unwrap_or(footer.end)..footer.end);

@@ -4,7 +4,6 @@ mod fleet;
 mod poller;
 mod view;
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -13,6 +12,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_runner::run::Registry;
 
 use super::{Done, Verdict, assignment, print};
@@ -125,7 +125,7 @@ impl Up {
         let folders: Vec<NodeFolder> = fleet.members.iter().map(|member| member.folder.clone()).collect();
         let (seen, mut view) = (watch_nodes(&folders, poller), View::new());
         view.say(&format!("{head}; Ctrl-C stops it"));
-        let mut rows: BTreeMap<u32, Row> = BTreeMap::new();
+        let mut rows: OrderedMap<u32, Row> = OrderedMap::new();
         while !signals.wait(LOOK) {
             for (index, status) in fleet.look() {
                 view.say(&format!("n{index} {}{}", ending(status), last_line(&folders, index)));

@@ -6,6 +6,7 @@ use std::io::{IsTerminal, Write};
 use std::time::Instant;
 
 use console::{Term, measure_text_width, truncate_str};
+use seedbed_contract::ordered::OrderedMap;
 
 /// One node, as it was last seen.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -28,14 +29,14 @@ pub(super) struct View {
     /// Where rows are drawn in place; none where they are told.
     term: Option<Term>,
     drawn: Vec<String>,
-    told: BTreeMap<u32, Row>,
+    told: OrderedMap<u32, Row>,
     began: Instant,
 }
 
 impl View {
     pub(super) fn new() -> Self {
         let term = std::io::stdout().is_terminal().then(Term::stdout);
-        Self { term, drawn: Vec::new(), told: BTreeMap::new(), began: Instant::now() }
+        Self { term, drawn: Vec::new(), told: OrderedMap::new(), began: Instant::now() }
     }
 
     /// Shows the cluster as it is now. Nobody may be looking.

@@ -7,10 +7,10 @@ mod disk;
 mod probe;
 mod replication;
 
-use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, Instant};
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{GaugeValue, NodeId};
 use seedbed_runtime::__private::{
     Findings, disk_activities, set_findings, take_background_errors, waiting_peers,
@@ -109,7 +109,7 @@ impl Monitor {
     }
 
     /// What the connected members tell of themselves. Those of releases up to 0.2.1 tell of no trouble.
-    fn health_of_others(&self, snapshots: &[NodeSnapshot]) -> BTreeMap<NodeId, Health> {
+    fn health_of_others(&self, snapshots: &[NodeSnapshot]) -> OrderedMap<NodeId, Health> {
         let is_connected =
             |node: &NodeId| snapshots.iter().any(|it| it.up && it.links.get(node) == Some(&true));
         let summaries = self.peers.summaries().into_iter().filter(|(node, _)| is_connected(node));

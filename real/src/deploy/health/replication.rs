@@ -2,9 +2,9 @@
 //!
 //! Protocols tell by their metrics what waits and what has arrived. The link tells which bulk lanes take nothing.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Gauge, GaugeValue, NodeId};
 use seedbed_runtime::http::Stall;
 use seedbed_runtime::http::events::NodeSnapshot;
@@ -91,7 +91,7 @@ const fn number(gauge: &Gauge) -> u64 {
 pub(super) struct StallWatch {
     waits: Vec<Wait>,
     /// For how long the link has had data waiting for each peer, as far as this watch has seen it.
-    lanes: BTreeMap<NodeId, Duration>,
+    lanes: OrderedMap<NodeId, Duration>,
 }
 
 /// The time since a backlog has last advanced.
@@ -153,7 +153,7 @@ impl StallWatch {
 
 /// For how long the bulk lane to each peer has moved without getting empty.
 #[derive(Debug, Default)]
-pub(super) struct BusyLinks(BTreeMap<NodeId, Duration>);
+pub(super) struct BusyLinks(OrderedMap<NodeId, Duration>);
 
 impl BusyLinks {
     /// Looks again after this time. Returns whether the data for some peer waits for bandwidth.

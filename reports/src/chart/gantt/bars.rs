@@ -6,7 +6,7 @@ use crate::chart::palette::{BLACK, WHITE};
 use crate::chart::scene::Ink;
 use crate::rows::{Bar, Ending};
 use seedbed_sort::ColdSort;
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 const HATCHED_MAX: usize = 4_000;
 /// A bar that would not widen what is drawn by so much is not drawn again.
@@ -62,8 +62,8 @@ impl Box {
 }
 
 pub(super) fn draw(scene: &mut Scene, gantt: &Gantt<'_>, field: &Field<'_>) {
-    let mut reached: BTreeMap<(usize, u64), (f64, Ink)> = BTreeMap::new();
-    let mut marked: BTreeMap<(usize, u64, Ending), f64> = BTreeMap::new();
+    let mut reached: OrderedMap<(usize, u64), (f64, Ink)> = OrderedMap::new();
+    let mut marked: OrderedMap<(usize, u64, Ending), f64> = OrderedMap::new();
     let mut signs = Vec::new();
     let mut hatched = 0;
     for piece in &gantt.pieces {

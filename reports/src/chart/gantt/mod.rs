@@ -22,7 +22,7 @@ use crate::rows::{Bar, Ending, Fault, Run};
 use bars::Piece;
 use rows::Rows;
 use seedbed_sort::ColdSort;
-use std::collections::{BTreeMap, BTreeSet};
+use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 
 /// More bars than this make a page too heavy to open.
 const DRAWN_MAX: usize = 12_000;
@@ -39,7 +39,7 @@ pub(super) fn draw(plot: &Plot<'_, '_>) -> Scene {
     let y = heading(&mut scene, plot.title());
     let experiment = plot.data.experiment;
     let bars = experiment.bars.iter().map(|bar| (bar.point, bar.seed));
-    let known: BTreeSet<_> =
+    let known: OrderedSet<_> =
         experiment.bar_nodes.iter().map(|node| (node.point, node.seed)).chain(bars).collect();
     let run = plot.runs.iter().copied().find(|run| known.contains(&(run.point, run.seed)));
     scene.is_empty = run.is_none();
@@ -187,10 +187,10 @@ struct Groups<'e> {
 
 impl<'e> Groups<'e> {
     fn new(bars: impl Iterator<Item = &'e Bar> + Clone) -> Groups<'e> {
-        let groups: BTreeSet<&str> = bars.clone().map(|bar| bar.group.as_str()).collect();
-        let kinds: BTreeSet<&str> = bars.clone().map(|bar| kind(&bar.label)).collect();
+        let groups: OrderedSet<&str> = bars.clone().map(|bar| bar.group.as_str()).collect();
+        let kinds: OrderedSet<&str> = bars.clone().map(|bar| kind(&bar.label)).collect();
         let by_kind = groups.len() == 1 && (2..=KINDS_MAX).contains(&kinds.len()) && !kinds.contains("");
-        let mut times: BTreeMap<&str, f64> = BTreeMap::new();
+        let mut times: OrderedMap<&str, f64> = OrderedMap::new();
         bars.for_each(|bar| *times.entry(called(bar, by_kind)).or_default() += bar.to_s - bar.from_s);
         let mut ranked: Vec<(&str, f64)> = times.into_iter().collect();
         ranked.cold_sort_by(|a, b| b.1.total_cmp(&a.1).then(natural_order(a.0, b.0)));

@@ -7,7 +7,7 @@ use crate::chart::sheet::Sheet;
 use crate::natural_order;
 use crate::rows::{Bar, BarNode};
 use seedbed_sort::ColdSort;
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 const NODES_MAX: usize = 200;
 const LANE_MAX: f64 = 17.0;
@@ -22,7 +22,7 @@ const STRIPE: Ink = Ink(0xf3, 0xf4, 0xf6, 1.0);
 /// The nodes that are shown, from top to bottom.
 pub(super) struct Rows<'e> {
     rows: Vec<Row<'e>>,
-    places: BTreeMap<&'e str, usize>,
+    places: OrderedMap<&'e str, usize>,
     /// The height of all.
     pub(super) height: f64,
     /// How many bars there were on those that are shown.
@@ -42,7 +42,7 @@ struct Row<'e> {
 impl<'e> Rows<'e> {
     pub(super) fn new(sheet: Sheet, nodes: impl Iterator<Item = &'e BarNode>, kept: &[&'e Bar]) -> Rows<'e> {
         let mut listed: Vec<(&str, f64, u64)> = Vec::new();
-        let mut places: BTreeMap<&str, usize> = BTreeMap::new();
+        let mut places: OrderedMap<&str, usize> = OrderedMap::new();
         let mut place = |listed: &mut Vec<(&'e str, f64, u64)>, node: &'e str| {
             *places.entry(node).or_insert_with(|| {
                 listed.push((node, 1.0, 0));
@@ -53,7 +53,7 @@ impl<'e> Rows<'e> {
             let at = place(&mut listed, &node.node);
             listed[at] = (&node.node, f64::from(node.lanes), node.bars);
         }
-        let mut seen: BTreeMap<&str, u64> = BTreeMap::new();
+        let mut seen: OrderedMap<&str, u64> = OrderedMap::new();
         for bar in kept {
             let at = place(&mut listed, &bar.node);
             let count = seen.entry(&bar.node).or_default();

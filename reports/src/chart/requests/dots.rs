@@ -1,9 +1,9 @@
 //! A mark for each request, as in Jepsen's latency plots: its shape is the kind, and its colour the outcome.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use seedbed_sort::ColdSort;
+use seedbed_sort::ordered::OrderedMap;
 
 use super::stack::{Panel, Stack, Vertical, limit, note_on_zeros};
 use super::{by_run, id};
@@ -99,8 +99,11 @@ impl<'e> Kinds<'e> {
 }
 
 /// The number of requests with each key.
-fn counted<'e, K: Ord>(marks: &[&'e RequestMark], key: impl Fn(&'e RequestMark) -> K) -> BTreeMap<K, u64> {
-    let mut counts = BTreeMap::new();
+fn counted<'e, K: Ord + Clone>(
+    marks: &[&'e RequestMark],
+    key: impl Fn(&'e RequestMark) -> K,
+) -> OrderedMap<K, u64> {
+    let mut counts = OrderedMap::new();
     marks.iter().for_each(|mark| *counts.entry(key(mark)).or_default() += u64::from(mark.requests));
     counts
 }

@@ -4,7 +4,7 @@ mod dots;
 mod lines;
 mod stack;
 
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 use super::scene::Scene;
 use super::sheet::Sheet;
@@ -81,8 +81,11 @@ fn id(run: &Run) -> RunId {
     (run.point, run.seed)
 }
 
-fn by_run<'e, R>(rows: impl Iterator<Item = &'e R>, run_of: fn(&R) -> RunId) -> BTreeMap<RunId, Vec<&'e R>> {
-    let mut runs: BTreeMap<RunId, Vec<&R>> = BTreeMap::new();
+fn by_run<'e, R>(
+    rows: impl Iterator<Item = &'e R>,
+    run_of: fn(&R) -> RunId,
+) -> OrderedMap<RunId, Vec<&'e R>> {
+    let mut runs: OrderedMap<RunId, Vec<&R>> = OrderedMap::new();
     rows.for_each(|row| runs.entry(run_of(row)).or_default().push(row));
     runs
 }

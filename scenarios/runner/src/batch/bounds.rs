@@ -2,8 +2,7 @@
 //!
 //! A formula that names another point of the sweep, as `sent[loss = 0]` does, can be judged only when all runs are done.
 
-use std::collections::BTreeMap;
-
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_reports as reports;
 use seedbed_reports::{Extent, Formula, Place, Quantity, Relation, Unit};
 
@@ -96,7 +95,7 @@ pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedR
     if bounds.iter().all(Vec::is_empty) {
         return;
     }
-    let index: BTreeMap<(u64, Vec<String>), usize> =
+    let index: OrderedMap<(u64, Vec<String>), usize> =
         runs.iter().enumerate().map(|(at, row)| ((row.run.seed, row.run.keys.clone()), at)).collect();
     for at in 0..runs.len() {
         let number = runs[at].run.point as usize;

@@ -1,7 +1,6 @@
 //! What a report needs to draw the overlays of an experiment: the degrees of one run of each, and the links of small ones.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{NodeId, Overlay};
 use seedbed_reports as reports;
 
@@ -13,7 +12,7 @@ const DEGREES_NODES_MAX: u32 = 100_000;
 
 /// Adds the first run of each different overlay to the tables.
 pub(crate) fn add(experiment: &Experiment, tables: &mut reports::Experiment) {
-    let mut seen = BTreeSet::new();
+    let mut seen = OrderedSet::new();
     for runs in tables.runs.chunk_by(|one, other| one.point == other.point) {
         let (run, point) = (&runs[0], &experiment.points[runs[0].point as usize]);
         let (Some(spec), cluster) = (&point.scenario.overlay, &point.scenario.cluster) else { continue };
@@ -29,7 +28,7 @@ pub(crate) fn add(experiment: &Experiment, tables: &mut reports::Experiment) {
 }
 
 fn degrees(overlay: &Overlay, run: &reports::Run) -> Vec<reports::Degree> {
-    let mut counts: BTreeMap<u32, u32> = BTreeMap::new();
+    let mut counts: OrderedMap<u32, u32> = OrderedMap::new();
     for node in (0..overlay.nodes()).map(NodeId) {
         *counts.entry(overlay.neighbours(node).len() as u32).or_default() += 1;
     }

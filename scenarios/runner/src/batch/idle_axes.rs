@@ -3,7 +3,9 @@
 //! Digests do not count: a parameter that nothing reads is still a part of the nodes' states. Nor do the metrics of the overlay, which
 //! describe the graph whether or not the protocol uses it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use super::runs::{FinishedRun, value_columns};
 use crate::experiment::{Experiment, Point};
@@ -25,7 +27,7 @@ pub(super) fn warnings(
     };
     let is_figure: Vec<bool> =
         value_columns(experiment).iter().map(|name| name != NO_EFFECT.name && !is_of_overlay(name)).collect();
-    let mut by_point = vec![BTreeMap::new(); experiment.points.len()];
+    let mut by_point = vec![OrderedMap::new(); experiment.points.len()];
     for run in runs {
         by_point[run.run.point as usize].insert(run.run.seed, run);
     }
@@ -55,7 +57,7 @@ pub(super) fn warnings(
 type Line = Vec<usize>;
 
 fn lines_along(axis: &str, points: &[Point]) -> Vec<Line> {
-    let mut lines: BTreeMap<Vec<&str>, Line> = BTreeMap::new();
+    let mut lines: OrderedMap<Vec<&str>, Line> = OrderedMap::new();
     for (index, point) in points.iter().enumerate() {
         let others = point.labels.iter().filter(|(name, _)| name != axis);
         lines.entry(others.map(|(_, label)| label.as_str()).collect()).or_default().push(index);
@@ -64,8 +66,8 @@ fn lines_along(axis: &str, points: &[Point]) -> Vec<Line> {
 }
 
 /// The keys that the sweep sets differently within a line.
-fn varied_keys<'a>(lines: &[Line], points: &'a [Point]) -> BTreeSet<&'a str> {
-    let mut keys = BTreeSet::new();
+fn varied_keys<'a>(lines: &[Line], points: &'a [Point]) -> OrderedSet<&'a str> {
+    let mut keys = OrderedSet::new();
     for pair in lines.iter().flat_map(|line| line.windows(2)) {
         let [one, other] = [pair[0], pair[1]].map(|index| BTreeSet::from_iter(&points[index].overlay));
         keys.extend(one.symmetric_difference(&other).copied().map(|(key, _)| key.as_str()));
@@ -75,7 +77,7 @@ fn varied_keys<'a>(lines: &[Line], points: &'a [Point]) -> BTreeSet<&'a str> {
 
 struct Figures<'a> {
     /// The runs of each point, by seed.
-    by_point: Vec<BTreeMap<u64, &'a FinishedRun>>,
+    by_point: Vec<OrderedMap<u64, &'a FinishedRun>>,
     /// For each value of a run, whether it is compared.
     is_figure: Vec<bool>,
 }

@@ -1,9 +1,8 @@
 //! What an experiment says of its input files: how it has read each, and how much of it the runs have used.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use seedbed_contract::Time;
 use seedbed_contract::distribution::{Reading, RowsUsed};
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::{Node, Value};
 use seedbed_reports::{self as reports, About};
 
@@ -41,7 +40,7 @@ pub(crate) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About>
             .flatten()
             .flat_map(|reading| &reading.doubts)
             .map(|doubt| format!("{name}: {doubt}"));
-        let warnings: BTreeSet<String> =
+        let warnings: OrderedSet<String> =
             ways.iter().filter_map(|way| way.warning(name)).chain(doubts).collect();
         lines.extend(warnings.into_iter().take(WAYS_MAX).map(About::warning));
     }
@@ -51,13 +50,13 @@ pub(crate) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About>
 
 /// One line for each file or folder that was streamed, however many settings have done so, and the protocol's doubts of it.
 fn about_streams(experiment: &Experiment) -> Vec<About> {
-    let mut streamed = BTreeSet::new();
-    let mut warnings = BTreeSet::new();
+    let mut streamed = OrderedSet::new();
+    let mut warnings = OrderedSet::new();
     for summary in experiment.files.iter().filter_map(|(name, text)| Summary::of(name, text)) {
         for walk in &summary.walks {
             streamed.insert(format!("{walk}; the results keep a summary, and none of the content"));
             let noted = [summary.name, &walk.path].map(|name| experiment.readings.files.get(name));
-            let readings = noted.into_iter().flatten().flat_map(BTreeMap::values).flatten();
+            let readings = noted.into_iter().flatten().flat_map(OrderedMap::values).flatten();
             warnings
                 .extend(readings.flat_map(|it| &it.doubts).map(|doubt| format!("{}: {doubt}", walk.path)));
         }
@@ -70,20 +69,20 @@ struct Way<'e> {
     reading: &'e Reading,
     description: String,
     /// The numbers of rows that runs have used.
-    used: BTreeSet<u64>,
+    used: OrderedSet<u64>,
     /// The keys that have cut it short.
-    limits: BTreeSet<&'static str>,
+    limits: OrderedSet<&'static str>,
 }
 
 fn ways<'e>(
     name: &str,
-    points: &'e BTreeMap<usize, Vec<Reading>>,
+    points: &'e OrderedMap<usize, Vec<Reading>>,
     experiment: &Experiment,
     runs: &[FinishedRun],
 ) -> Vec<Way<'e>> {
     let column = value_columns(experiment).iter().position(|name| name == COMMANDS_BY_WORKLOAD.name);
     // For each point, the different lists of commands that its runs have.
-    let mut sent: BTreeMap<usize, BTreeSet<Vec<u64>>> = BTreeMap::new();
+    let mut sent: OrderedMap<usize, OrderedSet<Vec<u64>>> = OrderedMap::new();
     for run in runs {
         let counts = match column.map(|column| &run.run.values[column]) {
             Some(reports::Value::Text(list)) => {
@@ -98,7 +97,7 @@ fn ways<'e>(
         for reading in readings {
             let description = reading.to_string();
             let place = ways.iter().position(|way| way.description == description).unwrap_or_else(|| {
-                ways.push(Way { reading, description, used: BTreeSet::new(), limits: BTreeSet::new() });
+                ways.push(Way { reading, description, used: OrderedSet::new(), limits: OrderedSet::new() });
                 ways.len() - 1
             });
             for counts in sent.get(point).into_iter().flatten() {

@@ -1,7 +1,6 @@
 //! Finished runs: of this command, of an earlier one that was interrupted, or of folders from several machines.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_reports::__private::{RequestTables, requests_of};
 use seedbed_reports::{self as reports, CheckRole};
 use serde::{Deserialize, Serialize};
@@ -37,7 +36,7 @@ pub struct FinishedRun {
 
 /// The finished runs of an experiment, by point and seed.
 #[derive(Debug, Default)]
-pub struct Runs(BTreeMap<(u32, u64), FinishedRun>);
+pub struct Runs(OrderedMap<(u32, u64), FinishedRun>);
 
 /// A part of an experiment's runs, for one of several machines: every `count`-th, from `index` on.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -169,25 +168,25 @@ impl Runs {
         experiment: &Experiment,
     ) -> Result<Self, String> {
         let own = tables.columns_of(&[reports::Role::Metric, reports::Role::Text]);
-        let places: BTreeMap<&str, usize> = own.map(|column| column.name.as_str()).zip(0..).collect();
+        let places: OrderedMap<&str, usize> = own.map(|column| column.name.as_str()).zip(0..).collect();
         let wanted: Vec<Option<usize>> =
             value_columns(experiment).iter().map(|name| places.get(name.as_str()).copied()).collect();
         let axes: Vec<&str> =
             tables.columns_of(&[reports::Role::Key]).map(|column| column.name.as_str()).collect();
-        let mut points = BTreeMap::new();
+        let mut points = OrderedMap::new();
         for (index, point) in experiment.points.iter().enumerate() {
             let labels = axes.iter().map(|axis| point.labels.iter().find(|(name, _)| name == axis));
             let labels = labels.map(|label| label.map_or("", |(_, label)| label));
             points.insert(labels.collect::<Vec<&str>>(), index as u32);
         }
-        let flaws: BTreeSet<(u32, u64, &str)> =
+        let flaws: OrderedSet<(u32, u64, &str)> =
             tables.flaws.iter().map(|flaw| (flaw.point, flaw.seed, flaw.check.as_str())).collect();
-        let mut runs = BTreeMap::new();
+        let mut runs = OrderedMap::new();
         let not_judged = free_name(NOT_JUDGED, &experiment.columns);
         let not_exercised = free_name(NOT_EXERCISED, &experiment.columns);
         let also_violated = free_name(ALSO_VIOLATED, &experiment.columns);
         let mut requests = requests_of(verdicts).by_run();
-        let mut renamed = BTreeMap::new();
+        let mut renamed = OrderedMap::new();
         for run in &tables.runs {
             let keys: Vec<&str> = run.keys.iter().map(String::as_str).collect();
             let Some(point) = points.get(&keys).copied() else {
@@ -338,7 +337,7 @@ fn thin_samples(samples: &mut Vec<reports::Sample>, most: usize) {
     if samples.len() <= most {
         return;
     }
-    let mut counts: BTreeMap<&str, [usize; 2]> = BTreeMap::new();
+    let mut counts: OrderedMap<&str, [usize; 2]> = OrderedMap::new();
     let mut ranks = Vec::with_capacity(samples.len());
     for sample in samples.iter() {
         let count = &mut counts.entry(&sample.metric).or_default()[usize::from(sample.censored)];

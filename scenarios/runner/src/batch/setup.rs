@@ -1,8 +1,7 @@
 //! The set-up of an experiment as its report tells it: what was said beyond the defaults, with all values of
 //! the sweep.
 
-use std::collections::BTreeSet;
-
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::policy::Identity;
 use seedbed_contract::settings::{Fields, Node, Setting, Shape, Table, Value};
 use seedbed_reports::{About, PARAMETERS_OF, Parameter, Section};
@@ -59,7 +58,7 @@ pub(crate) fn setup(experiment: &Experiment) -> Vec<About> {
         }
     };
     add(time, distinct(points, duration));
-    let conditions: BTreeSet<String> =
+    let conditions: OrderedSet<String> =
         points.iter().filter_map(|point| point.ready.additions().end_when).collect();
     if !conditions.is_empty() {
         add("a run ends earlier when", Vec::from_iter(conditions).join(" / "));

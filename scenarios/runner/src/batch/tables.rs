@@ -1,7 +1,6 @@
 //! The tables of a run folder, from what all runs came to.
 
-use std::collections::BTreeMap;
-
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_reports::__private::{ALL_RUNS, requests_of_mut};
 use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdicts};
 
@@ -103,7 +102,7 @@ pub(super) fn gantt(experiment: &Experiment) -> reports::Chart {
 
 /// How often each named check held and was violated, over all points.
 fn checks(experiment: &Experiment, rows: &[FinishedRun], verdicts: &Verdicts) -> Vec<reports::Check> {
-    let mut failures: BTreeMap<RunGuarantee, u64> = BTreeMap::new();
+    let mut failures: OrderedMap<RunGuarantee, u64> = OrderedMap::new();
     for owed in rows.iter().filter_map(|row| row.failed).filter(|owed| !experiment.is_stall(*owed)) {
         *failures.entry(owed).or_default() += 1;
     }
@@ -200,7 +199,7 @@ struct PointRuns {
 fn idle(experiment: &Experiment, tables: &mut reports::Experiment) {
     let columns = tables.columns_of(&[reports::Role::Metric, reports::Role::Text]);
     let Some(commands) = columns.into_iter().position(|column| column.name == "commands") else { return };
-    let mut points: BTreeMap<u32, PointRuns> = BTreeMap::new();
+    let mut points: OrderedMap<u32, PointRuns> = OrderedMap::new();
     for run in &tables.runs {
         let is_idle = run.values[commands] == reports::Value::Number(0.0);
         let point =
@@ -322,7 +321,7 @@ fn commonest(
             .filter(|(axis, _)| !axis.is_empty())
             .all(|(axis, label)| point.labels.iter().any(|(name, value)| name == *axis && value == *label))
     };
-    let mut counts: BTreeMap<String, (usize, u64, usize)> = BTreeMap::new();
+    let mut counts: OrderedMap<String, (usize, u64, usize)> = OrderedMap::new();
     let runs = tables.runs.iter().zip(words);
     for (run, word) in runs.filter(|(run, _)| is_in_cell(&experiment.points[run.point as usize])) {
         counts.entry(word.clone()).or_insert((0, run.seed, run.point as usize)).0 += 1;

@@ -1,7 +1,8 @@
 //! What the nodes of one run were and which faults lasted when, for timelines.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Ending, NodeId};
 use seedbed_reports as reports;
 use seedbed_sim::fault::Action;
@@ -111,7 +112,7 @@ impl Timeline<'_> {
 
     pub(crate) fn faults(&self, outcome: &RunOutcome) -> Vec<reports::Fault> {
         let mut rows: Vec<reports::Fault> = Vec::new();
-        let mut open: BTreeMap<OpenFault, Vec<usize>> = BTreeMap::new();
+        let mut open: OrderedMap<OpenFault, Vec<usize>> = OrderedMap::new();
         // Whatever still lasts is healed then.
         let end = seconds(outcome.healed.unwrap_or(outcome.end));
         for timed in outcome.faults.iter().take(self.rows_max) {

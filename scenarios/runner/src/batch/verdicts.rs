@@ -1,7 +1,6 @@
 //! What each check comes to over all runs, with the warnings and the strict mode that follow from it.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_reports::{
     self as reports, CheckRole, CheckVerdict, RunResult, RunVerdict, RunWarning, Verdicts,
@@ -115,7 +114,7 @@ pub(crate) fn count(experiment: &Experiment, runs: &[FinishedRun]) -> Verdicts {
     let operations = value_columns(experiment).iter().position(|name| name == JUDGED_OPERATIONS.name);
     let without_case = CheckList::of(experiment, NOT_EXERCISED);
     let uncounted = CheckList::of(experiment, UNCOUNTED);
-    let mut listed: BTreeMap<(&str, CheckRole, RunResult), usize> = BTreeMap::new();
+    let mut listed: OrderedMap<(&str, CheckRole, RunResult), usize> = OrderedMap::new();
     for run in runs {
         let point = &experiment.points[run.run.point as usize];
         for ((check, held), rule) in point.checks.iter().zip(&run.held).zip(point.ready.rules()) {
@@ -193,9 +192,9 @@ fn row_of<'v>(verdicts: &'v mut Verdicts, label: &str, role: CheckRole, about: &
 
 /// The checks that a run has left in doubt, or that `[[check]]` asks of a point at which they never have a case. That only some seeds
 /// give a check a case is no reason to act.
-fn worth_a_warning<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> BTreeSet<&'e str> {
+fn worth_a_warning<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> OrderedSet<&'e str> {
     let without_case = CheckList::of(experiment, NOT_EXERCISED);
-    let mut labels = BTreeSet::new();
+    let mut labels = OrderedSet::new();
     for of_point in runs.chunk_by(|one, next| one.run.point == next.run.point) {
         let checks = &experiment.points[of_point[0].run.point as usize].checks;
         for (rule, check) in checks.iter().enumerate().filter(|(_, check)| check.role.is_some()) {
@@ -233,7 +232,7 @@ pub(crate) fn warnings(experiment: &Experiment, runs: &[FinishedRun], verdicts: 
     };
     let mut warnings = Vec::new();
     // Checks that were not judged for one reason share a warning.
-    let mut unjudged: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    let mut unjudged: OrderedMap<String, Vec<String>> = OrderedMap::new();
     for check in verdicts.checks.iter().filter(|check| check.role != CheckRole::Unchecked) {
         if check.role == CheckRole::Unnamed && check.violated > 0 && !experiment.is_strict() {
             warnings.push(format!(
@@ -277,10 +276,10 @@ pub(super) fn strict_failure(
         let is_asked = check.role == CheckRole::Named && check.not_judged > 0;
         !is_judged(check) && (is_asked || !is_any_judged && check.not_exercised > 0)
     };
-    let never_judged: BTreeSet<&str> =
+    let never_judged: OrderedSet<&str> =
         verdicts.checks.iter().filter(is_never_judged).map(|it| it.check.as_str()).collect();
     let mut violations = Vec::new();
-    let mut told = BTreeSet::new();
+    let mut told = OrderedSet::new();
     let mut violated = 0;
     for run in runs {
         let reports::Run { point, seed, .. } = run.run;

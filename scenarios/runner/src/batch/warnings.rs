@@ -4,9 +4,8 @@
 //! the same. A disk that only one protocol of a sweep uses gives no warning. A fault that spares one point does, because
 //! that point then looks better than it is.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use seedbed_contract::MetricKind;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::Spanned;
 use seedbed_reports::Value;
 
@@ -29,7 +28,7 @@ const POINTS_NAMED: usize = 3;
 pub(crate) fn warnings(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<String> {
     let mut warnings = experiment.warnings().to_vec();
     let points = unused_at_points(experiment, runs);
-    let parts: BTreeSet<Part> = points.values().flat_map(|unused| unused.keys().copied()).collect();
+    let parts: OrderedSet<Part> = points.values().flat_map(|unused| unused.keys().copied()).collect();
     // A protocol that runs no jobs may have said so itself.
     let is_cpu_named =
         experiment.unused_keys.iter().any(|key| has_key(Part::Cpu, key, experiment.scenario()));
@@ -64,18 +63,18 @@ pub(super) fn drop_warnings_of_seen_lines(experiment: &Experiment, runs: &mut [F
 }
 
 /// The parts that had no effect in any run of a point, each with the reasons.
-type UnusedParts = BTreeMap<Part, BTreeSet<Reason>>;
+type UnusedParts = OrderedMap<Part, OrderedSet<Reason>>;
 
 /// These parts for each point that has a run with a proper end.
-fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> BTreeMap<usize, UnusedParts> {
+fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> OrderedMap<usize, UnusedParts> {
     let column = value_columns(experiment).iter().position(|name| name == NO_EFFECT.name);
-    let mut points: BTreeMap<usize, UnusedParts> = BTreeMap::new();
+    let mut points: OrderedMap<usize, UnusedParts> = OrderedMap::new();
     for run in runs {
-        let listed: BTreeMap<Part, Reason> = match column.map(|column| &run.run.values[column]) {
+        let listed: OrderedMap<Part, Reason> = match column.map(|column| &run.run.values[column]) {
             Some(Value::Text(list)) => Unused::list(list).map(|it| (it.part, it.reason)).collect(),
-            _ => BTreeMap::new(),
+            _ => OrderedMap::new(),
         };
-        let first = || listed.keys().map(|part| (*part, BTreeSet::new())).collect();
+        let first = || listed.keys().map(|part| (*part, OrderedSet::new())).collect();
         points.entry(run.run.point as usize).or_insert_with(first).retain(|part, reasons| {
             // A run that ended early shows what had an effect, but not why the rest had none.
             reasons.extend(listed.get(part).filter(|_| run.failed.is_none()));
@@ -90,12 +89,12 @@ fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> BTreeMap<u
 struct Version<'e> {
     text: String,
     /// The points at which it had no effect, each with the reasons.
-    idle: Vec<(&'e Point, &'e BTreeSet<Reason>)>,
+    idle: Vec<(&'e Point, &'e OrderedSet<Reason>)>,
     has_effect: bool,
 }
 
 /// One warning for each version of a part that had no effect.
-fn of_part(experiment: &Experiment, part: Part, points: &BTreeMap<usize, UnusedParts>) -> Vec<String> {
+fn of_part(experiment: &Experiment, part: Part, points: &OrderedMap<usize, UnusedParts>) -> Vec<String> {
     let mut versions: Vec<Version<'_>> = Vec::new();
     for (index, unused) in points {
         let point = &experiment.points[*index];
@@ -115,7 +114,7 @@ fn of_part(experiment: &Experiment, part: Part, points: &BTreeMap<usize, UnusedP
     }
     let warning = |version: &Version<'_>| {
         let points: Vec<&Point> = version.idle.iter().map(|(point, _)| *point).collect();
-        let reasons: BTreeSet<&Reason> = version.idle.iter().flat_map(|(_, reasons)| *reasons).collect();
+        let reasons: OrderedSet<&Reason> = version.idle.iter().flat_map(|(_, reasons)| *reasons).collect();
         let scenario = &points[0].scenario;
         let at = if points.len() < experiment.points.len() { places(&points) } else { String::new() };
         let reasons: Vec<String> = reasons.into_iter().map(|reason| why(part, *reason, points[0])).collect();
@@ -129,7 +128,7 @@ fn of_part(experiment: &Experiment, part: Part, points: &BTreeMap<usize, UnusedP
 }
 
 /// Whether a point has missed an event that others got. A point that needs no disk, or lacks a link, has missed nothing.
-fn spares_point(part: Part, reasons: &BTreeSet<Reason>) -> bool {
+fn spares_point(part: Part, reasons: &OrderedSet<Reason>) -> bool {
     !matches!(part, Part::Link(_)) && !reasons.contains(&Reason::NotUsed)
 }
 

@@ -3,9 +3,10 @@
 //! `Findings` and `RunOutcome` are frozen, so the remarks travel in the findings as one word, which is not a column of the results.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use seedbed_contract::Findings;
+use seedbed_contract::ordered::OrderedSet;
 use serde::{Deserialize, Serialize};
 
 const WORD: &str = "remarks of the run";
@@ -19,18 +20,18 @@ pub(crate) struct Remarks {
     /// The checks and conditions that were not judged, each with the reason.
     pub(crate) unjudged: BTreeMap<String, String>,
     /// Those of them that had no case.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) unexercised: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "OrderedSet::is_empty")]
+    pub(crate) unexercised: OrderedSet<String>,
     /// The checks that may count their cases but need not, and have counted none.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) uncounted: BTreeSet<String>,
-    pub(crate) warnings: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "OrderedSet::is_empty")]
+    pub(crate) uncounted: OrderedSet<String>,
+    pub(crate) warnings: OrderedSet<String>,
     /// Those warnings that come from [`warn_of_omission`].
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) omissions: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "OrderedSet::is_empty")]
+    pub(crate) omissions: OrderedSet<String>,
     /// Those that come from [`warn_of_results`].
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) of_results: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "OrderedSet::is_empty")]
+    pub(crate) of_results: OrderedSet<String>,
     /// The warning of [`warn_of_overload`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) overload: Option<String>,
@@ -73,7 +74,7 @@ pub fn note_uncounted(findings: &mut Findings, checks: &[&str]) {
 
 thread_local! {
     /// The warnings of the run on this thread.
-    static WARNINGS: RefCell<BTreeSet<String>> = const { RefCell::new(BTreeSet::new()) };
+    static WARNINGS: RefCell<OrderedSet<String>> = const { RefCell::new(OrderedSet::new()) };
 }
 
 /// Adds a warning to the results of the simulated run on this thread. Equal warnings count once.
@@ -142,8 +143,8 @@ impl Remarks {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub(crate) struct Gaps {
     pub(crate) unjudged: BTreeMap<String, String>,
-    pub(crate) unexercised: BTreeSet<String>,
-    pub(crate) uncounted: BTreeSet<String>,
+    pub(crate) unexercised: OrderedSet<String>,
+    pub(crate) uncounted: OrderedSet<String>,
 }
 
 impl Gaps {

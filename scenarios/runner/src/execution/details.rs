@@ -1,7 +1,6 @@
 //! What a hunt must know of a run besides its [`RunOutcome`](crate::run::RunOutcome), which cannot grow.
 
-use std::collections::BTreeMap;
-
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Subject, Time};
 
 use super::run::Run;
@@ -16,7 +15,7 @@ pub(crate) struct Details {
     /// What a program has printed before its failure has ended the run.
     pub(crate) last_output: Vec<String>,
     /// For each violated check of a history, what is wrong, without the operations that show it.
-    pub(crate) anomalies: BTreeMap<&'static str, String>,
+    pub(crate) anomalies: OrderedMap<&'static str, String>,
     /// What the disk has lost in each crash that has struck within a step.
     pub(crate) crashes_in_steps: Vec<DiskLoss>,
     /// Whether a `[[message]]` has met its message.
@@ -34,7 +33,7 @@ impl Details {
         Self {
             place,
             last_output: take_last_output(),
-            anomalies: BTreeMap::new(),
+            anomalies: OrderedMap::new(),
             crashes_in_steps: crashes
                 .filter(|it| usage.has_crashed_at(&it.point()))
                 .map(|it| it.disk)

@@ -3,9 +3,9 @@
 //! A run lists them in the column `no_effect` of `runs.csv`, as `fault.0:no-target;message.2:no-match`. So they are kept
 //! wherever the run is: in a journal, a shard, or a folder that gets more seeds. [`crate::batch::warnings`] reads them there.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{CommandId, Findings, Subject};
 use seedbed_sim::fault::{Impact, Kind};
 use seedbed_sim::{DiskModel, Usage};
@@ -75,7 +75,7 @@ impl Plan {
         &self,
         evidence: &Evidence<'_>,
         workloads: Vec<Impact>,
-        delivered: &BTreeSet<CommandId>,
+        delivered: &OrderedSet<CommandId>,
     ) -> Vec<Unused> {
         let mut unused = self.unused_faults(evidence);
         let mut add = |part, reason| unused.push(Unused { part, reason });

@@ -6,6 +6,7 @@ mod planned_end;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
     CommandId, Declared, EffectOf, Findings, InputOf, Keys, Life, Metric, NodeId, Observation, Probe,
     RunEvent, Subject, Time, View, expect_role,
@@ -62,9 +63,9 @@ pub struct Observer<P: Subject> {
     /// Whether all commands come from recordings.
     pub is_in_past: bool,
     /// The commands of `[[command]]` that have reached their nodes.
-    pub(crate) delivered: BTreeSet<CommandId>,
+    pub(crate) delivered: OrderedSet<CommandId>,
     /// Those that have been sent and may still get a reply, each with its node.
-    pub(super) awaited: BTreeMap<CommandId, NodeId>,
+    pub(super) awaited: OrderedMap<CommandId, NodeId>,
     policies: Option<Box<PolicyMeters>>,
     /// A real run keeps all its requests, and a simulated one what its monitor asks for.
     pub(super) request_log: RequestLog,
@@ -133,8 +134,8 @@ impl<P: Subject> Observer<P> {
             recorded: BTreeSet::new(),
             later: None,
             is_in_past: false,
-            delivered: BTreeSet::new(),
-            awaited: BTreeMap::new(),
+            delivered: OrderedSet::new(),
+            awaited: OrderedMap::new(),
             policies,
             raw,
             paused: BTreeSet::new(),
@@ -326,7 +327,7 @@ fn count(findings: &mut Findings, traffic: Traffic, tally: Tally) {
 impl WarmUp {
     fn leave_out<'m>(&self, findings: &mut Findings, totals: impl Iterator<Item = &'m Metric>) {
         // A protocol may declare a total that each run has anyway, and the warm-up must be subtracted only once.
-        let totals: BTreeSet<&str> = totals.map(|total| total.name).collect();
+        let totals: OrderedSet<&str> = totals.map(|total| total.name).collect();
         for total in totals {
             if let (Some(number), Some(before)) = (findings.numbers.get_mut(total), self.numbers.get(total)) {
                 *number -= before;

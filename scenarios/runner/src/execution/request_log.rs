@@ -2,9 +2,9 @@
 //!
 //! `Findings` is frozen, so the rows leave the run as one word, which is not a column of the results.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Findings, RequestOutcome, Time};
 use seedbed_reports::__private::{RequestResult, RequestTables, TimedRequest};
 use seedbed_reports::Chart;
@@ -35,7 +35,7 @@ struct Tally {
     workload: u32,
     kind: &'static str,
     not_failed: u64,
-    failures: BTreeMap<String, u64>,
+    failures: OrderedMap<String, u64>,
 }
 
 impl RequestLog {

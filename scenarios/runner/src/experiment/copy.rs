@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Problem, Value};
 use seedbed_sim::distribution::{Files, Reading};
@@ -105,7 +106,7 @@ pub(crate) struct Remembered<'a> {
     copies: BTreeMap<String, String>,
     read: RefCell<BTreeMap<String, String>>,
     /// What points of the sweep have made of the files.
-    kept: RefCell<BTreeMap<String, Arc<dyn Any + Send + Sync>>>,
+    kept: RefCell<OrderedMap<String, Arc<dyn Any + Send + Sync>>>,
     pub(crate) readings: RefCell<Readings>,
 }
 

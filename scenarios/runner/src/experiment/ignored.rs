@@ -2,9 +2,10 @@
 //!
 //! A key gives a warning only if it is ignored at every point of the sweep that has it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use seedbed_contract::MetricKind;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::{Node, Setting, Shape, Span};
 use seedbed_sim::fault::Selector;
 use seedbed_sim::topology::MapKeys;
@@ -22,12 +23,12 @@ use crate::scenario::{Behaviour, Fault, Kind, Scenario, What, members};
 #[derive(Default)]
 pub(crate) struct Ignored {
     /// By the place of the key's value, and by what a warning calls the key.
-    keys: BTreeMap<(Span, String), Fate>,
+    keys: OrderedMap<(Span, String), Fate>,
     /// Whether `--set` or `--quick` leaves out points of the file. What is meant for other points is then no mistake.
     is_narrowed: bool,
     unused: UnusedKeys,
     /// For each key of the sweep, the places of the key, of its values, and of the tables around them.
-    swept: BTreeMap<String, BTreeSet<Span>>,
+    swept: OrderedMap<String, BTreeSet<Span>>,
 }
 
 enum Fate {
@@ -114,7 +115,7 @@ impl Ignored {
     }
 
     /// The keys of the sweep that have a warning, or lie in a table that has one.
-    pub(super) fn swept_keys(&self) -> BTreeSet<String> {
+    pub(super) fn swept_keys(&self) -> OrderedSet<String> {
         let ignored: BTreeSet<Span> = self.ignored_places().collect();
         self.swept
             .iter()

@@ -19,13 +19,14 @@ mod spelling;
 pub(crate) mod stored;
 mod unused_keys;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
 
 use seedbed_contract::Metric;
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::settings::{Problem, Problems, Setting, Spanned, StoredValue, Value};
 use seedbed_sim::distribution::Files;
 
@@ -122,7 +123,7 @@ pub struct Experiment {
     /// The keys of which these warnings say that the protocol does not use them.
     pub(crate) unused_keys: Vec<String>,
     /// The keys of the sweep that these warnings are about.
-    pub(crate) ignored_swept_keys: BTreeSet<String>,
+    pub(crate) ignored_swept_keys: OrderedSet<String>,
     default_notes: Vec<&'static str>,
     comparisons: Vec<ComparisonSpec>,
     /// How it has read these files.
@@ -208,7 +209,7 @@ impl Experiment {
         let (mut labels, mut measured) = (Labels::new(), Vec::new());
         let written = part::<Vec<Axis>>(&document, "sweep")?.unwrap_or_default();
         note_labels(&mut labels, &written);
-        let mut guests = BTreeSet::new();
+        let mut guests = OrderedSet::new();
         let mut load_guest = |name: &Spanned<String>| match GuestName::parse(name) {
             Some(guest) if !guests.contains(name.as_str()) => {
                 registry.load_guest_from(name, guest, &source.files.folder, &files)?;
@@ -241,7 +242,7 @@ impl Experiment {
         ["sweep", "quick"].iter().for_each(|key| document.remove(key));
         let (mut points, mut columns) = (Vec::new(), Vec::new());
         let mut first_file = None;
-        let mut mixes = BTreeSet::new();
+        let mut mixes = OrderedSet::new();
         let mut at = |point: &format::Point| {
             let mut document = assigned.at(&document, point, registry)?;
             document.edit(|root| spelling.apply(root))?;
@@ -578,7 +579,7 @@ fn make(
         ready = entry.prepare(&scenario, &params, files)?;
     }
     crate::registry::servers::add_timeline(&mut scenario, &*ready);
-    let mut left_out = BTreeSet::new();
+    let mut left_out = OrderedSet::new();
     unchecked.retain(|it| {
         it.applies(&scenario.protocol, &point.labels) && left_out.insert(it.check.value.clone())
     });

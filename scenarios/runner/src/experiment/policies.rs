@@ -3,10 +3,10 @@
 //! One axis compares policies with different parameters. So each point gets only those that its policy takes, and a parameter is
 //! wrong only if no policy of the file takes it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use seedbed_contract::Metric;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::policy::{Decision, Definition, Key};
 use seedbed_contract::settings::{
     Aliases, Fields, Node, Problem, Problems, Shape, Span, Spanned, Table, Value,
@@ -30,18 +30,18 @@ pub(super) struct NamedPolicies<'a> {
     folder: &'a Path,
     files: &'a dyn Files,
     /// For each kind, the guests that this experiment has loaded. The registry may have older code under their names.
-    loaded: BTreeMap<&'static str, BTreeSet<String>>,
+    loaded: OrderedMap<&'static str, OrderedSet<String>>,
     /// For each kind, the parameters that some policy takes.
-    taken: BTreeMap<&'static str, BTreeSet<String>>,
+    taken: OrderedMap<&'static str, OrderedSet<String>>,
     /// By their kind.
-    left_out: BTreeMap<&'static str, LeftOut>,
+    left_out: OrderedMap<&'static str, LeftOut>,
     /// The metrics of all policies, one of each name.
     pub(super) metrics: Vec<Metric>,
 }
 
 /// The parameters of one decision that some point has left out.
 struct LeftOut {
-    places: BTreeMap<String, Span>,
+    places: OrderedMap<String, Span>,
     /// The advice if no policy of the scenario takes any.
     help: String,
 }
@@ -52,9 +52,9 @@ impl<'a> NamedPolicies<'a> {
             registry,
             folder,
             files,
-            loaded: BTreeMap::new(),
-            taken: BTreeMap::new(),
-            left_out: BTreeMap::new(),
+            loaded: OrderedMap::new(),
+            taken: OrderedMap::new(),
+            left_out: OrderedMap::new(),
             metrics: Vec::new(),
         }
     }
@@ -91,7 +91,7 @@ impl<'a> NamedPolicies<'a> {
         }
         for decision in entry.decisions() {
             let choice = written.choice(decision.kind);
-            let mut taken = BTreeSet::new();
+            let mut taken = OrderedSet::new();
             if let Some(choice) = choice
                 && let Some(definition) = self.find(&decision, &choice.name)?
             {
@@ -160,7 +160,7 @@ impl<'a> NamedPolicies<'a> {
         &mut self,
         decision: &Decision,
         params: &Node,
-        taken: &BTreeSet<String>,
+        taken: &OrderedSet<String>,
         ignored: &mut Ignored,
     ) -> Table {
         let kind = decision.kind;
@@ -170,7 +170,7 @@ impl<'a> NamedPolicies<'a> {
             if is_taken {
                 own.insert(&entry.key, entry.span, entry.node.clone());
             } else {
-                let none = || LeftOut { places: BTreeMap::new(), help: help_on_unused_params(decision) };
+                let none = || LeftOut { places: OrderedMap::new(), help: help_on_unused_params(decision) };
                 let left_out = self.left_out.entry(kind).or_insert_with(none);
                 left_out.places.entry(entry.key.clone()).or_insert(entry.span);
             }
@@ -312,15 +312,15 @@ fn tables_with<'s>(scenario: &'s mut Scenario, key: Key, aliases: &Aliases) -> V
 }
 
 /// All keys that a table of this shape may have.
-fn keys_of(shape: &Shape) -> BTreeSet<String> {
+fn keys_of(shape: &Shape) -> OrderedSet<String> {
     match shape {
         Shape::Table(fields) => names_in(fields),
         Shape::Either(shapes) => shapes.iter().flat_map(keys_of).collect(),
-        _ => BTreeSet::new(),
+        _ => OrderedSet::new(),
     }
 }
 
-fn names_in(fields: &Fields) -> BTreeSet<String> {
+fn names_in(fields: &Fields) -> OrderedSet<String> {
     let plain = fields.plain.iter().flat_map(|field| field.aliases.iter().chain([&field.name]));
     let tags = fields.tagged.iter().flat_map(|tagged| tagged.aliases.iter().chain([&tagged.tag]));
     let variants = fields.tagged.iter().flat_map(|tagged| &tagged.variants);

@@ -1,8 +1,7 @@
 //! How an experiment has read its input files.
 
-use std::collections::BTreeMap;
-
 use seedbed_contract::distribution::{Reading, RowsUsed};
+use seedbed_contract::ordered::OrderedMap;
 
 use super::copy::Remembered;
 use crate::plan::metrics::{COMMANDS_BY_WORKLOAD, Column};
@@ -11,7 +10,7 @@ use crate::plan::metrics::{COMMANDS_BY_WORKLOAD, Column};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Readings {
     /// By the name of the file, and then by the point.
-    pub(crate) files: BTreeMap<String, BTreeMap<usize, Vec<Reading>>>,
+    pub(crate) files: OrderedMap<String, OrderedMap<usize, Vec<Reading>>>,
     /// The number of points that are ready.
     points: usize,
 }
@@ -35,7 +34,7 @@ impl Readings {
 
     /// The column that tells how far the clients have come, if they follow a trace.
     pub(crate) fn column(&self) -> Option<Column> {
-        let mut all = self.files.values().flat_map(BTreeMap::values).flatten();
+        let mut all = self.files.values().flat_map(OrderedMap::values).flatten();
         all.any(|reading| matches!(reading.used, RowsUsed::Commands | RowsUsed::Arrivals))
             .then_some(Column::Word(COMMANDS_BY_WORKLOAD))
     }

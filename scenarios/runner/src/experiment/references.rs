@@ -1,8 +1,7 @@
 //! What charts, tables and checks name must exist: found out before anything runs, not when the report is
 //! drawn.
 
-use std::collections::BTreeMap;
-
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::{Problem, Problems, Spanned};
 use seedbed_reports::{BROKEN, Formula};
 
@@ -14,7 +13,7 @@ use crate::registry::Registry;
 use crate::scenario::{Check, Scenario, ScenarioFile, TableSpec};
 
 /// The axes of a sweep, each with the labels that can be named.
-pub(super) type Labels = BTreeMap<String, Vec<String>>;
+pub(super) type Labels = OrderedMap<String, Vec<String>>;
 
 /// The columns that every `runs.csv` has.
 pub(super) const RESERVED: [&str; 5] = ["point", "seed", "digest", "verdict", "violated"];

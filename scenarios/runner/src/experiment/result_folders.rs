@@ -1,11 +1,12 @@
 //! The result folders from which this process has read a scenario. Guests find copies of their data files there.
 
-use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use seedbed_contract::ordered::OrderedSet;
+
 /// The result folders whose copy of a scenario this process has opened.
-static RESULT_FOLDERS: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+static RESULT_FOLDERS: Mutex<OrderedSet<PathBuf>> = Mutex::new(OrderedSet::new());
 
 /// Notes that the scenario in this folder is the copy that its results keep.
 pub(crate) fn note_result_folder(folder: &Path) {

@@ -1,8 +1,7 @@
 //! Finds the keys of a scenario that its protocol [does not use](seedbed_contract::Subject::unused_keys).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use seedbed_contract::UnusedKey;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::{Node, Span, Value};
 
 use super::Point;
@@ -36,9 +35,9 @@ const UNUSED_BY_SERVERS: [(&str, &str); 8] = [
 #[derive(Default)]
 pub(super) struct UnusedKeys {
     /// The keys that some point does not use.
-    unused: BTreeMap<String, Finding>,
+    unused: OrderedMap<String, Finding>,
     /// The keys that some point may use. A protocol names only the others, and the first point to name one may be the last.
-    used: BTreeSet<String>,
+    used: OrderedSet<String>,
 }
 
 /// A key at the first point that does not use it.
@@ -87,7 +86,7 @@ impl UnusedKeys {
     }
 
     /// The keys that no point uses.
-    pub(super) fn finish(mut self) -> BTreeMap<String, Finding> {
+    pub(super) fn finish(mut self) -> OrderedMap<String, Finding> {
         self.unused.retain(|name, _| !self.used.contains(name));
         self.unused
     }

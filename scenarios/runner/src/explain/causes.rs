@@ -3,9 +3,8 @@
 //! Nearly every event of a run happens before its violation in Lamport's sense, because nodes talk all the time. So that order
 //! only says which events may count. Among them, this file takes those that a person looks for first.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use seedbed_contract::CommandId;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use super::event::{DeedKind, Event, Sort};
 use super::trace::Trace;
@@ -38,17 +37,17 @@ pub(super) struct Roots {
     /// The one at which the page opens.
     pub(super) focus: Option<usize>,
     /// The step that has replied to each command, by the step in which the command has arrived.
-    replies: BTreeMap<usize, usize>,
+    replies: OrderedMap<usize, usize>,
 }
 
 /// The nodes that a check names in its message, as `n0`, `n1` and so on. A probe has no other way to name them.
-fn named_nodes(message: &str) -> BTreeSet<usize> {
+fn named_nodes(message: &str) -> OrderedSet<usize> {
     let words = message.split(|c: char| !c.is_alphanumeric());
     words.filter_map(|word| word.strip_prefix('n')?.parse().ok()).collect()
 }
 
 impl Roots {
-    pub(super) fn of(failure: &Failure, trace: &Trace, exchanges: &BTreeMap<CommandId, Exchange>) -> Self {
+    pub(super) fn of(failure: &Failure, trace: &Trace, exchanges: &OrderedMap<CommandId, Exchange>) -> Self {
         let replies = exchanges.values().filter_map(|it| Some((it.arrival, it.reply?))).collect();
         let evidence = failure.evidence.iter().filter_map(|id| exchanges.get(id));
         let mut all: Vec<usize> = evidence.flat_map(|it| [Some(it.arrival), it.reply]).flatten().collect();
@@ -90,7 +89,7 @@ impl Roots {
 
 /// For each event, whether it happens before one of the roots, in Lamport's sense.
 fn past_of(events: &[Event], roots: &[usize]) -> Vec<bool> {
-    let (mut is_past, mut reached_nodes) = (vec![false; events.len()], BTreeSet::new());
+    let (mut is_past, mut reached_nodes) = (vec![false; events.len()], OrderedSet::new());
     roots.iter().for_each(|root| is_past[*root] = true);
     for (index, event) in events.iter().enumerate().rev() {
         if is_past[index] {
@@ -105,12 +104,12 @@ fn past_of(events: &[Event], roots: &[usize]) -> Vec<bool> {
 }
 
 /// Marks the causes. Returns each by its index among the events, with its best reason.
-pub(super) fn mark(trace: &mut Trace, roots: &Roots) -> BTreeMap<usize, Reason> {
+pub(super) fn mark(trace: &mut Trace, roots: &Roots) -> OrderedMap<usize, Reason> {
     let (events, first) = (&trace.events, trace.first);
     let index_of = |number: usize| number.checked_sub(first).filter(|index| *index < events.len());
     let in_window: Vec<usize> = roots.all.iter().copied().filter_map(index_of).collect();
     let is_past = past_of(events, &in_window);
-    let mut causes: BTreeMap<usize, Reason> = BTreeMap::new();
+    let mut causes: OrderedMap<usize, Reason> = OrderedMap::new();
     let mut add = |index: usize, reason: Reason| {
         _ = causes.entry(index).and_modify(|known| *known = reason.min(*known)).or_insert(reason)
     };
@@ -127,8 +126,8 @@ pub(super) fn mark(trace: &mut Trace, roots: &Roots) -> BTreeMap<usize, Reason> 
         .any(|root| events[*root].sort == Sort::Command && !roots.replies.contains_key(&(first + root)));
     let end =
         if is_waiting { events.len() } else { in_window.iter().max().map_or(events.len(), |last| last + 1) };
-    let mut last_writes: BTreeMap<usize, usize> = BTreeMap::new();
-    let mut last_roles: BTreeMap<usize, usize> = BTreeMap::new();
+    let mut last_writes: OrderedMap<usize, usize> = OrderedMap::new();
+    let mut last_roles: OrderedMap<usize, usize> = OrderedMap::new();
     for (index, event) in events[..end].iter().enumerate() {
         if event.sort == Sort::Fault {
             add(index, Reason::Fault);

@@ -1,9 +1,11 @@
 //! The first event in which two runs differ.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::fmt::Write;
 use std::ops::Range;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use super::event::Sort;
 use super::trace::{EVENTS_MAX, FORMAT, Gist, Trace};
@@ -94,7 +96,7 @@ pub fn diverge(a: &Side<'_>, b: &Side<'_>) -> Result<(usize, Option<String>), St
     if let (Some((node, left)), Some((other, right))) =
         (describe("A", &a, in_a, &mut text), describe("B", &b, in_b, &mut text))
     {
-        let paths: BTreeSet<_> =
+        let paths: OrderedSet<_> =
             left.keys().chain(right.keys()).filter(|path| left.get(*path) != right.get(*path)).collect();
         let _ = writeln!(text, "the state of n{node} in A | of n{other} in B: {} values differ", paths.len());
         for path in paths.into_iter().take(DIFFERENCES_MAX) {
@@ -117,7 +119,7 @@ fn node_by_node(a: &Trace, b: &Trace) -> Result<(usize, Option<(usize, usize)>),
             "compare recordings with a scenario or with other recordings, not with a saved trace".into()
         );
     }
-    let mut of_nodes_in_b: BTreeMap<usize, VecDeque<(usize, Gist)>> = BTreeMap::new();
+    let mut of_nodes_in_b: OrderedMap<usize, VecDeque<(usize, Gist)>> = OrderedMap::new();
     for (in_b, gist) in numbered_gists(b) {
         of_nodes_in_b.entry(gist.node).or_default().push_back((in_b, gist));
     }
@@ -143,7 +145,7 @@ fn describe<'a>(
     trace: &'a Trace,
     number: usize,
     text: &mut String,
-) -> Option<(usize, BTreeMap<&'a str, &'a str>)> {
+) -> Option<(usize, OrderedMap<&'a str, &'a str>)> {
     let Some(events @ [.., event]) =
         number.checked_sub(trace.first).and_then(|index| trace.events.get(..=index))
     else {
@@ -157,7 +159,7 @@ fn describe<'a>(
     };
     let _ = writeln!(text, "{name}: {event}");
     text.extend(event.effects.iter().map(|effect| format!("    {effect}\n")));
-    let state: BTreeMap<_, _> =
+    let state: OrderedMap<_, _> =
         events.iter().filter(|it| it.node == event.node).flat_map(|it| &it.changes).collect();
     let state = state.into_iter().filter_map(|(path, value)| Some((path.as_str(), value.as_deref()?)));
     (event.sort != Sort::Fault).then(|| (event.node, state.collect()))

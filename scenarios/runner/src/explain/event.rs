@@ -1,8 +1,8 @@
 //! One event of a trace, as saved traces and the page hold it.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{NodeId, Time};
 use seedbed_sim::network::Disturbance;
 use serde::{Deserialize, Serialize};
@@ -26,7 +26,7 @@ pub(super) struct Event {
     /// The effects in words. They are only shown and hashed.
     pub(super) effects: Vec<String>,
     /// New values in the node's state, by their paths. `None`: the value is gone.
-    pub(super) changes: BTreeMap<String, Option<String>>,
+    pub(super) changes: OrderedMap<String, Option<String>>,
     /// Whether it is one of the few events that explain the violation.
     pub(super) is_cause: bool,
     /// Whether it is a heartbeat, a tick or the like that has changed nothing.

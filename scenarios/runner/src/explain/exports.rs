@@ -1,9 +1,9 @@
 //! A trace as a page, and in the formats of other tools.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use seedbed_contract::Time;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use serde_json::json;
 
 use super::event::{Event, Sort};
@@ -69,7 +69,7 @@ impl Trace {
     pub fn shiviz(&self) -> String {
         let mut text = String::from("(?<host>\\S*) (?<clock>{.*})\\n(?<event>.*)\n\n");
         let (mut latest, mut clocks) =
-            (vec![BTreeMap::<&str, u64>::new(); self.nodes.len()], Vec::<BTreeMap<_, _>>::new());
+            (vec![OrderedMap::<&str, u64>::new(); self.nodes.len()], Vec::<OrderedMap<_, _>>::new());
         for event in &self.events {
             let (clock, name) = (&mut latest[event.node], &self.nodes[event.node]);
             for (node, count) in event.origin.iter().flat_map(|origin| &clocks[*origin]) {
@@ -98,7 +98,7 @@ impl Trace {
             .iter()
             .enumerate()
             .filter_map(|(index, event)| Some([(event.origin?, index), (index, index)]));
-        let (flows, mut file) = (received.flatten().collect::<BTreeSet<_>>(), Vec::new());
+        let (flows, mut file) = (received.flatten().collect::<OrderedSet<_>>(), Vec::new());
         for (name, track) in self.nodes.iter().zip(1..) {
             // TracePacket.track_descriptor { uuid, name }
             file.extend(bytes(1, &bytes(60, &[number(1, track), bytes(2, name.as_bytes())].concat())));

@@ -3,7 +3,7 @@
 //! No protocol says which steps those are. A step is routine if steps of its kind are frequent, and if it has done nothing but
 //! send messages, set timers, and change values that such steps change all the time, such as the time of the last contact.
 
-use std::collections::{BTreeMap, BTreeSet};
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use super::event::{DeedKind, Event, Sort};
 
@@ -17,11 +17,11 @@ const ALL_THE_TIME: usize = 3;
 struct Habit {
     steps: usize,
     /// For each value, the steps that change it.
-    changes: BTreeMap<String, usize>,
+    changes: OrderedMap<String, usize>,
 }
 
 /// The paths that an event changes, without the places in lists and the keys that are numbers.
-fn changed(event: &Event) -> BTreeSet<String> {
+fn changed(event: &Event) -> OrderedSet<String> {
     event.changes.keys().map(|path| path.replace(|c: char| c.is_ascii_digit(), "")).collect()
 }
 
@@ -31,14 +31,14 @@ pub(super) fn mark(events: &mut [Event]) {
         matches!(event.sort, Sort::Timer | Sort::Message)
             && event.deeds.iter().all(|deed| deed.kind == DeedKind::Lost)
     };
-    let mut habits: BTreeMap<_, Habit> = BTreeMap::new();
+    let mut habits: OrderedMap<_, Habit> = OrderedMap::new();
     for event in events.iter().filter(|event| is_plain(event)) {
         let habit = habits.entry(kind_of(event)).or_default();
         habit.steps += 1;
         changed(event).into_iter().for_each(|path| *habit.changes.entry(path).or_default() += 1);
     }
     // The first message that each link loses after a fault shows what the fault does.
-    let mut losing_links = BTreeSet::new();
+    let mut losing_links = OrderedSet::new();
     for event in events.iter_mut() {
         if event.sort == Sort::Fault {
             losing_links.clear();

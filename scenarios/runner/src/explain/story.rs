@@ -1,9 +1,9 @@
 //! Tells an incident in a few sentences.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_contract::Duration;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_sim::network::Disturbance;
 use seedbed_sort::ColdSort;
 use serde::{Deserialize, Serialize};
@@ -62,7 +62,7 @@ fn of_deed(deed: &Deed, event: &Event, is_witness: impl Fn(usize) -> bool) -> St
 }
 
 /// `witnesses` are the nodes at which the violation shows.
-fn of_step(event: &Event, witnesses: &BTreeSet<usize>) -> String {
+fn of_step(event: &Event, witnesses: &OrderedSet<usize>) -> String {
     let value = cut(event.text.clone(), VALUE_MAX);
     let mut parts = vec![match (&event.sort, event.from) {
         (_, Some(from)) => format!("gets {value} from n{from}"),
@@ -123,7 +123,7 @@ fn is_way_back(first: &Event, second: &Event) -> bool {
 }
 
 /// The most important causes in their order, and then the violation.
-pub(super) fn tell(trace: &Trace, causes: BTreeMap<usize, Reason>, failure: &Failure) -> Vec<Sentence> {
+pub(super) fn tell(trace: &Trace, causes: OrderedMap<usize, Reason>, failure: &Failure) -> Vec<Sentence> {
     let events = &trace.events;
     let is_told_elsewhere = |index: usize| {
         let event = &events[index];
@@ -131,7 +131,7 @@ pub(super) fn tell(trace: &Trace, causes: BTreeMap<usize, Reason>, failure: &Fai
             && (event.told.is_empty() || index > 0 && is_way_back(&events[index - 1], event))
     };
     let roots = causes.iter().filter(|(_, reason)| **reason == Reason::Root);
-    let witnesses: BTreeSet<usize> = roots.map(|(index, _)| events[*index].node).collect();
+    let witnesses: OrderedSet<usize> = roots.map(|(index, _)| events[*index].node).collect();
     let mut chosen: Vec<(usize, Reason)> =
         causes.into_iter().filter(|(index, _)| !is_told_elsewhere(*index)).collect();
     chosen.retain(|&(index, reason)| {

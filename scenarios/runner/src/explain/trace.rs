@@ -1,8 +1,8 @@
 //! The steps and faults of a run, each message joined with its sending.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{CommandId, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -129,7 +129,7 @@ impl Trace {
     }
 
     /// Marks the requests with which the workload sets up the nodes.
-    fn mark_setup(&mut self, workload: WorkloadKind, exchanges: &BTreeMap<CommandId, Exchange>) {
+    fn mark_setup(&mut self, workload: WorkloadKind, exchanges: &OrderedMap<CommandId, Exchange>) {
         for (&id, exchange) in exchanges {
             if let Some(event) =
                 exchange.arrival.checked_sub(self.first).and_then(|index| self.events.get_mut(index))

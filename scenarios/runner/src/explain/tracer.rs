@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
 use std::ops::Range;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{CommandId, Duration, Life, NodeId, Time};
 use seedbed_sim::fault::{Action, Misbehaviour, end_of};
 use seedbed_sim::network::{Disturbance, names};
@@ -81,12 +82,12 @@ pub(super) struct Tracer {
     /// The numbers of the events that it records in full.
     window: Range<usize>,
     pub(super) trace: Trace,
-    pub(super) exchanges: BTreeMap<CommandId, Exchange>,
+    pub(super) exchanges: OrderedMap<CommandId, Exchange>,
     /// The step that has begun and not ended.
     step: Option<Event>,
-    nodes: BTreeMap<NodeId, Node>,
+    nodes: OrderedMap<NodeId, Node>,
     /// The recorded messages that have left.
-    sent: BTreeMap<MessageId, Unsent>,
+    sent: OrderedMap<MessageId, Unsent>,
     /// The last of them, until something else happens.
     leaving: Option<MessageId>,
     /// What a node does that stops by itself, until its end is heard.
@@ -361,9 +362,9 @@ impl Listener for Tracer {
                 own.unreplied.clear();
                 (own.is_down, own.role) = (true, "");
                 for id in std::mem::take(&mut own.open) {
-                    self.exchanges
-                        .entry(id)
-                        .and_modify(|exchange| exchange.is_cut_off = exchange.reply.is_none());
+                    if let Some(exchange) = self.exchanges.get_mut(&id) {
+                        exchange.is_cut_off = exchange.reply.is_none();
+                    }
                 }
                 self.fault(
                     event(Sort::Fault, "crash".into()),

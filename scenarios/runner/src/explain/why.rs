@@ -1,9 +1,8 @@
 //! From which event on a failure was likely.
 
-use std::collections::BTreeMap;
-
 use rayon::prelude::*;
 use seedbed_contract::Duration;
+use seedbed_contract::ordered::OrderedMap;
 
 use super::Side;
 use crate::hunt::{Case, Line};
@@ -40,7 +39,7 @@ pub fn why(case: &Case, branches: u64) -> Result<Vec<Likelihood>, String> {
     let failure = case.failure().ok_or("this run violates no check: name a seed that does with --seed")?;
     failure.ensure_verdict()?;
     let case = &case.showing(&failure);
-    let mut moments = BTreeMap::from([(0, "from the start".to_owned())]);
+    let mut moments = OrderedMap::from([(0, "from the start".to_owned())]);
     for event in Side::Run(case.clone()).tail()?.events {
         moments.entry(event.at + 1).or_insert_with(|| format!("after {event}"));
     }
@@ -69,7 +68,7 @@ pub fn why(case: &Case, branches: u64) -> Result<Vec<Likelihood>, String> {
         tried.insert(place + 1, try_moment(tried[place].index.midpoint(tried[place + 1].index)));
     }
     let jumps = tried.windows(2).filter(|pair| jump(pair[0], pair[1]).is_some()).flatten();
-    let shown: BTreeMap<_, _> =
+    let shown: OrderedMap<_, _> =
         jumps.chain(tried.first()).chain(tried.last()).map(|it| (it.index, it.failed)).collect();
     Ok(shown.into_iter().map(|(index, failed)| Likelihood { moment: words[index].clone(), failed }).collect())
 }

@@ -1,11 +1,12 @@
 //! Runs the steps of a protocol for the search, and numbers their states and inputs.
 
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{HashMap, VecDeque};
 use std::hash::BuildHasher;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use foldhash::quality::FixedState;
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
@@ -55,7 +56,7 @@ pub(crate) struct TypedModel<'a, P: Subject> {
     /// For each safety property, whether the probe could judge it in some state.
     was_judged: Vec<AtomicBool>,
     /// The safety properties whose verdict has depended on the clocks of the nodes.
-    need_clock: Mutex<BTreeSet<&'static str>>,
+    need_clock: Mutex<OrderedSet<&'static str>>,
     declared: Arc<Declared>,
 }
 

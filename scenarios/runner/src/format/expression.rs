@@ -3,8 +3,7 @@
 //! The braces hold an [`ExactFormula`]. A name stands for the value of an axis at the same point of the sweep, or for a key
 //! that the sweep sets.
 
-use std::collections::BTreeMap;
-
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::{Entry, Node, Problem, Span, TEXT_MAX, Table, Value};
 use seedbed_reports::{Dimension, ExactFormula, ExactValue};
 
@@ -239,7 +238,7 @@ impl<'a> Names<'a> {
             return Ok(Value::Text(quantity.into()));
         }
         // Names are resolved first, so that the stack never holds the terms of several formulas.
-        let mut values = BTreeMap::new();
+        let mut values = OrderedMap::new();
         for name in formula.names() {
             values.insert(name, self.named(name, depth)?);
         }

@@ -1,8 +1,8 @@
 //! What varies from run to run: axes of a sweep, and the points that they span.
 
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Node, Problem, Problems, Span, Spanned, Table, Value};
 
@@ -79,20 +79,20 @@ pub(crate) fn expand_beside(
     arguments: &[(String, Node)],
     braces_of: impl Fn(&str) -> Braces,
 ) -> Result<Vec<Point>, Problems> {
-    let (mut problems, mut names, mut keys) = (Problems::default(), BTreeSet::new(), BTreeSet::new());
+    let (mut problems, mut names, mut keys) = (Problems::default(), OrderedSet::new(), OrderedSet::new());
     let mut points = vec![Point::default()];
     for axis in axes {
         let steps = axis.steps();
         if !names.insert(axis.name()) {
             problems.push(Problem::new(axis.span(), format!("two axes are called `{}`", axis.name())));
         }
-        let own: BTreeSet<_> =
+        let own: OrderedSet<_> =
             steps.iter().flat_map(|step| &step.sets).map(|(key, _)| key.value.clone()).collect();
         if let Some(key) = own.iter().find(|key| keys.contains(*key)) {
             problems.push(Problem::new(axis.span(), format!("two axes set `{key}`")));
         }
         keys.extend(own);
-        let mut labels = BTreeSet::new();
+        let mut labels = OrderedSet::new();
         if let Some(step) = steps.iter().find(|step| !labels.insert(&step.label)) {
             problems.push(Problem::new(axis.span(), format!("`{}` appears twice", step.label)));
         }

@@ -1,7 +1,6 @@
 //! A protocol's table in `[params]` may be written under the protocol's alias. A document keeps it under the stored name.
 
-use std::collections::BTreeMap;
-
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::{Node, Problem, Table, Value};
 
 const PARAMS: &str = "params";
@@ -10,7 +9,7 @@ const OWNERS: [&str; 2] = ["class", "service"];
 
 /// The stored names of protocols, by the aliases that name their tables in one document.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct TableAliases(pub(crate) BTreeMap<&'static str, &'static str>);
+pub(crate) struct TableAliases(pub(crate) OrderedMap<&'static str, &'static str>);
 
 impl TableAliases {
     /// Puts the stored name into the parts of a dotted key. `is_table` says whether the key's value is a table: any other

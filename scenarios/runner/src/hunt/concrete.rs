@@ -1,7 +1,6 @@
 //! Writes out what chance has chosen in a run: its faults, its commands and its lost messages.
 
-use std::collections::BTreeMap;
-
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::{Probability, Spanned};
 use seedbed_contract::{CommandId, Duration, FaultKind, NodeId, Time};
 use seedbed_sim::fault::{Action, Selector, Timed, end_of};
@@ -134,11 +133,11 @@ pub(super) struct Traffic {
     /// The number that each of them has in the run.
     pub(super) ids: Vec<CommandId>,
     pub(super) lost: Vec<Line>,
-    queued: BTreeMap<CommandId, Time>,
-    sent: BTreeMap<(NodeId, NodeId, Option<String>), u64>,
+    queued: OrderedMap<CommandId, Time>,
+    sent: OrderedMap<(NodeId, NodeId, Option<String>), u64>,
     last: Option<MessageSpec>,
     /// Messages by sender and ordinal, if they wait for the bandwidth of their nodes. Those are lost later than they are sent.
-    under_way: Option<BTreeMap<(NodeId, u64), MessageSpec>>,
+    under_way: Option<OrderedMap<(NodeId, u64), MessageSpec>>,
     /// The ordinal of the message that such a loss means.
     named: Option<u64>,
 }
@@ -148,7 +147,7 @@ impl Traffic {
         Self {
             nodes: scenario.cluster.nodes,
             workload: scenario.workload_spec().kind(),
-            under_way: scenario.limits_bandwidth().then(BTreeMap::new),
+            under_way: scenario.limits_bandwidth().then(OrderedMap::new),
             ..Self::default()
         }
     }

@@ -1,7 +1,6 @@
 //! The fault model crash-stop: at most f nodes crash, and none of them restarts.
 
-use std::collections::BTreeSet;
-
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{Dice, Duration, FaultKind};
 use seedbed_sim::fault::{Action, Selector, Timed};
 
@@ -63,7 +62,7 @@ impl Case {
     }
 
     /// The nodes that its file crashes, and its lines up to this time. `None` if they depend on the run.
-    pub(super) fn crashed_nodes(&self, until: Duration) -> Option<BTreeSet<u32>> {
+    pub(super) fn crashed_nodes(&self, until: Duration) -> Option<OrderedSet<u32>> {
         let scenario = &self.scenario;
         let has_kills = scenario.workload_spec().fault_kinds().into_iter().any(is_crash);
         if has_kills || scenario.class.iter().any(|class| class.churn.is_some()) {
@@ -74,7 +73,7 @@ impl Case {
             churn if kind_of(churn).is_some_and(is_crash) => None,
             _ => Some(Vec::new()),
         };
-        let mut nodes = BTreeSet::new();
+        let mut nodes = OrderedSet::new();
         for fault in &scenario.fault {
             nodes.extend(of_fault(&fault.what)?);
         }

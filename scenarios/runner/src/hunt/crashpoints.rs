@@ -1,8 +1,7 @@
 //! A crash at every effect of a run.
 
-use std::collections::BTreeMap;
-
 use rayon::prelude::*;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, NodeId, Time};
 
 use super::tally::Reach;
@@ -21,7 +20,7 @@ const ROUND: usize = 8 * TOGETHER;
 struct Points {
     nodes: u32,
     all: Vec<CrashSpec>,
-    last_steps: BTreeMap<NodeId, LastStep>,
+    last_steps: OrderedMap<NodeId, LastStep>,
 }
 
 #[derive(Default)]

@@ -1,7 +1,6 @@
 //! Random Byzantine faults, for a scenario that allows Byzantine nodes.
 
-use std::collections::BTreeSet;
-
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{Dice, Duration, FaultKind};
 use seedbed_sim::fault::Selector;
 use seedbed_sort::ColdSort;
@@ -49,7 +48,7 @@ impl Case {
     }
 
     /// The nodes that its lines mark with a conduct that passes the test.
-    fn added_liars(&self, test: impl Fn(&ConductSpec) -> bool) -> BTreeSet<u32> {
+    fn added_liars(&self, test: impl Fn(&ConductSpec) -> bool) -> OrderedSet<u32> {
         let node = |(target, conduct): (&Selector, &ConductSpec)| match target {
             Selector::Index(node) if test(conduct) => Some(*node),
             _ => None,
@@ -89,7 +88,7 @@ pub(super) fn add_liars(dice: &mut Dice<'_>, case: &mut Case, from: Duration) {
 }
 
 /// Adds nodes to the Byzantine nodes of the file, as far as the scenario allows.
-fn choose(dice: &mut Dice<'_>, case: &Case, liars: &mut BTreeSet<u32>) {
+fn choose(dice: &mut Dice<'_>, case: &Case, liars: &mut OrderedSet<u32>) {
     let (allowed, nodes) = (u64::from(case.scenario.hunt.liars), case.scenario.cluster.nodes);
     let count = if HAS_ALL_LIARS.draw(dice) { allowed } else { 1 + dice.below(allowed) };
     let mut first_nodes = 0..if TAKES_FIRST_NODES.draw(dice) { nodes } else { 0 };
@@ -123,7 +122,7 @@ fn add_misdeeds(dice: &mut Dice<'_>, case: &mut Case, liar: u32, behaviour: Beha
 
 /// Divides the time into rounds. In each, the two twins of a node are on different sides, and talk only to the correct nodes of
 /// their own side. Only if the hunt may add partitions, the correct nodes of the two sides may be cut off from each other, too.
-fn add_splits(dice: &mut Dice<'_>, case: &mut Case, liars: &BTreeSet<u32>, from: Duration) {
+fn add_splits(dice: &mut Dice<'_>, case: &mut Case, liars: &OrderedSet<u32>, from: Duration) {
     let twinned = case.added_liars(|conduct| conduct.behaviour == Some(Behaviour::Twins));
     if twinned.is_empty() {
         return;
@@ -165,7 +164,7 @@ fn add_splits(dice: &mut Dice<'_>, case: &mut Case, liars: &BTreeSet<u32>, from:
 }
 
 /// All correct nodes of a small cluster, or some of a large one. There is at least one.
-fn some_correct_nodes(dice: &mut Dice<'_>, case: &Case, liars: &BTreeSet<u32>) -> Vec<u32> {
+fn some_correct_nodes(dice: &mut Dice<'_>, case: &Case, liars: &OrderedSet<u32>) -> Vec<u32> {
     let nodes = case.scenario.cluster.nodes;
     let first = dice.below(nodes.into()) as u32;
     (first..nodes).chain(0..first).filter(|node| !liars.contains(node)).take(NAMED_MAX as usize).collect()

@@ -1,9 +1,9 @@
 //! The coverage of a run: which notices and roles it shows, in which order and how often, and where a crash could do harm.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::fmt::{Debug, Write};
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{CommandId, Duration, NodeId, Time};
 use seedbed_sim::Digest;
 use seedbed_sim::network::names;
@@ -62,7 +62,7 @@ pub(super) struct Coverage {
     /// Each feature once, in the order in which they showed.
     pub(super) features: Vec<Sighting>,
     /// For each kind of danger, how often it has come, and a random one of these times.
-    dangers: BTreeMap<u16, (u64, Sighting)>,
+    dangers: OrderedMap<u16, (u64, Sighting)>,
     /// The risks so far, of each of their kinds.
     risks: [u64; RiskKind::COUNT],
     /// Decides which risks are read and kept.
@@ -72,7 +72,7 @@ pub(super) struct Coverage {
     seen: Vec<u64>,
     nodes: Vec<Node>,
     #[serde(skip)]
-    counts: BTreeMap<u64, u32>,
+    counts: OrderedMap<u64, u32>,
     notices: u32,
     last: u64,
     #[serde(skip)]

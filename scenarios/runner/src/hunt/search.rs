@@ -1,9 +1,9 @@
 //! The search: fresh runs, and branches from the moments at which earlier runs showed something rare or dangerous.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rayon::prelude::*;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Dice, Duration, FaultKind, Keys, Life, NodeId};
 
 use super::branch::branch;
@@ -92,7 +92,7 @@ impl Moment {
 #[derive(Debug, Default)]
 struct Moments {
     all: Vec<Moment>,
-    places: BTreeMap<u16, usize>,
+    places: OrderedMap<u16, usize>,
 }
 
 impl Moments {

@@ -4,10 +4,10 @@
 //! small worlds without chance, with the fault kinds that the reduced run needs. A shorter run that fails in another way may
 //! show another bug, so it never takes the place of the first one.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{Dice, Duration, FaultKind, Keys, Life, NodeId};
 
@@ -161,7 +161,7 @@ fn keep_shorter<'a>(best: &mut Reducer<'a>, next: Reducer<'a>) -> Option<Reducer
 }
 
 /// What the faults of a run do to it. A bug that needs lost messages does not mind how they get lost.
-fn harms(case: &Case) -> BTreeSet<FaultKind> {
+fn harms(case: &Case) -> OrderedSet<FaultKind> {
     let harm = |kind| match kind {
         FaultKind::Cut | FaultKind::Lossy | FaultKind::Slow | FaultKind::Message | FaultKind::Pause => {
             FaultKind::Partition

@@ -1,7 +1,6 @@
 //! What the runs of a search rest on: the faults that have struck, and the checks that were not judged.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{Duration, FaultKind, Time};
 use seedbed_sim::fault::{Action, Timed};
@@ -72,11 +71,11 @@ pub(crate) struct Reach {
     pub(super) ready_at: Option<Duration>,
     /// Whether a fault has lasted while a script ran. `None` if nobody has looked.
     has_struck_script: Option<bool>,
-    warnings: BTreeSet<String>,
+    warnings: OrderedSet<String>,
     /// Those of them that concern the results of the run.
-    of_results: BTreeSet<String>,
+    of_results: OrderedSet<String>,
     /// Further warnings, which count only if all runs give them.
-    omissions: BTreeSet<String>,
+    omissions: OrderedSet<String>,
 }
 
 const fn bit(kind: FaultKind) -> u32 {
@@ -88,7 +87,7 @@ impl Reach {
     pub(super) fn of(case: &Case, examined: &Examined, undecided: Option<RunFailure>) -> Self {
         let Examined { outcome, details, .. } = examined;
         let is_before_healing = |fault: &&Timed| outcome.healed.is_none_or(|healed| fault.at < healed);
-        let mut kinds: BTreeSet<FaultKind> = outcome
+        let mut kinds: OrderedSet<FaultKind> = outcome
             .faults
             .iter()
             .take_while(is_before_healing)
@@ -117,7 +116,7 @@ impl Reach {
             end: Some(outcome.end),
             ready_at: outcome.findings.numbers.get(READY_METRIC).map(|ms| Duration::from_millis(*ms as u64)),
             has_struck_script: None,
-            warnings: &warnings - &omissions,
+            warnings: warnings.difference(&omissions).cloned().collect(),
             of_results,
             omissions,
         }
@@ -211,25 +210,25 @@ pub struct Tally {
     /// The runs without a violation. The others end early, so they say nothing of further checks.
     passed: u64,
     /// For each fault kind, the runs in which it has struck.
-    struck: BTreeMap<FaultKind, u64>,
+    struck: OrderedMap<FaultKind, u64>,
     has_used_disk: bool,
     /// By the label of the rule.
-    unjudged: BTreeMap<String, Unjudged>,
+    unjudged: OrderedMap<String, Unjudged>,
     /// The same without the runs that had no case.
-    doubted: BTreeMap<String, Unjudged>,
+    doubted: OrderedMap<String, Unjudged>,
     /// The runs in which a check has passed without counting a case.
-    uncounted: BTreeMap<String, u64>,
+    uncounted: OrderedMap<String, u64>,
     /// The runs that have violated each check.
-    violated: BTreeMap<String, u64>,
+    violated: OrderedMap<String, u64>,
     /// The runs whose scripts have passed in spite of a fault. `None` if nobody has looked.
     scripts_under_faults: Option<u64>,
     /// The runs that have no verdict at all.
     without_verdict: Option<Unjudged>,
-    warnings: BTreeSet<String>,
+    warnings: OrderedSet<String>,
     /// For those that concern the results of a run, how many runs have given them.
-    of_results: BTreeMap<String, u64>,
+    of_results: OrderedMap<String, u64>,
     /// Those that all runs so far have in common.
-    omissions: BTreeSet<String>,
+    omissions: OrderedSet<String>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -274,8 +273,11 @@ impl Tally {
     /// Counts a run. `file` is any case with the checks of the file.
     pub(super) fn add(&mut self, file: &Case, case: &Case, reach: &Reach, has_passed: bool) {
         self.runs += 1;
-        self.omissions =
-            if self.runs == 1 { reach.omissions.clone() } else { &self.omissions & &reach.omissions };
+        self.omissions = if self.runs == 1 {
+            reach.omissions.clone()
+        } else {
+            self.omissions.intersection(&reach.omissions).cloned().collect()
+        };
         self.warnings.extend(reach.warnings.iter().take(WARNINGS_MAX - self.warnings.len()).cloned());
         for text in reach.of_results.intersection(&self.warnings) {
             *self.of_results.entry(text.clone()).or_default() += 1;
@@ -293,7 +295,7 @@ impl Tally {
             *self.scripts_under_faults.get_or_insert(0) += u64::from(has_struck && have_ended);
         }
         // A file may name a check twice.
-        let rules: BTreeMap<String, &Rule> =
+        let rules: OrderedMap<String, &Rule> =
             file.ready.rules().iter().map(|rule| (rule.to_string(), rule)).collect();
         for (label, rule) in rules {
             let reason =
@@ -358,7 +360,7 @@ impl Tally {
             false => format!("runs in which a fault struck: {}", counts.join(", ")),
         });
         let claimed = case.ready.bears();
-        let mut missing: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        let mut missing: OrderedMap<&str, Vec<&str>> = OrderedMap::new();
         for &kind in
             FaultKind::ALL.iter().filter(|kind| self.struck(**kind) == 0 && **kind != FaultKind::Claimed)
         {
@@ -413,7 +415,7 @@ impl Tally {
 
     /// A run that violates one check says nothing of the others.
     fn judged_line(&self, target: &Target<'_>) -> Option<String> {
-        let labels: BTreeSet<String> = target.rules().iter().map(Rule::to_string).collect();
+        let labels: OrderedSet<String> = target.rules().iter().map(Rule::to_string).collect();
         let count = |label: &String| {
             let violated = self.violated.get(label).copied().unwrap_or(0);
             let held = match self.scripts_under_faults {

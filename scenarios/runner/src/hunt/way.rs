@@ -1,7 +1,6 @@
 //! The way in which a run fails. Two bugs may violate the same check, and shrinking must not trade one for the other.
 
-use std::collections::BTreeSet;
-
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::ready::{AGREEMENT, CONVERGED, SAME_ENTRIES};
 use seedbed_contract::{FaultKind, NodeId, Time};
 use seedbed_sim::network::names;
@@ -79,7 +78,7 @@ impl Way {
 
 impl Case {
     /// The fault kinds among its lines and in its file.
-    pub(super) fn kinds(&self) -> BTreeSet<FaultKind> {
+    pub(super) fn kinds(&self) -> OrderedSet<FaultKind> {
         let of_file = self.scenario.fault.iter().filter_map(|fault| kind_of(&fault.what));
         let of_workload = self.scenario.workload_spec().fault_kinds();
         self.lines.iter().flat_map(Line::kinds).chain(of_file).chain(of_workload).collect()

@@ -3,9 +3,10 @@
 //! Only lcs has a mark at its beginning. The other forms are known by fields that must fit in every record. The layouts are
 //! those of the readers in libCacheSim's folder `traceReader/customizedReader`. All numbers are little-endian.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::io::{self, BufReader, Read};
+
+use seedbed_contract::ordered::OrderedSet;
 
 /// So many bytes tell whether a file is such a trace.
 pub(super) const START: usize = 1 << 16;
@@ -126,7 +127,7 @@ fn next_request(record: &[u8]) -> Option<i64> {
 /// Whether each record names a later request, and no two name the same. Records of another length fail here.
 fn looks_ahead(start: &[u8]) -> bool {
     let records = start.chunks_exact(ORACLE_GENERAL.record_bytes);
-    let mut named = BTreeSet::new();
+    let mut named = OrderedSet::new();
     let is_new = |(record, place): (&[u8], i64)| {
         next_request(record).is_none_or(|next| next > place && named.insert(next))
     };

@@ -1,8 +1,7 @@
 //! The parts of a scenario that may turn out to have no effect in a run.
 
-use std::collections::BTreeSet;
-
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_sim::fault::Selector;
 use seedbed_sim::network::Network;
 
@@ -37,7 +36,7 @@ impl Parts {
 fn unused_links(scenario: &Scenario, network: &Network) -> Vec<usize> {
     let layout = Layout { cluster: &scenario.cluster, network, regions: &[] };
     let nodes = |selector: &Selector| selector.fixed_in(&layout).unwrap_or_default();
-    let mut taken: BTreeSet<(NodeId, NodeId)> = BTreeSet::new();
+    let mut taken: OrderedSet<(NodeId, NodeId)> = OrderedSet::new();
     let mut takes_a_link = |entry: &Exception| {
         let before = taken.len();
         let receivers = nodes(&entry.to);

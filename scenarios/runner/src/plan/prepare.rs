@@ -1,8 +1,8 @@
 //! Turns a scenario into a [`Plan`]. Its errors are found here, before any run.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Problem, Problems, Span, Spanned};
 use seedbed_contract::{Duration, NodeId, import};
@@ -190,7 +190,7 @@ impl Builder<'_> {
         let layout = &Layout { cluster: &scenario.cluster, network: &plain, regions: &regions };
         for exception in &spec.link {
             // What the exception does not say stays as it is between these regions.
-            let mut alike: BTreeMap<(&str, &str), Vec<(NodeId, NodeId)>> = BTreeMap::new();
+            let mut alike: OrderedMap<(&str, &str), Vec<(NodeId, NodeId)>> = OrderedMap::new();
             for (from, to) in self.ends(exception, layout) {
                 alike.entry((plain.region(from), plain.region(to))).or_default().push((from, to));
             }
@@ -272,7 +272,7 @@ impl Builder<'_> {
                 of[node.0 as usize] = *place as u16;
             }
         }
-        let inhabited: BTreeSet<usize> = of.iter().map(|region| used[usize::from(*region)]).collect();
+        let inhabited: OrderedSet<usize> = of.iter().map(|region| used[usize::from(*region)]).collect();
         files.note(map, file.reading().with_use(RowsUsed::Chosen(inhabited.len() as u64)));
         let key = format!("{source} {used:?} {:?}", file.needs_local().then_some(spec.local));
         let matrix =

@@ -1,9 +1,9 @@
 //! The files that a scenario names, such as its data and the code of guests.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_sim::distribution::Files;
 
 use super::{programs, summaries};
@@ -18,7 +18,7 @@ pub(crate) struct Beside {
     pub(crate) is_built_in: bool,
     /// Whether `read` has all files that exist. A worker must not find one that its parent does not have.
     pub(crate) is_complete: bool,
-    pub(crate) read: RefCell<BTreeMap<String, Result<String, String>>>,
+    pub(crate) read: RefCell<OrderedMap<String, Result<String, String>>>,
 }
 
 impl Beside {

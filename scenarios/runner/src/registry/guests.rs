@@ -1,12 +1,12 @@
 //! Guests: protocols that are not compiled into the program. A scenario names their code, as in `gossip.py:Gossip`.
 
-use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::Path;
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
 use seedbed_contract::Time;
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::policy::Definition;
 use seedbed_contract::settings::{Problem, Spanned};
 use seedbed_sim::distribution::Files;
@@ -126,12 +126,12 @@ pub struct DebuggerStop {
 
 /// The warnings about guests so far.
 struct Warnings {
-    told: BTreeSet<String>,
+    told: OrderedSet<String>,
     /// In a worker, those that its parent has not got yet.
     for_parent: Option<Vec<String>>,
 }
 
-static WARNINGS: Mutex<Warnings> = Mutex::new(Warnings { told: BTreeSet::new(), for_parent: None });
+static WARNINGS: Mutex<Warnings> = Mutex::new(Warnings { told: OrderedSet::new(), for_parent: None });
 
 /// Prints a warning once, however many runs and workers have cause for it. The warnings of a run of an experiment go
 /// into its results instead.

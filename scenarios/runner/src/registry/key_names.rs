@@ -1,8 +1,8 @@
 //! The names that reading any scenario needs of the keys of all protocols. To collect them takes longer than a small run.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::settings::{Aliases, Fields, Setting, Shape};
 
 use super::Registry;
@@ -12,7 +12,7 @@ pub(crate) struct KeyNames {
     /// The older names of all keys that a scenario may have.
     pub(crate) older: Aliases,
     /// The parameters whose value can be a table.
-    pub(super) of_tables: BTreeSet<String>,
+    pub(super) of_tables: OrderedSet<String>,
 }
 
 impl Registry {
@@ -38,7 +38,7 @@ impl Registry {
 impl KeyNames {
     fn of(registry: &Registry) -> Self {
         let mut shapes = vec![ScenarioFile::shape()];
-        let mut of_tables = BTreeSet::new();
+        let mut of_tables = OrderedSet::new();
         for (_, entry) in registry.entries() {
             let params = entry.params();
             if let Shape::Table(fields) = &params {
@@ -50,7 +50,7 @@ impl KeyNames {
     }
 }
 
-fn add_tables(names: &mut BTreeSet<String>, fields: &Fields) {
+fn add_tables(names: &mut OrderedSet<String>, fields: &Fields) {
     for field in fields.plain.iter().filter(|field| can_be_table(&field.shape)) {
         names.extend(field.aliases.iter().chain([&field.name]).cloned());
     }

@@ -1,10 +1,10 @@
 //! Scenarios whose classes of nodes run different guests. These guests are loaded as one protocol, so that they know each other's
 //! messages, and one probe sees all nodes.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{MutexGuard, PoisonError};
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::{Problem, Spanned};
 use seedbed_sim::distribution::Files;
 
@@ -14,7 +14,7 @@ use super::guests::{GuestName, load_problem};
 use crate::scenario::Scenario;
 
 /// The names of the guests that run together.
-#[derive(Eq, Ord, PartialEq, PartialOrd)]
+#[derive(Clone, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) struct Mix {
     main: String,
     of_classes: Vec<String>,
@@ -67,7 +67,7 @@ impl Registry {
         Ok(())
     }
 
-    fn mixes(&self) -> MutexGuard<'_, BTreeMap<Mix, &'static dyn Entry>> {
+    fn mixes(&self) -> MutexGuard<'_, OrderedMap<Mix, &'static dyn Entry>> {
         self.mixes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

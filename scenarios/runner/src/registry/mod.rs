@@ -15,11 +15,11 @@ pub(crate) mod streams;
 pub(crate) mod summaries;
 mod with_policies;
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use seedbed_contract::Subject;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::{Node, Problem, Shape, Spanned, Table, Value};
 use seedbed_sim::distribution::Files;
 
@@ -34,18 +34,18 @@ use crate::library::Library;
 /// The protocols that scenarios can name. One registration makes a protocol known to every driver.
 #[derive(Default)]
 pub struct Registry {
-    entries: BTreeMap<&'static str, Box<dyn Entry>>,
+    entries: OrderedMap<&'static str, Box<dyn Entry>>,
     /// The aliases of protocols, by their stored names.
-    aliases: BTreeMap<&'static str, &'static str>,
+    aliases: OrderedMap<&'static str, &'static str>,
     /// Those of `entries`, once a scenario has needed them.
     key_names: OnceLock<Arc<key_names::KeyNames>>,
     library: Library,
     policies: policies::Known,
     loader: Option<Arc<dyn Loader>>,
     /// The guests that files have named so far. They stay in memory for as long as the program runs.
-    guests: Mutex<BTreeMap<&'static str, &'static dyn Entry>>,
+    guests: Mutex<OrderedMap<&'static str, &'static dyn Entry>>,
     /// The same for guests that run together.
-    mixes: Mutex<BTreeMap<mixed::Mix, &'static dyn Entry>>,
+    mixes: Mutex<OrderedMap<mixed::Mix, &'static dyn Entry>>,
 }
 
 impl std::fmt::Debug for Registry {
@@ -132,7 +132,7 @@ impl Registry {
         })
     }
 
-    fn guests(&self) -> MutexGuard<'_, BTreeMap<&'static str, &'static dyn Entry>> {
+    fn guests(&self) -> MutexGuard<'_, OrderedMap<&'static str, &'static dyn Entry>> {
         self.guests.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

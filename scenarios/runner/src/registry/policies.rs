@@ -1,10 +1,10 @@
 //! The policies that files can name, and how a protocol gets them.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use seedbed_contract::MetricKind;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::policy::{Decision, Definition, Key, KindOf, Policies, Policy};
 use seedbed_contract::settings::{Aliases, Node, Problem, Problems, Setting, Spanned, Table, Value};
 use seedbed_sim::distribution::Files;
@@ -21,11 +21,11 @@ use crate::scenario::{PolicyChoice, PolicySpec};
 pub(super) struct Known {
     registered: Vec<Definition>,
     /// The guests that files have named so far, by these names.
-    guests: Mutex<BTreeMap<String, Vec<Definition>>>,
+    guests: Mutex<OrderedMap<String, Vec<Definition>>>,
 }
 
 impl Known {
-    fn guests(&self) -> MutexGuard<'_, BTreeMap<String, Vec<Definition>>> {
+    fn guests(&self) -> MutexGuard<'_, OrderedMap<String, Vec<Definition>>> {
         self.guests.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,11 +1,12 @@
 //! `[[check]]`: what must hold.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
 use seedbed_contract::Duration;
 use seedbed_contract::choice;
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::settings;
 use seedbed_contract::settings::Spanned;
 use seedbed_contract::written;
@@ -148,7 +149,7 @@ impl Rule {
     }
 
     /// Whether its check or condition is among these.
-    pub(crate) fn is_among(&self, names: &BTreeSet<String>) -> bool {
+    pub(crate) fn is_among(&self, names: &OrderedSet<String>) -> bool {
         self.name().is_some_and(|name| names.contains(name))
     }
 }

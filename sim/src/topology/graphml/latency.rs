@@ -1,9 +1,8 @@
 //! Where a GraphML text says how long links take: in an attribute, or in what yEd draws at them.
 
-use std::collections::BTreeMap;
-
 use roxmltree::Node;
 use seedbed_contract::Duration;
+use seedbed_contract::ordered::OrderedMap;
 
 use super::{Attribute, Attributes, Declared, Source, drawn};
 use crate::table::{Cell, ColumnName, Decimal, Unit, cell, is_round_trip, words};
@@ -83,7 +82,7 @@ impl Numbers {
 }
 
 /// An attribute of links, with the first link that has it.
-type Seen<'a> = BTreeMap<String, (Attribute<'a>, Numbers)>;
+type Seen<'a> = OrderedMap<String, (Attribute<'a>, Numbers)>;
 
 impl<'a> Source<'a> {
     /// Finds where the links say how long they take. `has_places` tells whether it could follow from coordinates.

@@ -3,12 +3,12 @@
 //! All that can be wrong with a backup is found here. `restore` has a sink that writes, and `verify` one that discards, so they accept
 //! the same backups.
 
-use std::collections::BTreeSet;
 use std::io::Read;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{Blob, Tag};
 use seedbed_core_documents::replica;
 use seedbed_core_elections::raft::Position;
@@ -93,7 +93,7 @@ pub(crate) fn read(
         has_token: false,
         settings: None,
         current: None,
-        services: BTreeSet::new(),
+        services: OrderedSet::new(),
         files: None,
         warnings: Vec::new(),
         cautions: Vec::new(),
@@ -114,7 +114,7 @@ struct Reader<'a, 'sink> {
     /// The entries of a service follow each other, so only one of them is in memory at a time.
     current: Option<Service>,
     /// The services that have begun.
-    services: BTreeSet<String>,
+    services: OrderedSet<String>,
     /// It is here once the pages of the catalogue have ended.
     files: Option<Box<FileCheck>>,
     warnings: Vec<String>,

@@ -3,8 +3,8 @@
 //! The data grow in `data.partial`, and hold the file `unfinished-restore` until all files of the node are written. No node starts
 //! with such data, so the next restore may remove them.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
+use seedbed_contract::ordered::Entry;
+use seedbed_contract::ordered::OrderedMap;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -39,7 +39,7 @@ impl std::fmt::Display for CannotWrite {
 /// The folder of a node, while a restore fills it. If it is dropped before its [`commit`](Self::commit), the data are removed.
 pub(crate) struct Target {
     home: PathBuf,
-    stores: BTreeMap<String, Log>,
+    stores: OrderedMap<String, Log>,
     pack: Option<Pack>,
     /// The folder itself, locked against another restore.
     lock: File,
@@ -59,7 +59,7 @@ impl Target {
         make_folder(home)?;
         let lock = File::open(home).with_context(|| format!("cannot open {}", home.display()))?;
         lock.try_lock().with_context(|| format!("another command writes to {}", home.display()))?;
-        let target = Self { home: home.into(), stores: BTreeMap::new(), pack: None, lock };
+        let target = Self { home: home.into(), stores: OrderedMap::new(), pack: None, lock };
         target.remove_unfinished().with_context(|| CannotWrite(home.into()))?;
         Ok(target)
     }

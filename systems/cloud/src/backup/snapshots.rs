@@ -3,13 +3,13 @@
 //! Usually the leader says how far it has committed. But a node with a full disk neither leads nor follows. Then the state comes from
 //! the end of the longest log among a majority of the voters, which Raft's election rule makes complete, and which needs no write.
 
-use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use futures_util::future::{Either, join_all, select};
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_core_elections::raft::Position;
 use seedbed_core_files::{self as files, Catalogue, Files, Reply};
 use seedbed_core_log::{EmbedsLog, Snapshot};
@@ -60,7 +60,7 @@ struct Committed {
 /// The logs of a node, by the names of their services.
 #[derive(Deserialize)]
 struct Views {
-    logs: BTreeMap<String, LogView>,
+    logs: OrderedMap<String, LogView>,
 }
 
 impl LogService<'_> {
@@ -100,7 +100,7 @@ impl LogService<'_> {
             view.last.is_some().then_some((peer, view))
         };
         let views = join_all(self.node.connected().into_iter().chain([me]).map(view_of)).await;
-        let views: BTreeMap<NodeId, LogView> = views.into_iter().flatten().collect();
+        let views: OrderedMap<NodeId, LogView> = views.into_iter().flatten().collect();
         match longest_of(&views, me) {
             Some(holder) if holder == me => self.at_end().await,
             Some(holder) => RemotePart::request(self.node, holder, self.name).await.map(LogState::Remote),
@@ -129,7 +129,7 @@ impl LogService<'_> {
 }
 
 /// The node with the longest log, if that is sure to have all committed entries.
-fn longest_of(views: &BTreeMap<NodeId, LogView>, me: NodeId) -> Option<NodeId> {
+fn longest_of(views: &OrderedMap<NodeId, LogView>, me: NodeId) -> Option<NodeId> {
     let (holder, view) = views.iter().max_by_key(|(node, view)| (view.last, **node == me))?;
     let has_majority = |voters: &[NodeId]| {
         2 * voters.iter().filter(|voter| views.contains_key(voter)).count() > voters.len()

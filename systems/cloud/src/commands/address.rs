@@ -1,6 +1,5 @@
 //! `seedbed cloud address`: a stopped machine gets a new address, or learns those of others.
 
-use std::collections::BTreeMap;
 use std::net::{Ipv6Addr, TcpListener};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -8,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_real::commands::{Done, Verdict, print, program};
 use seedbed_real::deploy::private_files::{make_folder, replace};
 use seedbed_real::deploy::{Address, NodeFile, NodePlan};
@@ -85,7 +85,7 @@ impl Peer {
     }
 
     /// The member with this name or number.
-    fn find<'a>(&self, others: &'a [Member], names: &BTreeMap<NodeId, String>) -> Result<&'a Member> {
+    fn find<'a>(&self, others: &'a [Member], names: &OrderedMap<NodeId, String>) -> Result<&'a Member> {
         let is_meant = |member: &&Member| {
             names.get(&member.node) == Some(&self.name) || member.node.to_string() == self.name
         };

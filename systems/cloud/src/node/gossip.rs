@@ -1,6 +1,5 @@
 //! Nodes copy the audit log and the names of the members from each other, so that both outlive any one machine.
 
-use std::collections::BTreeMap;
 use std::iter::{repeat, repeat_n};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,6 +8,7 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use futures_util::future::join_all;
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_real::deploy::private_files::replace;
 use seedbed_runtime::__private::{Spool, note_background_error};
 use seedbed_runtime::http::{AuditRecord, Problem};
@@ -30,7 +30,7 @@ const ROUNDS_AT_START: usize = 4;
 /// What a node has.
 #[derive(Deserialize, Serialize)]
 pub(super) struct Offer {
-    names: BTreeMap<NodeId, String>,
+    names: OrderedMap<NodeId, String>,
     audit: Lengths,
     /// Of its credentials. Earlier releases have none.
     generation: Option<Generation>,
@@ -40,7 +40,7 @@ pub(super) struct Offer {
 pub(super) struct Names {
     /// The contents for the file, whose disk may hang.
     spool: Spool<Vec<u8>>,
-    known: Mutex<BTreeMap<NodeId, String>>,
+    known: Mutex<OrderedMap<NodeId, String>>,
 }
 
 impl Names {
@@ -56,7 +56,7 @@ impl Names {
         Ok(Self { spool: Spool::start("names", save)?, known: Mutex::new(known.unwrap_or_default()) })
     }
 
-    fn known(&self) -> MutexGuard<'_, BTreeMap<NodeId, String>> {
+    fn known(&self) -> MutexGuard<'_, OrderedMap<NodeId, String>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -64,7 +64,7 @@ impl Names {
         self.known().get(&node).cloned().unwrap_or_else(|| node.to_string())
     }
 
-    fn change(&self, change: impl FnOnce(&mut BTreeMap<NodeId, String>)) {
+    fn change(&self, change: impl FnOnce(&mut OrderedMap<NodeId, String>)) {
         let mut known = self.known();
         let before = known.clone();
         change(&mut known);

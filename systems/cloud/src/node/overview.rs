@@ -1,12 +1,12 @@
 //! The state of the whole cloud: its nodes, and who votes in each service. It needs no majority.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::http::StatusCode;
 use futures_util::future::{join, join_all};
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_real::deploy::Address;
 use seedbed_runtime::http::{Health, HostedNode};
 use seedbed_system_files::__private::{Usage, usage};
@@ -94,7 +94,7 @@ pub(super) struct OwnState {
     api: Option<String>,
     s3: Option<String>,
     /// The logs of which it is a member, by the names of their services.
-    logs: BTreeMap<String, LogView>,
+    logs: OrderedMap<String, LogView>,
     /// None from a node of an earlier version.
     health: Option<OwnHealth>,
 }
@@ -197,7 +197,7 @@ impl CloudNode {
         self.learn_names();
         let ask = async |node| (node, self.get::<OwnState>(node, OWN_STATE, GLANCE).await);
         let (responses, own) = join(join_all(self.connected().into_iter().map(ask)), self.own_state()).await;
-        let mut told = BTreeMap::from([(self.me(), own)]);
+        let mut told = OrderedMap::from([(self.me(), own)]);
         let mut refusing = Vec::new();
         for (node, response) in responses {
             match response {
@@ -263,7 +263,7 @@ impl CloudNode {
     }
 }
 
-fn service_state(name: &str, protocol: &str, told: &BTreeMap<NodeId, OwnState>) -> ServiceState {
+fn service_state(name: &str, protocol: &str, told: &OrderedMap<NodeId, OwnState>) -> ServiceState {
     let views = told.values().filter_map(|own| own.logs.get(name));
     let service = ServiceState { name: name.into(), protocol: protocol.into(), ..ServiceState::default() };
     let Some(latest) = views.max_by_key(|view| (view.term, view.committed)) else { return service };

@@ -1,6 +1,5 @@
 //! Chunks, modules and the files of the audit log. Each is taken from any folder with an intact copy, one at a time.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::{self, ErrorKind, Write};
 use std::path::PathBuf;
@@ -8,6 +7,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use data_encoding::HEXLOWER;
 use seedbed_contract::BlobId;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_core_files::Catalogue;
 use seedbed_runtime::__private::read_packed;
 use seedbed_runtime::store::StoreError;
@@ -32,7 +32,7 @@ impl Chunks {
         let packs: Vec<_> =
             sources.iter().map(|source| PackReader::open(&source.path.join(pack::FOLDER))).collect();
         about.notes.extend(packs.iter().flat_map(PackReader::failures).map(ToString::to_string));
-        let mut seen = BTreeSet::new();
+        let mut seen = OrderedSet::new();
         let needed =
             catalogue.needed_chunks().map(|(_, chunk)| chunk.id).filter(|id| seen.insert(*id)).collect();
         Self { needed, packs }
@@ -40,7 +40,7 @@ impl Chunks {
 
     /// A chunk that no folder has is left out. The check of the backup names its file.
     pub(super) fn write(&self, archive: &mut Writer<impl Write>) -> io::Result<()> {
-        let mut told = BTreeSet::new();
+        let mut told = OrderedSet::new();
         for id in &self.needed {
             let chunk = self.packs.iter().find_map(|pack| {
                 read_packed(pack, *id).unwrap_or_else(|error| {
@@ -61,12 +61,12 @@ impl Chunks {
 
 /// For each module, a store with an intact copy.
 #[derive(Default)]
-pub(super) struct Modules(BTreeMap<BlobId, PathBuf>);
+pub(super) struct Modules(OrderedMap<BlobId, PathBuf>);
 
 impl Modules {
     pub(super) fn find(sources: &[Source<'_>], about: &mut About) -> Self {
-        let mut intact = BTreeMap::new();
-        let mut damaged = BTreeSet::new();
+        let mut intact = OrderedMap::new();
+        let mut damaged = OrderedSet::new();
         for source in sources {
             let store = source.path.join("store");
             let ids = blob_ids(&store).inspect_err(|error| about.notes.push(error.to_string()));
@@ -102,7 +102,7 @@ impl Modules {
 }
 
 /// The longest readable copy of each file, by its name. Every copy is a prefix of the original.
-pub(super) struct AuditFiles(BTreeMap<String, AuditCopy>);
+pub(super) struct AuditFiles(OrderedMap<String, AuditCopy>);
 
 struct AuditCopy {
     path: PathBuf,
@@ -111,7 +111,7 @@ struct AuditCopy {
 
 impl AuditFiles {
     pub(super) fn find(folders: &[Folder], about: &mut About) -> Self {
-        let mut files = Self(BTreeMap::new());
+        let mut files = Self(OrderedMap::new());
         for folder in folders {
             let outcomes = match fs::read_dir(folder.data.join(AUDIT)) {
                 Ok(entries) => entries.map(|entry| files.consider(&entry?)).collect(),

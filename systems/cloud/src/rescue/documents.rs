@@ -1,10 +1,10 @@
 //! Merges the documents of several stores. Any replica accepts writes alone, so each store may have the only copy of one.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_core_documents::replica::{Config, MergedReplicas, Record, Replica};
 use seedbed_real::deploy::StoredService;
 
@@ -17,12 +17,12 @@ pub(crate) struct Merger {
     config: Arc<Config>,
     merged: Option<MergedReplicas>,
     /// What the result lacks, in words.
-    pub(crate) warnings: BTreeSet<String>,
+    pub(crate) warnings: OrderedSet<String>,
 }
 
 impl Merger {
     pub(crate) const fn new(config: Arc<Config>) -> Self {
-        Self { config, merged: None, warnings: BTreeSet::new() }
+        Self { config, merged: None, warnings: OrderedSet::new() }
     }
 
     /// Adds the records of a node's store: see [`decode`].

@@ -1,12 +1,12 @@
 //! The folder of a stopped node, with its locked stores.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail, ensure};
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{NodeId, Tag};
 use seedbed_real::deploy::{FormatError, NodePlan};
 use seedbed_runner::run::Registry;
@@ -24,11 +24,11 @@ pub(super) struct Folder {
     pub(super) plan: NodePlan,
     pub(super) data: PathBuf,
     /// The names of the nodes that it has heard of.
-    pub(super) names: BTreeMap<NodeId, String>,
+    pub(super) names: OrderedMap<NodeId, String>,
     /// Takes the place of file times that a copy has not preserved.
     last_event: Option<SystemTime>,
     /// By the names of the services.
-    stores: BTreeMap<String, Result<StoppedStore, StoreError>>,
+    stores: OrderedMap<String, Result<StoppedStore, StoreError>>,
 }
 
 /// One service in one folder.
@@ -53,7 +53,7 @@ impl Folder {
     /// Opens each folder once, however often the paths name it. The result is not empty.
     pub(super) fn open_all(paths: &[PathBuf], registry: &Registry) -> Result<Vec<Self>> {
         let mut folders = Vec::new();
-        let mut seen = BTreeSet::new();
+        let mut seen = OrderedSet::new();
         for path in paths {
             for file in node_files(path)? {
                 if seen.insert(file.canonicalize()?) {
@@ -81,7 +81,7 @@ impl Folder {
         {
             plan.file.data = name.to_owned();
         }
-        let mut stores = BTreeMap::new();
+        let mut stores = OrderedMap::new();
         for name in plan.file.service.keys() {
             let store = StoppedStore::lock(&plan.service_folder(name).join("store"));
             if matches!(store, Err(StoreError::InUse { .. })) {

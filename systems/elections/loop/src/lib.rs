@@ -2,8 +2,8 @@
 
 #[doc(hidden)]
 pub mod __private {
-    use seedbed_core_elections::raft::Raft;
     use seedbed_core_elections::bully::Bully;
+    use seedbed_core_elections::raft::Raft;
     use seedbed_core_elections::ring::Ring;
     use seedbed_core_elections::swim::Swim;
     use seedbed_runner::__private::EventLoop;

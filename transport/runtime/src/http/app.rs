@@ -1,6 +1,5 @@
 //! The state of an HTTP server.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -9,6 +8,7 @@ use std::time::{Duration, Instant};
 use axum::Router;
 use axum::http::StatusCode;
 use bytes::Bytes;
+use seedbed_contract::ordered::OrderedMap;
 use serde_json::Value;
 
 use super::app_state::AppState;
@@ -232,9 +232,9 @@ fn label(path: &str) -> String {
 /// Answers, counted by route and status: both are few.
 #[derive(Debug, Default)]
 pub(super) struct Requests {
-    counts: Mutex<BTreeMap<(&'static str, u16), u64>>,
+    counts: Mutex<OrderedMap<(&'static str, u16), u64>>,
     /// By route, but for streams.
-    durations: Mutex<BTreeMap<&'static str, Durations>>,
+    durations: Mutex<OrderedMap<&'static str, Durations>>,
 }
 
 impl Requests {

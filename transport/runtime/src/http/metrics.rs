@@ -1,7 +1,8 @@
 //! Figures in the text format of Prometheus, version 0.0.4.
 
-use std::collections::BTreeMap;
 use std::fmt::Write;
+
+use seedbed_contract::ordered::OrderedMap;
 
 use super::figure::{Figure, FigureKind};
 
@@ -14,7 +15,7 @@ type Family<'f> = (&'f Figure, Vec<(String, f64)>);
 /// All figures of one name stand together below their description. Of several with the same name and labels the last one
 /// counts, because a reader refuses them all otherwise.
 pub(super) fn render(figures: &[Figure]) -> String {
-    let mut families: BTreeMap<String, Family<'_>> = BTreeMap::new();
+    let mut families: OrderedMap<String, Family<'_>> = OrderedMap::new();
     for figure in figures {
         let (_, values) = families.entry(name(figure)).or_insert_with(|| (figure, Vec::new()));
         let part = if let FigureKind::Histogram(part) = figure.kind { part } else { "" };

@@ -1,6 +1,5 @@
 //! The routes that every node has, whatever protocol it runs.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
@@ -9,6 +8,7 @@ use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get, post};
 use axum::{Router, middleware};
+use seedbed_contract::ordered::OrderedMap;
 
 use super::app::App;
 use super::caller::CLUSTER;
@@ -217,7 +217,7 @@ pub(super) fn router(app: &Arc<App>, extra: Vec<ExtraRoute>) -> Router {
         all.iter().map(|(service, operation, _)| (Arc::clone(service), *operation)).collect(),
     );
     app.describe(openapi::document(all.iter().map(|(_, operation, _)| *operation), all_schemas));
-    let mut admissions = BTreeMap::new();
+    let mut admissions = OrderedMap::new();
     // One layer each: every layer costs a request a copy of all that is below it.
     let mut guard = |service, operation: Option<&'static Operation>| {
         let admission = Arc::clone(admissions.entry(operation.map(resource_of)).or_default());

@@ -4,12 +4,12 @@
 //! every membership exchange. They are not signed, because each connection checks the key:
 //! a wrong address can only fail. For the same reason, a node may try all addresses that it has for a member.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedMap;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -28,7 +28,7 @@ pub(super) struct Announcement {
     address: String,
 }
 
-pub(super) type Announcements = BTreeMap<NodeId, Announcement>;
+pub(super) type Announcements = OrderedMap<NodeId, Announcement>;
 
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
 struct Saved {
@@ -37,7 +37,7 @@ struct Saved {
     own: Option<String>,
     announced: Announcements,
     /// Addresses that the operator has named, until the members themselves have told theirs.
-    hints: BTreeMap<NodeId, String>,
+    hints: OrderedMap<NodeId, String>,
 }
 
 /// The file in which a node keeps the new addresses of members.

@@ -4,7 +4,7 @@
 //! *calls back*: it opens a TCP connection, and writes [`MARK`] and the ticket. From there on, both act as if this node had
 //! dialled: it is the TLS client, and both check keys as usual. So the ticket grants nothing.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use futures_util::future::select_ok;
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedMap;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
@@ -41,7 +42,7 @@ pub(crate) struct Callbacks(Arc<Mutex<State>>);
 struct State {
     /// Those of the node's link, once that runs.
     peers: Option<Peers>,
-    awaited: BTreeMap<Ticket, oneshot::Sender<TcpStream>>,
+    awaited: OrderedMap<Ticket, oneshot::Sender<TcpStream>>,
     /// The members whose last connection was a callback.
     callers: BTreeSet<NodeId>,
 }

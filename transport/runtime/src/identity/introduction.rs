@@ -3,7 +3,7 @@
 //! A node that was restored, or was down for long, may know none of today's members. They know it, and call it with all their
 //! statements. Among these is a chain of signatures from a key that the node trusts to the key of the caller.
 
-use std::collections::BTreeMap;
+use seedbed_contract::ordered::OrderedMap;
 
 use super::{PublicKey, RosterService, SignedStatement, Statement};
 
@@ -18,7 +18,7 @@ impl RosterService {
     /// Whether the statements lead from the key of a member to this one.
     pub(super) fn is_introduced(&self, caller: &PublicKey, statements: &[SignedStatement]) -> bool {
         // In reverse, so that the first statement about each key remains.
-        let mut by_key: BTreeMap<PublicKey, &SignedStatement> = BTreeMap::new();
+        let mut by_key: OrderedMap<PublicKey, &SignedStatement> = OrderedMap::new();
         by_key.extend(statements.iter().rev().map(|signed| (introduced(signed), signed)));
         let mut chain = Vec::new();
         let mut key = *caller;

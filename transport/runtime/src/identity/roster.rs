@@ -1,10 +1,10 @@
 //! Who belongs: node by node, with its keys and where it is to be found.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Members, NodeId};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -43,11 +43,11 @@ pub struct Validity {
 pub(super) struct State {
     /// Counts the changes.
     version: u64,
-    members: BTreeMap<NodeId, Member>,
+    members: OrderedMap<NodeId, Member>,
     /// Whose keys are whose, those included whose time is over.
-    owners: BTreeMap<PublicKey, NodeId>,
+    owners: OrderedMap<PublicKey, NodeId>,
     /// Never to be good again, whoever says so.
-    revoked: BTreeSet<PublicKey>,
+    revoked: OrderedSet<PublicKey>,
 }
 
 /// A roster of more members is refused.

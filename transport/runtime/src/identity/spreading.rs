@@ -3,12 +3,12 @@
 //! Each member has a loop of its own. An attempt to reach a machine that is off, or behind a firewall, takes seconds, and must not
 //! keep a join or a revocation from the others.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedSet;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
@@ -37,7 +37,7 @@ impl RosterService {
         let places = &Places { linked: Semaphore::new(TELLING_MAX), unlinked: Semaphore::new(TELLING_MAX) };
         let mut changes = self.roster().changes();
         let mut loops = FuturesUnordered::new();
-        let mut with_loop = BTreeSet::new();
+        let mut with_loop = OrderedSet::new();
         loop {
             for node in self.others() {
                 if with_loop.insert(node) {

@@ -1,6 +1,6 @@
 //! What the events of objects ask and tell, in the forms of Jepsen's workloads.
 
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 use crate::format::data::{Item, Kind};
 use crate::format::event::{Event, Step as WrittenStep, Verb};
@@ -252,7 +252,7 @@ fn told_of_logs(
 ) -> Result<Vec<LogStep>, String> {
     let mut steps = Vec::new();
     let mut sends = asked.iter().filter(|step| matches!(step, LogStep::Send { .. }));
-    let mut unanswered: BTreeMap<Id, Option<i64>> = asked
+    let mut unanswered: OrderedMap<Id, Option<i64>> = asked
         .iter()
         .filter_map(|step| if let LogStep::Poll { key, from, .. } = *step { Some((key, from)) } else { None })
         .collect();

@@ -2,8 +2,9 @@
 
 mod acts;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
+
+use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 
 use self::acts::{Name, Place};
 use super::data::Kind;
@@ -35,7 +36,7 @@ struct Events {
     object: Option<Object>,
     operations: Operations,
     /// For each client, its call that has no answer yet.
-    open: BTreeMap<Id, Option<Call>>,
+    open: OrderedMap<Id, Option<Call>>,
     /// The first line with an addition of something else than a whole number.
     odd_addition: Option<u64>,
     /// Where the operations so far have their keys.
@@ -82,7 +83,7 @@ impl ObjectReader {
             hints,
             object,
             operations: Operations::default(),
-            open: BTreeMap::new(),
+            open: OrderedMap::new(),
             odd_addition: None,
             keys: None,
             times: Times::default(),
@@ -307,7 +308,7 @@ impl Events {
     fn reading(&self, object: Object) -> Reading {
         let rows = &self.operations.rows;
         let count = |fate| rows.iter().filter(|row| row.fate == fate).count();
-        let mut keys = BTreeSet::new();
+        let mut keys = OrderedSet::new();
         for row in rows {
             match &row.act {
                 Act::Transaction(steps) => keys.extend(steps.iter().map(|step| step.key)),

@@ -11,7 +11,7 @@
 
 mod explain;
 
-use std::collections::BTreeMap;
+use seedbed_sort::ordered::OrderedMap;
 
 use super::{Act, Operations, Row, Step};
 use crate::Isolation;
@@ -50,17 +50,17 @@ struct Successor {
 struct Registers<'a> {
     all: &'a Operations,
     isolation: Isolation,
-    writers: BTreeMap<Version, u32>,
+    writers: OrderedMap<Version, u32>,
     /// By key and transaction, the last value that it has written.
-    last_writes: BTreeMap<(Id, u32), Id>,
+    last_writes: OrderedMap<(Id, u32), Id>,
     /// In the order of their transactions.
     reads: Vec<Read>,
     /// For some versions, transactions that have written a later one.
-    successors: BTreeMap<Version, Vec<Successor>>,
+    successors: OrderedMap<Version, Vec<Successor>>,
 }
 
 pub(super) fn check(all: &Operations, isolation: Isolation) -> Result<(), Verdict> {
-    let (writers, last_writes, successors) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+    let (writers, last_writes, successors) = (OrderedMap::new(), OrderedMap::new(), OrderedMap::new());
     let mut registers = Registers { all, isolation, writers, last_writes, reads: Vec::new(), successors };
     registers.find_writers()?;
     (0..all.rows.len() as u32).try_for_each(|number| registers.check_reads_of(number))?;
@@ -119,7 +119,7 @@ impl<'a> Registers<'a> {
 
     /// Looks for the anomalies that need no cycle, and notes the reads of others' writes.
     fn check_reads_of(&mut self, reader: u32) -> Result<(), Verdict> {
-        let mut last_steps: BTreeMap<Id, Step> = BTreeMap::new();
+        let mut last_steps: OrderedMap<Id, Step> = OrderedMap::new();
         for step in self.steps(reader).iter().filter(|_| self.all.rows[reader as usize].fate == Fate::Done) {
             let Step { key, value, is_write } = *step;
             let told =
@@ -203,7 +203,7 @@ impl<'a> Registers<'a> {
     /// Compares each read with the write to its key that began last among those that had ended before.
     fn order_by_real_time(&mut self) {
         // For each key, the ends of its writers in rising order, each with the writer that began last so far.
-        let mut ends: BTreeMap<Id, Vec<(u64, u32)>> = BTreeMap::new();
+        let mut ends: OrderedMap<Id, Vec<(u64, u32)>> = OrderedMap::new();
         for &(key, number) in self.last_writes.keys().filter(|(_, number)| self.is_done(*number)) {
             ends.entry(key).or_default().push((self.row(number).end, number));
         }
@@ -261,7 +261,7 @@ impl<'a> Registers<'a> {
                 later.iter().for_each(|later| all.add(*writer, Dependency::Write, later.writer));
             }
         }
-        let mut overwritten: BTreeMap<Version, (u32, Vec<u32>)> = BTreeMap::new();
+        let mut overwritten: OrderedMap<Version, (u32, Vec<u32>)> = OrderedMap::new();
         for &Read { reader, version, writer } in &self.reads {
             if let Some(writer) = writer {
                 all.add(writer, Dependency::Read, reader);

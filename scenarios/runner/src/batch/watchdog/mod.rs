@@ -8,11 +8,12 @@
 mod threads;
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 pub use self::threads::{Thread, Usage};
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+
 use crate::common::monitor::Monitor;
 
 /// A step that has neither returned nor used up its time after so much real time ends its run without a verdict.
@@ -29,8 +30,8 @@ pub fn exempt_step() {
 }
 
 /// The threads that time a step. No step waits for them.
-fn watchers() -> MutexGuard<'static, BTreeSet<Thread>> {
-    static WATCHERS: Mutex<BTreeSet<Thread>> = Mutex::new(BTreeSet::new());
+fn watchers() -> MutexGuard<'static, OrderedSet<Thread>> {
+    static WATCHERS: Mutex<OrderedSet<Thread>> = Mutex::new(OrderedSet::new());
     WATCHERS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -40,11 +41,11 @@ pub struct StepTime {
     thread: Thread,
     watcher: Thread,
     /// What the last look has seen. Empty before the first.
-    last: BTreeMap<Thread, Usage>,
+    last: OrderedMap<Thread, Usage>,
     /// The time in which its own thread has computed, or was blocked.
     own: Duration,
     /// The CPU time of each other thread while its own one slept.
-    others: BTreeMap<Thread, Duration>,
+    others: OrderedMap<Thread, Duration>,
     real: Duration,
 }
 
@@ -55,9 +56,9 @@ impl StepTime {
         Self {
             thread,
             watcher: Thread::current(),
-            last: BTreeMap::new(),
+            last: OrderedMap::new(),
             own: Duration::ZERO,
-            others: BTreeMap::new(),
+            others: OrderedMap::new(),
             real: Duration::ZERO,
         }
     }
@@ -78,7 +79,7 @@ impl StepTime {
         }
     }
 
-    fn charge(&mut self, threads: BTreeMap<Thread, Usage>, interval: Duration) {
+    fn charge(&mut self, threads: OrderedMap<Thread, Usage>, interval: Duration) {
         let is_asleep = !threads[&self.thread].is_runnable;
         let has_new_worker =
             threads.iter().any(|(thread, usage)| usage.is_runnable && !self.last.contains_key(thread));

@@ -1,8 +1,9 @@
 //! What Linux tells of threads in `/proc`. On other systems, these files do not exist, and no thread is found.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::time::Duration;
+
+use seedbed_contract::ordered::OrderedMap;
 
 /// The unit of CPU times in `/proc`.
 const TICK: Duration = Duration::from_millis(10);
@@ -54,8 +55,8 @@ impl Usage {
 }
 
 /// The threads of a process and of its descendants. Any of them may end meanwhile, and is then left out.
-pub(super) fn with_descendants(process: u32) -> BTreeMap<Thread, Usage> {
-    let mut threads = BTreeMap::new();
+pub(super) fn with_descendants(process: u32) -> OrderedMap<Thread, Usage> {
+    let mut threads = OrderedMap::new();
     let mut processes = vec![process];
     while let Some(process) = processes.pop() {
         for entry in fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten().flatten() {

@@ -3,13 +3,13 @@
 //! A worker reports each file with the run that first reads it. Its parent copies the file into the result folder and lists it
 //! in [`MANIFEST`] before it keeps that run. So the folder of an interrupted experiment knows the files of all its runs.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::io::{BufRead, BufReader, ErrorKind, Write};
 use std::path::{Component, Path, PathBuf};
 use std::sync::Mutex;
 
+use seedbed_contract::ordered::OrderedSet;
 use serde::{Deserialize, Serialize};
 
 use super::lock;
@@ -177,10 +177,10 @@ pub(super) fn take_read() -> Vec<DataFile> {
     std::mem::take(&mut *lock(&READ))
 }
 
-fn listed_in(results: &Path) -> Result<BTreeSet<DataFile>, String> {
+fn listed_in(results: &Path) -> Result<OrderedSet<DataFile>, String> {
     let path = results.join(MANIFEST);
-    let files: io::Result<BTreeSet<DataFile>> = match std::fs::read(&path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(BTreeSet::new()),
+    let files: io::Result<OrderedSet<DataFile>> = match std::fs::read(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(OrderedSet::new()),
         bytes => bytes.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)),
     };
     let files = files.map_err(|error| format!("cannot read {}: {error}", path.display()))?;
@@ -197,7 +197,7 @@ fn listed_in(results: &Path) -> Result<BTreeSet<DataFile>, String> {
 /// The data files of one result folder.
 pub(super) struct DataStore {
     results: PathBuf,
-    files: BTreeSet<DataFile>,
+    files: OrderedSet<DataFile>,
     /// Whether the folder had runs before this command.
     is_continued: bool,
     /// These become warnings of the next runs, so that the results keep them.

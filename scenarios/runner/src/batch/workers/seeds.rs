@@ -3,8 +3,9 @@
 //! One run cannot tell a constant seed from a drawn one. So if the first run of a point seeds a generator, a second run with
 //! another seed shows whether the generator's seed changes with it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use crate::batch::supervise;
 use crate::common::monitor::FirstPart;
@@ -14,9 +15,9 @@ use crate::execution::ready::Ready;
 const SEEDS_MAX: usize = 1000;
 
 /// The hashes of seeds, by the warning that names their place.
-type Noted = BTreeMap<String, BTreeSet<u64>>;
+type Noted = OrderedMap<String, OrderedSet<u64>>;
 
-static NOTED: Mutex<Noted> = Mutex::new(BTreeMap::new());
+static NOTED: Mutex<Noted> = Mutex::new(OrderedMap::new());
 
 /// Notes the hash of a seed that a guest gives a generator. The warning is for the case that all runs have the same.
 pub fn note_generator_seed(warning: String, seed: u64) {

@@ -1,7 +1,8 @@
 //! A run step by step, to find the first value in which its repeat in another process differs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{NodeId, Time};
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +41,7 @@ struct Step {
     input: String,
     effects: Vec<String>,
     /// The values of the state that the step has set or removed, by their paths.
-    changes: BTreeMap<String, Option<String>>,
+    changes: OrderedMap<String, Option<String>>,
 }
 
 /// Notes the steps of a run.
@@ -48,7 +49,7 @@ struct Step {
 pub(super) struct Scribe {
     steps: Vec<Step>,
     input: String,
-    states: BTreeMap<NodeId, BTreeMap<String, String>>,
+    states: OrderedMap<NodeId, BTreeMap<String, String>>,
 }
 
 impl Listener for Scribe {
@@ -95,7 +96,7 @@ impl Step {
         if (self.at, self.node, &self.input) != (other.at, other.node, &other.input) {
             return format!("in the other process {} gets {}", other.node, shortened(&other.input));
         }
-        let paths: BTreeSet<&String> = self.changes.keys().chain(other.changes.keys()).collect();
+        let paths: OrderedSet<&String> = self.changes.keys().chain(other.changes.keys()).collect();
         if let Some(path) = paths.into_iter().find(|path| self.changes.get(*path) != other.changes.get(*path))
         {
             let [here, there] = [self, other].map(|step| match step.changes.get(path) {

@@ -1,7 +1,6 @@
 //! How many servers a run crashes: the limit `hunt.crash_at_most`, and the note that names it.
 
-use std::collections::BTreeSet;
-
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{Duration, NodeId};
 use seedbed_sim::fault::Selector;
 
@@ -11,13 +10,13 @@ use crate::scenario::What;
 
 /// The servers that a run crashes, and how many more it may.
 pub(super) struct Budget {
-    crashed: BTreeSet<u32>,
+    crashed: OrderedSet<u32>,
     left: usize,
 }
 
 impl Budget {
     pub(super) fn of(case: &Case) -> Self {
-        let mut budget = Self { crashed: BTreeSet::new(), left: usize::MAX };
+        let mut budget = Self { crashed: OrderedSet::new(), left: usize::MAX };
         let Some(crashed_max) = case.ready.additions().crash_at_most else { return budget };
         budget.left = 0;
         if let Some(mut crashed) = case.crashed_nodes(case.duration) {
@@ -76,7 +75,7 @@ pub fn note_on_crashes(case: &Case) -> Option<String> {
     let outages: Vec<Outage> = case.lines.iter().filter_map(outage).collect();
     let down_at = |at: Duration| {
         let lasting = outages.iter().filter(|outage| (outage.from..outage.until).contains(&at));
-        lasting.flat_map(|outage| &outage.nodes).collect::<BTreeSet<_>>().len()
+        lasting.flat_map(|outage| &outage.nodes).collect::<OrderedSet<_>>().len()
     };
     let down = outages.iter().map(|outage| down_at(outage.from)).max()?;
     let all = servers.len();

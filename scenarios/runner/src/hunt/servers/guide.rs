@@ -1,9 +1,9 @@
 //! Decides what each run of a hunt on servers tries, from what the earlier runs have shown.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{Dice, Duration, FaultKind};
 
@@ -109,7 +109,7 @@ pub(in crate::hunt) struct Guide {
     /// When they have first shown that they work, in the first run in which they have.
     ready_at: Option<Duration>,
     first: Option<FirstRun>,
-    places: BTreeMap<Place, Known>,
+    places: OrderedMap<Place, Known>,
     /// The runs with [`Tactic::AfterWrite`] so far.
     crashes_after_writes: u64,
 }

@@ -1,8 +1,8 @@
 //! What a hunt notes of one run of servers: when programs start and end, and where a crash could do harm.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{Duration, NodeId};
 use serde::{Deserialize, Serialize};
@@ -80,7 +80,7 @@ pub(in crate::hunt) struct Timeline {
     /// Whether a server has written to its disk since the last answer to a client.
     has_written: bool,
     has_answered: bool,
-    pub(super) places: BTreeMap<Place, Visits>,
+    pub(super) places: OrderedMap<Place, Visits>,
     /// The first start of each server.
     pub(super) first_starts: Vec<Visit>,
     /// The lives of the scripts, as far as they lie before the healing.
@@ -99,7 +99,7 @@ impl Timeline {
             programs,
             has_written: false,
             has_answered: false,
-            places: BTreeMap::new(),
+            places: OrderedMap::new(),
             first_starts: Vec::new(),
             scripts: Vec::new(),
             has_crashed_between_changes: false,

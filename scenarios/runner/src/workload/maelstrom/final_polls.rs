@@ -1,7 +1,6 @@
 //! The last polls of `kafka`. A client on each node reads all logs from their beginnings, a few at a time.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use serde_json::{Value, json};
 
 use super::operation::{Operation, Outcome};
@@ -14,7 +13,7 @@ const FAILURES_MAX: u32 = 3;
 #[derive(Clone, Debug)]
 pub(super) struct FinalPolls {
     /// The logs whose ends it has yet to reach, with the offset that it polls next.
-    positions: BTreeMap<String, i64>,
+    positions: OrderedMap<String, i64>,
     failures: u32,
 }
 
@@ -22,14 +21,14 @@ impl FinalPolls {
     /// Covers each log to which some operation has sent a message.
     pub(super) fn after(operations: &[Operation]) -> Self {
         let sends = operations.iter().filter(|operation| operation.kind() == "send");
-        let keys: BTreeSet<&str> = sends.filter_map(|send| send.request["key"].as_str()).collect();
+        let keys: OrderedSet<&str> = sends.filter_map(|send| send.request["key"].as_str()).collect();
         Self { positions: keys.into_iter().map(|key| (key.into(), 0)).collect(), failures: 0 }
     }
 
     /// After a failure, it asks for only one log, in case more take too long.
     pub(super) fn request(&self) -> Value {
         let count = if self.failures == 0 { ASSIGNED_MAX as usize } else { 1 };
-        json!({ "type": "poll", "offsets": self.positions.iter().take(count).collect::<BTreeMap<_, _>>() })
+        json!({ "type": "poll", "offsets": self.positions.iter().take(count).collect::<OrderedMap<_, _>>() })
     }
 
     /// Learns the outcome of a poll. Returns the next one.

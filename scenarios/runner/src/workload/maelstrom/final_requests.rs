@@ -2,9 +2,10 @@
 //!
 //! The clients repeat what fails, because sound servers need time after a fault, and a connection may be stale.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use seedbed_contract::history::Isolation;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, NodeId, Time};
 use serde_json::{Value, json};
 
@@ -30,7 +31,7 @@ pub(super) struct FinalRequests {
     /// When the last of them has succeeded.
     all_done_at: Option<Time>,
     /// The clients that have not finished this stage, by their numbers.
-    clients: BTreeMap<u32, Client>,
+    clients: OrderedMap<u32, Client>,
     /// When the stage has begun, or when a request has last succeeded.
     pub(super) last_progress: Time,
     /// No key and no element of the history is as high.
@@ -120,7 +121,7 @@ impl FinalRequests {
             next_stage,
             tasks: Vec::new(),
             all_done_at: None,
-            clients: BTreeMap::new(),
+            clients: OrderedMap::new(),
             last_progress: now,
             unused: unused_number(history),
             probes: 0,
@@ -274,7 +275,7 @@ fn reads(plan: &MaelstromPlan, history: &[Operation]) -> Vec<Goal> {
 
 /// The keys for which a reply has shown that they have data, the newest first. A write without a reply may show in a read.
 fn written_keys(history: &[Operation]) -> Vec<WrittenKey> {
-    let mut places: BTreeMap<String, usize> = BTreeMap::new();
+    let mut places: OrderedMap<String, usize> = OrderedMap::new();
     let mut keys: Vec<WrittenKey> = Vec::new();
     for operation in history.iter().rev().filter(|operation| operation.is_ok()) {
         for (index, access) in operation.accesses().into_iter().enumerate() {

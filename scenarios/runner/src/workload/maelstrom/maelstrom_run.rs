@@ -2,8 +2,9 @@
 
 mod servers;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Time};
 use serde_json::Value;
 
@@ -80,11 +81,11 @@ pub(crate) struct MaelstromRun {
     next_request: Time,
     idle: Vec<u32>,
     /// For each client, the number of its commands so far.
-    sent: BTreeMap<u32, u32>,
+    sent: OrderedMap<u32, u32>,
     /// The place of each open operation among those of the judge.
-    open: BTreeMap<CommandId, usize>,
-    deadlines: BTreeSet<(Time, CommandId)>,
-    due: BTreeMap<Moment, Due>,
+    open: OrderedMap<CommandId, usize>,
+    deadlines: OrderedSet<(Time, CommandId)>,
+    due: OrderedMap<Moment, Due>,
     paused: BTreeSet<NodeId>,
     serial: u64,
     /// Counts the draws of clients.
@@ -106,10 +107,10 @@ impl MaelstromRun {
             judge: Judge::new(plan, nature),
             next_request: Time::MAX,
             idle: (RequestId::FIRST_CLIENT..).take(plan.clients as usize).collect(),
-            sent: BTreeMap::new(),
-            open: BTreeMap::new(),
-            deadlines: BTreeSet::new(),
-            due: BTreeMap::new(),
+            sent: OrderedMap::new(),
+            open: OrderedMap::new(),
+            deadlines: OrderedSet::new(),
+            due: OrderedMap::new(),
             paused: BTreeSet::new(),
             serial: 0,
             turns: 0,
@@ -159,8 +160,9 @@ impl MaelstromRun {
     pub(super) fn act(&mut self, now: Time, keys: &Keys, findings: &mut Findings) -> Option<Outgoing> {
         let keys = keys.of_clients();
         if let Some(first) = self.due.first_entry().filter(|first| first.key().time <= now) {
-            let (at, due) = first.remove_entry();
-            return self.carry_out(due, now, &mut Dice::new(&keys, WORKLOAD, OF_SERVICES, at.serial));
+            let serial = first.key().serial;
+            let due = first.remove();
+            return self.carry_out(due, now, &mut Dice::new(&keys, WORKLOAD, OF_SERVICES, serial));
         }
         if let Some(&(_, id)) = self.deadlines.first().filter(|(at, _)| *at <= now) {
             self.end(id, now, Outcome::Unanswered, findings);

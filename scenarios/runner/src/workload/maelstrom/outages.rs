@@ -1,7 +1,6 @@
 //! When the servers of a run had faults, and how long they may take to recover from them.
 
-use std::collections::BTreeSet;
-
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{Duration, NodeId, Time};
 use seedbed_sim::Loss;
 use seedbed_sim::fault::Action;
@@ -13,7 +12,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Outages {
-    active: BTreeSet<Fault>,
+    active: OrderedSet<Fault>,
     disks_stall_until: Time,
     /// When a fault has last ended.
     last_end: Time,

@@ -1,8 +1,7 @@
 //! What the clients ask. Half of the requests read, where a workload has reads.
 
-use std::collections::BTreeMap;
-
 use seedbed_contract::Dice;
+use seedbed_contract::ordered::OrderedMap;
 use serde_json::{Value, json};
 
 use super::final_polls::FinalPolls;
@@ -28,9 +27,9 @@ pub(super) struct Requests {
     elements: u64,
     keys: KeyPool,
     /// For each consumer of `kafka`, its keys with the offset that it polls next.
-    positions: BTreeMap<u32, BTreeMap<String, i64>>,
+    positions: OrderedMap<u32, OrderedMap<String, i64>>,
     /// By their clients.
-    final_polls: BTreeMap<u32, FinalPolls>,
+    final_polls: OrderedMap<u32, FinalPolls>,
 }
 
 /// The keys in use. Each is taken half as often as the one before it.
@@ -110,8 +109,8 @@ impl Requests {
                 count: spec.key_count.into(),
                 writes_max: spec.max_writes_per_key.into(),
             },
-            positions: BTreeMap::new(),
-            final_polls: BTreeMap::new(),
+            positions: OrderedMap::new(),
+            final_polls: OrderedMap::new(),
         }
     }
 
@@ -230,7 +229,7 @@ impl Requests {
                 None
             }
             "poll" => {
-                let polled: BTreeMap<&String, i64> = positions
+                let polled: OrderedMap<&String, i64> = positions
                     .iter_mut()
                     .filter_map(|(key, position)| Some((key, advance(position, &result[key])?)))
                     .collect();

@@ -1,7 +1,8 @@
 //! The services that nodes can ask: three stores and a source of timestamps. No fault touches them.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Dice, NodeId};
 use serde_json::{Value, json};
 
@@ -17,7 +18,7 @@ pub const SENDER_FIELD: &str = "service_answers";
 const STATES_KEPT: usize = 32;
 
 /// By the text of their keys.
-type Values = BTreeMap<String, Value>;
+type Values = OrderedMap<String, Value>;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Services {
@@ -36,13 +37,13 @@ struct Sequential {
     /// The last changes, with what their keys held before. The newest comes last.
     changes: VecDeque<(String, Option<Value>)>,
     /// The state that each caller has seen last.
-    seen: BTreeMap<NodeId, u64>,
+    seen: OrderedMap<NodeId, u64>,
 }
 
 /// One of the copies of the store in which the last write wins.
 #[derive(Clone, Debug, Default)]
 struct Replica {
-    values: BTreeMap<String, Stamped>,
+    values: OrderedMap<String, Stamped>,
     clock: u64,
     /// The keys that the other replica has yet to learn.
     news: Vec<String>,

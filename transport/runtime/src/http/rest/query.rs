@@ -1,7 +1,8 @@
 //! Query strings, such as `limit=20&follow=false`.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+
+use seedbed_contract::ordered::OrderedSet;
 
 use super::excerpt;
 use crate::http::Problem;
@@ -28,7 +29,7 @@ pub fn pairs_with_repeats<'q>(
     repeated: &[&str],
 ) -> Result<Vec<Pair<'q>>, Problem> {
     let pairs: Vec<Pair<'q>> = form_urlencoded::parse(query.unwrap_or_default().as_bytes()).collect();
-    let mut given = BTreeSet::new();
+    let mut given = OrderedSet::new();
     for (name, _) in &pairs {
         if repeated.contains(&name.as_ref()) {
             continue;

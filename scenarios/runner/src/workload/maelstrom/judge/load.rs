@@ -1,7 +1,6 @@
 //! The figures of the load: which requests count, what has become of them, and whether enough have succeeded.
 
-use std::collections::BTreeSet;
-
+use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{Findings, RequestOutcome, Time};
 
 use super::{Judge, leave_unjudged, violate};
@@ -13,9 +12,9 @@ use crate::workload::maelstrom::operation::Operation;
 
 impl Judge {
     /// The kinds of requests for which the client of the servers has no function.
-    pub(super) fn left_out_kinds(&self) -> BTreeSet<&str> {
+    pub(super) fn left_out_kinds(&self) -> OrderedSet<&str> {
         let unsupported = self.operations.iter().filter(|it| self.has_servers && it.is_unsupported());
-        let mut kinds: BTreeSet<&str> = unsupported.map(Operation::kind).collect();
+        let mut kinds: OrderedSet<&str> = unsupported.map(Operation::kind).collect();
         for served in self.operations.iter().filter(|it| it.is_served(self.workload())) {
             kinds.remove(served.kind());
         }

@@ -1,7 +1,6 @@
 //! Warnings of what spoils the figures or the checks of servers, if neither a fault nor their start explains it.
 
-use std::collections::BTreeMap;
-
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Findings, Time};
 
 use super::Judge;
@@ -115,7 +114,7 @@ fn percentage(cases: &[Case<'_>]) -> Option<usize> {
 }
 
 fn commonest_trouble<'a>(cases: &[Case<'a>]) -> &'a str {
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut counts: OrderedMap<&str, usize> = OrderedMap::new();
     cases.iter().filter_map(|case| case.trouble).for_each(|text| *counts.entry(text).or_default() += 1);
     counts.into_iter().max_by_key(|(_, count)| *count).map_or("", |(text, _)| text)
 }

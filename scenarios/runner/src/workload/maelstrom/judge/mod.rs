@@ -5,9 +5,8 @@ mod load;
 mod load_warnings;
 mod registers;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use seedbed_contract::history::{Isolation, Object, Verdict, Violation};
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Check, Duration, Findings, Time};
 use serde_json::Value;
 
@@ -56,7 +55,7 @@ pub(super) struct Judge {
     /// The bytes of the results of the operations.
     results: usize,
     /// For each id that a node has returned, the place of its operation.
-    ids: BTreeMap<String, usize>,
+    ids: OrderedMap<String, usize>,
     /// The messages between nodes, and to and from services.
     pub(super) messages: u64,
     /// The end of the warm-up.
@@ -76,7 +75,7 @@ pub(super) struct Judge {
     /// As in the plan.
     names_isolation_alone: bool,
     /// The kinds of requests whose replies have had a field too many.
-    with_extra_fields: BTreeSet<String>,
+    with_extra_fields: OrderedSet<String>,
 }
 
 /// What Maelstrom says of an anomaly.
@@ -128,7 +127,7 @@ impl Judge {
             has_unread_data: false,
             load_at_planned_end: None,
             results: 0,
-            ids: BTreeMap::new(),
+            ids: OrderedMap::new(),
             messages: 0,
             measured_from: Time::ZERO,
             needs_successes: spec.rate > 0.0,
@@ -138,7 +137,7 @@ impl Judge {
             has_servers: nature == Nature::Servers,
             has_replies: false,
             names_isolation_alone: plan.names_isolation_alone,
-            with_extra_fields: BTreeSet::new(),
+            with_extra_fields: OrderedSet::new(),
         }
     }
 
@@ -355,7 +354,7 @@ impl Judge {
             return violate(SERVED, end, "no request has succeeded. The first", &[first], findings);
         }
         // For each kind, its first operation, as long as none has succeeded.
-        let mut unserved: BTreeMap<&str, Option<&Operation>> = BTreeMap::new();
+        let mut unserved: OrderedMap<&str, Option<&Operation>> = OrderedMap::new();
         // `check_ending` judges the failures of the final requests to servers.
         let is_judged_apart =
             |it: &Operation| self.has_servers && it.is_final() && !it.is_served(self.workload());

@@ -1,7 +1,6 @@
 //! What the workload does only for unmodified servers. All other protocols stay comparable with Maelstrom.
 
-use std::collections::BTreeMap;
-
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{CommandId, Dice, Duration, Keys, Life, NodeId, Time};
 use seedbed_sim::fault::Action;
 
@@ -30,7 +29,7 @@ pub(super) struct ForServers {
     /// Whether the scenario has a `run.heal`, and so says how long the servers have for their recovery.
     has_healed: bool,
     /// When each node has last replied to a request that had timed out.
-    late_replies: BTreeMap<NodeId, Time>,
+    late_replies: OrderedMap<NodeId, Time>,
     end_of_overtime: Option<Time>,
 }
 
@@ -43,7 +42,7 @@ impl ForServers {
             final_requests: None,
             end_of_load: None,
             has_healed: false,
-            late_replies: BTreeMap::new(),
+            late_replies: OrderedMap::new(),
             end_of_overtime: None,
         }
     }

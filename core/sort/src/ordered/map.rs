@@ -179,8 +179,10 @@ impl<K: Clone, V> OrderedMap<K, V> {
             entries.insert(at, entry);
             return (run, at);
         }
-        // Entries that arrive in ascending order fill their runs.
-        let is_end = at == entries.len();
+        // Entries that arrive in ascending order fill their runs. But in descending order, each would get a run of its own, so
+        // none is begun before another one that has just begun.
+        let is_end = at == entries.len() && self.runs.get(run + 1).is_none_or(|next| next.len() > 1);
+        let entries = &mut self.runs[run];
         let rest = if is_end { Vec::with_capacity(4) } else { entries.split_off(Self::RUN_MAX / 2) };
         let bound = rest.first().map_or(&entry.0, |(key, _)| key).clone();
         self.runs.insert(run + 1, rest);

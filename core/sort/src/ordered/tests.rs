@@ -81,3 +81,10 @@ fn entries_that_come_in_order_fill_their_runs() {
     assert!(map.runs.len() <= 100_000 / 200, "{} runs", map.runs.len());
     assert_eq!(map.get(&99_999), Some(&99_999));
 }
+
+#[test]
+fn descending_keys_after_a_full_run_share_their_runs() {
+    let map: OrderedMap<u32, ()> = (0..256).chain((256..10_000).rev()).map(|key| (key, ())).collect();
+    assert!(map.keys().copied().eq(0..10_000));
+    assert!(map.runs.len() < 100, "{} runs", map.runs.len());
+}

@@ -68,9 +68,7 @@ need_python_tools() {
     touch "$scratch/has-python-tools"
 }
 
-# All programs in $target/debug, and $seedbed. This is the same selection of packages as that of the tests. Any other selection
-# changes the features of some dependency, and cargo builds the whole project again. So the steps run these programs, and never
-# `cargo run`.
+# All programs in $target/debug, and $seedbed.
 need_programs() {
     [ ! -e "$scratch/has-programs" ] || return 0
     local file
@@ -96,7 +94,7 @@ optimised_cargo() {
         wait_for_step readme
         settings=(--profile quick)
         if $is_full; then
-            for crate in settings sort history contract sim core-elections elections; do
+            for crate in settings sort history contract sim core-elections loop-elections elections; do
                 settings+=(--config "profile.quick.package.seedbed-$crate.opt-level=3")
             done
         fi
@@ -110,24 +108,21 @@ outside_builds=(env CARGO_BUILD_BUILD_DIR="$target/outside")
 # This is what `cargo clippy -- -D warnings` sets. In this form, it also serves commands that build or document.
 with_clippy=(env RUSTC_WORKSPACE_WRAPPER="$(command -v clippy-driver)" CLIPPY_ARGS=-Dwarnings)
 
-# Cargo locks its folder, so the checks have one of their own, and can run beside the tests. With the features of seedbed-python,
-# each check gives the dependencies the same features as the first, and so reuses the crates that this has checked.
+# Cargo locks its folder, so the checks have one of their own, and can run beside the tests.
 cargo_for_checks=("${with_clippy[@]}" CARGO_TARGET_DIR="$target/checks" RUSTDOCFLAGS="-D warnings" cargo)
-wheel_as_in_tests="seedbed-python/extension,seedbed-python/as-in-tests"
-clippy_of_workspace=("${cargo_for_checks[@]}" check --workspace --features "seedbed-benches/harnesses,$wheel_as_in_tests")
-clippy_of_simulator=("${cargo_for_checks[@]}" check -p seedbed -p seedbed-python --no-default-features
-    --features seedbed-python/dependencies-as-in-tests)
-clippy_of_guard=("${cargo_for_checks[@]}" check -p seedbed-released -p seedbed-python --features "guard,$wheel_as_in_tests")
-rustdoc_of_all=("${cargo_for_checks[@]}" doc --workspace --no-deps --features "$wheel_as_in_tests")
+clippy_of_workspace=("${cargo_for_checks[@]}" check --workspace --features "seedbed-benches/harnesses,seedbed-python/extension")
+clippy_of_simulator=("${cargo_for_checks[@]}" check -p seedbed --no-default-features)
+clippy_of_guard=("${cargo_for_checks[@]}" check -p seedbed-released --features guard)
+rustdoc_of_all=("${cargo_for_checks[@]}" doc --workspace --no-deps --features seedbed-python/extension)
 
 # Builds the wheel from the crates that the tests have compiled, and installs it.
 need_wheel() {
     need_programs
     need_python_tools
     "$python_bin/maturin" build --manifest-path python/Cargo.toml --interpreter "$python_bin/python" --profile dev --strip \
-        --features extension,as-in-tests --out "$scratch/wheel" 2>&1 | tee "$scratch/wheel.log"
+        --features extension --out "$scratch/wheel" 2>&1 | tee "$scratch/wheel.log"
     if grep 'Compiling seedbed-runner' "$scratch/wheel.log"; then
-        fail "a dependency has other features in the tests: add them to as-in-tests in python/Cargo.toml"
+        fail "a dependency has other features in the tests: see .ci/run layers"
     fi
     # The wheel of an earlier run has the same version.
     need_pip --force-reinstall --no-deps "$scratch"/wheel/*.whl

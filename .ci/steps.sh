@@ -3,19 +3,23 @@
 
 background_step layers "which crates depend on which, and that builds can share them"
 step_layers() {
-    local crate
+    local crate selection
     for crate in sort settings history contract sim reports runner framework library isolate tokio tracer maelstrom runtime real; do
         forbid '^seedbed(-core|-system|-scenarios|-transport| )' "seedbed-$crate depends on a protocol" \
             -p "seedbed-$crate" --edges no-dev --target all
     done
     forbid '^seedbed-isolate ' "the command seedbed links the crate that makes keys predictable" -p seedbed --edges no-dev
     forbid '^(tokio|ring|seedbed-runtime) ' "seedbed-elections depends on the real engine" -p seedbed-elections --edges no-dev
+    forbid '^(tokio|seedbed-runtime) ' "seedbed-cores depends on the real engine" -p seedbed-cores --edges no-dev
     forbid '^(seedbed-runner|seedbed-reports|wasmi) ' "the quick tests build more than engines and cores" -p seedbed-quick-tests
 
-    same_features "-p seedbed-elections --edges no-dev" "-p seedbed --edges no-dev" Cargo.toml
-    same_features "-p seedbed-python --features extension --edges no-dev" "-p seedbed --edges no-dev" Cargo.toml
-    same_features "-p seedbed-python --features extension,as-in-tests --edges no-dev" --workspace python/Cargo.toml
+    for selection in seedbed seedbed-{elections,cores,embed} "seedbed-python --features extension"; do
+        same_features "-p $selection --edges no-dev" --workspace Cargo.toml
+    done
     same_features "-p seedbed-quick-tests" --workspace tests/quick/Cargo.toml
+    for crate in tasks elections documents files; do
+        same_features "-p seedbed-core-$crate -p seedbed-system-$crate" --workspace Cargo.toml
+    done
 }
 
 # forbid PATTERN MESSAGE SELECTION...: fails if a dependency of these packages matches.
@@ -347,20 +351,37 @@ step_pythons() {
     done
 }
 
-step cores "the eight commands of the README's table, with small experiments and on free ports"
+step cores "the eight commands of the README's table, and the edit loops of the cores"
 step_cores() {
     need_programs
-    local command commands verb name
-    mapfile -t commands < <(grep '^|' README.md | grep -oP 'cargo run --release -- \K[^`]+')
-    [ "${#commands[@]}" = 8 ] || fail "the README's table has ${#commands[@]} commands"
-    for command in "${commands[@]}"; do
-        read -r verb name <<<"$command"
-        if [ "$verb" = up ]; then
-            "$seedbed" up "$name" --dir "$scratch/$name" --detach --set port=0 --set api_port=0
-            "$seedbed" down --dir "$scratch/$name"
-        else
-            "$seedbed" "$verb" "$name" --quick --out "$scratch/$name"
-        fi
+    local command name runs clusters
+    mapfile -t runs < <(grep '^|' README.md | grep -oP 'cargo run [^|]+ -- run [^`]+')
+    mapfile -t clusters < <(grep '^|' README.md | grep -oP 'cargo run --profile quick -- up \K[^`]+')
+    [ "${#runs[@]} ${#clusters[@]}" = "4 4" ] || fail "the README's table lacks a command"
+    for command in "${runs[@]}"; do
+        name=$(grep -oP ' -- run \K\S+' <<<"$command")
+        time bash -c "$command --out '$scratch/cores/$name'"
+        grep -q '<svg' "$scratch/cores/$name/report.html" || fail "the report of $name has no chart"
+        # Here, the event loop is optimised, and comes from another crate.
+        xargs "$seedbed" <<<"${command#* -- } --no-report --out '$scratch/cores/$name-of-seedbed'" >/dev/null
+        cmp "$scratch/cores/$name"{,-of-seedbed}/runs.csv
+    done
+
+    local program=$seedbed
+    if in_full "the profile quick for 'up', which uses the debug build instead"; then
+        cargo build --profile quick
+        program=$target/quick/seedbed
+    fi
+    for name in "${clusters[@]}"; do
+        "$program" up "$name" --dir "$scratch/$name" --detach --set port=0 --set api_port=0 2>&1 | tee "$scratch/up"
+        "$program" down --dir "$scratch/$name"
+        [ "$(grep -c -e --release "$scratch/up")" = 1 ] || fail "'up $name' does not recommend --release once"
+    done
+
+    cargo test-elections --quiet
+    in_full "the aliases of the other three cores" || return 0
+    for name in scheduler sync storage; do
+        cargo "test-$name" --no-run
     done
 }
 

@@ -287,12 +287,19 @@ step_programs() {
 
 step build "build all tests"
 step_build() {
-    cargo test --workspace --no-run
+    choose_tested_packages
+    cargo test "${packages[@]}" --no-run
+}
+
+# Sets the array `packages`. The tests of the textbook compile for a minute, and the step examples runs its scenarios.
+choose_tested_packages() {
+    packages=(--workspace)
+    in_full "the package textbook" || packages+=(--exclude textbook)
 }
 
 step tests "cargo test --workspace"
 step_tests() {
-    local packages=(--workspace)
+    choose_tested_packages
     # The README's second command runs the very same test programs.
     if is_chosen readme; then
         packages+=(--exclude seedbed-quick-tests)
@@ -314,8 +321,9 @@ count_document_cases() {
 step data "the tests that compare with published data in ../shared/data"
 step_data() {
     if [ -d ../shared/data ]; then
+        choose_tested_packages
         # The other ignored tests are child processes, which do nothing by themselves.
-        cargo test --workspace --tests -- --ignored
+        cargo test "${packages[@]}" --tests -- --ignored
     else
         not_run "../shared/data is missing. Its tests are:"
         git grep --after-context 1 '#\[ignore = .*shared/data' -- '*.rs' |
@@ -446,7 +454,9 @@ step_cloud() {
     need_programs
     need_python_tools
     need_pip --requirement tests/cloud/tools.txt
-    need_conda s3 awscli=2.36.47 rclone=1.73.3 restic=0.18.1
+    if $is_full; then
+        need_conda s3 awscli=2.36.47 rclone=1.73.3 restic=0.18.1
+    fi
     # An idle node of a debug build takes a tenth of a core, and a test has up to six. With more than one test for each core,
     # heartbeats leave a slow machine no time for the tests.
     PATH=$PATH:$tools/s3/bin test_deployed cloud "$(nproc)"

@@ -15,7 +15,7 @@ read_left_out() {
     while read -r step file name; do
         [ "$step" = "$running" ] || continue
         # After a renaming, the short run would otherwise grow unnoticed.
-        grep -qF "${name##*::}(" "$file" || fail ".ci/full-only.txt lists a test that is gone: $file $name"
+        grep -qF "${name##*::}" "$file" || fail ".ci/full-only.txt lists a test that is gone: $file $name"
         in_full "$file $name" || left_out+=("${name:-$(basename "$file")}")
     done <.ci/full-only.txt
 }

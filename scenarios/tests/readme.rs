@@ -11,7 +11,7 @@ use seedbed_core::settings::{Field, Fields, Setting, Shape};
 use seedbed_scenarios::deploy::{
     Api, ClusterFile, ClusterPlan, Limits, Member, NodeFile, NodePlan, SecretKey,
 };
-use seedbed_scenarios::run::{Experiment, Registry, Request, Seeds, run_all};
+use seedbed_scenarios::run::{Experiment, Registry, Request, Runs, Seeds, Shard, run_all, run_some};
 use seedbed_scenarios::scenario::{ScenarioFile, Threshold};
 use seedbed_sim::distribution::DistributionSpec;
 use seedbed_sim::fault::Selector;
@@ -185,7 +185,11 @@ fn the_manual_shows_what_the_quick_start_prints() {
     let request = Request { program: "target/quick/seedbed-elections".into(), ..Request::default() };
     let experiment = Experiment::load(Path::new(file), &Registry::ours(), request);
     let experiment = experiment.unwrap_or_else(|report| panic!("{report}"));
-    run_all(&experiment, &|_| ()).tables.write(&folder).expect("the tables can be written");
+    let mut runs = Runs::default();
+    runs.add(run_some(&experiment, &runs.missing(&experiment, Shard::WHOLE), &|_| (), &|_| ())).unwrap();
+    let judged = runs.judged_results(&experiment);
+    judged.results.tables.write(&folder).expect("the tables can be written");
+    judged.verdicts.write(&folder).expect("the verdicts can be written");
     let rendered = seedbed_reports::render(&folder).expect("the report can be drawn");
     the_conclusion_holds(&rendered.summary);
     let printed = rendered.terminal(110);

@@ -246,9 +246,11 @@ step_raft_rs() {
     local file
     local folder=examples/raft-rs
     local program=$target/raft-rs/debug/raft-rs
-    cargo tree --locked --manifest-path $folder/Cargo.toml --depth 1
-    in_full "building, linting and hunting the example; only its manifest and lock file are checked" || return 0
     need_debian protoc protobuf-compiler
+    if ! in_full "the hunt and the saved runs; the example is only linted"; then
+        "${outside_builds[@]}" "${with_clippy[@]}" cargo check --locked --manifest-path $folder/Cargo.toml --target-dir "$target/raft-rs"
+        return
+    fi
     # One build lints the example and makes its program. Its hunt is too short to repay an optimised runner.
     "${outside_builds[@]}" "${with_clippy[@]}" cargo build --locked --manifest-path $folder/Cargo.toml --target-dir "$target/raft-rs" \
         --config profile.dev.package.seedbed-runner.opt-level=0

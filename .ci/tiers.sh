@@ -5,6 +5,7 @@
 in_full() {
     $is_full && return
     printf '  %-10s %s\n' "$running" "$1" >>"$scratch/left-out"
+    echo "left out: $1"
     return 1
 }
 
@@ -15,7 +16,9 @@ read_left_out() {
     while read -r step file name; do
         [ "$step" = "$running" ] || continue
         # After a renaming, the short run would otherwise grow unnoticed.
-        grep -qF "${name##*::}" "$file" || fail ".ci/full-only.txt lists a test that is gone: $file $name"
+        if [ ! -f "$file" ] || { [ -n "$name" ] && ! grep -qwF "${name##*::}" "$file"; }; then
+            fail ".ci/full-only.txt lists a test that is gone: $file $name"
+        fi
         in_full "$file $name" || left_out+=("${name:-$(basename "$file")}")
     done <.ci/full-only.txt
 }

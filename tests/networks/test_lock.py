@@ -250,9 +250,12 @@ def test_ctrl_c_ends_a_waiter(contest, terminal):
 
 
 def test_a_job_continues_after_a_short_ctrl_z(terminal):
-    terminal.type(f"lock suspended --ttl {HOUR}s -- sh -c 'echo asking; read name; echo hello $name'\n")
+    terminal.type(f"lock suspended --ttl {HOUR}s -- sh -c 'echo asking $$ .; read name; echo hello $name'\n")
     terminal.expect("asking")
+    status = pathlib.Path(f"/proc/{int(terminal.expect('.'))}/status")
     terminal.type("\x1a")
+    # The shell prompts once `lock` has stopped. Until the command has, too, its `read` can take a letter of the next line.
+    wait_for("the stopped command", lambda: "(stopped)" in status.read_text())
     assert terminal.exit_code() == 128 + signal.SIGTSTP
     terminal.type("fg\nAnna\n")
     terminal.expect("hello Anna")

@@ -194,18 +194,23 @@ step_scenarios() {
     # The folder is also that of a crate.
     mapfile -t library < <(find scenarios -maxdepth 1 -name '*.toml' ! -name Cargo.toml | sort)
     "$seedbed" check "${library[@]}"
+    local options=(--quick)
+    if ! in_full "the reports, and running the built-in scenarios of the published systems and the cache"; then
+        options+=(--no-report)
+        mapfile -t library < <(grep -LE '^protocol = "(cache|chunks|distri|districloud|edges)"' "${library[@]}")
+    fi
     for file in "${library[@]}" tests/golden/*.toml; do
         name=$(basename "$(dirname "$file")")-$(basename "$file" .toml)
         debug_runs+=("$file" --out "$scratch/debug/$name")
         # seedbed-elections refuses the scenarios of other protocols.
         if [ "$profile" = release ] || "$optimised" check "$file" >/dev/null 2>&1; then
             # A report has commands with the name of its program, so both builds are called by one name.
-            (exec -a seedbed "$optimised" run "$file" --quick --jobs 2 --out "$scratch/release/$name")
+            (exec -a seedbed "$optimised" run "$file" "${options[@]}" --jobs 2 --out "$scratch/release/$name")
             compared+=("$name")
         fi
     done
     # Each of these takes one core, so two run at a time.
-    printf '%s\0' "${debug_runs[@]}" | PATH=$target/debug:$PATH xargs -0 -n 3 -P 2 seedbed run --quick --jobs 1 >/dev/null
+    printf '%s\0' "${debug_runs[@]}" | PATH=$target/debug:$PATH xargs -0 -n 3 -P 2 seedbed run "${options[@]}" --jobs 1 >/dev/null
     for name in "${compared[@]}"; do
         diff -r -q -x run.json "$scratch/release/$name" "$scratch/debug/$name"
     done
@@ -248,7 +253,7 @@ step_raft_rs() {
     local program=$target/raft-rs/debug/raft-rs
     need_debian protoc protobuf-compiler
     if ! in_full "the hunt and the saved runs; the example is only linted"; then
-        "${outside_builds[@]}" "${with_clippy[@]}" cargo check --locked --manifest-path $folder/Cargo.toml --target-dir "$target/raft-rs"
+        lint_raft_rs
         return
     fi
     # One build lints the example and makes its program. Its hunt is too short to repay an optimised runner.
@@ -260,6 +265,22 @@ step_raft_rs() {
         expect_violation "$program" replay "$file" --seed 0 >"$scratch/replay"
         grep "^✗" "$scratch/replay"
     done
+}
+
+# In another workspace, cargo would check all of Seedbed again. So clippy gets the crates that the step lint has checked.
+lint_raft_rs() {
+    local name file
+    local crates=()
+    local check=("${cargo_for_checks[@]}" check --locked --message-format json-render-diagnostics)
+    "${check[@]}" --manifest-path examples/raft-rs/Cargo.toml -p protobuf -p raft@0.7.0 -p slog >"$scratch/checked"
+    "${check[@]}" -p seedbed-library >>"$scratch/checked"
+    for name in protobuf raft slog seedbed_library; do
+        # A crate with an rlib is one for build scripts.
+        file=$(grep -vF '.rlib"' "$scratch/checked" | grep -oP "[^\"]+/lib$name-\w+\.rmeta")
+        crates+=(--extern "${name%_library}=$file")
+    done
+    clippy-driver examples/raft-rs/src/main.rs --edition 2024 --cfg 'feature="latest"' -D warnings --emit metadata \
+        --out-dir "$scratch" -L "dependency=$target/checks/debug/deps" "${crates[@]}"
 }
 
 expect_violation() {
@@ -524,15 +545,20 @@ step_site() {
     local site=$target/site
     local size=()
     [ "$profile" = debug ] || size=(--full)
+    local charts=()
+    # Alone, this step builds the manual for a reader, who wants the charts.
+    if is_chosen scenarios && ! in_full "the charts of the gallery, and its test"; then
+        charts=(--no-charts)
+    fi
     wait_for_step scenarios
     "${rustdoc_of_all[@]}"
     rm -rf "$site"
     # If the step `scenarios` has run, most results for the gallery are there already.
-    PATH=$tools/site/bin:$PATH "$python_bin/python" docs/site/build.py "${size[@]}" --seedbed "$seedbed" \
+    PATH=$tools/site/bin:$PATH "$python_bin/python" docs/site/build.py "${size[@]}" "${charts[@]}" --seedbed "$seedbed" \
         --results "$scratch/debug" --rustdoc "$target/checks/doc" --out "$site"
     # rustdoc has checked the links of its own pages.
     find "$site" -path "$site/rust" -prune -o -name '*.html' -print >"$scratch/site-pages"
     "$tools/site/bin/lychee" --offline --include-fragments --no-progress --files-from "$scratch/site-pages"
-    "$python_bin/python" tests/site/browse.py "$site" "$seedbed"
+    "$python_bin/python" tests/site/browse.py "$site" "$seedbed" "${charts[@]}"
     echo "Open $site/index.html"
 }

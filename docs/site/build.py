@@ -21,6 +21,7 @@ def main() -> None:
     parser.add_argument("--seedbed", type=Path, required=True, help="the program that runs the scenarios")
     parser.add_argument("--results", type=Path, required=True, help="a folder for their results; reuses scenarios-NAME there")
     parser.add_argument("--full", action="store_true", help="run all but the long scenarios at their full size")
+    parser.add_argument("--no-charts", action="store_true", help="run no scenario, and leave out the charts of the gallery")
     parser.add_argument("--rustdoc", type=Path, required=True, help="the output of `cargo doc`")
     parser.add_argument("--out", type=Path, required=True, help="a new folder for the site")
     options = parser.parse_args()
@@ -29,11 +30,13 @@ def main() -> None:
         parser.error(f"{options.out} exists: remove it, or name another folder")
 
     scenarios = gallery.read_scenarios(options.full)
-    generated = {book.GALLERY: gallery.page(scenarios), book.SUBJECTS: subjects.page(), book.API: api.page()}
+    gallery_page = gallery.page(scenarios, has_charts=not options.no_charts)
+    generated = {book.GALLERY: gallery_page, book.SUBJECTS: subjects.page(), book.API: api.page()}
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         book.Book(folder / "src", generated).write()
-        charts.write(scenarios, options.seedbed.resolve(), options.results, folder / "src/charts")
+        if not options.no_charts:
+            charts.write(scenarios, options.seedbed.resolve(), options.results, folder / "src/charts")
         for file in ["book.toml", "ranking.js", "site.css"]:
             shutil.copy(Path(__file__).with_name(file), folder)
         (folder / "subjects.js").write_text(subjects.script(), encoding="utf-8")

@@ -70,7 +70,7 @@ def read_scenarios(is_full: bool) -> list[Scenario]:
     return scenarios
 
 
-def page(scenarios: list[Scenario]) -> str:
+def page(scenarios: list[Scenario], has_charts: bool) -> str:
     groups = {group: [scenario for scenario in scenarios if scenario.group == group] for group in [*CORES, OTHERS]}
     contents = [
         f"- [{group.title}](#{group.title.lower().replace(' ', '-')}): {len(members)} questions"
@@ -79,17 +79,18 @@ def page(scenarios: list[Scenario]) -> str:
     blocks = [OPENING, STYLE, "\n".join(contents), ON_PREVIEWS]
     for group, members in groups.items():
         blocks += [f"## {group.title}", f"The manual has [an introduction]({group.page})."]
-        blocks += map(entry, members)
+        blocks += [entry(scenario, has_charts) for scenario in members]
     return "\n\n".join(blocks)
 
 
-def entry(scenario: Scenario) -> str:
+def entry(scenario: Scenario, has_chart: bool) -> str:
     name = scenario.name
     title = scenario.keys["title"]
     if scenario.is_shortened:
         caption = f"<b>Preview, not the result.</b> This run is shortened: {shortening(scenario)}."
     else:
         caption = "The full experiment."
+    figure = f'<figure><figcaption>{caption}</figcaption><img src="charts/{name}.svg" alt="Chart: {html.escape(title)}"></figure>'
     return f"""\
 ### {title} {{#{name}}}
 
@@ -97,7 +98,7 @@ def entry(scenario: Scenario) -> str:
 
 **In the full experiment:** {scenario.conclusion.rstrip(".")}.
 
-<figure><figcaption>{caption}</figcaption><img src="charts/{name}.svg" alt="Chart: {html.escape(title)}"></figure>
+{figure if has_chart else ""}
 
 ```sh
 seedbed new my-{name}.toml --from {name}

@@ -118,7 +118,8 @@ def main() -> None:
         page = playwright.chromium.launch(executable_path=chromium).new_page(offline=True)
         errors: list[str] = []
         page.on("pageerror", lambda error: errors.append(f"{page.url}: {error}"))
-        the_gallery_has_each_scenario(page, site, seedbed)
+        if "--no-charts" not in sys.argv:
+            the_gallery_has_each_scenario(page, site, seedbed)
         the_search_finds_the_terms_of_the_field(page, site)
         links_lead_to_pages_and_sources(page, site)
         the_references_explain_and_search(page, site)

@@ -56,7 +56,7 @@ AREAS = [
         ["document/*.rs", "vector.rs", "replica/{merging,tombstones}.rs", "store/deletions.rs"],
         ["sync"],
     ),
-    Area("documents", ["collection.rs", "replica/pushing.rs", "store/mod.rs"], ["sync"], r"::(join|merge|apply)"),
+    Area("documents", ["collection.rs", "replica/anti_entropy/pushing.rs", "store/mod.rs"], ["sync"], r"::(join|merge|apply)"),
 ]
 
 

@@ -49,6 +49,7 @@
 
 pub mod collection;
 pub mod document;
+mod experiment;
 mod id;
 mod limits;
 mod pointer;
@@ -58,6 +59,7 @@ mod refusal;
 pub mod replica;
 pub mod stamp;
 pub mod store;
+mod subject;
 #[cfg(test)]
 mod testing;
 mod text;

@@ -48,40 +48,23 @@
 //!
 //! The manual has experiments with whole clusters, in `docs/cores/storage.md`.
 
-mod admission;
-mod assembly;
 mod catalogue;
 mod chunking;
 pub mod cipher;
-mod client;
 mod code;
-mod comparison;
-mod content;
-mod corpus;
+mod experiment;
+mod gateway;
 mod health;
-mod inventory;
 mod layout;
-mod ledger;
+mod leader;
 mod messages;
 mod node;
 mod parameters;
 mod placement;
 pub mod policy;
-mod probe;
-mod quorum;
-mod raw;
-mod reading;
-mod recorded;
-mod repair;
-mod reporting;
-mod scrub;
 pub mod shared_metrics;
+mod storage;
 mod subject;
-mod tally;
-mod transfers;
-mod turns;
-mod workload;
-mod writing;
 
 pub use catalogue::{
     Answer, Catalogue, Census, Condition, Entry, File, FileError, Listing, Location, Metadata, NAME_MAX,
@@ -92,26 +75,26 @@ pub use catalogue::{
     BUCKET_MAX, Bucket, Chosen, Deletion, FirstSegment, KEY_MAX, ListedMultipart, Multipart, ObjectAnswer,
     ObjectEntry, ObjectError, ObjectQuery, PlacedSegment, SEGMENTS_MAX, Segment,
 };
+pub use experiment::probe::FilesProbe;
 pub use health::{Health, NodeHealth, Progress, Room};
 pub use layout::{Assignment, Holdings, Layout, NodeState, StorageNode, WEIGHT_MAX, ZONE_MAX};
 pub use messages::{Command, Job, JobOutcome, Message, Notice, Record, Reply, Timer};
 pub use node::Files;
 pub use parameters::{Config, Flaw, Load, Parameters};
-pub use probe::FilesProbe;
 use seedbed_contract::rendezvous::distance;
 
 /// For the other crates of Seedbed. It may change in any release.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::admission::{admits_download, admits_upload};
     pub use crate::catalogue::{parts_of, relocated_parts_of, unique_bytes};
     pub use crate::chunking::{
         Chunking, ChunkingError, Cutter, Descriptor, KeyedChunk, PartFormat, Position, Sealer, SingleChunk,
         chunking,
     };
-    pub use crate::tally::{
+    pub use crate::experiment::tally::{
         DOWNLOAD_FAILED, DOWNLOADS, Tally, Transfer, TransferEnd, UPLOAD_FAILED, UPLOADS,
     };
+    pub use crate::gateway::admission::{admits_download, admits_upload};
 }
 
 /// The name of the protocol.

@@ -12,25 +12,25 @@ use seedbed_core_log::{
 };
 use serde::Serialize;
 
-use super::admission::Backlog;
-use super::client::Request;
 use super::code::ShardRead;
-use super::comparison::Comparisons;
-use super::content::Content;
 use super::health::Survey;
-use super::inventory::Inventory;
 use super::placement::Placement;
-use super::reading::Read;
-use super::repair::Coordinator;
-use super::reporting::Reporting;
-use super::scrub::Scrub;
-use super::transfers::{NO_CHUNK, Transfers};
-use super::turns::Turns;
-use super::writing::{QueuedWrite, Write};
 use super::{
     Catalogue, Command, Config, Cx, Entry, FileError, Job, JobOutcome, Layout, Message, Notice, Output,
     Progress, Record, Reply, Timer,
 };
+use crate::experiment::workload::client::Request;
+use crate::experiment::workload::content::Content;
+use crate::experiment::workload::turns::Turns;
+use crate::gateway::admission::Backlog;
+use crate::gateway::reading::Read;
+use crate::gateway::transfers::{NO_CHUNK, Transfers};
+use crate::gateway::writing::{QueuedWrite, Write};
+use crate::leader::repair::Coordinator;
+use crate::storage::comparison::Comparisons;
+use crate::storage::inventory::Inventory;
+use crate::storage::reporting::Reporting;
+use crate::storage::scrub::Scrub;
 
 type Log = Group<Catalogue>;
 

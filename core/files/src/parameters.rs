@@ -12,8 +12,8 @@ use seedbed_core_log as replication;
 
 use super::chunking::Chunking;
 use super::code::Code;
-use super::corpus::{Corpus, Generated};
 use super::{Assignment, FILE_MAX, Rules};
+use crate::experiment::workload::corpus::{Corpus, Generated};
 
 const TIMES: std::ops::RangeInclusive<Duration> =
     Duration::from_millis(1)..=Duration::from_secs(3_650 * 86_400);

@@ -13,11 +13,13 @@ use seedbed_contract::{
 use seedbed_core_log as replication;
 
 use super::policy::PlacementPolicy;
-use super::raw::FilesWriter;
 use super::{
     Answer, CLUSTER_KEY, Command, Condition, Config, Entry, FileError, Files, FilesProbe, Job, JobOutcome,
-    Load, NodeState, Notice, Parameters, Reply, code, probe, recorded, workload,
+    Load, NodeState, Notice, Parameters, Reply, code,
 };
+use crate::experiment::raw::FilesWriter;
+use crate::experiment::workload::recorded;
+use crate::experiment::{probe, workload};
 
 /// The chunks that one job lists.
 const LISTED_MAX: usize = 8192;

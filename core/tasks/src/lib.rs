@@ -33,16 +33,18 @@
 pub mod call;
 pub mod cluster;
 pub mod dag;
+mod experiment;
 pub mod hub;
 pub mod import;
 pub mod policy;
 mod program;
+mod subject;
 pub mod trust;
 
 /// Plumbing between the crates of Seedbed. It may change in any version.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::hub::export::{TaskRecord, takes_programs, task_record};
+    pub use crate::hub::state::export::{TaskRecord, takes_programs, task_record};
     pub use crate::program::{
         NAME_FORM, ProgramCall, TAG_PREFIX, VALUE_FORM, VALUES_MAX, failure, is_name, is_value, tag,
     };

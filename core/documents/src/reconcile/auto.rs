@@ -6,16 +6,15 @@
 
 use serde::Serialize;
 
-use super::delta;
 use super::digest::Digest;
 use super::entry::{Aggregate, Key};
 use super::knowledge::Knowledge;
-use super::probe;
 use super::range::{Bounds, Range, place_before};
 use super::riblt::Riblt;
 use super::session::{Method, SessionError, SessionOutcome};
 use super::turn::{Next, Reconciler, SessionTurn};
 use super::wire::{Reader, put_varint};
+use super::{delta, probe};
 
 /// The lengths of the ends of the order that are compared separately, in entries.
 const ENDS: [u64; 4] = [128, 1_024, 4_096, 16_384];

@@ -4,7 +4,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Gauge, NodeId};
 
 use super::Replica;
-use super::exchange::Exchange;
+use super::anti_entropy::exchange::Exchange;
 use super::messages::SessionId;
 use crate::Name;
 
@@ -58,7 +58,7 @@ impl Replica {
     }
 
     /// For each member, the number of collections whose syncs keep failing.
-    pub(super) fn failure_gauges(&self) -> impl Iterator<Item = Gauge> {
+    pub(crate) fn failure_gauges(&self) -> impl Iterator<Item = Gauge> {
         let mut failing: OrderedMap<NodeId, u64> = self.others.iter().map(|peer| (*peer, 0)).collect();
         for (name, _) in self.store.collections() {
             for (peer, count) in &mut failing {

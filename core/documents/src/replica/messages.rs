@@ -272,7 +272,7 @@ pub enum Command {
 
 impl Command {
     /// The command inside [`WriteCopies`](Self::WriteCopies), or else this one.
-    pub(super) fn without_copies(&self) -> &Self {
+    pub(crate) fn without_copies(&self) -> &Self {
         if let Self::WriteCopies { command, .. } = self { command } else { self }
     }
 

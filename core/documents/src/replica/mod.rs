@@ -28,39 +28,21 @@
 //! A replica whose disk is full answers nothing, because it may hold writes in memory that are not on disk.
 //! It writes everything anew when there is room.
 
-mod channel;
+pub(crate) mod anti_entropy;
 mod clocks;
 mod commands;
-mod copies;
 mod coverage;
-mod deletions;
-mod delivery;
-mod exchange;
 mod failures;
-mod field;
 mod flow;
-mod forge;
-mod handover;
-mod initial_data;
 mod merging;
 mod messages;
-mod metrics;
-mod overlay;
 mod packed;
 mod parameters;
-mod partners;
-mod preload;
-mod probe;
-mod pushing;
-mod quorum_reads;
-mod raw;
+mod quorum;
 mod readiness;
-mod sessions;
-mod subject;
 #[cfg(test)]
 mod tests;
 mod tombstones;
-mod workload;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -72,27 +54,27 @@ use seedbed_contract::{
 };
 use serde::Serialize;
 
-use self::channel::{Channel, MarkNumber};
+use self::anti_entropy::exchange::Exchange;
+use self::anti_entropy::handover::Batch;
+use self::anti_entropy::partners::Chooser;
+use self::anti_entropy::pushing::FreshWrite;
+use self::anti_entropy::sessions::OpenRequest;
 use self::clocks::StampLead;
-use self::copies::{Part, PendingWrite};
-use self::exchange::Exchange;
-use self::handover::Batch;
-use self::partners::Chooser;
-use self::pushing::FreshWrite;
-use self::quorum_reads::{FetchRequest, PendingRead};
+use self::flow::channel::{Channel, MarkNumber};
+use self::quorum::copies::{Part, PendingWrite};
+use self::quorum::quorum_reads::{FetchRequest, PendingRead};
 use self::readiness::FirstSync;
-use self::sessions::OpenRequest;
 use super::reconcile::{CollectionKey, Entry, EntrySet, Options};
 use super::store::{self, Change, Store};
 use super::{ClockAheadError, Limits, Name, Refusal, Stamp, VersionVector, Writer};
 
+pub use crate::experiment::probe::ReplicaProbe;
 pub use coverage::Coverage;
 pub use merging::MergedReplicas;
 pub use messages::{
     Command, DocumentView, Message, Notice, Record, Reply, SessionId, Timer, Version, VersionError,
 };
 pub use parameters::{Ask, Config, Flaw, Load, Parameters, Peers, Tombstones};
-pub use probe::ReplicaProbe;
 
 /// The time after which a replica with a full disk tries to write again.
 const FULL_PAUSE: Duration = Duration::from_secs(1);
@@ -106,16 +88,16 @@ const CHECKPOINT_MIN: u64 = 10_000;
 pub struct Replica {
     #[serde(skip)]
     config: Arc<Config>,
-    me: NodeId,
+    pub(crate) me: NodeId,
     /// All other members, in ascending order.
     others: Vec<NodeId>,
     /// Those of them that are its neighbours, if the scenario has an overlay.
     #[serde(skip)]
     neighbours: Option<Vec<NodeId>>,
-    store: Store,
+    pub(crate) store: Store,
     /// The indexes that sessions compare, by collection. Computed from the store.
     #[serde(skip)]
-    indexes: OrderedMap<Name, SyncIndex>,
+    pub(crate) indexes: OrderedMap<Name, SyncIndex>,
     exchanges: OrderedMap<SessionId, Exchange>,
     /// The latest sessions of others that have ended after this replica had sent a batch, the newest first.
     #[serde(skip)]
@@ -130,13 +112,13 @@ pub struct Replica {
     rounds: u64,
     /// Set if a custom policy chooses the partners of the rounds.
     #[serde(skip_serializing_if = "Option::is_none")]
-    chooser: Option<Box<Chooser>>,
+    pub(crate) chooser: Option<Box<Chooser>>,
     /// The collections of the last round that wait for a session, each with the member.
     waiting: VecDeque<(NodeId, Name)>,
     /// The documents to push, each with the member that it came from.
     fresh: OrderedSet<FreshWrite>,
     /// A fingerprint of the states of all collections.
-    catalogue: u64,
+    pub(crate) catalogue: u64,
     /// The version of the database, which counts changes as Distri does.
     db_version: u64,
     holds_off_until: Time,
@@ -155,9 +137,9 @@ pub struct Replica {
     clock_error: Option<ClockAheadError>,
     first_sync: FirstSync,
     /// For each member, when the last sync with it ended well.
-    synced: OrderedMap<NodeId, Time>,
+    pub(crate) synced: OrderedMap<NodeId, Time>,
     /// The number of messages and batches of members that this replica has refused.
-    refused: u64,
+    pub(crate) refused: u64,
     #[serde(skip)]
     failures: failures::Failures,
     /// The writes whose clients wait until several replicas have them.
@@ -194,12 +176,12 @@ type Confirmed = VersionVector<256>;
 
 /// The index of a collection that sessions compare, for one epoch.
 #[derive(Clone, Debug)]
-struct SyncIndex {
+pub(crate) struct SyncIndex {
     epoch: Stamp,
-    key: CollectionKey,
+    pub(crate) key: CollectionKey,
     set: EntrySet,
     /// The writes that are or were in the store, as their writers themselves have confirmed.
-    confirmed: Confirmed,
+    pub(crate) confirmed: Confirmed,
     /// The members that have sent everything that they had more, since this life began.
     met: OrderedSet<NodeId>,
 }
@@ -343,6 +325,11 @@ impl Replica {
         self.indexes.get(collection).map(|index| &index.set)
     }
 
+    /// The number of writes that wait for the clocks of members.
+    pub(crate) fn held_writes(&self) -> usize {
+        self.held.as_ref().map_or(0, Vec::len)
+    }
+
     fn start(&mut self, log: Vec<Record>, cx: &mut Context<'_, Self>) {
         self.find_neighbours(cx);
         self.replay(log);
@@ -361,7 +348,7 @@ impl Replica {
     }
 
     /// Takes over the records of earlier lives.
-    fn replay(&mut self, log: Vec<Record>) {
+    pub(crate) fn replay(&mut self, log: Vec<Record>) {
         let mut known = OrderedMap::new();
         self.logged = log.len() as u64;
         for record in log {
@@ -483,7 +470,7 @@ impl Replica {
     }
 
     /// Merges a change of another replica. Returns whether anything is new.
-    fn apply(&mut self, change: &Change, cx: &mut Context<'_, Self>) -> Result<bool, Refusal> {
+    pub(crate) fn apply(&mut self, change: &Change, cx: &mut Context<'_, Self>) -> Result<bool, Refusal> {
         if let Change::Document { collection, epoch, id, state } = change {
             if self.has_returned(collection, *id, state) {
                 return Ok(false);
@@ -529,7 +516,7 @@ impl Replica {
     }
 
     /// Logs the version vectors, after the documents that they cover.
-    fn keep_knowledge(&mut self, collection: &Name, cx: &mut Context<'_, Self>) {
+    pub(crate) fn keep_knowledge(&mut self, collection: &Name, cx: &mut Context<'_, Self>) {
         if let Some(record) = self.indexes.get(collection).map(|index| index.knowledge(collection.clone())) {
             self.write(record, cx);
         }
@@ -564,7 +551,7 @@ impl Replica {
 
     /// Updates the index after a change of the store. The fingerprint of all collections is updated
     /// separately, once for several changes.
-    fn index(&mut self, record: &store::Record) {
+    pub(crate) fn index(&mut self, record: &store::Record) {
         match record {
             store::Record::Changed { change: Change::Document { collection, id, state, .. }, .. } => {
                 let Some(SyncIndex { key, set, .. }) = self.indexes.get_mut(collection) else { return };
@@ -615,7 +602,7 @@ impl Replica {
 
     fn fresh_index(&self, name: &Name, epoch: Stamp) -> SyncIndex {
         let parameters = &self.config.parameters;
-        let secret = parameters.secret.trim_end_matches(preload::SEEDED);
+        let secret = parameters.secret.trim_end_matches(crate::experiment::workload::preload::SEEDED);
         let secret = blake3::derive_key("seedbed documents: key of a collection", secret.as_bytes());
         let key = CollectionKey(*blake3::keyed_hash(&secret, name.as_str().as_bytes()).as_bytes());
         let set = EntrySet::new(parameters.order);
@@ -633,7 +620,7 @@ impl Replica {
     }
 
     /// Records that this replica has this write, and all earlier ones of its writer.
-    fn claim(&mut self, collection: &Name, upto: Stamp) {
+    pub(crate) fn claim(&mut self, collection: &Name, upto: Stamp) {
         if let Some(index) = self.indexes.get_mut(collection) {
             index.claim(upto);
         }

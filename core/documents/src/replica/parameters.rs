@@ -162,12 +162,12 @@ settings! {
 
 impl Parameters {
     /// The rule of the collections that exist from the start.
-    pub(super) const fn deletes(&self) -> Deletes {
+    pub(crate) const fn deletes(&self) -> Deletes {
         if self.updates_win { Deletes::YieldToUpdates } else { Deletes::Win }
     }
 
     /// Checks the names of the collections, and that the initial documents have one.
-    pub(super) fn consistent(&self) -> Result<(), (&'static str, String)> {
+    pub(crate) fn consistent(&self) -> Result<(), (&'static str, String)> {
         let wrong = |message| Err(("collections", message));
         let mut known = OrderedSet::new();
         for name in &self.collections {

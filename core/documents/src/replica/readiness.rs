@@ -71,7 +71,7 @@ impl Replica {
     }
 
     /// Why the replica should get no requests.
-    pub(super) fn obstacle(&self) -> Option<Refusal> {
+    pub(crate) fn obstacle(&self) -> Option<Refusal> {
         match self.clock_error {
             _ if self.is_full => Some(Refusal::NoRoom),
             Some(error) => Some(Refusal::OwnClock(error)),

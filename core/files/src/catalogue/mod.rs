@@ -38,10 +38,9 @@ pub use shares::{Person, Share, VIEW_SECONDS, VIEWS_MAX, Viewer};
 pub use uploads::Upload;
 pub use usage::Quota;
 
-use super::chunking;
 use super::code::Code;
 use super::placement::Placement;
-use super::{Assignment, Flaw, Holdings, NodeState, Parameters, WEIGHT_MAX, ZONE_MAX};
+use super::{Assignment, Flaw, Holdings, NodeState, Parameters, WEIGHT_MAX, ZONE_MAX, chunking};
 use seedbed_contract::ordered::{SharedMap, SharedSet};
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{BlobId, Duration, Machine, Moment, NodeId, Opening, Page, Time};

@@ -5,9 +5,9 @@ use seedbed_contract::{Blob, BlobId, NodeId};
 use serde::Serialize;
 
 use super::Code;
+use crate::gateway::transfers::{Direction, Patience};
 use crate::layout::Nodes;
 use crate::node::Waiter;
-use crate::transfers::{Direction, Patience};
 use crate::{Cx, FileError, Files, Location, Reply};
 
 #[derive(Clone, Debug, Serialize)]

@@ -4,8 +4,8 @@ use seedbed_contract::BlobId;
 use seedbed_contract::ordered::OrderedMap;
 
 use super::Placement;
+use crate::gateway::writing::LENGTH_MAX;
 use crate::layout::Nodes;
-use crate::writing::LENGTH_MAX;
 use crate::{Layout, Location, StorageNode};
 
 /// The most chunks whose targets are remembered. Those of further chunks are computed each time.

@@ -10,11 +10,10 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_core_log::{self as replication, CommandOf, Outcome};
 use serde::Serialize;
 
-use super::Cx;
 use super::hub_node::HubNode;
 use super::machine::{Change, ReplicatedHub};
 use super::messages::{Command, Query, Refusal, Reply};
-use super::questions;
+use super::{Cx, questions};
 use crate::call::MODULE_BYTES_MAX;
 use crate::hub::{Event, Hub, TaskId, TaskStage};
 

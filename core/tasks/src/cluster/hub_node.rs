@@ -41,7 +41,7 @@ const CLOCK_TOLERANCE: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug, Serialize)]
 pub struct HubNode {
     #[serde(skip)]
-    pub(super) config: Arc<Config>,
+    pub(crate) config: Arc<Config>,
     /// Only clients wait for the log.
     #[serde(serialize_with = "without_waiters")]
     pub(super) log: Embedded<ReplicatedHub, CommandId>,
@@ -70,7 +70,7 @@ pub struct HubNode {
     /// Why the node does nothing in this life.
     stopped: Option<Refusal>,
     #[serde(skip)]
-    pub(super) me: NodeId,
+    pub(crate) me: NodeId,
     /// With `any_hub`: the nodes of the cluster, if the driver has named them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) nodes: Option<Arc<[NodeId]>>,
@@ -96,7 +96,7 @@ struct Outbox {
 }
 
 /// The node of a worker.
-pub(super) const fn node(who: Identity) -> NodeId {
+pub(crate) const fn node(who: Identity) -> NodeId {
     NodeId(who.0 as u32)
 }
 
@@ -153,7 +153,7 @@ impl HubNode {
     }
 
     /// Why the hub takes no commands.
-    pub(super) fn unavailable(&self) -> Option<Refusal> {
+    pub(crate) fn unavailable(&self) -> Option<Refusal> {
         let is_full = self.log.is_full() && self.log.leader().is_none();
         let halted = self.log.halted().map(Refusal::from);
         self.stopped.clone().or(halted).or_else(|| is_full.then_some(Refusal::Full))

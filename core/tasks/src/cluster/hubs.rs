@@ -27,7 +27,7 @@ impl HubNode {
     }
 
     /// Whether there is more than one hub.
-    pub(super) fn is_replicated(&self) -> bool {
+    pub(crate) fn is_replicated(&self) -> bool {
         self.config.is_replicated()
     }
 

@@ -23,27 +23,18 @@
 //! joining worker is idle. It starts no more copies than fit into its cores and memory, because assignments
 //! that the hub considers lost may arrive late. While its disk is full, the hub refuses everything.
 
-mod byzantine;
 mod clients;
-mod hub_node;
+pub(crate) mod hub_node;
 mod hubs;
 mod in_flight;
-mod load;
 mod machine;
 mod messages;
 mod modules;
 mod parameters;
-mod policies;
-mod probe;
+pub(crate) mod policies;
 mod questions;
-mod raw;
-mod recorded;
-mod saboteurs;
 mod store;
-mod subject;
-mod unused;
 mod upgrade;
-mod work;
 mod worker;
 
 use std::sync::Arc;
@@ -52,23 +43,23 @@ use seedbed_contract::{Context, Embeds, InputOf, Never, NodeId, Occasion, Protoc
 use seedbed_core_log::{self as replication, Embedded, EmbedsLog, Group, MessageOf};
 use serde::Serialize;
 
-pub use byzantine::Byzantine;
+pub use crate::experiment::byzantine::Byzantine;
+pub use crate::experiment::probe::ClusterProbe;
+pub use crate::experiment::workload::load::{Load, Submissions, Workflow};
+pub use crate::experiment::workload::work::WorkDistribution;
 pub use hub_node::HubNode;
-pub use load::{Load, Submissions, Workflow};
 pub use machine::{Change, ReplicatedHub};
 pub use messages::{
     AssignedCopy, Command, How, Job, JobOutcome, Message, Notice, Query, Record, Refusal, Reply, Summary,
     TaskStatus, Timer, WorkerStatus,
 };
 pub use parameters::{Config, Flaw, Parameters, Sabotage, WorkerSpec};
-pub use probe::ClusterProbe;
-pub use work::WorkDistribution;
 pub use worker::Worker;
 
 /// The node of the hub. If there are several, it is the first.
 pub const HUB: NodeId = NodeId(0);
 
-type Cx<'a> = Context<'a, Cluster>;
+pub(crate) type Cx<'a> = Context<'a, Cluster>;
 
 /// A node of the cluster.
 #[derive(Clone, Debug, Serialize)]

@@ -9,9 +9,9 @@ use seedbed_contract::settings::{Bytes, Probability, Rate};
 use seedbed_contract::{Duration, FaultKind, NodeId, NodeTariff};
 use seedbed_core_log as replication;
 
-use super::probe::Watts;
-use super::recorded::RecordedJobs;
-use super::saboteurs::Saboteurs;
+use crate::experiment::probe::Watts;
+use crate::experiment::saboteurs::Saboteurs;
+use crate::experiment::workload::recorded::RecordedJobs;
 use crate::hub::{self, CORES_MAX, Rules, TAGS_MAX};
 use crate::trust::{self, Comparator, Saboteur};
 
@@ -159,11 +159,11 @@ pub struct Config {
     pub rules: Arc<Rules>,
     /// The configuration of the log that the hubs share.
     pub(super) log: Arc<replication::Config<Rules>>,
-    pub(super) saboteurs: Saboteurs,
+    pub(crate) saboteurs: Saboteurs,
     nodes: u32,
-    pub(super) recorded_jobs: RecordedJobs,
+    pub(crate) recorded_jobs: RecordedJobs,
     /// The watts and prices by node. Empty if no class has any.
-    pub(super) tariffs: Arc<[NodeTariff]>,
+    pub(crate) tariffs: Arc<[NodeTariff]>,
 }
 
 impl Config {
@@ -207,7 +207,7 @@ impl Config {
     }
 
     /// The configuration with the saboteurs that this seed draws; none if there are none to draw.
-    pub(super) fn of_run(&self, seed: u64) -> Option<Self> {
+    pub(crate) fn of_run(&self, seed: u64) -> Option<Self> {
         if self.saboteurs.drawn().iter().all(|count| *count == 0) {
             return None;
         }
@@ -216,14 +216,14 @@ impl Config {
         Some(Self { saboteurs: saboteurs.ok()?, ..self.clone() })
     }
 
-    pub(super) fn set_policies(&mut self, policies: &Policies) -> Result<(), String> {
+    pub(crate) fn set_policies(&mut self, policies: &Policies) -> Result<(), String> {
         super::policies::check(&self.parameters, policies)?;
         self.rules = Arc::new(self.rules.with_policies(policies));
         self.log = Arc::new(log_config(&self.parameters, self.nodes, &self.rules)?);
         Ok(())
     }
 
-    pub(super) fn set_tariffs(&mut self, tariffs: &[NodeTariff]) -> Result<(), String> {
+    pub(crate) fn set_tariffs(&mut self, tariffs: &[NodeTariff]) -> Result<(), String> {
         let for_policies = |tariff: &NodeTariff| {
             let Watts { idle, busy } = Watts::of(*tariff).unwrap_or_default();
             hub::Tariff { idle_watts: idle, busy_watts: busy, price: tariff.price.unwrap_or(0.0) }
@@ -247,7 +247,7 @@ impl Config {
     }
 
     /// The faults that this cluster tolerates.
-    pub(super) fn tolerated_faults(&self) -> Vec<FaultKind> {
+    pub(crate) fn tolerated_faults(&self) -> Vec<FaultKind> {
         let replicas = self.parameters.replicas;
         let minority = (self.nodes - 1) / 2;
         let hubs_compute = self.parameters.hubs_compute || self.nodes == replicas;
@@ -262,17 +262,17 @@ impl Config {
     }
 
     /// The kinds of all workers.
-    pub(super) fn workers(&self) -> impl Iterator<Item = &WorkerSpec> {
+    pub(crate) fn workers(&self) -> impl Iterator<Item = &WorkerSpec> {
         self.worker_nodes().map(|node| self.worker(node))
     }
 
     /// The hubs with which the cluster begins.
-    pub(super) fn hubs(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub(crate) fn hubs(&self) -> impl Iterator<Item = NodeId> + use<> {
         (0..self.parameters.replicas).map(NodeId)
     }
 
     /// The nodes of the first workers. More can join.
-    pub(super) fn worker_nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub(crate) fn worker_nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         let first = if self.parameters.hubs_compute { 0 } else { self.parameters.replicas };
         (first..self.nodes).map(NodeId)
     }
@@ -284,22 +284,22 @@ impl Config {
     }
 
     /// The nodes that may become hubs, among those with which the cluster begins.
-    pub(super) fn possible_hubs(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub(crate) fn possible_hubs(&self) -> impl Iterator<Item = NodeId> + use<> {
         (0..if self.parameters.any_hub { self.nodes } else { self.parameters.replicas }).map(NodeId)
     }
 
     /// Whether the messages of a node may be those of a hub.
-    pub(super) const fn may_be_hub(&self, node: NodeId) -> bool {
+    pub(crate) const fn may_be_hub(&self, node: NodeId) -> bool {
         self.is_hub(node) || self.parameters.any_hub
     }
 
     /// Whether there may be more than one hub.
-    pub(super) const fn is_replicated(&self) -> bool {
+    pub(crate) const fn is_replicated(&self) -> bool {
         self.parameters.replicas > 1 || self.parameters.any_hub
     }
 
     /// Whether a node may be both a hub and a worker.
-    pub(super) const fn has_pairs(&self) -> bool {
+    pub(crate) const fn has_pairs(&self) -> bool {
         self.parameters.hubs_compute || self.parameters.any_hub
     }
 

@@ -11,7 +11,7 @@ use crate::{hub, trust};
 const BUILT_IN_TRUST: &[&str] =
     &["overlap", "matches", "quorum", "threshold", "confidence", "prior", "spot_checks", "weight", "audits"];
 
-pub(super) fn decisions() -> Vec<Decision> {
+pub(crate) fn decisions() -> Vec<Decision> {
     let mut trust = Decision::new::<dyn TrustPolicy>(
         "how many copies to compute, which answer to accept, and how trust changes",
     )

@@ -98,7 +98,7 @@ impl Worker {
     }
 
     /// A worker that runs every computation as a job.
-    pub(super) fn unhurried(config: &Arc<Config>, me: NodeId) -> Self {
+    pub(crate) fn unhurried(config: &Arc<Config>, me: NodeId) -> Self {
         Self { is_hasty: false, ..Self::new(config, me) }
     }
 
@@ -127,7 +127,7 @@ impl Worker {
     }
 
     /// The kind of the worker, by the parameters of its own node.
-    pub(super) fn spec(&self) -> &WorkerSpec {
+    pub(crate) fn spec(&self) -> &WorkerSpec {
         self.config.worker(super::hub_node::node(self.me))
     }
 
@@ -155,7 +155,7 @@ impl Worker {
     }
 
     /// Continues under a new identity.
-    pub(super) fn rename(&mut self, cx: &mut Cx<'_>) {
+    pub(crate) fn rename(&mut self, cx: &mut Cx<'_>) {
         self.leave(cx);
         self.me.0 += 1 << 32;
         cx.notify(Notice::Renamed { worker: self.me });
@@ -170,7 +170,7 @@ impl Worker {
         self.begin(cx);
     }
 
-    pub(super) fn step(&mut self, input: InputOf<Cluster>, cx: &mut Cx<'_>) {
+    pub(crate) fn step(&mut self, input: InputOf<Cluster>, cx: &mut Cx<'_>) {
         match input {
             Input::Start { .. } => {
                 self.capacity = drawn(&self.config, cx.me, &mut cx.dice);

@@ -3,10 +3,9 @@
 use seedbed_contract::choice;
 use serde::{Deserialize, Serialize};
 
-use super::list;
 use super::plan::{Planner, Rule};
 use super::rank::{downward_ranks, upward_ranks};
-use super::{Booking, Instance, InstanceError, Placement, Schedule};
+use super::{Booking, Instance, InstanceError, Placement, Schedule, list};
 
 /// The maximum number of cells, tasks times processors, in the table of `peft`: 1 GiB.
 pub const TABLE_MAX: usize = 1 << 26;

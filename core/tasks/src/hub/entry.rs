@@ -6,8 +6,8 @@ use seedbed_contract::settings::{Bytes, Rate, StoredValue};
 use seedbed_contract::{CommandId, Duration, Time};
 use serde::{Deserialize, Serialize};
 
-use super::profile::Profile;
-use super::stage::TaskStage;
+use super::lifecycle::stage::TaskStage;
+use super::state::profile::Profile;
 use crate::call::Call;
 use crate::dag::{Edge, GraphError};
 use crate::trust::{Fixed, Identity, Judgement, TaskAnswer, Validation};

@@ -44,79 +44,49 @@
 //! `audit` checks the invariants that must hold after each entry, and `invariants` asserts them in debug builds.
 //! `custom` calls the policies that users write.
 
-mod alarms;
-mod audit;
-mod cascade;
-mod checks;
-mod crowd;
+mod builtin;
 mod custom;
 mod dispatch;
-mod easy;
 mod entry;
-pub(crate) mod export;
-mod finished;
-mod health;
-mod history;
-mod invariants;
-mod life;
-mod line;
-mod node;
-mod order;
-mod overrides;
-mod pages;
-mod plan;
-mod profile;
-mod queue;
-mod ranking;
+mod lifecycle;
+mod planning;
 mod rules;
-mod search;
 mod sliced;
-mod span;
-mod stage;
-mod state;
-mod stranded;
-mod submit;
-mod supplement;
-mod tasks;
+pub(crate) mod state;
 #[cfg(test)]
 mod tests;
-mod turns;
-mod view;
-mod watch;
-mod window;
-mod workers;
 
 use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedSet;
 
 use custom::Custom;
-use order::Holds;
-use overrides::Overrides;
-use profile::Part;
+use dispatch::order::Holds;
+use dispatch::overrides::Overrides;
+use state::profile::Part;
 
-pub use audit::Breach;
+pub use builtin::node::{Candidate, NodePolicy};
+pub use builtin::queue::{Key, QueuePolicy, Shares};
 pub(crate) use custom::Usage;
+pub use dispatch::line::Binding;
+pub(crate) use dispatch::overrides::Override;
 pub use entry::{
     CORES_MAX, Capacity, CopyId, CopyOutcome, Entry, Event, NEEDS_MAX, Needs, Output, RETRIES_MAX, Reply,
     RequestError, Spec, TAG_BYTES_MAX, TAGS_MAX, TaskId, UserId,
 };
-pub use health::Health;
-pub use history::{KEYS_MAX, REASON_BYTES_MAX, TaskHistory};
-pub use line::Binding;
-pub use node::{Candidate, NodePolicy};
-pub(crate) use overrides::Override;
-pub use pages::{HubLoader, UnreadablePage};
-pub use plan::{DagPolicy, PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MAX};
-pub use profile::Profile;
-pub use queue::{Key, QueuePolicy, Shares};
+pub use lifecycle::health::Health;
+pub use lifecycle::stage::{TaskFailure, TaskStage};
+pub use lifecycle::watch::Watch;
+pub use planning::plan::{DagPolicy, PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MAX};
 pub(crate) use rules::Tariff;
 pub use rules::{Parameters, Rules};
 pub(crate) use sliced::{BUDGET, SlicedEvent};
-pub use stage::{TaskFailure, TaskStage};
 pub use state::State;
-pub use view::{EndedTasks, TaskView, WorkView, WorkerView};
-pub use watch::Watch;
+pub use state::audit::Breach;
+pub use state::history::{KEYS_MAX, REASON_BYTES_MAX, TaskHistory};
+pub use state::pages::{HubLoader, UnreadablePage};
+pub use state::profile::Profile;
+pub use state::view::{EndedTasks, TaskView, WorkView, WorkerView};
 
 use crate::trust::{Identity, TaskAnswer, TrustBook};
 use seedbed_contract::{Dice, Life, NodeId, Time};

@@ -9,13 +9,13 @@ use seedbed_contract::settings;
 use seedbed_contract::settings::StoredValue;
 use seedbed_contract::{Duration, Keys};
 
+use super::builtin::node::NodePolicy;
+use super::builtin::queue::QueuePolicy;
 use super::custom::Factories;
+use super::dispatch::line::Binding;
 use super::entry::Event;
-use super::health::Health;
-use super::line::Binding;
-use super::node::NodePolicy;
-use super::plan::DagPolicy;
-use super::queue::QueuePolicy;
+use super::lifecycle::health::Health;
+use super::planning::plan::DagPolicy;
 use crate::call::{Call, Service};
 use crate::trust::{self, Comparator, Fixed, Policy, Validation};
 
@@ -182,7 +182,7 @@ impl Rules {
         self.decisions >= 6
     }
 
-    /// Whether the state has a [`Supplement`](super::supplement::Supplement).
+    /// Whether the state has a [`Supplement`](super::state::supplement::Supplement).
     pub(super) const fn has_supplement(&self) -> bool {
         self.decisions >= 6
     }

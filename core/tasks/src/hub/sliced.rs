@@ -6,9 +6,9 @@ use std::sync::Arc;
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{CommandId, Time};
 
-use super::alarms::Tick;
-use super::cascade::Cascade;
-use super::submit::{Batch, Phase, SLICE};
+use super::lifecycle::alarms::Tick;
+use super::lifecycle::cascade::Cascade;
+use super::lifecycle::submit::{Batch, Phase, SLICE};
 use super::{Event, Hub, Key, Output, Reply, RequestError, Rules, TaskId, Transition};
 use crate::trust::Identity;
 

@@ -140,7 +140,7 @@ fn a_deletion_by_content_sends_only_tombstones_that_may_lack_copies() {
 #[test]
 fn a_write_of_any_size_gets_its_copies() {
     let mut net = three();
-    let count = crate::replica::pushing::PUSHED_MAX as u64 + 1;
+    let count = crate::replica::anti_entropy::pushing::PUSHED_MAX as u64 + 1;
     let document = |id| (Some(DocumentId::numbered(id)), Json::parse("{}").unwrap());
     let write =
         Command::WriteDocuments { collection: name(), documents: (1..=count).map(document).collect() };

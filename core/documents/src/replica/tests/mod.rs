@@ -18,7 +18,7 @@ use proptest::prelude::*;
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{CommandId, Dice, Effect, EffectOf, Json, Keys, Life, Subject, Wire};
 
-use super::handover::BATCH_BYTES;
+use super::anti_entropy::handover::BATCH_BYTES;
 use super::*;
 use crate::DocumentId;
 use crate::reconcile::Method;

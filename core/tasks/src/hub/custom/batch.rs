@@ -7,10 +7,10 @@ use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::policy::Call;
 
 use crate::dag::Resources;
-use crate::hub::overrides::Override;
-use crate::hub::profile::Part;
+use crate::hub::dispatch::overrides::Override;
+use crate::hub::state::profile::Part;
+use crate::hub::state::workers::Worker;
 use crate::hub::state::{Alarm, Assignment, Task};
-use crate::hub::workers::Worker;
 use crate::hub::{Key, Rules, State, TaskId, Transition};
 use crate::policy::{self, Batch, Queued, Running, Source};
 use crate::trust::{Fixed, Identity};

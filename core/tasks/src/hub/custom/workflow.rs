@@ -5,7 +5,7 @@ use std::sync::Arc;
 use seedbed_contract::policy::Call;
 
 use crate::dag::Booking;
-use crate::hub::plan::Planning;
+use crate::hub::planning::plan::Planning;
 use crate::hub::{TaskId, Transition};
 use crate::policy::{Worker, Workflow};
 

@@ -116,7 +116,7 @@ impl Bench {
                     Binding::Push => worker.could_take(&task.spec.needs),
                 })
         };
-        let first = |(who, worker): (Identity, &workers::Worker)| {
+        let first = |(who, worker): (Identity, &state::workers::Worker)| {
             let (_, id) = worker.line.first()?;
             worker.has_room(&state.tasks[id].spec.needs).then_some((*id, who))
         };
@@ -130,7 +130,7 @@ impl Bench {
         let parameters = &self.hub.rules.hub;
         let is_strict = parameters.binding == Binding::Late
             && matches!(parameters.queue, QueuePolicy::Fifo | QueuePolicy::Easy);
-        let is_kept = |id: &TaskId, worker: &workers::Worker| {
+        let is_kept = |id: &TaskId, worker: &state::workers::Worker| {
             let key = (state.tasks[id].key, *id);
             let waits = |other: &TaskId| {
                 let task = &state.tasks[other];

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::hub::state::Task;
-use crate::hub::tasks::Tasks;
+use crate::hub::state::tasks::Tasks;
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]

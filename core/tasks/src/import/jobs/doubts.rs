@@ -4,10 +4,9 @@ use seedbed_contract::Duration;
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::table::{Body, Cell, Table, Unit, words};
 
-use super::Job;
 use super::keys::JobColumns;
 use super::layout::{Clock, Layout};
-use super::titles;
+use super::{Job, titles};
 
 /// If no job needs more, the numbers are hardly bytes.
 const LITTLE_RAM: Bytes = Bytes(1 << 20);

@@ -1,0 +1,136 @@
+//! The metrics that the probe of replicas measures.
+
+use seedbed_contract::Metric;
+
+pub(crate) fn all() -> Vec<Metric> {
+    let (metric, total) = (Metric::number, Metric::total);
+    let mut metrics = vec![
+        total("writes", "", "acknowledged puts and updates"),
+        total("deletions", "", "acknowledged deletions"),
+        total("reads", "", "documents that clients read, singly or on pages"),
+        total("absent", "", "commands that were answered with \"no such document\"; they have not failed"),
+        total("refused", "", "commands that replicas refused, without those for absent documents"),
+        metric(
+            "lost",
+            "",
+            "acknowledged writes that no replica holds at the end, unless a later write replaced them or faults destroyed all their disks",
+        ),
+        metric(
+            "destroyed",
+            "",
+            "acknowledged writes that no replica has at the end, because faults destroyed all their disks",
+        ),
+        metric(
+            "superseded",
+            "",
+            "acknowledged writes that lost at least one path to a concurrent write when they reached a replica",
+        ),
+        metric(
+            "outdated",
+            "",
+            "acknowledged writes that later writes, which had seen them, replaced in some path; a counter's next sum replaces an increment, and includes it",
+        ),
+        metric(
+            "unchecked",
+            "",
+            "acknowledged writes that are not checked at the end, because there are too many",
+        ),
+        total(
+            "buried",
+            "",
+            "acknowledged writes that lost a path at once, because their replica had a later stamp there",
+        ),
+        metric(
+            "resurrected",
+            "",
+            "documents that exist at the end, although their deletion was acknowledged",
+        ),
+        metric(
+            "converged",
+            "",
+            "1 if all replicas hold the same documents and tombstones at the end, else 0",
+        ),
+        metric("documents", "", "documents at the end, on the first replica that is up"),
+        metric("tombstones", "", "tombstones at the end, on the first replica that is up"),
+        total("collected", "", "tombstones removed, summed over all replicas"),
+        total("sessions", "", "sessions that were completed or given up, counted by their openers"),
+        total("given_up", "", "sessions that replicas gave up"),
+        total("session_bytes", "B", "bytes of all sessions, with frames but without documents"),
+        total("document_bytes", "B", "bytes of documents that sessions transferred"),
+        total("documents_moved", "", "documents that sessions transferred"),
+        total("items_touched", "", "entries, ranges and cells that the openers of sessions examined"),
+        total("refused_from_peers", "", "messages and documents of peers that replicas refused"),
+        total("sent", "", "messages sent between replicas"),
+        metric("reunion_ms", "ms", "from healing until all replicas hold the same documents"),
+        metric(
+            "reunion_bytes",
+            "B",
+            "bytes of sessions and their documents, from healing until all replicas hold the same",
+        ),
+        Metric::samples(
+            "settle_ms",
+            "ms",
+            "from each write until all replicas have it, and from each change of links or nodes until all hold \
+                 the same documents",
+        ),
+        Metric::samples(
+            "visibility_ms",
+            "ms",
+            "from an acknowledged write or deletion until another replica has it, for each replica",
+        ),
+        Metric::samples(
+            "spread_ms",
+            "ms",
+            "from an acknowledged write or deletion until all replicas have it",
+        ),
+        Metric::samples(
+            "sync_bytes",
+            "B",
+            "bytes of each session that found a difference, without documents",
+        ),
+        Metric::samples(
+            "sync_all_bytes",
+            "B",
+            "bytes of each session that found a difference, with documents",
+        ),
+        Metric::samples("sync_round_trips", "", "round trips of each session that found a difference"),
+    ];
+    metrics.extend(replaceable());
+    metrics
+}
+
+/// Those that give way to a metric of a custom policy with the same name, because the policy may be older.
+pub(crate) fn replaceable() -> Vec<Metric> {
+    vec![
+        Metric::number(
+            "stale_reads",
+            "",
+            "share of the reads of single documents that lack a write acknowledged before they began",
+        ),
+        Metric::samples(
+            "stale_age_ms",
+            "ms",
+            "from the acknowledgement of the oldest write that a stale read lacks until the read began",
+        ),
+        Metric::number(
+            "missed_own_writes",
+            "",
+            "share of the reads of closed clients that lack a write which the same client has made",
+        ),
+        Metric::number(
+            "backward_reads",
+            "",
+            "share of the reads of closed clients that lack a write which the same client has read before",
+        ),
+        Metric::total(
+            "conflicts",
+            "",
+            "distinct merges of two states of a document of which neither covers the other",
+        ),
+        Metric::number(
+            "discarded",
+            "",
+            "superseded writes whose document lost as a whole, because another replica created the same name",
+        ),
+    ]
+}

@@ -1,0 +1,683 @@
+//! The probe of replicas: it tracks acknowledged writes, finds lost ones, and measures staleness and convergence.
+
+mod acknowledged;
+mod agreement;
+mod guarantees;
+mod history;
+mod preloaded;
+mod reading;
+mod reads;
+mod receipts;
+mod shown;
+mod spreading;
+mod staleness;
+mod witnesses;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{
+    CommandId, Findings, Life, NodeId, Observation, Probe, RunEvent, View, unknown_condition,
+};
+
+use self::acknowledged::{Acknowledged, Content};
+use self::agreement::{Agreement, is_converged};
+use self::guarantees::is_of_one_document;
+use self::preloaded::Preloaded;
+use self::reads::Reads;
+use self::receipts::{PackedReceipt, Packer};
+use self::shown::{MONOTONE_READS, Shown, WRITES_EXCEED_READS};
+use self::spreading::{Spreading, WriteStep, collection_epoch};
+use self::witnesses::Witnesses;
+use crate::reconcile::SessionOutcome;
+use crate::replica::anti_entropy::overlay;
+use crate::replica::{Command, Config, Notice, Replica, Reply};
+use crate::store::{Receipt, Store};
+use crate::{Deletes, DocumentId, Name, Refusal, Stamp};
+
+type WorldView<'a> = &'a dyn View<Replica>;
+
+const NOTHING_LOST: &str = "nothing-acknowledged-is-lost";
+const NO_RESURRECTION: &str = "no-resurrection";
+const CONVERGED: &str = "converged";
+
+/// The maximum number of acknowledged writes that are checked at the end.
+const RECEIPTS_MAX: usize = 200_000;
+
+/// The metrics that start at zero.
+const COUNTS: [&str; 15] = [
+    "writes",
+    "deletions",
+    "reads",
+    "refused",
+    "absent",
+    "collected",
+    "sessions",
+    "given_up",
+    "session_bytes",
+    "document_bytes",
+    "documents_moved",
+    "items_touched",
+    "refused_from_peers",
+    "sent",
+    "unchecked",
+];
+
+/// A collection, its epoch, and a document.
+type DocumentLife = (Name, Stamp, DocumentId);
+
+/// The deletions of a document that clients have asked for, without those that were refused.
+#[derive(Clone, Copy, Debug, Default)]
+struct Deleting {
+    /// The number of those without an answer. Their stamps are unknown.
+    unanswered: u32,
+    /// The latest of the others.
+    latest: Option<Stamp>,
+}
+
+/// What no replica that was up had when a disk was replaced. It counts again if one of the others turns out to have it.
+#[derive(Clone, Debug)]
+struct Doubt {
+    /// The nodes whose disks the probe has not seen since.
+    unseen: OrderedSet<NodeId>,
+    receipts: Vec<PackedReceipt>,
+    deleted: Vec<(DocumentLife, Stamp)>,
+}
+
+/// Measures and checks a system of replicas.
+#[derive(Clone, Debug)]
+pub struct ReplicaProbe {
+    pending: OrderedMap<(NodeId, CommandId), Command>,
+    /// The acknowledged writes, which are checked at the end.
+    receipts: Vec<PackedReceipt>,
+    packer: Packer,
+    /// The documents that a client asked to delete. They may be missing at the end, unless they were written again.
+    deleting: OrderedMap<(Name, DocumentId), Deleting>,
+    /// The acknowledged deletions, by collection, its epoch, and document.
+    deleted: OrderedMap<DocumentLife, Stamp>,
+    /// For each collection, the number of deletions by content that have no answer. They may concern any document.
+    deleting_matches: OrderedMap<Name, u32>,
+    shown: Shown,
+    /// The nodes whose disks a fault has replaced.
+    replaced: OrderedSet<NodeId>,
+    doubts: Vec<Doubt>,
+    /// The acknowledged writes that only replaced disks had.
+    destroyed: Vec<PackedReceipt>,
+    /// The node that has just started. It reads its disk before the next event.
+    starting: Option<NodeId>,
+    witnesses: Witnesses,
+    /// Whether any write or deletion was acknowledged.
+    has_written: bool,
+    /// The checks that could not be judged, each with the reason.
+    unjudged: OrderedMap<&'static str, &'static str>,
+    /// The number of acknowledged puts and updates.
+    acknowledged: u64,
+    /// What could have kept replicas apart: documents that differ from the start, writes, and stops of nodes.
+    divergences: u64,
+    /// None if the probe sees no steps. The metrics that need them then have no value.
+    spreading: Option<Spreading>,
+    /// None like `spreading`.
+    reads: Option<Reads>,
+    agreement: Agreement,
+    /// Set at the end of the run.
+    warnings_of_overlay: Vec<&'static str>,
+    /// None once a client has asked for a change. Then only the writes of clients are judged.
+    preloaded: Option<Preloaded>,
+}
+
+impl Probe<Replica> for ReplicaProbe {
+    const SEES_REQUESTS: bool = true;
+
+    fn new(config: &Config, _: u32) -> Self {
+        Self {
+            pending: OrderedMap::new(),
+            receipts: Vec::new(),
+            packer: Packer::default(),
+            deleting: OrderedMap::new(),
+            deleted: OrderedMap::new(),
+            deleting_matches: OrderedMap::new(),
+            shown: Shown::default(),
+            replaced: OrderedSet::new(),
+            doubts: Vec::new(),
+            destroyed: Vec::new(),
+            starting: None,
+            witnesses: Witnesses::default(),
+            has_written: false,
+            unjudged: OrderedMap::new(),
+            acknowledged: 0,
+            divergences: config.parameters.differ,
+            spreading: None,
+            reads: None,
+            agreement: Agreement::default(),
+            warnings_of_overlay: Vec::new(),
+            preloaded: Some(Preloaded::default()),
+        }
+    }
+
+    fn observe(&mut self, what: Observation<'_, Replica>, view: WorldView<'_>, findings: &mut Findings) {
+        if let Some(node) = self.starting.take() {
+            self.settle_doubts(node, view);
+        }
+        match what {
+            Observation::Command { node, id, command } => self.asked(node, id, command, view),
+            Observation::Reply { node, id, reply } => self.answered(node, id, reply, view, findings),
+            Observation::Notice { notice, .. } => {
+                noticed(notice, findings);
+                // The probe does not know what the parameters of a class preload.
+                self.divergences += u64::from(
+                    !self.has_written && matches!(notice, Notice::Reconciled { documents: 1.., .. }),
+                );
+                // No event tells that a node has left while it was down.
+                self.look_for_agreement(view, findings);
+            }
+            Observation::Healed => {
+                self.agreement.on_healed(view.now());
+                self.look_for_agreement(view, findings);
+            }
+            // Nodes that start for the first time have nothing to agree on.
+            Observation::Up { node, life: Life(0) } if !self.has_written => {
+                if let Some(preloaded) = &mut self.preloaded {
+                    preloaded.on_first_start(node);
+                }
+            }
+            Observation::Up { node, .. } => {
+                if view.lost_data(node) {
+                    self.forget_lost(node, view);
+                }
+                self.starting = Some(node);
+                self.agreement.on_change(view.now());
+            }
+            Observation::Down { node } => {
+                self.divergences += 1;
+                if let Some(spreading) = &mut self.spreading {
+                    spreading.on_down(node);
+                }
+                if let Some(reads) = &mut self.reads {
+                    reads.on_down(node);
+                }
+                self.on_fault(view, findings);
+            }
+            Observation::Links => self.on_fault(view, findings),
+            Observation::Sent { from, to, message } => {
+                findings.add("sent", 1.0);
+                self.agreement.on_sent(message);
+                self.witnesses.on_sent(from, to, view);
+            }
+            Observation::End => {
+                self.warnings_of_overlay = overlay::warnings(view);
+                self.finish(view, findings);
+            }
+        }
+    }
+
+    fn on_event(&mut self, event: RunEvent<'_, Replica>, view: WorldView<'_>, findings: &mut Findings) {
+        match event {
+            RunEvent::Began { measured_from } => {
+                self.spreading = Some(Spreading::new(view.nodes(), measured_from));
+                self.reads = Some(Reads::new(view.nodes(), measured_from));
+            }
+            RunEvent::Stepped { node } => {
+                if let Some(preloaded) = &mut self.preloaded {
+                    preloaded.on_step(node, view);
+                }
+                if let (Some(spreading), Some(replica)) = (&mut self.spreading, view.state(node))
+                    && spreading.on_step(node, replica, view, findings)
+                {
+                    if let Some(reads) = &mut self.reads {
+                        reads.on_change(node, replica.store());
+                    }
+                    self.agreement.look(view, findings);
+                }
+            }
+            RunEvent::RequestEnded { request, command, reply } => {
+                if let (Some(reads), Some(spreading)) = (&mut self.reads, &self.spreading) {
+                    reads.guarantees.on_request_ended(request, command, reply, spreading, view);
+                }
+            }
+            RunEvent::Paused { .. } | RunEvent::Resumed { .. } => self.on_fault(view, findings),
+            _ => {}
+        }
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        match check {
+            NOTHING_LOST => Some(self.preloaded.as_ref().map_or(self.acknowledged, |it| it.judged)),
+            NO_RESURRECTION => Some(self.deleted.len() as u64),
+            WRITES_EXCEED_READS => Some(self.shown.compared_writes),
+            MONOTONE_READS => Some(self.shown.compared_reads),
+            CONVERGED => Some(self.divergences),
+            _ => None,
+        }
+    }
+
+    fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
+        let reason = match check {
+            _ if self.cases(check) != Some(0) => self.unjudged.get(check)?,
+            NOTHING_LOST => "no write was acknowledged",
+            NO_RESURRECTION if self.replaced.is_empty() => "no deletion was acknowledged",
+            NO_RESURRECTION => "no deletion was acknowledged, or faults have destroyed all copies of each",
+            WRITES_EXCEED_READS => "no replica wrote a document that it had shown before",
+            MONOTONE_READS => "no client read a document that its replica had shown before",
+            _ => "nothing was written, and the replicas were equal from the start",
+        };
+        Some(reason.into())
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let of_overlay = self.warnings_of_overlay.iter().map(|warning| (*warning).to_owned());
+        self.reads.iter().filter_map(|reads| reads.guarantees.warning()).chain(of_overlay).collect()
+    }
+
+    fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
+        match condition {
+            CONVERGED => is_converged(view),
+            other => unknown_condition(other),
+        }
+    }
+}
+
+impl ReplicaProbe {
+    fn asked(&mut self, node: NodeId, id: CommandId, command: &Command, view: WorldView<'_>) {
+        self.pending.insert((node, id), command.clone());
+        if let Some(reads) = &mut self.reads {
+            reads.on_command(node, id, command, view);
+        }
+        if let (Command::WriteCopies { .. }, Command::GetDocument { collection, id: document }) =
+            (command, command.without_copies())
+        {
+            self.shown.on_quorum_read(node, id, collection, *document);
+        }
+        let command = command.without_copies();
+        if command.is_read() {
+            return;
+        }
+        self.preloaded = None;
+        self.divergences += 1;
+        if let Some(unanswered) = self.unanswered_deletions(command) {
+            *unanswered += 1;
+        }
+        if let Some(spreading) = &mut self.spreading {
+            spreading.on_command(node, id, command);
+        }
+    }
+
+    fn answered(
+        &mut self,
+        node: NodeId,
+        id: CommandId,
+        reply: &Reply,
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) {
+        let Some(asked) = self.pending.remove(&(node, id)) else { return };
+        let command = asked.without_copies();
+        match (command, reply) {
+            (Command::GetDocument { collection, .. }, Reply::Document(found)) => {
+                findings.add("reads", 1.0);
+                self.shown.on_read((node, id), collection, found, view.now(), findings);
+            }
+            (_, Reply::Documents { documents, .. } | Reply::Changes { documents, .. }) => {
+                findings.add("reads", documents.len() as f64)
+            }
+            (_, Reply::Refused(Refusal::NoSuchDocument)) => findings.add("absent", 1.0),
+            (_, Reply::Refused(_)) => findings.add("refused", 1.0),
+            _ => {}
+        }
+        if command.is_read() {
+            self.shown.on_read_ended(node, id);
+            if let (Some(reads), Some(spreading)) = (&mut self.reads, &self.spreading) {
+                reads.on_reply((node, id), reply, spreading, view, findings);
+            }
+            return;
+        }
+        self.divergences -= u64::from(matches!(reply, Reply::Refused(_)));
+        // A deletion with too few copies stays, and its stamp remains unknown.
+        if !matches!(reply, Reply::FewerCopies { .. })
+            && let Some(unanswered) = self.unanswered_deletions(command)
+        {
+            *unanswered -= 1;
+        }
+        let steps =
+            self.spreading.as_mut().map(|spreading| spreading.take_steps(node, id)).unwrap_or_default();
+        for write in Acknowledged::all(command, reply) {
+            self.has_written = true;
+            let key = (write.id, write.collection.clone());
+            let receipt_of = |step: &WriteStep| step.receipt(key.clone(), write.stamp.unwrap_or(step.last));
+            let receipt = if let (Some(spreading), Some(step)) = (&mut self.spreading, steps.get(&key)) {
+                let receipt = receipt_of(step);
+                spreading.on_acknowledged(receipt.clone(), write.content, step, view, findings);
+                if let Some(reads) = &mut self.reads {
+                    reads.on_acknowledged(
+                        (node, id),
+                        &receipt,
+                        is_of_one_document(command, reply),
+                        spreading,
+                        view,
+                    );
+                }
+                Some(receipt)
+            } else {
+                let step = view
+                    .state(node)
+                    .and_then(|replica| WriteStep::at_reply(replica.store(), &key, view.now()));
+                step.as_ref().map(receipt_of)
+            };
+            let stamp = write.stamp.or(receipt.as_ref().map(|receipt| receipt.stamp));
+            if matches!(write.content, Content::Deletion) {
+                self.on_deleted(node, &Acknowledged { stamp, ..write }, view, findings);
+                continue;
+            }
+            // A reply that waits for other replicas may leave after those to later commands.
+            let is_in_order = !matches!(asked, Command::WriteCopies { .. });
+            self.shown.on_written(node, &write, is_in_order, view.now(), findings);
+            self.on_written(receipt, findings);
+        }
+        if let Some(spreading) = &mut self.spreading {
+            steps.keys().for_each(|key| spreading.prune(key));
+        }
+    }
+
+    fn unanswered_deletions(&mut self, command: &Command) -> Option<&mut u32> {
+        match command {
+            Command::DeleteDocument { collection, id, .. } => {
+                Some(&mut self.deleting.entry((collection.clone(), *id)).or_default().unanswered)
+            }
+            Command::DeleteMatching { collection, .. } => {
+                Some(self.deleting_matches.entry(collection.clone()).or_default())
+            }
+            _ => None,
+        }
+    }
+
+    fn on_written(&mut self, receipt: Option<Receipt>, findings: &mut Findings) {
+        findings.add("writes", 1.0);
+        self.acknowledged += 1;
+        let has_room = self.acknowledged <= RECEIPTS_MAX as u64;
+        if !has_room {
+            self.unjudged.insert(NOTHING_LOST, "there are too many writes to look for all of them");
+        }
+        match receipt {
+            Some(receipt) if has_room => self.receipts.push(self.packer.pack(receipt)),
+            _ => findings.add("unchecked", 1.0),
+        }
+    }
+
+    fn on_deleted(
+        &mut self,
+        node: NodeId,
+        deletion: &Acknowledged<'_>,
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) {
+        findings.add("deletions", 1.0);
+        let &Acknowledged { collection, id, stamp, .. } = deletion;
+        let deleting = self.deleting.entry((collection.clone(), id)).or_default();
+        let Some(stamp) = stamp else {
+            deleting.unanswered += 1;
+            return;
+        };
+        deleting.latest = deleting.latest.max(Some(stamp));
+        if let Some(life) =
+            view.state(node).and_then(|replica| life_without(replica.store(), collection, id, stamp))
+        {
+            let life = (collection.clone(), life, id);
+            self.witnesses.on_deleted(node, &life, stamp, view);
+            let latest = self.deleted.entry(life).or_default();
+            *latest = stamp.max(*latest);
+        }
+    }
+
+    /// A fault has replaced the disk of a node. Nobody can keep what was only there, and what the node has shown
+    /// says nothing about its new life.
+    fn forget_lost(&mut self, node: NodeId, view: WorldView<'_>) {
+        let others: Vec<&Store> = nodes(view)
+            .filter(|other| *other != node)
+            .filter_map(|other| view.state(other).map(Replica::store))
+            .collect();
+        self.replaced.insert(node);
+        self.witnesses.on_disk_replaced(node);
+        let (receipts, doubted_receipts) =
+            std::mem::take(&mut self.receipts).into_iter().partition::<Vec<_>, _>(|receipt| {
+                let receipt = &receipt.unpack();
+                let writer = receipt.stamp.writer.node();
+                // The writer has it on its own disk, unless that was replaced.
+                let is_on_disk = !view.is_up(writer) && !self.replaced.contains(&writer);
+                is_on_disk || others.iter().any(|store| store.holds(receipt) == Some(true))
+            });
+        self.receipts = receipts;
+        // If the deletion has spread and no replica has the document any more, all have collected its tombstone.
+        // But a node that is down may have it.
+        let all_up = !others.is_empty() && others.len() + 1 == view.nodes() as usize;
+        let mut doubted_deletions = Vec::new();
+        self.deleted.retain(|life, stamp| {
+            let (name, _, id) = life;
+            let has_document = |store: &&Store| is_from_before(store, name, *id, *stamp);
+            let is_kept = !self.replaced.contains(&stamp.writer.node())
+                || others.iter().any(|store| has_deletion(store, life, *stamp))
+                || all_up && self.witnesses.has_any(*stamp) && !others.iter().any(has_document);
+            if !is_kept {
+                doubted_deletions.push((life.clone(), *stamp));
+            }
+            is_kept
+        });
+        let unseen = nodes(view).filter(|other| *other == node || !view.is_up(*other)).collect();
+        self.doubts.push(Doubt { unseen, receipts: doubted_receipts, deleted: doubted_deletions });
+        self.shown.forget(node);
+        if let Some(spreading) = &mut self.spreading {
+            spreading.on_disk_replaced(node);
+        }
+    }
+
+    /// A node has read its disk. What it has there must survive, although another disk was replaced meanwhile.
+    fn settle_doubts(&mut self, node: NodeId, view: WorldView<'_>) {
+        let Some(store) = view.state(node).map(Replica::store) else { return };
+        for doubt in &mut self.doubts {
+            if !doubt.unseen.remove(&node) {
+                continue;
+            }
+            self.receipts.extend(
+                doubt.receipts.extract_if(.., |receipt| store.holds(&receipt.unpack()) == Some(true)),
+            );
+            for (life, stamp) in
+                doubt.deleted.extract_if(.., |(life, stamp)| has_deletion(store, life, *stamp))
+            {
+                let latest = self.deleted.entry(life).or_default();
+                *latest = stamp.max(*latest);
+            }
+        }
+        let settled = self.doubts.extract_if(.., |doubt| doubt.unseen.is_empty());
+        self.destroyed.extend(settled.flat_map(|doubt| doubt.receipts));
+    }
+
+    /// A fault of links or nodes has begun or ended.
+    fn on_fault(&mut self, view: WorldView<'_>, findings: &mut Findings) {
+        self.agreement.on_change(view.now());
+        self.look_for_agreement(view, findings);
+    }
+
+    fn look_for_agreement(&mut self, view: WorldView<'_>, findings: &mut Findings) {
+        if self.spreading.is_some() {
+            self.agreement.look(view, findings);
+        }
+    }
+
+    /// Whether a client may have deleted a write. A deletion from before its epoch cannot remove it.
+    fn may_be_deleted(&self, receipt: &Receipt) -> bool {
+        let deleting = self.deleting.get(&(receipt.collection.clone(), receipt.id));
+        deleting.is_some_and(|it| it.unanswered > 0 || it.latest >= Some(receipt.epoch))
+            || self.deleting_matches.get(&receipt.collection).is_some_and(|unanswered| *unanswered > 0)
+    }
+
+    /// Whether a store has a write, or what has replaced it.
+    fn is_held_by(&self, store: &Store, receipt: &Receipt) -> bool {
+        store.holds(receipt).unwrap_or_else(|| self.may_be_deleted(receipt))
+    }
+
+    /// Checks all acknowledged writes.
+    fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
+        // Metrics of events that never happened are 0.
+        COUNTS.iter().for_each(|count| findings.add(count, 0.0));
+        let replicas: Vec<&Replica> = nodes(view).filter_map(|node| view.state(node)).collect();
+        if let Some(preloaded) = &mut self.preloaded {
+            preloaded.judge(view, findings);
+        }
+        let lost = self.look_for_losses(&replicas, view, findings);
+        if let Some(spreading) = &self.spreading {
+            self.agreement.censor(view.now(), findings);
+            spreading.censor(view.now(), findings);
+            spreading.count_replaced(|store, receipt| self.is_held_by(store, receipt), view, findings);
+            spreading.count_destroyed(&lost, view, findings);
+        }
+        if let Some(reads) = &self.reads {
+            reads.report(findings);
+        }
+        let converged = is_converged(view);
+        findings.number("converged", f64::from(u8::from(converged)));
+        self.look_for_resurrections(&replicas, converged, view, findings);
+        if let Some(replica) = replicas.first() {
+            let counts = replica.store().collections().map(|(name, _)| replica.store().count(name.as_str()));
+            let (entries, tombstones) = counts.fold((0, 0), |sum, count| (sum.0 + count.0, sum.1 + count.1));
+            findings.number("documents", (entries - tombstones) as f64);
+            findings.number("tombstones", tombstones as f64);
+        }
+    }
+
+    /// Counts and returns the writes that are gone through the fault of the replicas.
+    fn look_for_losses(
+        &mut self,
+        replicas: &[&Replica],
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) -> OrderedSet<Stamp> {
+        let is_missing =
+            |receipt: &Receipt| !replicas.iter().any(|replica| self.is_held_by(replica.store(), receipt));
+        let doubted = self.destroyed.iter().chain(self.doubts.iter().flat_map(|doubt| &doubt.receipts));
+        // The loss of another disk does not excuse a writer that has kept its own.
+        let (excused, mut missing): (Vec<Receipt>, Vec<Receipt>) =
+            doubted.map(PackedReceipt::unpack).filter(is_missing).partition(|receipt| {
+                self.replaced.contains(&receipt.stamp.writer.node()) || self.may_be_deleted(receipt)
+            });
+        missing.extend(self.receipts.iter().map(PackedReceipt::unpack).filter(is_missing));
+        if replicas.len() < view.nodes() as usize && !missing.is_empty() {
+            self.unjudged.insert(NOTHING_LOST, "only replicas that are down at the end may hold some writes");
+            missing.clear();
+        }
+        for receipt in &missing {
+            findings.violation(NOTHING_LOST, view.now(), || {
+                format!("no replica holds the write {} of {}", receipt.stamp, receipt.id)
+            });
+        }
+        if !self.unjudged.contains_key(NOTHING_LOST) {
+            findings.number("lost", missing.len() as f64);
+        } else if !missing.is_empty() {
+            findings.unfinished("lost", missing.len() as f64);
+        }
+        if !excused.is_empty() {
+            self.unjudged.insert(
+                NOTHING_LOST,
+                "faults have destroyed all copies of some writes, which count as `destroyed`, not as `lost`",
+            );
+        }
+        missing.iter().map(|receipt| receipt.stamp).collect()
+    }
+
+    /// Counts the documents that exist although they were deleted, and not written again since.
+    fn look_for_resurrections(
+        &mut self,
+        replicas: &[&Replica],
+        converged: bool,
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) {
+        if replicas.len() < view.nodes() as usize && !self.deleted.is_empty() {
+            self.unjudged
+                .insert(NO_RESURRECTION, "a replica that is down at the end may have a deleted document");
+            return;
+        }
+        let mut count = 0.0;
+        for ((collection, life, id), stamp) in &self.deleted {
+            let seen = self
+                .spreading
+                .as_ref()
+                .and_then(|spreading| spreading.seen_by_deletion(&(*id, collection.clone()), *stamp));
+            let has_document = |store: &Store| {
+                let schema = store
+                    .collections()
+                    .find(|(name, _)| *name == collection)
+                    .map(|(_, schema)| schema.deletes());
+                let is_same = life_without(store, collection, *id, Stamp::ZERO) == Some(*life);
+                // If updates win, a write that the deletion had not seen rightly keeps the document.
+                let state = store.state(collection.as_str(), *id);
+                let has_seen_all = seen.zip(state).is_some_and(|(seen, state)| seen.includes(&state.seen()));
+                (schema == Some(Deletes::Win) || has_seen_all)
+                    && is_same
+                    && is_from_before(store, collection, *id, *stamp)
+            };
+            if !replicas.iter().any(|replica| has_document(replica.store())) {
+                continue;
+            }
+            if !converged {
+                self.unjudged
+                    .insert(NO_RESURRECTION, "replicas differ at the end, and a deletion may be on its way");
+                return;
+            }
+            count += 1.0;
+            findings.violation(NO_RESURRECTION, view.now(), || {
+                format!("{id} exists again, although it was deleted at {stamp}")
+            });
+        }
+        findings.number("resurrected", count);
+    }
+}
+
+/// The epoch of the collection to which a deletion belongs; none if its node has adopted another epoch in the
+/// meantime, in which the document never existed.
+fn life_without(store: &Store, name: &Name, id: DocumentId, deleted: Stamp) -> Option<Stamp> {
+    let life = collection_epoch(store, name)?;
+    (!is_from_before(store, name, id, deleted)).then_some(life)
+}
+
+/// Whether a store has merged a deletion, or a later one.
+fn has_deletion(store: &Store, (name, _, id): &DocumentLife, deleted: Stamp) -> bool {
+    store.state(name.as_str(), *id).is_some_and(|state| state.epoch() >= deleted)
+}
+
+/// Whether a document exists in the state before its deletion.
+fn is_from_before(store: &Store, name: &Name, id: DocumentId, deleted: Stamp) -> bool {
+    let state = store.state(name.as_str(), id);
+    state.is_some_and(|state| state.is_alive() && state.epoch() < deleted && state.put_at() < deleted)
+}
+
+fn noticed(notice: &Notice, findings: &mut Findings) {
+    match notice {
+        Notice::Reconciled { outcome, cost, documents, bytes, .. } => {
+            findings.add("sessions", 1.0);
+            findings.add("session_bytes", cost.bytes as f64);
+            findings.add("document_bytes", *bytes as f64);
+            findings.add("documents_moved", *documents as f64);
+            findings.add("items_touched", cost.items as f64);
+            let costs = [
+                ("sync_bytes", cost.bytes),
+                ("sync_all_bytes", cost.bytes + bytes),
+                ("sync_round_trips", cost.round_trips),
+            ];
+            for (metric, value) in costs {
+                match outcome {
+                    Some(SessionOutcome::Equal) => {}
+                    Some(_) => findings.sample(metric, value as f64),
+                    // Between equal replicas, the first answer ends the session. So this one had found a difference.
+                    None if cost.round_trips > 0 => findings.unfinished(metric, value as f64),
+                    None => {}
+                }
+            }
+            if outcome.is_none() {
+                findings.add("given_up", 1.0);
+            }
+        }
+        Notice::Collected { tombstones } => findings.add("collected", *tombstones as f64),
+        Notice::Refused { .. } => findings.add("refused_from_peers", 1.0),
+        Notice::Clock { .. } => {}
+    }
+}
+
+fn nodes(view: WorldView<'_>) -> impl Iterator<Item = NodeId> {
+    (0..view.nodes()).map(NodeId)
+}

@@ -1,0 +1,88 @@
+//! The kinds of fields that a workload can write, and the values that it writes to them.
+
+use seedbed_contract::{Dice, choice};
+
+use crate::FieldKind;
+
+/// Sets draw their elements from so many, so that they stay small and removals meet additions.
+const SET_ELEMENTS: u64 = 16;
+
+choice! {
+    /// The kind of the fields that clients write.
+    pub(crate) enum Field {
+        /// The last writer wins. A write sets a random text.
+        Register,
+        /// Concurrent changes add up. An update adds 1, and a put starts again at 1.
+        Counter,
+        /// An addition wins over a concurrent removal. An update adds or removes one of 16 elements, and a put leaves one.
+        Set,
+        /// All concurrent values stay. A write sets a random text.
+        MultiValue,
+    }
+}
+
+impl Field {
+    /// Its entry in a schema. A register needs none.
+    pub(crate) const fn kind(self) -> Option<FieldKind> {
+        match self {
+            Self::Register => None,
+            Self::Counter => Some(FieldKind::Counter),
+            Self::Set => Some(FieldKind::Set),
+            Self::MultiValue => Some(FieldKind::MultiValue),
+        }
+    }
+
+    /// Each kind has its own names, so that workloads with different kinds can share documents.
+    pub(crate) fn key(self, nth: u64) -> String {
+        let prefix = match self {
+            Self::Register => "f",
+            Self::Counter => "counter",
+            Self::Set => "set",
+            Self::MultiValue => "multi",
+        };
+        format!("{prefix}{nth}")
+    }
+
+    /// The JSON of its value before the first write.
+    pub(crate) fn initial(self, bytes: u32) -> String {
+        match self {
+            Self::Register | Self::MultiValue => text(String::new(), bytes),
+            Self::Counter => "0".into(),
+            Self::Set => "[]".into(),
+        }
+    }
+
+    /// The JSON of its value in a whole document.
+    pub(crate) fn put(self, bytes: u32, dice: &mut Dice<'_>) -> String {
+        match self {
+            Self::Register | Self::MultiValue => text(format!("{:016x}", dice.below(u64::MAX)), bytes),
+            Self::Counter => "1".into(),
+            Self::Set => format!("[{}]", element(bytes, dice)),
+        }
+    }
+
+    /// The JSON of its change in a patch.
+    pub(crate) fn update(self, bytes: u32, dice: &mut Dice<'_>) -> String {
+        match self {
+            Self::Register | Self::MultiValue => self.put(bytes, dice),
+            Self::Counter => r#"{"$add":1}"#.into(),
+            Self::Set => {
+                let operation = if dice.below(2) == 0 { "$add" } else { "$remove" };
+                format!(r#"{{"{operation}":[{}]}}"#, element(bytes, dice))
+            }
+        }
+    }
+}
+
+/// Its first letter tells it from the others, so it keeps doing that at any length.
+fn element(bytes: u32, dice: &mut Dice<'_>) -> String {
+    text(format!("{:x}", dice.below(SET_ELEMENTS)), bytes)
+}
+
+/// A JSON string of this length, which begins with these hexadecimal digits.
+fn text(mut digits: String, bytes: u32) -> String {
+    let bytes = bytes as usize;
+    digits.extend(std::iter::repeat_n('.', bytes.saturating_sub(digits.len())));
+    digits.truncate(bytes);
+    format!("\"{digits}\"")
+}

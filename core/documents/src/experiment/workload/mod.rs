@@ -1,0 +1,213 @@
+//! The commands of clients, with the keys of `[workload.command]` for which the frozen [`Load`] has no fields.
+
+pub(crate) mod field;
+pub(crate) mod forge;
+pub(crate) mod initial_data;
+pub(crate) mod preload;
+
+use seedbed_contract::__private::Popularity;
+use seedbed_contract::settings::{Node, Probability, Problem, Problems, Setting, Shape, Span, Value};
+use seedbed_contract::{CommandGenerator, Dice, Json, Subject, Turn, WorkloadSetup, settings};
+
+use crate::reconcile::Method;
+use crate::replica::{Ask, Command, Load, Replica};
+use crate::store::Query;
+use crate::{DocumentId, Name};
+use field::Field;
+
+/// The number of documents on a page that clients read.
+const PAGE: u32 = 100;
+/// The most bytes of documents that `field` may give all replicas together.
+const INITIAL_BYTES_MAX: u64 = 4 << 30;
+/// Estimates of the memory that a document and a field take beside their values.
+const DOCUMENT_OVERHEAD: u64 = 500;
+const FIELD_OVERHEAD: u64 = 25;
+
+settings! {
+    /// The commands of clients. Either random commands on random documents, with a given share of each kind;
+    /// the rest are reads. Or a script, where each client has its own document.
+    struct Keys {
+        /// The keys of the frozen type.
+        load: Load, flat;
+        /// Number of replicas that must have a write or a deletion on disk before its answer. The replica that the client
+        /// asks is one of them.
+        write_copies: u32 = 1, in 1..=10_000;
+        /// Number of replicas whose states a read of a document merges. The replica that the client asks is one of them.
+        read_copies: u32 = 1, in 1..=10_000;
+        /// The exponent of Zipf's law, by which commands draw their documents. With 0, all are equally popular.
+        zipf: f64 = 0.0, in 0.0..=10.0;
+        /// The kind of the fields. If set, the collection and its `documents` exist from the start. Otherwise, fields are
+        /// registers, and a document exists once a client has put it.
+        field: Option<Field> = None;
+    }
+}
+
+/// The commands of one workload.
+pub(crate) struct Workload {
+    keys: Keys,
+    /// None if all documents are equally popular.
+    popularity: Option<Popularity>,
+}
+
+/// A key, and what is wrong with it.
+type KeyProblem = (&'static str, Box<Problem>);
+
+impl Default for Workload {
+    fn default() -> Self {
+        let keys = Keys { load: Load::default(), write_copies: 1, read_copies: 1, zipf: 0.0, field: None };
+        Self { keys, popularity: None }
+    }
+}
+
+impl Setting for Workload {
+    fn shape() -> Shape {
+        Keys::shape()
+    }
+
+    fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
+        Some(Self { keys: Keys::read(node, problems)?, popularity: None })
+    }
+
+    fn write(&self) -> Option<Value> {
+        self.keys.write()
+    }
+}
+
+impl CommandGenerator<Replica> for Workload {
+    fn load(&self) -> Load {
+        self.keys.load.clone()
+    }
+
+    fn prepare(&mut self, setup: WorkloadSetup<'_, Replica>) -> Result<(), KeyProblem> {
+        let Keys { ref load, zipf, field, .. } = self.keys;
+        self.keys.check_copies(&setup)?;
+        if zipf > 0.0 && !load.script.is_empty() {
+            let message = "`zipf` draws documents, but with a `script` each client has its own";
+            return Err(problem("zipf", message, "remove one of the two keys"));
+        }
+        if let Some(field) = field {
+            check_size(load, setup.config.nodes)?;
+            initial_data::add(setup.initial_log, setup.config, load, field).map_err(|refusal| {
+                let message = format!("the documents of this workload cannot be created: {refusal}");
+                problem("field", message, "lower `fields` or `bytes`")
+            })?;
+        } else if let Some((key, problem)) = Replica::mismatch(&setup.config.parameters, load) {
+            return Err((key, problem.into()));
+        }
+        self.popularity = (zipf > 0.0).then(|| Popularity::new(load.documents, zipf));
+        Ok(())
+    }
+
+    fn command(&self, load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
+        let field = self.keys.field.unwrap_or(Field::Register);
+        let command = command(load, field, self.popularity.as_ref(), turn, dice)?;
+        let copies = if command.is_read() { self.keys.read_copies } else { self.keys.write_copies };
+        Some(if copies == 1 { command } else { Command::WriteCopies { command: Box::new(command), copies } })
+    }
+}
+
+impl Keys {
+    fn check_copies(&self, setup: &WorkloadSetup<'_, Replica>) -> Result<(), KeyProblem> {
+        let nodes = setup.config.nodes;
+        for (key, copies) in [("write_copies", self.write_copies), ("read_copies", self.read_copies)] {
+            if copies > nodes {
+                let message = format!("`{key}` is {copies}, but `cluster.nodes` is only {nodes}");
+                return Err(problem(
+                    key,
+                    message,
+                    "each replica holds one copy: ask for fewer copies, or add nodes",
+                ));
+            }
+            if copies > 1 && setup.has_overlay {
+                let message = format!(
+                    "`{key}` asks all replicas, but with an `[overlay]` they talk only to their neighbours"
+                );
+                return Err(problem(key, message, "remove one of the two"));
+            }
+        }
+        if self.read_copies == 1 {
+            return Ok(());
+        }
+        if setup.config.parameters.method == Method::Overwrite {
+            let message =
+                "a quorum read merges states, but replicas with `method = \"overwrite\"` do not merge";
+            return Err(problem("read_copies", message, "choose another method"));
+        }
+        if self.load.script.contains(&Ask::Page) {
+            let message =
+                "only a single document can be read from several replicas, but the `script` reads a page";
+            return Err(problem("read_copies", message, "read pages in a workload of their own"));
+        }
+        Ok(())
+    }
+}
+
+fn check_size(load: &Load, nodes: u32) -> Result<(), KeyProblem> {
+    let each = DOCUMENT_OVERHEAD + u64::from(load.fields) * (FIELD_OVERHEAD + u64::from(load.bytes));
+    let bytes = each.saturating_mul(load.documents).saturating_mul(u64::from(nodes));
+    if bytes <= INITIAL_BYTES_MAX {
+        return Ok(());
+    }
+    let message = format!(
+        "with `field`, {nodes} replicas start with {} documents each: about {} GiB, and the limit is {} GiB",
+        load.documents,
+        bytes.div_ceil(1 << 30),
+        INITIAL_BYTES_MAX >> 30
+    );
+    Err(problem("documents", message, "lower `documents`, `fields` or `bytes`"))
+}
+
+fn problem(key: &'static str, message: impl Into<String>, help: &str) -> KeyProblem {
+    (key, Problem::new(Span::default(), message).help(help).into())
+}
+
+/// The next command of a client, for one replica.
+pub(crate) fn command(
+    load: &Load,
+    field: Field,
+    popularity: Option<&Popularity>,
+    turn: Turn,
+    dice: &mut Dice<'_>,
+) -> Option<Command> {
+    let collection: Name = load.collection.parse().ok()?;
+    let (id, ask) = if load.script.is_empty() {
+        let id = match popularity {
+            Some(popularity) => popularity.draw(dice),
+            None => dice.below(load.documents),
+        };
+        (id, draw_ask(load, dice))
+    } else {
+        (turn.client, *load.script.get(usize::try_from(turn.nth).ok()?)?)
+    };
+    let id = DocumentId::numbered(id);
+    let member = |nth, value: String| format!("\"{}\":{value}", field.key(nth));
+    Some(match ask {
+        Ask::Put => {
+            let members: Vec<String> =
+                (0..u64::from(load.fields)).map(|nth| member(nth, field.put(load.bytes, dice))).collect();
+            let document = Json::parse(&format!("{{{}}}", members.join(","))).ok()?;
+            Command::PutDocument { collection, id, document, expected: None }
+        }
+        Ask::Update => {
+            let nth = dice.below(u64::from(load.fields));
+            let patch = Json::parse(&format!("{{{}}}", member(nth, field.update(load.bytes, dice)))).ok()?;
+            Command::UpdateDocument { collection, id, patch, expected: None }
+        }
+        Ask::Delete => Command::DeleteDocument { collection, id, expected: None },
+        Ask::Get => Command::GetDocument { collection, id },
+        Ask::Page => Command::ReadCollection { collection, query: Query { limit: PAGE, ..Query::default() } },
+    })
+}
+
+/// Draws the kind of a command, by the shares.
+fn draw_ask(load: &Load, dice: &mut Dice<'_>) -> Ask {
+    let kind = dice.below(u64::MAX);
+    let within = |share: f64| Probability::new(share.min(1.0)).is_some_and(|share| share.happens(kind));
+    let (puts, updates, deletes) = (load.puts.value(), load.updates.value(), load.deletes.value());
+    match () {
+        () if within(puts) => Ask::Put,
+        () if within(puts + updates) => Ask::Update,
+        () if within(puts + updates + deletes) => Ask::Delete,
+        () => Ask::Get,
+    }
+}

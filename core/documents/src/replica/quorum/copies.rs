@@ -1,0 +1,285 @@
+//! Writes that a client wants on the disks of several replicas before the answer.
+//!
+//! The replica sends the write to all members, in parts, as their windows allow. They confirm each part when they have synced
+//! it. A part is retransmitted only when it has left the link without a confirmation. If too few members make progress, the
+//! client learns how many replicas have the write. The write stays in any case.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{CommandId, Context, Duration, NodeId, Time};
+use serde::Serialize;
+
+use super::deletions::{CopiedTombstones, Target};
+use super::delivery::{Delivery, Stage, TICK};
+use crate::Refusal;
+use crate::replica::Replica;
+use crate::replica::anti_entropy::handover::{BATCH_BYTES, BATCH_MAX};
+use crate::replica::flow::channel::{MarkNumber, PATIENCE};
+use crate::replica::messages::{Command, Message, Reply, Timer};
+use crate::store::Change;
+
+/// The maximum number of clients that wait for other replicas.
+pub(in crate::replica) const WAITING_MAX: usize = 1_000;
+/// Deletions by content are refused while more changes than this wait for their copies.
+const HELD_CHANGES_MAX: usize = 100_000;
+/// New writes are refused while earlier ones have waited so long for room on the links.
+const QUEUED_MAX: Duration = Duration::from_secs(10);
+
+/// A write whose client waits until several replicas have it.
+#[derive(Clone, Debug, Serialize)]
+pub(in crate::replica) struct PendingWrite {
+    reply: Reply,
+    /// The number of replicas that must have the write, this one included.
+    copies: u32,
+    /// The parts that have too few copies.
+    parts: Vec<MarkNumber>,
+    /// What is known once all parts have their copies.
+    proves: Option<CopiedTombstones>,
+}
+
+/// The changes of a write that travel in one message.
+#[derive(Clone, Debug, Serialize)]
+pub(in crate::replica) struct Part {
+    write: CommandId,
+    changes: Vec<Change>,
+    created: Time,
+    deliveries: OrderedMap<NodeId, Delivery>,
+}
+
+impl Part {
+    /// The number of replicas that have it, this one included.
+    fn copies(&self) -> u32 {
+        self.deliveries.values().filter(|delivery| delivery.stage == Stage::Confirmed).count() as u32 + 1
+    }
+}
+
+impl Replica {
+    /// Carries out a write, and answers when `copies` replicas have it on disk. A read becomes a quorum read.
+    pub(in crate::replica) fn write_copies(
+        &mut self,
+        id: CommandId,
+        command: Command,
+        copies: u32,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let replicas = self.others.len() as u32 + 1;
+        let refusal = match &command {
+            _ if copies > replicas => Some(Refusal::TooManyCopies { copies, replicas }),
+            Command::WriteCopies { .. } => Some(Refusal::Busy),
+            _ if copies <= 1 => return self.command(id, command, cx),
+            read if read.is_read() => return self.read_copies(id, command, copies, cx),
+            // Each of these may hold all tombstones of its collection.
+            Command::DeleteMatching { .. } if self.held_changes() > HELD_CHANGES_MAX => Some(Refusal::Busy),
+            _ if self.is_overloaded(copies, cx.now) => Some(Refusal::Busy),
+            _ => None,
+        };
+        if let Some(refusal) = refusal {
+            return cx.reply_now(id, Reply::Refused(refusal));
+        }
+        let target = Target::of(&command);
+        let earlier = target.as_ref().map(|target| self.earlier_deletions(target, copies));
+        self.unsent = Some(earlier.unwrap_or_default());
+        let outcome = self.execute(command, cx);
+        let changes = self.unsent.take().unwrap_or_default();
+        let reply = match outcome {
+            Ok(reply) => reply,
+            // These tell a client that nothing is left to delete.
+            Err(gone @ (Refusal::NoSuchDocument | Refusal::NoSuchCollection | Refusal::HasChanged))
+                if target.is_some() =>
+            {
+                Reply::Refused(gone)
+            }
+            Err(refusal) => return cx.reply_now(id, Reply::Refused(refusal)),
+        };
+        if changes.is_empty() {
+            return cx.reply(id, reply);
+        }
+        let proves = match target {
+            Some(Target::Matching(collection)) => {
+                Some(CopiedTombstones { collection, copies, arrival: self.store.arrivals() })
+            }
+            _ => None,
+        };
+        let parts = split(changes).into_iter().map(|changes| self.queue_part(id, changes, cx.now)).collect();
+        self.pending.insert(id, PendingWrite { reply, copies, parts, proves });
+        for member in self.others.clone() {
+            self.send_parts(member, cx);
+        }
+        cx.set(Timer::Copies(id), TICK);
+    }
+
+    /// Whether a new write would have to wait for too long.
+    fn is_overloaded(&self, copies: u32, now: Time) -> bool {
+        let is_crowded = |member: &&NodeId| {
+            let Some(channel) = self.channels.get(member) else { return false };
+            let oldest = channel.queue.first().and_then(|number| self.parts.get(number));
+            oldest.is_some_and(|part| now.since(part.created) > QUEUED_MAX)
+        };
+        let free = self.others.len() - self.others.iter().filter(is_crowded).count();
+        self.pending.len() >= WAITING_MAX || free + 1 < copies as usize
+    }
+
+    fn held_changes(&self) -> usize {
+        self.parts.values().map(|part| part.changes.len()).sum()
+    }
+
+    fn queue_part(&mut self, write: CommandId, changes: Vec<Change>, now: Time) -> MarkNumber {
+        let number = self.next_mark();
+        let mut deliveries = OrderedMap::new();
+        for &member in &self.others {
+            deliveries.insert(member, Delivery::new());
+            self.channels.entry(member).or_default().queue.insert(number);
+        }
+        self.parts.insert(number, Part { write, changes, created: now, deliveries });
+        number
+    }
+
+    /// Sends a member as many waiting parts as its window allows.
+    pub(in crate::replica) fn send_parts(&mut self, member: NodeId, cx: &mut Context<'_, Self>) {
+        while self.channel(member).has_room_for_copy(cx.now)
+            && let Some(number) = self.channel(member).queue.pop_first()
+        {
+            let changes = self.parts.get(&number).expect("a queue holds only open parts").changes.clone();
+            let end = self.transmit(member, Message::Keep { write: CommandId(number), changes }, cx);
+            let delivery = self.delivery(number, member).expect("the part was queued for this member");
+            delivery.on_sent(end, cx.now);
+        }
+    }
+
+    fn delivery(&mut self, part: MarkNumber, member: NodeId) -> Option<&mut Delivery> {
+        self.parts.get_mut(&part)?.deliveries.get_mut(&member)
+    }
+
+    /// Retransmits what is lost, or answers with what is known.
+    pub(in crate::replica) fn check_write(&mut self, id: CommandId, cx: &mut Context<'_, Self>) {
+        let Some(write) = self.pending.get(&id) else { return };
+        let copies = write.copies;
+        if !write.parts.clone().into_iter().all(|number| self.check_part(number, copies, cx.now)) {
+            let Some(write) = self.pending.remove(&id) else { return };
+            let have = self.abandon(&write);
+            return cx.reply(id, Reply::FewerCopies { have, copies });
+        }
+        for member in self.others.clone() {
+            self.send_parts(member, cx);
+            self.probe(member, cx);
+        }
+        cx.set(Timer::Copies(id), TICK);
+    }
+
+    /// Queues a part again for the members that have lost it. Returns whether it may still get its copies.
+    fn check_part(&mut self, number: MarkNumber, copies: u32, now: Time) -> bool {
+        let part = self.parts.get_mut(&number).expect("a pending write lists only open parts");
+        let mut possible = 1;
+        for (member, delivery) in part.deliveries.iter_mut() {
+            let channel = self.channels.get_mut(member).expect("a delivery has a channel");
+            if delivery.check(channel, now) {
+                channel.queue.insert(number);
+            }
+            possible += u32::from(delivery.may_succeed(channel, now));
+        }
+        // A member that was silent before the write may be back in a moment.
+        possible >= copies || now.since(part.created) < PATIENCE
+    }
+
+    /// Takes a write of a member, and confirms it when it is on disk.
+    pub(in crate::replica) fn keep(
+        &mut self,
+        from: NodeId,
+        write: CommandId,
+        changes: Vec<Change>,
+        cx: &mut Context<'_, Self>,
+    ) {
+        // The sender gives these changes to all members itself, so nobody passes them on.
+        if self.merge_changes(from, changes, cx).is_whole {
+            cx.send(from, Message::Kept { write });
+        }
+    }
+
+    /// Records that a member has a part on disk.
+    pub(in crate::replica) fn confirm_part(
+        &mut self,
+        from: NodeId,
+        number: MarkNumber,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let Some(part) = self.parts.get_mut(&number) else { return };
+        let Some(delivery) = part.deliveries.get_mut(&from) else { return };
+        delivery.stage = Stage::Confirmed;
+        let (id, copies) = (part.write, part.copies());
+        // A late confirmation saves the retransmission.
+        self.channel(from).queue.remove(&number);
+        let write = self.pending.get_mut(&id).expect("an open part belongs to a pending write");
+        if copies < write.copies {
+            return;
+        }
+        write.parts.retain(|other| *other != number);
+        if write.parts.is_empty()
+            && let Some(write) = self.pending.remove(&id)
+        {
+            write.proves.into_iter().for_each(|copied| self.note_copied(copied));
+            cx.cancel(Timer::Copies(id));
+            cx.reply(id, write.reply);
+        }
+        self.close_part(number);
+    }
+
+    /// Forgets a part. The members that have not got it catch up by a session.
+    fn close_part(&mut self, number: MarkNumber) {
+        let Some(part) = self.parts.remove(&number) else { return };
+        for member in part.deliveries.keys() {
+            if let Some(channel) = self.channels.get_mut(member)
+                && channel.queue.remove(&number)
+            {
+                channel.fall_behind(&part.changes);
+            }
+        }
+    }
+
+    /// Forgets the parts of a write, and returns the number of replicas that have all of it.
+    fn abandon(&mut self, write: &PendingWrite) -> u32 {
+        let have = write.parts.iter().filter_map(|number| self.parts.get(number)).map(Part::copies).min();
+        write.parts.iter().for_each(|number| self.close_part(*number));
+        have.unwrap_or(1)
+    }
+
+    /// Stops sending to those who have left, and counting their copies.
+    pub(in crate::replica) fn forget_former_members(&mut self) {
+        self.channels.retain(|member, _| self.others.contains(member));
+        for part in self.parts.values_mut() {
+            part.deliveries.retain(|member, _| self.others.contains(member));
+        }
+        for read in self.reads.values_mut() {
+            read.deliveries.retain(|member, _| self.others.contains(member));
+        }
+        self.copied_tombstones.clear();
+    }
+
+    /// Answers the writes that wait, because the disk of this replica is full. They stay, and may be on it already.
+    pub(in crate::replica) fn give_up_pending(&mut self, cx: &mut Context<'_, Self>) {
+        for (id, write) in std::mem::take(&mut self.pending) {
+            cx.cancel(Timer::Copies(id));
+            let have = self.abandon(&write) - 1;
+            cx.reply_now(id, Reply::FewerCopies { have, copies: write.copies });
+        }
+    }
+}
+
+/// Divides changes into parts of the size of a batch.
+fn split(changes: Vec<Change>) -> Vec<Vec<Change>> {
+    let mut parts: Vec<Vec<Change>> = Vec::new();
+    let mut last_bytes = 0;
+    for change in changes {
+        let bytes = match &change {
+            Change::Document { state, .. } => state.as_bytes().len(),
+            Change::Collection { .. } => 0,
+        };
+        last_bytes += bytes;
+        match parts.last_mut() {
+            Some(last) if last.len() < BATCH_MAX && last_bytes <= BATCH_BYTES => last.push(change),
+            _ => {
+                parts.push(vec![change]);
+                last_bytes = bytes;
+            }
+        }
+    }
+    parts
+}

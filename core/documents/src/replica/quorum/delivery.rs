@@ -1,0 +1,66 @@
+//! The way of a request to one member: when to retransmit it, and when to stop waiting for its answer.
+
+use seedbed_contract::{Duration, Time};
+use serde::Serialize;
+
+use crate::replica::flow::channel::{Channel, PATIENCE, Position};
+
+/// How often a replica looks at a command that waits for other replicas. It is also the least time before a retransmission.
+pub(in crate::replica) const TICK: Duration = Duration::from_millis(250);
+/// The time before a retransmission doubles up to this.
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Debug, Serialize)]
+pub(in crate::replica) struct Delivery {
+    pub(in crate::replica) stage: Stage,
+    /// The least time between the next transmission and the one after it.
+    backoff: Duration,
+    /// From this time on, there is no retransmission. It is set when the first transmission has left the link.
+    deadline: Option<Time>,
+}
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+pub(in crate::replica) enum Stage {
+    Queued,
+    Sent {
+        end: Position,
+        retransmit_at: Time,
+    },
+    Confirmed,
+    /// The member answers probes, but not the request.
+    Refused,
+}
+
+impl Delivery {
+    pub(in crate::replica) const fn new() -> Self {
+        Self { stage: Stage::Queued, backoff: TICK, deadline: None }
+    }
+
+    pub(in crate::replica) fn on_sent(&mut self, end: Position, now: Time) {
+        self.stage = Stage::Sent { end, retransmit_at: now + self.backoff };
+        self.backoff = (self.backoff * 2).min(BACKOFF_MAX);
+    }
+
+    /// Notices a request that has left the link without an answer. Returns whether it must be sent again now.
+    pub(in crate::replica) fn check(&mut self, channel: &Channel, now: Time) -> bool {
+        let Stage::Sent { end, retransmit_at } = self.stage else { return false };
+        if !channel.has_passed(end) {
+            return false;
+        }
+        if now >= *self.deadline.get_or_insert(now + PATIENCE) {
+            self.stage = Stage::Refused;
+        } else if now >= retransmit_at {
+            self.stage = Stage::Queued;
+        }
+        self.stage == Stage::Queued
+    }
+
+    /// Whether the member has answered, or still may.
+    pub(in crate::replica) fn may_succeed(&self, channel: &Channel, now: Time) -> bool {
+        match self.stage {
+            Stage::Confirmed => true,
+            Stage::Refused => false,
+            Stage::Queued | Stage::Sent { .. } => channel.is_moving(now),
+        }
+    }
+}

@@ -1,0 +1,6 @@
+//! Writes and reads that wait for several replicas.
+
+pub(super) mod copies;
+pub(super) mod deletions;
+pub(super) mod delivery;
+pub(super) mod quorum_reads;

@@ -1,0 +1,256 @@
+//! Reads of a document that a client wants from several replicas.
+//!
+//! The replica that gets the command is the coordinator. It fetches the document from all members, and merges each answer into its
+//! own store. Once enough have answered, it reads from that store. Comparing versions would not do: each of two replicas may lack
+//! another field. Later answers are dropped, and no other replica is repaired.
+//!
+//! The public messages cannot grow. So a fetch is an `Open` and its answer a `Step`, each with a kind of body that no session has.
+//! A member of an earlier release refuses the opening, and does not count.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{CommandId, Context, NodeId, Time, Wire};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::copies::WAITING_MAX;
+use super::delivery::{Delivery, Stage, TICK};
+use crate::reconcile::{FETCH, FETCHED, Method};
+use crate::replica::Replica;
+use crate::replica::flow::channel::{LONG, PATIENCE};
+use crate::replica::messages::{Command, Message, Reply, SessionId, Timer};
+use crate::store::Change;
+use crate::{DocumentId, DocumentState, Name, Refusal, Stamp, VersionVector};
+
+/// A read whose client waits until several replicas have answered.
+#[derive(Clone, Debug, Serialize)]
+pub(in crate::replica) struct PendingRead {
+    command: CommandId,
+    collection: Name,
+    document: DocumentId,
+    /// The number of replicas that must answer, this one included.
+    copies: u32,
+    began: Time,
+    pub(in crate::replica) deliveries: OrderedMap<NodeId, Delivery>,
+}
+
+/// The body of a request for a document.
+#[derive(Deserialize, Serialize)]
+struct Fetch {
+    document: DocumentId,
+    /// The hash of the coordinator's state. A member with the same state does not send it.
+    known: Option<[u8; 32]>,
+}
+
+/// A request for a document, as it arrives.
+pub(in crate::replica) struct FetchRequest<'a> {
+    pub(in crate::replica) read: SessionId,
+    pub(in crate::replica) collection: Name,
+    pub(in crate::replica) catalogue: u64,
+    pub(in crate::replica) body: &'a [u8],
+}
+
+impl Message {
+    /// Whether the message belongs to a quorum read, and not to a session.
+    pub(crate) fn is_of_quorum_read(&self) -> bool {
+        match self {
+            Self::Open { body, .. } => body.first() == Some(&FETCH),
+            Self::Step { body, .. } => body.first() == Some(&FETCHED),
+            _ => false,
+        }
+    }
+}
+
+impl PendingRead {
+    /// The number of replicas that have answered, this one included.
+    fn answers(&self) -> u32 {
+        self.deliveries.values().filter(|delivery| delivery.stage == Stage::Confirmed).count() as u32 + 1
+    }
+}
+
+impl Replica {
+    /// Begins a read that needs the answers of `copies` replicas.
+    pub(in crate::replica) fn read_copies(
+        &mut self,
+        id: CommandId,
+        command: Command,
+        copies: u32,
+        cx: &mut Context<'_, Self>,
+    ) {
+        debug_assert!(copies > 1, "one replica needs no quorum");
+        // This is the only refusal that carries its own reason.
+        let unsupported = |reason: &str| Reply::Refused(Refusal::BadJson(reason.into()));
+        let Command::GetDocument { collection, id: document } = command else {
+            return cx.reply_now(id, unsupported("only a single document can be read from several replicas"));
+        };
+        if self.config.parameters.method == Method::Overwrite {
+            let reason = "replicas with `method = \"overwrite\"` do not merge, so they have no quorum reads";
+            return cx.reply_now(id, unsupported(reason));
+        }
+        if self.reads.len() >= WAITING_MAX {
+            return cx.reply_now(id, Reply::Refused(Refusal::Busy));
+        }
+        // No other life has this number, so each answer to it was sent after the read began.
+        let read = SessionId { opener: self.me, number: self.next_mark() };
+        let members = self.others.clone();
+        let deliveries = members.iter().map(|&member| (member, Delivery::new())).collect();
+        self.reads.insert(
+            read,
+            PendingRead { command: id, collection, document, copies, began: cx.now, deliveries },
+        );
+        self.fetch(read, &members, cx);
+        cx.set(Timer::Answer(read), TICK);
+    }
+
+    fn fetch(&mut self, read: SessionId, members: &[NodeId], cx: &mut Context<'_, Self>) {
+        let PendingRead { collection, document, .. } = self.reads.get(&read).expect("the read is pending");
+        let known = self.store.state(collection.as_str(), *document).map(DocumentState::hash);
+        let request = Message::Open {
+            session: read,
+            collection: collection.clone(),
+            epoch: self.indexes.get(collection).map_or(Stamp::ZERO, |index| index.epoch),
+            catalogue: self.catalogue,
+            versions: VersionVector::default(),
+            body: encode(FETCH, &Fetch { document: *document, known }),
+        };
+        let bytes = request.size();
+        for &member in members {
+            let end = self.channel(member).note_sent(bytes);
+            // The request promises nothing, so it need not wait for the disk.
+            cx.send_now(member, request.clone());
+            self.read_delivery(read, member).expect("the read has asked this member").on_sent(end, cx.now);
+        }
+    }
+
+    fn read_delivery(&mut self, read: SessionId, member: NodeId) -> Option<&mut Delivery> {
+        self.reads.get_mut(&read)?.deliveries.get_mut(&member)
+    }
+
+    /// Sends a coordinator what this replica has of a document: its state, its tombstone, or nothing.
+    pub(in crate::replica) fn on_fetch(
+        &mut self,
+        from: NodeId,
+        request: FetchRequest<'_>,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let FetchRequest { read, collection, catalogue, body } = request;
+        let Some(Fetch { document, known }) = decode(body) else {
+            self.note_refusal(from, "a malformed request for a document".into(), cx);
+            return self.decline(from, read, cx);
+        };
+        let mut changes = Vec::new();
+        if let Some((_, state)) = self.store.collection_states().find(|(name, _)| **name == collection) {
+            // The creation or deletion of the collection is a write that the coordinator may lack, too.
+            if catalogue != self.catalogue {
+                changes.push(Change::Collection { name: collection.clone(), state: state.clone() });
+            }
+            let own = self.store.state(collection.as_str(), document).filter(|own| Some(own.hash()) != known);
+            let epoch = state.epoch;
+            changes.extend(own.map(|own| Change::Document {
+                collection,
+                epoch,
+                id: document,
+                state: own.clone(),
+            }));
+        }
+        let answer = Message::Step {
+            session: read,
+            versions: VersionVector::default(),
+            body: encode(FETCHED, &changes),
+        };
+        let is_long = answer.size() >= LONG;
+        if is_long && !self.channel(from).has_room_for_answer(cx.now) {
+            // The coordinator asks again. By then, an earlier answer may have given it the same state.
+            return self.probe(from, cx);
+        }
+        let end = self.transmit(from, answer, cx);
+        if is_long {
+            self.channel(from).long_answer_end = end;
+        }
+    }
+
+    /// Merges the answer of a member, and reads once there are enough.
+    pub(in crate::replica) fn on_fetched(
+        &mut self,
+        from: NodeId,
+        read: SessionId,
+        body: &[u8],
+        cx: &mut Context<'_, Self>,
+    ) {
+        if self.read_delivery(read, from).is_none() {
+            return;
+        }
+        let Some(changes) = decode(body) else {
+            self.note_refusal(from, "a malformed answer to a request for a document".into(), cx);
+            return self.on_fetch_refused(from, read);
+        };
+        // What this replica cannot merge may be the very write that the client must see.
+        if !self.merge_changes(from, changes, cx).is_whole {
+            return self.on_fetch_refused(from, read);
+        }
+        self.read_delivery(read, from).expect("merging ends no read").stage = Stage::Confirmed;
+        if self.reads.get(&read).is_some_and(|pending| pending.answers() >= pending.copies)
+            && let Some(PendingRead { command, collection, document, .. }) = self.reads.remove(&read)
+        {
+            cx.cancel(Timer::Answer(read));
+            let found = self.read(Command::GetDocument { collection, id: document });
+            // Also "no such document" waits for the disk: it may rest on a tombstone that has just arrived.
+            cx.reply(command, found.unwrap_or_else(Reply::Refused));
+        }
+    }
+
+    /// Stops asking a member that cannot serve this read. It does nothing if the number is that of a session.
+    pub(in crate::replica) fn on_fetch_refused(&mut self, from: NodeId, read: SessionId) {
+        if let Some(delivery) = self.read_delivery(read, from).filter(|it| it.stage != Stage::Confirmed) {
+            delivery.stage = Stage::Refused;
+        }
+    }
+
+    /// Retransmits the requests that are lost, or gives up.
+    pub(in crate::replica) fn check_read(&mut self, read: SessionId, cx: &mut Context<'_, Self>) {
+        let pending = self.reads.get_mut(&read).expect("the read is pending");
+        let mut possible = 1;
+        let (mut lost, mut silent) = (Vec::new(), Vec::new());
+        for (&member, delivery) in pending.deliveries.iter_mut() {
+            let channel = self.channels.get(&member).expect("a delivery has a channel");
+            if delivery.check(channel, cx.now) {
+                lost.push(member);
+            }
+            if !matches!(delivery.stage, Stage::Confirmed | Stage::Refused) {
+                silent.push(member);
+            }
+            possible += u32::from(delivery.may_succeed(channel, cx.now));
+        }
+        // A member that was silent before the read may be back in a moment.
+        let is_hopeless = silent.is_empty() || cx.now.since(pending.began) >= PATIENCE;
+        if possible < pending.copies && is_hopeless {
+            cx.reply_now(
+                pending.command,
+                Reply::FewerCopies { have: pending.answers(), copies: pending.copies },
+            );
+            self.reads.remove(&read);
+            return;
+        }
+        if !lost.is_empty() {
+            self.fetch(read, &lost, cx);
+        }
+        silent.into_iter().for_each(|member| self.probe(member, cx));
+        cx.set(Timer::Answer(read), TICK);
+    }
+
+    /// Refuses the reads that wait, because the disk of this replica is full. It could not keep what they merge.
+    pub(in crate::replica) fn give_up_reads(&mut self, cx: &mut Context<'_, Self>) {
+        for (read, pending) in std::mem::take(&mut self.reads) {
+            cx.cancel(Timer::Answer(read));
+            cx.reply_now(pending.command, Reply::Refused(Refusal::NoRoom));
+        }
+    }
+}
+
+fn encode(kind: u8, content: &impl Serialize) -> Vec<u8> {
+    postcard::to_extend(content, vec![kind]).expect("writing to memory does not fail")
+}
+
+/// The content of a body, after its kind.
+fn decode<T: DeserializeOwned>(body: &[u8]) -> Option<T> {
+    postcard::from_bytes(body.get(1..)?).ok()
+}

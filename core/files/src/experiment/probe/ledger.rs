@@ -1,0 +1,116 @@
+//! What the probe remembers of the store beyond the present state of its nodes: the latest catalogue, and each copy.
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{BlobId, BlobState, NodeId, View};
+
+use crate::{Catalogue, Files};
+
+/// The catalogue and the copies, as far as the probe has seen them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Ledger {
+    latest: Option<Latest>,
+    /// The copies that were on disk, and that their nodes have not deleted as spare. Only faults can have destroyed them.
+    made: OrderedSet<(BlobId, NodeId)>,
+    /// Those that their nodes can know to be destroyed.
+    destroyed: OrderedMap<(BlobId, NodeId), Loss>,
+    /// The number of files of each catalogue whose furthest replica has lost its disk, by its identity.
+    abandoned: OrderedMap<u64, usize>,
+}
+
+/// Whether the catalogue knows that a copy is destroyed.
+#[derive(Clone, Copy, Debug, Default)]
+enum Loss {
+    /// It may still list the copy.
+    #[default]
+    Unnoticed,
+    /// It has not listed the copy since this entry.
+    UnlistedSince(u64),
+}
+
+/// The catalogue of the replica that has come furthest. Its disk has these entries, also while the node is down.
+#[derive(Clone, Debug)]
+struct Latest {
+    node: NodeId,
+    applied: u64,
+    catalogue: Catalogue,
+}
+
+impl Ledger {
+    /// The latest catalogue, if it has applied this entry.
+    pub(crate) fn catalogue(&self, index: u64) -> Option<&Catalogue> {
+        self.latest.as_ref().filter(|latest| latest.applied >= index).map(|latest| &latest.catalogue)
+    }
+
+    /// Takes the catalogue of a node, if it is later than all before. Returns whether it is.
+    pub(crate) fn look(&mut self, node: NodeId, view: &dyn View<Files>) -> bool {
+        let Some(state) = view.state(node) else { return false };
+        let (applied, catalogue) = (state.log.applied(), state.log.machine());
+        if self.catalogue(applied).is_some() {
+            return false;
+        }
+        self.destroyed.retain(|(id, holder), loss| {
+            let Some(chunk) = catalogue.chunks.all.get(id) else { return false };
+            if chunk.holders.contains(holder) {
+                *loss = Loss::Unnoticed;
+            } else if matches!(loss, Loss::Unnoticed) {
+                *loss = Loss::UnlistedSince(applied);
+            }
+            true
+        });
+        self.latest = Some(Latest { node, applied, catalogue: catalogue.clone() });
+        true
+    }
+
+    /// The number of files that were lost with an earlier catalogue than this one.
+    pub(crate) fn forgotten_files(&self, catalogue: &Catalogue) -> usize {
+        let earlier = self.abandoned.iter().filter(|(identity, _)| **identity != catalogue.identity);
+        earlier.map(|(_, files)| files).sum()
+    }
+
+    /// A node starts with an empty disk, or with an old copy.
+    pub(crate) fn on_disk_replaced(&mut self, node: NodeId, view: &dyn View<Files>) {
+        for &(id, holder) in self.made.iter().filter(|(_, holder)| *holder == node) {
+            if view.blob(holder, id) == Some(BlobState::Absent) {
+                self.destroyed.entry((id, holder)).or_default();
+            }
+        }
+        if let Some(Latest { catalogue, .. }) = self.latest.take_if(|latest| latest.node == node) {
+            self.abandoned.insert(catalogue.identity, catalogue.files.len());
+        }
+        for other in 0..view.nodes() {
+            self.look(NodeId(other), view);
+        }
+    }
+
+    /// The disk of a node has a good copy.
+    pub(crate) fn on_stored(&mut self, id: BlobId, node: NodeId) {
+        self.made.insert((id, node));
+        self.destroyed.remove(&(id, node));
+    }
+
+    /// A node has found its copy damaged.
+    pub(crate) fn on_damaged(&mut self, id: BlobId, node: NodeId) {
+        self.destroyed.entry((id, node)).or_default();
+    }
+
+    /// A node has deleted its copy as spare.
+    pub(crate) fn on_deleted(&mut self, id: BlobId, node: NodeId) {
+        self.made.remove(&(id, node));
+    }
+
+    /// The number of copies of a chunk that exist, or that faults have destroyed.
+    pub(crate) fn made(&self, id: BlobId) -> usize {
+        self.copies(id).count()
+    }
+
+    /// The same without those whose loss the catalogue knew at this entry.
+    pub(crate) fn believed(&self, id: BlobId, index: u64) -> usize {
+        let is_written_off =
+            |copy| matches!(self.destroyed.get(copy), Some(Loss::UnlistedSince(since)) if *since <= index);
+        self.copies(id).filter(|copy| !is_written_off(*copy)).count()
+    }
+
+    fn copies(&self, id: BlobId) -> impl Iterator<Item = &(BlobId, NodeId)> {
+        self.made.range((id, NodeId(0))..=(id, NodeId(u32::MAX)))
+    }
+}

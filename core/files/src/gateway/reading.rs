@@ -1,0 +1,141 @@
+//! A node reads a chunk: from its own disk, from a holder, or from any node if the chunk has moved.
+
+use seedbed_contract::{Blob, BlobId, NodeId};
+use serde::Serialize;
+
+use super::transfers::{Direction, Patience};
+use crate::layout::Nodes;
+use crate::node::Waiter;
+use crate::{Cx, FileError, Files, Location, NodeState, Reply, distance};
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Read {
+    chunk: Location,
+    pub(crate) waiters: Vec<Waiter>,
+    patience: Patience,
+    /// The nodes that were asked in this round, and the one whose answer is due.
+    asked: Nodes,
+    awaited: Option<NodeId>,
+    /// Whether one of them gave no answer, so that another round may help.
+    is_unsure: bool,
+    /// Whether it has left a slow node for a faster one.
+    is_hedged: bool,
+}
+
+impl Files {
+    pub(crate) fn read(&mut self, waiter: Waiter, chunk: Location, cx: &mut Cx<'_>) {
+        if let Some(code) = self.config.code {
+            return self.read_shards(code, waiter, chunk, cx);
+        }
+        let id = chunk.id;
+        if let Some(read) = self.reads.get_mut(&id) {
+            return read.waiters.push(waiter);
+        }
+        self.reads.insert(
+            id,
+            Read {
+                chunk,
+                waiters: vec![waiter],
+                patience: Patience::new(cx.now, &self.config.parameters),
+                asked: Nodes::new(),
+                awaited: None,
+                is_unsure: false,
+                is_hedged: false,
+            },
+        );
+        self.ask_next(id, cx);
+    }
+
+    /// The best node to fetch a chunk from, besides those that were asked.
+    pub(crate) fn next_source(&self, chunk: &Location, asked: &[NodeId], cx: &Cx<'_>) -> Option<NodeId> {
+        let Location { id, holders, .. } = chunk;
+        if self.inventory.has(*id) && !self.transfers.is_suspect(cx.me) && !asked.contains(&cx.me) {
+            return Some(cx.me);
+        }
+        let is_up = |node: &NodeId| {
+            self.layout.nodes.get(node).is_none_or(|known| known.state == NodeState::Up)
+                && !self.transfers.is_suspect(*node)
+        };
+        let nodes = holders.iter().chain(self.layout.nodes.keys().filter(|node| is_up(node))).copied();
+        nodes.filter(|node| !asked.contains(node)).min_by_key(|node| {
+            let lags = self.transfers.lags(*node, Direction::Fetch, cx.now);
+            (!is_up(node), !holders.contains(node), lags, self.transfers.load(*node), distance(*id, *node))
+        })
+    }
+
+    /// Whether a holder that was not asked would be faster than one that lags. If all links are narrow, nobody lags. A second
+    /// request would then only slow the first one down.
+    pub(crate) fn has_better_source(&self, chunk: &Location, asked: &[NodeId], cx: &Cx<'_>) -> bool {
+        chunk.holders.iter().any(|other| {
+            !asked.contains(other)
+                && !self.transfers.lags(*other, Direction::Fetch, cx.now)
+                && !self.transfers.is_suspect(*other)
+                && self.layout.nodes.get(other).is_some_and(|known| known.state == NodeState::Up)
+        })
+    }
+
+    fn ask_next(&mut self, id: BlobId, cx: &mut Cx<'_>) {
+        let next = self.reads.get(&id).and_then(|read| self.next_source(&read.chunk, &read.asked, cx));
+        let Some(read) = self.reads.get_mut(&id) else { return };
+        read.awaited = next;
+        if let Some(node) = read.awaited {
+            read.asked.push(node);
+            self.transfers.begin(node, id, read.chunk.length.into(), None, &self.config.parameters, cx);
+        } else if !read.is_unsure {
+            self.end_read(id, &Reply::Refused(FileError::Unreadable), cx);
+        }
+    }
+
+    pub(crate) fn on_fetched(&mut self, from: NodeId, id: BlobId, blob: Option<Blob>, cx: &mut Cx<'_>) {
+        self.end_transfer(from, Direction::Fetch, id, blob.is_some(), cx);
+        match blob {
+            _ if self.config.code.is_some() => self.on_shard(from, id, blob, cx),
+            Some(blob) => self.end_read(id, &Reply::Chunk(blob), cx),
+            None if self.reads.get(&id).is_some_and(|read| read.awaited == Some(from)) => {
+                self.ask_next(id, cx)
+            }
+            None => {}
+        }
+    }
+
+    /// A node has not answered.
+    pub(crate) fn read_elsewhere(&mut self, node: NodeId, id: BlobId, cx: &mut Cx<'_>) {
+        self.read_other_shard(node, id, cx);
+        if let Some(read) = self.reads.get_mut(&id).filter(|read| read.awaited == Some(node)) {
+            read.is_unsure = true;
+            self.ask_next(id, cx);
+        }
+    }
+
+    fn end_read(&mut self, id: BlobId, reply: &Reply, cx: &mut Cx<'_>) {
+        self.transfers.cancel(Direction::Fetch, id);
+        for waiter in self.reads.remove(&id).into_iter().flat_map(|read| read.waiters) {
+            self.reply(waiter, reply.clone(), cx);
+        }
+    }
+
+    pub(crate) fn retry_reads(&mut self, cx: &mut Cx<'_>) {
+        self.retry_shard_reads(cx);
+        for id in self.reads.keys().copied().collect::<Vec<_>>() {
+            let has_better =
+                self.reads.get(&id).is_some_and(|read| self.has_better_source(&read.chunk, &read.asked, cx));
+            let Some(read) = self.reads.get_mut(&id) else { continue };
+            let parameters = &self.config.parameters;
+            let is_moving = |node| self.transfers.is_moving(node, Direction::Fetch, cx.now, parameters);
+            let lags = |node| self.transfers.lags(node, Direction::Fetch, cx.now);
+            if !read.patience.lasts(read.awaited.is_some_and(is_moving), cx.now, parameters) {
+                self.end_read(id, &Reply::Refused(FileError::Unreadable), cx);
+            } else if let Some(node) = read.awaited {
+                // Only once: the other holders may lack the chunk, and the next round must then wait.
+                if !read.is_hedged && lags(node) && has_better {
+                    read.is_hedged = true;
+                    self.transfers.cancel(Direction::Fetch, id);
+                    self.read_elsewhere(node, id, cx);
+                }
+            } else if read.patience.take_retry(cx.now, parameters) {
+                (read.asked, read.is_unsure) = (Nodes::new(), false);
+                self.ask_next(id, cx);
+            }
+        }
+    }
+}

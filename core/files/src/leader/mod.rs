@@ -1,0 +1,4 @@
+//! What only the leader of the log does.
+
+pub(crate) mod quorum;
+pub(crate) mod repair;

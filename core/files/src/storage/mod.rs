@@ -1,0 +1,6 @@
+//! A node as a holder of chunks: it keeps its disk and the catalogue in step.
+
+pub(crate) mod comparison;
+pub(crate) mod inventory;
+pub(crate) mod reporting;
+pub(crate) mod scrub;

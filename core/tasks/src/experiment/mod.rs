@@ -1,0 +1,8 @@
+//! What only experiments need: the probe that measures and checks, the raw tables, and the workloads.
+
+pub(crate) mod byzantine;
+pub(crate) mod probe;
+pub(crate) mod raw;
+pub(crate) mod saboteurs;
+pub(crate) mod unused;
+pub(crate) mod workload;

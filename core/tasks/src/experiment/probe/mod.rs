@@ -1,0 +1,476 @@
+//! The probe of hub and workers: it measures and checks a run from outside, where it sees all nodes at once.
+
+mod bills;
+mod cases;
+mod expected;
+mod machines;
+mod overrides;
+mod policies;
+mod roster;
+mod series;
+mod tables;
+mod tasks;
+mod utilisation;
+mod warnings;
+mod workflows;
+
+use std::sync::Arc;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{Findings, NodeId, Observation, Probe, RunEvent, Time, View};
+use seedbed_core_elections as election;
+use seedbed_core_log::{self as replication, LogProbe};
+
+use crate::cluster::hub_node::node;
+use crate::cluster::{Cluster, Config, How, HubNode, Message, Notice, ReplicatedHub, Reply};
+use crate::hub::{Hub, TaskId, TaskStage};
+use crate::trust::Identity;
+use bills::Bills;
+use machines::Machines;
+use policies::PolicyProbe;
+use roster::Roster;
+use tasks::Tasks;
+use workflows::Workflows;
+
+pub(crate) use bills::Watts;
+pub(crate) use tables::{checks, metrics, replaceable_metrics};
+
+/// Measures and checks a hub and its workers.
+#[derive(Clone, Debug)]
+pub struct ClusterProbe {
+    config: Arc<Config>,
+    tasks: Tasks,
+    machines: Machines,
+    workflows: Workflows,
+    /// The final stages that clients were told of. They must not change.
+    told: OrderedMap<TaskId, TaskStage>,
+    /// The final stages that hubs have reported, if there are several hubs.
+    ended: OrderedMap<TaskId, TaskStage>,
+    /// The ends that each hub has reported in its present life, if there are several hubs.
+    reported: OrderedSet<(NodeId, TaskId)>,
+    /// The term in which each hub was last elected.
+    elected: OrderedMap<NodeId, u64>,
+    /// The hubs that have had a successor since their election. After a pause, such a hub still acts as the leader for a moment,
+    /// and rightly lacks what its successor has decided.
+    deposed: OrderedSet<NodeId>,
+    /// One more than the highest task number that was confirmed to a client.
+    acknowledged: u64,
+    /// The current assignments: task, attempt and worker.
+    assigned: OrderedSet<(TaskId, u32, Identity)>,
+    /// The assignments of tasks that depend on others.
+    dependent_assignments: u64,
+    roster: Roster,
+    cpu_warnings: OrderedSet<&'static str>,
+    /// The checks that could not be judged, each with the reason.
+    unjudged: OrderedMap<&'static str, &'static str>,
+    messages: u64,
+    has_healed: bool,
+    log: LogProbe<ReplicatedHub>,
+    policies: PolicyProbe,
+}
+
+type WorldView<'a> = &'a dyn View<Cluster>;
+
+/// The state of the hub that leads, if it knows everything that was decided.
+fn hub<'v>(config: &Config, view: WorldView<'v>) -> Option<&'v Hub> {
+    leading(config, view).map(HubNode::hub)
+}
+
+fn leading<'v>(config: &Config, view: WorldView<'v>) -> Option<&'v HubNode> {
+    let hubs = config.possible_hubs().filter_map(|node| view.state(node).and_then(Cluster::hub));
+    let current = hubs.filter(|hub_node| hub_node.leads());
+    current.max_by_key(|hub_node| hub_node.log().term())
+}
+
+impl Probe<Cluster> for ClusterProbe {
+    fn new(config: &Config, _: u32) -> Self {
+        Self {
+            config: Arc::new(config.clone()),
+            tasks: Tasks::new(),
+            machines: Machines::new(Bills::new(config.tariffs.clone())),
+            workflows: Workflows::new(),
+            told: OrderedMap::new(),
+            ended: OrderedMap::new(),
+            reported: OrderedSet::new(),
+            elected: OrderedMap::new(),
+            deposed: OrderedSet::new(),
+            acknowledged: 0,
+            assigned: OrderedSet::new(),
+            dependent_assignments: 0,
+            roster: Roster::new(
+                config.worker_nodes().filter(|node| config.saboteur(*node).is_some()).collect(),
+            ),
+            cpu_warnings: OrderedSet::new(),
+            unjudged: OrderedMap::new(),
+            messages: 0,
+            has_healed: false,
+            log: LogProbe::default(),
+            policies: PolicyProbe::of(config),
+        }
+    }
+
+    fn observe(&mut self, what: Observation<'_, Cluster>, view: WorldView<'_>, findings: &mut Findings) {
+        self.log.observe(&what, view, findings);
+        self.policies.observe(&what, &self.config, view, findings);
+        match what {
+            Observation::Sent { from, to, message } => self.sent(from, to, message, view, findings),
+            Observation::Notice { node, notice: &Notice::Began { copy } } => {
+                self.machines.began(node, copy, hub(&self.config, view), view, findings);
+            }
+            Observation::Notice { node, notice: &Notice::Ended { copy, how } } => {
+                if how == How::Stopped
+                    && let Some(worker) = view.state(node).and_then(Cluster::worker)
+                    && let Some(cpu) = view.node_cpu(node)
+                {
+                    self.cpu_warnings.extend(warnings::of_revoked_copy(worker.spec(), cpu));
+                }
+                if let Some(copy) = self.machines.ended(node, copy, Some(how), view.now(), findings) {
+                    self.tasks.spent(copy);
+                }
+            }
+            Observation::Notice { node, notice } => self.noticed(node, notice, view, findings),
+            Observation::Reply { node, reply, .. } if self.config.may_be_hub(node) => {
+                self.replied(reply, view.now(), findings)
+            }
+            // The parameters of a class may name further saboteurs.
+            Observation::Up { node, .. } if matches!(view.state(node), Some(Cluster::Byzantine(_))) => {
+                self.roster.saboteurs.insert(node);
+            }
+            Observation::Down { node } => {
+                if self.config.may_be_hub(node) {
+                    self.reported.retain(|(hub, _)| *hub != node);
+                }
+                self.stop_worker(node, view.now(), findings);
+            }
+            Observation::Healed => self.has_healed = true,
+            Observation::End => self.finish(view, findings),
+            _ => {}
+        }
+    }
+
+    fn on_event(&mut self, event: RunEvent<'_, Cluster>, view: WorldView<'_>, findings: &mut Findings) {
+        let utilisation = &mut self.machines.utilisation;
+        match event {
+            RunEvent::Began { measured_from } => {
+                utilisation.is_measured = true;
+                utilisation.bills.measured_from = measured_from;
+                self.tasks.measured_from = measured_from;
+                self.workflows.measured_from = measured_from;
+            }
+            RunEvent::Stepped { node } => self.stepped(node, view, findings),
+            RunEvent::Paused { node } => {
+                utilisation.change(node, view.now(), findings, |cores| cores.pause(view.now()))
+            }
+            RunEvent::Resumed { node } => {
+                utilisation.change(node, view.now(), findings, |cores| cores.resume(view.now()))
+            }
+            _ => {}
+        }
+    }
+
+    fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
+        let lacking = self.own_cases(check).filter(|cases| cases.count == 0).map(|cases| cases.if_none);
+        let of_log = if matches!(check, "all-done" | "all-validated") { "has-leader" } else { check };
+        let reason = self.unjudged.get(check).copied().or(lacking);
+        self.log.not_judged(of_log).or_else(|| reason.map(String::from))
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        self.own_cases(check).map(|cases| cases.count).or_else(|| self.log.cases(check))
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let mut warnings = self.policies.warnings(&self.config);
+        warnings.extend(self.cpu_warnings.iter().copied().map(String::from));
+        warnings.extend(self.machines.utilisation.bills.warnings().map(String::from));
+        warnings.extend(warnings::of_users(&self.config, &self.tasks).map(String::from));
+        warnings.extend(warnings::of_saboteurs(&self.config));
+        warnings
+    }
+
+    fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
+        match condition {
+            // No task ends while the faults leave the hubs unable to elect a leader. Before healing, that must not end the run.
+            "all-done" | "all-validated"
+                if self.has_healed && self.log.not_judged("has-leader").is_some() =>
+            {
+                true
+            }
+            "all-done" => hub(&self.config, view).is_some_and(|hub| hub.open() == 0),
+            "all-validated" => {
+                hub(&self.config, view).is_some_and(|hub| hub.ended().validated == hub.submitted())
+            }
+            other => self.log.holds(other, view),
+        }
+    }
+}
+
+impl ClusterProbe {
+    /// A worker draws its cores in its first step, and a hub may begin or cease to compute in any step.
+    fn stepped(&mut self, node: NodeId, view: WorldView<'_>, findings: &mut Findings) {
+        let is_counted = self.machines.utilisation.of(node).offered > 0;
+        if is_counted && !self.config.has_pairs() {
+            return;
+        }
+        match view.state(node).and_then(Cluster::worker) {
+            Some(worker) if !is_counted => {
+                let offered = worker.capacity().cores;
+                self.machines.utilisation.change(node, view.now(), findings, |cores| cores.offered = offered);
+                if let Some(cpu) = view.node_cpu(node) {
+                    self.cpu_warnings.extend(warnings::of_cpu(worker.spec(), cpu));
+                }
+            }
+            None if is_counted => self.stop_worker(node, view.now(), findings),
+            _ => {}
+        }
+    }
+
+    fn stop_worker(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
+        for copy in self.machines.down(node, now, findings) {
+            self.tasks.lost(copy, now, findings);
+        }
+    }
+
+    fn sent(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        message: &Message,
+        view: WorldView<'_>,
+        findings: &mut Findings,
+    ) {
+        // What a hub sends itself tells it what its disk has.
+        self.messages += u64::from(from != to);
+        let Message::Assign { assignments, .. } = message else { return };
+        let Some(sender) = view.state(from).and_then(Cluster::hub) else { return };
+        for assignment in assignments {
+            // A hub that stops may have assigned a task without reporting it. The next one sends the copy.
+            if let Some(task) = self.machines.sent(to, assignment.copy, sender.hub())
+                && self.tasks.awaits_worker(task)
+            {
+                self.tasks.assigned(task, view.now(), findings);
+            }
+        }
+    }
+
+    /// All hubs report what has happened. Only what the leading one says counts for the metrics.
+    fn noticed(&mut self, node_id: NodeId, notice: &Notice, view: WorldView<'_>, findings: &mut Findings) {
+        let Some(hub_node) = view.state(node_id).and_then(Cluster::hub) else { return };
+        if let Notice::Task { task, stage } = notice
+            && self.config.is_replicated()
+            && stage.is_final()
+            && !self.reported.insert((node_id, *task))
+        {
+            findings.violation("accepted-once", view.now(), || {
+                format!("{node_id} reports the end of task {} twice in one life", task.0)
+            });
+        }
+        if self.config.is_replicated() && !hub_node.log().leads() {
+            return;
+        }
+        let (hub, now) = (hub_node.hub(), view.now());
+        self.tasks.arrive(hub, now, findings);
+        match notice {
+            Notice::Log(replication::Notice::Election(election::Notice::Leading { term })) => {
+                self.elected.insert(node_id, *term);
+                self.deposed.remove(&node_id);
+                self.deposed
+                    .extend(self.elected.iter().filter(|(_, earlier)| *earlier < term).map(|(hub, _)| *hub));
+            }
+            Notice::Resumed { .. } if self.deposed.contains(&node_id) => {}
+            Notice::Resumed { .. } => self.resumed(hub, view, findings),
+            Notice::Accepted { first, count } => self.workflows.arrive(*first, *count, hub, now, findings),
+            Notice::Task { task, stage } => self.moved(*task, *stage, hub, now, findings),
+            Notice::Assigned { attempt: None, .. } => findings.add("spot_checks", 1.0),
+            Notice::Assigned { task, attempt: Some(attempt), worker, .. } => {
+                self.assign(*task, *attempt, *worker, hub, now, findings);
+            }
+            Notice::Joined { worker } => self.roster.joined(*worker, hub, view, findings),
+            Notice::Lost { worker } => {
+                for part in self.machines.removed(node(*worker), now, findings) {
+                    self.tasks.spent(part);
+                }
+                self.roster.lost(*worker, now, findings);
+            }
+            Notice::Blacklisted { worker } => self.roster.blacklisted(*worker, now, findings),
+            _ => {}
+        }
+    }
+
+    /// A hub begins to lead. The one before it may have decided something without reporting it.
+    fn resumed(&mut self, hub: &Hub, view: WorldView<'_>, findings: &mut Findings) {
+        let now = view.now();
+        self.compare(hub, now, findings);
+        if self.config.parameters.durable && hub.submitted() < self.acknowledged {
+            self.policies.note_lost_log();
+        }
+        // A hub reports only what is committed. So only one that keeps nothing on disk may take an end back.
+        if let Some(task) = self.tasks.reopened(hub) {
+            if self.config.parameters.durable {
+                findings.violation("accepted-once", now, || {
+                    format!("task {} had ended, and the hub that begins to lead does not know that", task.0)
+                });
+            } else {
+                self.unjudged
+                    .insert("accepted-once", "a hub without a disk has forgotten which tasks had ended");
+            }
+        }
+        self.start_again(hub, now, findings);
+        self.roster.start_again(hub, view, findings);
+        self.workflows.arrive_unreported(hub, now, findings);
+        for (task, stage) in self.tasks.unreported(hub) {
+            self.moved(task, stage, hub, now, findings);
+        }
+        self.workflows.start_again(hub, &self.roster, now, findings);
+    }
+
+    fn moved(&mut self, task: TaskId, stage: TaskStage, hub: &Hub, now: Time, findings: &mut Findings) {
+        if self.tasks.has_ended(task) && stage.is_final() {
+            // The next leader reports again what the last one has reported just before it stopped.
+            if self.config.is_replicated() && self.ended.get(&task) == Some(&stage) {
+                return;
+            }
+            findings.violation("accepted-once", now, || format!("task {} ends twice: {stage:?}", task.0));
+        }
+        if self.config.is_replicated() && stage.is_final() {
+            self.ended.insert(task, stage);
+        }
+        self.tasks.moved(task, stage, hub, now, findings);
+        if stage.is_final() {
+            // A task that has ended is not assigned again.
+            let mine = (task, 0, Identity(0))..=(task, u32::MAX, Identity(u64::MAX));
+            while let Some(assigned) = self.assigned.range(mine.clone()).next().copied() {
+                self.assigned.remove(&assigned);
+            }
+            self.workflows.ended(task, stage, &self.roster, now, findings);
+        }
+        if self.tasks.is_wrong(task) && self.roster.saboteurs.is_empty() {
+            findings.violation("accepted-answers-are-right", now, || {
+                format!("the accepted answer of task {} is wrong, although no worker lies", task.0)
+            });
+        }
+    }
+
+    fn assign(
+        &mut self,
+        task: TaskId,
+        attempt: u32,
+        worker: Identity,
+        hub: &Hub,
+        now: Time,
+        findings: &mut Findings,
+    ) {
+        self.tasks.assigned(task, now, findings);
+        if !self.assigned.insert((task, attempt, worker)) {
+            findings.violation("no-double-assignment", now, || {
+                format!("worker {} gets task {} twice in one attempt", worker.0, task.0)
+            });
+        }
+        self.dependent_assignments += u64::from(hub.dependencies(task).next().is_some());
+        let is_open = |(dependency, _): &(TaskId, _)| {
+            hub.stage(*dependency).is_some_and(|stage| !matches!(stage, TaskStage::Validated(_)))
+        };
+        if let Some((dependency, _)) = hub.dependencies(task).find(is_open) {
+            findings.violation("dependencies-are-respected", now, || {
+                format!(
+                    "the hub assigned task {} before task {}, which it depends on, was validated",
+                    task.0, dependency.0
+                )
+            });
+        }
+    }
+
+    fn replied(&mut self, reply: &Reply, now: Time, findings: &mut Findings) {
+        let mut tell = |task: TaskId, stage: TaskStage| {
+            if stage.is_final()
+                && let Some(before) = self.told.insert(task, stage).filter(|before| *before != stage)
+            {
+                findings.violation("nothing-acknowledged-is-lost", now, || {
+                    format!("clients were told two ends of task {}: {before:?} and {stage:?}", task.0)
+                });
+            }
+        };
+        match reply {
+            Reply::Submitted { first, count } => {
+                self.acknowledged = self.acknowledged.max(first.0 + u64::from(*count));
+            }
+            Reply::Task(task) => tell(task.task, task.stage),
+            Reply::Tasks { tasks, .. } => tasks.iter().for_each(|task| tell(task.task, task.stage)),
+            _ => {}
+        }
+    }
+
+    /// Compares the hub's state with the replies that clients received.
+    fn compare(&self, hub: &Hub, now: Time, findings: &mut Findings) {
+        if hub.submitted() < self.acknowledged {
+            findings.violation("nothing-acknowledged-is-lost", now, || {
+                let (told, known) = (self.acknowledged, hub.submitted());
+                format!("clients were told of {told} tasks, and the hub knows of {known}")
+            });
+        }
+        let differs =
+            |(task, stage): &(&TaskId, &TaskStage)| hub.stage(**task).is_some_and(|now| now != **stage);
+        if let Some((task, stage)) = self.told.iter().find(differs) {
+            findings.violation("nothing-acknowledged-is-lost", now, || {
+                format!("a client was told that task {} is {}, but it is not", task.0, stage.name())
+            });
+        }
+    }
+
+    /// Drops what the hub does not know any more, so that each loss is reported once.
+    fn start_again(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
+        self.tasks.start_again(hub, now, findings);
+        self.machines.forget_tasks(TaskId(hub.submitted()));
+        self.assigned.retain(|(task, attempts, worker)| {
+            hub.task(*task).is_some_and(|it| it.attempts == *attempts) && hub.is_asked(*worker, *task)
+        });
+    }
+
+    fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
+        let now = view.now();
+        self.machines.finish(now, findings);
+        self.tasks.cut_off(now, findings);
+        self.roster.finish(now, findings);
+        if self.tasks.has_unverified() {
+            self.unjudged
+                .insert("accepted-answers-are-right", "only the right answers of `stand-in` are known");
+        }
+        // During an election, the hub that has applied most knows best.
+        let hubs = self.config.possible_hubs().filter_map(|node| view.state(node)?.hub());
+        let latest = hubs.max_by_key(|hub_node| hub_node.log().applied());
+        let best = leading(&self.config, view).or(latest);
+        self.workflows.finish(&self.roster, now, findings);
+        self.tasks.finish(best.map(HubNode::hub), self.messages, now, findings);
+        if !self.tasks.has_own_validation {
+            expected::figures(&self.config, findings);
+        }
+        let Some(hub_node) = best else {
+            let checks = ["nothing-acknowledged-is-lost", "the-hub-is-sound", "no-stuck-task"];
+            return self.unjudged.extend(checks.map(|check| (check, "no hub is up at the end")));
+        };
+        if hub_node.leads() && !self.deposed.contains(&hub_node.me) {
+            self.compare(hub_node.hub(), now, findings);
+        } else {
+            // What this hub lacks may be in entries that it has not applied yet.
+            let mut lacking = Findings::default();
+            self.compare(hub_node.hub(), now, &mut lacking);
+            if !lacking.violations.is_empty() {
+                self.unjudged.insert("nothing-acknowledged-is-lost", "no hub leads at the end");
+            }
+        }
+        // The invariants hold between entries.
+        let (hub, is_applying) = (hub_node.hub(), hub_node.log().is_applying());
+        if is_applying {
+            let reason = "the hub is in the middle of an entry at the end";
+            self.unjudged.extend(["the-hub-is-sound", "no-stuck-task"].map(|check| (check, reason)));
+        }
+        if !is_applying && let Err(breach) = hub.audit() {
+            findings.violation("the-hub-is-sound", now, || breach.to_string());
+        }
+        if !is_applying && let Some(task) = hub.stuck().next() {
+            findings.violation("no-stuck-task", now, || {
+                format!("task {} is not assigned, and does not wait for a worker", task.0)
+            });
+        }
+    }
+}

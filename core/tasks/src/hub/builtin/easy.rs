@@ -1,0 +1,147 @@
+//! EASY backfilling: later tasks may overtake the first one in line, as long as they do not delay it.
+//!
+//! The hub knows when the running copies should end, by the estimates of their users. So it knows when there will be room
+//! for the first task in line: its reservation. A later task may start now if it should end by then, or if the first task
+//! then has enough room beside it.
+//!
+//! Source: Lifka, "The ANL/IBM SP scheduling system" (JSSPP 1995); Mu'alem and Feitelson, IEEE TPDS 12(6), 2001.
+
+use seedbed_contract::Time;
+use seedbed_contract::ordered::OrderedMap;
+
+use crate::hub::Transition;
+use crate::hub::entry::{CopyId, TaskId};
+use crate::hub::state::profile::Part;
+use crate::hub::state::workers::Worker;
+use crate::hub::state::{Assignment, SlotState, Task};
+use crate::trust::Identity;
+
+/// The claim of the first task in line.
+#[derive(Clone, Debug)]
+pub(in crate::hub) struct Reservation {
+    /// When the task can start, at the latest.
+    start: Time,
+    cores: u32,
+    ram: u64,
+    spans: bool,
+    /// The cores and the memory that will be free then, at the workers that the task could use.
+    free: OrderedMap<Identity, (u32, u64)>,
+    /// What they are worth to the task.
+    worth: u64,
+}
+
+impl Reservation {
+    /// What free cores and memory of one worker are worth: the cores, if the task may span workers, otherwise one if the
+    /// task fits.
+    fn worth(&self, (cores, ram): (u32, u64)) -> u64 {
+        match (ram >= self.ram, self.spans) {
+            (true, true) => cores.into(),
+            (has_ram, _) => u64::from(has_ram && cores >= self.cores),
+        }
+    }
+
+    const fn needed(&self) -> u64 {
+        if self.spans { self.cores as u64 } else { 1 }
+    }
+
+    /// Changes what is free at a worker.
+    fn change(&mut self, who: Identity, change: impl FnOnce((u32, u64)) -> (u32, u64)) {
+        let Some(before) = self.free.get(&who).copied() else { return };
+        let after = change(before);
+        self.worth = self.worth - self.worth(before) + self.worth(after);
+        self.free.insert(who, after);
+    }
+
+    /// Whether a task that occupies these cores until `end` does not delay the first one in line.
+    pub(in crate::hub) fn permits(&self, parts: &[Part], ram: u64, end: Time) -> bool {
+        let loss = |(who, cores): &Part| {
+            let before = self.free.get(who).copied().unwrap_or_default();
+            self.worth(before) - self.worth((before.0.saturating_sub(*cores), before.1.saturating_sub(ram)))
+        };
+        end <= self.start || self.worth - parts.iter().map(loss).sum::<u64>() >= self.needed()
+    }
+
+    /// Records that a task occupies these cores until `end`.
+    pub(in crate::hub) fn take(&mut self, parts: &[Part], ram: u64, end: Time) {
+        if end > self.start {
+            for (who, cores) in parts {
+                self.change(*who, |free| (free.0.saturating_sub(*cores), free.1.saturating_sub(ram)));
+            }
+        }
+    }
+}
+
+/// The time without fractions of a second. Users estimate in seconds, and the milliseconds that messages take must not
+/// decide whether a job ends in time.
+const fn to_the_second(time: Time) -> Time {
+    const SECOND: u64 = 1_000_000_000;
+    Time(time.0 / SECOND * SECOND)
+}
+
+impl Transition<'_> {
+    /// When a task should end if it starts now on this worker, by the estimate of its user.
+    pub(in crate::hub) fn expected_end(
+        &self,
+        id: TaskId,
+        task: &Task,
+        who: Identity,
+        worker: &Worker,
+    ) -> Time {
+        let profile = self.state.extras.profiles.get(&id);
+        let estimate = profile.and_then(|profile| profile.estimate);
+        let work = estimate.unwrap_or_else(|| self.state.work_on(id, who));
+        to_the_second(
+            self.state.now + worker.takes(work) + worker.receives(self.state.missing_bytes(task, who)),
+        )
+    }
+
+    /// Notes when the next copy should end.
+    pub(in crate::hub) fn expect_end(&mut self, assignment: &Assignment, parts: &[Part]) {
+        let (id, who) = (assignment.task, assignment.worker);
+        let state = &*self.state;
+        let Some(worker) = state.workers.worker(who) else { return };
+        let end = match state.tasks.get(&id).filter(|_| assignment.right.is_none()) {
+            Some(task) => self.expected_end(id, task, who, worker),
+            None => {
+                to_the_second(state.now + worker.takes(assignment.work) + worker.receives(assignment.data.0))
+            }
+        };
+        let alone = [(who, assignment.needs.cores)];
+        let parts = if parts.is_empty() { &alone } else { parts };
+        if let Some(reservation) = &mut self.holds.reservation {
+            reservation.take(parts, assignment.needs.ram.0, end);
+        }
+        self.state.extras.ends.insert(CopyId(self.state.next_copy), end);
+    }
+
+    /// The claim of a task: the earliest time at which there is room for it, if all copies end when they should. None if
+    /// no worker could take the task, or all of them together are too small.
+    pub(in crate::hub) fn reserve(&self, id: TaskId) -> Option<Reservation> {
+        let state = &*self.state;
+        let task = state.tasks.get(&id)?;
+        let usable = state.workers.iter().filter(|(who, worker)| self.could_use(id, task, *who, worker));
+        let free = usable.map(|(who, worker)| (who, (worker.free_cores, worker.free_ram))).collect();
+        let (cores, ram) = (task.spec.needs.cores, task.spec.needs.ram.0);
+        let spans = state.extras.spans(id);
+        let mut claim = Reservation { start: state.now, cores, ram, spans, free, worth: 0 };
+        claim.worth = claim.free.values().map(|free| claim.worth(*free)).sum();
+
+        let occupying = state.copies.iter().filter(|(_, assignment)| assignment.slot != SlotState::Gone);
+        let end = |copy: &CopyId| state.extras.ends.get(copy).copied().unwrap_or_default().max(state.now);
+        let mut ends: Vec<(Time, CopyId)> = occupying.map(|(copy, _)| (end(copy), *copy)).collect();
+        ends.sort_unstable();
+        for (end, copy) in ends {
+            if claim.worth >= claim.needed() && end > claim.start {
+                break;
+            }
+            claim.start = end;
+            let Some(assignment) = state.copies.get(&copy) else { continue };
+            let lead = (assignment.worker, assignment.needs.cores);
+            let ram = assignment.needs.ram.0;
+            for (who, cores) in state.extras.parts.get(&copy).into_iter().flatten().chain([&lead]) {
+                claim.change(*who, |free| (free.0.saturating_add(*cores), free.1.saturating_add(ram)));
+            }
+        }
+        (claim.worth >= claim.needed()).then_some(claim)
+    }
+}

@@ -1,0 +1,178 @@
+//! The line of a worker: the tasks that wait until this worker has room.
+//!
+//! The hub keeps the line, not the worker. So if the worker is lost or blacklisted, its waiting tasks can go
+//! to another one at once. A waiting task has no seat in the votes and no lease yet: it returns to the queue
+//! as if nothing had happened. The tasks of a line start in order.
+
+use seedbed_contract::choice;
+use seedbed_contract::ordered::OrderedSet;
+
+use super::overrides::Override;
+use crate::hub::Transition;
+use crate::hub::builtin::queue::{Key, QueuePolicy};
+use crate::hub::builtin::window::{Member, weight};
+use crate::hub::entry::TaskId;
+use crate::hub::state::Task;
+use crate::hub::state::workers::Worker;
+use crate::trust::Identity;
+
+choice! {
+    /// The time at which the hub binds a task to a worker.
+    pub enum Binding {
+        /// When a worker has room: the node policy chooses among those that have. Only planned tasks wait for
+        /// a certain worker.
+        Late,
+        /// At once: the node policy chooses among all workers that could take the task. The task then waits
+        /// for room at that worker, first come, first served.
+        Push,
+    }
+}
+
+impl Task {
+    /// The number of workers that the task needs, and that are not found yet.
+    pub(in crate::hub) fn free(&self) -> u32 {
+        let is_held = self.place.as_ref().is_some_and(|place| !self.is_bound(place.worker));
+        self.wanted.saturating_sub(self.bound.len() as u32 + u32::from(is_held))
+    }
+
+    /// Whether the task waits for this worker.
+    pub(in crate::hub) fn is_bound(&self, who: Identity) -> bool {
+        self.bound.iter().any(|(other, _)| *other == who)
+    }
+
+    /// Whether the task waits for this worker, or is planned for it.
+    pub(in crate::hub) fn is_promised(&self, who: Identity) -> bool {
+        self.is_bound(who) || self.place.as_ref().is_some_and(|place| place.worker == who)
+    }
+}
+
+impl Transition<'_> {
+    /// Sets the number of further workers that a task needs.
+    pub(in crate::hub) fn want(&mut self, id: TaskId, wanted: u32) {
+        let Some(task) = self.state.tasks.get_mut(&id) else { return };
+        task.wanted = wanted;
+        let too_many = task.bound.iter().skip(wanted as usize).rev().map(|(who, _)| *who);
+        for who in too_many.collect::<Vec<_>>() {
+            self.unbind(id, who);
+        }
+        self.requeue(id);
+    }
+
+    /// Adds a task to the queue or removes it, depending on whether it needs workers.
+    pub(in crate::hub) fn requeue(&mut self, id: TaskId) {
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        let wants = task.free() > 0;
+        if std::mem::replace(&mut task.needs_workers, wants) == wants {
+            return;
+        }
+        if !wants {
+            self.has_left = true;
+            return state.queue.remove(task.lane, task.key, id);
+        }
+        let is_windowed = self.queue_policy == QueuePolicy::Districloud;
+        let member = || Member {
+            submitted: task.submitted,
+            weight: weight(&task.spec.needs),
+            stale: 0,
+            in_progress: task.live > 0,
+        };
+        if !is_windowed || state.queue.window.enter(id, member()) {
+            state.queue.push(task.lane, task.key, id);
+            self.unassigned.insert((task.key, id));
+        }
+    }
+
+    /// Adds a task to the line of a worker.
+    pub(in crate::hub) fn bind(&mut self, id: TaskId, who: Identity) -> bool {
+        let has_batch = self.has_batch();
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get_mut(&id) else { return false };
+        if task.bound.len() >= task.wanted as usize || task.is_bound(who) {
+            return false;
+        }
+        let place = match self.rules.hub.binding {
+            Binding::Late if !has_batch => task.key,
+            Binding::Late | Binding::Push => state.queue.next_place(),
+        };
+        if !state.workers.line_up(who, (place, id), &task.spec) {
+            return false;
+        }
+        task.bound.push((who, place));
+        // Only a task that waits behind another one could have had another place.
+        let is_behind =
+            |worker: &Worker| worker.line.len() > 1 && worker.taken_cores() > worker.capacity.cores.into();
+        let is_behind = task.place.is_none() && state.workers.worker(who).is_some_and(is_behind);
+        if is_behind && self.rules.hub.binding == Binding::Push && self.reorders_queue() {
+            self.count(Override::LinedUp, 1);
+        }
+        self.workers_with_room.insert(who);
+        self.requeue(id);
+        true
+    }
+
+    /// Removes a task from the line of a worker. Does not return it to the queue.
+    pub(in crate::hub) fn unbind(&mut self, id: TaskId, who: Identity) {
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        let Some(at) = task.bound.iter().position(|(other, _)| *other == who) else { return };
+        let (_, place) = task.bound.remove(at);
+        state.workers.step_out(who, (place, id), &task.spec);
+        // The next task of the line may be first now.
+        self.workers_with_room.insert(who);
+    }
+
+    /// Among the first tasks in the lines of these workers, the next one for which there is room.
+    pub(in crate::hub) fn next_in_line(
+        &self,
+        workers_with_room: &OrderedSet<Identity>,
+    ) -> Option<((Key, TaskId), Identity)> {
+        workers_with_room.iter().filter_map(|who| Some((self.first_in_line(*who)?, *who))).min()
+    }
+
+    /// The first task in the line of a worker, if there is room for it.
+    pub(in crate::hub) fn first_in_line(&self, who: Identity) -> Option<(Key, TaskId)> {
+        let worker = self.state.workers.worker(who)?;
+        let first = worker.line.first()?;
+        worker.has_room(&self.state.tasks.get(&first.1)?.spec.needs).then_some(*first)
+    }
+
+    /// Whether the queue policy has another order than that of arrival.
+    fn reorders_queue(&self) -> bool {
+        self.has_custom_queue() || !matches!(self.queue_policy, QueuePolicy::Fifo | QueuePolicy::FirstFit)
+    }
+
+    /// Starts the first task in a worker's line, or removes it from the line if the worker may not take it.
+    pub(in crate::hub) fn advance(&mut self, id: TaskId, who: Identity) {
+        let Some(task) = self.state.tasks.get(&id) else { return };
+        let may = self.state.is_trusted(who, task.spec.trust) && !self.state.is_seated(who, id);
+        if may && self.give(id, who) {
+            return;
+        }
+        self.refused.insert((id, who));
+        if self.has_batch() {
+            self.count(Override::Refused, 1);
+        }
+        self.leave_line(id, who);
+    }
+
+    /// Removes a task from the line of a worker, and its plan for that worker.
+    pub(in crate::hub) fn leave_line(&mut self, id: TaskId, who: Identity) {
+        self.unbind(id, who);
+        let task = self.state.tasks.get(&id);
+        match task.and_then(|task| task.place.as_ref()).is_some_and(|place| place.worker == who) {
+            true => self.abandon_plan(id),
+            false => self.requeue(id),
+        }
+    }
+
+    /// Empties the line of a worker that is lost or blacklisted.
+    pub(in crate::hub) fn clear_line(&mut self, who: Identity, line: &OrderedSet<(Key, TaskId)>) {
+        for (_, id) in line {
+            let id = *id;
+            self.unbind(id, who);
+            self.requeue(id);
+        }
+        self.unplan_all(who);
+    }
+}

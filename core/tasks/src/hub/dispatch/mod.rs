@@ -1,0 +1,413 @@
+//! Assigns waiting tasks to workers that have room.
+
+pub(super) mod line;
+pub(super) mod order;
+pub(super) mod overrides;
+pub(super) mod ranking;
+pub(super) mod search;
+pub(super) mod span;
+
+use std::mem;
+use std::sync::Arc;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::settings::Bytes;
+
+use super::Transition;
+use super::builtin::node::NodePolicy;
+use super::builtin::queue::{Key, Lane, LaneId, QueuePolicy};
+use super::entry::{CopyId, Needs, Output, TaskId};
+use super::state::profile::Part;
+use super::state::workers::Worker;
+use super::state::{Alarm, Assignment, SlotState, Task};
+use crate::trust::{Draw, Identity};
+use line::Binding;
+use overrides::Override;
+use search::Found;
+
+/// The maximum number of tasks in a row whose candidates have all had them. The rest of the lane then waits,
+/// so that many tasks that one worker cannot take again do not cost time at each of its answers.
+const MISSES_MAX: u32 = 256;
+/// The same from decisions 6 on, for tasks that are passed over without asking the node policy, which costs far less.
+const SKIPS_MAX: u32 = 4_096;
+/// A step ends after the node policy has compared so many workers, which takes about ten milliseconds.
+const COMPARED_MAX: usize = 32_768;
+/// The maximum number of workers in a row that a task tries without success.
+const REFUSALS_MAX: usize = 64;
+/// The maximum number of draws for a worker that draws spot-checks while the hub knows no answer.
+const DRAWS_MAX: u32 = 64;
+/// The length of a day, for daily quotas.
+const DAY: u64 = 86_400_000_000_000;
+
+/// The progress of a search through a lane.
+#[derive(Default)]
+struct Cursor {
+    after: Option<(Key, TaskId)>,
+    misses: u32,
+    skips: u32,
+}
+
+impl Cursor {
+    const fn has_given_up(&self) -> bool {
+        self.misses >= MISSES_MAX || self.skips >= SKIPS_MAX
+    }
+}
+
+impl Transition<'_> {
+    /// Assigns tasks until no worker with room could take a queued task. Returns false if so many rounds were too few.
+    pub(super) fn dispatch(&mut self, rounds: usize) -> bool {
+        self.bar_blacklisted();
+        if self.has_batch() {
+            self.dispatch_batch();
+            return true;
+        }
+        if self.queue_policy == QueuePolicy::Districloud {
+            self.turn_window();
+        }
+        if self.in_order || self.keeps_order() {
+            self.dispatch_in_order();
+            return true;
+        }
+        self.continue_dispatch(rounds)
+    }
+
+    pub(super) fn continue_dispatch(&mut self, rounds: usize) -> bool {
+        // With push binding, a worker with room would get all tasks if it were asked first.
+        let is_push = self.rules.hub.binding == Binding::Push;
+        for _ in 0..rounds {
+            if self.compared > COMPARED_MAX {
+                return false;
+            }
+            if self.needs_new_keys() && !self.unassigned.is_empty() {
+                self.renew_keys();
+            }
+            if (is_push || self.workers_with_room.is_empty())
+                && let Some((_, id)) = self.unassigned.pop_first()
+            {
+                let lane = self.state.tasks.get(&id).and_then(|task| self.state.queue.lane(task.lane));
+                if lane.is_some_and(|lane| !lane.is_blocked) {
+                    self.place(id, None);
+                }
+            } else if self.workers_with_room.is_empty() {
+                return true;
+            } else {
+                let workers_with_room = mem::take(&mut self.workers_with_room);
+                self.fill(&workers_with_room);
+            }
+        }
+        false
+    }
+
+    /// The first and third step of DistriCloud's pass.
+    fn turn_window(&mut self) {
+        let state = &mut *self.state;
+        let pass = state.queue.window.pass(state.now, self.rules.hub.active);
+        if let Some((id, task)) = pass.out.and_then(|id| Some((id, state.tasks.get(&id)?))) {
+            state.queue.remove(task.lane, task.key, id);
+        }
+        for id in pass.into {
+            if let Some(task) = state.tasks.get(&id).filter(|task| task.needs_workers) {
+                state.queue.push(task.lane, task.key, id);
+                self.unassigned.insert((task.key, id));
+            }
+        }
+    }
+
+    /// Assigns queued tasks, in order, to workers that may have room.
+    fn fill(&mut self, workers_with_room: &OrderedSet<Identity>) {
+        let mut cursors: OrderedMap<LaneId, Cursor> = OrderedMap::new();
+        let is_push = self.rules.hub.binding == Binding::Push;
+        loop {
+            if self.needs_new_keys() {
+                self.renew_keys();
+                cursors.clear();
+            }
+            let (queued, bound) =
+                (self.next_for(workers_with_room, &cursors), self.next_in_line(workers_with_room));
+            let next = queued.map(|(_, next)| next).into_iter().chain(bound.map(|(next, _)| next)).min();
+            if next.is_some_and(|next| self.place_new_task(next, workers_with_room)) {
+                if self.compared > COMPARED_MAX {
+                    return self.workers_with_room.extend(workers_with_room.iter().copied());
+                }
+                continue;
+            }
+            let goes_first = |(place, _): &((Key, TaskId), Identity)| {
+                is_push || queued.is_none_or(|(_, next)| *place < next)
+            };
+            if let Some(((_, id), who)) = bound.filter(goes_first) {
+                self.advance(id, who);
+                continue;
+            }
+            let Some((lane, next)) = queued else { break };
+            let (_, task) = next;
+            // Other workers with room cannot take this task, unless its policy has let it wait although they could.
+            let may_choose_all = self.rules.sees_all_workers() && self.is_kept_waiting(task);
+            let among = if may_choose_all { None } else { Some(workers_with_room) };
+            let placed = self.place(task, among);
+            let cursor = cursors.entry(lane).or_default();
+            cursor.after = Some(next);
+            cursor.misses = if placed { 0 } else { cursor.misses + 1 };
+            if placed {
+                cursor.skips = 0;
+            } else {
+                self.pass_over(lane, workers_with_room, cursor);
+            }
+        }
+        // These lanes fit a worker with room, but only new tasks can use it.
+        let open = self.state.queue.busy().filter(|(_, lane)| self.has_room(workers_with_room, lane));
+        for id in open.map(|(id, _)| id).collect::<Vec<_>>() {
+            self.state.queue.block(id, false);
+            let given_up_at = cursors.get(&id).filter(|cursor| cursor.has_given_up()).and_then(|it| it.after);
+            let lane = self.state.queue.lane(id);
+            if given_up_at.zip(lane).is_some_and(|(at, lane)| lane.queue.after(at).next().is_some()) {
+                self.count(Override::CutShort, 1);
+            }
+        }
+    }
+
+    /// Offers the first task that no worker has been offered yet to all of them, if it comes no later than `next`. Returns false
+    /// if there is none.
+    fn place_new_task(&mut self, next: (Key, TaskId), workers_with_room: &OrderedSet<Identity>) -> bool {
+        let is_push = self.rules.hub.binding == Binding::Push;
+        if !self.rules.sees_all_workers()
+            || !self.unassigned.first().is_some_and(|new| is_push || *new <= next)
+        {
+            return false;
+        }
+        let Some((_, id)) = self.unassigned.pop_first() else { return false };
+        let lane = self.state.tasks.get(&id).and_then(|task| self.state.queue.lane(task.lane));
+        if lane.is_some_and(|lane| !lane.is_blocked || self.has_room(workers_with_room, lane)) {
+            self.place(id, None);
+        }
+        true
+    }
+
+    /// The next task after the cursors for which one of these workers has room.
+    fn next_for(
+        &self,
+        workers_with_room: &OrderedSet<Identity>,
+        cursors: &OrderedMap<LaneId, Cursor>,
+    ) -> Option<(LaneId, (Key, TaskId))> {
+        let idle = |who: &Identity| self.state.workers.worker(*who).is_some_and(|it| it.free_cores > 0);
+        if self.rules.hub.binding == Binding::Late && !workers_with_room.iter().any(idle) {
+            return None;
+        }
+        let nexts = self.state.queue.busy().filter_map(|(id, lane)| {
+            let next = match cursors.get(&id) {
+                Some(cursor) if cursor.has_given_up() => None,
+                Some(Cursor { after: Some(after), .. }) => lane.queue.after(*after).next(),
+                _ => lane.queue.first(),
+            }?;
+            self.has_room(workers_with_room, lane).then_some((*next, id))
+        });
+        nexts.min().map(|(next, lane)| (lane, next))
+    }
+
+    /// Skips tasks that each of these workers with room has had, because asking the node policy costs more
+    /// time. Before decisions 6, it does not apply to policies that draw random numbers.
+    fn pass_over(&self, id: LaneId, workers_with_room: &OrderedSet<Identity>, cursor: &mut Cursor) {
+        let is_early = !self.rules.sees_all_workers();
+        let is_drawn = is_early && matches!(self.node_policy, NodePolicy::Random | NodePolicy::PowerOfD);
+        let Some(lane) = self.state.queue.lane(id).filter(|_| !is_drawn) else { return };
+        let open = workers_with_room.iter().filter(|who| self.fits(**who, lane));
+        let had: Option<Vec<&OrderedSet<TaskId>>> = open.map(|who| self.state.seats.get(who)).collect();
+        let (Some(had), Some(after)) = (had.filter(|had| !had.is_empty()), cursor.after) else { return };
+        for next in lane.queue.after(after) {
+            if cursor.has_given_up() || !had.iter().all(|tasks| tasks.contains(&next.1)) {
+                return;
+            }
+            cursor.after = Some(*next);
+            if is_early {
+                cursor.misses += 1;
+            } else {
+                cursor.skips += 1;
+            }
+        }
+    }
+
+    fn has_room(&self, workers_with_room: &OrderedSet<Identity>, lane: &Lane) -> bool {
+        workers_with_room.iter().any(|who| self.fits(*who, lane))
+    }
+
+    /// Whether a worker may be chosen for tasks of this lane.
+    fn fits(&self, who: Identity, lane: &Lane) -> bool {
+        let worker = self.state.workers.worker(who);
+        worker.is_some_and(|worker| self.accepts(worker, &lane.shape.needs))
+            && self.state.is_trusted(who, lane.shape.trust)
+    }
+
+    /// Whether a worker may be chosen for a task with these needs.
+    pub(super) fn accepts(&self, worker: &Worker, needs: &Needs) -> bool {
+        match self.rules.hub.binding {
+            Binding::Late => worker.has_room(needs),
+            Binding::Push => worker.could_take(needs),
+        }
+    }
+
+    /// Assigns a task to workers until it needs no more or none is left. `among` restricts the choice.
+    /// Returns true if any worker got it.
+    pub(super) fn place(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
+        let (mut refusals, mut placed) = (0, false);
+        while self.is_waiting(id) {
+            let who = match self.search(id, among) {
+                Found::Worker(who) => who,
+                Found::Nobody => break,
+                Found::NoRoom => {
+                    self.state.queue.block(self.state.tasks[&id].lane, true);
+                    break;
+                }
+            };
+            let is_taken = match self.rules.hub.binding {
+                Binding::Late => self.give(id, who),
+                Binding::Push => self.bind(id, who),
+            };
+            match is_taken {
+                true => {
+                    self.state.workers.last = Some(who);
+                    placed = true;
+                }
+                false if refusals >= REFUSALS_MAX => {
+                    self.count(Override::CutShort, 1);
+                    break;
+                }
+                false => {
+                    refusals += 1;
+                    self.refused.insert((id, who));
+                }
+            }
+        }
+        placed
+    }
+
+    /// The amount of data that a worker must still receive for a task that is planned for it. Each dependency has sent its
+    /// data when it ended.
+    fn rest_of_data(&self, id: TaskId, task: &Task, who: Identity) -> u64 {
+        let state = &*self.state;
+        let arrival = state.extras.arrivals.get(&id).copied().unwrap_or_default();
+        let rest = state.workers.worker(who).map_or(0, |it| it.capacity.gets(arrival.since(state.now)));
+        task.spec.input.0.saturating_add(rest)
+    }
+
+    /// Gives a worker a task, or a spot-check in its place. Returns false if it gets neither.
+    pub(super) fn give(&mut self, id: TaskId, who: Identity) -> bool {
+        for _ in 0..DRAWS_MAX {
+            let Some(draw) = self.draw(id, who) else { return false };
+            match draw {
+                Draw::Refused(_) => return false,
+                Draw::SpotCheck => {
+                    self.compute_reference(id);
+                    if self.spot_check(who) {
+                        return true;
+                    }
+                }
+                Draw::Work => {
+                    self.hand_out(id, who);
+                    return true;
+                }
+            }
+        }
+        false
+    }
+
+    fn draw(&mut self, id: TaskId, who: Identity) -> Option<Draw> {
+        let day = self.state.now.0 / DAY;
+        self.custom_draw(id, who, day).or_else(|| {
+            let task = self.state.tasks.get_mut(&id)?;
+            let policy = self.rules.policy(task.spec.validation);
+            Some(policy.draw(&mut self.state.book, &mut task.votes, who, day, &mut self.dice))
+        })
+    }
+
+    fn hand_out(&mut self, id: TaskId, who: Identity) {
+        let is_planned = |task: &Task| task.place.as_ref().is_some_and(|place| place.worker == who);
+        let data = self.state.tasks.get(&id).map_or(0, |task| match is_planned(task) {
+            true if self.rules.decisions >= 2 => self.rest_of_data(id, task, who),
+            _ => self.state.missing_bytes(task, who),
+        });
+        let work = self.state.work_on(id, who);
+        let parts = mem::take(&mut self.parts);
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        let (attempt, mut needs) = (task.attempt, task.spec.needs.clone());
+        if let Some((_, cores)) = parts.first() {
+            needs.cores = *cores;
+        }
+        let bytes = data.saturating_add(task.spec.output.0);
+        let data = Bytes(data);
+        debug_assert!(task.stage.is_ready(), "{id:?} is assigned in the stage {:?}", task.stage);
+        debug_assert_eq!(task.pending_dependencies, 0, "{id:?} is assigned before its dependencies");
+        task.live += 1;
+        task.extra = task.extra.saturating_sub(1);
+        state.seats.entry(who).or_default().insert(id);
+        if self.queue_policy == QueuePolicy::Fair {
+            state.queue.shares.advance(u128::try_from(task.key.policy()).unwrap_or_default());
+        }
+        let planned = is_planned(task);
+        let call = Arc::clone(&task.spec.call);
+        let assignment = Assignment {
+            task: id,
+            attempt,
+            worker: who,
+            needs,
+            work,
+            call,
+            data,
+            slot: SlotState::Live,
+            right: None,
+        };
+        let copy = self.start(assignment, bytes, parts);
+        if let Some(task) = self.state.tasks.get_mut(&id) {
+            task.copies.push(copy);
+        }
+        self.unbind(id, who);
+        self.tell_assigned(id, who);
+        self.weigh(id);
+        if planned {
+            self.unplan(id);
+        }
+    }
+
+    /// Starts a copy at a worker that has room for it. If it spans several, `parts` are the cores on all of them.
+    pub(super) fn start(&mut self, assignment: Assignment, bytes: u64, parts: Vec<Part>) -> CopyId {
+        if self.queue_policy == QueuePolicy::Easy {
+            self.expect_end(&assignment, &parts);
+        }
+        let needs_start = self.rules.has_supplement() && (self.has_batch() || self.makes_plans());
+        let (hub, state) = (&self.rules.hub, &mut *self.state);
+        let copy = CopyId(state.next_copy);
+        if needs_start {
+            state.supplement.started.insert(copy, state.now);
+        }
+        state.next_copy += 1;
+        let (worker, task) = (assignment.worker, assignment.task);
+        let attempt = assignment.right.is_none().then_some(assignment.attempt);
+        let (call, work, data) = (Arc::clone(&assignment.call), assignment.work, assignment.data);
+        let expected = state.expected_time(&assignment, bytes);
+        let length = self.rules.lease(expected, &call);
+        let lease = state.now + length;
+        if let Some(custom) = &mut self.custom
+            && assignment.right.is_none()
+        {
+            custom.note_lease(copy, lease, length);
+        }
+        state.alarms.insert((lease, Alarm::Lease(copy)));
+        // A second copy of a program would repeat its effects.
+        if hub.stragglers > 0 && assignment.right.is_none() && !call.is_program() {
+            let late = state.now + expected * u64::from(hub.stragglers);
+            state.alarms.insert((late, Alarm::Straggler(copy)));
+        }
+        let has_room = state.workers.reserve(worker, copy, &assignment.needs, assignment.work);
+        debug_assert!(has_room, "{worker:?} was chosen without room");
+        let others: Vec<Part> = parts.into_iter().skip(1).collect();
+        for (who, cores) in &others {
+            let needs = Needs { cores: *cores, ..assignment.needs.clone() };
+            state.workers.reserve(*who, copy, &needs, assignment.work);
+        }
+        if !others.is_empty() {
+            state.extras.parts.insert(copy, others);
+        }
+        state.copies.insert(copy, assignment);
+        self.outputs.push(Output::Assign { worker, task, attempt, copy, call, work, data, lease });
+        copy
+    }
+}

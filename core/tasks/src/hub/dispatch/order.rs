@@ -1,0 +1,183 @@
+//! Dispatch in the order of the queue, for policies under which a waiting task keeps workers from later ones.
+//!
+//! `fifo` is first come, first served: no task starts on a worker for which an earlier one waits. `easy` is EASY
+//! backfilling (Lifka, JSSPP 1995): only the first task in line has a claim, see `easy.rs`. Tasks that may span several
+//! workers are dispatched here under every policy.
+//!
+//! If all unfinished tasks need the same number of cores and the same memory, a worker that has no room for one has none
+//! for the others. Then the order needs no care, and `dispatch` considers only what has changed.
+
+use std::mem;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+
+use super::line::Binding;
+use super::overrides::Override;
+use crate::hub::Transition;
+use crate::hub::builtin::easy::Reservation;
+use crate::hub::builtin::queue::{Key, LaneId, QueuePolicy};
+use crate::hub::entry::TaskId;
+use crate::hub::state::Task;
+use crate::hub::state::workers::Worker;
+use crate::trust::Identity;
+
+/// The maximum number of tasks that the hub passes over before it leaves the rest of the queue for later.
+const WAITING_MAX: usize = 10_000;
+/// The maximum number of tasks in a row that fit a worker with room and do not start there. The rest of their lane then
+/// waits. Under `easy`, a shorter task may follow any number of longer ones.
+const MISSES_MAX: u32 = 256;
+
+/// What waiting tasks keep from later ones during a pass.
+#[derive(Clone, Debug, Default)]
+pub(in crate::hub) struct Holds {
+    /// Workers with free cores for which an earlier task waits.
+    workers: OrderedSet<Identity>,
+    /// The claim of the first task in line, under `easy`.
+    pub(in crate::hub) reservation: Option<Reservation>,
+}
+
+impl Holds {
+    /// Whether a worker is kept for an earlier task.
+    pub(in crate::hub) fn keep(&self, who: Identity) -> bool {
+        self.workers.contains(&who)
+    }
+}
+
+impl Transition<'_> {
+    /// Whether the hub must go through the queue in order.
+    pub(in crate::hub) fn keeps_order(&self) -> bool {
+        let hub = &self.rules.hub;
+        hub.binding == Binding::Late && self.state.queue.is_mixed(self.is_strict())
+    }
+
+    /// Whether a waiting task keeps workers from later ones.
+    fn is_strict(&self) -> bool {
+        match self.queue_policy {
+            // Before, `fifo` was what `first-fit` is now.
+            QueuePolicy::Fifo => self.rules.decisions >= 2,
+            queue => queue == QueuePolicy::Easy,
+        }
+    }
+
+    pub(in crate::hub) fn dispatch_in_order(&mut self) {
+        while self.has_left || !self.unassigned.is_empty() || !self.workers_with_room.is_empty() {
+            self.unassigned.clear();
+            let workers_with_room = mem::take(&mut self.workers_with_room);
+            while let Some(((_, id), who)) = self.next_in_line(&workers_with_room) {
+                self.advance(id, who);
+            }
+            if self.needs_new_keys() {
+                self.renew_keys();
+            }
+            self.go_through();
+            self.holds = Holds::default();
+            // An assignment can change the order of a dynamic policy, so another pass follows.
+            self.has_left = self.needs_new_keys();
+        }
+    }
+
+    /// Assigns the queued tasks in order, as far as earlier ones let them.
+    fn go_through(&mut self) {
+        if self.is_strict() {
+            self.hold_lines();
+        }
+        let firsts = self.state.queue.busy().filter_map(|(id, lane)| Some((*lane.queue.first()?, id)));
+        let mut firsts: OrderedSet<((Key, TaskId), LaneId)> = firsts.collect();
+        let mut misses: OrderedMap<LaneId, u32> = OrderedMap::new();
+        let mut waiting = 0;
+        while waiting < WAITING_MAX
+            && !self.needs_new_keys()
+            && self.state.workers.idle() > self.holds.workers.len()
+            && let Some((place, id)) = firsts.pop_first()
+        {
+            let task = place.1;
+            self.place(task, None);
+            self.spread(task);
+            let missed = misses.entry(id).or_default();
+            *missed = if self.is_waiting(task) { *missed + 1 } else { 0 };
+            let is_patient = *missed < MISSES_MAX || self.queue_policy == QueuePolicy::Easy;
+            if *missed > 0 {
+                waiting += 1;
+                self.hold(task);
+            }
+            let Some(lane) = self.state.queue.lane(id) else { continue };
+            let Some(next) = lane.queue.after(place).next().copied() else { continue };
+            // The tasks of a lane have equal needs, so if there is no room for this one, there is none for the next.
+            if *missed > 0 && !self.has_room_for(task) {
+                continue;
+            }
+            if is_patient {
+                firsts.insert((next, id));
+            } else {
+                self.count(Override::CutShort, 1);
+            }
+        }
+        if waiting >= WAITING_MAX && !firsts.is_empty() {
+            self.count(Override::CutShort, 1);
+        }
+        for id in self.state.queue.busy().map(|(id, _)| id).collect::<Vec<_>>() {
+            self.state.queue.block(id, false);
+        }
+    }
+
+    pub(in crate::hub) fn is_waiting(&self, id: TaskId) -> bool {
+        self.state.tasks.get(&id).is_some_and(|task| task.needs_workers && task.stage.is_ready())
+    }
+
+    /// Keeps the workers for whose room a planned task waits.
+    fn hold_lines(&mut self) {
+        let lines = self.state.workers.idlest().filter(|(_, worker)| !worker.line.is_empty());
+        self.holds.workers = lines.map(|(who, _)| who).collect();
+    }
+
+    /// Keeps from later tasks what a waiting one has a claim to.
+    fn hold(&mut self, id: TaskId) {
+        if !self.is_strict() || self.holds.reservation.is_some() {
+            return;
+        }
+        let Some(task) = self.state.tasks.get(&id) else { return };
+        let idle = self.state.workers.idlest();
+        let of_use = idle.filter(|(who, worker)| self.could_use(id, task, *who, worker)).map(|(who, _)| who);
+        let of_use: Vec<Identity> = of_use.collect();
+        if self.queue_policy == QueuePolicy::Easy {
+            self.holds.reservation = self.reserve(id);
+            if self.holds.reservation.is_some() {
+                return;
+            }
+        }
+        self.holds.workers.extend(of_use);
+    }
+
+    /// Whether a task could run on a worker, or on a part of it, if the worker were idle.
+    pub(in crate::hub) fn could_use(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
+        let spans = self.state.extras.spans(id);
+        let cores = if spans { 1 } else { task.spec.needs.cores };
+        worker.could_share(&task.spec.needs, cores)
+            && self.state.is_trusted(who, task.spec.trust)
+            && (spans || !self.state.is_seated(who, id) && !task.is_promised(who))
+            && !self.refused.contains(&(id, who))
+    }
+
+    /// Whether a worker is not kept for an earlier task.
+    pub(in crate::hub) fn is_open(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
+        !self.holds.keep(who)
+            && self.holds.reservation.as_ref().is_none_or(|reservation| {
+                let end = self.expected_end(id, task, who, worker);
+                reservation.permits(&[(who, task.spec.needs.cores)], task.spec.needs.ram.0, end)
+            })
+    }
+
+    /// Whether there is room for a task now, apart from claims of the first one in line.
+    fn has_room_for(&self, id: TaskId) -> bool {
+        let Some(task) = self.state.tasks.get(&id) else { return false };
+        let needs = &task.spec.needs;
+        let spans = self.state.extras.spans(id);
+        let mut cores = 0_u64;
+        self.state.workers.idlest().any(|(who, worker)| {
+            let is_held = self.holds.keep(who);
+            let has_ram = worker.free_ram >= needs.ram.0 && worker.could_share(needs, 1);
+            cores += if is_held || !has_ram { 0 } else { worker.free_cores.into() };
+            if spans { cores >= needs.cores.into() } else { !is_held && worker.has_room(needs) }
+        })
+    }
+}

@@ -1,0 +1,70 @@
+//! The decisions that something else has made in the place of the chosen policy. No decision depends on their counts.
+
+use serde::{Deserialize, Serialize};
+
+use crate::hub::{Hub, Transition};
+
+/// A way in which a result can differ from that of the chosen policy.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Override {
+    /// A task belongs to a workflow that has no plan, because no registered worker could take one of its tasks.
+    WithoutWorkers,
+    /// A task belongs to a workflow that is too large for a plan.
+    TooLarge,
+    /// A task has left its plan, so the node policy places it.
+    LeftPlan,
+    /// A copy spans several workers, which the hub has chosen itself.
+    Spanned,
+    /// A task waits in the line of a worker, where the queue policy does not order it.
+    LinedUp,
+    /// The worker that a batch policy has chosen did not get the task.
+    Refused,
+    /// The hub has stopped a search through tasks or workers at one of its limits.
+    CutShort,
+}
+
+impl Override {
+    pub(crate) const ALL: [Self; 7] = [
+        Self::WithoutWorkers,
+        Self::TooLarge,
+        Self::LeftPlan,
+        Self::Spanned,
+        Self::LinedUp,
+        Self::Refused,
+        Self::CutShort,
+    ];
+}
+
+/// How often each [`Override`] has happened, in the order of their declaration. Snapshots hold it as a list, so it can grow.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(in crate::hub) struct Overrides(Vec<u64>);
+
+impl Overrides {
+    pub(in crate::hub) const NONE: Self = Self(Vec::new());
+
+    fn add(&mut self, kind: Override, count: u64) {
+        self.0.resize(self.0.len().max(kind as usize + 1), 0);
+        self.0[kind as usize] += count;
+    }
+
+    fn get(&self, kind: Override) -> u64 {
+        self.0.get(kind as usize).copied().unwrap_or_default()
+    }
+}
+
+impl Transition<'_> {
+    pub(in crate::hub) fn count(&mut self, kind: Override, count: usize) {
+        let overrides = match self.rules.has_supplement() {
+            true => &mut self.state.supplement.overrides,
+            false => &mut *self.early_overrides,
+        };
+        overrides.add(kind, count as u64);
+    }
+}
+
+impl Hub {
+    /// How often this has happened since the log began.
+    pub(crate) fn overrides(&self, kind: Override) -> u64 {
+        self.state.supplement.overrides.get(kind) + self.early_overrides.get(kind)
+    }
+}

@@ -1,0 +1,112 @@
+//! Indexes for the search among many workers. They follow from the workers, so they are neither stored nor compared: the first
+//! search that needs one builds it.
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+
+use crate::hub::builtin::node::share_in_use;
+use crate::hub::state::workers::Worker;
+use crate::trust::Identity;
+
+/// The number by which a node policy compares workers. The least is best.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(in crate::hub) enum Score {
+    /// That of `least-loaded`.
+    Load,
+    /// That of `shortest-queue`.
+    Copies,
+}
+
+impl Score {
+    pub(in crate::hub) fn of(self, worker: &Worker) -> u128 {
+        match self {
+            Self::Load => share_in_use(worker.taken_cores(), worker.capacity.cores),
+            Self::Copies => (worker.copies.len() + worker.line.len()) as u128,
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::hub) struct Ranking {
+    /// All workers in the order of their identities; empty until a draw needs them.
+    names: Vec<Identity>,
+    scores: Option<Scores>,
+}
+
+#[derive(Clone, Debug)]
+struct Scores {
+    score: Score,
+    of: OrderedMap<Identity, u128>,
+    ranked: OrderedSet<(u128, Identity)>,
+}
+
+impl PartialEq for Ranking {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for Ranking {}
+
+impl Ranking {
+    /// Notes that a worker has joined, has changed its load, or is gone.
+    pub(in crate::hub) fn update(&mut self, who: Identity, worker: Option<&Worker>) {
+        let Some(scores) = &mut self.scores else { return };
+        let now = worker.map(|worker| scores.score.of(worker));
+        let before = match now {
+            Some(score) => scores.of.insert(who, score),
+            None => scores.of.remove(&who),
+        };
+        if let Some(before) = before {
+            scores.ranked.remove(&(before, who));
+        }
+        scores.ranked.extend(now.map(|score| (score, who)));
+    }
+
+    /// Notes that a worker has joined or is gone.
+    pub(in crate::hub) fn update_members(&mut self, who: Identity, worker: Option<&Worker>) {
+        if !self.names.is_empty() {
+            match (self.names.binary_search(&who), worker) {
+                (Ok(at), None) => _ = self.names.remove(at),
+                (Err(at), Some(_)) => self.names.insert(at, who),
+                _ => {}
+            }
+        }
+        self.update(who, worker);
+    }
+
+    pub(in crate::hub) fn nth(
+        &mut self,
+        rank: usize,
+        all: &OrderedMap<Identity, Worker>,
+    ) -> Option<Identity> {
+        if self.names.is_empty() {
+            self.names.extend(all.keys());
+        }
+        self.names.get(rank).copied()
+    }
+
+    pub(in crate::hub) fn rank_by(&mut self, score: Score, all: &OrderedMap<Identity, Worker>) {
+        if self.scores.as_ref().is_none_or(|scores| scores.score != score) {
+            self.scores = Some(Scores::of(score, all));
+        }
+    }
+
+    /// The workers by the score of [`rank_by`](Self::rank_by), then by their identities.
+    pub(in crate::hub) fn ranked(&self) -> impl Iterator<Item = Identity> {
+        self.scores.iter().flat_map(|scores| scores.ranked.iter().map(|(_, who)| *who))
+    }
+
+    /// Whether the indexes match the workers.
+    pub(in crate::hub) fn is_sound(&self, all: &OrderedMap<Identity, Worker>) -> bool {
+        (self.names.is_empty() || self.names.iter().eq(all.keys()))
+            && self.scores.as_ref().is_none_or(|scores| scores.ranked == Scores::of(scores.score, all).ranked)
+    }
+}
+
+impl Scores {
+    fn of(score: Score, all: &OrderedMap<Identity, Worker>) -> Self {
+        let of: OrderedMap<Identity, u128> =
+            all.iter().map(|(who, worker)| (*who, score.of(worker))).collect();
+        Self { score, ranked: of.iter().map(|(who, score)| (*score, *who)).collect(), of }
+    }
+}

@@ -1,0 +1,269 @@
+//! The search for the worker that gets a task.
+//!
+//! Up to `candidates` workers, the node policy compares all that can take the task. In a larger cluster, the result is still that
+//! of comparing all, but most policies get it faster:
+//!
+//! | policy | search |
+//! | :-- | :-- |
+//! | `random`, `power-of-d` | draws among all workers, until it has enough that can take the task |
+//! | `round-robin` | the next suitable identity |
+//! | `least-loaded`, `shortest-queue` | the first suitable worker in an index by score |
+//! | all others | compares all |
+//!
+//! Before decisions 6, a policy compared the first `candidates` of a walk that began with the workers with room.
+
+use seedbed_contract::Duration;
+use seedbed_contract::ordered::OrderedSet;
+use seedbed_contract::settings::Bytes;
+use smallvec::SmallVec;
+
+use super::line::Binding;
+use super::ranking::Score;
+use crate::hub::Transition;
+use crate::hub::builtin::node::{Candidate, NodePolicy};
+use crate::hub::entry::TaskId;
+use crate::hub::state::Task;
+use crate::hub::state::workers::{Walk, Worker};
+use crate::trust::Identity;
+
+/// After so many draws in a row without a suitable worker, the hub lists the suitable ones, and draws among these.
+const MISSES_MAX: usize = 64;
+/// If no more workers have room for a task, comparing them is faster than any search.
+const FEW: usize = 4;
+
+/// The workers that the node policy compares. Often there are few.
+type Candidates = SmallVec<[Candidate; 4]>;
+
+/// The result of a search.
+pub(in crate::hub) enum Found {
+    Worker(Identity),
+    /// No worker gets the task now.
+    Nobody,
+    /// No worker has room for any task of its lane.
+    NoRoom,
+}
+
+/// The workers that can take a task.
+struct Listed {
+    candidates: Candidates,
+    /// Whether no worker has room, including those that had the task.
+    is_full: bool,
+}
+
+impl Transition<'_> {
+    /// Finds the worker for the next copy of a task. `among` restricts the choice.
+    pub(in crate::hub) fn search(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> Found {
+        let Some(task) = self.state.tasks.get(&id) else { return Found::Nobody };
+        let is_listed = self.is_listed(task);
+        let limit = self.rules.hub.candidates as usize;
+        let is_large = self.rules.sees_all_workers() && self.state.workers.len() > limit;
+        let mut listed = if !is_large {
+            let walk = self.walk();
+            self.list(id, among, walk, limit)
+        } else if among.is_some() || is_listed {
+            self.list_all(id, among)
+        } else if self.has_custom_node() {
+            self.offer_to_custom(id, limit)
+        } else if let Some(who) = self.shortcut(id) {
+            return Found::Worker(who);
+        } else {
+            self.list_all(id, None)
+        };
+        self.compared += listed.candidates.len();
+
+        let chosen = if self.has_custom_node() && !is_listed {
+            self.custom_choice(id, &mut listed.candidates)
+        } else {
+            self.built_in_choice(id, &listed.candidates, is_listed)
+        };
+        match chosen {
+            Some(who) => Found::Worker(who),
+            None if among.is_none() && listed.is_full => Found::NoRoom,
+            None => Found::Nobody,
+        }
+    }
+
+    fn built_in_choice(&mut self, id: TaskId, candidates: &[Candidate], is_listed: bool) -> Option<Identity> {
+        let needs = &self.state.tasks.get(&id)?.spec.needs;
+        if is_listed {
+            let end = |it: &Candidate| it.delay(needs) + it.transfer + it.takes;
+            return candidates.iter().min_by_key(|it| (end(it), it.who)).map(|it| it.who);
+        }
+        let hub = &self.rules.hub;
+        hub.node.choose(needs, candidates, hub.choices, self.state.workers.last, &mut self.dice)
+    }
+
+    /// The choice of a built-in policy without a list of all workers. Returns `None` if it needs that list.
+    fn shortcut(&mut self, id: TaskId) -> Option<Identity> {
+        if self.have_few_room(id) {
+            return None;
+        }
+        let score = match self.node_policy {
+            NodePolicy::Random => return self.draw_worker(id, &[]),
+            NodePolicy::PowerOfD => {
+                let drawn: Option<SmallVec<[Identity; 4]>> =
+                    (0..self.rules.hub.choices).map(|_| self.draw_worker(id, &[])).collect();
+                let load = |who: &Identity| self.state.workers.worker(*who).map(|it| Score::Load.of(it));
+                return drawn?.into_iter().min_by_key(|who| (load(who), *who));
+            }
+            NodePolicy::RoundRobin => return self.in_turn(id).next(),
+            NodePolicy::LeastLoaded => Score::Load,
+            NodePolicy::ShortestQueue => Score::Copies,
+            NodePolicy::Districloud | NodePolicy::BestFit | NodePolicy::Spread | NodePolicy::Locality => {
+                return None;
+            }
+        };
+        self.state.workers.rank_by(score);
+        self.state.workers.ranked().find(|who| self.can_take(id, *who))
+    }
+
+    /// What a custom policy sees of a large cluster.
+    fn offer_to_custom(&mut self, id: TaskId, limit: usize) -> Listed {
+        let chosen = match self.node_policy {
+            NodePolicy::Random | NodePolicy::PowerOfD => self.draw_sample(id, limit),
+            NodePolicy::RoundRobin => self.in_turn(id).take(limit).collect(),
+            _ => Vec::new(),
+        };
+        // Other searches see all workers. And if a search has found nobody, only the whole list tells whether any has room.
+        if chosen.is_empty() {
+            return self.list_all(id, None);
+        }
+        let task = &self.state.tasks[&id];
+        let candidate = |who| Some(self.candidate(id, task, who, self.state.workers.worker(who)?));
+        Listed { candidates: chosen.into_iter().filter_map(candidate).collect(), is_full: false }
+    }
+
+    /// Up to `size` different workers that can take a task, uniformly random and in random order.
+    fn draw_sample(&mut self, id: TaskId, size: usize) -> Vec<Identity> {
+        let mut sample = Vec::new();
+        while sample.len() < size
+            && !self.have_few_room(id)
+            && let Some(who) = self.draw_worker(id, &sample)
+        {
+            sample.push(who);
+        }
+        if sample.len() < size {
+            sample = self.in_turn(id).collect();
+            for at in 0..size.min(sample.len()) {
+                let other = at + self.dice.below((sample.len() - at) as u64) as usize;
+                sample.swap(at, other);
+            }
+            sample.truncate(size);
+        }
+        sample
+    }
+
+    /// A uniformly random worker that can take a task, and is not among `except`. Returns `None` if the draws find none.
+    fn draw_worker(&mut self, id: TaskId, except: &[Identity]) -> Option<Identity> {
+        (0..MISSES_MAX).find_map(|_| {
+            let rank = self.dice.below(self.state.workers.len() as u64);
+            self.state
+                .workers
+                .nth(rank as usize)
+                .filter(|who| self.can_take(id, *who) && !except.contains(who))
+        })
+    }
+
+    /// The workers that can take a task, beginning after the one that was chosen last.
+    fn in_turn(&self, id: TaskId) -> impl Iterator<Item = Identity> {
+        let workers = &self.state.workers;
+        let all = workers.around(workers.after_last(), self.rules.hub.binding == Binding::Late);
+        all.filter(move |who| self.can_take(id, *who))
+    }
+
+    fn have_few_room(&self, id: TaskId) -> bool {
+        self.rules.hub.binding == Binding::Late
+            && self.state.tasks.get(&id).is_none_or(|task| {
+                self.state.workers.with_room(&task.spec.needs, Walk::Loose).nth(FEW).is_none()
+            })
+    }
+
+    fn can_take(&self, id: TaskId, who: Identity) -> bool {
+        let Some((task, worker)) = self.state.tasks.get(&id).zip(self.state.workers.worker(who)) else {
+            return false;
+        };
+        self.accepts(worker, &task.spec.needs)
+            && self.state.is_trusted(who, task.spec.trust)
+            && self.is_available(id, task, who, worker)
+    }
+
+    /// Whether nothing in the history of the task, and no earlier task, keeps it from this worker.
+    fn is_available(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
+        !self.state.is_seated(who, id)
+            && !task.is_promised(who)
+            && !self.refused.contains(&(id, who))
+            && self.is_open(id, task, who, worker)
+    }
+
+    fn list_all(&self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> Listed {
+        self.list(id, among, Walk::Loose, usize::MAX)
+    }
+
+    /// The first `limit` workers of a walk that can take a task.
+    fn list(&self, id: TaskId, among: Option<&OrderedSet<Identity>>, walk: Walk, limit: usize) -> Listed {
+        let Some(task) = self.state.tasks.get(&id) else {
+            return Listed { candidates: Candidates::new(), is_full: false };
+        };
+        let workers = &self.state.workers;
+        let needs = &task.spec.needs;
+        let named = among.into_iter().flatten().filter_map(|who| Some((*who, workers.worker(*who)?)));
+        let named = named.filter(|(_, worker)| self.accepts(worker, needs));
+        let is_push = self.rules.hub.binding == Binding::Push;
+        let workers_with_room = among.is_none().then(|| workers.with_room(needs, walk));
+        let others = (among.is_none() && is_push).then(|| workers.without_room(needs, walk));
+        let all = workers_with_room.into_iter().flatten().chain(others.into_iter().flatten());
+        let mut is_full = true;
+        let found = named.chain(all).filter(|(who, worker)| {
+            let is_trusted = self.state.is_trusted(*who, task.spec.trust);
+            is_full &= !is_trusted;
+            is_trusted && self.is_available(id, task, *who, worker)
+        });
+        let candidates =
+            found.take(limit).map(|(who, worker)| self.candidate(id, task, who, worker)).collect();
+        Listed { candidates, is_full }
+    }
+
+    /// The order of the search for workers. It starts where the policy's choice is likely to be.
+    fn walk(&mut self) -> Walk {
+        let workers = &self.state.workers;
+        match self.node_policy {
+            NodePolicy::Districloud | NodePolicy::BestFit => Walk::Tight,
+            NodePolicy::ShortestQueue
+            | NodePolicy::LeastLoaded
+            | NodePolicy::Spread
+            | NodePolicy::Locality => Walk::Loose,
+            NodePolicy::Random | NodePolicy::PowerOfD => {
+                let last = match self.rules.hub.binding {
+                    Binding::Late => workers.highest(),
+                    Binding::Push => workers.last_name(),
+                };
+                let names = last.map_or(0, |who| who.0.saturating_add(1));
+                Walk::From(Identity(self.dice.below(names)))
+            }
+            NodePolicy::RoundRobin => Walk::From(workers.after_last()),
+        }
+    }
+
+    fn candidate(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> Candidate {
+        let transfer = match self.node_policy {
+            NodePolicy::Locality => worker.receives(self.state.missing_bytes(task, who)),
+            _ if self.is_listed(task) || self.has_custom_node() => {
+                worker.receives(self.state.missing_bytes(task, who))
+            }
+            _ => Duration::ZERO,
+        };
+        Candidate {
+            who,
+            cores: worker.capacity.cores,
+            free_cores: u64::from(worker.free_cores).saturating_sub(worker.line_cores) as u32,
+            taken_cores: worker.taken_cores(),
+            ram: worker.capacity.ram,
+            free_ram: Bytes(worker.free_ram.saturating_sub(worker.line_ram)),
+            copies: (worker.copies.len() + worker.line.len()) as u32,
+            trust: self.state.book.standing(who).trust,
+            occupied: worker.occupied(),
+            transfer,
+            takes: worker.takes(self.state.work_on(id, who)),
+        }
+    }
+}

@@ -1,0 +1,282 @@
+//! Timeouts, and the registration of workers.
+
+use seedbed_contract::Time;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+
+use super::cascade::Cascade;
+use super::stage::{TaskFailure, TaskStage};
+use super::stranded::LOST_MAX;
+use crate::hub::Transition;
+use crate::hub::builtin::queue::{LaneId, QueuePolicy};
+use crate::hub::builtin::window::STALE_MAX;
+use crate::hub::entry::{CORES_MAX, Capacity, CopyId, CopyOutcome, Output, TaskId, are_tags};
+use crate::hub::state::workers::Worker;
+use crate::hub::state::{Alarm, SlotState, State};
+use crate::trust::Identity;
+
+/// The most obsolete timeouts that one event removes, so that its step stays short.
+const PRUNED_MAX: usize = 4_096;
+
+/// How far the hub has come with the timeouts that are due.
+#[derive(Clone, Debug, Default)]
+pub(in crate::hub) struct Tick {
+    /// See [`Transition::is_claimable`].
+    claims: OrderedMap<LaneId, bool>,
+    /// What is left of the last one.
+    cascade: Option<Cascade>,
+}
+
+impl State {
+    /// Whether a timeout will do nothing, whatever happens until then.
+    fn is_obsolete(&self, alarm: Alarm) -> bool {
+        match alarm {
+            Alarm::Lease(copy) | Alarm::Straggler(copy) => {
+                self.copies.get(&copy).is_none_or(|assignment| assignment.slot != SlotState::Live)
+            }
+            Alarm::Patience(id, attempt) => {
+                self.tasks.get(&id).is_none_or(|task| task.stage.is_final() || task.attempt != attempt)
+            }
+            Alarm::Plan(id) => self.tasks.get(&id).is_none_or(|task| task.place.is_none()),
+            Alarm::Silence(_)
+            | Alarm::Rest(_)
+            | Alarm::ReferenceRun(_)
+            | Alarm::Reconsider(_)
+            | Alarm::Wake => false,
+        }
+    }
+
+    /// The copies that the hub gave up, and that their worker no longer has if it has only those in `running`.
+    pub(in crate::hub) fn dropped(&self, who: Identity, running: &OrderedSet<CopyId>) -> Vec<CopyId> {
+        let given_up = |copy: &&CopyId| {
+            let assignment = self.copies.get(copy);
+            // A copy that spans several workers is listed by the one that computes it.
+            assignment.is_none_or(|assignment| {
+                assignment.worker == who && matches!(assignment.slot, SlotState::Lapsed | SlotState::Revoked)
+            })
+        };
+        let copies = self.workers.worker(who).into_iter().flat_map(|worker| worker.copies.iter());
+        copies.filter(|copy| !running.contains(copy)).filter(given_up).copied().collect()
+    }
+}
+
+impl Transition<'_> {
+    /// Registers a worker, and sets the timeout for its silence.
+    pub(in crate::hub) fn join(&mut self, who: Identity, capacity: &Capacity) {
+        self.register(who, capacity);
+        self.listen_for(who);
+    }
+
+    /// Registers a worker, without any copies.
+    pub(in crate::hub) fn register(&mut self, who: Identity, capacity: &Capacity) {
+        self.lose(who);
+        let state = &mut *self.state;
+        let is_sound =
+            (1..=CORES_MAX).contains(&capacity.cores) && capacity.speed.0 > 0 && are_tags(&capacity.tags);
+        if !is_sound || state.workers.len() >= self.rules.hub.workers as usize {
+            return self.outputs.push(Output::Unwelcome { worker: who });
+        }
+        let is_barred = state.book.standing(who).blacklisted;
+        state.workers.insert(who, Worker::new(capacity.clone(), state.now, is_barred));
+        self.workers_with_room.insert(who);
+        self.review_tasks_of(who);
+        self.outputs.push(Output::Joined { worker: who });
+        self.tell_joined(who);
+    }
+
+    /// Removes a worker and its copies.
+    pub(in crate::hub) fn lose(&mut self, who: Identity) {
+        let Some(worker) = self.state.workers.remove(who) else { return };
+        self.outputs.push(Output::Lost { worker: who });
+        self.clear_line(who, &worker.line);
+        for copy in worker.copies {
+            self.note_lost_copy(copy);
+            let Some(assignment) = self.state.copies.get(&copy) else { continue };
+            if assignment.worker != who {
+                self.break_up(copy);
+            } else if assignment.right.is_some() || assignment.slot == SlotState::Revoked {
+                self.end(copy);
+            } else {
+                self.free_parts(copy);
+                self.lapse(copy, SlotState::Gone);
+            }
+        }
+        // A batch policy may have had plans for this worker.
+        self.has_left |= self.has_batch();
+        self.review_queue();
+        self.tell_lost(who);
+    }
+
+    /// Handles a heartbeat: the worker is alive, and has the copies in `running`.
+    pub(in crate::hub) fn hear(&mut self, who: Identity, running: &[CopyId]) {
+        if !self.state.workers.hear(who, self.state.now) {
+            return self.outputs.push(Output::Unknown { worker: who });
+        }
+        self.beat(who);
+        let running: OrderedSet<CopyId> = running.iter().copied().collect();
+        for copy in self.state.dropped(who, &running) {
+            self.note_lost_copy(copy);
+            self.end(copy);
+        }
+    }
+
+    /// Frees what copies occupied that a worker no longer has.
+    pub(in crate::hub) fn drop_copies(&mut self, who: Identity, copies: &[CopyId]) {
+        let dropped = self.state.dropped(who, &OrderedSet::new());
+        for copy in dropped.into_iter().filter(|copy| copies.contains(copy)) {
+            self.note_lost_copy(copy);
+            self.end(copy);
+        }
+    }
+
+    /// From now on, the node around the hub watches the workers. Nobody computes the reference run any more.
+    pub(in crate::hub) fn begin_watch(&mut self) {
+        let state = &mut *self.state;
+        for (who, worker) in state.workers.iter() {
+            state.alarms.remove(&(worker.listen_at, Alarm::Silence(who)));
+        }
+        if let Some(copy) = state.reference_run.as_ref().map(|run| run.copy) {
+            self.reference_computed(copy, &CopyOutcome::Failed);
+        }
+    }
+
+    /// Handles the timeouts that are due by now, one for each unit of the budget. Returns whether all are done.
+    pub(in crate::hub) fn tick(&mut self, tick: &mut Tick, budget: &mut usize) -> bool {
+        loop {
+            if tick.cascade.as_mut().is_some_and(|cascade| !self.follow(cascade, budget)) {
+                return false;
+            }
+            tick.cascade = None;
+            let due = self.state.alarms.first().copied().filter(|(at, _)| *at <= self.state.now);
+            let Some((at, alarm)) = due else { break };
+            let Some(rest) = budget.checked_sub(1) else { return false };
+            *budget = rest;
+            self.state.alarms.remove(&(at, alarm));
+            tick.cascade = self.ring(at, alarm, &mut tick.claims);
+        }
+        if self.queue_policy == QueuePolicy::Districloud {
+            self.grow_stale(&mut tick.claims);
+        }
+        true
+    }
+
+    /// Removes the earliest timeouts that have lost their purpose, because each would cost an entry of the log. Later ones stay
+    /// until they are first, so nothing has to remember their times.
+    pub(in crate::hub) fn prune_alarms(&mut self) {
+        // DistriCloud makes a pass at each timeout.
+        if !self.rules.prunes_alarms() || self.queue_policy == QueuePolicy::Districloud {
+            return;
+        }
+        let state = &mut *self.state;
+        for _ in 0..PRUNED_MAX {
+            let Some(first) = state.alarms.first().copied().filter(|(_, alarm)| state.is_obsolete(*alarm))
+            else {
+                return;
+            };
+            state.alarms.remove(&first);
+        }
+    }
+
+    fn ring(&mut self, at: Time, alarm: Alarm, claims: &mut OrderedMap<LaneId, bool>) -> Option<Cascade> {
+        match alarm {
+            Alarm::Lease(copy) => {
+                if self.state.copies.get(&copy)?.slot == SlotState::Live {
+                    self.lapse(copy, SlotState::Lapsed);
+                }
+            }
+            Alarm::Straggler(copy) => self.double(copy),
+            Alarm::Silence(who) => self.listen(who, at),
+            Alarm::Reconsider(id) => self.reconsider(id),
+            Alarm::Wake => self.wake(),
+            Alarm::Plan(id) => self.abandon_plan(id),
+            Alarm::Rest(id) => {
+                if self.state.tasks.get(&id)?.stage == TaskStage::Resting {
+                    self.queue(id);
+                }
+            }
+            Alarm::ReferenceRun(copy) => self.reference_computed(copy, &CopyOutcome::Failed),
+            Alarm::Patience(id, attempt) => return self.lose_patience(id, attempt, claims),
+        }
+        None
+    }
+
+    /// Asks another worker, too, because a copy takes long.
+    fn double(&mut self, copy: CopyId) {
+        let Some(assignment) =
+            self.state.copies.get(&copy).filter(|assignment| assignment.slot == SlotState::Live)
+        else {
+            return;
+        };
+        let id = assignment.task;
+        if let Some(task) = self.state.tasks.get_mut(&id) {
+            task.extra = task.extra.saturating_add(1);
+            self.weigh(id);
+        }
+    }
+
+    /// Whether a registered worker could take a task if it were idle. For tasks that no worker has had, the
+    /// result is the same for all tasks of a lane, and `claims` remembers it.
+    pub(in crate::hub) fn is_claimable(&self, id: TaskId, claims: &mut OrderedMap<LaneId, bool>) -> bool {
+        let state = &*self.state;
+        let Some(task) = state.tasks.get(&id) else { return false };
+        let is_new = task.votes.seats().next().is_none();
+        if let Some(known) = claims.get(&task.lane).filter(|_| is_new) {
+            return *known;
+        }
+        let (needs, spans) = (&task.spec.needs, state.extras.spans(id));
+        let (mut cores, mut is_open) = (0_u64, false);
+        let mut workers = state.workers.iter();
+        let found = workers.any(|(who, worker)| {
+            let shared = if spans { 1 } else { needs.cores };
+            if worker.could_share(needs, shared) && self.state.is_trusted(who, task.spec.trust) {
+                cores += u64::from(worker.capacity.cores);
+                is_open |= !self.state.is_seated(who, id);
+            }
+            is_open && (!spans || cores >= u64::from(needs.cores))
+        });
+        if is_new {
+            claims.insert(task.lane, found);
+        }
+        found
+    }
+
+    fn lose_patience(
+        &mut self,
+        id: TaskId,
+        attempt: u32,
+        claims: &mut OrderedMap<LaneId, bool>,
+    ) -> Option<Cascade> {
+        let task = self.state.tasks.get(&id);
+        let task = task.filter(|task| task.stage.is_ready() && task.attempt == attempt)?;
+        // All workers that could take it have had it. If some were lost, they may have started again since.
+        let more = if task.has_lost && self.rules.decisions >= 3 { LOST_MAX } else { 0 };
+        if task.wanted == 0 || task.live > 0 || self.is_claimable(id, claims) || self.check_voters(id) {
+            self.be_patient(id);
+            // Workers that were refused this task, for example by their quota, may get it on another day.
+            self.offer_again(id);
+            None
+        } else {
+            self.end_attempt(id, TaskFailure::Unclaimed, more)
+        }
+    }
+
+    /// Offers a task to all workers with room again, if it is in the queue.
+    pub(in crate::hub) fn offer_again(&mut self, id: TaskId) {
+        let Some(task) = self.state.tasks.get(&id) else { return };
+        let place = (task.key, id);
+        if self.state.queue.lane(task.lane).is_some_and(|lane| lane.queue.contains(&place)) {
+            self.state.queue.block(task.lane, false);
+            self.unassigned.insert(place);
+        }
+    }
+
+    /// The second step of DistriCloud's pass: a task fails after too many passes without a worker.
+    fn grow_stale(&mut self, claims: &mut OrderedMap<LaneId, bool>) {
+        let queued: Vec<TaskId> = self.state.queue.window.queued().map(|(id, _)| id).collect();
+        for id in queued {
+            if !self.is_claimable(id, claims) && self.state.queue.window.stale(id) >= STALE_MAX {
+                let cascade = self.fail_attempt(id, TaskFailure::Unclaimed);
+                self.complete(cascade);
+            }
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! What the end of a task means for the tasks that depend on it. There may be thousands, so this can pause.
+
+use super::stage::{TaskFailure, TaskStage};
+use crate::hub::Transition;
+use crate::hub::entry::TaskId;
+use crate::trust::Identity;
+
+/// The work that is left after a task has ended.
+#[derive(Clone, Debug)]
+#[must_use = "the dependent tasks would wait for ever"]
+pub(in crate::hub) enum Cascade {
+    /// The task has the answer of this worker, and these tasks do not know it yet.
+    Release(TaskId, Identity, std::vec::IntoIter<TaskId>),
+    /// These tasks end without an answer, the last one first, and so do all that depend on them.
+    GiveUp(Vec<(TaskId, TaskStage)>),
+}
+
+impl Cascade {
+    /// Ends a task without an answer, and all tasks that depend on it.
+    pub(in crate::hub) fn give_up(id: TaskId, stage: TaskStage) -> Self {
+        Self::GiveUp(vec![(id, stage)])
+    }
+}
+
+impl Transition<'_> {
+    /// Does all the work at once.
+    pub(in crate::hub) fn complete(&mut self, cascade: Option<Cascade>) {
+        if let Some(mut cascade) = cascade {
+            self.follow(&mut cascade, &mut { usize::MAX });
+        }
+    }
+
+    /// Handles a task for each unit of the budget. Returns whether all are done.
+    pub(in crate::hub) fn follow(&mut self, cascade: &mut Cascade, budget: &mut usize) -> bool {
+        while let Some(rest) = budget.checked_sub(1) {
+            match cascade {
+                Cascade::Release(id, from, dependents) => match dependents.next() {
+                    Some(dependent) => self.release(*id, *from, dependent),
+                    None => return self.forget_oldest(budget),
+                },
+                Cascade::GiveUp(ends) => match ends.pop() {
+                    Some((id, stage)) => self.give_up(id, stage, ends),
+                    None => return self.forget_oldest(budget),
+                },
+            }
+            *budget = rest;
+        }
+        false
+    }
+
+    fn release(&mut self, id: TaskId, from: Identity, dependent: TaskId) {
+        self.send_on(id, from, dependent);
+        let Some(task) = self.state.tasks.get_mut(&dependent) else { return };
+        task.pending_dependencies = task.pending_dependencies.saturating_sub(1);
+        if task.pending_dependencies == 0 && task.stage == TaskStage::Waiting {
+            self.ready(dependent);
+        }
+    }
+
+    /// Sends the data of a task to the worker for which a dependent one is planned, unless that has computed them.
+    fn send_on(&mut self, id: TaskId, from: Identity, to: TaskId) {
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get(&to) else { return };
+        let Some(place) = task.place.as_ref().filter(|place| place.worker != from) else { return };
+        let data = task.dependencies.iter().find(|(dependency, _)| *dependency == id);
+        if let Some((worker, (_, data))) = state.workers.worker(place.worker).zip(data) {
+            let arrival = state.now + worker.receives(data.0);
+            let known = state.extras.arrivals.entry(to).or_default();
+            *known = (*known).max(arrival);
+        }
+    }
+
+    fn give_up(&mut self, id: TaskId, stage: TaskStage, ends: &mut Vec<(TaskId, TaskStage)>) {
+        let Some(task) = self.state.tasks.get(&id).filter(|task| !task.stage.is_final()) else { return };
+        let failed = TaskStage::Failed(TaskFailure::Dependency(id));
+        ends.extend(task.dependents.iter().map(|dependent| (*dependent, failed)));
+        self.finish(id, stage);
+    }
+}

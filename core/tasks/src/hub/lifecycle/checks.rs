@@ -1,0 +1,187 @@
+//! Spot-checks: tasks whose answers the hub knows, because it has computed them itself (Sarmenta 2001).
+//!
+//! The accepted answers of workers are not a substitute. An accepted answer may be wrong, and an honest worker
+//! would then fail the check. Also, no answer could be accepted before any worker is credible, and no worker
+//! could become credible. So the hub computes an undecided task now and then, one at a time, as a *reference
+//! run*. Its answer decides the task, and then serves as a spot-check.
+
+use std::sync::Arc;
+
+use seedbed_contract::Duration;
+
+use crate::hub::Transition;
+use crate::hub::entry::{CopyId, CopyOutcome, Output, TaskId};
+use crate::hub::state::{Alarm, Assignment, KnownAnswer, ReferenceRun, SlotState};
+use crate::trust::{AcceptedAnswer, Fixed, Identity, Seat, TaskAnswer};
+
+/// The maximum number of known answers that the hub keeps: the latest ones.
+const KNOWN_ANSWERS_MAX: usize = 32;
+/// Once the hub has this maximum, it computes a new answer after this many spot-checks.
+const CHECKS_PER_REFERENCE: u32 = 32;
+/// The hub computes no task that takes longer than this.
+const REFERENCE_WORK_MAX: Duration = Duration::from_secs(3600);
+/// The maximum number of spot-checks for the voters of a task that no other worker can take.
+const CHECKS_MAX: u32 = 256;
+
+impl Transition<'_> {
+    /// Starts a reference run of a task on the hub's own node, unless enough answers are known.
+    pub(in crate::hub) fn compute_reference(&mut self, id: TaskId) {
+        let (hub, state) = (&self.rules.hub, &mut *self.state);
+        let is_rich =
+            state.known_answers.len() >= KNOWN_ANSWERS_MAX && state.checks_since < CHECKS_PER_REFERENCE;
+        let Some(task) = state.tasks.get(&id) else { return };
+        if is_rich || state.reference_run.is_some() || task.checks >= CHECKS_MAX || !task.stage.is_ready() {
+            return;
+        }
+        if task.spec.work > REFERENCE_WORK_MAX || task.spec.call.is_program() {
+            return;
+        }
+        let (copy, call, work) = (CopyId(state.next_copy), Arc::clone(&task.spec.call), task.spec.work);
+        state.next_copy += 1;
+        let until = state.now + hub.lease.max(work * u64::from(hub.lease_times));
+        state.alarms.insert((until, Alarm::ReferenceRun(copy)));
+        let (attempt, needs, data) = (task.attempt, task.spec.needs.clone(), task.spec.input);
+        state.reference_run =
+            Some(ReferenceRun { copy, task: id, attempt, needs, work, call: Arc::clone(&call), data });
+        self.outputs.push(Output::Compute { copy, call, work });
+    }
+
+    /// Handles the result of a reference run. It decides the task, if that is open, and then serves as a
+    /// spot-check.
+    pub(in crate::hub) fn reference_computed(&mut self, copy: CopyId, outcome: &CopyOutcome) {
+        let Some(reference_run) =
+            self.state.reference_run.take_if(|reference_run| reference_run.copy == copy)
+        else {
+            return;
+        };
+        let state = &mut *self.state;
+        let ReferenceRun { task: id, attempt, needs, work, call, data, .. } = reference_run;
+        let task = state.tasks.get_mut(&id).filter(|task| task.stage.is_ready() && task.attempt == attempt);
+        let answer = match outcome {
+            CopyOutcome::Answered(answer) if *answer != TaskAnswer::Nothing => answer,
+            _ => {
+                // A task that the hub cannot compute is not tried again in this attempt.
+                if let Some(task) = task {
+                    task.checks = CHECKS_MAX;
+                    self.maybe_stranded.insert(id);
+                }
+                return;
+            }
+        };
+        let is_open = task.map(|task| task.votes.record_reference(answer.clone())).is_some();
+        state.known_answers.push_back(KnownAnswer {
+            task: id,
+            needs,
+            work,
+            call,
+            data,
+            answer: answer.clone(),
+        });
+        state.checks_since = 0;
+        if state.known_answers.len() > KNOWN_ANSWERS_MAX {
+            state.known_answers.pop_front();
+        }
+        if is_open {
+            let cascade = self.accept(id, AcceptedAnswer { answer: Identity::HUB, confidence: Fixed::ONE });
+            self.complete(cascade);
+        }
+        if self.state.known_answers.len() == 1 {
+            self.offer_first_checks();
+        }
+    }
+
+    /// Gives a worker a spot-check. Returns false if it has no room for any of them.
+    pub(in crate::hub) fn spot_check(&mut self, who: Identity) -> bool {
+        let state = &*self.state;
+        let Some(worker) = state.workers.worker(who) else { return false };
+        let first = self.dice.below(state.known_answers.len() as u64) as usize;
+        let mut known = state.known_answers.iter().skip(first).chain(state.known_answers.iter().take(first));
+        let Some(known) = known.find(|known| worker.has_room(&known.needs)) else { return false };
+        let assignment = Assignment {
+            task: known.task,
+            attempt: 0,
+            worker: who,
+            needs: known.needs.clone(),
+            work: known.work,
+            call: Arc::clone(&known.call),
+            data: known.data,
+            slot: SlotState::Live,
+            right: Some(known.answer.clone()),
+        };
+        let data = known.data.0;
+        self.start(assignment, data, Vec::new());
+        self.state.checks_since = self.state.checks_since.saturating_add(1);
+        true
+    }
+
+    /// Gives spot-checks to the voters of a task, if that may decide it or expose a wrong answer. Returns
+    /// false if it cannot help: then no worker is left to ask.
+    pub(in crate::hub) fn check_voters(&mut self, id: TaskId) -> bool {
+        let Some(task) = self.state.tasks.get(&id) else { return false };
+        if !self.learns_from_checks(task) || task.checks >= CHECKS_MAX {
+            return false;
+        }
+        let voters: Vec<Identity> = task.votes.seats().map(|(who, _)| who).collect();
+        let is_busy =
+            |who: &Identity| self.state.workers.worker(*who).is_some_and(|worker| !worker.copies.is_empty());
+        let may_come = voters.iter().any(is_busy);
+        self.compute_reference(id);
+        let checked: Vec<bool> = voters.into_iter().map(|who| self.check_voter(id, who)).collect();
+        if checked.contains(&true) {
+            return true;
+        }
+        // A pending check is no reason to wait for ever.
+        if let Some(task) = self.state.tasks.get_mut(&id) {
+            task.checks += 1;
+        }
+        may_come || self.state.reference_run.is_some()
+    }
+
+    /// Gives a voter of a task a spot-check, within the maximum.
+    pub(in crate::hub) fn check_voter(&mut self, id: TaskId, who: Identity) -> bool {
+        let may = self.state.tasks.get(&id).is_some_and(|task| task.checks < CHECKS_MAX);
+        let given = may && self.spot_check(who);
+        if let Some(task) = self.state.tasks.get_mut(&id) {
+            task.checks += u32::from(given);
+        }
+        given
+    }
+
+    /// Handles the result of a spot-check.
+    pub(in crate::hub) fn checked(&mut self, worker: Identity, right: &TaskAnswer, outcome: &CopyOutcome) {
+        let CopyOutcome::Answered(answer) = outcome else { return };
+        let is_right = self.rules.comparator.agree(right, answer);
+        let is_out = self.custom_check(worker, is_right).unwrap_or_else(|| {
+            self.rules.policy(None).check(&mut self.state.book, worker, is_right);
+            !is_right && self.state.book.standing(worker).blacklisted
+        });
+        if is_out {
+            self.bar(worker);
+        }
+        // The earlier answers of this worker now count more, or no longer count.
+        let tasks = self.state.seats.get(&worker).into_iter().flatten().copied();
+        let tasks: Vec<TaskId> = tasks.filter(|id| is_out || self.hangs_on_trust(*id)).collect();
+        for id in &tasks {
+            self.weigh(*id);
+        }
+        let starves = |id: &&TaskId| self.state.tasks.get(id).is_some_and(|task| task.checks > 0);
+        if let Some(id) = tasks.iter().find(starves) {
+            self.check_voter(*id, worker);
+        }
+    }
+
+    /// Gives a blacklisted worker no more work.
+    pub(in crate::hub) fn bar(&mut self, worker: Identity) {
+        self.state.workers.bar(worker);
+        self.outputs.push(Output::Blacklisted { worker });
+        let line = self.state.workers.worker(worker).map(|worker| worker.line.clone());
+        self.clear_line(worker, &line.unwrap_or_default());
+        self.review_queue();
+    }
+
+    /// Whether a change of trust can decide a task. It cannot before any worker has answered.
+    fn hangs_on_trust(&self, id: TaskId) -> bool {
+        let Some(task) = self.state.tasks.get(&id) else { return false };
+        task.checks > 0 || task.votes.seats().any(|(_, seat)| matches!(seat, Seat::Answered { .. }))
+    }
+}

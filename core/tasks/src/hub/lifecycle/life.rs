@@ -1,0 +1,336 @@
+//! The life of a task: from its first attempt to its end.
+
+use seedbed_contract::Duration;
+
+use super::cascade::Cascade;
+use super::stage::{TaskFailure, TaskStage};
+use super::stranded::LOST_MAX;
+use crate::hub::Transition;
+use crate::hub::builtin::queue::{Key, QueuePolicy};
+use crate::hub::dispatch::overrides::Override;
+use crate::hub::entry::{CopyId, CopyOutcome, Output, TaskId};
+use crate::hub::state::{Alarm, Assignment, SlotState};
+use crate::policy::Outcome;
+use crate::trust::{AcceptedAnswer, Identity, Reason, Seat, Verdict, Votes};
+
+impl Transition<'_> {
+    /// Queues a task whose dependencies are all validated.
+    pub(in crate::hub) fn ready(&mut self, id: TaskId) {
+        let Some(task) = self.state.tasks.get(&id) else { return };
+        if !task.is_ranked
+            && let Some(key) = self.custom_key(id).or_else(|| self.built_in_key(id))
+            && let Some(task) = self.state.tasks.get_mut(&id)
+        {
+            task.key = key;
+        }
+        self.queue(id);
+        self.follow_plan(id);
+    }
+
+    fn built_in_key(&mut self, id: TaskId) -> Option<Key> {
+        let task = self.state.tasks.get(&id)?;
+        let tag = match self.queue_policy {
+            QueuePolicy::Fair => self.state.queue.shares.start(task.user, task.spec.cost()),
+            _ => 0,
+        };
+        Some(self.queue_policy.key(&self.rules.hub, &task.spec, task.submitted, tag))
+    }
+
+    /// Starts an attempt.
+    pub(in crate::hub) fn queue(&mut self, id: TaskId) {
+        self.enter(id, TaskStage::Queued);
+        self.weigh(id);
+        self.be_patient(id);
+    }
+
+    /// Sets the time of the next check whether any worker could take the task.
+    pub(in crate::hub) fn be_patient(&mut self, id: TaskId) {
+        if let Some(task) = self.state.tasks.get(&id) {
+            let at = self.state.now + self.rules.hub.patience;
+            self.state.alarms.insert((at, Alarm::Patience(id, task.attempt)));
+        }
+    }
+
+    pub(in crate::hub) fn enter(&mut self, id: TaskId, stage: TaskStage) {
+        let now = self.state.wall();
+        let Some(task) = self.state.tasks.get_mut(&id) else { return };
+        debug_assert!(task.stage.may_become(stage), "{id:?}: {:?} to {stage:?}", task.stage);
+        task.stage = stage;
+        task.history.enter(stage, now);
+        self.outputs.push(Output::Notice { task: id, stage });
+    }
+
+    /// Applies the policy's verdict on a task, and updates its stage.
+    pub(in crate::hub) fn weigh(&mut self, id: TaskId) {
+        let cascade = self.apply_verdict(id);
+        self.complete(cascade);
+    }
+
+    /// The same, without what follows for other tasks if this one ends.
+    fn apply_verdict(&mut self, id: TaskId) -> Option<Cascade> {
+        let task = self.state.tasks.get(&id).filter(|task| task.stage.is_ready())?;
+        if task.has_lost {
+            self.maybe_stranded.insert(id);
+        }
+        let answered = |(_, seat): (Identity, &Seat)| matches!(seat, Seat::Answered { .. });
+        let is_forgotten = self.rules.hub.forgets_lost_copies
+            && task.has_lost
+            && task.live == 0
+            && task.votes.seats().any(answered);
+        let custom_verdict = self.custom_verdict(id);
+        let task = self.state.tasks.get(&id)?;
+        let policy = self.rules.policy(task.spec.validation);
+        match custom_verdict
+            .unwrap_or_else(|| policy.verdict(&self.state.book, &task.votes, &self.rules.comparator))
+        {
+            Verdict::Ask(_) if is_forgotten => self.want(id, 0),
+            Verdict::Ask(more) => {
+                let wanted = more.saturating_add(task.extra);
+                self.want(id, wanted);
+            }
+            Verdict::Accept(accepted) => return self.accept(id, accepted),
+            // Lost copies have used up seats.
+            Verdict::Fail(Reason::Exhausted) if task.has_lost && self.rules.retries_stranded() => {
+                return self.end_attempt(id, TaskFailure::Invalid(Reason::Exhausted), LOST_MAX);
+            }
+            Verdict::Fail(reason) => return self.fail_attempt(id, TaskFailure::Invalid(reason)),
+        }
+        let task = self.state.tasks.get(&id)?;
+        self.state.queue.window.progress(id, task.live > 0);
+        match (task.stage, task.live) {
+            (TaskStage::Queued, 1..) => self.enter(id, TaskStage::Running),
+            (TaskStage::Running, 0) => self.enter(id, TaskStage::Queued),
+            _ => {}
+        }
+        None
+    }
+
+    /// Judges all workers that have answered and were not judged before.
+    fn judge(&mut self, id: TaskId, accepted: AcceptedAnswer) {
+        let custom_judged = self.custom_settle(id, accepted);
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        let policy = self.rules.policy(task.spec.validation);
+        let judged = custom_judged.unwrap_or_else(|| {
+            policy.settle(&mut state.book, &mut task.votes, accepted, &self.rules.comparator)
+        });
+        for (worker, judgement) in judged {
+            // A change of trust can allow the worker to take more tasks.
+            self.workers_with_room.insert(worker);
+            self.outputs.push(Output::Judged { worker, task: id, judgement });
+            self.tell_judged(id, worker, judgement);
+        }
+    }
+
+    pub(in crate::hub) fn accept(&mut self, id: TaskId, accepted: AcceptedAnswer) -> Option<Cascade> {
+        if self.state.tasks.get(&id).is_some_and(|task| task.place.is_some()) {
+            // Further copies have decided the task before its planned one began.
+            self.count(Override::LeftPlan, 1);
+        }
+        self.judge(id, accepted);
+        self.finish(id, TaskStage::Validated(accepted));
+        let dependents = self.state.tasks.get(&id)?.dependents.clone();
+        Some(Cascade::Release(id, accepted.answer, dependents.into_iter()))
+    }
+
+    /// Ends an attempt without an answer: the task rests, or fails.
+    pub(in crate::hub) fn fail_attempt(&mut self, id: TaskId, failure: TaskFailure) -> Option<Cascade> {
+        self.end_attempt(id, failure, 0)
+    }
+
+    /// The same for a task that may have so many more attempts than its `retries` allow.
+    pub(in crate::hub) fn end_attempt(
+        &mut self,
+        id: TaskId,
+        failure: TaskFailure,
+        more: u32,
+    ) -> Option<Cascade> {
+        let task = self.state.tasks.get(&id)?;
+        if task.attempt >= task.spec.retries.saturating_add(more) {
+            return Some(Cascade::give_up(id, TaskStage::Failed(failure)));
+        }
+        let doubled = self.rules.hub.backoff * 1_u64.checked_shl(task.attempt).unwrap_or(u64::MAX);
+        self.rest(id, doubled);
+        None
+    }
+
+    /// Ends an attempt. The next one begins after a pause.
+    pub(in crate::hub) fn rest(&mut self, id: TaskId, pause: Duration) {
+        let state = &mut *self.state;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        task.attempt += 1;
+        let until = state.now + pause.min(self.rules.hub.backoff_max);
+        state.alarms.insert((until, Alarm::Rest(id)));
+        self.stop(id);
+        if let Some(task) = self.state.tasks.get_mut(&id) {
+            task.votes = Votes::new(task.spec.overlap);
+            (task.extra, task.checks, task.has_lost) = (0, 0, false);
+        }
+        self.enter(id, TaskStage::Resting);
+    }
+
+    pub(in crate::hub) fn finish(&mut self, id: TaskId, stage: TaskStage) {
+        self.stop(id);
+        self.enter(id, stage);
+        self.tell_finished(id, stage);
+        let state = &mut *self.state;
+        if !matches!(stage, TaskStage::Validated(_)) {
+            // The answer is no longer needed.
+            state.reference_run.take_if(|reference_run| reference_run.task == id);
+        }
+        let Some(task) = state.tasks.get(&id) else { return };
+        state.queue.close(task.lane);
+        debug_assert!(state.open > 0, "{id:?} ends, and was not counted as open");
+        state.open = state.open.saturating_sub(1);
+        state.ended[match stage {
+            TaskStage::Validated(_) => 0,
+            TaskStage::Failed(_) => 1,
+            _ => 2,
+        }] += 1;
+        state.done.push_back(id);
+        if let Some(open) = state.users.get_mut(&task.user) {
+            *open = open.saturating_sub(1);
+            if *open == 0 {
+                state.users.remove(&task.user);
+                state.queue.shares.forget(task.user);
+            }
+        }
+    }
+
+    /// Revokes all copies of a task, and removes it from the queue.
+    fn stop(&mut self, id: TaskId) {
+        self.want(id, 0);
+        self.unplan(id);
+        self.tell_revoked(id);
+        let state = &mut *self.state;
+        state.queue.window.leave(id);
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        task.live = 0;
+        for copy in &task.copies {
+            let Some(assignment) = state.copies.get_mut(copy) else { continue };
+            if matches!(assignment.slot, SlotState::Live | SlotState::Lapsed) {
+                assignment.slot = SlotState::Revoked;
+                self.outputs.push(Output::Revoke { worker: assignment.worker, copy: *copy });
+            }
+        }
+        for (who, _) in task.votes.seats() {
+            if let Some(tasks) = state.seats.get_mut(&who) {
+                tasks.remove(&id);
+                if tasks.is_empty() {
+                    state.seats.remove(&who);
+                }
+            }
+        }
+    }
+
+    /// Forgets the tasks that ended first, with their lost copies. Returns false if the budget was too small.
+    pub(in crate::hub) fn forget_oldest(&mut self, budget: &mut usize) -> bool {
+        let state = &mut *self.state;
+        while state.done.len() > self.rules.hub.remembered as usize {
+            let Some(rest) = budget.checked_sub(1) else { return false };
+            *budget = rest;
+            let Some(id) = state.done.pop_front() else { continue };
+            state.extras.profiles.remove(&id);
+            let Some(task) = state.tasks.remove(id) else { continue };
+            for copy in task.copies {
+                if state.copies.get(&copy).is_some_and(|assignment| assignment.slot == SlotState::Gone) {
+                    state.copies.remove(&copy);
+                    state.extras.ends.remove(&copy);
+                    state.supplement.started.remove(&copy);
+                }
+            }
+        }
+        true
+    }
+
+    /// Handles the result of a copy. Ignores it if the copy is unknown, or belongs to another worker.
+    pub(in crate::hub) fn result(
+        &mut self,
+        worker: Identity,
+        copy: CopyId,
+        outcome: &CopyOutcome,
+    ) -> Option<Cascade> {
+        if !self.state.workers.hear(worker, self.state.now) {
+            self.outputs.push(Output::Unknown { worker });
+        }
+        if self.state.copies.get(&copy).is_none_or(|assignment| assignment.worker != worker) {
+            return None;
+        }
+        let is_answer = matches!(outcome, CopyOutcome::Answered(_));
+        self.tell_result(copy, if is_answer { Outcome::Answered } else { Outcome::Failed });
+        let assignment = self.end(copy)?;
+        if let Some(right) = &assignment.right {
+            self.checked(worker, right, outcome);
+            return None;
+        }
+        let state = &mut *self.state;
+        let task = state.tasks.get_mut(&assignment.task);
+        let task = task.filter(|task| task.attempt == assignment.attempt)?;
+        task.live -= u32::from(assignment.slot == SlotState::Live);
+        match outcome {
+            CopyOutcome::Answered(answer) => {
+                // A worker has one seat, and one copy for it, so it cannot answer twice.
+                let recorded = task.votes.record(worker, answer.clone());
+                debug_assert!(recorded.is_ok() || self.rules.hub.seat_after_lease, "{recorded:?}");
+            }
+            // The worker stopped the copy as requested.
+            _ if assignment.slot == SlotState::Revoked => return None,
+            CopyOutcome::Failed | CopyOutcome::Stopped | CopyOutcome::FailedWith(_) => {
+                if let CopyOutcome::FailedWith(reason) = outcome {
+                    task.history.fail(reason);
+                }
+                self.rules.policy(task.spec.validation).lapse(&mut state.book, &mut task.votes, worker);
+                // Another worker would most likely fail alike, and repeat the program's effects.
+                // A copy that the hub has given up must not end the one that has replaced it.
+                let is_current = assignment.slot == SlotState::Live && *outcome != CopyOutcome::Stopped;
+                if task.spec.call.is_program() && is_current {
+                    return self.fail_attempt(assignment.task, TaskFailure::Invalid(Reason::Silent));
+                }
+            }
+        }
+        let Some(accepted) = task.votes.accepted() else { return self.apply_verdict(assignment.task) };
+        self.judge(assignment.task, accepted);
+        None
+    }
+
+    /// Removes a copy, and frees its capacity at the worker.
+    pub(in crate::hub) fn end(&mut self, copy: CopyId) -> Option<Assignment> {
+        self.free_parts(copy);
+        let state = &mut *self.state;
+        state.extras.ends.remove(&copy);
+        state.supplement.started.remove(&copy);
+        let assignment = state.copies.remove(&copy)?;
+        if let Some(task) = state.tasks.get_mut(&assignment.task) {
+            task.copies.retain(|other| *other != copy);
+        }
+        if assignment.slot != SlotState::Gone
+            && state.workers.release(assignment.worker, copy, &assignment.needs, assignment.work)
+        {
+            self.workers_with_room.insert(assignment.worker);
+        }
+        Some(assignment)
+    }
+
+    /// Ends the lease of a copy. The seat in the votes stays.
+    pub(in crate::hub) fn lapse(&mut self, copy: CopyId, slot: SlotState) {
+        self.tell_result(copy, if slot == SlotState::Lapsed { Outcome::Expired } else { Outcome::Lost });
+        let state = &mut *self.state;
+        let Some(assignment) = state.copies.get_mut(&copy) else { return };
+        let before = std::mem::replace(&mut assignment.slot, slot);
+        if before != SlotState::Live || assignment.right.is_some() {
+            return;
+        }
+        let id = assignment.task;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        if slot == SlotState::Lapsed && self.rules.hub.seat_after_lease {
+            task.votes.vacate(assignment.worker);
+            state.seats.entry(assignment.worker).or_default().remove(&id);
+        }
+        debug_assert!(task.live > 0, "{copy:?} had a lease that its task did not count");
+        task.live = task.live.saturating_sub(1);
+        task.has_lost |= slot == SlotState::Gone;
+        let policy = self.rules.policy(task.spec.validation);
+        policy.lapse(&mut state.book, &mut task.votes, assignment.worker);
+        self.weigh(id);
+    }
+}

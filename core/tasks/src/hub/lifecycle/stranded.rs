@@ -1,0 +1,121 @@
+//! Tasks that have lost copies, and have no worker left in their attempt.
+//!
+//! A worker gets a task once in each attempt, also if it restarts and loses its copy. When only such workers are left, the task is
+//! *stranded*, and the hub begins its next attempt without waiting for `patience`. Events note the tasks that they may have
+//! stranded, and the hub examines these after it has dispatched.
+
+use seedbed_contract::Duration;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+
+use crate::hub::Transition;
+use crate::hub::entry::{CopyId, TaskId};
+use crate::hub::state::{SlotState, Task};
+use crate::trust::{Identity, Seat};
+
+/// A task whose workers were lost gets so many attempts beyond its `retries`. One that makes every worker crash must not get
+/// more and more.
+pub(in crate::hub) const LOST_MAX: u32 = 3;
+/// The longest pause before the next attempt. Workers that have restarted together register within it, so that the attempt is not
+/// spent on their earlier lives.
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+impl Transition<'_> {
+    /// Notes that a copy will yield no answer, although its computation has not failed.
+    pub(in crate::hub) fn note_lost_copy(&mut self, copy: CopyId) {
+        let Some(assignment) = self.state.copies.get(&copy) else { return };
+        let is_current = matches!(assignment.slot, SlotState::Live | SlotState::Lapsed);
+        if self.rules.retries_stranded()
+            && is_current
+            && assignment.right.is_none()
+            && let Some(task) = self.state.tasks.get_mut(&assignment.task)
+        {
+            task.has_lost = true;
+            self.maybe_stranded.insert(assignment.task);
+        }
+    }
+
+    /// Notes the tasks that a worker has had.
+    pub(in crate::hub) fn review_tasks_of(&mut self, who: Identity) {
+        let state = &*self.state;
+        let seats = state.seats.get(&who).into_iter().flatten().copied();
+        self.maybe_stranded.extend(seats.filter(|id| state.tasks.get(id).is_some_and(|task| task.has_lost)));
+    }
+
+    /// Notes the queued tasks that may be stranded. Each suitable worker has had such a task, so one worker for each lane is
+    /// enough to find them all.
+    pub(in crate::hub) fn review_queue(&mut self) {
+        if !self.rules.retries_stranded() {
+            return;
+        }
+        let suitable = self.state.queue.busy().filter_map(|(_, lane)| {
+            let (_, id) = lane.queue.first()?;
+            let task = self.state.tasks.get(id)?;
+            self.state.workers.iter().map(|(who, _)| who).find(|who| self.is_suitable(*who, *id, task))
+        });
+        for who in suitable.collect::<OrderedSet<_>>() {
+            self.review_tasks_of(who);
+        }
+    }
+
+    /// Ends the attempts of the noted tasks that are stranded. Returns whether there was one.
+    pub(in crate::hub) fn retry_stranded(&mut self) -> bool {
+        let mut has_retried = false;
+        while let Some(id) = self.maybe_stranded.pop_first() {
+            if self.rules.retries_stranded() && self.is_stranded(id) {
+                self.rest(id, self.rules.hub.backoff.min(PAUSE_MAX));
+                has_retried = true;
+            }
+        }
+        has_retried
+    }
+
+    fn is_stranded(&self, id: TaskId) -> bool {
+        let state = &*self.state;
+        let Some(task) = state.tasks.get(&id) else { return false };
+        // In its last attempt, a task waits for a new worker until `patience` is over.
+        let has_attempt_left = task.attempt < task.spec.retries.saturating_add(LOST_MAX);
+        if !task.stage.is_ready() || !task.has_lost || task.wanted == 0 || !has_attempt_left {
+            return false;
+        }
+        let has_returned =
+            |(who, seat): (Identity, &Seat)| *seat == Seat::Lapsed && self.is_suitable(who, id, task);
+        task.votes.seats().any(has_returned)
+            && !self.awaits_computation(id, task)
+            && !self.is_claimable(id, &mut OrderedMap::new())
+    }
+
+    /// Whether the attempt should continue because somebody still computes the task.
+    fn awaits_computation(&self, id: TaskId, task: &Task) -> bool {
+        let state = &*self.state;
+        let is_late = |copy: &CopyId| state.copies.get(copy).is_some_and(|it| it.slot == SlotState::Lapsed);
+        let has_reference_run =
+            state.reference_run.as_ref().is_some_and(|run| run.task == id && run.attempt == task.attempt);
+        if has_reference_run || task.copies.iter().any(is_late) {
+            return true;
+        }
+        // Copies that cannot decide the task are revoked, but only while attempts are plenty. Otherwise, a rolling restart would
+        // spend one attempt for each worker.
+        let may_revoke = task.attempt <= task.spec.retries && self.needs_further_worker(task);
+        task.live > 0 && !may_revoke
+    }
+
+    /// Whether the workers that have the task cannot decide it.
+    fn needs_further_worker(&self, task: &Task) -> bool {
+        if self.has_custom_trust(task) {
+            return self.custom_needs_further_worker(task);
+        }
+        self.rules.policy(task.spec.validation).needs_further_worker(
+            &self.state.book,
+            &task.votes,
+            &self.rules.comparator,
+        )
+    }
+
+    /// Whether a worker is registered, and could compute the task in a new attempt.
+    fn is_suitable(&self, who: Identity, id: TaskId, task: &Task) -> bool {
+        let needs = &task.spec.needs;
+        let cores = if self.state.extras.spans(id) { 1 } else { needs.cores };
+        self.state.workers.worker(who).is_some_and(|worker| worker.could_share(needs, cores))
+            && self.state.is_trusted(who, task.spec.trust)
+    }
+}

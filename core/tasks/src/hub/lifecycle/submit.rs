@@ -1,0 +1,208 @@
+//! Commands of users: the submission and cancellation of tasks.
+
+use std::sync::Arc;
+
+use seedbed_contract::CommandId;
+use seedbed_contract::ordered::OrderedSet;
+use smallvec::SmallVec;
+
+use super::cascade::Cascade;
+use super::stage::TaskStage;
+use crate::dag::{self, Edge, TaskGraph};
+use crate::hub::Transition;
+use crate::hub::builtin::queue::{Key, Shape};
+use crate::hub::entry::{Event, Output, Reply, RequestError, Spec, TaskId, UserId};
+use crate::hub::planning::crowd::Submitted;
+use crate::hub::planning::plan::Planning;
+use crate::hub::state::Task;
+use crate::hub::state::history::TaskHistory;
+use crate::hub::state::profile::Profile;
+use crate::trust::Votes;
+
+impl Shape {
+    fn of(spec: &Spec, profile: Option<&Profile>) -> Self {
+        let spans = profile.is_some_and(|profile| profile.spans);
+        Self { needs: spec.needs.clone(), trust: spec.trust, spans }
+    }
+}
+
+/// The tasks that one step creates or queues. A task takes about a microsecond for each.
+pub(in crate::hub) const SLICE: usize = 256;
+
+/// Tasks that a user submits.
+#[derive(Clone, Copy)]
+pub(in crate::hub) struct Batch<'a> {
+    command: CommandId,
+    user: UserId,
+    /// If the user has submitted them under this key before, the answer is the earlier one.
+    key: Option<&'a str>,
+    pub(in crate::hub) tasks: &'a [Spec],
+    edges: &'a [Edge],
+    profiles: &'a [Profile],
+}
+
+impl<'a> Batch<'a> {
+    pub(in crate::hub) fn of(event: &'a Event) -> Option<Self> {
+        let (&command, &user, key, tasks, edges, profiles) = match event {
+            Event::Submit { command, user, tasks, edges } => (command, user, None, tasks, edges, &[][..]),
+            Event::SubmitOnce { command, user, key, tasks, edges } => {
+                (command, user, Some(&**key), tasks, edges, &[][..])
+            }
+            Event::SubmitProfiled { command, user, tasks, edges, profiles } => {
+                (command, user, None, tasks, edges, &**profiles)
+            }
+            _ => return None,
+        };
+        Some(Self { command, user, key, tasks, edges, profiles })
+    }
+
+    /// Whether each phase takes a step of its own.
+    pub(in crate::hub) const fn is_large(self) -> bool {
+        self.tasks.len() > SLICE || self.edges.len() > 4 * SLICE
+    }
+}
+
+/// What a submission does next.
+#[derive(Clone, Debug)]
+pub(in crate::hub) enum Phase {
+    Admit,
+    /// Creates the tasks from this place on.
+    Create(TaskGraph, usize),
+    Accept(TaskGraph),
+    Plan(Box<Planning>),
+    /// Queues the tasks from this number on.
+    Queue(u64),
+    Done,
+}
+
+impl Transition<'_> {
+    /// Does the next part of a submission, which accepts all of its tasks, or none.
+    pub(in crate::hub) fn continue_submission(&mut self, batch: Batch<'_>, phase: Phase) -> Phase {
+        let Batch { command, user, key, tasks, edges, profiles } = batch;
+        let (first, count) = (TaskId(self.state.next_task), tasks.len() as u32);
+        match phase {
+            Phase::Admit => {
+                let reply = match key
+                    .map_or(Ok(None), |key| self.state.submissions.find(user, key, (tasks, edges)))
+                {
+                    Ok(Some((first, count))) => Reply::Submitted { first, count },
+                    earlier => match earlier.and_then(|_| self.admit(tasks, edges, profiles)) {
+                        Ok(graph) => return Phase::Create(graph, 0),
+                        Err(refusal) => Reply::Refused(refusal),
+                    },
+                };
+                self.outputs.push(Output::Reply { command, reply });
+                Phase::Done
+            }
+            Phase::Create(graph, from) => {
+                self.create(batch, &graph, from);
+                if from + SLICE < tasks.len() {
+                    Phase::Create(graph, from + SLICE)
+                } else {
+                    Phase::Accept(graph)
+                }
+            }
+            Phase::Accept(graph) => {
+                self.state.next_task += u64::from(count);
+                self.state.open += count;
+                *self.state.users.entry(user).or_default() += count;
+                if let Some(key) = key {
+                    self.state.submissions.note(user, key, first, (tasks, edges));
+                }
+                self.outputs.push(Output::Reply { command, reply: Reply::Submitted { first, count } });
+                self.begin_plan(user, first, Submitted { tasks, profiles }, &graph)
+                    .map_or(Phase::Queue(first.0), Phase::Plan)
+            }
+            Phase::Plan(mut planning) => match self.continue_plan(user, tasks, &mut planning) {
+                true => Phase::Queue(planning.first.0),
+                false => Phase::Plan(planning),
+            },
+            Phase::Queue(from) => {
+                let until = self.state.next_task.min(from + SLICE as u64);
+                for id in (from..until).map(TaskId) {
+                    if self.state.tasks.get(&id).is_some_and(|task| task.pending_dependencies == 0) {
+                        self.ready(id);
+                    }
+                }
+                if until < self.state.next_task { Phase::Queue(until) } else { Phase::Done }
+            }
+            Phase::Done => Phase::Done,
+        }
+    }
+
+    fn admit(&self, tasks: &[Spec], edges: &[Edge], profiles: &[Profile]) -> Result<TaskGraph, RequestError> {
+        let room = self.rules.hub.tasks.saturating_sub(self.state.open) as usize;
+        if tasks.len() > room {
+            return Err(RequestError::Tasks(self.rules.hub.tasks));
+        }
+        let flaw =
+            |(task, spec): (usize, &Spec)| self.flaw_of(spec).map(|what| RequestError::Spec { task, what });
+        if let Some(refusal) = tasks.iter().enumerate().find_map(flaw) {
+            return Err(refusal);
+        }
+        let named = tasks.iter().map(|spec| dag::Task { name: spec.name.clone(), work: spec.work });
+        let graph = TaskGraph::new(named.collect(), edges.to_vec())?;
+        let shape = |(at, spec)| Shape::of(spec, profiles.get(at));
+        let shapes: OrderedSet<Shape> = tasks.iter().enumerate().map(shape).collect();
+        if self.state.queue.admits(&shapes) { Ok(graph) } else { Err(RequestError::Needs) }
+    }
+
+    /// Why the hub does not take a task.
+    fn flaw_of(&self, spec: &Spec) -> Option<&'static str> {
+        if !spec.call.is_program() {
+            return spec.flaw();
+        }
+        if !self.rules.runs_programs() {
+            return Some("programs can run once all nodes have started with this release");
+        }
+        // The hub would run the program itself, and hand it to workers again as a check.
+        if spec.validation.is_none_or(|own| self.rules.policy(Some(own)).learns_from_checks()) {
+            return Some("a program needs a `validation` without spot-checks");
+        }
+        let rest = || Spec { call: Arc::default(), ..spec.clone() }.flaw();
+        spec.call.program_flaw(&spec.needs.tags).or_else(rest)
+    }
+
+    fn create(&mut self, Batch { user, tasks, profiles, .. }: Batch<'_>, graph: &TaskGraph, from: usize) {
+        let first = self.state.next_task;
+        let id = |at: usize| TaskId(first + at as u64);
+        for (at, spec) in tasks.iter().enumerate().skip(from).take(SLICE) {
+            let dependencies: Vec<_> =
+                graph.predecessors(at).map(|(dependency, data)| (id(dependency), data)).collect();
+            let task = Task {
+                spec: spec.clone(),
+                user,
+                submitted: self.state.now,
+                stage: TaskStage::Waiting,
+                lane: self.state.queue.open(Shape::of(spec, profiles.get(at))),
+                key: Key::default(),
+                is_ranked: false,
+                place: None,
+                pending_dependencies: dependencies.len() as u32,
+                dependencies,
+                dependents: graph.successors(at).map(|(dependent, _)| id(dependent)).collect(),
+                attempt: 0,
+                votes: Votes::new(spec.overlap),
+                wanted: 0,
+                bound: Vec::new(),
+                needs_workers: false,
+                extra: 0,
+                live: 0,
+                copies: SmallVec::new(),
+                has_lost: false,
+                checks: 0,
+                history: TaskHistory { submitted: self.state.wall(), ..TaskHistory::default() },
+            };
+            self.state.tasks.insert(id(at), task);
+            if let Some(profile) = profiles.get(at).filter(|profile| **profile != Profile::default()) {
+                self.state.extras.profiles.insert(id(at), profile.clone());
+            }
+        }
+    }
+
+    /// The task that a user wants to cancel, with all tasks that depend on it; none if the user has no such open task.
+    pub(in crate::hub) fn cancel(&self, user: UserId, id: TaskId) -> Option<Cascade> {
+        let task = self.state.tasks.get(&id)?;
+        (task.user == user && !task.stage.is_final()).then(|| Cascade::give_up(id, TaskStage::Cancelled))
+    }
+}

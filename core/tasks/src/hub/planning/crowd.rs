@@ -1,0 +1,226 @@
+//! The workers for which a new workflow is planned, with its costs there and the work that they already have.
+
+use std::cmp::Reverse;
+
+use seedbed_contract::Duration;
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::settings::Rate;
+use seedbed_sort::ColdSort;
+
+use super::plan::{PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MAX};
+use crate::dag::{
+    Agenda, Costs, Demands, Execution, Host, Instance, Link, Network, Occupancy, PROCESSORS_MAX, Platform,
+    Resources, Speed, TABLE_MAX, TaskGraph, upward_ranks,
+};
+use crate::hub::Transition;
+use crate::hub::dispatch::overrides::Override;
+use crate::hub::entry::{Needs, Spec};
+use crate::hub::state::profile::Profile;
+use crate::hub::state::workers::Worker;
+use crate::trust::{Fixed, Identity};
+
+/// The tasks of a submission, with what is told of them.
+#[derive(Clone, Copy)]
+pub(in crate::hub) struct Submitted<'a> {
+    pub(in crate::hub) tasks: &'a [Spec],
+    pub(in crate::hub) profiles: &'a [Profile],
+}
+
+/// Workers, the fastest first.
+pub(in crate::hub) struct Crowd<'a>(Vec<(Identity, &'a Worker)>);
+
+/// What decides which workers can take a task.
+type Shape<'a> = (&'a Needs, Fixed);
+
+impl Crowd<'_> {
+    pub(in crate::hub) fn identities(&self) -> Vec<Identity> {
+        self.0.iter().map(|(who, _)| *who).collect()
+    }
+
+    /// The tasks, the most urgent first. If their costs cannot be compared, each task follows those that it depends on.
+    pub(in crate::hub) fn ranked(&self, graph: &TaskGraph) -> Vec<usize> {
+        let costs = self.means();
+        let mut order: Vec<usize> = graph.order().collect();
+        if let Ok(instance) = Instance::new(graph, &costs) {
+            let ranks = upward_ranks(&instance);
+            order.cold_sort_by_key(|task| (Reverse(ranks[*task]), *task));
+        }
+        order
+    }
+
+    /// Two processors of average speed, with a link of average bandwidth: enough for ranks.
+    fn means(&self) -> Costs {
+        let mean = |of: &dyn Fn(&Worker) -> u64, otherwise: u64| {
+            let sum: u128 = self.0.iter().map(|(_, worker)| u128::from(of(worker))).sum();
+            sum.checked_div(self.0.len() as u128).map_or(otherwise, |mean| mean as u64)
+        };
+        let per_millionth = Fixed::ONE.0 / Speed::ONE.0;
+        let speed = Speed((mean(&|it| it.capacity.speed.0, Fixed::ONE.0) / per_millionth).max(1));
+        let bandwidth = Rate(mean(&|it| it.capacity.rate.0, Rate::MAX.0));
+        let link = Link { latency: Duration::ZERO, bandwidth };
+        Costs { execution: Execution::Speeds(vec![speed; 2]), network: Network::Uniform(link) }
+    }
+
+    /// The time of each task on each of the first `count` workers, with the transfer of its input.
+    fn times(&self, submitted: Submitted<'_>, count: usize) -> Vec<Vec<Duration>> {
+        let workers = &self.0[..count];
+        let is_equal = |one: &Worker, other: &Worker| {
+            one.capacity.speed == other.capacity.speed && one.capacity.rate == other.capacity.rate
+        };
+        let row = |(at, spec): (usize, &Spec)| {
+            let mut row = Vec::with_capacity(count);
+            if let Some(profile) = submitted.profiles.get(at).filter(|profile| !profile.times.is_empty()) {
+                let time = |who| profile.time_on(who).unwrap_or_default();
+                row.extend(workers.iter().map(|(who, worker)| time(*who) + worker.receives(spec.input.0)));
+                return row;
+            }
+            // Neighbours are mostly equal, and the divisions are slow.
+            for equals in workers.chunk_by(|one, other| is_equal(one.1, other.1)) {
+                let worker = equals[0].1;
+                row.resize(row.len() + equals.len(), worker.takes(spec.work) + worker.receives(spec.input.0));
+            }
+            row
+        };
+        submitted.tasks.iter().enumerate().map(row).collect()
+    }
+}
+
+fn link_to(worker: &Worker) -> Link {
+    Link { latency: Duration::ZERO, bandwidth: worker.capacity.rate }
+}
+
+impl Transition<'_> {
+    /// The workers that could take one of these tasks.
+    ///
+    /// Before decisions 6: those that could take all of them, among the `candidates` with the most free cores.
+    pub(in crate::hub) fn crowd(&self, tasks: &[Spec]) -> Crowd<'_> {
+        let all = &self.state.workers;
+        let mut shapes: Vec<Shape<'_>> = tasks.iter().map(|spec| (&spec.needs, spec.trust)).collect();
+        shapes.cold_sort();
+        shapes.dedup();
+        let mut workers: Vec<(Identity, &Worker)>;
+        if self.rules.sees_all_workers() {
+            workers = all.iter().filter(|it| shapes.iter().any(|shape| self.suits(*it, *shape))).collect();
+        } else {
+            let suits_all = |it: &(Identity, &Worker)| shapes.iter().all(|shape| self.suits(*it, *shape));
+            let most = self.rules.hub.candidates as usize;
+            workers = all.idlest().take(most).filter(suits_all).collect();
+            if workers.is_empty() {
+                workers = all.iter().take(most).filter(suits_all).collect();
+            }
+        }
+        workers.cold_sort_by_key(|(who, worker)| (Reverse(worker.capacity.speed), *who));
+        Crowd(workers)
+    }
+
+    fn suits(&self, (who, worker): (Identity, &Worker), (needs, trust): Shape<'_>) -> bool {
+        worker.could_take(needs) && self.state.is_trusted(who, trust)
+    }
+
+    /// The workflow on the first workers of the crowd, or why it cannot be planned.
+    pub(in crate::hub) fn platform(
+        &self,
+        crowd: &Crowd<'_>,
+        submitted: Submitted<'_>,
+        graph: &TaskGraph,
+    ) -> Result<Platform, Override> {
+        if crowd.0.is_empty() {
+            return Err(Override::WithoutWorkers);
+        }
+        let edges = graph.edges().count();
+        let (hosts, demands) = if self.rules.sees_all_workers() {
+            if (graph.len() + edges).saturating_mul(crowd.0.len()) > TABLE_MAX {
+                return Err(Override::TooLarge);
+            }
+            (self.hosts(crowd, graph.len()), self.demands(crowd, submitted.tasks)?)
+        } else {
+            if graph.len() > PLANNED_TASKS_MAX || edges > PLANNED_EDGES_MAX {
+                return Err(Override::TooLarge);
+            }
+            idle_cores(crowd, graph.len())
+        };
+        let times = crowd.times(submitted, hosts.len());
+        Platform::new(graph.clone(), times, hosts, demands).map_err(|_| Override::TooLarge)
+    }
+
+    fn hosts(&self, crowd: &Crowd<'_>, tasks: usize) -> Vec<Host> {
+        let cores: u64 = crowd.0.iter().map(|(_, worker)| u64::from(worker.capacity.cores)).sum();
+        // A worker offers the same places with one core for each task. Only the means differ then.
+        let most = if cores > PROCESSORS_MAX as u64 { tasks } else { usize::MAX };
+        let host = |&(who, worker): &(Identity, &Worker)| Host {
+            agenda: Agenda::new(most.min(worker.capacity.cores as usize), Some(self.occupancy(who, worker))),
+            link: link_to(worker),
+        };
+        crowd.0.iter().map(host).collect()
+    }
+
+    fn demands(&self, crowd: &Crowd<'_>, tasks: &[Spec]) -> Result<Demands, Override> {
+        let mut demands = Demands::default();
+        let mut kinds: OrderedMap<Shape<'_>, usize> = OrderedMap::new();
+        for spec in tasks {
+            let shape = (&spec.needs, spec.trust);
+            if !kinds.contains_key(&shape) {
+                let fits: Vec<bool> = crowd.0.iter().map(|it| self.suits(*it, shape)).collect();
+                if !fits.contains(&true) {
+                    return Err(Override::WithoutWorkers);
+                }
+                kinds.insert(shape, demands.add_kind(spec.needs.resources(), fits));
+            }
+            demands.add_task(kinds[&shape]);
+        }
+        Ok(demands)
+    }
+
+    /// What a worker's running copies, its line and earlier plans will occupy, from now on.
+    fn occupancy(&self, who: Identity, worker: &Worker) -> Occupancy {
+        let state = &*self.state;
+        let mut occupancy = Occupancy::new(Resources::new(worker.capacity.cores, worker.capacity.ram));
+        for copy in &worker.copies {
+            let Some((assignment, cores)) = state.copies.get(copy).zip(state.cores_on(*copy, who)) else {
+                continue;
+            };
+            let remaining = state.remaining(*copy, state.expected_time(assignment, assignment.data.0));
+            occupancy.occupy(Duration::ZERO, remaining, Resources::new(cores, assignment.needs.ram));
+        }
+        // Waiting tasks start in order, so one that is late delays those after it.
+        let mut start = Duration::ZERO;
+        let mut book = |needs: &Needs, since: Duration, length: Duration| {
+            if worker.could_take(needs) {
+                start = occupancy.earliest(start.max(since), length, needs.resources());
+                occupancy.occupy(start, length, needs.resources());
+            }
+        };
+        let turns = &state.supplement.turns;
+        for (_, id) in worker.line.iter().filter(|(_, id)| !turns.has(*id, who)) {
+            let task = &state.tasks[id];
+            let length =
+                worker.takes(state.work_on(*id, who)) + worker.receives(state.missing_bytes(task, who));
+            book(&task.spec.needs, Duration::ZERO, length);
+        }
+        for turn in turns.of(who) {
+            book(&state.tasks[&turn.task].spec.needs, turn.start.since(state.now), turn.length);
+        }
+        occupancy
+    }
+}
+
+/// The platform before decisions 6: the first cores of the crowd, all idle, and one of them for each task.
+fn idle_cores(crowd: &Crowd<'_>, tasks: usize) -> (Vec<Host>, Demands) {
+    let mut left = PLANNED_CORES_MAX;
+    let hosts = crowd.0.iter().map_while(|(_, worker)| {
+        let cores = left.min(worker.capacity.cores as usize);
+        left -= cores;
+        (cores > 0).then(|| Host { agenda: Agenda::new(cores, None), link: link_to(worker) })
+    });
+    let hosts: Vec<Host> = hosts.collect();
+    let mut demands = Demands::default();
+    let kind = demands.add_kind(Resources::default(), vec![true; hosts.len()]);
+    (0..tasks).for_each(|_| demands.add_task(kind));
+    (hosts, demands)
+}
+
+impl Needs {
+    pub(in crate::hub) fn resources(&self) -> Resources {
+        Resources::new(self.cores, self.ram)
+    }
+}

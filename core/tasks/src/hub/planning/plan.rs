@@ -1,0 +1,196 @@
+//! Scheduling of workflows: the order of their tasks, and the worker of each.
+//!
+//! The hub plans a submission with dependencies once, when it accepts it, for the workers that are registered then and around
+//! the work that they have (see `crowd.rs`). In a plan, a processor is a core. Data between workers takes its size divided by the
+//! receiving worker's rate, and data between cores of one worker takes no time. They are on their way to the planned worker as
+//! soon as the task that makes them has ended.
+//!
+//! `heft`, `cpop` and `peft` choose a worker for each task, and the task waits for its turn there (see `turns.rs`).
+//! `dynamic-list` ranks the tasks, and each goes to the worker with room where it ends first. Workflows that are too large for a
+//! plan are only ranked.
+
+use std::sync::Arc;
+
+use seedbed_contract::{Duration, choice};
+use seedbed_sort::ColdSort;
+
+use super::crowd::Submitted;
+use crate::dag::{Planner, Platform, Policy, TaskGraph};
+use crate::hub::Transition;
+use crate::hub::builtin::queue::QueuePolicy;
+use crate::hub::custom::FinishedPlan;
+use crate::hub::entry::{Spec, TaskId, UserId};
+use crate::hub::state::Task;
+use crate::trust::Identity;
+
+/// The maximum number of tasks in a planned workflow, in logs before decisions 6. From then on, the tasks and edges times the
+/// workers may be [`TABLE_MAX`](crate::dag::TABLE_MAX).
+pub const PLANNED_TASKS_MAX: usize = 2_000;
+/// The maximum number of edges in a planned workflow, in logs before decisions 6.
+pub const PLANNED_EDGES_MAX: usize = 20_000;
+/// The maximum number of cores in a plan, in logs before decisions 6: those of the fastest workers.
+pub const PLANNED_CORES_MAX: usize = 64;
+
+/// The tasks and edges that one step plans for up to [`WORKERS_AT_ONCE`] workers. Each takes about a microsecond for all of them.
+const PLANNED_AT_ONCE: usize = 1024;
+const WORKERS_AT_ONCE: usize = 64;
+
+choice! {
+    /// The scheduling of workflows: the order of their tasks, and the workers for them.
+    pub enum DagPolicy {
+        /// The tasks of a workflow are treated like all others.
+        None,
+        /// Heterogeneous Earliest Finish Time.
+        Heft,
+        /// Critical Path on a Processor.
+        Cpop,
+        /// Predict Earliest Finish Time.
+        Peft,
+        /// The ready task with the highest upward rank goes to the worker with room where it ends first.
+        DynamicList,
+    }
+}
+
+/// A workflow whose plan is not finished.
+#[derive(Clone, Debug)]
+pub(in crate::hub) struct Planning {
+    pub(in crate::hub) first: TaskId,
+    pub(in crate::hub) platform: Arc<Platform>,
+    /// The identity of each worker of the platform.
+    pub(in crate::hub) owners: Vec<Identity>,
+    progress: Progress,
+}
+
+impl Planning {
+    /// The tasks and edges that one step plans.
+    pub(in crate::hub) fn budget(&self) -> usize {
+        (PLANNED_AT_ONCE * WORKERS_AT_ONCE).div_ceil(self.owners.len().max(WORKERS_AT_ONCE))
+    }
+}
+
+/// How far the plan of a workflow has come.
+#[derive(Clone, Debug)]
+enum Progress {
+    NotBegun,
+    BuiltIn(Planner),
+    Custom(FinishedPlan),
+}
+
+impl DagPolicy {
+    /// The planner of this policy, if it chooses a worker for each task.
+    const fn planner(self) -> Option<Policy> {
+        match self {
+            Self::None | Self::DynamicList => None,
+            Self::Heft => Some(Policy::Heft),
+            Self::Cpop => Some(Policy::Cpop),
+            Self::Peft => Some(Policy::Peft),
+        }
+    }
+}
+
+impl Transition<'_> {
+    /// Whether a policy chooses a worker for each task of a workflow in advance.
+    pub(in crate::hub) fn makes_plans(&self) -> bool {
+        self.has_custom_workflow() || self.rules.hub.dag.planner().is_some()
+    }
+
+    /// Begins to plan a newly accepted workflow, whose tasks have consecutive numbers from `first` on. Returns `None` if
+    /// nothing is left to do.
+    pub(in crate::hub) fn begin_plan(
+        &mut self,
+        user: UserId,
+        first: TaskId,
+        submitted: Submitted<'_>,
+        graph: &TaskGraph,
+    ) -> Option<Box<Planning>> {
+        let Submitted { tasks, profiles } = submitted;
+        let is_workflow = graph.edges().next().is_some()
+            || profiles.iter().any(|profile| profile.in_workflow)
+            || tasks.len() > 1 && self.plans_bags();
+        if self.rules.hub.dag == DagPolicy::None && !self.has_custom_workflow() || !is_workflow {
+            return None;
+        }
+        let crowd = self.crowd(tasks);
+        let obstacle = match self.makes_plans().then(|| self.platform(&crowd, submitted, graph)) {
+            Some(Ok(platform)) => {
+                let mut owners = crowd.identities();
+                owners.truncate(platform.hosts().len());
+                let platform = Arc::new(platform);
+                return Some(Box::new(Planning { first, platform, owners, progress: Progress::NotBegun }));
+            }
+            Some(Err(obstacle)) => Some(obstacle),
+            None => None,
+        };
+        let order = crowd.ranked(graph);
+        if let Some(obstacle) = obstacle {
+            self.count(obstacle, tasks.len());
+        }
+        self.rank(user, first, tasks, &order);
+        None
+    }
+
+    /// Plans some more tasks. Returns whether all have their places.
+    pub(in crate::hub) fn continue_plan(
+        &mut self,
+        user: UserId,
+        tasks: &[Spec],
+        planning: &mut Planning,
+    ) -> bool {
+        let platform = Arc::clone(&planning.platform);
+        let instance = platform.instance();
+        let budget = planning.budget();
+        let bookings = match &mut planning.progress {
+            Progress::NotBegun => {
+                let custom = self.custom_plan(planning);
+                // This does not fail: `begin_plan` has checked the size.
+                let built_in =
+                    || self.rules.hub.dag.planner()?.planner(&instance).ok()?.map(Progress::BuiltIn);
+                let Some(progress) = custom.map(Progress::Custom).or_else(built_in) else { return true };
+                planning.progress = progress;
+                None
+            }
+            Progress::BuiltIn(planner) => planner.advance(&instance, budget),
+            Progress::Custom(plan) => plan.advance(),
+        };
+        let Some(bookings) = bookings else { return false };
+        // The sort is stable, so a task that takes no time stays before those that depend on it.
+        let mut order: Vec<usize> = instance.graph().order().collect();
+        order.cold_sort_by_key(|task| bookings[*task].start);
+        self.rank(user, planning.first, tasks, &order);
+        self.give_places(planning.first, &order, &bookings, &planning.owners);
+        true
+    }
+
+    /// Whether `dynamic-list` chooses the worker for this task.
+    pub(in crate::hub) fn is_listed(&self, task: &Task) -> bool {
+        task.is_ranked && self.rules.hub.dag == DagPolicy::DynamicList && !self.has_custom_workflow()
+    }
+
+    /// Sets the keys of a workflow's tasks. The queue policy ranks the workflow like a single task, with its
+    /// highest priority, its earliest deadline and all its work. Within the workflow, `order` decides. With
+    /// `fair`, each task has its own tag, in this order.
+    fn rank(&mut self, user: UserId, first: TaskId, tasks: &[Spec], order: &[usize]) {
+        let Some(any) = tasks.first() else { return };
+        let whole = Spec {
+            priority: tasks.iter().map(|spec| spec.priority).max().unwrap_or_default(),
+            deadline: tasks.iter().filter_map(|spec| spec.deadline).min(),
+            work: tasks.iter().fold(Duration::ZERO, |sum, spec| sum + spec.work),
+            ..any.clone()
+        };
+        let custom_key = self.custom_workflow_key(first, tasks.len(), &whole);
+        let state = &mut *self.state;
+        for (nth, at) in order.iter().enumerate() {
+            let spec = &tasks[*at];
+            let tag = match self.queue_policy {
+                QueuePolicy::Fair => state.queue.shares.start(user, spec.cost()),
+                _ => 0,
+            };
+            let key =
+                custom_key.unwrap_or_else(|| self.queue_policy.key(&self.rules.hub, &whole, state.now, tag));
+            if let Some(task) = state.tasks.get_mut(&TaskId(first.0 + *at as u64)) {
+                task.key = key.then(nth as u32);
+                task.is_ranked = true;
+            }
+        }
+    }
+}

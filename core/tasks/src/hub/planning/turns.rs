@@ -1,0 +1,218 @@
+//! How the hub follows a plan.
+//!
+//! The planned tasks of a worker start in the order of their planned starts, across all workflows. Only the first of them has its
+//! turn, and waits in the worker's line once it is ready. That order agrees with all dependencies, so no tasks wait for each other.
+//! Before decisions 6, each workflow had its own order for each core.
+//!
+//! A plan is not updated. It applies to a task until its worker is lost, blacklisted or not trusted enough, or until a second after
+//! `plan_times` its planned end. Then the node policy chooses a worker.
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{Duration, Time};
+use serde::{Deserialize, Serialize};
+
+use crate::dag::Booking;
+use crate::hub::Transition;
+use crate::hub::dispatch::overrides::Override;
+use crate::hub::entry::TaskId;
+use crate::hub::state::Alarm;
+use crate::trust::Identity;
+
+/// A plan leaves out the time of messages and of the log. Short tasks must not count as late because of that.
+const GRACE: Duration = Duration::from_secs(1);
+
+/// The place of a task in the plan of its workflow.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(in crate::hub) struct Place {
+    pub(in crate::hub) worker: Identity,
+    /// When the plan no longer applies to the task.
+    pub(in crate::hub) until: Time,
+    /// The task that is planned before this one on the same core. Only in plans before decisions 6.
+    pub(in crate::hub) before: Option<TaskId>,
+    /// The task that is planned after this one on the same core, likewise.
+    pub(in crate::hub) after: Option<TaskId>,
+}
+
+/// When a task is planned to run. The order of the fields is that of the tasks.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+pub(in crate::hub) struct Turn {
+    pub(in crate::hub) start: Time,
+    /// Of tasks with the same start, a dependent one has the higher number.
+    sequence: u64,
+    pub(in crate::hub) task: TaskId,
+    pub(in crate::hub) length: Duration,
+    worker: Identity,
+}
+
+/// The turns of all planned tasks.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(in crate::hub) struct Turns {
+    by_task: OrderedMap<TaskId, Turn>,
+    by_worker: OrderedMap<Identity, OrderedSet<Turn>>,
+}
+
+impl Turns {
+    /// Whether a task has a turn at this worker.
+    pub(in crate::hub) fn has(&self, task: TaskId, who: Identity) -> bool {
+        self.by_task.get(&task).is_some_and(|turn| turn.worker == who)
+    }
+
+    pub(in crate::hub) fn of(&self, who: Identity) -> impl Iterator<Item = &Turn> {
+        self.by_worker.get(&who).into_iter().flatten()
+    }
+
+    pub(in crate::hub) fn worker_of(&self, task: TaskId) -> Option<Identity> {
+        self.by_task.get(&task).map(|turn| turn.worker)
+    }
+
+    fn first(&self, who: Identity) -> Option<TaskId> {
+        self.of(who).next().map(|turn| turn.task)
+    }
+
+    fn insert(&mut self, turn: Turn) {
+        self.by_task.insert(turn.task, turn);
+        self.by_worker.entry(turn.worker).or_default().insert(turn);
+    }
+
+    /// Removes the turn of a task. Returns the task that has become the first of its worker.
+    fn remove(&mut self, task: TaskId) -> Option<TaskId> {
+        let turn = self.by_task.remove(&task)?;
+        let turns = self.by_worker.get_mut(&turn.worker)?;
+        let was_first = turns.first() == Some(&turn);
+        turns.remove(&turn);
+        if turns.is_empty() {
+            self.by_worker.remove(&turn.worker);
+        }
+        if was_first { self.first(turn.worker) } else { None }
+    }
+}
+
+impl Transition<'_> {
+    /// Gives the tasks from `first` on their places. `order` has their positions by their starts, and `owners` the workers.
+    pub(in crate::hub) fn give_places(
+        &mut self,
+        first: TaskId,
+        order: &[usize],
+        bookings: &[Booking],
+        owners: &[Identity],
+    ) {
+        let now = self.state.now;
+        let grace = if self.rules.has_supplement() { GRACE } else { Duration::ZERO };
+        let mut last_on_core: OrderedMap<(usize, usize), TaskId> = OrderedMap::new();
+        for (nth, at) in order.iter().enumerate() {
+            let id = TaskId(first.0 + *at as u64);
+            let booking = bookings[*at];
+            let worker = owners[booking.worker];
+            let mut before = None;
+            if self.rules.has_supplement() {
+                let length = booking.finish - booking.start;
+                let sequence = first.0 + nth as u64;
+                self.add_turn(Turn { start: now + booking.start, sequence, task: id, length, worker });
+            } else {
+                before = last_on_core.insert((booking.worker, booking.core), id);
+            }
+            if let Some(before) = before.and_then(|before| self.state.tasks.get_mut(&before)?.place.as_mut())
+            {
+                before.after = Some(id);
+            }
+            let until = now + booking.finish * u64::from(self.rules.hub.plan_times) + grace;
+            if self.rules.has_supplement() {
+                // Also a task that never becomes ready must give up its turn, because other workflows wait behind it.
+                self.state.alarms.insert((until, Alarm::Plan(id)));
+            }
+            if let Some(task) = self.state.tasks.get_mut(&id) {
+                task.place = Some(Box::new(Place { worker, until, before, after: None }));
+                self.state.planned.entry(worker).or_default().insert(id);
+            }
+        }
+    }
+
+    fn add_turn(&mut self, turn: Turn) {
+        let turns = &mut self.state.supplement.turns;
+        let displaced = turns.of(turn.worker).next().filter(|first| turn < **first).map(|first| first.task);
+        turns.insert(turn);
+        // The new task fits into the time for which the other one waits, so that must not block the line.
+        if let Some(displaced) = displaced {
+            self.unbind(displaced, turn.worker);
+            self.requeue(displaced);
+        }
+    }
+
+    /// Removes a task from its plan, because it has gone to its worker or needs none. The next one may then have its turn.
+    pub(in crate::hub) fn unplan(&mut self, id: TaskId) {
+        let mut next = self.remove_place(id);
+        while let Some(id) = next.filter(|id| !self.take_turn(*id)) {
+            self.count(Override::LeftPlan, 1);
+            next = self.remove_place(id);
+        }
+    }
+
+    /// The same for a task that still needs a worker.
+    pub(in crate::hub) fn abandon_plan(&mut self, id: TaskId) {
+        if self.state.tasks.get(&id).is_some_and(|task| task.place.is_some()) {
+            self.count(Override::LeftPlan, 1);
+            self.unplan(id);
+        }
+    }
+
+    /// Returns the task whose turn has come.
+    fn remove_place(&mut self, id: TaskId) -> Option<TaskId> {
+        let state = &mut *self.state;
+        let place = state.tasks.get_mut(&id)?.place.take()?;
+        if let Some(tasks) = state.planned.get_mut(&place.worker) {
+            tasks.remove(&id);
+            if tasks.is_empty() {
+                state.planned.remove(&place.worker);
+            }
+        }
+        state.extras.arrivals.remove(&id);
+        let next = state.supplement.turns.remove(id).or(place.after);
+        self.unbind(id, place.worker);
+        self.requeue(id);
+        if self.rules.decisions >= 4 && self.state.tasks.get(&id).is_some_and(|task| task.needs_workers) {
+            // The task may have been queued for further copies, which this worker could not take until now.
+            self.workers_with_room.insert(place.worker);
+        }
+        next
+    }
+
+    /// Adds a ready task to the line of its planned worker, if the tasks before it have gone there. Returns false if its plan no
+    /// longer applies.
+    fn take_turn(&mut self, id: TaskId) -> bool {
+        let state = &*self.state;
+        let Some(task) = state.tasks.get(&id).filter(|task| task.stage.is_ready()) else { return true };
+        let Some(place) = &task.place else { return true };
+        let who = place.worker;
+        let turns = &state.supplement.turns;
+        let is_planned = |id| state.tasks.get(&id).is_some_and(|task| task.place.is_some());
+        let has_turn = match turns.has(id, who) {
+            true => turns.first(who) == Some(id),
+            false => !place.before.is_some_and(is_planned),
+        };
+        let holds = place.until > state.now
+            && state.workers.worker(who).is_some_and(|worker| worker.could_take(&task.spec.needs))
+            && state.is_trusted(who, task.spec.trust);
+        if holds && has_turn {
+            self.bind(id, who);
+        }
+        holds
+    }
+
+    /// Starts to follow the plan of a task that has become ready.
+    pub(in crate::hub) fn follow_plan(&mut self, id: TaskId) {
+        let Some(place) = self.state.tasks.get(&id).and_then(|task| task.place.as_ref()) else { return };
+        let until = place.until;
+        if self.take_turn(id) {
+            self.state.alarms.insert((until, Alarm::Plan(id)));
+        } else {
+            self.abandon_plan(id);
+        }
+    }
+
+    /// Removes all tasks from the plan of a worker that is lost or blacklisted.
+    pub(in crate::hub) fn unplan_all(&mut self, who: Identity) {
+        for id in self.state.planned.get(&who).cloned().unwrap_or_default() {
+            self.abandon_plan(id);
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! Information about tasks and submissions that no decision about workers rests on: times of day, reasons of failures, and
+//! the keys of submissions.
+//!
+//! Checkpoints hold it after the rest of the state, because those of earlier versions end there.
+
+use std::sync::Arc;
+
+use seedbed_contract::Time;
+use seedbed_contract::ordered::SharedMap;
+use serde::{Deserialize, Serialize};
+
+use super::State;
+use super::profile::Extras;
+use super::supplement::Supplement;
+use crate::dag::Edge;
+use crate::hub::entry::{RequestError, Spec, TaskId, UserId};
+use crate::hub::lifecycle::stage::TaskStage;
+
+/// The maximum number of submissions whose keys the hub remembers.
+pub const KEYS_MAX: usize = 100_000;
+/// The maximum length of a reason, in bytes.
+pub const REASON_BYTES_MAX: usize = 300;
+
+/// The history of a task. Times are those of the wall clock, and zero if they are unknown.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct TaskHistory {
+    /// When the hub accepted the task.
+    pub submitted: Time,
+    /// When a worker got the task for the first time.
+    pub started: Time,
+    /// When the task ended.
+    pub ended: Time,
+    /// Why the last computation failed, in the words of the service.
+    pub error: Option<Box<str>>,
+}
+
+impl TaskHistory {
+    /// Records that the task enters a stage.
+    pub(in crate::hub) fn enter(&mut self, stage: TaskStage, now: Time) {
+        match stage {
+            TaskStage::Running if self.started == Time::ZERO => self.started = now,
+            _ if stage.is_final() => self.ended = now,
+            _ => {}
+        }
+    }
+
+    /// Records why a computation failed.
+    pub(in crate::hub) fn fail(&mut self, reason: &str) {
+        self.error = Some(reason[..reason.floor_char_boundary(REASON_BYTES_MAX)].into());
+    }
+}
+
+/// The submissions that users may repeat, by their keys.
+#[derive(Clone, Debug, Default, Eq)]
+pub(in crate::hub) struct Submissions {
+    known: SharedMap<SubmissionKey, Submission>,
+    /// The keys under consecutive numbers, oldest first.
+    order: SharedMap<usize, SubmissionKey>,
+}
+
+impl PartialEq for Submissions {
+    fn eq(&self, other: &Self) -> bool {
+        self.from(0).eq(other.from(0))
+    }
+}
+
+/// A user, and the key of the submission.
+type SubmissionKey = (UserId, Arc<str>);
+
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(in crate::hub) struct Submission {
+    first: TaskId,
+    count: u32,
+    /// A hash of the tasks and their dependencies.
+    content: [u8; 32],
+}
+
+fn hash(tasks: &[Spec], edges: &[Edge]) -> [u8; 32] {
+    // Writing to memory fails only if there is none left.
+    *blake3::hash(&postcard::to_allocvec(&(tasks, edges)).unwrap_or_default()).as_bytes()
+}
+
+impl Submissions {
+    /// The tasks that the user has submitted under this key: the first one, and their number.
+    pub(in crate::hub) fn find(
+        &self,
+        user: UserId,
+        key: &str,
+        (tasks, edges): (&[Spec], &[Edge]),
+    ) -> Result<Option<(TaskId, u32)>, RequestError> {
+        match self.known.get(&(user, key.into())) {
+            None => Ok(None),
+            Some(known) if known.content == hash(tasks, edges) => Ok(Some((known.first, known.count))),
+            Some(_) => Err(RequestError::KeyReused),
+        }
+    }
+
+    /// Remembers a submission, and forgets the oldest one if there are too many.
+    pub(in crate::hub) fn note(
+        &mut self,
+        user: UserId,
+        key: &str,
+        first: TaskId,
+        (tasks, edges): (&[Spec], &[Edge]),
+    ) {
+        let submission = Submission { first, count: tasks.len() as u32, content: hash(tasks, edges) };
+        self.insert((user, key.into()), submission);
+    }
+
+    /// The submissions in their order, without so many of the oldest.
+    pub(in crate::hub) fn from(&self, place: usize) -> impl Iterator<Item = (&SubmissionKey, &Submission)> {
+        let rest = self.order.range(&self.oldest().saturating_add(place));
+        rest.filter_map(|(_, key)| Some((key, self.known.get(key)?)))
+    }
+
+    fn oldest(&self) -> usize {
+        self.order.first_key().copied().unwrap_or_default()
+    }
+
+    pub(in crate::hub) fn insert(&mut self, key: SubmissionKey, submission: Submission) {
+        if self.order.len() == KEYS_MAX
+            && let Some(oldest) = self.order.remove(&self.oldest())
+        {
+            self.known.remove(&oldest);
+        }
+        self.order.insert(self.oldest() + self.order.len(), key.clone());
+        self.known.insert(key, submission);
+    }
+}
+
+/// What a checkpoint holds after the state.
+#[derive(Default, Deserialize, Serialize)]
+struct Annex {
+    epoch: Time,
+    tasks: Vec<(TaskId, TaskHistory)>,
+    submissions: Vec<(SubmissionKey, Submission)>,
+}
+
+impl State {
+    /// The state in the form of a checkpoint.
+    ///
+    /// # Errors
+    /// If it cannot be encoded.
+    pub fn encode(&self) -> Result<Vec<u8>, postcard::Error> {
+        let annex = Annex {
+            epoch: self.epoch,
+            tasks: self.tasks.iter().map(|(id, task)| (id, task.history.clone())).collect(),
+            submissions: self.submissions.from(0).map(|(key, it)| (key.clone(), *it)).collect(),
+        };
+        let bytes =
+            postcard::to_extend(&self.extras, postcard::to_extend(&annex, postcard::to_allocvec(self)?)?)?;
+        if self.supplement == Supplement::default() {
+            Ok(bytes)
+        } else {
+            postcard::to_extend(&self.supplement, bytes)
+        }
+    }
+
+    /// Reads a checkpoint.
+    ///
+    /// # Errors
+    /// If it is none of this or an earlier version.
+    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
+        let (mut state, rest): (Self, _) = postcard::take_from_bytes(bytes)?;
+        let (annex, rest): (Annex, _) =
+            if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
+        let (extras, rest): (Extras, _) =
+            if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
+        state.restore(extras);
+        if !rest.is_empty() {
+            state.supplement = postcard::from_bytes(rest)?;
+        }
+        state.epoch = annex.epoch;
+        for (id, history) in annex.tasks {
+            if let Some(task) = state.tasks.get_mut(&id) {
+                task.history = history;
+            }
+        }
+        annex.submissions.into_iter().for_each(|(key, it)| state.submissions.insert(key, it));
+        Ok(state)
+    }
+
+    /// The wall clock; zero if it is unknown.
+    pub(in crate::hub) fn wall(&self) -> Time {
+        if self.epoch == Time::ZERO { Time::ZERO } else { Time(self.epoch.0.saturating_add(self.now.0)) }
+    }
+}

@@ -1,0 +1,267 @@
+//! The state of a hub.
+
+pub(super) mod audit;
+pub(crate) mod export;
+pub(super) mod finished;
+pub(super) mod history;
+pub(super) mod invariants;
+pub(super) mod pages;
+pub(super) mod profile;
+pub(super) mod supplement;
+pub(super) mod tasks;
+pub(super) mod view;
+pub(super) mod workers;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet, SharedSet};
+use seedbed_contract::settings::Bytes;
+use seedbed_contract::{Duration, Time};
+use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
+
+use super::builtin::queue::{Key, LaneId, Queue};
+use super::entry::{CopyId, Needs, Spec, TaskId, UserId};
+use super::lifecycle::stage::TaskStage;
+use super::planning::turns::Place;
+use crate::call::Call;
+use crate::trust::{Fixed, Identity, TaskAnswer, TrustBook, Votes};
+use finished::Finished;
+use history::{Submissions, TaskHistory};
+use profile::Extras;
+use supplement::Supplement;
+use tasks::Tasks;
+use workers::Workers;
+
+/// The whole state of a hub: a value that can be stored, and restored with
+/// [`Hub::resume`](super::Hub::resume).
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct State {
+    /// The time of the latest entry.
+    pub(super) now: Time,
+    pub(super) book: TrustBook,
+    pub(super) tasks: Tasks,
+    pub(super) copies: OrderedMap<CopyId, Assignment>,
+    pub(super) workers: Workers,
+    pub(super) queue: Queue,
+    pub(super) alarms: SharedSet<(Time, Alarm)>,
+    /// For each worker, the undecided tasks in whose votes it has a seat.
+    pub(super) seats: OrderedMap<Identity, OrderedSet<TaskId>>,
+    /// For each worker, the tasks that are planned for it and that it has not got yet.
+    pub(super) planned: OrderedMap<Identity, OrderedSet<TaskId>>,
+    /// Tasks with their right answers, for spot-checks.
+    pub(super) known_answers: VecDeque<KnownAnswer>,
+    /// The task that the hub's own node computes.
+    pub(super) reference_run: Option<ReferenceRun>,
+    /// The number of spot-checks since the last reference run.
+    pub(super) checks_since: u32,
+    /// The finished tasks, in the order in which they ended.
+    pub(super) done: Finished,
+    /// The number of unfinished tasks.
+    pub(super) open: u32,
+    /// The numbers of validated, failed and cancelled tasks, including forgotten ones.
+    pub(super) ended: [u64; 3],
+    /// For each user, the number of unfinished tasks.
+    pub(super) users: OrderedMap<UserId, u32>,
+    pub(super) next_task: u64,
+    pub(super) next_copy: u64,
+    /// The wall clock when the hub's clock showed zero; zero if it is unknown.
+    #[serde(skip)]
+    pub(super) epoch: Time,
+    #[serde(skip)]
+    pub(super) submissions: Submissions,
+    #[serde(skip)]
+    pub(super) extras: Extras,
+    #[serde(skip)]
+    pub(super) supplement: Supplement,
+}
+
+/// A task and its progress.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Task {
+    pub(super) spec: Spec,
+    pub(super) user: UserId,
+    pub(super) submitted: Time,
+    pub(super) stage: TaskStage,
+    pub(super) lane: LaneId,
+    /// The position in the queue. Set when the task becomes ready, or when its workflow is planned.
+    pub(super) key: Key,
+    /// Whether a policy for workflows set the key.
+    pub(super) is_ranked: bool,
+    /// The place in the plan, until the worker gets the task or the plan no longer applies.
+    pub(super) place: Option<Box<Place>>,
+    /// The number of dependencies that are not validated.
+    pub(super) pending_dependencies: u32,
+    /// The tasks that this one depends on, with the amount of data that each passes on.
+    pub(super) dependencies: Vec<(TaskId, Bytes)>,
+    /// The tasks that depend on this one.
+    pub(super) dependents: Vec<TaskId>,
+    /// The number of failed attempts.
+    pub(super) attempt: u32,
+    pub(super) votes: Votes,
+    /// The number of further workers that the task needs.
+    pub(super) wanted: u32,
+    /// The workers in whose lines the task waits, with its place there.
+    pub(super) bound: Vec<(Identity, Key)>,
+    /// Whether the task is in the queue, because it needs more workers than are found.
+    pub(super) needs_workers: bool,
+    /// The number of workers beyond those that the policy asks for, because of stragglers.
+    pub(super) extra: u32,
+    /// The number of copies under a lease.
+    pub(super) live: u32,
+    /// All known copies, of any attempt.
+    pub(super) copies: SmallVec<[CopyId; 2]>,
+    /// Whether a copy of this attempt was lost with its worker.
+    pub(super) has_lost: bool,
+    /// The number of spot-checks for the voters of this attempt.
+    pub(super) checks: u32,
+    #[serde(skip)]
+    pub(super) history: TaskHistory,
+}
+
+/// The state of a copy at its worker. In all states but `Gone`, the copy occupies the worker.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) enum SlotState {
+    /// Under a lease.
+    Live,
+    /// The lease has ended. The answer still counts.
+    Lapsed,
+    /// The hub has revoked the copy.
+    Revoked,
+    /// Lost with its worker. The answer still counts.
+    Gone,
+}
+
+/// A copy of a task, or a spot-check, at one worker.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Assignment {
+    pub(super) task: TaskId,
+    pub(super) attempt: u32,
+    pub(super) worker: Identity,
+    pub(super) needs: Needs,
+    pub(super) work: Duration,
+    pub(super) call: Arc<Call>,
+    /// The data that the worker must receive first.
+    pub(super) data: Bytes,
+    pub(super) slot: SlotState,
+    /// For a spot-check, the right answer.
+    pub(super) right: Option<TaskAnswer>,
+}
+
+/// A task with its right answer.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct KnownAnswer {
+    pub(super) task: TaskId,
+    pub(super) needs: Needs,
+    pub(super) work: Duration,
+    pub(super) call: Arc<Call>,
+    pub(super) data: Bytes,
+    pub(super) answer: TaskAnswer,
+}
+
+/// A task that the hub's own node computes to know its answer.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct ReferenceRun {
+    pub(super) copy: CopyId,
+    pub(super) task: TaskId,
+    pub(super) attempt: u32,
+    pub(super) needs: Needs,
+    pub(super) work: Duration,
+    pub(super) call: Arc<Call>,
+    pub(super) data: Bytes,
+}
+
+/// A timeout of the hub.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+pub(super) enum Alarm {
+    /// The lease of a copy ends.
+    Lease(CopyId),
+    /// A copy takes so long that it counts as a straggler.
+    Straggler(CopyId),
+    /// A worker was silent for too long, unless a message arrived in the meantime.
+    Silence(Identity),
+    /// The pause after a failed attempt is over.
+    Rest(TaskId),
+    /// The plan for a task no longer applies.
+    Plan(TaskId),
+    /// Check whether any worker could take the task, if it is still in this attempt.
+    Patience(TaskId, u32),
+    /// The reference run takes too long.
+    ReferenceRun(CopyId),
+    /// The wait is over that a custom node policy has chosen for a task.
+    Reconsider(TaskId),
+    /// The batch policy has asked for a call.
+    Wake,
+}
+
+impl Alarm {
+    /// The first of all that are due at the same time.
+    pub(super) const FIRST: Self = Self::Lease(CopyId(0));
+}
+
+impl State {
+    pub(super) fn new(book: TrustBook) -> Self {
+        Self {
+            now: Time::ZERO,
+            book,
+            tasks: Tasks::default(),
+            copies: OrderedMap::new(),
+            workers: Workers::default(),
+            queue: Queue::default(),
+            alarms: SharedSet::default(),
+            seats: OrderedMap::new(),
+            planned: OrderedMap::new(),
+            known_answers: VecDeque::new(),
+            reference_run: None,
+            checks_since: 0,
+            done: Finished::default(),
+            open: 0,
+            ended: [0; 3],
+            users: OrderedMap::new(),
+            next_task: 0,
+            next_copy: 0,
+            epoch: Time::ZERO,
+            submissions: Submissions::default(),
+            extras: Extras::default(),
+            supplement: Supplement::default(),
+        }
+    }
+
+    pub(super) fn is_trusted(&self, who: Identity, least: Fixed) -> bool {
+        least == Fixed::ZERO || self.book.standing(who).trust >= least
+    }
+
+    /// Whether a worker has or had an undecided task.
+    pub(super) fn is_seated(&self, who: Identity, id: TaskId) -> bool {
+        self.seats.get(&who).is_some_and(|tasks| tasks.contains(&id))
+    }
+
+    /// The work of a task on this worker. If the run times on workers are known, it is what takes that time there.
+    pub(super) fn work_on(&self, id: TaskId, who: Identity) -> Duration {
+        let work = self.tasks.get(&id).map_or(Duration::ZERO, |task| task.spec.work);
+        let time = self.extras.profiles.get(&id).and_then(|profile| profile.time_on(who));
+        match (time, self.workers.worker(who)) {
+            (Some(time), Some(worker)) => worker.capacity.does(time),
+            _ => work,
+        }
+    }
+
+    /// The amount of data that a worker must receive: the task's input, and the outputs of its dependencies
+    /// that other workers computed.
+    pub(super) fn missing_bytes(&self, task: &Task, who: Identity) -> u64 {
+        let is_there = |dependency: &TaskId| {
+            let accepted = self.tasks.get(dependency).and_then(|dependency| dependency.votes.accepted());
+            accepted.is_some_and(|accepted| accepted.answer == who)
+        };
+        let others =
+            task.dependencies.iter().filter(|(dependency, _)| !is_there(dependency)).map(|(_, data)| data.0);
+        others.fold(task.spec.input.0, u64::saturating_add)
+    }
+
+    /// The time that a copy should take at its worker, with the transfer of so many bytes.
+    pub(super) fn expected_time(&self, assignment: &Assignment, bytes: u64) -> Duration {
+        let worker = self.workers.worker(assignment.worker);
+        worker.map_or(Duration::ZERO, |it| it.takes(assignment.work) + it.receives(bytes))
+    }
+}

@@ -1,0 +1,242 @@
+//! The state of a hub as pages of some 64 KiB, so that no step encodes all of it.
+//!
+//! Whatever grows with the number of tasks has pages of its own. The rest comes last, in one piece that is cut up.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use seedbed_contract::ordered::{OrderedMap, SharedSet};
+use seedbed_contract::{Page, Time};
+use serde::{Deserialize, Serialize};
+
+use super::finished::Finished;
+use super::history::{Submissions, TaskHistory};
+use super::supplement::Supplement;
+use super::tasks::Tasks;
+use super::{Alarm, Assignment, State, Task};
+use crate::hub::builtin::queue::{Key, LaneId};
+use crate::hub::custom::Factories;
+use crate::hub::entry::{CopyId, Event, TaskId};
+use crate::hub::{Hub, Rules};
+
+/// A page ends after so many bytes.
+const PAGE: usize = 64 << 10;
+
+/// Where a page begins.
+#[derive(Clone, Copy, Deserialize, Serialize)]
+enum Place {
+    Tasks(TaskId),
+    Copies(CopyId),
+    Alarms(Time, Alarm),
+    Queue(LaneId, Key, TaskId),
+    /// The number of earlier finished tasks.
+    Done(usize),
+    /// The number of earlier submissions with keys.
+    Keys(usize),
+    /// The number of earlier bytes.
+    Rest(usize),
+}
+
+/// What has been loaded of a hub.
+#[derive(Clone, Debug, Default)]
+pub struct HubLoader {
+    tasks: Tasks,
+    copies: OrderedMap<CopyId, Assignment>,
+    alarms: SharedSet<(Time, Alarm)>,
+    queue: Vec<(LaneId, Key, TaskId)>,
+    done: Finished,
+    submissions: Submissions,
+    rest: Vec<u8>,
+    factories: Option<Arc<Factories>>,
+}
+
+/// A page that this program cannot read.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
+#[error("the page is from another version, or damaged")]
+pub struct UnreadablePage;
+
+/// Encodes items until the page is full. Returns the page, and the place of the first item of the next one.
+fn fill<P, I: Serialize>(kind: u8, items: impl Iterator<Item = (P, I)>) -> (Vec<u8>, Option<P>) {
+    let mut bytes = vec![kind];
+    for (place, item) in items {
+        if bytes.len() >= PAGE {
+            return (bytes, Some(place));
+        }
+        // Writing to memory fails only if there is none left.
+        bytes = postcard::to_extend(&item, bytes).unwrap_or_default();
+    }
+    (bytes, None)
+}
+
+/// Reads all items of a page.
+fn each<'a, I: Deserialize<'a>>(mut bytes: &'a [u8], mut take: impl FnMut(I)) -> Option<()> {
+    while !bytes.is_empty() {
+        let (item, rest) = postcard::take_from_bytes(bytes).ok()?;
+        take(item);
+        bytes = rest;
+    }
+    Some(())
+}
+
+impl Hub {
+    /// Encodes a part of the state: see [`Machine::page`](seedbed_contract::Machine::page). `rest` is the [rest](Self::rest)
+    /// of this state.
+    #[must_use]
+    pub fn page(&self, place: &[u8], rest: impl FnOnce() -> Bytes) -> Page {
+        let state = &self.state;
+        let place = postcard::from_bytes(place).unwrap_or(Place::Tasks(TaskId(0)));
+        let (bytes, next) = match place {
+            Place::Tasks(from) => {
+                let tasks = state.tasks.range(from..).map(|(id, task)| (id, (id, task, &task.history)));
+                let (bytes, next) = fill(0, tasks);
+                (bytes, Some(next.map_or(Place::Copies(CopyId(0)), Place::Tasks)))
+            }
+            Place::Copies(from) => {
+                let (bytes, next) = fill(7, state.copies.range(from..).map(|(id, copy)| (*id, (id, copy))));
+                (bytes, Some(next.map_or(Place::Alarms(Time::ZERO, Alarm::FIRST), Place::Copies)))
+            }
+            Place::Alarms(at, alarm) => {
+                let (bytes, next) = fill(1, state.alarms.range((at, alarm)..).map(|it| (*it, it)));
+                let next = next.map(|(at, alarm)| Place::Alarms(at, alarm));
+                (bytes, Some(next.unwrap_or(Place::Queue(LaneId::default(), Key(i128::MIN), TaskId(0)))))
+            }
+            Place::Queue(lane, key, id) => {
+                let items = state.queue.from(lane, key, id).map(|it| (it, it));
+                let (bytes, next) = fill(2, items);
+                (bytes, Some(next.map_or(Place::Done(0), |(lane, key, id)| Place::Queue(lane, key, id))))
+            }
+            Place::Done(from) => {
+                let done = state.done.after(from);
+                let (bytes, next) = fill(3, (from..).zip(done));
+                (bytes, Some(next.map_or(Place::Keys(0), Place::Done)))
+            }
+            Place::Keys(from) => {
+                let (bytes, next) = fill(4, (from..).zip(state.submissions.from(from)));
+                (bytes, Some(next.map_or(Place::Rest(0), Place::Keys)))
+            }
+            Place::Rest(from) => {
+                let rest = rest();
+                let to = rest.len().min(from.saturating_add(PAGE));
+                let mut bytes = vec![if to == rest.len() { 6 } else { 5 }];
+                bytes.extend_from_slice(rest.get(from..to).unwrap_or_default());
+                (bytes, (to < rest.len()).then_some(Place::Rest(to)))
+            }
+        };
+        let next = next.and_then(|place| postcard::to_allocvec(&place).ok()).map(Bytes::from);
+        Page { bytes: bytes.into(), next }
+    }
+
+    /// Frees some tasks of a hub that nobody needs any more. Returns whether none is left.
+    pub(crate) fn shed(&mut self) -> bool {
+        self.state.tasks.shed()
+    }
+
+    /// The rules, something more, the part of the state that has no pages of its own, and the state of custom policies.
+    #[must_use]
+    pub fn rest(&self, more: &impl Serialize) -> Bytes {
+        let encode = || {
+            let small = self.state.without_large();
+            let bytes = postcard::to_allocvec(&(self.rules.event(), more))?;
+            let bytes =
+                postcard::to_extend(&small.extras, postcard::to_extend(&(small.epoch, &small), bytes)?)?;
+            if self.rules.has_supplement() {
+                postcard::to_extend(&self.state.supplement, bytes)
+            } else {
+                Ok(bytes)
+            }
+        };
+        let mut bytes = encode().unwrap_or_default();
+        bytes.extend(self.save_policies());
+        bytes.into()
+    }
+}
+
+impl HubLoader {
+    /// A loader for a hub with the custom policies of these rules. The default one is for built-in policies.
+    #[must_use]
+    pub fn with_policies_of(rules: &Rules) -> Self {
+        Self { factories: rules.factories.clone(), ..Self::default() }
+    }
+
+    /// Reads the next page. After the last one, returns the hub and what came with it.
+    ///
+    /// # Errors
+    /// If the page is from another version, or damaged.
+    pub fn load<T: for<'a> Deserialize<'a>>(
+        &mut self,
+        page: &[u8],
+    ) -> Result<Option<(Hub, T)>, UnreadablePage> {
+        let (kind, items) = page.split_first().ok_or(UnreadablePage)?;
+        let read = match kind {
+            0 => each(items, |(id, task, history): (TaskId, Task, TaskHistory)| {
+                self.tasks.insert(id, Task { history, ..task });
+            }),
+            1 => each(items, |alarm| {
+                self.alarms.insert(alarm);
+            }),
+            2 => each(items, |place| self.queue.push(place)),
+            3 => each(items, |id| self.done.push_back(id)),
+            4 => each(items, |(key, submission)| self.submissions.insert(key, submission)),
+            7 => each(items, |(id, copy)| {
+                self.copies.insert(id, copy);
+            }),
+            5 | 6 => {
+                self.rest.extend_from_slice(items);
+                Some(())
+            }
+            _ => None,
+        };
+        read.ok_or(UnreadablePage)?;
+        if *kind == 6 { self.finish().map(Some).ok_or(UnreadablePage) } else { Ok(None) }
+    }
+
+    fn finish<T: for<'a> Deserialize<'a>>(&mut self) -> Option<(Hub, T)> {
+        let Self { tasks, copies, alarms, queue, done, submissions, rest, factories } = std::mem::take(self);
+        self.factories.clone_from(&factories);
+        let ((rules, more), rest): ((Event, T), _) = postcard::take_from_bytes(&rest).ok()?;
+        let ((epoch, mut state), rest): ((Time, State), _) = postcard::take_from_bytes(rest).ok()?;
+        let Event::Rules { decisions, hub, trust } = &rules else { return None };
+        let rules = Rules::restore(*decisions, hub, trust, factories)?;
+        (state.tasks, state.alarms, state.done) = (tasks, alarms, done);
+        (state.copies, state.submissions, state.epoch) = (copies, submissions, epoch);
+        queue.into_iter().for_each(|(lane, key, id)| state.queue.push(lane, key, id));
+        let (extras, mut policies) = postcard::take_from_bytes(rest).ok()?;
+        state.restore(extras);
+        if rules.has_supplement() {
+            (state.supplement, policies) = postcard::take_from_bytes(policies).ok()?;
+        }
+        let mut hub = Hub::resume(rules.into(), state);
+        hub.load_policies(policies)?;
+        Some((hub, more))
+    }
+}
+
+impl State {
+    /// A copy of everything that has no pages of its own.
+    fn without_large(&self) -> Self {
+        Self {
+            now: self.now,
+            book: self.book.clone(),
+            tasks: Tasks::default(),
+            copies: OrderedMap::new(),
+            workers: self.workers.clone(),
+            queue: self.queue.without_tasks(),
+            alarms: SharedSet::default(),
+            seats: self.seats.clone(),
+            planned: self.planned.clone(),
+            known_answers: self.known_answers.clone(),
+            reference_run: self.reference_run.clone(),
+            checks_since: self.checks_since,
+            done: Finished::default(),
+            open: self.open,
+            ended: self.ended,
+            users: self.users.clone(),
+            next_task: self.next_task,
+            next_copy: self.next_copy,
+            epoch: self.epoch,
+            submissions: Submissions::default(),
+            extras: self.extras.clone(),
+            supplement: Supplement::default(),
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! What published workflows and job logs tell of tasks beyond their [`Spec`](crate::hub::Spec), and what the hub notes for
+//! it.
+//!
+//! Checkpoints hold it after the rest of the state, because those of earlier versions end there.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Duration, Time};
+use serde::{Deserialize, Serialize};
+
+use super::State;
+use crate::hub::entry::{CopyId, TaskId};
+use crate::trust::Identity;
+
+/// What a published workflow or a job log tells of a task.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Profile {
+    /// The run time that the user expects, on cores of speed 1. The queue policy `easy` relies on it.
+    pub estimate: Option<Duration>,
+    /// The run time on each worker: the first time is that of the first worker, and so on in turns. If there are none,
+    /// the work of the task and the speed of the worker decide.
+    pub times: Vec<Duration>,
+    /// Whether the task may take its cores on several workers at once. The first of them computes it.
+    pub spans: bool,
+    /// Whether the task belongs to a workflow, also if no task depends on another.
+    pub in_workflow: bool,
+}
+
+impl Profile {
+    /// The run time on this worker; none if its speed decides.
+    #[must_use]
+    pub fn time_on(&self, who: Identity) -> Option<Duration> {
+        // Node 1 takes the first time. So node 0, which computes only with `hubs_compute`, takes the last one.
+        let worker = (who.0 as u32 as usize + self.times.len()).saturating_sub(1);
+        self.times.get(worker.checked_rem(self.times.len())?).copied()
+    }
+}
+
+/// The cores that a copy occupies on a worker.
+pub(in crate::hub) type Part = (Identity, u32);
+
+/// What the hub notes besides its tasks and copies.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(in crate::hub) struct Extras {
+    pub(in crate::hub) profiles: OrderedMap<TaskId, Profile>,
+    /// The cores that copies occupy on further workers than the one that computes them.
+    pub(in crate::hub) parts: OrderedMap<CopyId, Vec<Part>>,
+    /// When copies should end, by the estimates of their users. Only for `easy`.
+    pub(in crate::hub) ends: OrderedMap<CopyId, Time>,
+    /// When the data of planned tasks will have arrived at their workers.
+    pub(in crate::hub) arrivals: OrderedMap<TaskId, Time>,
+}
+
+impl Extras {
+    /// Whether a task may take its cores on several workers.
+    pub(in crate::hub) fn spans(&self, id: TaskId) -> bool {
+        self.profiles.get(&id).is_some_and(|profile| profile.spans)
+    }
+}
+
+impl State {
+    /// Puts back what a checkpoint holds after the state.
+    pub(in crate::hub) fn restore(&mut self, extras: Extras) {
+        let spanning = extras.profiles.iter().filter(|(_, profile)| profile.spans);
+        let lanes: Vec<_> = spanning.filter_map(|(id, _)| Some(self.tasks.get(id)?.lane)).collect();
+        self.queue.restore(&lanes);
+        self.extras = extras;
+    }
+}

@@ -1,0 +1,34 @@
+//! What a hub notes from decisions 6 on. Snapshots hold it only then, so those of earlier decisions keep their bytes.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Duration, Time};
+use serde::{Deserialize, Serialize};
+
+use super::State;
+use crate::hub::dispatch::overrides::Overrides;
+use crate::hub::entry::CopyId;
+use crate::hub::planning::turns::Turns;
+use crate::trust::Identity;
+
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(in crate::hub) struct Supplement {
+    /// When copies were assigned. Only for plans and batch policies, which need their ends.
+    pub(in crate::hub) started: OrderedMap<CopyId, Time>,
+    pub(in crate::hub) turns: Turns,
+    pub(in crate::hub) overrides: Overrides,
+}
+
+impl State {
+    /// The time that is left of a copy that takes `length` in all. One with an unknown start has just begun.
+    pub(in crate::hub) fn remaining(&self, copy: CopyId, length: Duration) -> Duration {
+        (self.supplement.started.get(&copy).copied().unwrap_or(self.now) + length).since(self.now)
+    }
+
+    /// The cores that a copy occupies on a worker.
+    pub(in crate::hub) fn cores_on(&self, copy: CopyId, who: Identity) -> Option<u32> {
+        let assignment = self.copies.get(&copy)?;
+        let further = self.extras.parts.get(&copy).into_iter().flatten().copied();
+        let mut parts = further.chain([(assignment.worker, assignment.needs.cores)]);
+        parts.find(|(worker, _)| *worker == who).map(|(_, cores)| cores)
+    }
+}

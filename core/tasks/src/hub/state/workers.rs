@@ -1,0 +1,369 @@
+//! The registered workers, and their free capacity.
+
+use std::ops::Bound;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::{Duration, Time};
+use serde::{Deserialize, Serialize};
+
+use crate::hub::builtin::queue::Key;
+use crate::hub::dispatch::ranking::{Ranking, Score};
+use crate::hub::entry::{Capacity, CopyId, Needs, Spec, TaskId};
+use crate::hub::lifecycle::health::Rhythm;
+use crate::trust::Identity;
+
+/// A registered worker.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(in crate::hub) struct Worker {
+    pub(in crate::hub) capacity: Capacity,
+    pub(in crate::hub) free_cores: u32,
+    pub(in crate::hub) free_ram: u64,
+    pub(in crate::hub) heard: Time,
+    pub(in crate::hub) rhythm: Rhythm,
+    /// When the hub checks for its silence next.
+    pub(in crate::hub) listen_at: Time,
+    /// The copies that occupy the worker.
+    pub(in crate::hub) copies: OrderedSet<CopyId>,
+    /// The work of these copies, at speed 1.
+    pub(in crate::hub) backlog: Duration,
+    /// Whether the worker is blacklisted, so that it gets no work.
+    pub(in crate::hub) is_barred: bool,
+    /// The line of the worker: tasks that wait for room.
+    pub(in crate::hub) line: OrderedSet<(Key, TaskId)>,
+    /// The capacity that the waiting tasks will occupy.
+    pub(in crate::hub) line_cores: u64,
+    pub(in crate::hub) line_ram: u64,
+    pub(in crate::hub) line_work: Duration,
+}
+
+impl Worker {
+    pub(in crate::hub) fn new(capacity: Capacity, heard: Time, is_barred: bool) -> Self {
+        let (free_cores, free_ram) = (capacity.cores, capacity.ram.0);
+        Self {
+            capacity,
+            free_cores,
+            free_ram,
+            heard,
+            rhythm: Rhythm::new(heard),
+            listen_at: heard,
+            copies: OrderedSet::new(),
+            backlog: Duration::ZERO,
+            is_barred,
+            line: OrderedSet::new(),
+            line_cores: 0,
+            line_ram: 0,
+            line_work: Duration::ZERO,
+        }
+    }
+
+    /// Whether the worker could take a task with these needs if it were idle.
+    pub(in crate::hub) fn could_take(&self, needs: &Needs) -> bool {
+        self.could_share(needs, needs.cores)
+    }
+
+    /// Whether the worker could give a task with these needs so many cores if it were idle.
+    pub(in crate::hub) fn could_share(&self, needs: &Needs, cores: u32) -> bool {
+        let has = |tag| self.capacity.tags.binary_search(tag).is_ok();
+        !self.is_barred
+            && self.capacity.cores >= cores
+            && self.capacity.ram >= needs.ram
+            && needs.tags.iter().all(has)
+    }
+
+    /// Whether the worker can take a task with these needs now.
+    pub(in crate::hub) fn has_room(&self, needs: &Needs) -> bool {
+        self.free_cores >= needs.cores && self.free_ram >= needs.ram.0 && self.could_take(needs)
+    }
+
+    /// The cores that its copies and the tasks in its line need.
+    pub(in crate::hub) fn taken_cores(&self) -> u64 {
+        u64::from(self.capacity.cores.saturating_sub(self.free_cores)) + self.line_cores
+    }
+
+    /// The time that one core of this worker needs for `work`.
+    pub(in crate::hub) fn takes(&self, work: Duration) -> Duration {
+        self.capacity.takes(work)
+    }
+
+    /// The time that this worker needs to receive the data.
+    pub(in crate::hub) fn receives(&self, bytes: u64) -> Duration {
+        self.capacity.receives(bytes)
+    }
+
+    /// The time until its current and waiting work is done, if spread evenly over its cores.
+    pub(in crate::hub) fn occupied(&self) -> Duration {
+        Duration::from_nanos(
+            self.takes(self.backlog + self.line_work).as_nanos() / u64::from(self.capacity.cores.max(1)),
+        )
+    }
+}
+
+/// All registered workers, by their identities and by their free capacity.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(in crate::hub) struct Workers {
+    all: OrderedMap<Identity, Worker>,
+    /// The workers with a free core, by the number of free cores.
+    by_room: OrderedSet<(u32, Identity)>,
+    with_room: OrderedSet<Identity>,
+    /// The worker that the node policy chose last.
+    pub(in crate::hub) last: Option<Identity>,
+    #[serde(skip)]
+    ranking: Ranking,
+}
+
+/// The order of a search for free capacity.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(in crate::hub) enum Walk {
+    /// The fewest free cores first.
+    Tight,
+    /// The most free cores first.
+    Loose,
+    /// In the order of identities, starting with this worker and wrapping around.
+    From(Identity),
+}
+
+impl Workers {
+    pub(in crate::hub) fn len(&self) -> usize {
+        self.all.len()
+    }
+
+    /// The number of workers with a free core.
+    pub(in crate::hub) fn idle(&self) -> usize {
+        self.with_room.len()
+    }
+
+    pub(in crate::hub) fn worker(&self, who: Identity) -> Option<&Worker> {
+        self.all.get(&who)
+    }
+
+    pub(in crate::hub) fn iter(&self) -> impl Iterator<Item = (Identity, &Worker)> {
+        self.all.iter().map(|(who, worker)| (*who, worker))
+    }
+
+    pub(in crate::hub) fn insert(&mut self, who: Identity, worker: Worker) {
+        self.index(who, worker.free_cores, !worker.is_barred);
+        self.ranking.update_members(who, Some(&worker));
+        self.all.insert(who, worker);
+    }
+
+    pub(in crate::hub) fn remove(&mut self, who: Identity) -> Option<Worker> {
+        let worker = self.all.remove(&who)?;
+        self.index(who, worker.free_cores, false);
+        self.ranking.update_members(who, None);
+        Some(worker)
+    }
+
+    fn index(&mut self, who: Identity, free_cores: u32, is_in: bool) {
+        if is_in && free_cores > 0 {
+            self.by_room.insert((free_cores, who));
+            self.with_room.insert(who);
+        } else {
+            self.by_room.remove(&(free_cores, who));
+            self.with_room.remove(&who);
+        }
+    }
+
+    /// Updates the index when the number of free cores of a worker changes.
+    fn move_over(&mut self, who: Identity, before: u32) {
+        let Some(worker) = self.all.get(&who).filter(|worker| !worker.is_barred) else { return };
+        let after = worker.free_cores;
+        if before == after {
+            return;
+        }
+        self.by_room.remove(&(before, who));
+        if after > 0 {
+            self.by_room.insert((after, who));
+        }
+        match (before, after) {
+            (0, _) => _ = self.with_room.insert(who),
+            (_, 0) => _ = self.with_room.remove(&who),
+            _ => {}
+        }
+    }
+
+    /// Records a sign of life of a worker. Returns false if it is not registered.
+    pub(in crate::hub) fn hear(&mut self, who: Identity, at: Time) -> bool {
+        self.all.get_mut(&who).map(|worker| worker.heard = at).is_some()
+    }
+
+    /// Records a heartbeat of a worker.
+    pub(in crate::hub) fn beat(&mut self, who: Identity, at: Time, window: u32) {
+        if let Some(worker) = self.all.get_mut(&who) {
+            worker.rhythm.beat(at, window);
+        }
+    }
+
+    /// Sets the time of the next check for a worker's silence.
+    pub(in crate::hub) fn listen(&mut self, who: Identity, at: Time) {
+        if let Some(worker) = self.all.get_mut(&who) {
+            worker.listen_at = at;
+        }
+    }
+
+    /// Excludes a blacklisted worker from further work.
+    pub(in crate::hub) fn bar(&mut self, who: Identity) {
+        if let Some(worker) = self.all.get_mut(&who) {
+            worker.is_barred = true;
+            let free_cores = worker.free_cores;
+            self.index(who, free_cores, false);
+        }
+    }
+
+    /// Reserves capacity for a copy. Returns false, and changes nothing, if there is not enough.
+    pub(in crate::hub) fn reserve(
+        &mut self,
+        who: Identity,
+        copy: CopyId,
+        needs: &Needs,
+        work: Duration,
+    ) -> bool {
+        let Some(worker) = self.all.get_mut(&who).filter(|worker| worker.has_room(needs)) else {
+            return false;
+        };
+        let before = worker.free_cores;
+        worker.free_cores -= needs.cores;
+        worker.free_ram -= needs.ram.0;
+        worker.backlog += work;
+        worker.copies.insert(copy);
+        self.ranking.update(who, Some(worker));
+        self.move_over(who, before);
+        true
+    }
+
+    /// Frees the capacity of a copy. Returns false, and changes nothing, if the copy had none.
+    pub(in crate::hub) fn release(
+        &mut self,
+        who: Identity,
+        copy: CopyId,
+        needs: &Needs,
+        work: Duration,
+    ) -> bool {
+        let Some(worker) = self.all.get_mut(&who) else { return false };
+        if !worker.copies.remove(&copy) {
+            return false;
+        }
+        let before = worker.free_cores;
+        worker.free_cores = worker.free_cores.saturating_add(needs.cores).min(worker.capacity.cores);
+        worker.free_ram = worker.free_ram.saturating_add(needs.ram.0).min(worker.capacity.ram.0);
+        worker.backlog = worker.backlog.saturating_sub(work);
+        self.ranking.update(who, Some(worker));
+        self.move_over(who, before);
+        true
+    }
+
+    /// Adds a task to the line of a worker. Returns false, and changes nothing, if the worker is not
+    /// registered.
+    pub(in crate::hub) fn line_up(&mut self, who: Identity, place: (Key, TaskId), spec: &Spec) -> bool {
+        let Some(worker) = self.all.get_mut(&who) else { return false };
+        worker.line.insert(place);
+        worker.line_cores += u64::from(spec.needs.cores);
+        worker.line_ram = worker.line_ram.saturating_add(spec.needs.ram.0);
+        worker.line_work += spec.work;
+        self.ranking.update(who, Some(worker));
+        true
+    }
+
+    /// Removes a task from the line of a worker.
+    pub(in crate::hub) fn step_out(&mut self, who: Identity, place: (Key, TaskId), spec: &Spec) {
+        let Some(worker) = self.all.get_mut(&who).filter(|worker| worker.line.contains(&place)) else {
+            return;
+        };
+        worker.line.remove(&place);
+        worker.line_cores = worker.line_cores.saturating_sub(spec.needs.cores.into());
+        worker.line_ram = worker.line_ram.saturating_sub(spec.needs.ram.0);
+        worker.line_work = worker.line_work.saturating_sub(spec.work);
+        self.ranking.update(who, Some(worker));
+    }
+
+    /// The workers with a free core, the one with the most first.
+    pub(in crate::hub) fn idlest(&self) -> impl Iterator<Item = (Identity, &Worker)> {
+        self.by_room.iter().rev().filter_map(|(_, who)| Some((*who, self.all.get(who)?)))
+    }
+
+    /// The workers with room for these needs.
+    pub(in crate::hub) fn with_room(
+        &self,
+        needs: &Needs,
+        walk: Walk,
+    ) -> impl Iterator<Item = (Identity, &Worker)> {
+        let enough = (needs.cores.max(1), Identity(0));
+        let (tight, loose, around) = match walk {
+            Walk::Tight => (Some(self.by_room.range(enough..)), None, None),
+            Walk::Loose => (None, Some(self.by_room.range(enough..).rev()), None),
+            Walk::From(first) => {
+                let after = self.with_room.range(first..);
+                let before = self.with_room.range((Bound::Unbounded, Bound::Excluded(first)));
+                (None, None, Some(after.chain(before)))
+            }
+        };
+        let by_room = tight.into_iter().flatten().chain(loose.into_iter().flatten()).map(|(_, who)| who);
+        let all = by_room.chain(around.into_iter().flatten());
+        let found = all.filter_map(|who| Some((*who, self.all.get(who)?)));
+        found.filter(|(_, worker)| worker.has_room(needs))
+    }
+
+    /// The workers that could take a task with these needs, but have no room for it, in the order of their
+    /// identities, wrapping around.
+    pub(in crate::hub) fn without_room(
+        &self,
+        needs: &Needs,
+        walk: Walk,
+    ) -> impl Iterator<Item = (Identity, &Worker)> {
+        let first = match walk {
+            Walk::From(first) => first,
+            Walk::Tight | Walk::Loose => self.after_last(),
+        };
+        let all = self.all.range(first..).chain(self.all.range(..first));
+        let found = all.filter(|(_, worker)| worker.could_take(needs) && !worker.has_room(needs));
+        found.map(|(who, worker)| (*who, worker))
+    }
+
+    /// The first identity after the worker that was chosen last.
+    pub(in crate::hub) fn after_last(&self) -> Identity {
+        Identity(self.last.map_or(0, |last| last.0.saturating_add(1)))
+    }
+
+    /// All workers, or those with a free core, in the order of their identities from `first` on, wrapping around.
+    pub(in crate::hub) fn around(
+        &self,
+        first: Identity,
+        needs_free_core: bool,
+    ) -> impl Iterator<Item = Identity> {
+        let with_room =
+            needs_free_core.then(|| self.with_room.range(first..).chain(self.with_room.range(..first)));
+        let all = (!needs_free_core).then(|| self.all.range(first..).chain(self.all.range(..first)));
+        with_room.into_iter().flatten().chain(all.into_iter().flatten().map(|(who, _)| who)).copied()
+    }
+
+    /// The worker with this rank among all identities.
+    pub(in crate::hub) fn nth(&mut self, rank: usize) -> Option<Identity> {
+        self.ranking.nth(rank, &self.all)
+    }
+
+    /// Chooses the order of [`ranked`](Self::ranked).
+    pub(in crate::hub) fn rank_by(&mut self, score: Score) {
+        self.ranking.rank_by(score, &self.all);
+    }
+
+    pub(in crate::hub) fn ranked(&self) -> impl Iterator<Item = Identity> {
+        self.ranking.ranked()
+    }
+
+    /// The highest identity of a worker with room, as a bound for a random start.
+    pub(in crate::hub) fn highest(&self) -> Option<Identity> {
+        self.with_room.last().copied()
+    }
+
+    /// The highest identity of all workers.
+    pub(in crate::hub) fn last_name(&self) -> Option<Identity> {
+        self.all.keys().next_back().copied()
+    }
+
+    /// Whether the indexes match the workers.
+    pub(in crate::hub) fn is_sound(&self) -> bool {
+        let open = || self.all.iter().filter(|(_, worker)| !worker.is_barred && worker.free_cores > 0);
+        open().map(|(who, worker)| (worker.free_cores, *who)).collect::<OrderedSet<_>>() == self.by_room
+            && open().map(|(who, _)| who).eq(&self.with_room)
+            && self.ranking.is_sound(&self.all)
+    }
+}

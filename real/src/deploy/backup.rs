@@ -19,6 +19,7 @@ use seedbed_contract::settings;
 use seedbed_contract::settings::Value;
 use seedbed_runner::format::{Document, Report};
 use seedbed_runner::run::Registry;
+use seedbed_runtime::__private::create_folder;
 use seedbed_runtime::store::StoreError;
 use seedbed_runtime::store::log as store;
 use seedbed_runtime::store::pack::{self, Pinned};
@@ -352,8 +353,7 @@ pub(super) fn write(path: &Path, text: &[u8]) -> Result<(), BackupError> {
 }
 
 fn make(folder: &Path) -> Result<(), BackupError> {
-    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(folder);
-    made.map_err(failed(folder))
+    create_folder(folder).map_err(failed(folder))
 }
 
 fn written(info: &BackupInfo) -> String {

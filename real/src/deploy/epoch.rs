@@ -1,10 +1,10 @@
 //! A node never goes back to voters of the past: it remembers the last epoch in which it ran.
 
-use std::fs::{self, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 
+use seedbed_runtime::__private::replace_file;
 use seedbed_sort::ColdSort;
 
 use super::NodeFile;
@@ -105,16 +105,8 @@ impl Epochs {
         if self.seen.as_ref() == Some(&self.line) {
             return Ok(());
         }
-        let new = self.path.with_extension("new");
-        let write = || {
-            let mut out =
-                OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&new)?;
-            writeln!(out, "{}", self.line)?;
-            out.sync_all()?;
-            fs::rename(&new, &self.path)?;
-            self.path.parent().map_or(Ok(()), |data| fs::File::open(data)?.sync_all())
-        };
-        write().map_err(|error| EpochError::Failed { path: self.path.clone(), error })
+        replace_file(&self.path, format!("{}\n", self.line).as_bytes())
+            .map_err(|error| EpochError::Failed { path: self.path.clone(), error })
     }
 }
 

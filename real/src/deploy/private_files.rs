@@ -1,10 +1,10 @@
 //! Files and folders that only their owner can read: keys, secrets, and whatever names them.
 
-use std::fs::{self, DirBuilder, File, OpenOptions};
-use std::io::{self, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::{self, File};
+use std::io::{self, Read};
 use std::path::Path;
 
+use seedbed_runtime::__private::{create_folder, replace_file};
 use seedbed_runtime::identity::SecretKey;
 
 use super::HomeError;
@@ -21,9 +21,7 @@ pub(super) fn failed(path: &Path, error: io::Error) -> HomeError {
 /// # Errors
 /// If the system refuses.
 pub fn make_folder(path: &Path) -> Result<(), HomeError> {
-    // Keys and data are nobody else's business.
-    let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
-    made.map_err(|error| failed(path, error))
+    create_folder(path).map_err(|error| failed(path, error))
 }
 
 /// The node key in a file. The first call draws it.
@@ -57,19 +55,11 @@ pub fn kept_secret(path: &Path) -> Result<String, HomeError> {
     Ok(text)
 }
 
-/// Writes a file that nobody else can read; whoever reads it meanwhile sees the old one or the new one.
+/// Writes a file that nobody else can read; whoever reads it meanwhile sees the old one or the new one. It is durable when this
+/// returns.
 ///
 /// # Errors
 /// If the file cannot be used.
 pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), HomeError> {
-    let mut name = path.file_name().unwrap_or_default().to_os_string();
-    name.push(".new");
-    let new = path.with_file_name(name);
-    let write = || {
-        let mut file = OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&new)?;
-        file.write_all(bytes)?;
-        file.sync_all()?;
-        fs::rename(&new, path)
-    };
-    write().map_err(|error| failed(path, error))
+    replace_file(path, bytes).map_err(|error| failed(path, error))
 }

@@ -2,9 +2,7 @@
 //! asked to stop.
 
 use std::convert::Infallible;
-use std::fs;
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
@@ -14,7 +12,7 @@ use seedbed_contract::{NodeId, Subject};
 use seedbed_runner::format::Report;
 use seedbed_runner::run::Registry;
 use seedbed_runtime::__private::{
-    follow_joined_addresses, open_spooled_events, refused_as_duplicate, require_open_files,
+    create_folder, follow_joined_addresses, open_spooled_events, refused_as_duplicate, require_open_files,
     start_member_link, until_refused_as_duplicate,
 };
 use seedbed_runtime::host::{ExitReason, JobRunner, LifeHandle};
@@ -398,16 +396,7 @@ impl Data {
 
 /// Makes a folder for its owner alone, and syncs the one above it: a power cut must not take it away with its store.
 pub(super) fn make_folder(path: &Path) -> Result<(), ServeError> {
-    if path.is_dir() {
-        return Ok(());
-    }
-    let sync = |()| match fs::File::open(path.join("..")) {
-        // A service may be allowed to enter that folder, but not to read it.
-        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
-        opened => opened?.sync_all(),
-    };
-    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(path);
-    made.and_then(sync).map_err(|error| ServeError::Failed { path: path.into(), error })
+    create_folder(path).map_err(|error| ServeError::Failed { path: path.into(), error })
 }
 
 /// The connections of a node to its peers.

@@ -7,6 +7,7 @@
 pub mod agreement;
 mod background_errors;
 pub mod clock;
+mod durable;
 pub mod durations;
 pub mod host;
 pub mod http;
@@ -28,6 +29,7 @@ pub mod __private {
         jobs_without_thread, note_accept_error, note_background_error, note_socket_option,
         take_background_errors,
     };
+    pub use crate::durable::{create_folder, replace_file};
     pub use crate::host::handle::{command_transfer, disk_activities};
     pub use crate::http::admission::{Admission, Admitted};
     pub use crate::http::events::observer::set_findings;

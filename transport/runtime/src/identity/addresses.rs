@@ -4,8 +4,8 @@
 //! every membership exchange. They are not signed, because each connection checks the key:
 //! a wrong address can only fail. For the same reason, a node may try all addresses that it has for a member.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::NodeId;
@@ -16,6 +16,7 @@ use super::{
     ADDRESS_MAX, FIRST_JOINED, RosterService, RosterServiceError, Statement, StatementError, roster,
 };
 use crate::background_errors::note_background_error;
+use crate::durable::replace_file;
 
 const FORMAT: u32 = 1;
 /// How often in one life a node corrects what others say of its address. Two running copies of a node would never stop.
@@ -107,14 +108,7 @@ impl AddressBook {
     /// # Errors
     /// If the disk fails.
     pub fn save(&self) -> Result<(), RosterServiceError> {
-        let write = || {
-            let temporary = self.path.with_extension("new");
-            let mut file = File::create(&temporary)?;
-            file.write_all(&serde_json::to_vec_pretty(&self.saved)?)?;
-            file.sync_all()?;
-            fs::rename(&temporary, &self.path)?;
-            File::open(self.path.with_file_name("."))?.sync_all()
-        };
+        let write = || replace_file(&self.path, &serde_json::to_vec_pretty(&self.saved)?);
         write().map_err(|error| RosterServiceError::Failed { path: self.path.clone(), error })
     }
 

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
@@ -30,6 +30,7 @@ use super::{
     Member, PublicKey, Roster, SecretKey, SignedStatement, Statement, StatementError, node_for, roster,
 };
 use crate::background_errors::note_background_error;
+use crate::durable::replace_file;
 
 /// Shared by all that must know; clones are the same.
 #[derive(Clone)]
@@ -561,13 +562,7 @@ impl SavedRoster {
 
     /// Replaces the file; it is durable when this returns.
     fn save(&self, path: &Path) -> io::Result<()> {
-        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let temporary = path.with_extension("new");
-        let mut file = File::create(&temporary)?;
-        file.write_all(&serde_json::to_vec_pretty(self)?)?;
-        file.sync_all()?;
-        std::fs::rename(&temporary, path)?;
-        File::open(folder)?.sync_all()
+        replace_file(path, &serde_json::to_vec_pretty(self)?)
     }
 }
 

@@ -14,7 +14,7 @@ class Gossip(seedbed.Node):
         pause: seedbed.Duration = "100ms"
         pull: bool = True
 
-    spread_ms = seedbed.Stopwatch("from a command until all live nodes know its rumour")
+    spread_ms = seedbed.Stopwatch("from a command until all live nodes know its rumour", better="lower")
     word_is_kept = seedbed.Check("no node sends a rumour older than its last reply", counted=True)
 
     def on_start(self, cx: seedbed.Context, log: list[int]) -> None:

@@ -88,6 +88,10 @@ impl Subject for Gossip {
     fn metrics() -> Vec<Metric> {
         vec![Metric::samples("spread_ms", "ms", "from a command until all live nodes know its rumour")]
     }
+
+    fn declarations() -> Declarations<Self> {
+        Declarations::default().with_directions(Directions::new().lower(&["spread_ms"]))
+    }
     fn checks() -> Vec<Check> {
         vec![Check { name: "word-is-kept", about: "no node sends a rumour older than its last reply" }]
     }

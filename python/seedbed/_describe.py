@@ -134,7 +134,7 @@ class Description:
             "counted_checks": [check.name for check in self.all_of(Check) if check.counted],
             "conditions": [named(it) for it in self.conditions.values() if not isinstance(it, Invariant)],
             "invariants": [named(invariant) for invariant in self.all_of(Invariant)],
-            "metrics": [{**named(metric), "unit": metric.unit, "kind": metric.kind} for metric in self.all_of(Metric)],
+            "metrics": [{**named(it), "unit": it.unit, "kind": it.kind, "better": it.better} for it in self.all_of(Metric)],
             "params": self._declared_params(),
             "companions": {name: it._declared_params() for name, it in self.companions.items()},
             "load": self.fields["Load"].declared(),

@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import Awaitable, Callable, Iterator
-from typing import ClassVar, NoReturn, Self
+from typing import ClassVar, Literal, NoReturn, Self
 
 from . import _debugging, _native
 from ._context import View
@@ -61,18 +61,30 @@ class Metric(Declaration):
     kind: ClassVar[str]
     # For the metrics of a class that an earlier version has pickled.
     _is_signed = False
+    _better: Literal["lower", "higher"] | None = None
 
-    def __init__(self, about: str = "", *, unit: str | None = None, signed: bool = False) -> None:
+    def __init__(
+        self, about: str = "", *, unit: str | None = None, signed: bool = False, better: Literal["lower", "higher"] | None = None
+    ) -> None:
         """Declares a metric in the body of a class. It has the name of its attribute.
 
         Args:
             about: What it measures, for reports.
             unit: The unit in tables and charts. Default: that of a name which ends in `_ms`, `_us`, `_s` or `_bytes`.
             signed: Whether a time may be negative without a warning, as the offset of a clock may.
+            better: Which values win a `[[comparison]]`. Default: it has no winner.
         """
         super().__init__(about)
         self._unit = unit
         self._is_signed = signed
+        if better not in ("lower", "higher", None):
+            raise ValueError(f'`better` is "lower", "higher" or None, not {better!r}')
+        self._better = better
+
+    @property
+    def better(self) -> Literal["lower", "higher"] | None:
+        """Which values win a comparison."""
+        return self._better
 
     @property
     def unit(self) -> str:
@@ -114,6 +126,7 @@ class Number(Metric):
         *,
         unit: str | None = None,
         signed: bool = False,
+        better: Literal["lower", "higher"] | None = None,
     ) -> None:
         """Declares a metric in the body of a class. It has the name of its attribute.
 
@@ -122,8 +135,9 @@ class Number(Metric):
             at_end: Computes the number from the view at the end of the run.
             unit: The unit in tables and charts. Default: that of a name which ends in `_ms`, `_us`, `_s` or `_bytes`.
             signed: Whether a time may be negative without a warning, as the offset of a clock may.
+            better: Which values win a `[[comparison]]`. Default: it has no winner.
         """
-        super().__init__(about, unit=unit, signed=signed)
+        super().__init__(about, unit=unit, signed=signed, better=better)
         self.at_end = at_end
 
     def set(self, value: float) -> None:

@@ -7,7 +7,7 @@ use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{self, Node, Problem, Problems, Shape, Span, Table, Value};
-use seedbed_contract::{Check, Dice, FaultKind, Metric, Turn};
+use seedbed_contract::{Check, Dice, Directions, FaultKind, Metric, Turn};
 use seedbed_library::__private::READY_CHECKS;
 use seedbed_library::library::{Command, Description};
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker};
@@ -66,6 +66,14 @@ pub(crate) struct DeclaredMetric {
     about: String,
     unit: String,
     kind: MetricKind,
+    better: Option<Better>,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Better {
+    Lower,
+    Higher,
 }
 
 #[derive(Clone, Copy, Deserialize)]
@@ -95,6 +103,14 @@ impl DeclaredMetric {
             MetricKind::Word => Metric::word(name, about),
         }
     }
+}
+
+pub(crate) fn directions(metrics: &[DeclaredMetric]) -> Directions {
+    metrics.iter().fold(Directions::new(), |directions, metric| match metric.better {
+        Some(Better::Lower) => directions.lower(&[interned(&metric.name)]),
+        Some(Better::Higher) => directions.higher(&[interned(&metric.name)]),
+        None => directions,
+    })
 }
 
 pub(crate) struct Class {
@@ -257,6 +273,10 @@ impl Definition for Class {
 
     fn metrics(&self) -> Vec<Metric> {
         self.declared.metrics.iter().map(DeclaredMetric::metric).collect()
+    }
+
+    fn directions(&self) -> Directions {
+        directions(&self.declared.metrics)
     }
 
     fn conditions(&self) -> Vec<Check> {

@@ -4,8 +4,8 @@ use seedbed_contract::distribution::Files;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::{
-    Answer, Check, CommandId, Dice, FaultKind, Findings, Gauge, Metric, NodeId, Observation, Probe,
-    RequestOutcome, RunEvent, Stopwatch, Subject, Time, Turn, UnusedKey, View,
+    Answer, Check, CommandId, Declarations, Dice, Directions, FaultKind, Findings, Gauge, Metric, NodeId,
+    Observation, Probe, RequestOutcome, RunEvent, Stopwatch, Subject, Time, Turn, UnusedKey, View,
 };
 use seedbed_core_log::{self as replication, LogProbe};
 
@@ -76,6 +76,12 @@ impl Subject for Cache {
             ),
             Metric::samples("purge_ms", "ms", "time until a purge is complete; censored if it fails"),
         ]
+    }
+
+    fn declarations() -> Declarations<Self> {
+        let directions =
+            Directions::new().lower(&["purge_ms"]).higher(&["offload"]).neither(&["origin_fetches"]);
+        Declarations::default().with_directions(directions)
     }
 
     fn checks() -> Vec<Check> {

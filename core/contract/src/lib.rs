@@ -23,6 +23,7 @@
 mod blob;
 mod client;
 mod context;
+mod declarations;
 mod declared;
 mod dice;
 mod effect;
@@ -60,6 +61,7 @@ mod workload_keys;
 pub use blob::{Blob, BlobId, BlobInput, BlobState, Tag};
 pub use client::{Client, ClientContext, ClientEffect, ClientInput, CloneClient};
 pub use context::{Context, Embeds, Lifted, Wrap};
+pub use declarations::{Better, Declarations, Directions};
 pub use declared::{Declared, expect_role, unknown_condition};
 pub use dice::{Dice, Keys, Purpose, Roll};
 pub use distribution::{Random, RandomDuration, RandomNumber};
@@ -109,8 +111,9 @@ pub mod __private {
     pub use seedbed_settings::__private::*;
 
     pub use crate::leadership::terms::Terms;
-    pub use crate::leadership::{Leader, Leadership, has_degraded_link, is_linked};
+    pub use crate::leadership::{Leader, Leadership, election_metrics, has_degraded_link, is_linked};
     pub use crate::policy::end::end_hooks;
+    pub use crate::policy::factory::direction_of_policy;
     pub use crate::popularity::Popularity;
     pub use crate::progress::{MIN_PEER_RATE, time_at_min_rate};
     pub use crate::ready::judge::ready_cases;

@@ -6,8 +6,8 @@ use super::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use super::raw::RawWriter;
 use super::ready::Claim;
 use super::{
-    Blob, BlobId, Client, Dice, Duration, FaultKind, NodeId, NodeTariff, Probe, Protocol, Time, UnusedKey,
-    View, WorkloadKeys,
+    Blob, BlobId, Client, Declarations, Dice, Duration, FaultKind, NodeId, NodeTariff, Probe, Protocol, Time,
+    UnusedKey, View, WorkloadKeys,
 };
 use crate::distribution::Files;
 use crate::history::Operation;
@@ -151,6 +151,12 @@ pub trait Subject: Protocol {
     /// `Metric::samples("election_ms", "ms", "from the crash of a leader until the next one leads")`.
     fn metrics() -> Vec<Metric> {
         Vec::new()
+    }
+
+    /// Declares all that has no method of its own, such as which values of a metric win:
+    /// `Declarations::default().with_directions(Directions::new().lower(&["election_ms"]))`.
+    fn declarations() -> Declarations<Self> {
+        Declarations::default()
     }
 
     /// The [`metrics`](Self::metrics) that give way to a custom policy's metric of the same name. Name those that you add after

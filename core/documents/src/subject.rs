@@ -4,8 +4,8 @@ use seedbed_contract::policy::{Decision, EndHooks, Key, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::settings::{Problem, Span};
 use seedbed_contract::{
-    Answer, Check, Dice, FaultKind, Gauge, Metric, NodeId, Place, Subject, Time, Turn, UnusedKey, View,
-    WorkloadKeys,
+    Answer, Check, Declarations, Dice, FaultKind, Gauge, Metric, NodeId, Place, Subject, Time, Turn,
+    UnusedKey, View, WorkloadKeys,
 };
 
 use crate::Refusal;
@@ -103,6 +103,10 @@ impl Subject for Replica {
 
     fn metrics() -> Vec<Metric> {
         crate::experiment::metrics::all()
+    }
+
+    fn declarations() -> Declarations<Self> {
+        Declarations::default().with_directions(crate::experiment::metrics::directions())
     }
 
     fn replaceable_metrics() -> Vec<&'static str> {

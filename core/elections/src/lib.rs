@@ -48,9 +48,10 @@ pub mod swim;
 pub(crate) mod testing;
 mod voters;
 
-use seedbed_contract::choice;
+use seedbed_contract::__private::election_metrics;
 use seedbed_contract::settings;
 use seedbed_contract::{Answer, Duration, Metric, NodeId, Protocol, Time, UnusedKey};
+use seedbed_contract::{Directions, choice};
 use serde::{Deserialize, Serialize};
 
 pub use probe::{CONDITIONS, ElectionProbe, METRICS, PROMISES, TERM_METRICS, TERM_PROMISES};
@@ -225,6 +226,13 @@ fn metrics_of<E: Elector>() -> Vec<Metric> {
     let of_kinds = E::KINDS.iter().map(|kind| &kind.metric);
     let of_terms = if E::COUNTS_TERMS { TERM_METRICS } else { &[] };
     METRICS.iter().chain(of_kinds).chain(of_terms).copied().collect()
+}
+
+/// Counts have no winner: an election that never replaces its leader would have the lowest.
+fn directions_of<E: Elector>() -> Directions {
+    let (_, shared) = election_metrics();
+    let of_kinds: Vec<&str> = E::KINDS.iter().map(|kind| kind.metric.name).collect();
+    shared.neither(&["elections", "leader_changes", "messages", "heartbeats"]).neither(&of_kinds)
 }
 
 /// No protocol of this crate uses an overlay.

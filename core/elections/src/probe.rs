@@ -28,7 +28,7 @@ pub const METRICS: &[Metric] = &[
     Leadership::UNAVAILABLE_TOTAL,
     Leadership::FAILOVER,
     Leadership::ELECTION,
-    Metric::number("first_leader_ms", "ms", "time until the first leader reaches a majority"),
+    Leadership::FIRST_LEADER,
     Leadership::SPLIT_BRAIN,
     Leadership::SPLIT_BRAIN_TOTAL,
     Metric::total("elections", "", "campaigns that nodes started"),

@@ -7,8 +7,8 @@ use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::{
-    self as contract, Check, Dice, FaultKind, Gauge, Metric, NodeId, Store, Subject, Turn, UnusedKey, View,
-    WorkloadKeys,
+    self as contract, Check, Declarations, Dice, FaultKind, Gauge, Metric, NodeId, Store, Subject, Turn,
+    UnusedKey, View, WorkloadKeys,
 };
 use seedbed_core_log as replication;
 
@@ -108,6 +108,21 @@ impl Subject for Files {
 
     fn metrics() -> Vec<Metric> {
         probe::metrics()
+    }
+
+    fn declarations() -> Declarations<Self> {
+        let mut declarations = Declarations::default().with_directions(probe::directions());
+        // The simulated client has a key of its own, so no real one could read its files.
+        declarations.is_only_for_scenarios = |command| {
+            matches!(
+                command,
+                Command::Upload(..)
+                    | Command::UploadInParts { .. }
+                    | Command::Download(_)
+                    | Command::DownloadAs(..)
+            )
+        };
+        declarations
     }
 
     fn replaceable_metrics() -> Vec<&'static str> {

@@ -2,8 +2,8 @@
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    Answer, Blob, BlobId, Check, CommandId, Dice, Duration, FaultKind, Findings, Gauge, Metric, NodeId,
-    Observation, Probe, RunEvent, Store, Subject, Time, Turn, UnusedKey, View,
+    Answer, Blob, BlobId, Check, CommandId, Declarations, Dice, Directions, Duration, FaultKind, Findings,
+    Gauge, Metric, NodeId, Observation, Probe, RunEvent, Store, Subject, Time, Turn, UnusedKey, View,
 };
 use seedbed_core_log::{self as replication, LogProbe};
 
@@ -44,6 +44,11 @@ impl Subject for FunctionNode {
             Metric::total("repeated", "", "runs of a call after its first"),
             Metric::samples("server_completed", "", "requests that each server has completed"),
         ]
+    }
+
+    fn declarations() -> Declarations<Self> {
+        let directions = Directions::new().lower(&["repeated"]).neither(&["server_completed"]);
+        Declarations::default().with_directions(directions)
     }
 
     fn checks() -> Vec<Check> {

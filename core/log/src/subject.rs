@@ -3,7 +3,8 @@
 use seedbed_contract::history::Operation;
 use seedbed_contract::settings::Setting;
 use seedbed_contract::{
-    Answer, Check, Dice, FaultKind, Gauge, Machine, Metric, Never, Subject, Turn, UnusedKey,
+    Answer, Check, Declarations, Dice, Directions, FaultKind, Gauge, Machine, Metric, Never, Subject, Turn,
+    UnusedKey,
 };
 
 use super::{
@@ -125,6 +126,18 @@ impl<M: MachineSubject> Subject for Group<M> {
 
     fn metrics() -> Vec<Metric> {
         METRICS.to_vec()
+    }
+
+    fn declarations() -> Declarations<Self> {
+        let directions = Directions::new().lower(&["election_ms", "unavailable_ms"]).neither(&[
+            "elections",
+            "leader_changes",
+            "messages",
+            "committed",
+            "checkpoints",
+            "installed",
+        ]);
+        Declarations::default().with_directions(directions)
     }
 
     fn checks() -> Vec<Check> {

@@ -6,8 +6,8 @@ use seedbed_contract::distribution::Files;
 use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::{
-    Answer, Check, Dice, Duration, FaultKind, Gauge, Metric, NodeId, NodeTariff, Store, Subject, Turn,
-    UnusedKey, View,
+    Answer, Check, Declarations, Dice, Duration, FaultKind, Gauge, Metric, NodeId, NodeTariff, Store,
+    Subject, Turn, UnusedKey, View,
 };
 use seedbed_core_log as replication;
 
@@ -67,6 +67,10 @@ impl Subject for Cluster {
 
     fn metrics() -> Vec<Metric> {
         crate::experiment::probe::metrics()
+    }
+
+    fn declarations() -> Declarations<Self> {
+        Declarations::default().with_directions(crate::experiment::probe::directions())
     }
 
     fn replaceable_metrics() -> Vec<&'static str> {

@@ -15,7 +15,9 @@ class CLASS(seedbed.Node):
         pull: bool = True
 
     # Metrics and checks take a line each.
-    spread_ms = seedbed.Stopwatch("from the arrival of a rumour at one node until another one knows it, or a newer one")
+    spread_ms = seedbed.Stopwatch(
+        "from the arrival of a rumour at one node until another one knows it, or a newer one", better="lower"
+    )
     word_is_kept = seedbed.Check("a node never forgets a rumour that it has acknowledged", counted=True)
     everybody_knows = seedbed.Condition("all nodes know the same rumour", lambda view: len({n.latest for n in view}) == 1)
 

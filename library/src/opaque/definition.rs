@@ -5,7 +5,7 @@ use std::sync::Arc;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::settings::{Node, Problems, Shape, Value};
-use seedbed_contract::{Check, Dice, Metric, NodeId, SystemInput, SystemOutput, Time, Turn};
+use seedbed_contract::{Check, Dice, Directions, Metric, NodeId, SystemInput, SystemOutput, Time, Turn};
 use seedbed_runner::run::Nature;
 use seedbed_runner::scenario::{ClassSpec, Scenario};
 
@@ -49,6 +49,11 @@ pub trait Definition: Send + Sync + 'static {
     /// What its nodes and its [`Onlooker`] measure.
     fn metrics(&self) -> Vec<Metric> {
         Vec::new()
+    }
+
+    /// Which values of these metrics win.
+    fn directions(&self) -> Directions {
+        Directions::new()
     }
 
     /// The conditions that its [`Onlooker`] judges.

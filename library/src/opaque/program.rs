@@ -5,7 +5,7 @@ use std::sync::Arc;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::ready::{ANSWERED, CONVERGED, PROGRESS, fingerprint};
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Value};
-use seedbed_contract::{Check, FaultKind, Metric, NodeId};
+use seedbed_contract::{Check, Directions, FaultKind, Metric, NodeId};
 use seedbed_runner::run::driver::Driver;
 use seedbed_runner::run::{self, Registry};
 use seedbed_runner::scenario::{ClassSpec, Scenario};
@@ -140,6 +140,9 @@ impl run::Description<Opaque> for Registered {
     }
     fn metrics(&self) -> Vec<Metric> {
         self.definition.metrics()
+    }
+    fn directions(&self) -> Directions {
+        self.definition.directions()
     }
     fn checks(&self) -> Vec<Check> {
         // A condition among the checks would count as a safety property that nothing judges.

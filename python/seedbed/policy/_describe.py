@@ -141,7 +141,9 @@ class PolicyDescription:
         declared = {
             "name": self.cls.__name__,
             "about": (self.cls.__doc__ or "a policy in Python").strip().split("\n")[0],
-            "metrics": [{"name": it.name, "about": it.about, "unit": it.unit, "kind": it.kind} for it in self.metrics],
+            "metrics": [
+                {"name": it.name, "about": it.about, "unit": it.unit, "kind": it.kind, "better": it.better} for it in self.metrics
+            ],
             "params": self.params.declared(),
             "methods": self.methods,
             "traced": list(self.watched) if _returns.NEEDS_TRACED_CALLS else [],

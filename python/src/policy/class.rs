@@ -14,7 +14,7 @@ use seedbed_runner::run::guests::warn;
 use serde::Deserialize;
 
 use super::object::PythonPolicy;
-use crate::class::DeclaredMetric;
+use crate::class::{DeclaredMetric, directions};
 use crate::interpreter::exclusively;
 use crate::params::{self, Field, Params};
 
@@ -109,6 +109,7 @@ fn definition_of<K: KindOf<PythonPolicy> + ?Sized>(source: &Bound<'_, PyAny>) ->
     definition.about = declared.about;
     definition.params = shape;
     definition.metrics = metrics;
+    definition.directions = directions(&declared.metrics);
     Ok(definition)
 }
 

@@ -10,7 +10,7 @@ mod trial;
 
 use self::stretches::Stretches;
 use self::trial::Trial;
-use crate::{ActiveFault, FaultKind, Findings, Metric, NodeId, Protocol, Stopwatch, Time, View};
+use crate::{ActiveFault, Directions, FaultKind, Findings, Metric, NodeId, Protocol, Stopwatch, Time, View};
 
 /// A leader and its term.
 pub type Leader = (NodeId, u64);
@@ -29,8 +29,30 @@ pub struct Leadership {
 }
 
 /// The declarations of what it measures.
+/// The metrics of elections that any protocol can report, and which of their values win.
+#[must_use]
+pub fn election_metrics() -> (Vec<Metric>, Directions) {
+    let times = [
+        Leadership::UNAVAILABLE,
+        Leadership::UNAVAILABLE_TOTAL,
+        Leadership::FAILOVER,
+        Leadership::ELECTION,
+        Leadership::FIRST_LEADER,
+        Leadership::SPLIT_BRAIN,
+        Leadership::SPLIT_BRAIN_TOTAL,
+        Leadership::SETTLED,
+    ];
+    let directions = Directions::new()
+        .lower(&times.map(|metric| metric.name))
+        .lower(&["terms_per_election", "split_vote_rate"])
+        .neither(&["terms"]);
+    ([&times, terms::Terms::METRICS].concat(), directions)
+}
+
 #[expect(missing_docs, reason = "each describes itself")]
 impl Leadership {
+    pub const FIRST_LEADER: Metric =
+        Metric::number("first_leader_ms", "ms", "time until the first leader reaches a majority");
     pub const UNAVAILABLE: Metric = Metric::samples(
         "unavailable_ms",
         "ms",

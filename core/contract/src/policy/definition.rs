@@ -8,8 +8,8 @@ use std::sync::Arc;
 use super::factory::Make;
 use super::object::Native;
 use super::{Kind, KindOf, Object, Policy};
-use crate::Metric;
 use crate::settings::{self, Node, Problems, Setting, Shape, StoredValue};
+use crate::{Directions, Metric};
 
 type Configure = Arc<dyn Fn(&Node) -> Result<Configured, Problems> + Send + Sync>;
 
@@ -28,6 +28,8 @@ pub struct Definition {
     pub params: Shape,
     /// See [`Policy::metrics`].
     pub metrics: Vec<Metric>,
+    /// See [`Policy::directions`].
+    pub directions: Directions,
     pub(super) configure: Configure,
 }
 
@@ -50,6 +52,7 @@ impl Definition {
             about: P::ABOUT.into(),
             params: P::Params::shape(),
             metrics: P::metrics(),
+            directions: P::directions(),
             ..Self::new(K::NAME, P::NAME, configure)
         }
     }
@@ -67,6 +70,7 @@ impl Definition {
             about: String::new(),
             params: <()>::shape(),
             metrics: Vec::new(),
+            directions: Directions::new(),
             configure: Arc::new(configure),
         }
     }

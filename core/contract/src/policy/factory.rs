@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Definition, Instance, Kind, Meter, Object};
 use crate::settings::{Node, Problems, StoredValue, Value};
-use crate::{Metric, NodeId, Protocol};
+use crate::{Better, Directions, Metric, NodeId, Protocol};
 
 /// What a log records of its policy. Policies with equal identities make the same decisions.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -106,8 +106,16 @@ pub struct Policies {
 struct Chosen {
     identity: Arc<Identity>,
     metrics: Arc<[Metric]>,
+    directions: Directions,
     /// A [`Make`] of the policy's kind.
     make: Arc<dyn Any + Send + Sync>,
+}
+
+/// Which values of a metric win, if it belongs to one of these policies.
+#[must_use]
+pub fn direction_of_policy(policies: &Policies, metric: &str) -> Option<Better> {
+    let owner = policies.chosen.iter().find(|chosen| chosen.metrics.iter().any(|own| own.name == metric))?;
+    Some(owner.directions.of(metric).unwrap_or(Better::Neither))
 }
 
 impl Policies {
@@ -126,6 +134,7 @@ impl Policies {
         let chosen = Chosen {
             identity: Arc::new(identity),
             metrics: definition.metrics.as_slice().into(),
+            directions: definition.directions.clone(),
             make: configured.make,
         };
         match self.chosen.binary_search_by(|other| other.identity.kind.as_str().cmp(definition.kind)) {

@@ -14,7 +14,7 @@ mod context;
 mod decision;
 mod definition;
 pub(crate) mod end;
-mod factory;
+pub(crate) mod factory;
 mod instance;
 mod meter;
 mod object;
@@ -31,8 +31,8 @@ pub use instance::{Call, Failure, Instance};
 pub use meter::{MEASUREMENTS_MAX, Measure, Meter, MeterReader, Scope};
 pub use object::Object;
 
-use crate::Metric;
 use crate::settings::Setting;
+use crate::{Directions, Metric};
 
 /// What all policies have in common. A policy also implements the trait of its kind.
 ///
@@ -54,6 +54,11 @@ pub trait Policy: Clone + Serialize + DeserializeOwned + Send + Sync + 'static {
     /// Declares the metrics that the policy fills in through its [`Context`].
     fn metrics() -> Vec<Metric> {
         Vec::new()
+    }
+
+    /// Declares which values of these metrics win a comparison.
+    fn directions() -> Directions {
+        Directions::new()
     }
 
     /// The run has reached its end. The policy may set metrics, and save what it has learned to a file.

@@ -1,6 +1,6 @@
 //! The metrics that the probe of replicas measures.
 
-use seedbed_contract::Metric;
+use seedbed_contract::{Directions, Metric};
 
 pub(crate) fn all() -> Vec<Metric> {
     let (metric, total) = (Metric::number, Metric::total);
@@ -133,4 +133,50 @@ pub(crate) fn replaceable() -> Vec<Metric> {
             "superseded writes whose document lost as a whole, because another replica created the same name",
         ),
     ]
+}
+
+pub(crate) fn directions() -> Directions {
+    Directions::new()
+        .lower(&[
+            "refused",
+            "lost",
+            "destroyed",
+            "buried",
+            "resurrected",
+            "reunion_ms",
+            "reunion_bytes",
+            "settle_ms",
+            "visibility_ms",
+            "spread_ms",
+            "sync_bytes",
+            "sync_all_bytes",
+            "sync_round_trips",
+            "stale_reads",
+            "stale_age_ms",
+            "missed_own_writes",
+            "backward_reads",
+            "conflicts",
+            "discarded",
+            "superseded",
+        ])
+        .higher(&["converged"])
+        .neither(&[
+            "writes",
+            "deletions",
+            "reads",
+            "absent",
+            "outdated",
+            "unchecked",
+            "documents",
+            "tombstones",
+            "collected",
+            "sessions",
+            "given_up",
+            "session_bytes",
+            "document_bytes",
+            "documents_moved",
+            "items_touched",
+            "refused_from_peers",
+            "sent",
+        ])
 }

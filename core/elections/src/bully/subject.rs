@@ -1,13 +1,15 @@
 //! The bully algorithm as a subject of experiments.
 
 use seedbed_contract::raw::RawWriter;
-use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey};
+use seedbed_contract::{
+    Answer, Check, Declarations, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey,
+};
 
 use super::{Bully, Config, Message, Parameters, Phase};
 use crate::raw::ElectionWriter;
 use crate::{
-    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, leader_fact,
-    metrics_of, unused_overlay,
+    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, directions_of,
+    leader_fact, metrics_of, unused_overlay,
 };
 
 impl Subject for Bully {
@@ -27,6 +29,10 @@ impl Subject for Bully {
 
     fn metrics() -> Vec<Metric> {
         metrics_of::<Self>()
+    }
+
+    fn declarations() -> Declarations<Self> {
+        Declarations::default().with_directions(directions_of::<Self>())
     }
 
     fn raw_writer(_: &Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {

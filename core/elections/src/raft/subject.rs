@@ -2,14 +2,14 @@
 
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::{
-    Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Subject, Time, Turn, UnusedKey,
+    Answer, Check, Declarations, Dice, Duration, FaultKind, Metric, NodeId, Subject, Time, Turn, UnusedKey,
 };
 
 use super::{Config, Message, Parameters, Raft, Role};
 use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, TERM_PROMISES,
-    leader_fact, metrics_of, unused_overlay,
+    directions_of, leader_fact, metrics_of, unused_overlay,
 };
 
 impl Subject for Raft {
@@ -33,6 +33,10 @@ impl Subject for Raft {
 
     fn metrics() -> Vec<Metric> {
         metrics_of::<Self>()
+    }
+
+    fn declarations() -> Declarations<Self> {
+        Declarations::default().with_directions(directions_of::<Self>())
     }
 
     fn raw_writer(_: &Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {

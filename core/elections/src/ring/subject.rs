@@ -1,14 +1,16 @@
 //! The ring election as a subject of experiments.
 
 use seedbed_contract::raw::RawWriter;
-use seedbed_contract::{Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey};
+use seedbed_contract::{
+    Answer, Check, Declarations, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey,
+};
 
 use super::raw::RingWriter;
 use super::{Config, Leg, Message, Order, Parameters, Phase, Ring};
 use crate::raw::ElectionWriter;
 use crate::{
-    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, leader_fact,
-    metrics_of, unused_overlay,
+    CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, directions_of,
+    leader_fact, metrics_of, unused_overlay,
 };
 
 impl Subject for Ring {
@@ -36,6 +38,10 @@ impl Subject for Ring {
 
     fn metrics() -> Vec<Metric> {
         metrics_of::<Self>()
+    }
+
+    fn declarations() -> Declarations<Self> {
+        Declarations::default().with_directions(directions_of::<Self>())
     }
 
     fn raw_writer(_: &Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {

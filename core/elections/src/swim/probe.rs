@@ -2,7 +2,7 @@
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    Check, Duration, Findings, Metric, NodeId, Observation, Probe, Stopwatch, Time, View, Wire,
+    Check, Directions, Duration, Findings, Metric, NodeId, Observation, Probe, Stopwatch, Time, View, Wire,
     unknown_condition,
 };
 
@@ -30,6 +30,19 @@ pub(super) const METRICS: &[Metric] = &[
     Metric::number("node_messages", "1/s", "messages that each node sends per second in which it is up"),
     Metric::number("node_bytes", "B/s", "bytes that each node sends per second in which it is up"),
 ];
+
+pub(super) fn directions() -> Directions {
+    Directions::new()
+        .lower(&[
+            "suspicion_ms",
+            "detection_ms",
+            "dissemination_ms",
+            "false_positives",
+            "node_messages",
+            "node_bytes",
+        ])
+        .neither(&["slow_positives", "refutations"])
+}
 
 pub(super) const CHECKS: &[Check] = &[
     Check {

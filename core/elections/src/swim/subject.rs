@@ -1,8 +1,8 @@
 //! SWIM as a subject of experiments.
 
-use seedbed_contract::{Check, Dice, FaultKind, Metric, Subject, Turn, UnusedKey};
+use seedbed_contract::{Check, Declarations, Dice, FaultKind, Metric, Subject, Turn, UnusedKey};
 
-use super::probe::{CHECKS, CONDITIONS, METRICS};
+use super::probe::{CHECKS, CONDITIONS, METRICS, directions};
 use super::{Command, Config, Parameters, Standing, Swim, SwimProbe};
 use crate::unused_overlay;
 
@@ -34,6 +34,10 @@ impl Subject for Swim {
 
     fn metrics() -> Vec<Metric> {
         METRICS.to_vec()
+    }
+
+    fn declarations() -> Declarations<Self> {
+        Declarations::default().with_directions(directions())
     }
 
     fn checks() -> Vec<Check> {

@@ -1,7 +1,8 @@
 //! The store as a subject of experiments.
 
 use seedbed_contract::{
-    Answer, BlobId, Check, Dice, Duration, Metric, NodeId, Store, Subject, Turn, UnusedKey,
+    Answer, BlobId, Check, Declarations, Dice, Directions, Duration, Metric, NodeId, Store, Subject, Turn,
+    UnusedKey,
 };
 use seedbed_core_files::__private::{DOWNLOAD_FAILED, DOWNLOADS, UPLOAD_FAILED, UPLOADS};
 use seedbed_core_files::shared_metrics;
@@ -68,6 +69,31 @@ impl Subject for Chunks {
             shared_metrics::READABLE_FILES,
             shared_metrics::STORED_BYTES,
         ]
+    }
+
+    fn declarations() -> Declarations<Self> {
+        let directions = Directions::new()
+            .lower(&[
+                "upload_failed",
+                "download_failed",
+                "silent_losses",
+                "orphans",
+                "imbalance",
+                "detection_ms",
+                "forbidden_downloads",
+                "readable_files",
+            ])
+            .higher(&["available"])
+            .neither(&[
+                "uploads",
+                "downloads",
+                "node_availability",
+                "availability_formula",
+                "silence_ms",
+                "ignored",
+                "stored_bytes",
+            ]);
+        Declarations::default().with_directions(directions)
     }
 
     fn checks() -> Vec<Check> {

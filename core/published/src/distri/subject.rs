@@ -1,7 +1,8 @@
 //! Distri's database as a subject of experiments.
 
 use seedbed_contract::{
-    Answer, Check, Dice, Duration, FaultKind, Metric, NodeId, Store, Subject, Turn, UnusedKey,
+    Answer, Check, Declarations, Dice, Directions, Duration, FaultKind, Metric, NodeId, Store, Subject, Turn,
+    UnusedKey,
 };
 
 use super::{Command, Config, Distri, DistriProbe, Load, Parameters, Reply, RequestFailure};
@@ -112,6 +113,40 @@ impl Subject for Distri {
                 "mean time of a client's requests in the published run with as many servers and clients",
             ),
         ]
+    }
+
+    fn declarations() -> Declarations<Self> {
+        let directions = Directions::new()
+            .lower(&[
+                "lost",
+                "diverged",
+                "overwritten",
+                "no_answer",
+                "not_taken",
+                "no_result",
+                "wrong_sender",
+                "nameless",
+                "overflowed",
+                "expired",
+                "waited_in_vain",
+                "response_ms",
+                "request_s",
+                "server_time_s",
+            ])
+            .higher(&["converged"])
+            .neither(&[
+                "documents",
+                "acknowledged",
+                "syncs",
+                "published_request_s",
+                "server_received",
+                "server_accepted",
+                "server_completed",
+                "published_documents",
+                "published_failed",
+                "published_response_ms",
+            ]);
+        Declarations::default().with_directions(directions)
     }
 
     fn checks() -> Vec<Check> {

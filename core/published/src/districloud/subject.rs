@@ -1,6 +1,8 @@
 //! The cloud as a subject of experiments.
 
-use seedbed_contract::{Answer, Check, Dice, Metric, NodeId, Subject, Turn, UnusedKey};
+use seedbed_contract::{
+    Answer, Check, Declarations, Dice, Directions, Metric, NodeId, Subject, Turn, UnusedKey,
+};
 
 use super::{
     Command, Config, DistriCloud, DistriCloudProbe, HUB, Load, Parameters, Refusal, Reply, Rule, draw,
@@ -85,6 +87,48 @@ impl Subject for DistriCloud {
         metrics.extend(choices());
         metrics.extend(published());
         metrics
+    }
+
+    fn declarations() -> Declarations<Self> {
+        let directions = Directions::new()
+            .lower(&[
+                "purged",
+                "stuck",
+                "accepted_wrong",
+                "wait_s",
+                "wait_min_s",
+                "response_s",
+                "makespan_s",
+                "to_busy",
+                "passed_over",
+                "too_small",
+                "late",
+            ])
+            .higher(&["jain"])
+            .neither(&[
+                "submitted",
+                "validated",
+                "failed_validations",
+                "open",
+                "support",
+                "score",
+                "node_answers",
+                "jobs_per_task",
+                "trust_honest",
+                "trust_malicious",
+                "assigned",
+                "deleted",
+                "inactive",
+                "published_65_min_s",
+                "published_65_mean_s",
+                "published_65_max_s",
+                "published_66_min_s",
+                "published_66_mean_s",
+                "published_66_max_s",
+                "mean_to_published",
+                "max_to_published",
+            ]);
+        Declarations::default().with_directions(directions)
     }
 
     fn checks() -> Vec<Check> {

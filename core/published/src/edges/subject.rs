@@ -3,7 +3,8 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::policy::{Decision, EndHooks, Key, Meter, Policies, Scope};
 use seedbed_contract::settings::{Probability, Problem, Span};
 use seedbed_contract::{
-    Answer, Dice, Findings, Metric, NodeId, Observation, Probe, Protocol, Subject, Turn, UnusedKey, View,
+    Answer, Declarations, Dice, Directions, Findings, Metric, NodeId, Observation, Probe, Protocol, Subject,
+    Turn, UnusedKey, View,
 };
 use seedbed_core_cache::{Load, Policy, Request, policy};
 
@@ -98,6 +99,14 @@ impl Subject for Edges {
                 "one minus the requests to the origin for each answer to a client",
             ),
         ]
+    }
+
+    fn declarations() -> Declarations<Self> {
+        let directions = Directions::new()
+            .lower(&["fetches_per_miss", "errors_as_images", "keys_moved"])
+            .higher(&["hit_percent", "offload"])
+            .neither(&["pulls_per_miss", "elections", "early_returns", "leaders_left", "origin_fetches"]);
+        Declarations::default().with_directions(directions)
     }
 
     fn roles() -> &'static [&'static str] {

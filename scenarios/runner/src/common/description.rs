@@ -7,7 +7,7 @@ use seedbed_contract::__private::{read_generator, workload_shape};
 use seedbed_contract::distribution::Files;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::{self, Node, Problems, Setting, Shape};
-use seedbed_contract::{Check, FaultKind, Metric, NodeId, Subject};
+use seedbed_contract::{Check, Directions, FaultKind, Metric, NodeId, Subject};
 
 use crate::scenario::{ClassSpec, Scenario};
 
@@ -58,6 +58,10 @@ pub trait Description<P: Subject>: Send + Sync {
     /// See [`Subject::metrics`].
     fn metrics(&self) -> Vec<Metric> {
         P::metrics()
+    }
+    /// Which values of these metrics win.
+    fn directions(&self) -> Directions {
+        P::declarations().directions
     }
     /// See [`Subject::checks`].
     fn checks(&self) -> Vec<Check> {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use seedbed_contract::policy::Policies;
-use seedbed_contract::{FaultKind, Metric, NodeId, Subject, UnusedKey};
+use seedbed_contract::{Directions, FaultKind, Metric, NodeId, Subject, UnusedKey};
 use seedbed_sim::Watch;
 use seedbed_sim::fault::{Generator, Kind};
 
@@ -119,6 +119,11 @@ pub trait Ready: Send + Sync {
     /// What its protocol measures with this scenario.
     fn metrics(&self) -> Vec<Metric> {
         Vec::new()
+    }
+
+    /// Which values of the protocol's own metrics win.
+    fn directions(&self) -> Directions {
+        Directions::new()
     }
 
     /// The nodes that test the others.
@@ -258,6 +263,10 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn metrics(&self) -> Vec<Metric> {
         self.description.metrics()
+    }
+
+    fn directions(&self) -> Directions {
+        self.description.directions()
     }
 
     fn client_nodes(&self) -> Vec<NodeId> {

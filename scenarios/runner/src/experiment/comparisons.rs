@@ -1,20 +1,20 @@
 //! What a `[[comparison]]` may name, and what it asks of the report.
 
+use seedbed_contract::__private::{direction_of_policy, election_metrics};
+use seedbed_contract::Better;
 use seedbed_contract::settings::Problem;
-use seedbed_reports::PairedComparison;
+use seedbed_reports::{Direction, PairedComparison};
 
 use super::references::Names;
 use super::{Experiment, charts};
+use crate::execution::ready::Ready;
+use crate::plan::metrics;
 use crate::scenario::ComparisonSpec;
 
 impl Experiment {
     /// The rows of `comparisons.csv`.
     #[must_use]
     pub fn comparisons(&self) -> Vec<PairedComparison> {
-        let is_of = |metric: &str, protocol: &str| {
-            !self.replaced_metrics.contains(&metric)
-                && self.points.iter().all(|point| point.scenario.protocol.value == protocol)
-        };
         let mut rows = Vec::new();
         for spec in &self.comparisons {
             let first = self.points[0].labels.iter().find(|(axis, _)| *axis == spec.axis.value);
@@ -26,12 +26,40 @@ impl Experiment {
                 row.axis.clone_from(axis);
                 row.candidate.clone_from(spec.candidate.as_ref().map_or(first, |label| &label.value));
                 row.metric.clone_from(&metric.value);
-                row.better = spec.better(&metric.value, is_of);
+                row.better = spec.better().or_else(|| self.direction(&metric.value));
                 rows.push(row);
             }
         }
         rows
     }
+
+    /// Which values of a column win. All points that have the metric must agree on that.
+    fn direction(&self, column: &str) -> Option<Direction> {
+        let metric = match column.rsplit_once('.') {
+            Some((stem, "mean" | "p50" | "p95" | "p99" | "max")) => stem,
+            _ => column,
+        };
+        let mut declared = self.points.iter().filter_map(|point| declared_direction(&*point.ready, metric));
+        let first = declared.next()?;
+        match first {
+            _ if declared.any(|other| other != first) => None,
+            Better::Lower => Some(Direction::Lower),
+            Better::Higher => Some(Direction::Higher),
+            _ => None,
+        }
+    }
+}
+
+/// Asks the owner of a metric, since a name alone says nothing. `None` if the point does not have the metric.
+fn declared_direction(ready: &dyn Ready, name: &str) -> Option<Better> {
+    let Some(metric) = ready.metrics().into_iter().find(|metric| metric.name == name) else {
+        return metrics::direction(name);
+    };
+    // Users' elections report these through the built-in probe.
+    let (of_elections, directions) = election_metrics();
+    let inherited = if of_elections.contains(&metric) { directions.of(name) } else { None };
+    let declared = direction_of_policy(&ready.policies(), name).or_else(|| ready.directions().of(name));
+    Some(declared.or(inherited).unwrap_or(Better::Neither))
 }
 
 impl Names<'_> {

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_contract::{Metric, MetricKind};
+use seedbed_contract::{Better, Metric, MetricKind};
 use seedbed_reports::{self as reports, Extent};
 
 use super::WorkloadKind;
 use super::declarations::Declarations;
+use super::maelstrom::checks::{MESSAGES_PER_OPERATION, STABLE_LATENCY};
 use super::maelstrom::kinds::{self, Kind};
 use super::network_metrics;
 use crate::common::description::SERVERS_PROTOCOL;
@@ -136,6 +137,13 @@ fn with_clients(own: &[Metric]) -> [Metric; 5] {
             "time from command to reply, for the commands in `answered`; censored for those that timed out or were open",
         ),
     ]
+}
+
+/// Which values win of a metric that the runner itself measures. Counts of messages and bytes have no winner, because they also
+/// grow with useful work.
+pub(crate) fn direction(name: &str) -> Option<Better> {
+    (kinds::is_cost(name) || [MESSAGES_PER_OPERATION, STABLE_LATENCY].contains(&name))
+        .then_some(Better::Lower)
 }
 
 /// The name of the metric that counts open commands. A protocol's own `open`, such as its open tasks, keeps its meaning.

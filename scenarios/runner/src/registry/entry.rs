@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::settings::{Node, Problems, Shape};
-use seedbed_contract::{Check, Metric};
+use seedbed_contract::{Check, Directions, Metric};
 use seedbed_sim::distribution::Files;
 
 use super::guests::Loader;
@@ -38,6 +38,10 @@ pub trait Entry: Any + Send + Sync {
     }
     /// What it measures.
     fn metrics(&self) -> Vec<Metric>;
+    /// Which values of these metrics win.
+    fn directions(&self) -> Directions {
+        Directions::new()
+    }
     /// Its safety properties.
     fn checks(&self) -> Vec<Check>;
     /// Whether its usual commands are operations, which the check `linearizable` can judge.

@@ -7,7 +7,7 @@ use seedbed_contract::__private::{read_generator, workload_setup};
 use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Span, Table, Value, with_files};
-use seedbed_contract::{Check, Metric, NodeId, NodeTariff, Subject, UnusedKey};
+use seedbed_contract::{Check, Directions, Metric, NodeId, NodeTariff, Subject, UnusedKey};
 use seedbed_sim::distribution::Files;
 use seedbed_sim::{Classes, CpuModel};
 
@@ -176,6 +176,9 @@ impl<P: Subject> Entry for Registration<P> {
     }
     fn metrics(&self) -> Vec<Metric> {
         self.description.metrics()
+    }
+    fn directions(&self) -> Directions {
+        self.description.directions()
     }
     fn checks(&self) -> Vec<Check> {
         self.description.checks()

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::{Node, Problems, Shape};
-use seedbed_contract::{Check, FaultKind, Metric, Subject};
+use seedbed_contract::{Check, Directions, FaultKind, Metric, Subject};
 
 use super::guests::Loader;
 use crate::common::description::{Description, Nature};
@@ -27,6 +27,9 @@ impl<P: Subject> Description<P> for WithPolicies<P> {
         let replaced = replaced_metrics::<P>(&self.policies);
         let kept = self.protocol.metrics().into_iter().filter(|metric| !replaced.contains(&metric.name));
         kept.chain(self.policies.metrics()).collect()
+    }
+    fn directions(&self) -> Directions {
+        self.protocol.directions()
     }
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         match &self.loader {

@@ -81,6 +81,10 @@ impl<P: Subject> TypedApi for ApiOf<P> {
             let command = serde_json::from_value(command).map_err(|error| {
                 NodeError::Unreadable(format!("invalid command for this protocol: {error}"))
             })?;
+            if (P::declarations().is_only_for_scenarios)(&command) {
+                let reason = "this command exists only for scenarios: use the commands or REST resources of the service";
+                return Err(NodeError::Unreadable(reason.into()));
+            }
             let limit = self.handle.bounded(std::time::Duration::MAX);
             let reply = self.handle.deliver(limit, command).await?;
             Ok(super::events::value(&reply))

@@ -12,8 +12,8 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    BlobId, BlobState, Check, CommandId, Findings, Metric, NodeId, Observation, Probe, RunEvent, Stopwatch,
-    Time, View, unknown_condition,
+    BlobId, BlobState, Check, CommandId, Directions, Findings, Metric, NodeId, Observation, Probe, RunEvent,
+    Stopwatch, Time, View, unknown_condition,
 };
 use seedbed_core_log::LogProbe;
 
@@ -70,6 +70,42 @@ const METRICS: &[Metric] = &[
         "chunks that cannot spare a good copy or shard, as the store tells its clients",
     ),
 ];
+
+pub(crate) fn directions() -> Directions {
+    Directions::new()
+        .lower(&[
+            "upload_failed",
+            "download_failed",
+            "files_lost",
+            "orphans",
+            "imbalance",
+            "first_copy_ms",
+            "repair_ms",
+            "detection_ms",
+            "forbidden_downloads",
+            "readable_files",
+            "chunk_unavailability",
+            "repair_read_bytes",
+            "migration_read_bytes",
+            "unique_bytes",
+            "inline_bytes",
+            "catalogue_bytes",
+            "new_bytes",
+        ])
+        .higher(&["deduplication_ratio"])
+        .neither(&[
+            "uploads",
+            "downloads",
+            "copied_bytes",
+            "views",
+            "damaged",
+            "stored_bytes",
+            "repaired_bytes",
+            "logical_bytes",
+            "unique_chunks",
+            "chunk_size",
+        ])
+}
 
 pub(crate) const PROMISES: &[Check] = &[
     Check {

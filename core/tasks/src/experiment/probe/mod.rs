@@ -33,7 +33,7 @@ use tasks::Tasks;
 use workflows::Workflows;
 
 pub(crate) use bills::Watts;
-pub(crate) use tables::{checks, metrics, replaceable_metrics};
+pub(crate) use tables::{checks, directions, metrics, replaceable_metrics};
 
 /// Measures and checks a hub and its workers.
 #[derive(Clone, Debug)]

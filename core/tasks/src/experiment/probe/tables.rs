@@ -1,6 +1,6 @@
 //! The metrics and checks of hub and workers.
 
-use seedbed_contract::{Check, Metric};
+use seedbed_contract::{Check, Directions, Metric};
 
 pub(crate) fn metrics() -> Vec<Metric> {
     let (number, total) = (Metric::number, Metric::total);
@@ -101,6 +101,52 @@ pub(crate) fn metrics() -> Vec<Metric> {
 /// Policies may be older than these metrics, and have their own of the same names.
 pub(crate) fn replaceable_metrics() -> Vec<Metric> {
     super::overrides::metrics().into_iter().chain(super::bills::METRICS).collect()
+}
+
+pub(crate) fn directions() -> Directions {
+    // `jobs_per_task` leaves out spot-checks, so it would favour the policies that use them.
+    Directions::new()
+        .lower(&[
+            "failed_tasks",
+            "makespan_s",
+            "wait_s",
+            "response_s",
+            "slowdown",
+            "late",
+            "wasted",
+            "jobs_with_checks_per_task",
+            "error_rate",
+            "blacklisted_falsely",
+            "time_to_blacklist_s",
+            "recovery_s",
+            "messages_per_task",
+            "workflow_makespan_s",
+            "slr",
+            "workflows_failed",
+            "imbalance",
+            "energy_j",
+            "cost_busy",
+            "cost_live",
+        ])
+        .higher(&["throughput", "jain", "speedup", "efficiency"])
+        .neither(&[
+            "submitted",
+            "validated",
+            "cancelled",
+            "open",
+            "utilisation",
+            "jobs_per_task",
+            "jobs_formula",
+            "spot_checks",
+            "error_formula",
+            "blacklisted",
+            "workers_lost",
+            "unplanned_tasks",
+            "spanning_copies",
+            "unordered_waits",
+            "refused_assignments",
+            "shortened_searches",
+        ])
 }
 
 pub(crate) fn checks() -> Vec<Check> {

@@ -28,10 +28,11 @@ mod words;
 
 use std::sync::Arc;
 
+use seedbed_contract::__private::election_metrics;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::settings::{self, Node, Problems, Setting, Shape, Value};
-use seedbed_contract::{Check, Metric, NodeId, SystemInput, SystemOutput, Time};
+use seedbed_contract::{Check, Directions, Metric, NodeId, SystemInput, SystemOutput, Time};
 use seedbed_library::library::Description;
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker, Opaque};
 use seedbed_runner::run::Nature;
@@ -97,6 +98,17 @@ impl Definition for Servers {
 
     fn metrics(&self) -> Vec<Metric> {
         onlooker::METRICS.into_iter().chain(meters::metrics(&self.cluster)).collect()
+    }
+
+    fn directions(&self) -> Directions {
+        let (_, of_elections) = election_metrics();
+        // The metrics from the output are the user's own, whatever their names are.
+        let of_output: Vec<&str> =
+            output_metrics::metrics(&self.cluster).iter().map(|metric| metric.name).collect();
+        of_elections
+            .lower(&["ready_ms", "leaderless_ms", "script_ms"])
+            .neither(&["leader_changes", "elections", "server_writes"])
+            .neither(&of_output)
     }
 
     fn conditions(&self) -> Vec<Check> {

@@ -65,3 +65,9 @@ impl Kind {
 pub(crate) fn has_metric(name: &str) -> bool {
     Workload::ALL.iter().flat_map(|workload| of(*workload)).flat_map(Kind::declared).any(|it| it.name == name)
 }
+
+/// Whether a metric has the failures or the latency of all requests, or of some kind.
+pub(crate) fn is_cost(name: &str) -> bool {
+    let of_kinds = Workload::ALL.iter().flat_map(|workload| of(*workload)).map(|kind| kind.metrics);
+    of_kinds.chain([OF_ALL]).any(|names| name == names.failed || name == names.latency)
+}

@@ -231,8 +231,7 @@ impl Replay {
 fn run_real(point: &Point, seed: u64, raw: &RawFolder) -> anyhow::Result<RunOutcome> {
     let scratch = Scratch::new().context("cannot make a folder for the stores of the nodes")?;
     scratch.remove_on_interrupt().context("cannot handle interrupts")?;
-    raw.offer_to_next_run();
-    Ok(point.ready.run_real(seed, &scratch))
+    Ok(raw.fill(|| point.ready.run_real(seed, &scratch)))
 }
 
 fn no_tables(path: &Path) -> String {

@@ -41,15 +41,14 @@ pub mod __private {
     pub use crate::batch::preview::arguments_of_whole;
     pub use crate::batch::supervise::replay_with_tables;
     pub use crate::batch::verdicts::note_on_finding;
-    pub use crate::common::event_log::{SyscallLog, log_syscall, logs_syscalls};
-    pub use crate::common::last_output::leave_last_output;
+    pub use crate::common::event_log::SyscallLog;
+    pub use crate::common::raw_folder::{RawFolder, Written};
     pub use crate::common::remarks::{note_uncounted, warn_of_overload, warn_of_results};
+    pub use crate::common::run_context::{leave_last_output, log_syscall, logs_syscalls, step_limit};
     pub use crate::common::shell::quoted_program;
-    pub use crate::common::step_limit::step_limit;
     pub use crate::execution::event_loop::EventLoop;
     pub use crate::execution::observer::events::{note_fault, pass_on_requests};
     pub use crate::execution::prepared_run::initial_log;
-    pub use crate::execution::raw::folder::{RawFolder, Written};
     pub use crate::experiment::copy::FOLDER as FOLDER_OF_COPIES;
     pub use crate::experiment::default_notes::default_notes;
     pub use crate::experiment::server_figures::{no_line_warning, series_name};

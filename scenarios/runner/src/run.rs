@@ -16,7 +16,8 @@ pub use crate::common::engine::Engine;
 pub use crate::common::event_log::EventLog;
 pub use crate::common::monitor::Monitor;
 pub use crate::common::panics;
-pub use crate::common::remarks::{unjudged, warn, warn_of_omission};
+pub use crate::common::remarks::{unjudged, warn_of_omission};
+pub use crate::common::run_context::warn;
 pub use crate::common::run_failure::{RunFailure, RunGuarantee};
 pub use crate::common::run_outcome::{RuleViolation, RunOutcome};
 pub use crate::common::scratch::Scratch;
@@ -75,7 +76,7 @@ pub mod guests {
     pub use crate::batch::workers::seeds::note_generator_seed;
     pub use crate::batch::workers::warm::begin_warm_command;
     pub use crate::batch::workers::{Parent, Start, serve, serve_each};
-    pub use crate::common::event_log::print_to_log;
+    pub use crate::common::run_context::print_to_log;
     pub use crate::registry::guests::{DebuggerStop, GuestName, Loader, NEEDS_WHEEL, warn};
 }
 

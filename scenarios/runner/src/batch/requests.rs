@@ -5,8 +5,8 @@ use seedbed_reports::__private::{RequestTables, shows_requests};
 use serde::{Deserialize, Deserializer};
 
 use super::Job;
+use crate::common::hidden_metrics;
 use crate::common::monitor::RequestDetail;
-use crate::execution::request_log::RequestLog;
 use crate::experiment::{Experiment, Point};
 use crate::scenario::ChartSpec;
 
@@ -36,7 +36,7 @@ fn is_shown(chart: &ChartSpec, points: &[Point], point: usize) -> bool {
 }
 
 pub(super) fn tables(job: Job, findings: &Findings) -> RequestTables {
-    let mut tables = RequestLog::tables(findings);
+    let mut tables = hidden_metrics::requests(findings);
     tables.place(job.point as u32, job.seed);
     tables
 }

@@ -13,11 +13,11 @@ use seedbed_sim::fault::Timed;
 use super::watchdog::{MONITOR, REAL_TIME_MAX, StepTime, Thread};
 use crate::common::event_log::{EventLog, SyscallLog};
 use crate::common::monitor::{FirstPart, Monitor, RequestDetail};
+use crate::common::raw_folder::RawFolder;
+use crate::common::run_context::RunContext;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
-use crate::common::step_limit::set_step_limit;
 use crate::execution::prepared_run::Options;
-use crate::execution::raw::folder::RawFolder;
 use crate::execution::ready::Ready;
 use crate::execution::trial::{Examined, Listener, Trial};
 use crate::experiment::Point;
@@ -146,7 +146,7 @@ fn apart<T: Send + 'static>(
     // If it has ended, nobody tells anything, either.
     let _ = runner.jobs.send(Box::new(move || {
         MONITOR.set(Some(shared));
-        set_step_limit(step_limit);
+        let _context = RunContext { step_limit, ..RunContext::default() }.enter();
         drop(tell.send(act()));
     }));
     let mut last_step = None;
@@ -305,7 +305,7 @@ pub fn replay_with_tables(
     let log = log.map(|log| Shared { out: Arc::new(Mutex::new(log)), monitor: Arc::clone(&monitor) });
     let (there, struck) = (log.clone(), faults.clone());
     let ran = apart(&*point.ready, &monitor, Limit::EachStep, move || {
-        raw.iter().for_each(RawFolder::offer_to_next_run);
+        let _context = RunContext { raw, ..RunContext::inherited() }.enter();
         let mut log = there.map(|log| EventLog::new(Box::new(log)).with_syscalls(syscalls));
         let outcome = ready.run_watched(seed, Options { faults: struck, log: log.as_mut(), audit }, &seen);
         (outcome, log.map_or(Ok(()), |log| log.finish().map(drop)))

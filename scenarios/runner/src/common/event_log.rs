@@ -8,12 +8,15 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::io::Write;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use seedbed_contract::{CommandId, EffectOf, InputOf, Life, NodeId, Subject, Time};
 use seedbed_sim::fault::Action;
 use seedbed_sim::{Down, Watch, World};
+
+use super::run_context::{ContextGuard, RunContext, Unlogged};
 
 /// Where lines go. The first error is kept, and nothing is written after it.
 pub struct EventLog {
@@ -78,57 +81,35 @@ impl EventLog {
     }
 }
 
-thread_local! {
-    /// What guests have printed and the log does not have yet. `None` unless this thread writes a log.
-    static PRINTED: RefCell<Option<String>> = const { RefCell::new(None) };
-    /// The system calls that the log does not have yet. `None` unless this thread logs them.
-    static SYSCALLS: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
-}
-
-/// Whether the log of the run on this thread shows system calls.
-#[must_use]
-pub fn logs_syscalls() -> bool {
-    SYSCALLS.with_borrow(Option::is_some)
-}
-
-/// Adds a system call of the present step to that log. The line must not have control characters.
-pub fn log_syscall(line: String) {
-    SYSCALLS.with_borrow_mut(|lines| lines.as_mut().map(|lines| lines.push(line)));
-}
-
-/// Adds what a guest prints to the log of the run on this thread. Returns false if there is none.
-pub fn print_to_log(text: &str) -> bool {
-    PRINTED.with_borrow_mut(|printed| printed.as_mut().map(|printed| printed.push_str(text)).is_some())
-}
-
 /// Writes the events of a run to a log.
 pub(crate) struct Logger<'a> {
     log: &'a mut EventLog,
     text: String,
     /// The time and the node of the last step.
     last_step: (Time, Option<NodeId>),
+    unlogged: Rc<RefCell<Unlogged>>,
+    _context: ContextGuard,
 }
 
 /// A step that panics has printed what matters most.
 impl Drop for Logger<'_> {
     fn drop(&mut self) {
         self.write_printed();
-        PRINTED.set(None);
-        SYSCALLS.set(None);
     }
 }
 
 impl<'a> Logger<'a> {
     pub(crate) fn new(log: &'a mut EventLog) -> Self {
         log.line(&format!("{:>20} {:>8} {:<9} {:>8} detail\n", "time", "node", "event", "peer"));
-        PRINTED.set(Some(String::new()));
-        SYSCALLS.set(log.syscalls.as_ref().map(|_| Vec::new()));
-        Self { log, text: String::new(), last_step: (Time::ZERO, None) }
+        let syscalls = log.syscalls.as_ref().map(|_| Vec::new());
+        let unlogged = Rc::new(RefCell::new(Unlogged { printed: String::new(), syscalls }));
+        let context = RunContext { log: Some(Rc::clone(&unlogged)), ..RunContext::inherited() }.enter();
+        Self { log, text: String::new(), last_step: (Time::ZERO, None), unlogged, _context: context }
     }
 
     fn write_syscalls(&mut self) {
         let Some(syscalls) = &self.log.syscalls else { return };
-        let lines = SYSCALLS.with_borrow_mut(|lines| lines.as_mut().map(std::mem::take)).unwrap_or_default();
+        let lines = self.unlogged.borrow_mut().syscalls.as_mut().map(std::mem::take).unwrap_or_default();
         syscalls.has_calls.fetch_or(!lines.is_empty(), Ordering::Relaxed);
         let (now, node) = self.last_step;
         for line in lines {
@@ -139,9 +120,9 @@ impl<'a> Logger<'a> {
     /// The system calls of a step come first, since they do the printing.
     fn write_printed(&mut self) {
         self.write_syscalls();
-        let printed = PRINTED.with_borrow_mut(|printed| printed.as_mut().map(std::mem::take));
+        let printed = std::mem::take(&mut self.unlogged.borrow_mut().printed);
         let (now, node) = self.last_step;
-        for line in printed.unwrap_or_default().lines() {
+        for line in printed.lines() {
             self.write(now, node, "print", None, format_args!("{}", line.replace(char::is_control, " ")));
         }
     }

@@ -1,17 +1,14 @@
 //! What a run says besides its metrics and violations: which checks it could not judge, and its warnings.
-//!
-//! `Findings` and `RunOutcome` are frozen, so the remarks travel in the findings as one word, which is not a column of the results.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use seedbed_contract::Findings;
 use seedbed_contract::ordered::OrderedSet;
 use serde::{Deserialize, Serialize};
 
-const WORD: &str = "remarks of the run";
-/// The most warnings that one run keeps.
-const WARNINGS_MAX: usize = 20;
+use super::hidden_metrics;
+use super::run_context::WARNINGS_MAX;
+
 /// The most characters of a reason.
 const REASON_MAX: usize = 1_000;
 
@@ -72,27 +69,9 @@ pub fn note_uncounted(findings: &mut Findings, checks: &[&str]) {
     }
 }
 
-thread_local! {
-    /// The warnings of the run on this thread.
-    static WARNINGS: RefCell<OrderedSet<String>> = const { RefCell::new(OrderedSet::new()) };
-}
-
-/// Adds a warning to the results of the simulated run on this thread. Equal warnings count once.
-pub fn warn(text: impl Into<String>) {
-    WARNINGS.with_borrow_mut(|warnings| {
-        if warnings.len() < WARNINGS_MAX {
-            warnings.insert(text.into());
-        }
-    });
-}
-
 /// Adds a warning to the findings of a run, on either engine.
 pub(crate) fn add_warning(findings: &mut Findings, text: String) {
-    Remarks::change(findings, |remarks| {
-        if remarks.warnings.len() < WARNINGS_MAX {
-            remarks.warnings.insert(text);
-        }
-    });
+    Remarks::change(findings, |remarks| remarks.warn(text));
 }
 
 /// Warns of something that a run has not done. A hunt's own faults can be the cause, so it shows the warning only if all its runs
@@ -100,16 +79,16 @@ pub(crate) fn add_warning(findings: &mut Findings, text: String) {
 pub fn warn_of_omission(findings: &mut Findings, text: String) {
     Remarks::change(findings, |remarks| {
         remarks.omissions.insert(text.clone());
+        remarks.warn(text);
     });
-    add_warning(findings, text);
 }
 
 /// Warns the reader of a run's results. A hunt has no such reader, so there it is only a note, unless all runs give it.
 pub fn warn_of_results(findings: &mut Findings, text: String) {
     Remarks::change(findings, |remarks| {
         remarks.of_results.insert(text.clone());
+        remarks.warn(text);
     });
-    add_warning(findings, text);
 }
 
 /// Warns that the machine has not kept up with a real run.
@@ -118,9 +97,8 @@ pub fn warn_of_overload(findings: &mut Findings, text: String) {
     warn_of_results(findings, text);
 }
 
-/// Moves the warnings of this thread into the findings of the run that has just ended.
-pub(crate) fn collect_warnings(findings: &mut Findings) {
-    let mut warnings = WARNINGS.take();
+/// Adds the warnings that a run has left in its context.
+pub(crate) fn add_warnings(findings: &mut Findings, mut warnings: OrderedSet<String>) {
     if !warnings.is_empty() {
         Remarks::change(findings, |remarks| remarks.warnings.append(&mut warnings));
     }
@@ -128,14 +106,19 @@ pub(crate) fn collect_warnings(findings: &mut Findings) {
 
 impl Remarks {
     pub(crate) fn of(findings: &Findings) -> Self {
-        let read = |json: &String| serde_json::from_str(json).expect("`change` has written this word");
-        findings.words.get(WORD).map(read).unwrap_or_default()
+        hidden_metrics::remarks(findings)
+    }
+
+    fn warn(&mut self, text: String) {
+        if self.warnings.len() < WARNINGS_MAX {
+            self.warnings.insert(text);
+        }
     }
 
     fn change(findings: &mut Findings, change: impl FnOnce(&mut Self)) {
         let mut remarks = Self::of(findings);
         change(&mut remarks);
-        findings.words.insert(WORD, serde_json::to_string(&remarks).expect("texts can be written as JSON"));
+        hidden_metrics::set_remarks(findings, &remarks);
     }
 }
 

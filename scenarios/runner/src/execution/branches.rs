@@ -6,6 +6,7 @@ use super::run::Run;
 use super::trial::BranchEnd;
 use crate::common::panics::caught;
 use crate::common::remarks::Gaps;
+use crate::common::run_context::{RunContext, warn};
 use crate::plan::Plan;
 use crate::scenario::{CrashSpec, Rule};
 
@@ -27,7 +28,7 @@ impl<P: Subject> Run<'_, P> {
     pub(super) fn digest_of_copy(&mut self, at: Duration) -> u64 {
         self.until(Time::ZERO + at, &mut None);
         let mut copy = self.clone();
-        match caught(|| copy.play(&mut None)) {
+        match in_own_context(|| caught(|| copy.play(&mut None))) {
             Ok(()) => copy.world.digest(),
             Err(_) => copy.world.history_digest(),
         }
@@ -44,15 +45,26 @@ impl<P: Subject> Run<'_, P> {
             clients.stop(branch.duration);
         }
         branch.world.crash_at(crash.point());
-        if caught(|| branch.play(&mut None)).is_err() || branch.is_cut_short || branch.failure.is_some() {
+        in_own_context(|| branch.play_branch())
+    }
+
+    fn play_branch(mut self) -> BranchEnd {
+        if caught(|| self.play(&mut None)).is_err() || self.is_cut_short || self.failure.is_some() {
             return BranchEnd::Suspect;
         }
-        let (findings, _) =
-            branch.observer.finish(branch.world.now(), branch.world.traffic(), branch.world.tally());
+        let (findings, _) = self.observer.finish(self.world.now(), self.world.traffic(), self.world.tally());
         let plan = &self.prepared.plan;
-        if plan.is_violated(plan.rules.len(), &findings) || !branch.conditions.finish(true).is_empty() {
+        if plan.is_violated(plan.rules.len(), &findings) || !self.conditions.finish(true).is_empty() {
             return BranchEnd::Suspect;
         }
         BranchEnd::Passed { gaps: Gaps::of(&findings) }
     }
+}
+
+/// What a branch leaves must not pass for that of a later one. Only its warnings go on to the trial, which is all that has a reader.
+fn in_own_context<T>(play: impl FnOnce() -> T) -> T {
+    let context = RunContext::inherited().enter();
+    let played = play();
+    context.finish().warnings.into_iter().for_each(warn);
+    played
 }

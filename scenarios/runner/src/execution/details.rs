@@ -1,21 +1,17 @@
 //! What a hunt must know of a run besides its [`RunOutcome`](crate::run::RunOutcome), which cannot grow.
 
-use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Subject, Time};
 
 use super::run::Run;
-use crate::common::last_output::take_last_output;
+use crate::common::run_context::RunOutput;
 use crate::scenario::DiskLoss;
-use crate::workload::anomalies::take_anomalies;
 
 #[derive(Debug, Default)]
 pub(crate) struct Details {
     /// Where the run has panicked.
     pub(crate) place: Option<String>,
-    /// What a program has printed before its failure has ended the run.
-    pub(crate) last_output: Vec<String>,
-    /// For each violated check of a history, what is wrong, without the operations that show it.
-    pub(crate) anomalies: OrderedMap<&'static str, String>,
+    /// What the run has left in its context.
+    pub(crate) output: RunOutput,
     /// What the disk has lost in each crash that has struck within a step.
     pub(crate) crashes_in_steps: Vec<DiskLoss>,
     /// Whether a `[[message]]` has met its message.
@@ -32,8 +28,7 @@ impl Details {
         let crashes = run.trial.iter().flat_map(|trial| &trial.script.crash);
         Self {
             place,
-            last_output: take_last_output(),
-            anomalies: OrderedMap::new(),
+            output: RunOutput::default(),
             crashes_in_steps: crashes
                 .filter(|it| usage.has_crashed_at(&it.point()))
                 .map(|it| it.disk)
@@ -42,10 +37,5 @@ impl Details {
             has_used_disk: usage.has_used_disk(),
             early_end: run.early_end,
         }
-    }
-
-    /// Adds the anomalies, once the history has been judged.
-    pub(super) fn with_anomalies(self) -> Self {
-        Self { anomalies: take_anomalies(), ..self }
     }
 }

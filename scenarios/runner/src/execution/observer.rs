@@ -18,12 +18,12 @@ use seedbed_sim::{Down, Tally, Watch, World};
 use super::policy_meters::PolicyMeters;
 use super::prepared_run::PreparedRun;
 use super::probes::Probes;
-use super::raw::folder::RawFolder;
 use super::raw::run_tables::RunTables;
 use super::raw::{OnlyInOriginal, ProtocolTables};
 use super::request_log::RequestLog;
 use crate::common::monitor::{Monitor, RequestDetail};
 use crate::common::remarks::{add_warning, warn_of_results};
+use crate::common::run_context::take_raw_folder;
 use crate::common::run_failure::RunFailure;
 use crate::plan::metrics::{EVERY_RUN, open_commands};
 use crate::workload::agenda::FIRST_ID;
@@ -105,7 +105,7 @@ impl<P: Subject> Observer<P> {
         let nodes = prepared.plan.setup.nodes;
         let mut probe = Probes::new(config, nodes, &conditions);
         let mut raw = OnlyInOriginal(None);
-        if let Some(folder) = RawFolder::take_offered() {
+        if let Some(folder) = take_raw_folder() {
             raw.0 = Some(RunTables::new(&prepared.plan, folder.clone()).into());
             probe.raw.0 =
                 P::raw_writer(config, nodes).map(|writer| ProtocolTables::new(writer, folder).into());

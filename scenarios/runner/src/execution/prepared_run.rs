@@ -21,6 +21,8 @@ use crate::common::description::Description;
 use crate::common::event_log::EventLog;
 use crate::common::monitor::Monitor;
 use crate::common::panics::catch;
+use crate::common::remarks::add_warnings;
+use crate::common::run_context::RunContext;
 use crate::common::run_failure::RunFailure;
 use crate::common::run_outcome::RunOutcome;
 use crate::plan::Plan;
@@ -196,12 +198,14 @@ impl<P: Subject> PreparedRun<P> {
         watch: Option<&mut dyn Watch<P>>,
         monitor: &Arc<Monitor>,
     ) -> Examined {
+        let context = RunContext::inherited().enter();
         let mut run = Some(|| self.simulate(seed, encoding, options, trial, watch, monitor));
         let mut examined = None;
         let seed_of_nodes = || self.plan.first_keys(trial.map_or(&self.plan.script, |it| &it.script), seed).0;
         self.description.around_run(&seed_of_nodes, &mut || examined = run.take().map(|run| run()));
         let mut examined = examined.expect("`around_run` does the run once");
-        crate::common::remarks::collect_warnings(&mut examined.outcome.findings);
+        examined.details.output = context.finish();
+        add_warnings(&mut examined.outcome.findings, examined.details.output.warnings.clone());
         examined.outcome.digest.take_if(|_| !self.nature().repeats());
         examined
     }
@@ -253,7 +257,7 @@ impl<P: Subject> PreparedRun<P> {
             events: run.events,
             is_cut_short: run.is_cut_short,
             outcome: run.outcome(digest),
-            details: details.with_anomalies(),
+            details,
             branches,
             copies,
         }

@@ -1,6 +1,4 @@
 //! What a report says of a run's requests: why they failed, and when each was sent and ended.
-//!
-//! `Findings` is frozen, so the rows leave the run as one word, which is not a column of the results.
 
 use std::sync::Arc;
 
@@ -9,11 +7,11 @@ use seedbed_contract::{Findings, RequestOutcome, Time};
 use seedbed_reports::__private::{RequestResult, RequestTables, TimedRequest};
 use seedbed_reports::Chart;
 
+use crate::common::hidden_metrics;
 use crate::common::monitor::RequestDetail;
 use crate::plan::Plan;
 use crate::workload::ended::Ended;
 
-const WORD: &str = "requests of the run";
 /// A protocol may put names or numbers into its reasons, so further ones count together.
 const REASONS_MAX: usize = 32;
 const OTHER_REASONS: &str = "one of many different reasons";
@@ -93,16 +91,7 @@ impl RequestLog {
         if !self.requests.is_empty() {
             tables.add_charts(&self.requests, &self.charts, end.since(Time::ZERO).as_secs_f64());
         }
-        // One character for each byte. Unlike JSON, this format is quick, and keeps each float as it is.
-        let bytes = postcard::to_allocvec(&tables).expect("rows can be encoded");
-        findings.words.insert(WORD, bytes.into_iter().map(char::from).collect());
-    }
-
-    /// The rows that [`finish`](Self::finish) has left.
-    pub(crate) fn tables(findings: &Findings) -> RequestTables {
-        let Some(word) = findings.words.get(WORD) else { return RequestTables::default() };
-        let bytes: Vec<u8> = word.chars().map(|letter| letter as u8).collect();
-        postcard::from_bytes(&bytes).expect("`finish` has written this word")
+        hidden_metrics::set_requests(findings, &tables);
     }
 }
 

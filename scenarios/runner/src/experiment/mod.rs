@@ -42,7 +42,7 @@ use self::source::{STANDARD_INPUT, Source};
 use self::spelling::Spelling;
 use crate::batch::workers::{SentExperiment, Workers};
 use crate::common::engine::Engine;
-use crate::common::step_limit::set_step_limit;
+use crate::common::run_context::RunContext;
 use crate::execution::ready::Ready;
 use crate::format::{self, Axis, Document, NOWHERE, Report, expand_beside};
 use crate::plan::WorkloadKind;
@@ -572,7 +572,8 @@ fn make(
     }
     invariants::add_to(&mut scenario, entry);
     // A policy may be asked already, such as a chunker that cuts the files of the scenario.
-    set_step_limit(step_limit.map(|limit| std::time::Duration::from_nanos(limit.as_nanos())));
+    let real_limit = step_limit.map(|limit| std::time::Duration::from_nanos(limit.as_nanos()));
+    let _context = RunContext { step_limit: real_limit, ..RunContext::default() }.enter();
     let mut ready = entry.prepare(&scenario, &params, files)?;
     let is_left_out = |name: &str| unchecked.iter().any(|it| it.check.value == name);
     if crate::registry::servers::name_asked_checks(&mut scenario, &*ready, is_left_out) {

@@ -87,7 +87,7 @@ impl Failure {
         let promises = outcome.findings.violations.iter().filter_map(|it| {
             let rule =
                 rules.iter().position(|rule| matches!(rule, Rule::Promise(name) if name == it.check))?;
-            let anomaly = details.anomalies.get(it.check).cloned();
+            let anomaly = details.output.anomalies.get(it.check).cloned();
             let kind = anomaly.map_or(FailureKind::Probe, |anomaly| FailureKind::History { anomaly });
             Some(of_rule(rule, it.check, it.at, &it.message, kind))
         });
@@ -98,7 +98,7 @@ impl Failure {
         });
         let of_run = outcome.failure.as_ref().map(|it| Self {
             at: it.at.unwrap_or(outcome.end),
-            last_output: details.last_output.clone(),
+            last_output: details.output.last_output.clone(),
             is_of_servers,
             ..Self::of_run(it.owed, details.place.clone(), it.message.clone())
         });

@@ -4,7 +4,6 @@
 //! to shrink it. [`WorkloadPlan`] is its checked form, and [`Workload`] has the hooks of a run.
 
 pub(crate) mod agenda;
-pub(crate) mod anomalies;
 pub(crate) mod client_target;
 pub(crate) mod clients;
 pub(crate) mod ended;

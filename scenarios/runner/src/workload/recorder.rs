@@ -5,10 +5,10 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{Check, CommandId, Dice, Findings, Keys, Life, NodeId, Subject, Time, Turn};
 
-use super::anomalies::note_anomaly;
 use super::generators::{CommandSource, Generators};
 use super::repeats::Repeats;
 use crate::common::remarks::{Gap, note_gaps, unjudged};
+use crate::common::run_context::note_anomaly;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::plan::Plan;
 use crate::plan::metrics::JUDGED_OPERATIONS;

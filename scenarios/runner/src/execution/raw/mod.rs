@@ -1,12 +1,11 @@
 //! The raw tables of one run, for `seedbed replay --raw`.
 
-pub(crate) mod folder;
 pub(super) mod run_tables;
 
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::{Observation, RunEvent, Subject, View};
 
-use self::folder::RawFolder;
+use crate::common::raw_folder::RawFolder;
 
 /// Something that writes rows, if the run has raw tables. A copy has none, because only the run itself may write: the warm-up, for
 /// example, ends a copy of the probe.

@@ -6,7 +6,7 @@ use seedbed_sim::__private::{TOTAL_LOSS, carries_messages, has_dead_links, varia
 use seedbed_sim::fault::Action;
 use seedbed_sim::network::Disturbance;
 
-use super::folder::RawFolder;
+use crate::common::raw_folder::RawFolder;
 use crate::plan::Plan;
 use crate::workload::ended::Ended;
 

@@ -5,7 +5,6 @@
 
 mod backlog;
 mod ended;
-mod export;
 mod final_polls;
 mod final_requests;
 mod json;
@@ -28,12 +27,12 @@ use seedbed_contract::settings::Problem;
 
 use crate::plan::maelstrom::MaelstromPlan;
 
-pub use self::export::with_history;
 pub(crate) use self::maelstrom_run::MaelstromRun;
 pub use self::operation::is_definite;
 pub(crate) use self::outages::RECOVERY;
 pub use self::request_id::{Purpose, RequestId};
 pub use self::services::{SENDER_FIELD, SERVICE_FIELD, SERVICES};
+pub use crate::common::run_context::with_history;
 
 impl MaelstromPlan {
     /// Whether the protocol has a command for each request of the workload.

@@ -11,14 +11,14 @@ use seedbed_contract::{Check, Duration, Findings, Time};
 use serde_json::Value;
 
 use super::backlog::Unsent;
-use super::export;
 use super::final_requests::Ending;
 use super::json::Body;
 use super::operation::{Moment, Operation, Outcome, Remarks, shortened};
 use super::outages::Outages;
 use super::request_id::Purpose;
 use crate::common::description::Nature;
-use crate::common::remarks::{unjudged, warn};
+use crate::common::remarks::unjudged;
+use crate::common::run_context::{note_anomaly, offer_history, warn};
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::plan::maelstrom::MaelstromPlan;
 use crate::plan::maelstrom::checks::{
@@ -26,7 +26,6 @@ use crate::plan::maelstrom::checks::{
     STABLE_LATENCY, UNIQUE_IDS, WELL_FORMED, WRITTEN_VALUES, checks_with, of_workload,
 };
 use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
-use crate::workload::anomalies::note_anomaly;
 use crate::workload::ended::Ended;
 
 /// The requests whose answers can show a violation. The client of a server may support none of them.
@@ -241,7 +240,7 @@ impl Judge {
 
     pub(super) fn finish(self, end: Time, open: &'static str, findings: &mut Findings) -> Option<RunFailure> {
         self.measure(end, open, findings);
-        export::offer(|| events::lines(self.requests()));
+        offer_history(|| events::lines(self.requests()));
         let all_checks = checks_with(&self.spec, Vec::new());
         let why = if self.is_full() {
             leave_unjudged(&all_checks, "the history is too long", findings);

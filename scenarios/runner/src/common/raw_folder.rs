@@ -1,6 +1,5 @@
 //! Streams the rows of raw tables into CSV files.
 
-use std::cell::RefCell;
 use std::fmt::Write as _;
 use std::fs::File;
 use std::io;
@@ -10,15 +9,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use seedbed_contract::Time;
 use seedbed_contract::raw::{Cell, RawTable, Rows};
 
+use crate::common::run_context::RunContext;
 use crate::common::run_outcome::RunOutcome;
 
 const RUN: RawTable =
     RawTable::new("run", &["seed", "digest", "warmup_ns", "healed_ns", "end_ns", "is_complete"]);
-
-thread_local! {
-    /// The folder for the next run on this thread. The signatures between a command and the observer of its run are frozen.
-    static OFFERED: RefCell<Option<RawFolder>> = const { RefCell::new(None) };
-}
 
 /// The folder with the raw tables of one run. Its clones write to the same files.
 #[derive(Clone)]
@@ -72,13 +67,10 @@ impl RawFolder {
         }))))
     }
 
-    /// The next run on this thread writes to this folder.
-    pub fn offer_to_next_run(&self) {
-        OFFERED.set(Some(self.clone()));
-    }
-
-    pub(crate) fn take_offered() -> Option<Self> {
-        OFFERED.take()
+    /// Does a run on this thread, which writes to this folder.
+    pub fn fill(&self, run: impl FnOnce() -> RunOutcome) -> RunOutcome {
+        let _context = RunContext { raw: Some(self.clone()), ..RunContext::inherited() }.enter();
+        run()
     }
 
     /// Writes the table `run`, and flushes all files.
@@ -122,16 +114,16 @@ impl RawFolder {
         Ok(Written { tables, is_complete })
     }
 
-    pub(super) fn note_warm_up(&self, measured_from: Time) {
+    pub(crate) fn note_warm_up(&self, measured_from: Time) {
         self.state().measured_from = measured_from;
     }
 
-    pub(super) fn note_end(&self, end: Time) {
+    pub(crate) fn note_end(&self, end: Time) {
         self.state().end = Some(end);
     }
 
     /// Begins the file of a table with its header.
-    pub(super) fn declare(&self, table: &RawTable) {
+    pub(crate) fn declare(&self, table: &RawTable) {
         let state = &mut *self.state();
         let name = table.name;
         let is_plain =

@@ -6,12 +6,13 @@ use seedbed_contract::distribution::Files;
 use seedbed_contract::ready::{ANSWERED, CONVERGED, PROGRESS, fingerprint};
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Value};
 use seedbed_contract::{Check, Directions, FaultKind, Metric, NodeId};
+use seedbed_runner::__private::{BETWEEN_CHANGES, EXITED, STARTED};
 use seedbed_runner::run::driver::Driver;
-use seedbed_runner::run::{self, Registry};
+use seedbed_runner::run::{self, ProgramEvent, Registry};
 use seedbed_runner::scenario::{ClassSpec, Scenario};
 
 use super::node::Config;
-use super::values::add_printer;
+use super::values::{Notice, add_printer};
 use super::{Configured, Definition, Opaque};
 use crate::library::{Command, Description, Mix};
 
@@ -143,6 +144,15 @@ impl run::Description<Opaque> for Registered {
     }
     fn directions(&self) -> Directions {
         self.definition.directions()
+    }
+    fn program_event(&self, notice: &Notice) -> Option<ProgramEvent> {
+        let Notice::Event { name, number } = notice else { return None };
+        match name.as_str() {
+            STARTED => Some(ProgramEvent::Started),
+            EXITED => Some(ProgramEvent::Exited),
+            BETWEEN_CHANGES => Some(ProgramEvent::BetweenChanges(*number)),
+            _ => None,
+        }
     }
     fn checks(&self) -> Vec<Check> {
         // A condition among the checks would count as a safety property that nothing judges.

@@ -42,6 +42,7 @@ pub mod __private {
     pub use crate::batch::supervise::replay_with_tables;
     pub use crate::batch::verdicts::note_on_finding;
     pub use crate::common::event_log::SyscallLog;
+    pub use crate::common::program_event::{BETWEEN_CHANGES, EXITED, STARTED};
     pub use crate::common::raw_folder::{RawFolder, Written};
     pub use crate::common::remarks::{note_uncounted, warn_of_overload, warn_of_results};
     pub use crate::common::run_context::{leave_last_output, log_syscall, logs_syscalls, step_limit};
@@ -54,7 +55,6 @@ pub mod __private {
     pub use crate::experiment::server_figures::{no_line_warning, series_name};
     pub use crate::hunt::search::doubtful_run;
     pub use crate::hunt::servers::crashes::note_on_crashes;
-    pub use crate::hunt::servers::timeline::{BETWEEN_CHANGES, EXITED, STARTED};
     pub use crate::hunt::tally::{checks_without_cases, warning_lines};
     pub use crate::registry::policies::refuse_outside_simulator;
     pub use crate::registry::refuse::way_to_real_engine;

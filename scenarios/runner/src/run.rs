@@ -16,6 +16,8 @@ pub use crate::common::engine::Engine;
 pub use crate::common::event_log::EventLog;
 pub use crate::common::monitor::Monitor;
 pub use crate::common::panics;
+#[doc(hidden)]
+pub use crate::common::program_event::ProgramEvent;
 pub use crate::common::remarks::{unjudged, warn_of_omission};
 pub use crate::common::run_context::warn;
 pub use crate::common::run_failure::{RunFailure, RunGuarantee};

@@ -9,6 +9,7 @@ use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::{self, Node, Problems, Setting, Shape};
 use seedbed_contract::{Check, Directions, FaultKind, Metric, NodeId, Subject};
 
+use crate::common::program_event::ProgramEvent;
 use crate::scenario::{ClassSpec, Scenario};
 
 /// The part of [`Subject`] that has no argument by which two protocols of one type could differ. By default, each method asks
@@ -116,6 +117,12 @@ pub trait Description<P: Subject>: Send + Sync {
     ) -> Result<Option<Arc<dyn Description<P>>>, Problems> {
         let _ = (scenario, params, files);
         Ok(None)
+    }
+    /// What a notice tells of a node's program.
+    #[doc(hidden)]
+    fn program_event(&self, notice: &P::Notice) -> Option<ProgramEvent> {
+        let _ = notice;
+        None
     }
     /// The nodes that test the others. A hunt does not crash or pause them.
     fn client_nodes(&self) -> Vec<NodeId> {

@@ -8,6 +8,7 @@ pub(crate) mod leaves;
 pub(crate) mod monitor;
 pub(crate) mod panic_places;
 pub mod panics;
+pub(crate) mod program_event;
 pub(crate) mod raw_folder;
 pub(crate) mod remarks;
 pub(crate) mod run_context;

@@ -8,9 +8,11 @@ use seedbed_contract::{CommandId, Effect, EffectOf, NodeId, Subject, Time, View}
 use seedbed_sim::{CrashPoint, Down, Watch, World};
 
 use super::trial::{Happening, Listener, Risk, RiskKind};
+use crate::common::description::Description;
 
 /// Serves a coarse listener.
-pub(super) struct CoarseRelay<'a> {
+pub(super) struct CoarseRelay<'a, P: Subject> {
+    description: &'a dyn Description<P>,
     listener: &'a mut dyn Listener,
     nodes: Vec<Known>,
 }
@@ -37,9 +39,13 @@ enum Change {
     DropBlob,
 }
 
-impl<'a> CoarseRelay<'a> {
-    pub(crate) fn new(listener: &'a mut dyn Listener, nodes: u32) -> Self {
-        Self { listener, nodes: vec![Known::default(); nodes as usize] }
+impl<'a, P: Subject> CoarseRelay<'a, P> {
+    pub(crate) fn new(
+        listener: &'a mut dyn Listener,
+        description: &'a dyn Description<P>,
+        nodes: u32,
+    ) -> Self {
+        Self { description, listener, nodes: vec![Known::default(); nodes as usize] }
     }
 
     /// A hunt aims no faults at such a node, so it need not hear of it.
@@ -60,13 +66,7 @@ impl<'a> CoarseRelay<'a> {
     }
 
     /// Tells of each place in a step at which others have seen a part of it, and not the rest.
-    fn note_sends<P: Subject>(
-        &mut self,
-        now: Time,
-        node: NodeId,
-        step: u64,
-        effects: &VecDeque<EffectOf<P>>,
-    ) {
+    fn note_sends(&mut self, now: Time, node: NodeId, step: u64, effects: &VecDeque<EffectOf<P>>) {
         let mut has_sent = false;
         let mut has_notified = false;
         for (effect, before) in effects.iter().filter(|effect| CrashPoint::counts::<P>(effect)).zip(0..) {
@@ -87,13 +87,13 @@ impl<'a> CoarseRelay<'a> {
     }
 }
 
-impl<P: Subject> Watch<P> for CoarseRelay<'_> {
+impl<P: Subject> Watch<P> for CoarseRelay<'_, P> {
     fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
         if self.is_second_twin(node) {
             return;
         }
         let step = self.note_step(world.now(), node, world.state(node).map_or("", P::role));
-        self.note_sends::<P>(world.now(), node, step, effects);
+        self.note_sends(world.now(), node, step, effects);
         // A record that the node has not asked to sync holds nothing back.
         let mut has_cached = world.cached_records(node) > 0;
         let (mut has_unsynced, mut has_written) = (world.has_unsynced(node), false);
@@ -152,8 +152,12 @@ impl<P: Subject> Watch<P> for CoarseRelay<'_> {
     }
 
     fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
-        if !self.is_second_twin(node) {
-            self.listener.hear(world.now(), node, Happening::Notice(notice));
+        if self.is_second_twin(node) {
+            return;
+        }
+        match self.description.program_event(notice) {
+            Some(event) => self.listener.program_event(world.now(), node, event, notice),
+            None => self.listener.hear(world.now(), node, Happening::Notice(notice)),
         }
     }
 

@@ -307,7 +307,9 @@ impl<P: Subject> Ready for PreparedRun<P> {
             self.execute(0, trial.encoding, options, Some(trial), watch, monitor)
         };
         match listener {
-            Some(it) if it.is_coarse() => run(Some(&mut CoarseRelay::new(it, self.plan.setup.nodes))),
+            Some(it) if it.is_coarse() => {
+                run(Some(&mut CoarseRelay::new(it, &*self.description, self.plan.setup.nodes)))
+            }
             Some(it) => run(Some(&mut Relay(it))),
             None => run(None),
         }

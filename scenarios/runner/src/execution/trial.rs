@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::details::Details;
 use super::prepared_run::Encoding;
+use crate::common::program_event::ProgramEvent;
 use crate::common::remarks::Gaps;
 use crate::common::run_outcome::RunOutcome;
 use crate::scenario::{CrashSpec, Script};
@@ -312,6 +313,13 @@ pub trait Listener {
     /// A step does something that a crash could interrupt with harm. Only a coarse listener hears this.
     fn risk(&mut self, now: Time, node: NodeId, risk: Risk<'_>) {
         let _ = (now, node, risk);
+    }
+
+    /// A notice tells of a program. Only a coarse listener gets this call, in the place of [`Happening::Notice`].
+    #[doc(hidden)]
+    fn program_event(&mut self, now: Time, node: NodeId, event: ProgramEvent, notice: &dyn Debug) {
+        let _ = event;
+        self.hear(now, node, Happening::Notice(notice));
     }
 
     /// Whether it hears nothing but roles, notices, risks and the ends of lives. That is faster.

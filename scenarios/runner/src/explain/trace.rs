@@ -115,7 +115,7 @@ impl Trace {
             timer.is_internal = trace.has_programs;
         }
         routine::mark(&mut trace.events);
-        if case.has_servers() {
+        if !case.strategy.has_telling_inputs {
             routine::mark_acknowledgements(&mut trace.events);
         }
         if let Some(failure) = ran.failures.first() {

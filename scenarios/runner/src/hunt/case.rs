@@ -17,6 +17,7 @@ use super::failure::{Failure, FailureKind};
 use super::line::{self, Line};
 use super::novelty::Coverage;
 use super::remote::{SentCase, faults_as_json};
+use super::strategy::Strategy;
 use super::tally::{Reach, Scope};
 use super::variants::Invented;
 use crate::batch::ARBITRARY;
@@ -66,6 +67,7 @@ impl Files for Loaded {
 pub struct Case {
     pub(crate) scenario: Arc<Scenario>,
     pub(super) ready: Arc<dyn Ready>,
+    pub(crate) strategy: &'static Strategy,
     /// They replace the scenario's script, and add to its faults.
     pub(crate) lines: Vec<Line>,
     pub(super) duration: Duration,
@@ -140,6 +142,7 @@ impl<'a> Target<'a> {
             return Err(NO_SERVERS.into());
         }
         let case = Case {
+            strategy: Strategy::of(ready.nature()),
             lines: line::of(&scenario),
             invented: Vec::new(),
             workers: experiment.workers_of(point).cloned(),
@@ -206,7 +209,7 @@ impl<'a> Target<'a> {
             it.table.clear();
         });
         let mut case = case.ok_or("the scenario is not valid without its bounds on metrics")?;
-        if case.has_servers() {
+        if case.strategy.follows_timelines {
             case.heal = super::servers::heal(&case);
         }
         Ok(Self { case, ..target })
@@ -371,15 +374,10 @@ impl Case {
         self.ready.nature() != Nature::Values
     }
 
-    /// Whether its nodes are programs with sockets and files.
-    pub(crate) fn has_servers(&self) -> bool {
-        self.ready.nature() == Nature::Servers
-    }
-
     /// Whether a failure leaves its run without a verdict, while other runs may have one: the model could not follow a server. A
     /// failure without a place comes from the real machine instead.
     pub(super) fn is_unjudged_by(&self, failure: &Failure) -> bool {
-        self.has_servers()
+        self.strategy.may_exceed_model
             && matches!(failure.kind, FailureKind::Run { owed: RunGuarantee::Machine, place: Some(_) })
     }
 

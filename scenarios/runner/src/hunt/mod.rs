@@ -18,6 +18,7 @@ pub(crate) mod search;
 mod sends;
 pub(crate) mod servers;
 mod shrink;
+mod strategy;
 mod swarm;
 pub(crate) mod tally;
 mod text;

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Case;
 use super::servers::timeline::Timeline;
+use crate::common::program_event::ProgramEvent;
 use crate::execution::trial::{Happening, Listener, Risk, RiskKind};
 
 /// Later notices of a run are not read, because that takes longer than the run itself.
@@ -94,7 +95,7 @@ fn hash(text: &str) -> u64 {
 impl Coverage {
     /// Before the run of a case.
     pub(super) fn of(case: &Case, seed: u64) -> Self {
-        let timeline = case.has_servers().then(|| Timeline::new(case, seed));
+        let timeline = case.strategy.follows_timelines.then(|| Timeline::new(case, seed));
         Self { timeline, ..Self::new(case.scenario.cluster.nodes, seed) }
     }
 
@@ -175,15 +176,21 @@ impl Listener for Coverage {
         }
     }
 
+    fn program_event(&mut self, now: Time, node: NodeId, event: ProgramEvent, notice: &dyn Debug) {
+        if let Some(timeline) = &mut self.timeline {
+            timeline.event(now.since(Time::ZERO), node, event);
+            // This one only marks a place, and says nothing of the progress of the program.
+            if matches!(event, ProgramEvent::BetweenChanges(_)) {
+                return;
+            }
+        }
+        self.hear(now, node, Happening::Notice(notice));
+    }
+
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
         let Some(own) = self.nodes.get_mut(node.0 as usize) else { return };
-        if let Some(timeline) = &mut self.timeline {
-            let now = now.since(Time::ZERO);
-            match what {
-                Happening::Notice(notice) if timeline.notice(now, node, &format!("{notice:?}")) => return,
-                Happening::Down => timeline.down(now, node),
-                _ => {}
-            }
+        if let (Some(timeline), Happening::Down) = (&mut self.timeline, what) {
+            timeline.down(now.since(Time::ZERO), node);
         }
         match what {
             Happening::Role(role) => {

@@ -220,7 +220,7 @@ impl<'a> Reducer<'a> {
     fn attempt_world(&mut self, case: Case) -> bool {
         // For servers, these further runs cost too much. `is_stalled_by_faults` covers the usual case.
         self.budget > 0
-            && (case.has_servers()
+            && (!case.strategy.tries_without_faults
                 || !self.fails_without_faults(&case)
                 || self.fails_without_faults(&self.case.clone()))
             && self.attempt(case)

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::case::{Loaded, Ran, Variation};
 use super::novelty::Coverage;
 use super::sends::LossyCrash;
+use super::strategy::Strategy;
 use super::tally::Reach;
 use super::{Case, Failure, Line};
 use crate::batch::workers::executor::Remote;
@@ -236,6 +237,7 @@ impl<'a> CaseReceiver<'a> {
     pub(crate) fn case(&mut self, sent: &SentCase) -> Option<Case> {
         let Prepared { scenario, ready } = self.prepare(&sent.scenario, &sent.additions)?;
         Some(Case {
+            strategy: Strategy::of(ready.nature()),
             scenario,
             ready,
             lines: sent.lines.iter().map(SentLine::read).collect::<Option<_>>()?,

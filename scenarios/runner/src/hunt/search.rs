@@ -26,8 +26,6 @@ const RUNS_PER_RUN_OF_ROUND: u64 = 8;
 const LINES_MAX: usize = 600;
 /// Fresh runs choose among so many variants of the scenario. Most of them are the scenario itself.
 const VARIANTS: u32 = 48;
-const ONE_VARIED_IN: u32 = 3;
-const ONE_VARIED_IN_OF_SERVERS: u32 = 2;
 /// The seeds of runs are below this bound.
 pub(super) const SEEDS: u64 = 1 << 32;
 
@@ -170,7 +168,7 @@ impl Search {
         let keys = Keys::from_seed(seed);
         let dice = &mut Dice::new(&keys, NodeId(1), Life(0), 0);
         let variant = |nth| {
-            let one_in = if target.case.has_servers() { ONE_VARIED_IN_OF_SERVERS } else { ONE_VARIED_IN };
+            let one_in = target.case.strategy.one_varied_in;
             let varied = if nth % one_in == 0 { target.varied(&target.case, dice) } else { None };
             varied.unwrap_or_else(|| target.case.clone())
         };
@@ -181,8 +179,7 @@ impl Search {
     }
 
     pub(super) fn among(target: &Target<'_>, variants: Vec<Case>, seed: u64) -> Self {
-        // The roles of servers depend on the scenario.
-        let roles = match target.case.has_servers() {
+        let roles = match target.case.strategy.has_roles_of_scenario {
             true => target.case.ready.roles(),
             false => target.registry.entry_of(&target.case.scenario).map_or(&[][..], |entry| entry.roles()),
         };
@@ -304,7 +301,7 @@ impl Search {
 
     /// Draws the runs of the next round, but at most `left`.
     fn draw_round(&mut self, left: u64) -> Vec<Drawn> {
-        if self.variants[0].has_servers() {
+        if self.variants[0].strategy.follows_timelines {
             return self.draw_round_of_servers(left);
         }
         let keys = self.keys.clone();
@@ -377,7 +374,9 @@ impl Search {
     }
 
     fn learn_sends(&mut self, case: &Arc<Case>, coverage: &Coverage, dice: &mut Dice<'_>) {
-        if case.has_servers() || !case.scenario.hunt.faults.contains(&FaultKind::CrashInStep) {
+        if !case.strategy.crashes_between_sends
+            || !case.scenario.hunt.faults.contains(&FaultKind::CrashInStep)
+        {
             return;
         }
         for sighting in coverage.dangers().filter(Sighting::is_between_sends) {

@@ -108,7 +108,7 @@ pub fn shrink_watched(
     let failure =
         case.run().failures.into_iter().find(|it| it.is_like(failure)).unwrap_or_else(|| failure.clone());
     let mut best = Reducer::new(target, case.clone(), failure, watcher);
-    if case.has_servers() {
+    if case.strategy.follows_timelines {
         best.reduce_servers(REDUCING_SERVERS);
         return Shrunk::of(target, best.case, best.failure, best.budget > 0);
     }

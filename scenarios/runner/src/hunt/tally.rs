@@ -376,7 +376,8 @@ impl Tally {
                 }
                 _ if !is_added && target.crash_stop() == Some(0) => " (the fault model allows no crash)",
                 _ if !is_added => " (not in `hunt.faults`)",
-                _ if (OF_DISKS.contains(&kind) || case.has_servers() && kind == FaultKind::CrashInStep)
+                _ if (OF_DISKS.contains(&kind)
+                    || !case.strategy.crashes_between_sends && kind == FaultKind::CrashInStep)
                     && !self.has_used_disk =>
                 {
                     " (no node uses its disk)"
@@ -393,7 +394,7 @@ impl Tally {
         lines.extend(
             missing.into_iter().map(|(why, kinds)| format!("never struck: {}{why}", kinds.join(", "))),
         );
-        if case.has_servers() {
+        if case.strategy.follows_timelines {
             if self.has_used_disk && nodes_with(case, LOSES_NAMES_KEY).is_empty() {
                 lines.push(format!(
                     "not tested: missing syncs of directories (`params.{LOSES_NAMES_KEY}` is off)"

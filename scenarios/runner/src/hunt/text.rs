@@ -41,7 +41,7 @@ impl Target<'_> {
         for protocol in scenario.class.iter_mut().filter_map(|class| class.protocol.as_mut()) {
             protocol.value = self.located(protocol);
         }
-        if case.has_servers() {
+        if case.strategy.names_folder {
             self.name_folder(&mut scenario);
         }
         let mut blocks = String::new();
@@ -74,7 +74,7 @@ impl Target<'_> {
         self.files.0.iter().fold(text + &blocks, |text, (name, content)| {
             let quoted = |text: &str| Value::Text(text.into()).to_string();
             match (programs::located(name, content), dunce::canonicalize(self.path.with_file_name(name))) {
-                (Some(_), _) if case.has_servers() => text,
+                (Some(_), _) if case.strategy.names_folder => text,
                 // A program may well have the name of its workload.
                 (Some((program, path)), _) => {
                     let located = |line: &str| match line.starts_with("params = ") {

@@ -15,10 +15,6 @@ const SHRINKS_CLUSTER: Odds = Odds { part: 1, of: 2 };
 const CHANGES_DURATION: Odds = Odds { part: 1, of: 3 };
 const DOUBLES: Odds = Odds { part: 1, of: 2 };
 const SETS_SWITCH: Odds = Odds { part: 2, of: 3 };
-/// Servers have timeouts for a network and a disk that work. With long delays, their runs would show little.
-const DELAY_OF_SERVERS_MS_MAX: u64 = 15;
-/// The longest latency or sync that a hunt invents.
-const DELAY_MS_MAX: u64 = 63;
 
 /// A setting whose value in a run is the hunt's, and not the file's.
 #[derive(Clone, Debug, PartialEq)]
@@ -70,14 +66,15 @@ impl Target<'_> {
     /// Servers get small changes, and have too few runs to lose half of them. So they must still recover within `run.heal`.
     pub(super) fn varied(&self, case: &Case, dice: &mut Dice<'_>) -> Option<Case> {
         let is_kept = |it: &&Check| {
-            it.check.is_some() || case.has_servers() && it.eventually.is_some() && it.within.is_none()
+            it.check.is_some()
+                || case.strategy.variants_must_recover && it.eventually.is_some() && it.within.is_none()
         };
         let checks: Vec<_> = case.scenario.check.iter().filter(is_kept).cloned().collect();
         if !case.scenario.hunt.params || (checks.is_empty() && !case.scenario.check.is_empty()) {
             return None;
         }
         let shape = self.registry.entry_of(&case.scenario)?.params();
-        let delay_ms_max = if case.has_servers() { DELAY_OF_SERVERS_MS_MAX } else { DELAY_MS_MAX };
+        let delay_ms_max = case.strategy.delay_ms_max;
         let mut invented = Vec::new();
         let case = self.changed(case, |it| {
             it.check = checks;
@@ -101,7 +98,7 @@ impl Target<'_> {
             if let (Shape::Table(fields), Some(Node { value: Value::Table(params), .. })) =
                 (shape, &mut it.params)
             {
-                match case.has_servers() {
+                match case.strategy.varies_switches {
                     true => vary_switches(params, dice, &mut invented),
                     false => vary_durations(&fields.plain, params, dice, &mut invented),
                 }
@@ -199,7 +196,7 @@ impl Case {
         !self.may_have_liars()
             && !self.is_crash_stop()
             && !self.scenario.has_population()
-            && !self.has_servers()
+            && self.strategy.varies_size
     }
 }
 

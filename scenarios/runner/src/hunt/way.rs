@@ -64,9 +64,11 @@ impl Way {
     /// The way of a run that is known to show this failure.
     pub(super) fn of(case: &Case, failure: &Failure) -> Self {
         let listen = || case.listen(Some(LastInput::default()), Encoding::AsConfigured).listener;
-        // To servers, each input is a segment or a timer, which tells nothing.
-        let last =
-            if failure.is_late || failure.ends_search() || case.has_servers() { None } else { listen() };
+        let last = if failure.is_late || failure.ends_search() || !case.strategy.has_telling_inputs {
+            None
+        } else {
+            listen()
+        };
         Self { words: gist(failure), last_input: last.map(|last| format!("{} {}", last.sort, last.kind)) }
     }
 

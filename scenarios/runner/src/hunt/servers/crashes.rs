@@ -47,7 +47,7 @@ pub(super) fn are_counted(case: &Case) -> bool {
 
 /// Whether `hunt.crash_at_most` lets the hunt crash no server at all.
 pub(in crate::hunt) fn is_out_of_crashes(case: &Case) -> bool {
-    case.has_servers() && Budget::of(case).allowed(servers(case)).is_empty()
+    case.strategy.follows_timelines && Budget::of(case).allowed(servers(case)).is_empty()
 }
 
 /// A crash of servers that are known before the run.
@@ -60,7 +60,7 @@ struct Outage {
 /// What to tell the reader of a finding that crashes more than a minority of several servers. Data in memory cannot survive that.
 #[must_use]
 pub fn note_on_crashes(case: &Case) -> Option<String> {
-    if !case.has_servers() || are_counted(case) {
+    if !case.strategy.follows_timelines || are_counted(case) {
         return None;
     }
     let servers = servers(case);

@@ -3,9 +3,12 @@
 //! Such a crash needs its exact time, which changes if any request before it is removed. So shrinking moves the crash instead, and then
 //! removes the requests after it.
 
+use std::fmt::Debug;
+
 use seedbed_contract::{Duration, NodeId, Time};
 
-use super::timeline::{AT_ONCE, BETWEEN_CHANGES};
+use super::timeline::AT_ONCE;
+use crate::common::program_event::ProgramEvent;
 use crate::execution::prepared_run::Encoding;
 use crate::execution::trial::{Happening, Listener};
 use crate::hunt::line::Part;
@@ -20,7 +23,7 @@ struct Gap {
     at: Duration,
     node: NodeId,
     /// It is the same for like places.
-    notice: String,
+    place: u64,
 }
 
 impl Listener for Gaps {
@@ -28,11 +31,11 @@ impl Listener for Gaps {
         true
     }
 
-    fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
-        let Happening::Notice(notice) = what else { return };
-        let notice = format!("{notice:?}");
-        if notice.split(' ').next() == Some(BETWEEN_CHANGES) {
-            self.0.push(Gap { at: now.since(Time::ZERO) + AT_ONCE, node, notice });
+    fn hear(&mut self, _: Time, _: NodeId, _: Happening<'_>) {}
+
+    fn program_event(&mut self, now: Time, node: NodeId, event: ProgramEvent, _: &dyn Debug) {
+        if let ProgramEvent::BetweenChanges(place) = event {
+            self.0.push(Gap { at: now.since(Time::ZERO) + AT_ONCE, node, place });
         }
     }
 }
@@ -53,8 +56,7 @@ pub(in crate::hunt) fn with_earlier_crash(case: &Case) -> Vec<Case> {
         crashes.filter_map(|line| line.duration_mut(Part::At)).for_each(|at| *at = gap.at);
         case
     };
-    let earlier = gaps
-        .iter()
-        .filter(|gap| gap.at < struck.at && gap.node == struck.node && gap.notice == struck.notice);
+    let earlier =
+        gaps.iter().filter(|gap| gap.at < struck.at && gap.node == struck.node && gap.place == struck.place);
     earlier.zip(1_u64..).filter(|(_, visit)| visit.is_power_of_two()).map(|(gap, _)| moved_to(gap)).collect()
 }

@@ -7,14 +7,8 @@ use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{Duration, NodeId};
 use serde::{Deserialize, Serialize};
 
+use crate::common::program_event::ProgramEvent;
 use crate::hunt::Case;
-
-/// The notice of a program that starts. No role can have this name.
-pub const STARTED: &str = "Start";
-/// The notice of a program that has ended.
-pub const EXITED: &str = "Exit";
-/// The notice of a program that stands between two calls that change files. Its number is the same for like places.
-pub const BETWEEN_CHANGES: &str = "BetweenChanges";
 
 /// A crash that comes so long after a step precedes the node's next step.
 pub(super) const AT_ONCE: Duration = Duration::from_nanos(1);
@@ -106,17 +100,16 @@ impl Timeline {
         }
     }
 
-    /// Takes the `Debug` text of a notice, which for an event is its name and its number. Returns whether the notice only marks a
-    /// place, and so says nothing of the progress of the program.
-    pub(in crate::hunt) fn notice(&mut self, now: Duration, node: NodeId, text: &str) -> bool {
-        let Some((name, number)) = text.split_once(' ') else { return false };
-        match name {
-            STARTED if now < self.healing => self.start(now, node),
-            EXITED => self.end(now, node),
-            BETWEEN_CHANGES => self.between_changes(now, node, fingerprint(number)),
-            _ => {}
+    pub(in crate::hunt) fn event(&mut self, now: Duration, node: NodeId, event: ProgramEvent) {
+        match event {
+            ProgramEvent::Started if now < self.healing => self.start(now, node),
+            ProgramEvent::Started => {}
+            ProgramEvent::Exited => self.end(now, node),
+            // The fingerprint orders the places. One of the number itself would change which runs a seed gives.
+            ProgramEvent::BetweenChanges(place) => {
+                self.between_changes(now, node, fingerprint(place.to_string().as_str()))
+            }
         }
-        name == BETWEEN_CHANGES
     }
 
     pub(in crate::hunt) fn write(&mut self, node: NodeId) {

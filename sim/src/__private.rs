@@ -1,5 +1,6 @@
 //! Plumbing for the other crates of Seedbed. It may change in any version.
 
+use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use seedbed_contract::{NodeId, Protocol, Subject};
@@ -46,4 +47,16 @@ pub fn has_dead_links(network: &Network) -> bool {
 /// Ends the crashes, pauses and faults of links that have a planned end, and lets no further fault begin.
 pub fn end_temporary_faults<P: Protocol>(world: &mut World<P>, watch: &mut impl Watch<P>) {
     world.end_temporary_faults(watch);
+}
+
+/// Shows a message inside its [true kind](seedbed_contract::Wire::true_kind), if it has one: `QuorumRead(Open { .. })`.
+pub struct WithKind<'a>(pub Option<&'static str>, pub &'a dyn Debug);
+
+impl Debug for WithKind<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Some(kind) => f.debug_tuple(kind).field(self.1).finish(),
+            None => self.1.fmt(f),
+        }
+    }
 }

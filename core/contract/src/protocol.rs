@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::policy::Policies;
-use super::{Context, Dice, Duration, InputOf, NodeId, Occasion, SystemInput, SystemOutput, Time};
+use super::{Blob, Context, Dice, Duration, InputOf, NodeId, Occasion, SystemInput, SystemOutput, Time};
 
 /// The time after which a driver writes a [lazy](Protocol::is_lazy) record, if no other record has taken it along.
 pub const LAZY_DELAY: Duration = Duration::from_millis(10);
@@ -33,6 +33,19 @@ pub trait Wire: Data {
     /// By default, the length of the message's encoding.
     fn size(&self) -> u64 {
         postcard::experimental::serialized_size(self).map_or(0, |size| size as u64)
+    }
+
+    /// All names that [`true_kind`](Self::true_kind) can return. They must differ from those of the variants.
+    fn true_kinds() -> &'static [&'static str] {
+        &[]
+    }
+
+    /// What this message means, if its variant only carries it: earlier versions of a protocol may be unable to read a new variant.
+    /// Logs, traffic metrics and `[[message]]` know this kind beside the variant. `from` has sent it with `blob`.
+    #[inline]
+    fn true_kind(&self, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
+        let _ = (from, blob);
+        None
     }
 }
 

@@ -65,6 +65,7 @@ pub mod policy;
 pub mod shared_metrics;
 mod storage;
 mod subject;
+mod wire;
 
 pub use catalogue::{
     Answer, Catalogue, Census, Condition, Entry, File, FileError, Listing, Location, Metadata, NAME_MAX,

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Answer, Entry, FileError, Health, Layout, Location, NodeHealth, NodeState, ObjectEntry, ObjectQuery,
-    Progress, Query, Receipt,
+    Progress, Query, Receipt, wire,
 };
 
 /// A message between nodes.
@@ -84,6 +84,15 @@ impl Wire for Message {
             Self::Store | Self::Fetched(_) => Lane::Bulk,
             _ => Lane::Control,
         }
+    }
+
+    fn true_kinds() -> &'static [&'static str] {
+        wire::KINDS
+    }
+
+    #[inline]
+    fn true_kind(&self, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
+        wire::true_kind(self, from, blob)
     }
 }
 

@@ -24,13 +24,14 @@ use crate::experiment::workload::content::Content;
 use crate::experiment::workload::turns::Turns;
 use crate::gateway::admission::Backlog;
 use crate::gateway::reading::Read;
-use crate::gateway::transfers::{NO_CHUNK, Transfers};
+use crate::gateway::transfers::{Direction, Transfers};
 use crate::gateway::writing::{QueuedWrite, Write};
 use crate::leader::repair::Coordinator;
 use crate::storage::comparison::Comparisons;
 use crate::storage::inventory::Inventory;
 use crate::storage::reporting::Reporting;
 use crate::storage::scrub::Scrub;
+use crate::wire::{self, Decoded};
 
 type Log = Group<Catalogue>;
 
@@ -357,6 +358,22 @@ impl Files {
     }
 
     fn receive(&mut self, from: NodeId, message: Message, blob: Option<Blob>, cx: &mut Cx<'_>) {
+        match wire::decode(&message, from, blob.as_ref()) {
+            Decoded::StoreMarker => cx.send_now(from, wire::store_marker_passed()),
+            Decoded::FetchMarker(id) => self.inventory.load(Some(from), id, cx),
+            // A client may ask for any hash.
+            Decoded::MarkerPassed(Direction::Fetch, id)
+                if self.reads.contains_key(&id) || self.shard_reads.contains_key(&id) =>
+            {
+                self.on_fetched(from, id, None, cx)
+            }
+            Decoded::MarkerPassed(direction, _) => self.on_marker_passed(from, direction, cx),
+            Decoded::Renewal(id) => self.renew_receipt(from, id, cx),
+            Decoded::Ordinary => self.receive_ordinary(from, message, blob, cx),
+        }
+    }
+
+    fn receive_ordinary(&mut self, from: NodeId, message: Message, blob: Option<Blob>, cx: &mut Cx<'_>) {
         match message {
             Message::Log(message) => self.step_log(Input::Message { from, message: *message, blob }, cx),
             Message::Heartbeat(incarnation) => self.on_heartbeat(from, incarnation, cx),
@@ -371,11 +388,7 @@ impl Files {
                     self.advance_writes(cx);
                 }
             }
-            Message::Store => match blob {
-                Some(blob) => self.store(Some(from), blob, cx),
-                None => cx.send_now(from, Message::NotStored(NO_CHUNK, false)),
-            },
-            Message::Stored(id, receipt) if receipt.node != from => self.renew_receipt(from, id, cx),
+            Message::Store => self.store(Some(from), blob.expect("without a blob, it is a marker"), cx),
             Message::Stored(id, receipt) => self.on_stored(from, id, receipt, cx),
             Message::NotStored(id, is_full) => self.on_not_stored(from, id, is_full, cx),
             Message::Fetch(id) => self.inventory.load(Some(from), id, cx),

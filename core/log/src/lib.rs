@@ -98,4 +98,5 @@ pub use subject::MachineSubject;
 pub mod __private {
     pub use crate::follower::received_bytes;
     pub use crate::group::commit_index;
+    pub use crate::signals::SIGNAL;
 }

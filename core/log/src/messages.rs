@@ -2,12 +2,13 @@
 
 use bytes::Bytes;
 use seedbed_contract::refusal::Refusal;
-use seedbed_contract::{Data, Lane, NodeId, Page, Wire};
+use seedbed_contract::{Blob, Data, Lane, NodeId, Page, Wire};
 use seedbed_core_elections::raft::{self, Position};
 use serde::{Deserialize, Serialize};
 
 use super::entry::{Request, Shared};
 use super::members::{MemberChange, Membership};
+use super::signals::{SIGNAL, Signal};
 
 /// Where the sender's log ends, and up to where it is committed. Each message of the election carries it, so that heartbeats
 /// show who lacks entries.
@@ -277,6 +278,15 @@ impl<E: Data, Q: Data, A: Data> Wire for Message<E, Q, A> {
             _ => false,
         };
         if is_bulk { Lane::Bulk } else { Lane::Control }
+    }
+
+    fn true_kinds() -> &'static [&'static str] {
+        &[SIGNAL]
+    }
+
+    #[inline]
+    fn true_kind(&self, _: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
+        blob.and_then(Signal::read).map(|_| SIGNAL)
     }
 }
 

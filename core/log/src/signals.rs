@@ -16,6 +16,9 @@ use super::entry::Asker;
 use super::group::{Cx, Group};
 use super::messages::Message;
 
+/// The [true kind](seedbed_contract::Wire::true_kind) of a message that carries a signal.
+pub const SIGNAL: &str = "LogSignal";
+
 /// The first byte of a signal. No [stamp](super::stamp) begins with it, so earlier releases drop the blob.
 const PREFIX: u8 = u8::MAX;
 /// A node remembers at least so many of its long answers, and at most twice as many.

@@ -446,7 +446,10 @@ impl<'a, P: Subject> RealRun<'a, P> {
         for told in &all {
             let what = match told {
                 ObservedEvent::Notice(notice) => Observation::Notice { node, notice },
-                ObservedEvent::Sent(to, message) => {
+                ObservedEvent::Sent { to, message, true_kind } => {
+                    if let Some(kind) = true_kind {
+                        seedbed_sim::Watch::true_kind(&mut self.observer, kind);
+                    }
                     self.cluster.sent += 1;
                     Observation::Sent { from: node, to: *to, message }
                 }

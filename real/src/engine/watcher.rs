@@ -5,9 +5,10 @@ use std::sync::mpsc::Sender;
 
 use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{
-    BlobInput, CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Protocol, Time,
+    BlobInput, CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Protocol, Time, Wire,
 };
 use seedbed_runtime::host::{Moment, Watch};
+use seedbed_sim::__private::WithKind;
 
 use super::blobs::BlobChange;
 use super::conduct::{Event, NodeEvent};
@@ -17,7 +18,7 @@ use super::fault_policy::SimulatedNetwork;
 #[derive(Debug)]
 pub(super) enum ObservedEvent<P: Protocol> {
     Notice(P::Notice),
-    Sent(NodeId, P::Message),
+    Sent { to: NodeId, message: P::Message, true_kind: Option<&'static str> },
     Command(CommandId, P::Command),
     Reply(CommandId, P::Reply),
 }
@@ -95,12 +96,21 @@ impl<P: Protocol> Watch<P> for Watcher<P> {
         let mut ordinal = moment.step << 24;
         for effect in effects {
             match effect.decode() {
-                Ordinary(Effect::Send { to, durable, message, .. }) => {
+                Ordinary(Effect::Send { to, durable, message, blob }) => {
+                    let true_kind = message.true_kind(self.node, blob.as_ref());
                     self.network.with(|network| {
-                        network.count((self.node, *to), (self.life.0 as u16, ordinal), message)
+                        network.count(
+                            (self.node, *to),
+                            (self.life.0 as u16, ordinal),
+                            &WithKind(true_kind, message),
+                        )
                     });
                     ordinal += 1;
-                    self.promise(*durable, ObservedEvent::Sent(*to, message.clone()), &mut told);
+                    self.promise(
+                        *durable,
+                        ObservedEvent::Sent { to: *to, message: message.clone(), true_kind },
+                        &mut told,
+                    );
                 }
                 Ordinary(Effect::Reply { id, durable, reply }) => {
                     self.promise(*durable, ObservedEvent::Reply(*id, reply.clone()), &mut told);

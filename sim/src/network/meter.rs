@@ -1,5 +1,6 @@
 //! Counts messages and their bytes, by node and by kind.
 
+use seedbed_contract::ordered::OrderedMap;
 use serde::Serialize;
 
 use super::Passage;
@@ -33,6 +34,8 @@ pub struct Meter {
     pub kinds: &'static [&'static str],
     /// The messages of each of these kinds.
     pub by_kind: Vec<Volume>,
+    /// Those of them that have a [true kind](seedbed_contract::Wire::true_kind), once more by that.
+    pub by_true_kind: OrderedMap<&'static str, Volume>,
 }
 
 impl Meter {
@@ -45,15 +48,24 @@ impl Meter {
             to: nothing(nodes as usize),
             kinds,
             by_kind: nothing(kinds.len()),
+            by_true_kind: OrderedMap::new(),
         }
     }
 
-    pub(crate) fn count(&mut self, passage: &Passage, message: &impl Serialize) {
+    pub(crate) fn count(
+        &mut self,
+        passage: &Passage,
+        message: &impl Serialize,
+        true_kind: Option<&'static str>,
+    ) {
         if passage.from == passage.to {
             return;
         }
         self.from[passage.from.0 as usize].add(passage.size);
         self.to[passage.to.0 as usize].add(passage.size);
+        if let Some(kind) = true_kind {
+            self.by_true_kind.entry(kind).or_default().add(passage.size);
+        }
         let kind = kind_of(message);
         if let Some(place) = self.kinds.iter().position(|known| Some(*known) == kind) {
             self.by_kind[place].add(passage.size);

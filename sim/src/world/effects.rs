@@ -8,9 +8,10 @@ use seedbed_contract::{
 
 use super::outgoing::Parcel;
 use super::{Body, NOBODY, Other, World};
+use crate::__private::WithKind;
 use crate::disk::{DiskCompletion, DurableEffect, GatedEffect, GatedTimer, record_size};
 use crate::network::{Fate, Passage};
-use crate::watch::{Drop, Watch};
+use crate::watch::{Drop, Watch, tell_true_kind};
 
 /// A message's ordinal is its step and its place within that step, which has this many bits. So it needs no
 /// counter in the state of its node, and stays the same while the message waits for the disk.
@@ -237,6 +238,7 @@ impl<P: Protocol> World<P> {
         watch: &mut impl Watch<P>,
     ) {
         self.traffic.sent += 1;
+        tell_true_kind(watch, &message, self.identity(from), blob.as_ref());
         watch.sent(self, from, to, ordinal, &message);
         if to.0 >= self.setup.nodes {
             return self.drop_message(from, to, Drop::Lost, watch);
@@ -271,11 +273,12 @@ impl<P: Protocol> World<P> {
     #[cold]
     fn transmit_roughly(&mut self, parcel: Parcel<P::Message>, watch: &mut impl Watch<P>) {
         let Passage { from, to, life, ordinal, .. } = parcel.passage;
-        self.network.count((from, to), (life, ordinal), &parcel.message);
         // Twins share the bandwidth and the traffic of their identity.
         let sender = self.identity(from);
+        let true_kind = parcel.message.true_kind(sender, parcel.blob.as_ref());
+        self.network.count((from, to), (life, ordinal), &WithKind(true_kind, &parcel.message));
         if let Some(meter) = self.network.meter_mut() {
-            meter.count(&Passage { from: sender, ..parcel.passage }, &parcel.message);
+            meter.count(&Passage { from: sender, ..parcel.passage }, &parcel.message, true_kind);
         }
         if let Some(outgoing) = self.outgoing.as_mut().filter(|_| self.network.needs_access(sender, to)) {
             outgoing.begin(sender, parcel);

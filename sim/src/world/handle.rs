@@ -8,7 +8,7 @@ use seedbed_contract::{
 use super::{Body, Event, NOBODY, Other, Route, World};
 use crate::distribution::Distribution;
 use crate::timers::Expiry;
-use crate::watch::{Drop, Watch};
+use crate::watch::{Drop, Watch, tell_true_kind};
 
 /// How many inputs may wait for a node that is held: messages and commands that come on top are lost.
 const INBOX_MAX: usize = 1 << 16;
@@ -54,6 +54,7 @@ impl<P: Protocol> World<P> {
         to: NodeId,
         from: NodeId,
         message: &P::Message,
+        blob: Option<&seedbed_contract::Blob>,
         has_waited: bool,
         watch: &mut impl Watch<P>,
     ) -> bool {
@@ -72,6 +73,7 @@ impl<P: Protocol> World<P> {
         if self.modes.is_audit {
             self.digest.encode(message);
         }
+        tell_true_kind(watch, message, self.identity(from), blob);
         watch.delivered(self, from, to, message);
         true
     }
@@ -87,7 +89,7 @@ impl<P: Protocol> World<P> {
         watch: &mut impl Watch<P>,
     ) {
         let (to, from) = (route.to(), NodeId(route.source()));
-        if self.arrives(to, from, &message, has_waited, watch) {
+        if self.arrives(to, from, &message, blob.as_ref(), has_waited, watch) {
             self.step(to, Input::Message { from: self.identity(from), message, blob }, watch);
         }
     }

@@ -19,6 +19,7 @@ use super::effects::SENDS_BITS;
 use super::{Body, Deployed, NOBODY, Other, World, number};
 use crate::clock::Origin;
 use crate::disk::DurableEffect;
+use crate::watch::tell_true_kind;
 use crate::{Digest, Down, Loss, Watch};
 
 /// The part of the log for records from before the recording, whose own part is unknown. No checkpoint replaces them.
@@ -351,6 +352,7 @@ impl<P: Protocol> Replaying<P> {
             _ if is_durable && self.world.disk(node).has_unsynced() => self.world.gate(node, effect),
             DurableEffect::Reply { id, reply } => watch.reply(&self.world, node, id, &reply),
             DurableEffect::Send { to, ordinal, message, blob } => {
+                tell_true_kind(watch, &message, node, blob.as_ref());
                 watch.sent(&self.world, node, to, ordinal, &message);
                 if to == node {
                     self.nodes[node.0 as usize].own.push_back((message, blob));

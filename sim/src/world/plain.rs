@@ -14,7 +14,7 @@ use super::handle::TIMER;
 use super::{Body, Event, Modes, NOBODY, Route, World};
 use crate::clock::WALL_START;
 use crate::timers::Expiry;
-use crate::watch::{Drop, Watch};
+use crate::watch::{Drop, Watch, tell_true_kind};
 
 impl<P: Protocol> World<P> {
     /// Must follow each change of a mode or of the network.
@@ -39,6 +39,7 @@ impl<P: Protocol> World<P> {
                 let from = NodeId(route.source());
                 self.digest.fold(at, route.0);
                 self.traffic.delivered += 1;
+                tell_true_kind(watch, &message, from, None);
                 watch.delivered(self, from, node, &message);
                 self.step_plainly(node, Input::Message { from, message, blob: None }, watch);
             }
@@ -116,6 +117,7 @@ impl<P: Protocol> World<P> {
     ) {
         let (from, to) = (NodeId(route.source()), route.to());
         self.traffic.sent += 1;
+        tell_true_kind(watch, &message, from, None);
         watch.sent(self, from, to, ordinal, &message);
         let roll = self.keys.roll(Purpose::Network);
         let draw = roll.at(u64::from(from.0) << 32 | u64::from(life.0), ordinal);

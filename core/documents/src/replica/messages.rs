@@ -5,9 +5,10 @@ use std::str::FromStr;
 
 use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::{CommandId, Json, Lane, NodeId, Wire};
+use seedbed_contract::{Blob, CommandId, Json, Lane, NodeId, Wire};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::wire;
 use crate::reconcile::{Counters, SessionOutcome};
 use crate::store::{self, Change, Query};
 use crate::{DocumentId, DocumentState, Name, Pointer, Refusal, Schema, Stamp, VersionVector, Writer};
@@ -132,6 +133,15 @@ impl Wire for Message {
             }
             _ => postcard::experimental::serialized_size(self).map_or(0, |size| size as u64),
         }
+    }
+
+    fn true_kinds() -> &'static [&'static str] {
+        wire::KINDS
+    }
+
+    #[inline]
+    fn true_kind(&self, _: NodeId, _: Option<&Blob>) -> Option<&'static str> {
+        wire::true_kind(self)
     }
 }
 

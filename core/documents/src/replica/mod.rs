@@ -43,6 +43,7 @@ mod readiness;
 #[cfg(test)]
 mod tests;
 mod tombstones;
+pub(crate) mod wire;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -62,8 +63,9 @@ use self::anti_entropy::sessions::OpenRequest;
 use self::clocks::StampLead;
 use self::flow::channel::{Channel, MarkNumber};
 use self::quorum::copies::{Part, PendingWrite};
-use self::quorum::quorum_reads::{FetchRequest, PendingRead};
+use self::quorum::quorum_reads::PendingRead;
 use self::readiness::FirstSync;
+use self::wire::Decoded;
 use super::reconcile::{CollectionKey, Entry, EntrySet, Options};
 use super::store::{self, Change, Store};
 use super::{ClockAheadError, Limits, Name, Refusal, Stamp, VersionVector, Writer};
@@ -428,14 +430,19 @@ impl Replica {
         if !self.others.contains(&from) {
             return;
         }
-        let is_announcement = matches!(&message, Message::Push { changes } if changes.is_empty());
-        self.channel(from).on_message(is_announcement, cx.now);
-        let is_of_read = message.is_of_quorum_read();
+        let decoded = wire::decode(&message);
+        self.channel(from).on_message(matches!(decoded, Decoded::Announcement), cx.now);
+        match decoded {
+            Decoded::QuorumRead(request) => self.on_fetch(from, request, cx),
+            Decoded::QuorumAnswer { read, body } => self.on_fetched(from, read, body, cx),
+            Decoded::LinkProbe(number) => cx.send(from, Message::Kept { write: CommandId(number) }),
+            Decoded::Announcement => {}
+            Decoded::Ordinary(_) => self.receive_ordinary(from, message, cx),
+        }
+    }
+
+    fn receive_ordinary(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         match message {
-            Message::Open { session, collection, catalogue, body, .. } if is_of_read => {
-                self.on_fetch(from, FetchRequest { read: session, collection, catalogue, body: &body }, cx);
-            }
-            Message::Step { session, body, .. } if is_of_read => self.on_fetched(from, session, &body, cx),
             Message::Push { changes } => self.on_push(from, changes, cx),
             Message::Keep { write, changes } => self.keep(from, write, changes, cx),
             Message::Kept { write } => self.on_kept(from, write.0, cx),

@@ -10,7 +10,7 @@ use super::transfers::{Direction, Patience};
 use crate::catalogue::WITH_CHUNKERS;
 use crate::layout::Nodes;
 use crate::node::Waiter;
-use crate::{CHUNK, Cx, Entry, FileError, Files, Location, Message, NewChunk, NodeState, Receipt, Reply};
+use crate::{CHUNK, Cx, Entry, FileError, Files, Location, NewChunk, NodeState, Receipt, Reply, wire};
 
 /// Room for what encryption adds to a chunk.
 const OVERHEAD_MAX: usize = 1024;
@@ -339,7 +339,7 @@ impl Files {
             if receipt.node == cx.me {
                 self.renew_receipt(cx.me, id, cx);
             } else {
-                cx.send_now(receipt.node, Message::Stored(id, receipt));
+                cx.send_now(receipt.node, wire::renewal(id, receipt));
             }
         }
     }

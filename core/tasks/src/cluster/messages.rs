@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use seedbed_contract::settings;
+use seedbed_contract::{Blob, NodeId, settings};
 use seedbed_contract::{BlobId, Duration, Lane, Time, Wire};
 use seedbed_core_log as replication;
 use serde::{Deserialize, Serialize};
@@ -129,6 +129,15 @@ impl Wire for Message {
             Self::Log(message) => message.lane(),
             _ => Lane::Control,
         }
+    }
+
+    fn true_kinds() -> &'static [&'static str] {
+        &[replication::__private::SIGNAL]
+    }
+
+    #[inline]
+    fn true_kind(&self, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
+        if let Self::Log(message) = self { message.true_kind(from, blob) } else { None }
     }
 }
 

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use seedbed_contract::{CommandId, EffectOf, InputOf, Life, NodeId, Subject, Time};
+use seedbed_sim::__private::WithKind;
 use seedbed_sim::fault::Action;
 use seedbed_sim::{Down, Watch, World};
 
@@ -87,6 +88,8 @@ pub(crate) struct Logger<'a> {
     text: String,
     /// The time and the node of the last step.
     last_step: (Time, Option<NodeId>),
+    /// That of the next message.
+    true_kind: Option<&'static str>,
     unlogged: Rc<RefCell<Unlogged>>,
     _context: ContextGuard,
 }
@@ -104,7 +107,14 @@ impl<'a> Logger<'a> {
         let syscalls = log.syscalls.as_ref().map(|_| Vec::new());
         let unlogged = Rc::new(RefCell::new(Unlogged { printed: String::new(), syscalls }));
         let context = RunContext { log: Some(Rc::clone(&unlogged)), ..RunContext::inherited() }.enter();
-        Self { log, text: String::new(), last_step: (Time::ZERO, None), unlogged, _context: context }
+        Self {
+            log,
+            text: String::new(),
+            last_step: (Time::ZERO, None),
+            true_kind: None,
+            unlogged,
+            _context: context,
+        }
     }
 
     fn write_syscalls(&mut self) {
@@ -161,11 +171,16 @@ impl<P: Subject> Watch<P> for Logger<'_> {
     fn stepped(&mut self, _: &World<P>, _: NodeId, _: &VecDeque<EffectOf<P>>) {
         self.write_printed();
     }
+    fn true_kind(&mut self, kind: &'static str) {
+        self.true_kind = Some(kind);
+    }
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, ordinal: u64, message: &P::Message) {
+        let message = WithKind(self.true_kind.take(), message);
         let (step, nth) = (ordinal >> 24, ordinal & 0xff_ffff);
         self.write(world.now(), Some(from), "send", Some(to), format_args!("{message:?} #{step}.{nth}"));
     }
     fn delivered(&mut self, world: &World<P>, from: NodeId, to: NodeId, message: &P::Message) {
+        let message = WithKind(self.true_kind.take(), message);
         self.write(world.now(), Some(to), "receive", Some(from), format_args!("{message:?}"));
     }
     fn dropped(&mut self, world: &World<P>, from: NodeId, to: NodeId, why: seedbed_sim::Drop) {

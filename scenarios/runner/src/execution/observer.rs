@@ -365,6 +365,18 @@ impl<P: Subject> Watch<P> for Observer<P> {
         self.probe.note_step(node, world);
         self.read_meters(node, world);
     }
+    fn true_kind(&mut self, kind: &'static str) {
+        if let Some(raw) = &mut self.raw.0 {
+            raw.true_kind = Some(kind);
+        }
+    }
+    #[inline]
+    fn delivered(&mut self, _: &World<P>, _: NodeId, _: NodeId, _: &P::Message) {
+        // The raw table has only the messages that leave.
+        if let Some(raw) = &mut self.raw.0 {
+            raw.true_kind = None;
+        }
+    }
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {
         self.observe(Observation::Sent { from, to, message }, world);
     }

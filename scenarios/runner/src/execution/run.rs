@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::{Duration, Observation, Subject, Time};
+use seedbed_contract::{Duration, Observation, Subject, Time, Wire};
 use seedbed_sim::__private::index_role;
 use seedbed_sim::fault::Action;
 use seedbed_sim::{Loss, Watch, World};
@@ -272,7 +272,7 @@ impl<P: Subject> Run<'_, P> {
             );
         }
         if let Some(meter) = &counts.meter {
-            network_metrics::note_traffic(meter, &mut findings);
+            network_metrics::note_traffic(meter, P::Message::true_kinds(), &mut findings);
         }
         if let Some(graph) = self.graph.filter(|_| self.trial.is_none()) {
             network_metrics::note_overlay(&graph, &mut findings);

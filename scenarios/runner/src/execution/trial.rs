@@ -6,7 +6,7 @@ use std::fmt::{self, Debug};
 
 use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{
-    CommandId, Duration, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Time, View,
+    CommandId, Duration, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Time, View, Wire,
 };
 use seedbed_sim::fault::{Action, Generator, Selector};
 use seedbed_sim::{CrashPoint, Digest, Down, Drop, Watch, World};
@@ -223,6 +223,10 @@ pub trait Stepped {
     fn typed_effects(&self) -> Vec<StepEffect> {
         self.effects().into_iter().map(StepEffect::Other).collect()
     }
+    /// For each of them, the [true kind](Wire::true_kind) of its message. By default, this is not known.
+    fn true_kinds(&self) -> Vec<Option<&'static str>> {
+        Vec::new()
+    }
     /// What each [`StepEffect::Write`] among them writes, in their order. By default, this is not known.
     fn written(&self) -> Vec<String> {
         Vec::new()
@@ -287,6 +291,11 @@ pub trait Listener {
         let _ = (from, to, why);
     }
 
+    /// The message of the next [`Happening`] has this [true kind](Wire::true_kind).
+    fn true_kind(&mut self, kind: &'static str) {
+        let _ = kind;
+    }
+
     /// The run heals.
     fn heals(&mut self, now: Time) {
         let _ = now;
@@ -334,6 +343,7 @@ impl Listener for () {
 
 /// A node of a world, just after a step.
 struct After<'a, P: Subject> {
+    identity: NodeId,
     state: &'a P,
     effects: &'a VecDeque<EffectOf<P>>,
     /// Whether writes of earlier steps are not synced yet.
@@ -351,6 +361,14 @@ impl<P: Subject> Stepped for After<'_, P> {
 
     fn typed_effects(&self) -> Vec<StepEffect> {
         self.effects.iter().map(StepEffect::of::<P>).collect()
+    }
+
+    fn true_kinds(&self) -> Vec<Option<&'static str>> {
+        let kind = |effect: &EffectOf<P>| match effect {
+            Effect::Send { message, blob, .. } => message.true_kind(self.identity, blob.as_ref()),
+            _ => None,
+        };
+        self.effects.iter().map(kind).collect()
     }
 
     fn written(&self) -> Vec<String> {
@@ -396,7 +414,11 @@ pub struct Relay<'a>(pub &'a mut dyn Listener);
 impl<P: Subject> Watch<P> for Relay<'_> {
     fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
         let what = match input {
-            Input::Message { from, message, .. } => {
+            Input::Message { from, message, blob } => {
+                // A recorded step has no delivery that would have told this.
+                if let Some(kind) = message.true_kind(*from, blob.as_ref()) {
+                    self.0.true_kind(kind);
+                }
                 Happening::Step(input_sort::MESSAGE, Some(*from), message)
             }
             Input::Timer { timer } => Happening::Step(input_sort::TIMER, None, timer),
@@ -408,9 +430,18 @@ impl<P: Subject> Watch<P> for Relay<'_> {
 
     fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
         if let Some(state) = world.state(node) {
-            let after = After { state, effects, has_unsynced: world.has_unsynced(node) };
+            let after = After {
+                identity: world.identity(node),
+                state,
+                effects,
+                has_unsynced: world.has_unsynced(node),
+            };
             self.0.hear(world.now(), node, Happening::Stepped(&after));
         }
+    }
+
+    fn true_kind(&mut self, kind: &'static str) {
+        self.0.true_kind(kind);
     }
 
     fn decoded(&mut self, life: Life, ordinal: u64) {

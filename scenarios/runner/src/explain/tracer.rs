@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{CommandId, Duration, Life, NodeId, Time};
+use seedbed_sim::__private::WithKind;
 use seedbed_sim::fault::{Action, Misbehaviour, end_of};
 use seedbed_sim::network::{Disturbance, names};
 use seedbed_sim::{Digest, Down, Drop, Loss};
@@ -85,6 +86,10 @@ pub(super) struct Tracer {
     pub(super) exchanges: OrderedMap<CommandId, Exchange>,
     /// The step that has begun and not ended.
     step: Option<Event>,
+    /// The true kind of its message.
+    kind_of_step: Option<&'static str>,
+    /// That of the message that it hears of next.
+    next_kind: Option<&'static str>,
     nodes: OrderedMap<NodeId, Node>,
     /// The recorded messages that have left.
     sent: OrderedMap<MessageId, Unsent>,
@@ -118,7 +123,7 @@ impl Tracer {
                 let values = last_output.iter().map(|line| Some(format!("{line:?}"))).chain([None]);
                 last.changes.extend(values.enumerate().map(|(nth, value)| (format!("stderr.{nth}"), value)));
             }
-            self.push_step(last, 0);
+            self.push_step(last, 0, None);
         }
     }
 
@@ -143,17 +148,37 @@ impl Tracer {
         self.trace.marks.push(mark.value() as u32);
     }
 
-    fn push_step(&mut self, event: Event, state: u64) {
+    fn push_step(&mut self, event: Event, state: u64, shown_effects: Option<Vec<String>>) {
         // Only real nodes hear of links and members unasked.
         let is_idle = event.sort == Sort::OtherInput && event.effects.is_empty();
+        let index = self.trace.events.len();
+        let true_kind = self.kind_of_step.take();
         self.push(event, state, !is_idle);
+        // True kinds are added only now, so that the marks stay comparable with those of saved traces.
+        let Some(event) = self.trace.events.get_mut(index) else { return };
+        if let Some(kind) = true_kind {
+            event.kind = kind.into();
+            event.text = format!("{kind}({})", event.text);
+        }
+        if let Some(effects) = shown_effects {
+            event.effects = effects;
+        }
     }
 
     fn stepped(&mut self, node: NodeId, after: &dyn Stepped) {
         let Some(mut event) = self.step.take() else { return };
-        let effects = after.typed_effects();
+        let mut effects = after.typed_effects();
         event.role = after.role().into();
         event.effects = effects.iter().map(StepEffect::to_string).collect();
+        let mut has_true_kinds = false;
+        for (effect, kind) in effects.iter_mut().zip(after.true_kinds()) {
+            if let (StepEffect::Send { message, .. }, Some(kind)) = (effect, kind) {
+                *message = format!("{kind}({message})");
+                has_true_kinds = true;
+            }
+        }
+        let shown_effects =
+            has_true_kinds.then(|| effects.iter().map(|effect| cut(effect.to_string(), TEXT_MAX)).collect());
         let (is_recording, own) = (self.is_recording(), self.nodes.entry(node).or_default());
         let earlier_role = std::mem::replace(&mut own.role, after.role());
         for effect in &effects {
@@ -181,7 +206,7 @@ impl Tracer {
                 }
             }
         }
-        self.push_step(event, after.digest());
+        self.push_step(event, after.digest(), shown_effects);
     }
 
     /// Joins a message that leaves with the oldest step that has sent the same text to the same node.
@@ -306,8 +331,13 @@ impl Tracer {
 }
 
 impl Listener for Tracer {
+    fn true_kind(&mut self, kind: &'static str) {
+        self.next_kind = Some(kind);
+    }
+
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
         let event = |sort, text| Event { at: now.0, node: node.0 as usize, sort, text, ..Event::default() };
+        let true_kind = self.next_kind.take();
         if let Happening::Sent(to, _, message) = what
             && self.last != (now.0, node.0 as usize)
         {
@@ -328,6 +358,7 @@ impl Listener for Tracer {
                     sending.is_settled = true;
                     sending.origin
                 });
+                self.kind_of_step = true_kind;
                 self.step = Some(Event {
                     kind: names(input, &mut String::new()).collect(),
                     from: from.map(|from| from.0 as usize),
@@ -345,7 +376,7 @@ impl Listener for Tracer {
             Happening::Sent(to, ordinal, message)
                 if self.nodes.get(&node).is_some_and(|own| !own.unsent.is_empty()) =>
             {
-                self.note_leaving(node, to, ordinal, &format!("{message:?}"));
+                self.note_leaving(node, to, ordinal, &format!("{:?}", WithKind(true_kind, message)));
             }
             Happening::Up(life) => {
                 let own = self.nodes.entry(node).or_default();

@@ -11,8 +11,9 @@ use seedbed_contract::policy::Policies;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
     Check, CommandId, Context, Declared, Dice, Duration, Effect, EffectOf, Input, InputOf, Keys, Life,
-    NodeId, Overlay, Probe, Subject, Time, UNDECLARED_MEMORY, View,
+    NodeId, Overlay, Probe, Subject, Time, UNDECLARED_MEMORY, View, Wire,
 };
+use seedbed_sim::__private::WithKind;
 use seedbed_sim::clock::WALL_START;
 
 use super::moves::{CRASH, START, SYNC};
@@ -323,7 +324,9 @@ impl<P: Subject> Model for TypedModel<'_, P> {
 
     fn describe(&self, event: u32) -> String {
         match &self.inputs[event as usize].1 {
-            Input::Message { from, message, .. } => format!("{message:?} from {from}"),
+            Input::Message { from, message, blob } => {
+                format!("{:?} from {from}", WithKind(message.true_kind(*from, blob.as_ref()), message))
+            }
             Input::Timer { timer } => format!("the timeout {timer:?}"),
             Input::Command { command, .. } => format!("the command {command:?}"),
             other => format!("{other:?}"),

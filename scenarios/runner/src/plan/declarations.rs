@@ -11,4 +11,5 @@ pub(crate) struct Declarations {
     pub(crate) roles: &'static [&'static str],
     pub(crate) lies: &'static [&'static str],
     pub(crate) message_kinds: &'static [&'static str],
+    pub(crate) true_kinds: &'static [&'static str],
 }

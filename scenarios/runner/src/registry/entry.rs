@@ -66,6 +66,10 @@ pub trait Entry: Any + Send + Sync {
     fn message_kinds(&self) -> &'static [&'static str] {
         &[]
     }
+    /// See [`Wire::true_kinds`](seedbed_contract::Wire::true_kinds).
+    fn true_kinds(&self) -> &'static [&'static str] {
+        &[]
+    }
     /// What of its commands needs a simulation: the key that asks for it, and why.
     fn unreal(&self, scenario: &Scenario) -> Option<(&'static str, String)>;
     /// Makes a scenario ready to run with any seed.
@@ -97,5 +101,6 @@ pub(crate) fn declarations(entry: &dyn Entry) -> Declarations {
         roles: entry.roles(),
         lies: entry.lies(),
         message_kinds: entry.message_kinds(),
+        true_kinds: entry.true_kinds(),
     }
 }

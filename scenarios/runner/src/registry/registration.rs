@@ -7,7 +7,7 @@ use seedbed_contract::__private::{read_generator, workload_setup};
 use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Span, Table, Value, with_files};
-use seedbed_contract::{Check, Directions, Metric, NodeId, NodeTariff, Subject, UnusedKey};
+use seedbed_contract::{Check, Directions, Metric, NodeId, NodeTariff, Subject, UnusedKey, Wire};
 use seedbed_sim::distribution::Files;
 use seedbed_sim::{Classes, CpuModel};
 
@@ -207,6 +207,9 @@ impl<P: Subject> Entry for Registration<P> {
     }
     fn message_kinds(&self) -> &'static [&'static str] {
         seedbed_sim::network::kinds::<P::Message>()
+    }
+    fn true_kinds(&self) -> &'static [&'static str] {
+        P::Message::true_kinds()
     }
     fn unreal(&self, scenario: &Scenario) -> Option<(&'static str, String)> {
         // What cannot be read is told elsewhere.

@@ -5,6 +5,7 @@ use seedbed_contract::{Findings, Time};
 
 use super::{WorldView, nodes};
 use crate::Name;
+use crate::replica::wire::{self, Decoded};
 use crate::replica::{Flaw, Message, Replica};
 use crate::store::{Change, Store};
 
@@ -38,8 +39,8 @@ impl Agreement {
     /// Counts bytes as they are sent, because replicas agree before the last session reports its cost.
     pub(super) fn on_sent(&mut self, message: &Message) {
         let Some(reunion) = &mut self.reunion else { return };
+        let Decoded::Ordinary(message) = wire::decode(message) else { return };
         reunion.bytes += match message {
-            _ if message.is_of_quorum_read() => 0,
             Message::Open { body, .. } | Message::Step { body, .. } => HEADER_SIZE + body.len(),
             Message::Documents { documents, .. } => {
                 documents.iter().map(|(_, state)| state.as_bytes().len()).sum()

@@ -15,6 +15,7 @@ use serde_json::Value;
 use self::reads::{ANSWERS, READS, write_answer, write_reads};
 use crate::collection::ID_FIELD;
 use crate::reconcile::{Method, SessionOutcome};
+use crate::replica::wire::{self, Decoded};
 use crate::replica::{Command, Message, Notice, Replica, Reply, Version};
 use crate::store::{Change, Receipt};
 use crate::{DocumentId, DocumentState, Name, Pointer, Refusal, Stamp};
@@ -481,8 +482,8 @@ fn write_notice(now: Moment, node: NodeId, notice: &Notice, rows: &mut dyn Rows)
 }
 
 fn write_transfer(now: Moment, from: NodeId, to: NodeId, message: &Message, rows: &mut dyn Rows) {
+    let Decoded::Ordinary(message) = wire::decode(message) else { return };
     let (kind, bytes) = match message {
-        _ if message.is_of_quorum_read() => return,
         Message::Open { body, .. } => ("open", HEADER_SIZE + body.len()),
         Message::Step { body, .. } => ("step", HEADER_SIZE + body.len()),
         Message::Documents { documents, .. } => {

@@ -2,16 +2,16 @@
 //!
 //! It uses two messages that have no effect on a replica of any release:
 //!
-//! - A *probe* is a `Keep` without changes. Its answer tells the [`Channel`] that the bytes before it have left the link.
-//! - An *announcement* is a `Push` without changes. It precedes a long message, so that the receiver knows why it hears nothing.
+//! - The answer to a *probe* tells the [`Channel`] that the bytes before it have left the link.
+//! - An *announcement* precedes a long message, so that the receiver knows why it hears nothing.
 //!
 //! Short messages need neither, unless an answer is overdue.
 
 pub(super) mod channel;
 
-use seedbed_contract::{CommandId, Context, NodeId, Wire};
+use seedbed_contract::{Context, NodeId, Wire};
 
-use super::{Message, Replica};
+use super::{Message, Replica, wire};
 use channel::{Channel, LONG, MarkNumber, Position};
 
 impl Replica {
@@ -27,7 +27,7 @@ impl Replica {
             if !self.channel(to).is_moving(cx.now) {
                 self.send_probe(to, cx);
             }
-            cx.send(to, Message::Push { changes: Vec::new() });
+            cx.send(to, wire::announcement());
         }
         let channel = self.channel(to);
         let end = channel.note_sent(bytes);
@@ -54,7 +54,7 @@ impl Replica {
     fn send_probe(&mut self, to: NodeId, cx: &mut Context<'_, Self>) {
         let number = self.next_mark();
         self.channel(to).mark(number, 0, cx.now);
-        cx.send(to, Message::Keep { write: CommandId(number), changes: Vec::new() });
+        cx.send(to, wire::link_probe(number));
     }
 
     /// The numbers of each life begin at a random place, so that a late answer to an earlier life confirms nothing.

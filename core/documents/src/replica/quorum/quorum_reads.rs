@@ -3,23 +3,20 @@
 //! The replica that gets the command is the coordinator. It fetches the document from all members, and merges each answer into its
 //! own store. Once enough have answered, it reads from that store. Comparing versions would not do: each of two replicas may lack
 //! another field. Later answers are dropped, and no other replica is repaired.
-//!
-//! The public messages cannot grow. So a fetch is an `Open` and its answer a `Step`, each with a kind of body that no session has.
-//! A member of an earlier release refuses the opening, and does not count.
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{CommandId, Context, NodeId, Time, Wire};
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::copies::WAITING_MAX;
 use super::delivery::{Delivery, Stage, TICK};
-use crate::reconcile::{FETCH, FETCHED, Method};
+use crate::reconcile::Method;
 use crate::replica::Replica;
 use crate::replica::flow::channel::{LONG, PATIENCE};
-use crate::replica::messages::{Command, Message, Reply, SessionId, Timer};
+use crate::replica::messages::{Command, Reply, SessionId, Timer};
+use crate::replica::wire::{self, Body, Fetch, FetchRequest};
 use crate::store::Change;
-use crate::{DocumentId, DocumentState, Name, Refusal, Stamp, VersionVector};
+use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
 
 /// A read whose client waits until several replicas have answered.
 #[derive(Clone, Debug, Serialize)]
@@ -31,33 +28,6 @@ pub(in crate::replica) struct PendingRead {
     copies: u32,
     began: Time,
     pub(in crate::replica) deliveries: OrderedMap<NodeId, Delivery>,
-}
-
-/// The body of a request for a document.
-#[derive(Deserialize, Serialize)]
-struct Fetch {
-    document: DocumentId,
-    /// The hash of the coordinator's state. A member with the same state does not send it.
-    known: Option<[u8; 32]>,
-}
-
-/// A request for a document, as it arrives.
-pub(in crate::replica) struct FetchRequest<'a> {
-    pub(in crate::replica) read: SessionId,
-    pub(in crate::replica) collection: Name,
-    pub(in crate::replica) catalogue: u64,
-    pub(in crate::replica) body: &'a [u8],
-}
-
-impl Message {
-    /// Whether the message belongs to a quorum read, and not to a session.
-    pub(crate) fn is_of_quorum_read(&self) -> bool {
-        match self {
-            Self::Open { body, .. } => body.first() == Some(&FETCH),
-            Self::Step { body, .. } => body.first() == Some(&FETCHED),
-            _ => false,
-        }
-    }
 }
 
 impl PendingRead {
@@ -104,14 +74,9 @@ impl Replica {
     fn fetch(&mut self, read: SessionId, members: &[NodeId], cx: &mut Context<'_, Self>) {
         let PendingRead { collection, document, .. } = self.reads.get(&read).expect("the read is pending");
         let known = self.store.state(collection.as_str(), *document).map(DocumentState::hash);
-        let request = Message::Open {
-            session: read,
-            collection: collection.clone(),
-            epoch: self.indexes.get(collection).map_or(Stamp::ZERO, |index| index.epoch),
-            catalogue: self.catalogue,
-            versions: VersionVector::default(),
-            body: encode(FETCH, &Fetch { document: *document, known }),
-        };
+        let epoch = self.indexes.get(collection).map_or(Stamp::ZERO, |index| index.epoch);
+        let fetch = Fetch { document: *document, known };
+        let request = wire::quorum_read(read, collection.clone(), epoch, self.catalogue, &fetch);
         let bytes = request.size();
         for &member in members {
             let end = self.channel(member).note_sent(bytes);
@@ -133,12 +98,12 @@ impl Replica {
         cx: &mut Context<'_, Self>,
     ) {
         let FetchRequest { read, collection, catalogue, body } = request;
-        let Some(Fetch { document, known }) = decode(body) else {
+        let Some(Fetch { document, known }) = body.read() else {
             self.note_refusal(from, "a malformed request for a document".into(), cx);
             return self.decline(from, read, cx);
         };
         let mut changes = Vec::new();
-        if let Some((_, state)) = self.store.collection_states().find(|(name, _)| **name == collection) {
+        if let Some((_, state)) = self.store.collection_states().find(|(name, _)| *name == collection) {
             // The creation or deletion of the collection is a write that the coordinator may lack, too.
             if catalogue != self.catalogue {
                 changes.push(Change::Collection { name: collection.clone(), state: state.clone() });
@@ -146,17 +111,13 @@ impl Replica {
             let own = self.store.state(collection.as_str(), document).filter(|own| Some(own.hash()) != known);
             let epoch = state.epoch;
             changes.extend(own.map(|own| Change::Document {
-                collection,
+                collection: collection.clone(),
                 epoch,
                 id: document,
                 state: own.clone(),
             }));
         }
-        let answer = Message::Step {
-            session: read,
-            versions: VersionVector::default(),
-            body: encode(FETCHED, &changes),
-        };
+        let answer = wire::quorum_answer(read, &changes);
         let is_long = answer.size() >= LONG;
         if is_long && !self.channel(from).has_room_for_answer(cx.now) {
             // The coordinator asks again. By then, an earlier answer may have given it the same state.
@@ -173,13 +134,13 @@ impl Replica {
         &mut self,
         from: NodeId,
         read: SessionId,
-        body: &[u8],
+        body: Body<'_>,
         cx: &mut Context<'_, Self>,
     ) {
         if self.read_delivery(read, from).is_none() {
             return;
         }
-        let Some(changes) = decode(body) else {
+        let Some(changes) = body.read() else {
             self.note_refusal(from, "a malformed answer to a request for a document".into(), cx);
             return self.on_fetch_refused(from, read);
         };
@@ -244,13 +205,4 @@ impl Replica {
             cx.reply_now(pending.command, Reply::Refused(Refusal::NoRoom));
         }
     }
-}
-
-fn encode(kind: u8, content: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(content, vec![kind]).expect("writing to memory does not fail")
-}
-
-/// The content of a body, after its kind.
-fn decode<T: DeserializeOwned>(body: &[u8]) -> Option<T> {
-    postcard::from_bytes(body.get(1..)?).ok()
 }

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::Schema;
+use crate::replica::wire::{self, Decoded};
 
 const READ: CommandId = CommandId(u64::MAX);
 const C: usize = 2;
@@ -124,7 +125,8 @@ fn a_lost_request_or_answer_is_retransmitted() {
         net.put(B, 1, r#"{"b":1}"#);
         let mut sent = 0;
         let reply = read(&mut net, get(1), 2, &mut |from, message| {
-            let may_be_lost = from == loser && message.is_of_quorum_read();
+            let may_be_lost = from == loser
+                && matches!(wire::decode(&message), Decoded::QuorumRead(_) | Decoded::QuorumAnswer { .. });
             sent += usize::from(may_be_lost);
             (!may_be_lost || sent > 3).then_some(message)
         });

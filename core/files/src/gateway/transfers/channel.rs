@@ -6,9 +6,9 @@ use seedbed_contract::__private::time_at_min_rate;
 use seedbed_contract::{Blob, BlobId, Duration, NodeId, Time};
 use serde::Serialize;
 
+use super::Direction;
 use super::pace::{Pace, scaled};
-use super::{Direction, NO_CHUNK};
-use crate::{CHUNK, Cx, Message, Parameters};
+use crate::{CHUNK, Cx, Message, Parameters, wire};
 
 /// The window to the node's own disk, where no link limits it.
 const OWN_WINDOW: u64 = 16 << 20;
@@ -170,10 +170,9 @@ impl Channel {
         self.queue.retain(|queued| queued.id != id);
     }
 
-    /// The node has answered for a chunk. Returns false if that was not in flight.
-    pub(super) fn on_answer(&mut self, id: BlobId, is_delivered: bool, now: Time) -> bool {
+    pub(super) fn on_answer(&mut self, id: BlobId, is_delivered: bool, now: Time) {
         let place = self.in_flight.iter().position(|sent| sent.id == id);
-        let Some(answered) = place.and_then(|place| self.remove(place, now)) else { return false };
+        let Some(answered) = place.and_then(|place| self.remove(place, now)) else { return };
         if is_delivered {
             self.pace.note(answered.length, now.since(self.delivered), now.since(answered.sent));
             self.delivered = now;
@@ -184,7 +183,6 @@ impl Channel {
         if place == Some(0) {
             self.pinged = None;
         }
-        true
     }
 
     fn remove(&mut self, place: usize, now: Time) -> Option<InFlight> {
@@ -221,11 +219,7 @@ impl Channel {
         self.heard = cx.now;
         if self.pinged.take().is_some() {
             self.markers.push_back(cx.now);
-            let marker = match direction {
-                Direction::Store => Message::Store,
-                Direction::Fetch => Message::Fetch(NO_CHUNK),
-            };
-            cx.send_now(from, marker);
+            cx.send_now(from, wire::marker(direction));
         }
     }
 

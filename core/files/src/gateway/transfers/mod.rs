@@ -21,8 +21,6 @@ use self::channel::{Channel, Failure, Queued};
 pub(crate) use self::patience::Patience;
 use crate::{Cx, Files, Parameters};
 
-/// The hash of no chunk, which markers and their answers name.
-pub(crate) const NO_CHUNK: BlobId = BlobId([0; 32]);
 /// A node that has not answered, or that lags, is avoided for so many timeouts.
 const AVOIDED: u64 = 3;
 /// The pace of an idle channel is forgotten after so many timeouts.
@@ -151,13 +149,15 @@ impl Files {
         is_delivered: bool,
         cx: &mut Cx<'_>,
     ) {
-        if id != NO_CHUNK {
-            self.transfers.suspects.remove(&node);
-        }
+        self.transfers.suspects.remove(&node);
         let Some(channel) = self.transfers.channels.get_mut(&(node, direction)) else { return };
-        if !channel.on_answer(id, is_delivered, cx.now) && id == NO_CHUNK {
-            channel.on_marker(cx.now, &self.config.parameters);
-        }
+        channel.on_answer(id, is_delivered, cx.now);
+        self.fill_window(node, direction, cx);
+    }
+
+    pub(crate) fn on_marker_passed(&mut self, node: NodeId, direction: Direction, cx: &mut Cx<'_>) {
+        let Some(channel) = self.transfers.channels.get_mut(&(node, direction)) else { return };
+        channel.on_marker(cx.now, &self.config.parameters);
         self.fill_window(node, direction, cx);
     }
 

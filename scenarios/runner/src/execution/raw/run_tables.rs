@@ -16,7 +16,7 @@ const REQUESTS: RawTable = RawTable::new(
 );
 const NODES: RawTable = RawTable::new("nodes", &["node", "state", "from_ns", "to_ns", "cores", "speed"]);
 const LINKS: RawTable = RawTable::new("links", &["from", "to", "state", "from_ns", "to_ns"]);
-const MESSAGES: RawTable = RawTable::new("messages", &["at_ns", "from", "to", "kind", "bytes"]);
+const MESSAGES: RawTable = RawTable::new("messages", &["at_ns", "from", "to", "kind", "bytes", "true_kind"]);
 
 const UP: &str = "up";
 const PAUSED: &str = "paused";
@@ -26,6 +26,8 @@ const LOST: &str = "lost";
 const DEGRADED: &str = "degraded";
 
 pub(crate) struct RunTables {
+    /// That of the next message.
+    pub(crate) true_kind: Option<&'static str>,
     folder: RawFolder,
     nodes: Vec<NodeInterval>,
     link_faults: Vec<LinkFault>,
@@ -63,7 +65,12 @@ impl RunTables {
             }
         }
         let before_start = NodeInterval { state: DOWN, since: Time::ZERO };
-        Self { folder, nodes: nodes().map(|_| before_start).collect(), link_faults: Vec::new() }
+        Self {
+            true_kind: None,
+            folder,
+            nodes: nodes().map(|_| before_start).collect(),
+            link_faults: Vec::new(),
+        }
     }
 
     #[cold]
@@ -71,8 +78,16 @@ impl RunTables {
         let now = view.now();
         match *what {
             Observation::Sent { from, to, message } => {
-                let row =
-                    [now.into(), from.into(), to.into(), variant_name(message).into(), message.size().into()];
+                let kind = variant_name(message);
+                let true_kind = self.true_kind.take().or(kind);
+                let row = [
+                    now.into(),
+                    from.into(),
+                    to.into(),
+                    kind.into(),
+                    message.size().into(),
+                    true_kind.into(),
+                ];
                 self.folder.write(&MESSAGES, &row);
             }
             Observation::Up { node, .. } => self.change_node(node, UP, now, view.node_cpu(node)),

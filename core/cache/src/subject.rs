@@ -320,4 +320,13 @@ impl Probe<Cache> for CacheProbe {
     fn holds(&self, condition: &str, view: &dyn View<Cache>) -> bool {
         self.log.holds(condition, view)
     }
+
+    fn holds_again(
+        &mut self,
+        condition: &str,
+        stepped: Option<&[NodeId]>,
+        view: &dyn View<Cache>,
+    ) -> Option<bool> {
+        Some(self.log.holds_again(condition, stepped, view))
+    }
 }

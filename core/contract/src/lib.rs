@@ -21,6 +21,7 @@
 //! - A simulated world is a value, and can be copied.
 
 mod blob;
+mod cached_condition;
 mod client;
 mod context;
 mod declarations;
@@ -110,13 +111,14 @@ pub use seedbed_settings::{
 pub mod __private {
     pub use seedbed_settings::__private::*;
 
+    pub use crate::cached_condition::{CachedCondition, Scan, Summary};
     pub use crate::leadership::terms::Terms;
     pub use crate::leadership::{Leader, Leadership, election_metrics, has_degraded_link, is_linked};
     pub use crate::policy::end::end_hooks;
     pub use crate::policy::factory::direction_of_policy;
     pub use crate::popularity::Popularity;
     pub use crate::progress::{MIN_PEER_RATE, time_at_min_rate};
-    pub use crate::ready::judge::ready_cases;
+    pub use crate::ready::judge::{ready_cases, ready_holds_again};
     pub use crate::workload_keys::{read_generator, workload_setup, workload_shape};
 }
 

@@ -233,6 +233,22 @@ pub trait Probe<P: Protocol>: Clone + Send {
         unknown_condition(condition)
     }
 
+    /// Gives the answer of [`holds`](Self::holds) faster, from what has changed. The simulator asks after each event. `None`, the default,
+    /// leaves the question to `holds`. A debug build compares both answers in clusters of up to 128 nodes.
+    ///
+    /// `stepped` has the nodes that have taken steps since the last call for this condition. It is `None` at the first call, and
+    /// whenever more may have changed: faults, members, or the blobs on disks.
+    #[inline]
+    fn holds_again(
+        &mut self,
+        condition: &str,
+        stepped: Option<&[NodeId]>,
+        view: &dyn View<P>,
+    ) -> Option<bool> {
+        let _ = (condition, stepped, view);
+        None
+    }
+
     /// Says why the run could not judge a check or a condition, such as "no write was acknowledged". Seedbed asks for each of
     /// them after [`Observation::End`]. A check with a reason has not held: it is *not judged*, unless it was violated.
     ///

@@ -8,7 +8,9 @@
 use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 
-use seedbed_contract::__private::{Leadership, Terms, has_degraded_link, is_linked};
+use seedbed_contract::__private::{
+    CachedCondition, Leadership, Scan, Summary, Terms, has_degraded_link, is_linked,
+};
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
     ActiveFault, Check, Duration, FaultKind, Findings, Metric, NodeId, Observation, Probe, RunEvent, Time,
@@ -116,6 +118,7 @@ pub struct ElectionProbe<P> {
     leaders: u32,
     /// Only in a large cluster whose engine reports each step. A change of links discards it.
     census: Option<Box<Census>>,
+    one_leader: CachedCondition,
     protocol: PhantomData<fn() -> P>,
 }
 
@@ -160,6 +163,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             leadership: Leadership::default(),
             leaders: 0,
             census: None,
+            one_leader: CachedCondition::default(),
             protocol: PhantomData,
         }
     }
@@ -279,6 +283,21 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             "steady" => self.unexplained <= SUCCESSORS_MAX,
             other => unknown_condition(other),
         }
+    }
+
+    fn holds_again(
+        &mut self,
+        condition: &str,
+        stepped: Option<&[NodeId]>,
+        view: &dyn View<P>,
+    ) -> Option<bool> {
+        let summary = |node| {
+            let state = view.state(node)?;
+            let leader = state.leader().map_or(u64::MAX, |leader| leader.0.into());
+            Some(Summary { leads: state.leads(), values: [state.term(), leader, 0] })
+        };
+        (condition == "one-leader")
+            .then(|| self.one_leader.holds(view.nodes(), stepped, summary, |_| scan_for_one_leader(view)))
     }
 }
 
@@ -546,6 +565,22 @@ fn has_one_leader<P: Elector>(view: &dyn View<P>) -> bool {
         }
         (None, _) => all_follow_one_liar(view, P::leader),
         (Some(_), Some(_)) => false,
+    }
+}
+
+fn scan_for_one_leader<P: Elector>(view: &dyn View<P>) -> Scan {
+    if has_one_leader(view) {
+        return Scan::Holds;
+    }
+    match live(view).find(|(_, state)| state.leads()) {
+        Some(leader) => {
+            let astray =
+                live(view).filter(|&other| !follows(leader, other) && is_linked(view, leader.0, other.0));
+            Scan::FailsAt(Vec::from_iter(astray.last().map(|(node, _)| node)))
+        }
+        // All may come to follow a leader that the probe cannot see.
+        None if (0..view.nodes()).any(|node| view.is_byzantine(NodeId(node))) => Scan::Fails,
+        None => Scan::FailsAt(Vec::new()),
     }
 }
 

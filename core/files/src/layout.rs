@@ -60,7 +60,7 @@ pub struct Holdings {
     pub chunks: u64,
     /// Their bytes.
     pub bytes: u64,
-    fingerprint: u64,
+    pub(super) fingerprint: u64,
 }
 
 impl Holdings {

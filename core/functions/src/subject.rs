@@ -284,4 +284,13 @@ impl Probe<FunctionNode> for ServicesProbe {
     fn holds(&self, condition: &str, view: &dyn View<FunctionNode>) -> bool {
         self.log.holds(condition, view)
     }
+
+    fn holds_again(
+        &mut self,
+        condition: &str,
+        stepped: Option<&[NodeId]>,
+        view: &dyn View<FunctionNode>,
+    ) -> Option<bool> {
+        Some(self.log.holds_again(condition, stepped, view))
+    }
 }

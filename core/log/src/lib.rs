@@ -42,6 +42,7 @@ mod apply;
 mod availability;
 mod blocks;
 mod cases;
+mod conditions;
 mod defence;
 mod disk;
 mod embedded;

@@ -4,6 +4,7 @@ use seedbed_contract::{Findings, Machine, NodeCpu, NodeId, Observation, Time, Vi
 use seedbed_core_elections as election;
 
 use super::cases::Cases;
+use super::conditions::{self, CachedConditions};
 use super::embedding::EmbedsLog;
 use super::group::Group;
 use super::messages::Notice;
@@ -20,6 +21,7 @@ use super::probe::GroupProbe;
 pub struct LogProbe<M: Machine> {
     /// None until the first node with a log is seen.
     watched: Option<Watched<M>>,
+    conditions: CachedConditions,
 }
 
 #[derive(Clone, Debug)]
@@ -37,7 +39,7 @@ struct Watched<M: Machine> {
 
 impl<M: Machine> Default for LogProbe<M> {
     fn default() -> Self {
-        Self { watched: None }
+        Self { watched: None, conditions: CachedConditions::default() }
     }
 }
 
@@ -83,7 +85,19 @@ impl<M: Machine> LogProbe<M> {
     #[must_use]
     pub fn holds<P: EmbedsLog<Machine = M>>(&self, condition: &str, view: &dyn View<P>) -> bool {
         self.watched.as_ref().is_some_and(|watched| watched.probe.is_waived(condition))
-            || GroupProbe::<M>::is_met(condition, &Logs { view, hosts: view.nodes() })
+            || conditions::is_met(condition, &Logs { view, hosts: view.nodes() })
+    }
+
+    /// See [`Probe::holds_again`](seedbed_contract::Probe::holds_again).
+    pub fn holds_again<P: EmbedsLog<Machine = M>>(
+        &mut self,
+        condition: &str,
+        stepped: Option<&[NodeId]>,
+        view: &dyn View<P>,
+    ) -> bool {
+        let scan = |hosts| conditions::scan(condition, &Logs { view, hosts });
+        self.conditions.holds(condition, stepped, &Logs { view, hosts: view.nodes() }, scan)
+            || self.watched.as_ref().is_some_and(|watched| watched.probe.is_waived(condition))
     }
 }
 

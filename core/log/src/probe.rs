@@ -5,13 +5,13 @@ use std::sync::Arc;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
     Check, CommandId, Findings, Machine, Metric, NodeId, Observation, Probe, RunEvent, Stopwatch, Time, View,
-    all_follow_one_liar, unknown_condition,
 };
 use seedbed_core_elections as election;
 use seedbed_core_elections::raft::{self, Position};
 
 use super::availability::Availability;
 use super::cases::Cases;
+use super::conditions::{self, CachedConditions};
 use super::embedding::MessageOf;
 use super::entry::Shared;
 use super::group::Group;
@@ -103,6 +103,9 @@ pub struct GroupProbe<M: Machine> {
     judged_answers: OrderedMap<&'static str, u64>,
     /// Whether the run has healed without a minority of its nodes.
     is_minority_down: bool,
+    /// For each node, what [`Self::review_waivers`] has last read of it.
+    standings: Vec<Option<Standing>>,
+    conditions: CachedConditions,
     /// None if the probe is not told of pauses.
     availability: Option<Availability>,
     election: Stopwatch<()>,
@@ -133,6 +136,14 @@ struct Noted<E> {
     durable: Option<Kept<E>>,
     /// A commit that the node has noted, and the end of its log at that time.
     underway: Option<(Kept<E>, u64)>,
+}
+
+/// What decides whether a node keeps the group from owing its conditions.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+struct Standing {
+    waits: bool,
+    has_met_other_history: bool,
+    members_since: u64,
 }
 
 /// What the probe last saw of a node.
@@ -212,7 +223,17 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
     }
 
     fn holds(&self, condition: &str, view: &dyn View<Group<M>>) -> bool {
-        self.is_waived(condition) || Self::is_met(condition, view)
+        self.is_waived(condition) || conditions::is_met(condition, view)
+    }
+
+    fn holds_again(
+        &mut self,
+        condition: &str,
+        stepped: Option<&[NodeId]>,
+        view: &dyn View<Group<M>>,
+    ) -> Option<bool> {
+        let is_met = self.conditions.holds(condition, stepped, view, |_| conditions::scan(condition, view));
+        Some(is_met || self.is_waived(condition))
     }
 }
 
@@ -259,6 +280,8 @@ impl<M: Machine> GroupProbe<M> {
             cases: Cases::default(),
             judged_answers: OrderedMap::new(),
             is_minority_down: false,
+            standings: vec![None; nodes as usize],
+            conditions: CachedConditions::default(),
             availability: None,
             election: Stopwatch::new("election_ms"),
             unjudged: OrderedMap::new(),
@@ -272,6 +295,11 @@ impl<M: Machine> GroupProbe<M> {
         view: &dyn View<Group<M>>,
         findings: &mut Findings,
     ) {
+        let actor = match what {
+            Observation::Sent { from: node, .. } | Observation::Notice { node, .. } => Some(node),
+            _ => None,
+        };
+        let had_second_founding = self.losses.has_second_founding();
         match what {
             Observation::Sent { from, to, message } => {
                 if matches!(message, Message::Returned) {
@@ -300,6 +328,27 @@ impl<M: Machine> GroupProbe<M> {
             Observation::End => self.finish(view, findings),
             Observation::Healed => self.is_minority_down = is_minority_down(view),
             Observation::Command { .. } | Observation::Reply { .. } => {}
+        }
+        if self.is_minority_down || self.losses.has_second_founding() {
+            let is_news = had_second_founding != self.losses.has_second_founding();
+            self.review_waivers(if is_news { None } else { actor }, view);
+        }
+    }
+
+    /// After an event of one node, the look at all nodes is needed only if that node has changed.
+    fn review_waivers(&mut self, actor: Option<NodeId>, view: &dyn View<Group<M>>) {
+        if let Some(node) = actor
+            && let Some(known) = self.standings.get_mut(node.0 as usize)
+        {
+            let now = standing(node, view);
+            if std::mem::replace(known, now) == now {
+                return;
+            }
+        } else {
+            (0..)
+                .map(NodeId)
+                .zip(&mut self.standings)
+                .for_each(|(node, known)| *known = standing(node, view));
         }
         if self.is_minority_down && lacks_quorum(view) {
             self.waive_conditions("too many voters are left down or recovering");
@@ -342,23 +391,6 @@ impl<M: Machine> GroupProbe<M> {
     /// How often a check or a condition of the log could have failed.
     pub(super) fn cases_of_log(&self, check: &str) -> Option<u64> {
         self.cases.of(check)
-    }
-
-    /// Whether one of the [`CONDITIONS`] holds.
-    pub(super) fn is_met(condition: &str, view: &dyn View<Group<M>>) -> bool {
-        match condition {
-            "has-leader" => has_leader(view),
-            "caught-up" if all_follow_one_liar(view, Group::leader) => {
-                let mut applied = live(view).map(|(_, state)| state.applied());
-                applied.next().is_some_and(|first| applied.all(|other| other == first))
-            }
-            "caught-up" => latest_leader(view).is_some_and(|(_, leading)| {
-                live(view)
-                    .filter(|(node, _)| leading.members().contains(*node))
-                    .all(|(_, state)| state.applied() == leading.applied())
-            }),
-            other => unknown_condition(other),
-        }
     }
 }
 
@@ -703,8 +735,23 @@ impl<M: Machine> GroupProbe<M> {
     }
 }
 
-fn live<M: Machine>(view: &dyn View<Group<M>>) -> impl Iterator<Item = (NodeId, &Group<M>)> {
+pub(super) fn live<M: Machine>(
+    view: &dyn View<Group<M>>,
+) -> impl DoubleEndedIterator<Item = (NodeId, &Group<M>)> {
     (0..view.nodes()).map(NodeId).filter_map(|node| view.state(node).map(|state| (node, state)))
+}
+
+fn standing<M: Machine>(node: NodeId, view: &dyn View<Group<M>>) -> Option<Standing> {
+    let state = view.state(node)?;
+    Some(Standing {
+        waits: waits(state),
+        has_met_other_history: has_met_other_history(state),
+        members_since: state.members.since(),
+    })
+}
+
+fn waits<M: Machine>(state: &Group<M>) -> bool {
+    state.is_recovering() || state.has_missed_founding()
 }
 
 fn has_met_other_history<M: Machine>(state: &Group<M>) -> bool {
@@ -720,24 +767,6 @@ fn is_minority_down<M: Machine>(view: &dyn View<Group<M>>) -> bool {
 /// A minority of the nodes can take the quorum with it: not all nodes vote, and a voter that has missed the founding of the log
 /// recovers before it votes.
 fn lacks_quorum<M: Machine>(view: &dyn View<Group<M>>) -> bool {
-    let waits = |state: &Group<M>| state.is_recovering() || state.has_missed_founding();
     let can_vote = |node| !view.is_left_down(node) && !view.state(node).is_some_and(waits);
     live(view).any(|(_, state)| !state.raft.voters().is_quorum(can_vote))
-}
-
-fn latest_leader<M: Machine>(view: &dyn View<Group<M>>) -> Option<(NodeId, &Group<M>)> {
-    live(view).filter(|(_, state)| state.leads()).max_by_key(|(_, state)| state.term())
-}
-
-fn has_leader<M: Machine>(view: &dyn View<Group<M>>) -> bool {
-    latest_leader(view).is_some_and(|(leader, leading)| {
-        !view.is_frozen(leader)
-            && live(view)
-                .filter(|(node, _)| {
-                    leading.members().contains(*node)
-                        && view.delivers(leader, *node)
-                        && view.delivers(*node, leader)
-                })
-                .all(|(_, state)| state.leader() == Some(leader) && state.term() == leading.term())
-    }) || all_follow_one_liar(view, Group::leader)
 }

@@ -131,7 +131,10 @@ impl<P: Protocol> World<P> {
                     self.store_blob(node, tag, blob);
                 }
                 Effect::LoadBlob { tag, id } => self.load_blob(node, tag, id),
-                Effect::DropBlob { id } => self.disk(node).drop_blob(id),
+                Effect::DropBlob { id } => {
+                    self.blob_changes += 1;
+                    self.disk(node).drop_blob(id);
+                }
                 Effect::Run { job } => self.run_job(node, job),
             }
         }
@@ -433,6 +436,7 @@ impl<P: Protocol> World<P> {
             let news = BlobInput::Refused { tag, id };
             return self.other(self.now, node, Other::Blob { life, news });
         }
+        self.blob_changes += 1;
         let done = DiskCompletion::Store { tag, id, write: self.disk(node).put_blob(&blob) };
         let at = self.device(node, blob.length(), true);
         self.other(at, node, Other::Disk { life, done });
@@ -478,6 +482,7 @@ impl<P: Protocol> World<P> {
         let news = match done {
             DiskCompletion::Sync { upto, fails } => return self.synced(node, upto, fails, watch),
             DiskCompletion::Store { tag, id, write } => {
+                self.blob_changes += 1;
                 self.disk(node).keep_blob(id, write);
                 BlobInput::Stored { tag, id }
             }

@@ -6,6 +6,7 @@ use std::hash::{Hash, Hasher};
 
 use super::text::{Claimed, ValueText};
 use super::{AGREEMENT, ANSWERED, CONVERGED, Claim, NO_GAPS, ONE_LEADER_PER_TERM, PROGRESS, SAME_ENTRIES};
+use crate::cached_condition::{CachedCondition, Scan, Summary};
 use crate::{Answer, Check, CommandId, Findings, NodeId, Time};
 
 /// The most keys of a run whose values are compared. They take about 100 bytes each.
@@ -25,6 +26,7 @@ pub struct Judge {
     feeds: BTreeMap<u64, u64>,
     /// The view of each node that has claimed one in its present life.
     views: BTreeMap<NodeId, Claimed>,
+    converged: CachedCondition,
     open: BTreeMap<CommandId, OpenCommand>,
     is_healed: bool,
     is_asked_after_healing: bool,
@@ -58,6 +60,30 @@ pub fn ready_cases(judge: &Judge, name: &str, declared: &[Check]) -> Option<u64>
         _ if has_progress && name == PROGRESS.name => Some(1),
         _ => None,
     }
+}
+
+/// [`Judge::holds`] in the way of [`Probe::holds_again`](crate::Probe::holds_again). A node that claims a view counts as `stepped`.
+#[inline]
+pub fn ready_holds_again(
+    judge: &mut Judge,
+    condition: &str,
+    nodes: u32,
+    stepped: Option<&[NodeId]>,
+    is_judged: &dyn Fn(NodeId) -> bool,
+) -> Option<bool> {
+    let mut judged = (0..nodes).map(NodeId).filter(|node| is_judged(*node));
+    if !judge.has_converged || condition != CONVERGED.name {
+        return judge.holds(condition, &mut judged);
+    }
+    let views = &judge.views;
+    let summary = |node| views.get(&node).map(|view| Summary { leads: false, values: [view.number, 0, 0] });
+    Some(judge.converged.holds(nodes, stepped, summary, |_| {
+        let Some(first) = judged.next() else { return Scan::Fails };
+        let Some(view) = views.get(&first) else { return Scan::FailsAt(vec![first]) };
+        judged
+            .rfind(|node| views.get(node) != Some(view))
+            .map_or(Scan::Holds, |other| Scan::FailsAt(vec![first, other]))
+    }))
 }
 
 /// Something that has one permanent value.

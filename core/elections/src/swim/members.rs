@@ -17,6 +17,9 @@ pub(super) struct Roster {
     ids: Arc<[NodeId]>,
     /// The members that there were news of. All others are alive, in their first incarnation.
     known: OrderedMap<NodeId, Known>,
+    /// Those of them that are dead, in ascending order.
+    #[serde(skip)]
+    dead: Vec<NodeId>,
 }
 
 #[derive(Clone, Debug, Default, Serialize)]
@@ -40,7 +43,7 @@ pub(super) enum Learned {
 
 impl Roster {
     pub(super) fn new(ids: Arc<[NodeId]>) -> Self {
-        Self { epoch: None, ids, known: OrderedMap::new() }
+        Self { epoch: None, ids, known: OrderedMap::new(), dead: Vec::new() }
     }
 
     /// Adopts a newer membership. Returns false if it is not newer.
@@ -50,6 +53,7 @@ impl Roster {
         }
         let all: OrderedSet<NodeId> = members.voters.iter().chain(members.others.iter()).copied().collect();
         self.known.retain(|member, _| all.contains(member));
+        self.dead.retain(|member| all.contains(member));
         (self.epoch, self.ids) = (Some(members.epoch), all.into_iter().collect());
         true
     }
@@ -69,6 +73,11 @@ impl Roster {
     /// The members of this standing, of those that there were news of.
     pub(super) fn of(&self, standing: Standing) -> impl Iterator<Item = NodeId> {
         self.known.iter().filter(move |(_, known)| known.standing == standing).map(|(node, _)| *node)
+    }
+
+    pub(super) fn dead(&self) -> &[NodeId] {
+        debug_assert!(self.of(Standing::Dead).eq(self.dead.iter().copied()));
+        &self.dead
     }
 
     /// News by this node: its opinion of the latest incarnation of a member that it knows.
@@ -99,6 +108,11 @@ impl Roster {
         }
         let suspicion = (news.standing == Standing::Suspect).then(|| (now, OrderedSet::from([news.by])));
         *known = Known { incarnation: news.incarnation, standing: news.standing, suspicion };
+        match (self.dead.binary_search(&news.about), news.standing == Standing::Dead) {
+            (Err(place), true) => self.dead.insert(place, news.about),
+            (Ok(place), false) => _ = self.dead.remove(place),
+            _ => {}
+        }
         Learned::Newer(old.1)
     }
 }

@@ -21,6 +21,7 @@
 
 mod members;
 mod messages;
+mod opinions;
 mod parameters;
 mod probe;
 mod queue;
@@ -241,10 +242,11 @@ impl Swim {
             cx.set(Timer::Reply, timeout * waits);
             self.send(target, Body::Ping { number }, cx);
         }
-        let dead: Vec<NodeId> = self.members.of(Standing::Dead).collect();
+        let dead = self.members.dead();
         if !dead.is_empty() {
+            let target = dead[cx.dice.below(dead.len() as u64) as usize];
             let number = self.number();
-            self.send(dead[cx.dice.below(dead.len() as u64) as usize], Body::Ping { number }, cx);
+            self.send(target, Body::Ping { number }, cx);
         }
     }
 

@@ -6,6 +6,7 @@ use seedbed_contract::{
     unknown_condition,
 };
 
+use super::opinions::Opinions;
 use super::{Body, Config, Message, News, Notice, Standing, Swim};
 
 pub(super) const METRICS: &[Metric] = &[
@@ -69,8 +70,7 @@ pub struct SwimProbe {
     /// The periods in which each node must find a crash.
     periods_max: u64,
     nodes: Vec<Watched>,
-    /// The opinions of live nodes that somebody is not alive: about whom, and whose.
-    opinions: OrderedMap<(NodeId, NodeId), Standing>,
+    opinions: Opinions,
     crashes: OrderedMap<NodeId, Crash>,
     waits: Waits,
     /// The receiver and time of each ping that has no answer yet, by its sender and number.
@@ -91,6 +91,8 @@ struct Watched {
     asked: Option<Time>,
     /// Whether its last answer took longer than the timeout.
     was_late: bool,
+    /// None of its deadlines for crashes is before this period.
+    first_deadline: u64,
 }
 
 /// A crashed node.
@@ -119,13 +121,20 @@ const DOWN: &str = "down";
 
 impl Probe<Swim> for SwimProbe {
     fn new(config: &Config, nodes: u32) -> Self {
-        let unseen = Watched { state: DOWN, since: Time::ZERO, incarnation: 0, asked: None, was_late: false };
+        let unseen = Watched {
+            state: DOWN,
+            since: Time::ZERO,
+            incarnation: 0,
+            asked: None,
+            was_late: false,
+            first_deadline: 0,
+        };
         Self {
             interval: config.parameters.interval,
             timeout: config.parameters.timeout,
             periods_max: config.detection_periods(),
             nodes: vec![unseen; nodes as usize],
-            opinions: OrderedMap::new(),
+            opinions: Opinions::default(),
             crashes: OrderedMap::new(),
             waits: Waits {
                 suspicion: Stopwatch::new("suspicion_ms"),
@@ -161,6 +170,7 @@ impl Probe<Swim> for SwimProbe {
                 }
                 if let Some(watched) = self.nodes.get_mut(node.0 as usize) {
                     (watched.asked, watched.was_late) = (None, false);
+                    watched.first_deadline = self.periods_max;
                 }
                 self.look(node, view, findings);
             }
@@ -193,20 +203,18 @@ impl Probe<Swim> for SwimProbe {
 
     fn holds(&self, condition: &str, view: &dyn View<Swim>) -> bool {
         match condition {
-            "members-known" => {
-                let live = (0..view.nodes()).filter(|node| view.is_up(NodeId(*node))).count();
-                let is_right = |(&(about, _), &standing): (&(NodeId, NodeId), &Standing)| {
-                    standing == Standing::Dead && !view.is_up(about)
-                };
-                // A Byzantine node may be taken for anything.
-                let liars = (0..view.nodes()).filter(|node| view.is_byzantine(NodeId(*node))).count();
-                let mut opinions = self.opinions.iter().filter(|((about, _), _)| !view.is_byzantine(*about));
-                let down = view.nodes() as usize - live - liars;
-                opinions.try_fold(0, |count, opinion| is_right(opinion).then_some(count + 1))
-                    == Some(live * down)
-            }
+            "members-known" => self.opinions.are_right(view),
             other => unknown_condition(other),
         }
+    }
+
+    fn holds_again(
+        &mut self,
+        condition: &str,
+        stepped: Option<&[NodeId]>,
+        view: &dyn View<Swim>,
+    ) -> Option<bool> {
+        (condition == "members-known").then(|| self.opinions.are_right_again(stepped.is_some(), view))
     }
 }
 
@@ -264,6 +272,14 @@ impl SwimProbe {
     /// Checks whether a node that begins a period knows of all crashes that it must know of by now.
     fn check_crashes(&mut self, node: NodeId, view: &dyn View<Swim>, findings: &mut Findings) {
         let Some(state) = view.state(node) else { return };
+        let first_deadline = &mut self.nodes[node.0 as usize].first_deadline;
+        let deadlines = self.crashes.values().filter_map(|crash| crash.deadlines.get(&node).copied());
+        if state.periods() <= *first_deadline {
+            debug_assert!(deadlines.min().is_none_or(|first| first >= *first_deadline));
+            return;
+        }
+        // A deadline that is set from now on lies at least so far ahead.
+        *first_deadline = deadlines.fold(state.periods() + self.periods_max, u64::min);
         for (crashed, crash) in self.crashes.iter_mut().filter(|(crashed, _)| !view.is_byzantine(**crashed)) {
             if crash.deadlines.get(&node).is_some_and(|last| state.periods() > *last) {
                 crash.deadlines.remove(&node);
@@ -285,10 +301,7 @@ impl SwimProbe {
         findings: &mut Findings,
     ) {
         let now = view.now();
-        match standing {
-            Standing::Alive => self.opinions.remove(&(about, node)),
-            _ => self.opinions.insert((about, node), standing),
-        };
+        self.opinions.set(about, node, standing);
         if let Some(crash) = self.crashes.get_mut(&about) {
             if standing != Standing::Alive {
                 self.waits.suspicion.end(&about, now, findings);
@@ -314,9 +327,7 @@ impl SwimProbe {
     }
 
     fn down(&mut self, node: NodeId, view: &dyn View<Swim>, findings: &mut Findings) {
-        let changed: Vec<NodeId> =
-            self.opinions.keys().filter(|(_, whose)| *whose == node).map(|(about, _)| *about).collect();
-        self.opinions.retain(|(_, whose), _| *whose != node);
+        let changed = self.opinions.forget(node);
         for (crashed, crash) in self.crashes.iter_mut() {
             if crash.learned(node) {
                 self.waits.all_know(*crashed, view.now(), findings);
@@ -332,7 +343,7 @@ impl SwimProbe {
         // A node that has turned Byzantine only looks down.
         if !view.is_byzantine(node) {
             // It may have been suspected or taken for dead before.
-            let worst = self.worst_opinion(node);
+            let worst = self.opinions.worst(node);
             if worst == Standing::Alive {
                 self.waits.suspicion.begin(node, view.now(), findings);
             }
@@ -357,15 +368,9 @@ impl SwimProbe {
         }
     }
 
-    /// What the live node with the worst opinion of this one thinks of it.
-    fn worst_opinion(&self, node: NodeId) -> Standing {
-        let opinions = self.opinions.range((node, NodeId(0))..=(node, NodeId(u32::MAX)));
-        opinions.map(|(_, standing)| *standing).max().unwrap_or_default()
-    }
-
     /// Updates the timeline of a node after an event that concerns it.
     fn look(&mut self, node: NodeId, view: &dyn View<Swim>, findings: &mut Findings) {
-        let state = match self.worst_opinion(node) {
+        let state = match self.opinions.worst(node) {
             _ if !view.is_up(node) => DOWN,
             Standing::Alive => "alive",
             Standing::Suspect => "suspected",

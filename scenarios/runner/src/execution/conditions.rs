@@ -138,9 +138,13 @@ impl<'a> Conditions<'a> {
 
     /// Looks at all that is undecided. What must always hold is looked at until it is first broken.
     pub fn look<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>) {
-        let (now, broken) = (view.now(), &mut self.broken);
+        self.look_with(view.now(), |name| probe.holds(name, view));
+    }
+
+    pub(super) fn look_with(&mut self, now: Time, mut is_true: impl FnMut(&str) -> bool) {
+        let broken = &mut self.broken;
         self.always.retain(|(rule, name, from)| {
-            let holds = now < *from || probe.holds(name, view);
+            let holds = now < *from || is_true(name);
             if !holds {
                 let message = format!("{name} is not true");
                 broken.push(RuleViolation { rule: *rule, at: Some(now), message });
@@ -148,25 +152,25 @@ impl<'a> Conditions<'a> {
             holds
         });
         if let Some(healed) = self.healed {
-            self.eventually
-                .retain(|(_, name, within)| now.since(healed) > *within || !probe.holds(name, view));
+            self.eventually.retain(|(_, name, within)| now.since(healed) > *within || !is_true(name));
             if self.last_part.is_some_and(|from| now.since(healed) >= from) {
-                self.at_end.retain(|(_, name)| !probe.holds(name, view));
+                self.at_end.retain(|(_, name)| !is_true(name));
             }
         }
-        self.look_at_staying(probe, view);
+        self.look_at_staying(now, is_true);
     }
 
-    fn look_at_staying<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>) {
+    #[inline]
+    fn look_at_staying(&mut self, now: Time, mut is_true: impl FnMut(&str) -> bool) {
         let Some(healed) = self.healed else { return };
         for staying in self.staying.iter_mut().filter(|staying| staying.violation.is_none()) {
-            staying.look(healed, view.now(), probe.holds(staying.name, view));
+            staying.look(healed, now, is_true(staying.name));
         }
     }
 
     /// The run is over. Asks why the conditions that are left have not become true.
     pub fn end<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
-        self.look_at_staying(probe, view);
+        self.look_at_staying(view.now(), |name| probe.holds(name, view));
         for (rule, name, _) in &self.eventually {
             // One that has become true too late needs no other reason.
             if let Some(why) = probe.why_not(name, view, findings).filter(|_| !probe.holds(name, view)) {

@@ -2,6 +2,7 @@
 
 pub(crate) mod branches;
 mod cases;
+mod changes;
 pub(crate) mod coarse_relay;
 pub(crate) mod conditions;
 pub(crate) mod details;

@@ -3,11 +3,18 @@
 use std::hash::Hasher;
 use std::sync::Arc;
 
+use seedbed_contract::__private::ready_holds_again;
 use seedbed_contract::ready::Judge;
 use seedbed_contract::{Check, Declared, Findings, NodeId, Observation, Probe, RunEvent, Subject, View};
+use seedbed_sim::__private::blob_changes;
+use seedbed_sim::World;
 
+use super::changes::Changes;
 use super::raw::{OnlyInOriginal, ProtocolTables};
 use crate::plan::byzantine::WithoutLiars;
+
+/// Up to this size, a debug build compares each cached verdict with the scan that it replaces.
+const COMPARED_NODES_MAX: u32 = 128;
 
 /// All that judges one run.
 #[derive(Clone)]
@@ -17,6 +24,7 @@ pub struct Probes<P: Subject> {
     /// They get the same events as `own`.
     pub(super) raw: OnlyInOriginal<ProtocolTables<P>>,
     has_liars: bool,
+    pub(super) changes: Changes,
     /// Known from the end of the run on. It tells a built-in check from one of the probe with the same name.
     pub(crate) declared: Option<Arc<Declared>>,
 }
@@ -29,6 +37,7 @@ impl<P: Subject> Probes<P> {
             ready: Judge::new(conditions),
             raw: OnlyInOriginal(None),
             has_liars: false,
+            changes: Changes::default(),
             declared: None,
         }
     }
@@ -36,6 +45,12 @@ impl<P: Subject> Probes<P> {
     /// Shows an event to both.
     #[inline]
     pub(crate) fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+        if matches!(
+            what,
+            Observation::Up { .. } | Observation::Down { .. } | Observation::Links | Observation::Healed
+        ) {
+            self.changes.note_other();
+        }
         if self.has_liars {
             return self.observe_among_liars(what, view, findings);
         }
@@ -76,6 +91,7 @@ impl<P: Subject> Probes<P> {
     pub(crate) fn note_step(&mut self, node: NodeId, view: &dyn View<P>) {
         if !self.has_liars || node.0 < view.nodes() {
             self.own.note_step(node);
+            self.changes.note_step(node);
         }
     }
 
@@ -120,6 +136,8 @@ impl<P: Subject> Probes<P> {
         match *what {
             Observation::Notice { node, notice } => {
                 if let Some(claim) = P::claim(notice) {
+                    // On a slow CPU, a notice comes later than its step.
+                    self.changes.note_step(node);
                     self.ready.claim(Some(node), claim, view.now(), findings);
                 }
             }
@@ -140,6 +158,24 @@ impl<P: Subject> Probes<P> {
         let hides_liars = self.has_liars && !P::Probe::SEES_LIARS;
         let of_own = || self.own.holds(condition, if hides_liars { &without_liars } else { view });
         self.ready.holds(condition, &mut judged(view)).unwrap_or_else(of_own)
+    }
+
+    /// The same for the simulator, which asks after each event.
+    pub(super) fn holds_again(&mut self, condition: &str, world: &World<P>) -> bool {
+        let since = self.changes.of(condition, blob_changes(world));
+        let without_liars = WithoutLiars(world);
+        let view: &dyn View<P> = if self.has_liars && !P::Probe::SEES_LIARS { &without_liars } else { world };
+        let cached = ready_holds_again(&mut self.ready, condition, world.nodes(), since.stepped(), &|node| {
+            is_judged(node, world)
+        })
+        .or_else(|| self.own.holds_again(condition, since.stepped(), view));
+        since.clear();
+        let Some(holds) = cached else { return self.own.holds(condition, view) };
+        debug_assert!(
+            world.nodes() > COMPARED_NODES_MAX || holds == self.holds(condition, world),
+            "`holds_again` says {holds} of `{condition}`, and `holds` does not"
+        );
+        holds
     }
 
     /// Why the run could not judge a check or a condition.
@@ -169,7 +205,11 @@ impl<P: Subject> Probes<P> {
 }
 
 fn judged<P: Subject>(view: &dyn View<P>) -> impl Iterator<Item = NodeId> {
-    (0..view.nodes()).map(NodeId).filter(|node| !view.is_left_down(*node) && !view.is_byzantine(*node))
+    (0..view.nodes()).map(NodeId).filter(|node| is_judged(*node, view))
+}
+
+fn is_judged<P: Subject>(node: NodeId, view: &dyn View<P>) -> bool {
+    !view.is_left_down(node) && !view.is_byzantine(node)
 }
 
 /// The node at which an event happens.

@@ -143,7 +143,8 @@ impl<P: Subject> Run<'_, P> {
 
     fn look(&mut self) {
         if self.conditions.are_open() && !self.is_in_overtime() {
-            self.conditions.look(&self.observer.probe, &self.world);
+            self.conditions
+                .look_with(self.world.now(), |name| self.observer.probe.holds_again(name, &self.world));
         }
     }
 

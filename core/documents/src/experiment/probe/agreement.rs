@@ -1,7 +1,8 @@
 //! Whether all replicas hold the same documents, and how long that takes after a fault.
 
+use seedbed_contract::__private::{CachedCondition, Scan, Summary};
 use seedbed_contract::frame::HEADER_SIZE;
-use seedbed_contract::{Findings, Time};
+use seedbed_contract::{Findings, NodeId, Time};
 
 use super::{WorldView, nodes};
 use crate::Name;
@@ -15,6 +16,9 @@ pub(super) struct Agreement {
     /// When links or nodes have changed since the last such moment.
     changes: Vec<Time>,
     reunion: Option<Reunion>,
+    /// What the last scan has found. While it lasts, no further scan is needed.
+    difference: Option<Difference>,
+    condition: CachedCondition,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -51,7 +55,15 @@ impl Agreement {
 
     /// Ends all waits if the replicas agree.
     pub(super) fn look(&mut self, view: WorldView<'_>, findings: &mut Findings) {
-        if self.changes.is_empty() || !is_converged(view) {
+        if self.changes.is_empty() {
+            return;
+        }
+        if self.difference.is_some_and(|difference| difference.surely_lasts(view)) {
+            debug_assert!(!is_converged(view));
+            return;
+        }
+        self.difference = find_difference(view);
+        if self.difference.is_some() {
             return;
         }
         let now = view.now();
@@ -63,6 +75,18 @@ impl Agreement {
             findings.number("reunion_ms", now.since(healed).as_millis_f64());
             findings.number("reunion_bytes", bytes as f64);
         }
+    }
+
+    /// [`is_converged`] for [`Probe::holds_again`](seedbed_contract::Probe::holds_again).
+    pub(super) fn holds_again(&mut self, stepped: Option<&[NodeId]>, view: WorldView<'_>) -> bool {
+        // The removal of a tombstone is no arrival, but frees memory.
+        let summary = |node| {
+            let store = view.state(node)?.store();
+            Some(Summary { leads: false, values: [store.arrivals(), store.memory(), 0] })
+        };
+        let scan =
+            |_| find_difference(view).map_or(Scan::Holds, |Difference(nodes)| Scan::FailsAt(nodes.into()));
+        self.condition.holds(view.nodes(), stepped, summary, scan)
     }
 
     /// Censors the waits that have not ended with the run.
@@ -79,16 +103,48 @@ impl Agreement {
 
 /// Whether all nodes that are not left down are up and hold the same documents.
 pub(super) fn is_converged(view: WorldView<'_>) -> bool {
-    let mut all = nodes(view).filter(|node| !view.is_left_down(*node)).map(|node| view.state(node));
-    let Some(first) = all.next() else { return true };
-    let Some(first) = first else { return false };
-    // One replica may have removed a tombstone that another one must keep until the absent member confirms it.
-    let ignores_tombstones = nodes(view).any(|node| view.is_left_down(node));
+    find_difference(view).is_none()
+}
+
+/// Two nodes that differ, or of which one is down.
+#[derive(Clone, Copy, Debug)]
+struct Difference([NodeId; 2]);
+
+impl Difference {
+    fn surely_lasts(self, view: WorldView<'_>) -> bool {
+        if self.0.iter().any(|node| view.is_left_down(*node)) {
+            return false;
+        }
+        let [Some(one), Some(other)] = self.0.map(|node| view.state(node)) else { return true };
+        if has_same_fingerprints(one, other) {
+            return false;
+        }
+        let has_tombstones =
+            |store: &Store| store.collections().any(|(name, _)| store.count(name.as_str()).1 > 0);
+        let (one, other) = (one.store(), other.store());
+        // Only a difference in tombstones needs the look at all nodes.
+        !(has_tombstones(one) || has_tombstones(other))
+            || !has_last_change_of(one, other)
+            || !has_last_change_of(other, one)
+            || !ignores_tombstones(view)
+    }
+}
+
+fn find_difference(view: WorldView<'_>) -> Option<Difference> {
+    let mut all = (0..view.nodes()).map(NodeId).filter(|node| !view.is_left_down(*node));
+    let node = all.next()?;
+    let Some(first) = view.state(node) else { return Some(Difference([node; 2])) };
+    let ignores_tombstones = ignores_tombstones(view);
     let agrees = |other: &Replica| {
         has_same_fingerprints(first, other) && is_same(first, other)
             || ignores_tombstones && has_same_live_documents(first.store(), other.store())
     };
-    all.all(|other| other.is_some_and(agrees))
+    all.rfind(|other| !view.state(*other).is_some_and(agrees)).map(|other| Difference([node, other]))
+}
+
+/// One replica may have removed a tombstone that another one must keep until the absent member confirms it.
+fn ignores_tombstones(view: WorldView<'_>) -> bool {
+    nodes(view).any(|node| view.is_left_down(node))
 }
 
 fn has_same_fingerprints(one: &Replica, other: &Replica) -> bool {

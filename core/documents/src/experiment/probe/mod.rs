@@ -272,6 +272,15 @@ impl Probe<Replica> for ReplicaProbe {
             other => unknown_condition(other),
         }
     }
+
+    fn holds_again(
+        &mut self,
+        condition: &str,
+        stepped: Option<&[NodeId]>,
+        view: WorldView<'_>,
+    ) -> Option<bool> {
+        (condition == CONVERGED).then(|| self.agreement.holds_again(stepped, view))
+    }
 }
 
 impl ReplicaProbe {

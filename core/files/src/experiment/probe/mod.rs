@@ -2,10 +2,10 @@
 
 mod availability;
 mod cases;
+mod conditions;
 pub(crate) mod ledger;
 mod outage;
 mod rebuilding;
-mod repaired;
 mod space;
 
 use std::sync::Arc;
@@ -13,15 +13,15 @@ use std::sync::Arc;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
     BlobId, BlobState, Check, CommandId, Directions, Findings, Metric, NodeId, Observation, Probe, RunEvent,
-    Stopwatch, Time, View, unknown_condition,
+    Stopwatch, Time, View,
 };
 use seedbed_core_log::LogProbe;
 
 use self::availability::Availability;
 use self::cases::Cases;
+use self::conditions::Conditions;
 use self::outage::Outage;
 use self::rebuilding::Rebuilding;
-use self::repaired::Repaired;
 use self::space::Space;
 use super::tally::{DOWNLOAD_FAILED, DOWNLOADS, Tally, Transfer, TransferEnd, UPLOAD_FAILED, UPLOADS};
 use super::workload::content::{Content, Keyed};
@@ -168,7 +168,7 @@ pub struct FilesProbe {
     /// The copies that their nodes have found damaged, and when.
     damaged: OrderedMap<(BlobId, NodeId), Time>,
     outage: Outage,
-    repaired: Repaired,
+    conditions: Conditions,
     space: Space,
     availability: Availability,
     rebuilding: Rebuilding,
@@ -195,7 +195,7 @@ impl Default for FilesProbe {
             ledger: Ledger::default(),
             damaged: OrderedMap::new(),
             outage: Outage::default(),
-            repaired: Repaired::default(),
+            conditions: Conditions::default(),
             space: Space::default(),
             availability: Availability::default(),
             rebuilding: Rebuilding::default(),
@@ -265,15 +265,6 @@ fn imbalance(catalogue: &Catalogue, view: World<'_>) -> Option<f64> {
     let held: Vec<u64> = storing.map(|(_, state)| state.inventory.holdings.chunks).collect();
     let fullest = *held.iter().max()?;
     (fullest > 0).then(|| (fullest * held.len() as u64) as f64 / held.iter().sum::<u64>() as f64)
-}
-
-/// A quick way to find most orphans: it looks only at nodes that hold other chunks than the catalogue says.
-fn has_unlisted_chunk(catalogue: &Catalogue, view: World<'_>) -> bool {
-    let chunks = &catalogue.chunks;
-    live(view).any(|(node, state)| {
-        chunks.layout.count(&[node], |known| known.holdings == state.inventory.holdings) == 0
-            && state.inventory.chunks.keys().any(|id| chunks.all.get(id).is_none())
-    })
 }
 
 fn orphans(catalogue: &Catalogue, view: World<'_>) -> usize {
@@ -359,12 +350,6 @@ impl Probe<Files> for FilesProbe {
                 }
             }
             Observation::Notice { node, notice } => self.noticed(node, notice, view, findings),
-            // The leader answers its own heartbeat, too.
-            Observation::Sent { from, to, message: Message::Layout(..) } if from == to => {
-                if let Some(catalogue) = self.ledger.catalogue(1) {
-                    self.repaired.find_suspect(catalogue, view);
-                }
-            }
             Observation::Sent { from, to, message: Message::Copy(chunks) } => {
                 if let Some(leader) = view.state(from) {
                     self.rebuilding.on_orders(leader, to, chunks);
@@ -449,34 +434,14 @@ impl Probe<Files> for FilesProbe {
             return self.log.holds(condition, view);
         }
         // The store owes nothing while its log owes no leader. The condition is then reported as not judged.
-        if self.log.not_judged("has-leader").is_some() {
-            return true;
-        }
-        let leader = live(view)
-            .filter(|(_, state)| state.log.leads() && state.log.committed() > 0)
-            .max_by_key(|(_, state)| state.log.term());
-        let Some((_, leader)) = leader else { return false };
-        let catalogue = leader.log.machine();
-        let mut chunks = catalogue
-            .files
-            .iter()
-            .flat_map(|(_, file)| catalogue.chunks_of(file.object))
-            .map(|(_, chunk)| chunk);
-        match condition {
-            "all-files-whole" => {
-                catalogue.files.iter().all(|(_, file)| catalogue.lists_all_chunks(file))
-                    && chunks.all(|chunk| {
-                        suffice(intact(view, chunk.id).filter(|node| view.is_up(*node)), catalogue)
-                    })
-            }
-            "repaired" => self.repaired.holds(leader, view),
-            "no-orphans" => {
-                catalogue.expiring.is_empty()
-                    && !has_unlisted_chunk(catalogue, view)
-                    && orphans(catalogue, view) == 0
-            }
-            other => unknown_condition(other),
-        }
+        self.log.not_judged("has-leader").is_some() || conditions::is_met(condition, &mut None, view)
+    }
+
+    fn holds_again(&mut self, condition: &str, stepped: Option<&[NodeId]>, view: World<'_>) -> Option<bool> {
+        Some(match self.conditions.holds(condition, stepped, view) {
+            Some(holds) => holds || self.log.not_judged("has-leader").is_some(),
+            None => self.log.holds_again(condition, stepped, view),
+        })
     }
 }
 

@@ -16,6 +16,7 @@ mod workflows;
 
 use std::sync::Arc;
 
+use seedbed_contract::__private::{CachedCondition, Scan, Summary};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Findings, NodeId, Observation, Probe, RunEvent, Time, View};
 use seedbed_core_elections as election;
@@ -65,6 +66,8 @@ pub struct ClusterProbe {
     unjudged: OrderedMap<&'static str, &'static str>,
     messages: u64,
     has_healed: bool,
+    all_done: CachedCondition,
+    all_validated: CachedCondition,
     log: LogProbe<ReplicatedHub>,
     policies: PolicyProbe,
 }
@@ -104,6 +107,8 @@ impl Probe<Cluster> for ClusterProbe {
             unjudged: OrderedMap::new(),
             messages: 0,
             has_healed: false,
+            all_done: CachedCondition::default(),
+            all_validated: CachedCondition::default(),
             log: LogProbe::default(),
             policies: PolicyProbe::of(config),
         }
@@ -202,6 +207,30 @@ impl Probe<Cluster> for ClusterProbe {
             }
             other => self.log.holds(other, view),
         }
+    }
+
+    fn holds_again(
+        &mut self,
+        condition: &str,
+        stepped: Option<&[NodeId]>,
+        view: WorldView<'_>,
+    ) -> Option<bool> {
+        let is_met: fn(&Hub) -> bool = match condition {
+            "all-done" => |hub| hub.open() == 0,
+            "all-validated" => |hub| hub.ended().validated == hub.submitted(),
+            other => return Some(self.log.holds_again(other, stepped, view)),
+        };
+        let cached = if condition == "all-done" { &mut self.all_done } else { &mut self.all_validated };
+        // With `any_hub`, the search for the leading hub looks at all nodes.
+        let summary = |node| {
+            let leader = view.state(node)?.hub().filter(|hub_node| hub_node.leads())?;
+            Some(Summary { leads: true, values: [leader.log().term(), is_met(leader.hub()).into(), 0] })
+        };
+        let scan = |_| if hub(&self.config, view).is_some_and(is_met) { Scan::Holds } else { Scan::Fails };
+        Some(
+            cached.holds(view.nodes(), stepped, summary, scan)
+                || self.has_healed && self.log.not_judged("has-leader").is_some(),
+        )
     }
 }
 

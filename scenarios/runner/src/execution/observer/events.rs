@@ -33,6 +33,7 @@ impl<P: Subject> Observer<P> {
 
     pub(super) fn note_fault(&mut self, action: &Action, view: &dyn View<P>) {
         self.begin(view);
+        self.probe.changes.note_other();
         if let Action::Pause { node } | Action::Resume { node } = *action {
             self.follow_pause(node, view);
         }

@@ -38,6 +38,9 @@ pub trait Watch<P: Protocol> {
     /// A message arrived, and the receiver is about to handle it.
     #[inline]
     fn delivered(&mut self, world: &World<P>, from: NodeId, to: NodeId, message: &P::Message) {}
+    /// A node is about to go down, and still has its state.
+    #[inline]
+    fn stopping(&mut self, world: &World<P>, node: NodeId) {}
     /// A message got lost, for the reason `why`.
     #[inline]
     fn dropped(&mut self, world: &World<P>, from: NodeId, to: NodeId, why: Drop) {}
@@ -129,6 +132,9 @@ macro_rules! forward {
         }
         fn departs(&mut $self, world: &World<P>, node: NodeId) {
             $($to.departs(world, node);)+
+        }
+        fn stopping(&mut $self, world: &World<P>, node: NodeId) {
+            $($to.stopping(world, node);)+
         }
         fn down(&mut $self, world: &World<P>, node: NodeId, why: Down) {
             $($to.down(world, node, why);)+

@@ -17,6 +17,12 @@ pub enum RunEvent<'a, P: Protocol> {
         /// The node.
         node: NodeId,
     },
+    /// The view is about to lose the state of a node, which goes down. Only an engine that calls
+    /// [`Probe::note_step`](crate::Probe::note_step) sends this.
+    Stopping {
+        /// The node.
+        node: NodeId,
+    },
     /// A node is frozen. It keeps its state, and takes no step until it resumes or goes down.
     Paused {
         /// The node.

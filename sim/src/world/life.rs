@@ -71,6 +71,7 @@ impl<P: Protocol> World<P> {
             }
             return self.crash_operating_system(node, loss, watch);
         }
+        watch.stopping(self, node);
         // Its memory is freed at once, not when it starts again.
         let state = P::boot(self.config_of(node), self.identity(node));
         self.roster.note_down(node);

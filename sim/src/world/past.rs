@@ -151,9 +151,11 @@ impl<P: Protocol> Replaying<P> {
 
     /// Ends a life as a signal does: the disk keeps all that was written.
     pub fn end(&mut self, node: NodeId, watch: &mut dyn Watch<P>) {
-        if !std::mem::take(&mut self.world.slot(node).is_up) {
+        if !self.world.slot(node).is_up {
             return;
         }
+        watch.stopping(&self.world, node);
+        self.world.slot(node).is_up = false;
         for effect in std::mem::take(&mut self.nodes[node.0 as usize].work) {
             if let Effect::StoreBlob { blob, .. } = effect {
                 self.keep_blob(node, &blob);

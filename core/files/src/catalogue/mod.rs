@@ -59,7 +59,7 @@ const WITH_OBJECTS: u16 = 2;
 /// entries in that way, which is safe because no earlier gateway has made such entries.
 pub(crate) const WITH_CHUNKERS: u16 = 3;
 /// The layout of so many nodes fits into a frame.
-const NODES_MAX: usize = 1024;
+pub(crate) const NODES_MAX: usize = 1024;
 
 /// Files, their chunks and the storage nodes.
 #[derive(Clone, Debug, Default, Serialize)]

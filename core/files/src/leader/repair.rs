@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::catalogue::Chunks;
 use crate::placement::Memo;
 use crate::{
-    Cx, Entry, Files, Location, Message, NodeState, Notice, Output, Parameters, Progress, StorageNode,
+    Cx, Entry, Files, Layout, Location, Message, NodeState, Notice, Output, Parameters, Progress, StorageNode,
 };
 
 /// A node is down after so many heartbeats without one from it.
@@ -45,12 +45,27 @@ pub(crate) struct Coordinator {
     pub(crate) proposed_quorum: Option<u8>,
     #[serde(skip)]
     pub(crate) memo: Memo,
+    /// The layout that all answers to heartbeats share, until the catalogue applies another entry.
+    #[serde(skip)]
+    published: Option<Published>,
+    /// The entry at which the memo has last followed the layout.
+    #[serde(skip)]
+    followed: Option<u64>,
+    /// Whether no chunk lacks copies at that entry.
+    #[serde(skip)]
+    is_complete: bool,
     /// The orders that each node has carried out. Only metrics read it.
     #[serde(skip)]
     made: OrderedMap<NodeId, u64>,
     /// Whether nodes have waited for orders that the bandwidth would have allowed. Only the probe reads it.
     #[serde(skip)]
     pub(crate) is_limited_by_heartbeat: bool,
+}
+
+#[derive(Clone, Debug)]
+struct Published {
+    applied: u64,
+    layout: Arc<Layout>,
 }
 
 /// The order to copy a chunk.
@@ -79,10 +94,13 @@ impl Files {
         if layout.nodes.get(&from).is_some_and(|known| Some(known.incarnation) == incarnation) {
             coordinator.heard.insert(from, cx.now);
         }
-        // The layout seldom changes between two heartbeats.
-        let shared =
-            if *self.layout == *layout { Arc::clone(&self.layout) } else { Arc::new(layout.clone()) };
-        cx.send_now(from, Message::Layout(self.log.applied(), shared, coordinator.progress));
+        let applied = self.log.applied();
+        coordinator.published.take_if(|published| published.applied != applied);
+        let published = coordinator
+            .published
+            .get_or_insert_with(|| Published { applied, layout: Arc::new(layout.clone()) });
+        debug_assert!(*published.layout == *layout, "only entries change the layout");
+        cx.send_now(from, Message::Layout(applied, Arc::clone(&published.layout), coordinator.progress));
     }
 
     pub(crate) fn coordinate(&mut self, cx: &mut Cx<'_>) {
@@ -91,7 +109,11 @@ impl Files {
         };
         let (chunks, parameters, clock) =
             (&self.log.machine().chunks, &self.config.parameters, self.log.clock(cx.now));
-        coordinator.memo.follow(&chunks.placement, &chunks.layout);
+        if coordinator.followed.replace(self.log.applied()) != Some(self.log.applied()) {
+            coordinator.memo.follow(&chunks.placement, &chunks.layout);
+            coordinator.is_complete = false;
+        }
+        debug_assert!(coordinator.memo.is_valid(&chunks.placement, &chunks.layout));
         let verdicts = coordinator.judge(chunks, parameters, cx.now, clock);
         coordinator.settle(chunks, parameters, cx.now);
         let deadline = cx.now + parameters.timeout * 2 + parameters.heartbeat * BACKLOG as u64;
@@ -234,11 +256,15 @@ impl Coordinator {
     /// Orders the missing copies, first for the chunks that have the fewest. Returns whether any are missing.
     fn repair(&mut self, chunks: &Chunks, settled: Time, deadline: Time) -> bool {
         let layout = &chunks.layout;
-        let mut groups: Vec<_> = chunks
-            .groups()
-            .filter(|(holders, _)| layout.count(holders, is_present) < layout.copies.into())
-            .collect();
+        let lacking =
+            chunks.groups().filter(|(holders, _)| layout.count(holders, is_present) < layout.copies.into());
+        if self.is_complete {
+            debug_assert_eq!(lacking.count(), 0, "only entries change the chunks");
+            return false;
+        }
+        let mut groups: Vec<_> = lacking.collect();
         let count = groups.len();
+        self.is_complete = count == 0;
         groups.retain(|(holders, group)| {
             let length = (group.bytes / group.chunks) as u32;
             layout.count(holders, |known| known.state == NodeState::Up) >= chunks.needed()

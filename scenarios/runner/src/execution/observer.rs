@@ -420,6 +420,9 @@ impl<P: Subject> Watch<P> for Observer<P> {
     fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {
         self.observe(Observation::Up { node, life }, world);
     }
+    fn stopping(&mut self, world: &World<P>, node: NodeId) {
+        self.tell(RunEvent::Stopping { node }, world);
+    }
     fn down(&mut self, world: &World<P>, node: NodeId, _: Down) {
         self.observe(Observation::Down { node }, world);
     }

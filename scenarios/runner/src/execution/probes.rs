@@ -71,7 +71,10 @@ impl<P: Subject> Probes<P> {
     pub(crate) fn on_event(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
         let hides_liars = self.has_liars && !P::Probe::SEES_LIARS;
         if self.has_liars
-            && let RunEvent::Stepped { node } | RunEvent::Paused { node } | RunEvent::Resumed { node } = event
+            && let RunEvent::Stepped { node }
+            | RunEvent::Stopping { node }
+            | RunEvent::Paused { node }
+            | RunEvent::Resumed { node } = event
             && (node.0 >= view.nodes() || (hides_liars && view.is_byzantine(node)))
         {
             return;
@@ -100,6 +103,7 @@ impl<P: Subject> Probes<P> {
         self.has_liars = true;
         self.ready.down(node);
         if view.is_up(node) && !P::Probe::SEES_LIARS {
+            self.own.on_event(RunEvent::Stopping { node }, view, findings);
             self.show(Observation::Down { node }, &WithoutLiars(view), findings);
         }
     }

@@ -9,6 +9,8 @@ use crate::{Catalogue, Files};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Ledger {
     latest: Option<Latest>,
+    /// Whether [`Self::on_stopping`] will be called. Otherwise, each entry costs a clone of the catalogue.
+    pub(super) hears_of_stops: bool,
     /// The copies that were on disk, and that their nodes have not deleted as spare. Only faults can have destroyed them.
     made: OrderedSet<(BlobId, NodeId)>,
     /// Those that their nodes can know to be destroyed.
@@ -32,20 +34,39 @@ enum Loss {
 struct Latest {
     node: NodeId,
     applied: u64,
-    catalogue: Catalogue,
+    /// `None` while the node itself shows it.
+    kept: Option<Catalogue>,
 }
 
 impl Ledger {
     /// The latest catalogue, if it has applied this entry.
-    pub(crate) fn catalogue(&self, index: u64) -> Option<&Catalogue> {
-        self.latest.as_ref().filter(|latest| latest.applied >= index).map(|latest| &latest.catalogue)
+    pub(crate) fn catalogue<'a>(&'a self, index: u64, view: &'a dyn View<Files>) -> Option<&'a Catalogue> {
+        let latest = self.latest.as_ref().filter(|latest| latest.applied >= index)?;
+        latest.kept.as_ref().or_else(|| {
+            let log = view.state(latest.node).map(|state| &state.log);
+            debug_assert_eq!(
+                log.map(|log| log.applied()),
+                Some(latest.applied),
+                "the probe sees each step and each stop"
+            );
+            Some(log?.machine())
+        })
+    }
+
+    pub(crate) fn on_stopping(&mut self, node: NodeId, view: &dyn View<Files>) {
+        if let Some(latest) = &mut self.latest
+            && latest.node == node
+            && latest.kept.is_none()
+        {
+            latest.kept = view.state(node).map(|state| state.log.machine().clone());
+        }
     }
 
     /// Takes the catalogue of a node, if it is later than all before. Returns whether it is.
     pub(crate) fn look(&mut self, node: NodeId, view: &dyn View<Files>) -> bool {
         let Some(state) = view.state(node) else { return false };
         let (applied, catalogue) = (state.log.applied(), state.log.machine());
-        if self.catalogue(applied).is_some() {
+        if self.latest.as_ref().is_some_and(|latest| latest.applied >= applied) {
             return false;
         }
         self.destroyed.retain(|(id, holder), loss| {
@@ -57,7 +78,7 @@ impl Ledger {
             }
             true
         });
-        self.latest = Some(Latest { node, applied, catalogue: catalogue.clone() });
+        self.latest = Some(Latest { node, applied, kept: (!self.hears_of_stops).then(|| catalogue.clone()) });
         true
     }
 
@@ -74,7 +95,8 @@ impl Ledger {
                 self.destroyed.entry((id, holder)).or_default();
             }
         }
-        if let Some(Latest { catalogue, .. }) = self.latest.take_if(|latest| latest.node == node) {
+        if let Some(Latest { kept: Some(catalogue), .. }) = self.latest.take_if(|latest| latest.node == node)
+        {
             self.abandoned.insert(catalogue.identity, catalogue.files.len());
         }
         for other in 0..view.nodes() {

@@ -25,6 +25,7 @@ use self::rebuilding::Rebuilding;
 use self::space::Space;
 use super::tally::{DOWNLOAD_FAILED, DOWNLOADS, Tally, Transfer, TransferEnd, UPLOAD_FAILED, UPLOADS};
 use super::workload::content::{Content, Keyed};
+use crate::catalogue::NODES_MAX;
 use crate::policy::PlacementPolicy;
 use crate::shared_metrics::{FORBIDDEN_DOWNLOADS, READABLE_FILES, STORED_BYTES, reveals};
 use crate::{
@@ -180,6 +181,10 @@ pub struct FilesProbe {
     /// How often each node has deleted each chunk since a node last changed, if the placement is a custom one.
     deletions: Option<OrderedMap<(BlobId, NodeId), u32>>,
     is_restless: bool,
+    /// Whether the probe gets [`RunEvent`]s.
+    sees_events: bool,
+    /// Whether there are nodes for which the catalogue has no room. Set at the end.
+    has_refused_nodes: bool,
     log: LogProbe<Catalogue>,
 }
 
@@ -205,6 +210,8 @@ impl Default for FilesProbe {
             has_destroyed_file: false,
             deletions: None,
             is_restless: false,
+            sees_events: false,
+            has_refused_nodes: false,
             log: LogProbe::default(),
         }
     }
@@ -360,7 +367,7 @@ impl Probe<Files> for FilesProbe {
             }
             Observation::Down { node } => {
                 self.down.entry(node).or_insert(view.now());
-                let catalogue = self.ledger.catalogue(1);
+                let catalogue = self.ledger.catalogue(1, view);
                 // The store cannot mark a node that it does not know, or that it takes for down already.
                 if catalogue.is_some_and(|it| {
                     it.chunks.layout.count(&[node], |known| known.state == NodeState::Up) > 0
@@ -374,8 +381,8 @@ impl Probe<Files> for FilesProbe {
             Observation::Up { node, .. } => {
                 self.down.remove(&node);
                 self.detection.give_up(&node, view.now(), findings);
-                self.availability.survey(self.ledger.catalogue(1), view);
-                self.outage.survey(self.ledger.catalogue(1), self.rules.copies, view, findings);
+                self.availability.survey(self.ledger.catalogue(1, view), view);
+                self.outage.survey(self.ledger.catalogue(1, view), self.rules.copies, view, findings);
             }
             Observation::End => self.finish(view, findings),
             _ => {}
@@ -385,10 +392,12 @@ impl Probe<Files> for FilesProbe {
     fn on_event(&mut self, event: RunEvent<'_, Files>, view: World<'_>, findings: &mut Findings) {
         match event {
             RunEvent::Began { measured_from } => {
+                self.sees_events = true;
                 self.tally.begin(measured_from);
                 self.availability.begin(measured_from);
             }
             RunEvent::Stepped { node } => self.follow_catalogue(node, view, findings),
+            RunEvent::Stopping { node } => self.ledger.on_stopping(node, view),
             RunEvent::RequestEnded { request, command, reply } => {
                 if let Some(transfer) = transfer(command) {
                     Tally::count_request(transfer, request, reply.map(transfer_end), findings);
@@ -398,11 +407,16 @@ impl Probe<Files> for FilesProbe {
         }
     }
 
+    #[inline]
+    fn note_step(&mut self, _: NodeId) {
+        self.ledger.hears_of_stops = self.sees_events;
+    }
+
     fn cases(&self, check: &str) -> Option<u64> {
         self.cases.of(check).map(|counted| counted.cases).or_else(|| self.log.cases(check))
     }
 
-    fn not_judged(&self, check: &str, _: World<'_>) -> Option<String> {
+    fn not_judged(&self, check: &str, view: World<'_>) -> Option<String> {
         if CONDITIONS.iter().any(|own| own.name == check)
             && let Some(reason) = self.log.not_judged("has-leader")
         {
@@ -415,7 +429,9 @@ impl Probe<Files> for FilesProbe {
             "downloads-are-right" if self.cases.real_reads > 0 => {
                 "the probe cannot follow the downloads of a real gateway"
             }
-            "no-file-lost" if self.ledger.catalogue(1).is_none() => "no node that is up has the catalogue",
+            "no-file-lost" if self.ledger.catalogue(1, view).is_none() => {
+                "no node that is up has the catalogue"
+            }
             // The check knows only the files that the catalogue still has.
             "no-file-lost" => return self.log.not_judged("nothing-lost"),
             _ => return None,
@@ -426,7 +442,13 @@ impl Probe<Files> for FilesProbe {
     fn warnings(&self) -> Vec<String> {
         let of_timers = self.config.iter().flat_map(|config| self.rebuilding.warnings(&config.parameters));
         let of_placement = self.is_restless.then(|| RESTLESS.into());
-        of_placement.into_iter().chain(of_timers).chain(self.space.warnings.clone()).collect()
+        let of_size = self.has_refused_nodes.then(|| {
+            format!(
+                "the catalogue takes only the first {NODES_MAX} nodes that register. The others store no chunks, and `detection_ms` \
+                 leaves out their crashes: lower `cluster.nodes`"
+            )
+});
+        of_size.into_iter().chain(of_placement).chain(of_timers).chain(self.space.warnings.clone()).collect()
     }
 
     fn holds(&self, condition: &str, view: World<'_>) -> bool {
@@ -508,7 +530,7 @@ impl FilesProbe {
         if !self.ledger.look(node, view) {
             return;
         }
-        let Some(catalogue) = self.ledger.catalogue(1) else { return };
+        let Some(catalogue) = self.ledger.catalogue(1, view) else { return };
         self.availability.follow(catalogue, view);
         // With a short `repair_after`, a node goes straight from `up` to `out`.
         let is_marked =
@@ -540,7 +562,7 @@ impl FilesProbe {
         findings: &mut Findings,
     ) {
         self.cases.acknowledged += 1;
-        let Some(catalogue) = self.ledger.catalogue(version) else { return };
+        let Some(catalogue) = self.ledger.catalogue(version, view) else { return };
         let found = match known {
             Some((name, _)) => catalogue.files.get(name).map(|file| (name, file)),
             None => catalogue
@@ -631,7 +653,7 @@ impl FilesProbe {
         let log = live(view)
             .map(|(_, state)| &state.log)
             .find(|log| log.leads() && log.applied() == census.index)?;
-        if self.ledger.catalogue(census.index + 1).is_some() {
+        if self.ledger.catalogue(census.index + 1, view).is_some() {
             return None;
         }
         self.cases.reports += u64::from(!log.machine().chunks.all.is_empty());
@@ -655,14 +677,14 @@ impl FilesProbe {
 
     fn noticed(&mut self, node: NodeId, notice: &Notice, view: World<'_>, findings: &mut Findings) {
         if let Notice::Stored(id) | Notice::Damaged(id) | Notice::Deleted(id, _) = *notice {
-            self.availability.on_copy(id, self.ledger.catalogue(1), view);
+            self.availability.on_copy(id, self.ledger.catalogue(1, view), view);
         }
         match *notice {
             Notice::Stored(id) if view.blob(node, id) != Some(BlobState::Absent) => {
                 self.ledger.on_stored(id, node);
                 self.rebuilding.on_stored(node, id, findings);
                 self.cases.stored_copies += 1;
-                self.outage.on_stored(id, self.ledger.catalogue(1), view, findings);
+                self.outage.on_stored(id, self.ledger.catalogue(1, view), view, findings);
             }
             Notice::Damaged(id) => {
                 findings.add("damaged", 1.0);
@@ -683,7 +705,7 @@ impl FilesProbe {
                 let copies = self.ledger.believed(id, index);
                 // The late copy of a chunk may be deleted as an orphan just before the chunk commits without it.
                 if copies < self.rules.write_quorum.into()
-                    && self.ledger.catalogue(index).is_some_and(|it| it.chunks.all.get(&id).is_some())
+                    && self.ledger.catalogue(index, view).is_some_and(|it| it.chunks.all.get(&id).is_some())
                 {
                     findings.violation("deletes-only-spare", view.now(), || {
                         format!("{node} deletes {id:?}, and leaves {copies} copies")
@@ -696,7 +718,7 @@ impl FilesProbe {
             }
             // A real node shows its chunks only when it has listed its disk, which it does before it registers.
             Notice::Storage { state: NodeState::Up, .. } if !sees_disks(view) => {
-                self.outage.recount(self.ledger.catalogue(1), view, findings);
+                self.outage.recount(self.ledger.catalogue(1, view), view, findings);
             }
             _ => {}
         }
@@ -704,7 +726,7 @@ impl FilesProbe {
 
     fn finish(&mut self, view: World<'_>, findings: &mut Findings) {
         self.detection.give_up_all(view.now(), findings);
-        self.outage.finish(self.ledger.catalogue(1), self.rules.copies, view, findings);
+        self.outage.finish(self.ledger.catalogue(1, view), self.rules.copies, view, findings);
         findings.add("copied_bytes", 0.0);
         findings.add("damaged", 0.0);
         self.tally.finish(UPLOADS, UPLOAD_FAILED, findings);
@@ -715,18 +737,21 @@ impl FilesProbe {
         self.cases.is_blind = !sees_disks;
         Rebuilding::finish(findings);
         if sees_disks {
-            let has_forgotten = self.ledger.catalogue(1).is_none_or(|it| self.ledger.forgotten_files(it) > 0);
+            let has_forgotten =
+                self.ledger.catalogue(1, view).is_none_or(|it| self.ledger.forgotten_files(it) > 0);
             self.availability.finish(view.now(), has_forgotten, findings);
         }
         if let Some(config) = &self.config {
-            self.space.finish(self.ledger.catalogue(1), config, findings);
+            self.space.finish(self.ledger.catalogue(1, view), config, findings);
         }
         let bytes = live(view).map(|(_, state)| state.inventory.holdings.bytes);
         let is_any_up = live(view).next().is_some();
         if is_any_up {
             findings.number(STORED_BYTES.name, bytes.sum::<u64>() as f64);
         }
-        let Some(catalogue) = self.ledger.catalogue(1) else { return };
+        let Some(catalogue) = self.ledger.catalogue(1, view) else { return };
+        self.has_refused_nodes =
+            catalogue.layout().nodes.len() >= NODES_MAX && view.nodes() as usize > NODES_MAX;
         let forgotten = self.ledger.forgotten_files(catalogue);
         self.has_destroyed_file = forgotten > 0;
         self.cases.files = forgotten as u64;

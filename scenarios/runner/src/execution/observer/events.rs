@@ -27,7 +27,7 @@ impl<P: Subject> Observer<P> {
 
     /// One compiled copy of the probe's handler serves all events but steps.
     #[inline(never)]
-    fn tell(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>) {
+    pub(super) fn tell(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>) {
         self.probe.on_event(event, view, &mut self.findings);
     }
 

@@ -66,3 +66,18 @@ impl Debug for WithKind<'_> {
 pub const fn blob_changes<P: Protocol>(world: &World<P>) -> u64 {
     world.blob_changes
 }
+
+/// [`World::digest`], and how much it has read.
+#[derive(Clone, Copy, Debug)]
+pub struct MeasuredDigest {
+    /// The digest.
+    pub digest: u64,
+    /// The length of the encoded states of all nodes.
+    pub state_bytes: u64,
+}
+
+/// Computes both at once.
+#[must_use]
+pub fn measured_digest<P: Protocol>(world: &World<P>) -> MeasuredDigest {
+    world.measured_digest()
+}

@@ -27,12 +27,23 @@ impl Digest {
 
     /// Adds the encoding of a value.
     pub fn encode<T: Serialize + ?Sized>(&mut self, value: &T) {
+        self.encode_and_count(value);
+    }
+
+    /// The same. Returns the length of the encoding.
+    pub(crate) fn encode_and_count<T: Serialize + ?Sized>(&mut self, value: &T) -> u64 {
         let folder = Folder { digest: *self, word: 0, length: 0 };
         // A value that cannot be encoded, such as a map of unknown length, is a mistake in its type, and the
         // same in every run. The length of the type's name stands for it.
         match postcard::serialize_with_flavor(value, folder) {
-            Ok(digest) => *self = digest,
-            Err(_) => self.fold(u64::MAX, std::any::type_name::<T>().len() as u64),
+            Ok(folder) => {
+                *self = folder.digest;
+                folder.length
+            }
+            Err(_) => {
+                self.fold(u64::MAX, std::any::type_name::<T>().len() as u64);
+                0
+            }
         }
     }
 
@@ -49,22 +60,48 @@ struct Folder {
     length: u64,
 }
 
+impl Folder {
+    /// Adds the lowest `count` bytes of a word, whose other bytes are 0.
+    #[inline]
+    fn add(&mut self, bytes: u64, count: u64) {
+        let used = self.length % 8;
+        self.word |= bytes << (8 * used);
+        let room = 8 - used;
+        if count >= room {
+            self.digest.fold(self.word, self.length + room);
+            self.word = bytes.unbounded_shr(8 * room as u32);
+        }
+        self.length += count;
+    }
+
+    fn add_slice(&mut self, bytes: &[u8]) {
+        let (words, rest) = bytes.as_chunks();
+        words.iter().for_each(|word| self.add(u64::from_le_bytes(*word), 8));
+        self.add(rest.iter().rfold(0, |word, byte| word << 8 | u64::from(*byte)), rest.len() as u64);
+    }
+}
+
 impl Flavor for Folder {
-    type Output = Digest;
+    type Output = Self;
 
     fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
-        self.word |= u64::from(byte) << (8 * (self.length % 8));
-        self.length += 1;
-        if self.length.is_multiple_of(8) {
-            self.digest.fold(self.word, self.length);
-            self.word = 0;
+        self.add(byte.into(), 1);
+        Ok(())
+    }
+
+    #[inline]
+    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
+        match *bytes {
+            // Most numbers of nodes in a large cluster, of which each node may have a list.
+            [low, high] => self.add(u64::from(low) | u64::from(high) << 8, 2),
+            _ => self.add_slice(bytes),
         }
         Ok(())
     }
 
-    fn finalize(mut self) -> postcard::Result<Digest> {
+    fn finalize(mut self) -> postcard::Result<Self> {
         self.digest.fold(self.word, !self.length);
-        Ok(self.digest)
+        Ok(self)
     }
 }
 

@@ -32,6 +32,7 @@ use seedbed_contract::{
     CommandId, Duration, EffectOf, Keys, Life, Members, NodeId, Protocol, Purpose, Store, Subject, Time,
 };
 
+use crate::__private::MeasuredDigest;
 use crate::clock::{self, Clocks};
 use crate::cpu::CpuModel;
 use crate::digest::Digest;
@@ -397,14 +398,21 @@ impl<P: Protocol> World<P> {
     /// The digest of all events so far and of the present states of all nodes.
     #[must_use]
     pub fn digest(&self) -> u64 {
+        self.measured_digest().digest
+    }
+
+    /// Not inlined, so that a system that is optimised for size shares the instance of its event loop.
+    #[inline(never)]
+    pub(crate) fn measured_digest(&self) -> MeasuredDigest {
+        let mut state_bytes = 0;
         let mut digest = self.digest;
         for slot in &self.slots {
             digest.fold(u64::from(slot.life), u64::from(slot.is_up));
             if slot.is_up {
-                digest.encode(&slot.state);
+                state_bytes += digest.encode_and_count(&slot.state);
             }
         }
-        digest.value()
+        MeasuredDigest { digest: digest.value(), state_bytes }
     }
 
     /// The digest of all events so far, without the states of nodes.

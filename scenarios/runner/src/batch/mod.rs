@@ -34,7 +34,7 @@ use self::judgement::CheckOutcome;
 use self::runs::{FinishedRun, Runs, Shard};
 use self::timeline::Timeline;
 use crate::common::engine::Engine;
-use crate::common::monitor::FirstPart;
+use crate::common::monitor::{Fingerprint, FirstPart};
 use crate::common::remarks::Remarks;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
@@ -162,7 +162,11 @@ pub(crate) fn run_for_parent(experiment: &Experiment, job: Job, difference: Opti
     finish(experiment, job, outcome)
 }
 
-fn run_for_report(experiment: &Experiment, job: Job, first_part: FirstPart) -> (RunOutcome, Option<u64>) {
+fn run_for_report(
+    experiment: &Experiment,
+    job: Job,
+    first_part: FirstPart,
+) -> (RunOutcome, Option<Fingerprint>) {
     supervise::run_for_report(
         &experiment.points[job.point].ready,
         job.seed,
@@ -186,11 +190,11 @@ fn simulate(experiment: &Experiment, job: Job) -> RunOutcome {
         return run_for_report(experiment, job, FirstPart::Ignored).0;
     }
     let before = is_audited_first(point).then(|| Repetitions::of(point, seed));
-    let (mut outcome, digest) = run_for_report(experiment, job, FirstPart::Told);
+    let (mut outcome, fingerprint) = run_for_report(experiment, job, FirstPart::Told);
     // A repetition that the machine has kept from ending shows nothing.
     if outcome.failure.is_none()
         && let Some(again) = before.unwrap_or_else(|| Repetitions::of(point, seed))
-        && (again.first_part != digest || !again.are_audits_equal)
+        && again.0.iter().any(|repeated| *repeated != fingerprint)
     {
         let message = format!("`{protocol}` gave another digest when this run was repeated. {ARBITRARY}");
         outcome.failure = Some(RunFailure { owed: RunGuarantee::Deterministic, at: None, message });
@@ -204,25 +208,31 @@ fn is_audited_first(point: &Point) -> bool {
     !point.ready.policies().is_empty()
 }
 
-/// What three repetitions of the first part of a run have shown.
-struct Repetitions {
-    first_part: Option<u64>,
-    /// The digest in the results leaves out the contents of messages, so two further repetitions compare those.
-    are_audits_equal: bool,
-}
+/// What the repetitions of the first part of a run have shown.
+struct Repetitions(Vec<Option<Fingerprint>>);
 
 impl Repetitions {
+    /// A small `HashMap` may well have the same order twice.
+    const MAX: usize = 3;
+    /// A first part that builds more state than this is slow, so it is repeated only once. Its time must not decide that, or the
+    /// verdict would depend on the machine.
+    const STATE_BYTES_MAX: u64 = 128 << 10;
+
     /// `None` if one of them has not ended.
     fn of(point: &Point, seed: u64) -> Option<Self> {
-        let (again, first_part) = supervise::repeat(&point.ready, seed, FirstPart::Alone);
-        let has_stalled = again.failure.as_ref().is_some_and(|failure| failure.owed == RunGuarantee::Machine);
-        if has_stalled {
-            return None;
+        let mut fingerprints = Vec::new();
+        while fingerprints.len() < Self::MAX {
+            let (again, fingerprint) = supervise::repeat(&point.ready, seed, FirstPart::Alone);
+            if again.failure.is_some_and(|failure| failure.owed == RunGuarantee::Machine) {
+                return None;
+            }
+            fingerprints.push(fingerprint);
+            // After a hang, each further one would take as long to fail, and the whole run either fails, too, or differs.
+            if fingerprint.is_none_or(|it| it.state_bytes > Self::STATE_BYTES_MAX) {
+                break;
+            }
         }
-        // Each audit would take as long to fail, and the whole run either fails, too, or differs.
-        let are_audits_equal = again.digest.is_none()
-            || supervise::audit(&point.ready, seed)? == supervise::audit(&point.ready, seed)?;
-        Some(Self { first_part, are_audits_equal })
+        Some(Self(fingerprints))
     }
 }
 

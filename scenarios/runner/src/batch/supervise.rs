@@ -12,7 +12,7 @@ use seedbed_sim::fault::Timed;
 
 use super::watchdog::{MONITOR, REAL_TIME_MAX, StepTime, Thread};
 use crate::common::event_log::{EventLog, SyscallLog};
-use crate::common::monitor::{FirstPart, Monitor, RequestDetail};
+use crate::common::monitor::{Fingerprint, FirstPart, Monitor, RequestDetail};
 use crate::common::raw_folder::RawFolder;
 use crate::common::run_context::RunContext;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
@@ -185,10 +185,16 @@ fn apart<T: Send + 'static>(
     }
 }
 
-/// Repeats one point with one seed, and tells its digest after the first part if that is asked, or at its end if
+/// Repeats one point with one seed, and tells its fingerprint after the first part if that is asked, or at its end if
 /// it came before.
-pub(crate) fn repeat(ready: &Arc<dyn Ready>, seed: u64, first_part: FirstPart) -> (RunOutcome, Option<u64>) {
-    run(ready, seed, Monitor::of_repetition(first_part, u64::MAX))
+pub(crate) fn repeat(
+    ready: &Arc<dyn Ready>,
+    seed: u64,
+    first_part: FirstPart,
+) -> (RunOutcome, Option<Fingerprint>) {
+    let mut monitor = Monitor::of_repetition(first_part, u64::MAX);
+    monitor.wants_fingerprint = first_part != FirstPart::Ignored;
+    run(ready, seed, monitor)
 }
 
 /// The same for the run that a report describes.
@@ -197,31 +203,24 @@ pub(crate) fn run_for_report(
     seed: u64,
     first_part: FirstPart,
     requests: RequestDetail,
-) -> (RunOutcome, Option<u64>) {
+) -> (RunOutcome, Option<Fingerprint>) {
     let mut monitor = Monitor::new(first_part, u64::MAX);
     monitor.requests = requests;
+    monitor.wants_fingerprint = first_part != FirstPart::Ignored;
     run(ready, seed, monitor)
 }
 
-fn run(ready: &Arc<dyn Ready>, seed: u64, monitor: Monitor) -> (RunOutcome, Option<u64>) {
+fn run(ready: &Arc<dyn Ready>, seed: u64, monitor: Monitor) -> (RunOutcome, Option<Fingerprint>) {
     let monitor = Arc::new(monitor);
     let (there, seen) = (Arc::clone(ready), Arc::clone(&monitor));
     let ran = apart(&**ready, &monitor, Limit::EachStep, move || {
         there.run_watched(seed, Options::default(), &seen)
     });
     let outcome = ran.unwrap_or_else(|why| why.outcome(|| stuck(ready, seed, None, &monitor)));
-    let digest = monitor.digest().or(outcome.digest);
-    (outcome, digest)
-}
-
-/// The digest of the first part of a run, with the contents of its messages.
-pub(crate) fn audit(ready: &Arc<dyn Ready>, seed: u64) -> Option<u64> {
-    let monitor = Arc::new(Monitor::of_repetition(FirstPart::Alone, u64::MAX));
-    let (there, seen) = (Arc::clone(ready), Arc::clone(&monitor));
-    let ran = apart(&**ready, &monitor, Limit::EachStep, move || {
-        there.run_watched(seed, Options { audit: true, ..Options::default() }, &seen)
-    });
-    monitor.digest().or(ran.ok()?.digest)
+    // A `Ready` of another crate tells only its digest.
+    let of_digest = || Some(Fingerprint { digest: outcome.digest?, contents: 0, state_bytes: 0 });
+    let fingerprint = monitor.fingerprint.get().copied().or_else(of_digest);
+    (outcome, fingerprint)
 }
 
 /// Runs a trial, unless a step hangs: then the listener is lost.

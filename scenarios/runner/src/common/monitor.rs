@@ -16,10 +16,23 @@ pub struct Monitor {
     /// What the run does after its first part.
     first_part: FirstPart,
     digest: OnceLock<u64>,
+    /// Whether the run is to tell the [`Fingerprint`] of its first part.
+    pub(crate) wants_fingerprint: bool,
+    pub(crate) fingerprint: OnceLock<Fingerprint>,
     /// What the run is to say of its requests.
     pub(crate) requests: RequestDetail,
     /// Whether the run only serves to check or explain another one. Its policies then do not hear of its end.
     pub(crate) is_repetition: bool,
+}
+
+/// What a repetition must reproduce of the first part of a run, or of all of a shorter run.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) struct Fingerprint {
+    pub(crate) digest: u64,
+    /// A digest of the contents of messages, which the other one leaves out.
+    pub(crate) contents: u64,
+    /// The length of the encoded states of all nodes at the end of that part.
+    pub(crate) state_bytes: u64,
 }
 
 /// How much a report needs to know of a run's requests.
@@ -63,6 +76,8 @@ impl Monitor {
             input: OnceLock::new(),
             first_part,
             digest: OnceLock::new(),
+            wants_fingerprint: false,
+            fingerprint: OnceLock::new(),
             requests: RequestDetail::Nothing,
             is_repetition: false,
         }

@@ -13,7 +13,7 @@ use seedbed_contract::{
 };
 use seedbed_sim::fault::Action;
 use seedbed_sim::network::Traffic;
-use seedbed_sim::{Down, Tally, Watch, World};
+use seedbed_sim::{Digest, Down, Tally, Watch, World};
 
 use super::policy_meters::PolicyMeters;
 use super::prepared_run::PreparedRun;
@@ -69,6 +69,8 @@ pub struct Observer<P: Subject> {
     policies: Option<Box<PolicyMeters>>,
     /// A real run keeps all its requests, and a simulated one what its monitor asks for.
     pub(super) request_log: RequestLog,
+    /// A digest of the delivered messages, until the monitor has the fingerprint that it wants.
+    pub(super) contents: Option<Digest>,
     raw: OnlyInOriginal<RunTables>,
     /// The nodes of whose pause the probe has heard.
     paused: BTreeSet<NodeId>,
@@ -127,6 +129,7 @@ impl<P: Subject> Observer<P> {
             clients: Some(&prepared.plan.clients)
                 .filter(|plans| !plans.is_empty())
                 .map(|plans| Clients::new(plans, keys)),
+            contents: None,
             warm_up: None,
             figures: None,
             request_log: RequestLog::new(&prepared.plan, RequestDetail::Charts),
@@ -371,7 +374,10 @@ impl<P: Subject> Watch<P> for Observer<P> {
         }
     }
     #[inline]
-    fn delivered(&mut self, _: &World<P>, _: NodeId, _: NodeId, _: &P::Message) {
+    fn delivered(&mut self, _: &World<P>, _: NodeId, _: NodeId, message: &P::Message) {
+        if let Some(contents) = &mut self.contents {
+            contents.encode(message);
+        }
         // The raw table has only the messages that leave.
         if let Some(raw) = &mut self.raw.0 {
             raw.true_kind = None;

@@ -6,7 +6,7 @@ use seedbed_contract::{Subject, UnusedKey};
 use seedbed_sim::__private::{apply_job_limits, set_initial_log};
 use seedbed_sim::fault::{Schedule, Timed};
 use seedbed_sim::network::Meter;
-use seedbed_sim::{JobRunner, Setup, Watch, World};
+use seedbed_sim::{Digest, JobRunner, Setup, Watch, World};
 
 use super::conditions::Conditions;
 use super::details::Details;
@@ -229,6 +229,7 @@ impl<P: Subject> PreparedRun<P> {
             }
         };
         run.observer.monitor = Arc::clone(monitor);
+        run.observer.contents = monitor.wants_fingerprint.then(|| Digest::new(0));
         run.observer.request_log = RequestLog::new(&self.plan, monitor.requests);
         let (mut branches, mut copies) = (Vec::new(), Vec::new());
         let played = catch(|| {

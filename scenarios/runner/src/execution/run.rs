@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use seedbed_contract::{Duration, Observation, Subject, Time, Wire};
-use seedbed_sim::__private::index_role;
+use seedbed_sim::__private::{MeasuredDigest, index_role, measured_digest};
 use seedbed_sim::fault::Action;
 use seedbed_sim::{Loss, Watch, World};
 
@@ -15,6 +15,7 @@ use super::prepared_run::PreparedRun;
 use super::ready::Ready;
 use super::trial::Trial;
 use crate::common::description::Nature;
+use crate::common::monitor::Fingerprint;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::plan::{left_down, network_metrics};
@@ -160,7 +161,7 @@ impl<P: Subject> Run<'_, P> {
                 return self.observer.monitor.rest();
             }
             self.events += 1;
-            if self.events == FIRST_PART && self.observer.monitor.first_part(|| self.world.digest()) {
+            if self.events == FIRST_PART && Arc::clone(&self.observer.monitor).first_part(|| self.digest()) {
                 let message = "the run was ended after its first part".into();
                 self.failure = Some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message });
                 return;
@@ -234,15 +235,29 @@ impl<P: Subject> Run<'_, P> {
             .then(|| format!("the run was ended to save memory: it had measured {values} values"))
     }
 
+    /// The digest of the world. The first call also gives the monitor its fingerprint.
+    #[cold]
+    fn digest(&mut self) -> u64 {
+        let MeasuredDigest { digest, state_bytes } = measured_digest(&self.world);
+        if let Some(contents) = self.observer.contents.take() {
+            let _ = self.observer.monitor.fingerprint.set(Fingerprint {
+                digest,
+                contents: contents.value(),
+                state_bytes,
+            });
+        }
+        digest
+    }
+
     /// The digest of a run whose last event is over.
-    pub(super) fn last_digest(&self) -> u64 {
+    pub(super) fn last_digest(&mut self) -> u64 {
         let ends_after_first_part = self.observer.monitor.has_ended_after_first_part();
         // After a panic the states of nodes may be anything. A run that ends after its first part has told their digest already.
         let has_panicked = |it: &RunFailure| {
             matches!(it.owed, RunGuarantee::NoPanic | RunGuarantee::NoHang | RunGuarantee::Machine)
         };
         let is_sound = !self.failure.as_ref().is_some_and(has_panicked) && !ends_after_first_part;
-        if is_sound { self.world.digest() } else { self.world.history_digest() }
+        if is_sound { self.digest() } else { self.world.history_digest() }
     }
 
     pub(crate) fn outcome(self, digest: u64) -> RunOutcome {

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
-use seedbed_runner::__private::{arguments_of_whole, default_notes, note_on_finding};
+use seedbed_runner::__private::{arguments_of_whole, default_notes, note_on_finding, note_on_idle_timers};
 use seedbed_runner::run::{Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally};
 
 use super::folder::{self, Folder, RESULTS};
@@ -213,6 +213,7 @@ impl Filling {
         // What is not in the journal is still in memory.
         close(journal);
         let note = if is_part { None } else { note_on_finding(experiment, &runs) };
+        let idle_timers = note_on_idle_timers(&runs);
         let JudgedResults { results: Results { mut tables, tally }, verdicts, stalled_runs, .. } =
             runs.judged_results(experiment);
         let data = experiment.finish_data().map_err(anyhow::Error::msg)?;
@@ -244,7 +245,7 @@ impl Filling {
             {
                 print(&format!("It runs much faster after a longer build:\n  {program} {arguments}\n"))?;
             }
-            for note in default_notes(experiment) {
+            for note in default_notes(experiment).iter().copied().chain(idle_timers.as_deref()) {
                 print(&format!("note: {note}\n"))?;
             }
         }

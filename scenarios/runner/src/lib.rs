@@ -39,6 +39,7 @@ pub mod __private {
     pub use crate::batch::overload::excuse_bounds;
     pub use crate::batch::precision::precision_remarks;
     pub use crate::batch::preview::arguments_of_whole;
+    pub use crate::batch::runs::note_on_idle_timers;
     pub use crate::batch::supervise::replay_with_tables;
     pub use crate::batch::verdicts::note_on_finding;
     pub use crate::common::event_log::SyscallLog;

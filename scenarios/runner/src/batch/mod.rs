@@ -393,6 +393,7 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
     let bars_max = if is_first { bars_max(experiment, job.point) } else { 0 };
     let kept = samples_max(experiment);
     let findings = &outcome.findings;
+    let remarks = Remarks::of(findings);
     let finished = findings.samples.iter().map(|(metric, values)| (*metric, values, false));
     let unfinished = findings.unfinished.iter().map(|(metric, values)| (*metric, values, true));
     // A metric that has given way to an axis has no column.
@@ -434,7 +435,8 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
         violations: Vec::new(),
         held: vec![None; point.checks.len()],
         verdicts: Vec::new(),
-        warnings: Remarks::of(findings).warnings.into_iter().collect(),
+        warnings: remarks.warnings.into_iter().collect(),
+        idle_timers: remarks.idle_timers,
         failed: outcome.failure.map(|failure| failure.owed),
     }
 }

@@ -42,6 +42,8 @@ pub(super) fn tables(job: Job, findings: &Findings) -> RequestTables {
 }
 
 /// In the journal of an earlier release, a record ends before these tables.
-pub(super) fn read_if_there<'de, D: Deserializer<'de>>(from: D) -> Result<RequestTables, D::Error> {
-    Ok(RequestTables::deserialize(from).unwrap_or_default())
+pub(super) fn read_if_there<'de, D: Deserializer<'de>, T: Default + Deserialize<'de>>(
+    from: D,
+) -> Result<T, D::Error> {
+    Ok(T::deserialize(from).unwrap_or_default())
 }

@@ -32,6 +32,9 @@ pub struct FinishedRun {
     pub(crate) warnings: Vec<String>,
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) requests: RequestTables,
+    /// A note for the terminal. Older journals end before it.
+    #[serde(default, deserialize_with = "requests::read_if_there")]
+    pub(super) idle_timers: Option<String>,
 }
 
 /// The finished runs of an experiment, by point and seed.
@@ -50,6 +53,12 @@ pub struct Shard {
 impl Shard {
     /// All runs.
     pub const WHOLE: Self = Self { index: 0, count: 1 };
+}
+
+/// The note of the first run that idle timers have made slow.
+#[must_use]
+pub fn note_on_idle_timers(runs: &Runs) -> Option<String> {
+    runs.0.values().find_map(|run| run.idle_timers.clone())
 }
 
 impl Runs {
@@ -224,6 +233,7 @@ impl Runs {
                     held: place.checks.iter().map(held).collect(),
                     verdicts: Vec::new(),
                     warnings: Vec::new(),
+                    idle_timers: None,
                     run: reports::Run {
                         point,
                         keys: place.labels.iter().map(|(_, label)| label.clone()).collect(),

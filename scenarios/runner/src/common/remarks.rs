@@ -32,6 +32,9 @@ pub(crate) struct Remarks {
     /// The warning of [`warn_of_overload`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) overload: Option<String>,
+    /// Which timers have made the run slow. That is no warning, because its results are right.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) idle_timers: Option<String>,
 }
 
 /// Why a check without a violation has not held in a run.
@@ -95,6 +98,10 @@ pub fn warn_of_results(findings: &mut Findings, text: String) {
 pub fn warn_of_overload(findings: &mut Findings, text: String) {
     Remarks::change(findings, |remarks| remarks.overload = Some(text.clone()));
     warn_of_results(findings, text);
+}
+
+pub(crate) fn note_idle_timers(findings: &mut Findings, text: String) {
+    Remarks::change(findings, |remarks| remarks.idle_timers = Some(text));
 }
 
 /// Adds the warnings that a run has left in its context.

@@ -9,6 +9,7 @@ pub(crate) mod details;
 pub(crate) mod driver;
 mod early_end;
 pub(crate) mod event_loop;
+mod idle_timers;
 pub(crate) mod no_effect;
 pub(crate) mod observer;
 mod overtime;

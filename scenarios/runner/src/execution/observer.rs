@@ -15,6 +15,7 @@ use seedbed_sim::fault::Action;
 use seedbed_sim::network::Traffic;
 use seedbed_sim::{Digest, Down, Tally, Watch, World};
 
+use super::idle_timers::IdleTimers;
 use super::policy_meters::PolicyMeters;
 use super::prepared_run::PreparedRun;
 use super::probes::Probes;
@@ -71,6 +72,7 @@ pub struct Observer<P: Subject> {
     pub(super) request_log: RequestLog,
     /// A digest of the delivered messages, until the monitor has the fingerprint that it wants.
     pub(super) contents: Option<Digest>,
+    pub(super) idle: IdleTimers,
     raw: OnlyInOriginal<RunTables>,
     /// The nodes of whose pause the probe has heard.
     paused: BTreeSet<NodeId>,
@@ -130,6 +132,7 @@ impl<P: Subject> Observer<P> {
                 .filter(|plans| !plans.is_empty())
                 .map(|plans| Clients::new(plans, keys)),
             contents: None,
+            idle: IdleTimers::default(),
             warm_up: None,
             figures: None,
             request_log: RequestLog::new(&prepared.plan, RequestDetail::Charts),
@@ -386,6 +389,10 @@ impl<P: Subject> Watch<P> for Observer<P> {
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {
         self.observe(Observation::Sent { from, to, message }, world);
     }
+    #[inline]
+    fn timer(&mut self, _: &World<P>, _: NodeId, timer: &P::Timer) {
+        self.idle.on_timer(timer);
+    }
     fn command(&mut self, world: &World<P>, node: NodeId, mut id: CommandId, command: &P::Command) {
         if self.is_in_past || self.recorded.contains(&(node, id)) {
             self.recorded.insert((node, id));
@@ -396,9 +403,11 @@ impl<P: Subject> Watch<P> for Observer<P> {
         } else if id.0 >= FIRST_ID {
             self.delivered.insert(id);
         }
+        self.idle.activities += 1;
         self.observe(Observation::Command { node, id, command }, world);
     }
     fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
+        self.idle.activities += u64::from(!P::is_routine(notice));
         self.observe(Observation::Notice { node, notice }, world);
     }
     fn reply(&mut self, world: &World<P>, node: NodeId, id: CommandId, reply: &P::Reply) {
@@ -433,6 +442,7 @@ impl<P: Subject> Watch<P> for Observer<P> {
         self.observe(Observation::Down { node }, world);
     }
     fn fault(&mut self, world: &World<P>, action: &Action) {
+        self.idle.activities += 1;
         self.note_fault(action, world);
         self.workload.note_action(action, world.now());
         match *action {

@@ -16,6 +16,7 @@ use super::ready::Ready;
 use super::trial::Trial;
 use crate::common::description::Nature;
 use crate::common::monitor::Fingerprint;
+use crate::common::remarks::note_idle_timers;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::plan::{left_down, network_metrics};
@@ -273,7 +274,11 @@ impl<P: Subject> Run<'_, P> {
             Some(_) => Vec::new(),
         };
         let counts = self.at_planned_end.unwrap_or_else(|| Counts::of(&self.world));
+        let idle_timers = self.observer.idle.note(counts.tally.steps, self.world.nodes());
         let (mut findings, undecided) = self.observer.finish(counts.end, counts.traffic, counts.tally);
+        if let Some(note) = idle_timers {
+            note_idle_timers(&mut findings, note);
+        }
         for unused in unused {
             unused.note(&mut findings);
         }

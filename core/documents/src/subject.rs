@@ -12,7 +12,7 @@ use crate::Refusal;
 use crate::experiment::raw::ReplicaTables;
 use crate::experiment::workload::field::Field;
 use crate::experiment::workload::forge::ENOUGH;
-use crate::experiment::workload::preload::SEEDED;
+use crate::experiment::workload::preload::mix_in_seed;
 use crate::experiment::workload::{self, Workload};
 use crate::policy::PeerPolicy;
 use crate::reconcile::{Method, SessionOutcome};
@@ -46,7 +46,7 @@ impl Subject for Replica {
     fn config_of_run(config: &Config, seed: u64) -> Option<Config> {
         // Also without `preload`: another class of nodes may have it, and all need the same key.
         let mut config = config.clone();
-        config.parameters.secret += &format!("/{seed}{SEEDED}");
+        mix_in_seed(&mut config.parameters, seed);
         Some(config)
     }
 

@@ -124,6 +124,20 @@ fn take_vector(bytes: &[u8]) -> Option<(VersionVector, &[u8])> {
     }
 }
 
+/// The encoding of a state that one put has made, with another stamp for that put. Only the list of stamps names it.
+pub(super) fn restamp(bytes: &[u8], stamp: Stamp) -> Option<Vec<u8>> {
+    // Two empty vectors follow the epoch, and then the length of the list.
+    let (Epoch::Zero | Epoch::First, [0, 0, 1, list @ ..]) = postcard::take_from_bytes(bytes).ok()? else {
+        return None;
+    };
+    let (_, registers) = postcard::take_from_bytes::<(Writer, u64)>(list).ok()?;
+    let mut head = Vec::with_capacity(bytes.len() + size_of::<Stamp>());
+    head.extend_from_slice(&bytes[..bytes.len() - list.len()]);
+    let mut restamped = postcard::to_extend(&(stamp.writer, stamp.time), head).ok()?;
+    restamped.extend_from_slice(registers);
+    Some(restamped)
+}
+
 impl<'a> Parts<'a> {
     /// Decodes a state that this module has encoded.
     pub(super) fn decode(bytes: &'a [u8]) -> Option<Self> {

@@ -123,6 +123,11 @@ impl DocumentState {
         self.delete_as_of(next_epoch.min(writing.stamp), writing)
     }
 
+    /// What the put that has made this state would have made with another stamp. `None` if the state has further writes.
+    pub(crate) fn restamped(&self, stamp: Stamp) -> Option<Self> {
+        encoding::restamp(&self.0, stamp).map(|bytes| Self(bytes.into()))
+    }
+
     /// If deletions win, the tombstone begins the epoch with this stamp.
     fn delete_as_of(&self, epoch: Stamp, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
         let mut parts = self.parts();

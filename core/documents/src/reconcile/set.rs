@@ -17,6 +17,8 @@ use crate::{DocumentId, Stamp, VersionVector, Writer};
 
 /// The number of coded cells that the set keeps: enough for about 3,000 differences.
 pub(super) const CELLS_KEPT: usize = 4_096;
+/// The cells take 64 KiB. A set with fewer entries than this computes them when a session needs them.
+const KEEPS_CELLS_FROM: usize = 16;
 
 choice! {
     /// The order of entries, in which ranges are formed.
@@ -81,7 +83,8 @@ impl Slab {
             return slot;
         }
         if self.chunks.last().is_none_or(|chunk| chunk.len() == 1 << CHUNK_BITS) {
-            self.chunks.push(Vec::with_capacity(1 << CHUNK_BITS));
+            // The first chunk grows, because a large cluster has many small sets.
+            self.chunks.push(Vec::with_capacity(if self.chunks.is_empty() { 0 } else { 1 << CHUNK_BITS }));
         }
         let last = self.chunks.len() - 1;
         self.chunks[last].push(held);
@@ -135,6 +138,8 @@ pub struct EntrySet {
     mixed: OrderedMap<u32, Arc<[Stamp]>>,
     /// `None` if they are computed when a session needs them.
     cells: Option<Arc<Vec<Cell>>>,
+    /// Whether the set keeps them once it has [`KEEPS_CELLS_FROM`] entries.
+    wants_cells: bool,
     versions: VersionVector,
     floor: VersionVector,
     revision: u64,
@@ -144,7 +149,7 @@ impl EntrySet {
     /// An empty set with this order.
     #[must_use]
     pub fn new(order: Order) -> Self {
-        Self { cells: Some(Arc::new(vec![Cell::default(); CELLS_KEPT])), ..Self::without_cells(order) }
+        Self { wants_cells: true, ..Self::without_cells(order) }
     }
 
     /// The same for a set that is made for one session. It is faster to fill, but `riblt` and `auto` must examine all its entries.
@@ -160,6 +165,7 @@ impl EntrySet {
             writes: Writes::default(),
             mixed: OrderedMap::new(),
             cells: None,
+            wants_cells: false,
             versions: VersionVector::default(),
             floor: VersionVector::default(),
             revision: 0,
@@ -228,6 +234,9 @@ impl EntrySet {
             self.writes.insert(entry.version, slot);
         }
         self.encode(entry.short(), Cell::add);
+        if self.wants_cells && self.cells.is_none() && self.len() >= KEEPS_CELLS_FROM {
+            self.cells = Some(self.cells());
+        }
         self.revision += 1;
         before
     }

@@ -21,10 +21,10 @@
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{CommandId, Context, Duration, NodeId, Time};
 use serde::Serialize;
-use smallvec::SmallVec;
 
 use super::Replica;
 use super::messages::{Command, Message, Notice, Timer};
+use super::sorted_clocks::SortedClocks;
 use crate::{ClockAheadError, Refusal, Stamp};
 
 /// Nanoseconds per millisecond.
@@ -43,6 +43,9 @@ pub(super) struct StampLead {
     since: Time,
     /// The members that have last told no later time than the latest stamp here. That was a stamp, which does not move on.
     standing: OrderedSet<NodeId>,
+    /// The clocks of the other peers.
+    #[serde(skip)]
+    running: SortedClocks,
 }
 
 impl StampLead {
@@ -73,7 +76,12 @@ impl Replica {
             .as_ref()
             .is_none_or(|lead| latest_ms.saturating_sub(lead.read_ms(cx.now)) > allowed_ms)
         {
-            self.lead = Some(StampLead { stamp_ms: latest_ms, since: cx.now, standing: OrderedSet::new() });
+            self.lead = Some(StampLead {
+                stamp_ms: latest_ms,
+                since: cx.now,
+                standing: OrderedSet::new(),
+                running: self.sorted_clocks.clone(),
+            });
         }
     }
 
@@ -116,36 +124,58 @@ impl Replica {
         if asks {
             self.tell_clock(from, false, cx);
         }
-        if let Some(lead) = &mut self.lead {
-            match wall_ms <= self.store.clock().millis() {
-                true => lead.standing.insert(from),
-                false => lead.standing.remove(&from),
-            };
-        }
-        self.clocks.insert(from, wall_ms.saturating_sub(cx.now.0 / MILLI));
-        let clocks = self.clocks_of(|_| true);
-        self.common_clock = self.common_of(&clocks);
+        self.record_clock(from, wall_ms, cx.now);
+        self.common_clock = self.common_of(&self.sorted_clocks);
         self.check_clock(cx);
         let (own, allowed_ms) = (self.own_clock(cx), self.config.parameters.ahead.as_millis());
-        let agreeing = clocks.iter().filter(|clock| clock.abs_diff(own) <= allowed_ms).count() + 1;
+        let clocks = &self.sorted_clocks;
+        let agreeing = clocks.near(own, allowed_ms) + 1;
         let enough = self.peers().len().div_ceil(2) + 1;
         if agreeing >= enough || clocks.len() >= enough.min(self.peers().len()) {
             self.release_writes(cx);
         }
     }
 
-    /// The known clocks of some other members, the fastest first.
-    fn clocks_of(&self, is_wanted: impl Fn(&NodeId) -> bool) -> SmallVec<[u64; 16]> {
-        let members = self.peers().iter().filter(|other| is_wanted(other));
-        let mut clocks: SmallVec<[u64; 16]> =
-            members.filter_map(|other| self.clocks.get(other)).copied().collect();
-        clocks.sort_unstable_by(|a, b| b.cmp(a));
-        clocks
+    fn record_clock(&mut self, of: NodeId, wall_ms: u64, now: Time) {
+        let clock = wall_ms.saturating_sub(now.0 / MILLI);
+        let before = self.clocks.insert(of, clock);
+        let is_peer = self.peers().binary_search(&of).is_ok();
+        if is_peer {
+            self.sorted_clocks.replace(before, Some(clock));
+        }
+        if let Some(lead) = &mut self.lead {
+            let stands = wall_ms <= self.store.clock().millis();
+            let stood = if stands { !lead.standing.insert(of) } else { lead.standing.remove(&of) };
+            if is_peer {
+                lead.running
+                    .replace(if stood { None } else { before }, if stands { None } else { Some(clock) });
+            }
+        }
+        debug_assert!(self.sorted_clocks == self.clocks_except(&OrderedSet::new()));
+        debug_assert!(
+            self.lead.as_ref().is_none_or(|lead| lead.running == self.clocks_except(&lead.standing))
+        );
+    }
+
+    /// The peers have changed.
+    pub(super) fn sort_clocks(&mut self) {
+        self.sorted_clocks = self.clocks_except(&OrderedSet::new());
+        if let Some(lead) = self.lead.take() {
+            self.lead = Some(StampLead { running: self.clocks_except(&lead.standing), ..lead });
+        }
+    }
+
+    /// The known clocks of all other peers.
+    fn clocks_except(&self, except: &OrderedSet<NodeId>) -> SortedClocks {
+        let is_wanted = |member| !except.contains(member) && self.peers().binary_search(member).is_ok();
+        SortedClocks::new(
+            self.clocks.iter().filter(|(member, _)| is_wanted(*member)).map(|(_, clock)| *clock).collect(),
+        )
     }
 
     /// The latest of these clocks that more than half of all members have reached; 0 if there are too few.
-    fn common_of(&self, clocks: &[u64]) -> u64 {
-        clocks.get(self.peers().len().div_ceil(2)).copied().unwrap_or(0)
+    fn common_of(&self, clocks: &SortedClocks) -> u64 {
+        clocks.get(self.peers().len().div_ceil(2)).unwrap_or(0)
     }
 
     /// The clock that this replica tells minus its steady clock, in milliseconds.
@@ -168,8 +198,7 @@ impl Replica {
     /// The clock by which this replica stamps writes. It follows the clocks of the members, but not their stamps.
     pub(super) fn stamping_clock(&self, cx: &Context<'_, Self>) -> Time {
         let Some(lead) = &self.lead else { return self.wall(cx) };
-        let running = self.clocks_of(|member| !lead.standing.contains(member));
-        self.wall_beside(self.common_of(&running), cx)
+        self.wall_beside(self.common_of(&lead.running), cx)
     }
 
     /// The clock by which this replica accepts the stamps of others.
@@ -188,12 +217,12 @@ impl Replica {
     /// the fastest one decides. But stamps that lead the own clock must suit more than half of the members that it has heard.
     fn deciding_clock(&self) -> Option<u64> {
         if self.lead.is_none() {
-            return self.peers().iter().filter_map(|other| self.clocks.get(other)).max().copied();
+            return self.sorted_clocks.get(0);
         }
-        let clocks = self.clocks_of(|_| true);
+        let clocks = &self.sorted_clocks;
         // With this replica, so many others are more than half.
         let needed = clocks.len().div_ceil(2);
-        clocks.get(needed.checked_sub(1)?).copied()
+        clocks.get(needed.checked_sub(1)?)
     }
 
     /// Compares the next stamp with the clocks of the members, and reports when it begins or ceases to be too far ahead.

@@ -40,6 +40,7 @@ mod packed;
 mod parameters;
 mod quorum;
 mod readiness;
+mod sorted_clocks;
 #[cfg(test)]
 mod tests;
 mod tombstones;
@@ -65,8 +66,9 @@ use self::flow::channel::{Channel, MarkNumber};
 use self::quorum::copies::{Part, PendingWrite};
 use self::quorum::quorum_reads::PendingRead;
 use self::readiness::FirstSync;
+use self::sorted_clocks::SortedClocks;
 use self::wire::Decoded;
-use super::reconcile::{CollectionKey, Entry, EntrySet, Options};
+use super::reconcile::{CollectionKey, Entry, EntrySet, Method, Options};
 use super::store::{self, Change, Store};
 use super::{ClockAheadError, Limits, Name, Refusal, Stamp, VersionVector, Writer};
 
@@ -126,6 +128,9 @@ pub struct Replica {
     holds_off_until: Time,
     /// For each member, its wall clock minus the steady clock of this replica, in milliseconds.
     clocks: OrderedMap<NodeId, u64>,
+    /// Those of its peers.
+    #[serde(skip)]
+    sorted_clocks: SortedClocks,
     /// The latest of these that more than half of all members have reached; 0 if it is not known.
     common_clock: u64,
     /// Whether the clock of this replica is far behind it.
@@ -186,6 +191,8 @@ pub(crate) struct SyncIndex {
     pub(crate) confirmed: Confirmed,
     /// The members that have sent everything that they had more, since this life began.
     met: OrderedSet<NodeId>,
+    /// So many of the first other members are known to be among them.
+    met_in_a_row: usize,
 }
 
 impl SyncIndex {
@@ -240,6 +247,7 @@ impl Protocol for Replica {
             db_version: 0,
             holds_off_until: Time(0),
             clocks: OrderedMap::new(),
+            sorted_clocks: SortedClocks::default(),
             common_clock: 0,
             is_behind: false,
             lead: None,
@@ -414,20 +422,22 @@ impl Replica {
         self.others.sort_unstable();
         self.others.dedup();
         self.find_neighbours(cx);
+        self.sort_clocks();
+        self.indexes.values_mut().for_each(|index| index.met_in_a_row = 0);
         if before.iter().any(|member| self.others.binary_search(member).is_err()) {
             self.forget_former_members();
         }
-        self.acknowledged.retain(|(_, member), _| self.others.contains(member));
-        self.doubted.retain(|(_, member)| self.others.contains(member));
-        self.synced.retain(|member, _| self.others.contains(member));
-        self.waiting.retain(|(member, _)| self.others.contains(member));
+        self.acknowledged.retain(|(_, member), _| self.others.binary_search(member).is_ok());
+        self.doubted.retain(|(_, member)| self.others.binary_search(member).is_ok());
+        self.synced.retain(|member, _| self.others.binary_search(member).is_ok());
+        self.waiting.retain(|(member, _)| self.others.binary_search(member).is_ok());
         self.drop_exchanges(|_, exchange, others| !others.contains(&exchange.peer), cx);
         self.check_first_sync(cx.now);
         self.open_next(cx);
     }
 
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
-        if !self.others.contains(&from) {
+        if self.others.binary_search(&from).is_err() {
             return;
         }
         let decoded = wire::decode(&message);
@@ -609,12 +619,22 @@ impl Replica {
 
     fn fresh_index(&self, name: &Name, epoch: Stamp) -> SyncIndex {
         let parameters = &self.config.parameters;
-        let secret = parameters.secret.trim_end_matches(crate::experiment::workload::preload::SEEDED);
+        let secret = crate::experiment::workload::preload::key_material(parameters);
         let secret = blake3::derive_key("seedbed documents: key of a collection", secret.as_bytes());
         let key = CollectionKey(*blake3::keyed_hash(&secret, name.as_str().as_bytes()).as_bytes());
-        let set = EntrySet::new(parameters.order);
+        let set = match parameters.method {
+            Method::Riblt | Method::Auto => EntrySet::new(parameters.order),
+            _ => EntrySet::without_cells(parameters.order),
+        };
         let set = if parameters.flaw == Flaw::XorFingerprints { set.with_exclusive_or() } else { set };
-        SyncIndex { epoch, key, set, confirmed: Confirmed::default(), met: OrderedSet::new() }
+        SyncIndex {
+            epoch,
+            key,
+            set,
+            confirmed: Confirmed::default(),
+            met: OrderedSet::new(),
+            met_in_a_row: 0,
+        }
     }
 
     fn options(&self, collection: &Name, peer: NodeId) -> Options {

@@ -62,9 +62,17 @@ impl Replica {
             *catalogue == self.catalogue
                 && names.all(|name| self.indexes.get(name).is_some_and(|index| index.met.contains(member)))
         };
+        // All members may have told their catalogues, but only few have had a session.
+        let is_synced = match self.store.collections().next().and_then(|(name, _)| self.indexes.get(name)) {
+            Some(index) => {
+                index.met.iter().filter_map(|member| Some((member, catalogues.get(member)?))).any(has_all)
+            }
+            None => catalogues.iter().any(has_all),
+        };
+        debug_assert_eq!(is_synced, catalogues.iter().any(has_all));
         let is_done = self.others.is_empty()
             || !was_empty && now.since(*began) >= if catalogues.is_empty() { ALONE } else { BEHIND }
-            || catalogues.iter().any(has_all);
+            || is_synced;
         if is_done {
             self.first_sync = FirstSync { is_done, ..FirstSync::default() };
         }

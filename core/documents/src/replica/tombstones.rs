@@ -46,11 +46,16 @@ impl Replica {
     }
 
     fn collect_acknowledged(&mut self, collection: &Name, cx: &mut Context<'_, Self>) {
+        if self.store.tombstones(collection.as_str()).next().is_none() {
+            return;
+        }
         let known =
             |member: &NodeId| self.acknowledged.get(&(collection.clone(), *member)).copied().unwrap_or(0);
         let known = self.others.iter().map(known);
         let by_all = match self.config.parameters.flaw {
             Flaw::CollectEarly => known.max(),
+            // Changes count from 1. A large cluster ends here for long, after a look at a few members.
+            _ if known.clone().any(|change| change == 0) => return,
             _ => known.min(),
         };
         // A single replica has no members to inform.

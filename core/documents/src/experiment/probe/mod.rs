@@ -27,7 +27,7 @@ use self::receipts::{PackedReceipt, Packer};
 use self::shown::{MONOTONE_READS, Shown, WRITES_EXCEED_READS};
 use self::spreading::{Spreading, WriteStep, collection_epoch};
 use self::witnesses::Witnesses;
-use crate::reconcile::SessionOutcome;
+use crate::reconcile::{SessionOutcome, WRITERS_MAX};
 use crate::replica::anti_entropy::overlay;
 use crate::replica::{Command, Config, Notice, Replica, Reply};
 use crate::store::{Receipt, Store};
@@ -119,6 +119,7 @@ pub struct ReplicaProbe {
     agreement: Agreement,
     /// Set at the end of the run.
     warnings_of_overlay: Vec<&'static str>,
+    has_too_many_writers: bool,
     /// None once a client has asked for a change. Then only the writes of clients are judged.
     preloaded: Option<Preloaded>,
 }
@@ -148,6 +149,7 @@ impl Probe<Replica> for ReplicaProbe {
             reads: None,
             agreement: Agreement::default(),
             warnings_of_overlay: Vec::new(),
+            has_too_many_writers: false,
             preloaded: Some(Preloaded::default()),
         }
     }
@@ -263,7 +265,15 @@ impl Probe<Replica> for ReplicaProbe {
 
     fn warnings(&self) -> Vec<String> {
         let of_overlay = self.warnings_of_overlay.iter().map(|warning| (*warning).to_owned());
-        self.reads.iter().filter_map(|reads| reads.guarantees.warning()).chain(of_overlay).collect()
+        let of_size = self.has_too_many_writers.then(|| {
+format!("more than {WRITERS_MAX} replicas have written to a collection, so its sessions are refused: send writes to fewer")
+});
+        self.reads
+            .iter()
+            .filter_map(|reads| reads.guarantees.warning())
+            .chain(of_overlay)
+            .chain(of_size)
+            .collect()
     }
 
     fn holds(&self, condition: &str, view: WorldView<'_>) -> bool {
@@ -525,6 +535,7 @@ impl ReplicaProbe {
         // Metrics of events that never happened are 0.
         COUNTS.iter().for_each(|count| findings.add(count, 0.0));
         let replicas: Vec<&Replica> = nodes(view).filter_map(|node| view.state(node)).collect();
+        self.has_too_many_writers = replicas.iter().any(|replica| knows_too_many_writers(replica));
         if let Some(preloaded) = &mut self.preloaded {
             preloaded.judge(view, findings);
         }
@@ -653,6 +664,11 @@ fn has_deletion(store: &Store, (name, _, id): &DocumentLife, deleted: Stamp) -> 
 fn is_from_before(store: &Store, name: &Name, id: DocumentId, deleted: Stamp) -> bool {
     let state = store.state(name.as_str(), id);
     state.is_some_and(|state| state.is_alive() && state.epoch() < deleted && state.put_at() < deleted)
+}
+
+fn knows_too_many_writers(replica: &Replica) -> bool {
+    let mut sets = replica.store().collections().filter_map(|(name, _)| replica.entries(name));
+    sets.any(|set| set.versions().replicas() > WRITERS_MAX)
 }
 
 fn noticed(notice: &Notice, findings: &mut Findings) {

@@ -13,7 +13,16 @@ pub(crate) const COUNTER_BITS: u32 = 16;
 
 /// Ends a secret into which a run has mixed its seed. It is not part of the key. The configuration has only public fields, so
 /// it has no other place for this.
-pub(crate) const SEEDED: char = '\0';
+const SEEDED: char = '\0';
+
+pub(crate) fn mix_in_seed(parameters: &mut Parameters, seed: u64) {
+    parameters.secret += &format!("/{seed}{SEEDED}");
+}
+
+/// The part of the secret from which the keys of collections follow.
+pub(crate) fn key_material(parameters: &Parameters) -> &str {
+    parameters.secret.trim_end_matches(SEEDED)
+}
 
 /// For each preloaded document, whether only one replica has it. All replicas compute the same.
 fn differing_places(parameters: &Parameters) -> Vec<bool> {
@@ -73,6 +82,8 @@ impl Replica {
         let mine = Writer::first(self.me);
         let mut forged = Vec::new();
         let dots = self.body_of(".");
+        // All documents have the same body, so it is parsed once.
+        let model = self.document(0, Stamp { time: 1, writer: nobody }, &dots, schema);
         let mut nth = 0;
         for (place, is_own) in (0..all).zip(differing_places(&parameters)) {
             let writer = Writer::first(NodeId((nth % u64::from(self.configuration().nodes.max(1))) as u32));
@@ -84,7 +95,10 @@ impl Replica {
                 Stamp { time: (place + 1) << COUNTER_BITS, writer: if is_own { writer } else { nobody } };
             if is_own && parameters.forged {
                 forged.push((place, stamp));
-            } else if let Some(state) = self.document(place, stamp, &dots, schema) {
+            } else if let Some(state) =
+                model.as_ref().map(|model| model.restamped(stamp).expect("one put has made the model"))
+            {
+                debug_assert!(Some(&state) == self.document(place, stamp, &dots, schema).as_ref());
                 self.put_in_place(name, place, state, cx);
             }
         }

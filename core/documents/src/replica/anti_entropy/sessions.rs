@@ -528,7 +528,11 @@ impl Replica {
             }
         }
         index.met.insert(exchange.peer);
-        if self.others.iter().all(|other| index.met.contains(other)) {
+        index.met_in_a_row +=
+            self.others[index.met_in_a_row..].iter().take_while(|other| index.met.contains(*other)).count();
+        let has_met_all = index.met_in_a_row == self.others.len();
+        debug_assert_eq!(has_met_all, self.others.iter().all(|other| index.met.contains(other)));
+        if has_met_all {
             // What is left of the earlier lives of this replica is here.
             let is_own = |upto: &Stamp| upto.writer.node() == self.me && !upto.writer.is_unlisted();
             let known = index.set.versions().iter().filter(is_own);

@@ -4,12 +4,11 @@
 //! it. A part is retransmitted only when it has left the link without a confirmation. If too few members make progress, the
 //! client learns how many replicas have the write. The write stays in any case.
 
-use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{CommandId, Context, Duration, NodeId, Time};
 use serde::Serialize;
 
 use super::deletions::{CopiedTombstones, Target};
-use super::delivery::{Delivery, Stage, TICK};
+use super::delivery::{Deliveries, Delivery, TICK};
 use crate::Refusal;
 use crate::replica::Replica;
 use crate::replica::anti_entropy::handover::{BATCH_BYTES, BATCH_MAX};
@@ -42,13 +41,13 @@ pub(in crate::replica) struct Part {
     write: CommandId,
     changes: Vec<Change>,
     created: Time,
-    deliveries: OrderedMap<NodeId, Delivery>,
+    deliveries: Deliveries,
 }
 
 impl Part {
     /// The number of replicas that have it, this one included.
     fn copies(&self) -> u32 {
-        self.deliveries.values().filter(|delivery| delivery.stage == Stage::Confirmed).count() as u32 + 1
+        self.deliveries.copies()
     }
 }
 
@@ -124,9 +123,8 @@ impl Replica {
 
     fn queue_part(&mut self, write: CommandId, changes: Vec<Change>, now: Time) -> MarkNumber {
         let number = self.next_mark();
-        let mut deliveries = OrderedMap::new();
+        let deliveries = Deliveries::to(&self.others);
         for &member in &self.others {
-            deliveries.insert(member, Delivery::new());
             self.channels.entry(member).or_default().queue.insert(number);
         }
         self.parts.insert(number, Part { write, changes, created: now, deliveries });
@@ -146,7 +144,7 @@ impl Replica {
     }
 
     fn delivery(&mut self, part: MarkNumber, member: NodeId) -> Option<&mut Delivery> {
-        self.parts.get_mut(&part)?.deliveries.get_mut(&member)
+        self.parts.get_mut(&part)?.deliveries.by_member.get_mut(&member)
     }
 
     /// Retransmits what is lost, or answers with what is known.
@@ -169,7 +167,7 @@ impl Replica {
     fn check_part(&mut self, number: MarkNumber, copies: u32, now: Time) -> bool {
         let part = self.parts.get_mut(&number).expect("a pending write lists only open parts");
         let mut possible = 1;
-        for (member, delivery) in part.deliveries.iter_mut() {
+        for (member, delivery) in part.deliveries.by_member.iter_mut() {
             let channel = self.channels.get_mut(member).expect("a delivery has a channel");
             if delivery.check(channel, now) {
                 channel.queue.insert(number);
@@ -202,8 +200,9 @@ impl Replica {
         cx: &mut Context<'_, Self>,
     ) {
         let Some(part) = self.parts.get_mut(&number) else { return };
-        let Some(delivery) = part.deliveries.get_mut(&from) else { return };
-        delivery.stage = Stage::Confirmed;
+        if !part.deliveries.confirm(from) {
+            return;
+        }
         let (id, copies) = (part.write, part.copies());
         // A late confirmation saves the retransmission.
         self.channel(from).queue.remove(&number);
@@ -225,7 +224,7 @@ impl Replica {
     /// Forgets a part. The members that have not got it catch up by a session.
     fn close_part(&mut self, number: MarkNumber) {
         let Some(part) = self.parts.remove(&number) else { return };
-        for member in part.deliveries.keys() {
+        for member in part.deliveries.by_member.keys() {
             if let Some(channel) = self.channels.get_mut(member)
                 && channel.queue.remove(&number)
             {
@@ -243,12 +242,12 @@ impl Replica {
 
     /// Stops sending to those who have left, and counting their copies.
     pub(in crate::replica) fn forget_former_members(&mut self) {
-        self.channels.retain(|member, _| self.others.contains(member));
+        self.channels.retain(|member, _| self.others.binary_search(member).is_ok());
         for part in self.parts.values_mut() {
-            part.deliveries.retain(|member, _| self.others.contains(member));
+            part.deliveries.retain(&self.others);
         }
         for read in self.reads.values_mut() {
-            read.deliveries.retain(|member, _| self.others.contains(member));
+            read.deliveries.retain(&self.others);
         }
         self.copied_tombstones.clear();
     }

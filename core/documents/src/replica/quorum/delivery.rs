@@ -1,6 +1,7 @@
 //! The way of a request to one member: when to retransmit it, and when to stop waiting for its answer.
 
-use seedbed_contract::{Duration, Time};
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Duration, NodeId, Time};
 use serde::Serialize;
 
 use crate::replica::flow::channel::{Channel, PATIENCE, Position};
@@ -62,5 +63,45 @@ impl Delivery {
             Stage::Refused => false,
             Stage::Queued | Stage::Sent { .. } => channel.is_moving(now),
         }
+    }
+}
+
+/// The deliveries of one request to all members.
+#[derive(Clone, Debug, Serialize)]
+#[serde(transparent)]
+pub(super) struct Deliveries {
+    pub(super) by_member: OrderedMap<NodeId, Delivery>,
+    /// How many are [`Stage::Confirmed`], which is final.
+    #[serde(skip)]
+    confirmed: usize,
+}
+
+impl Deliveries {
+    pub(super) fn to(members: &[NodeId]) -> Self {
+        Self { by_member: members.iter().map(|&member| (member, Delivery::new())).collect(), confirmed: 0 }
+    }
+
+    /// Returns false if the request is not for this member.
+    pub(super) fn confirm(&mut self, member: NodeId) -> bool {
+        let Some(delivery) = self.by_member.get_mut(&member) else { return false };
+        self.confirmed += usize::from(delivery.stage != Stage::Confirmed);
+        delivery.stage = Stage::Confirmed;
+        true
+    }
+
+    /// The number of replicas that have confirmed, this one included.
+    pub(super) fn copies(&self) -> u32 {
+        debug_assert_eq!(self.confirmed, self.count());
+        self.confirmed as u32 + 1
+    }
+
+    /// Keeps those to these members, which are in ascending order.
+    pub(super) fn retain(&mut self, members: &[NodeId]) {
+        self.by_member.retain(|member, _| members.binary_search(member).is_ok());
+        self.confirmed = self.count();
+    }
+
+    fn count(&self) -> usize {
+        self.by_member.values().filter(|delivery| delivery.stage == Stage::Confirmed).count()
     }
 }

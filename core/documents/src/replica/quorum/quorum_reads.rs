@@ -4,12 +4,11 @@
 //! own store. Once enough have answered, it reads from that store. Comparing versions would not do: each of two replicas may lack
 //! another field. Later answers are dropped, and no other replica is repaired.
 
-use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{CommandId, Context, NodeId, Time, Wire};
 use serde::Serialize;
 
 use super::copies::WAITING_MAX;
-use super::delivery::{Delivery, Stage, TICK};
+use super::delivery::{Deliveries, Delivery, Stage, TICK};
 use crate::reconcile::Method;
 use crate::replica::Replica;
 use crate::replica::flow::channel::{LONG, PATIENCE};
@@ -27,13 +26,13 @@ pub(in crate::replica) struct PendingRead {
     /// The number of replicas that must answer, this one included.
     copies: u32,
     began: Time,
-    pub(in crate::replica) deliveries: OrderedMap<NodeId, Delivery>,
+    pub(super) deliveries: Deliveries,
 }
 
 impl PendingRead {
     /// The number of replicas that have answered, this one included.
     fn answers(&self) -> u32 {
-        self.deliveries.values().filter(|delivery| delivery.stage == Stage::Confirmed).count() as u32 + 1
+        self.deliveries.copies()
     }
 }
 
@@ -62,7 +61,7 @@ impl Replica {
         // No other life has this number, so each answer to it was sent after the read began.
         let read = SessionId { opener: self.me, number: self.next_mark() };
         let members = self.others.clone();
-        let deliveries = members.iter().map(|&member| (member, Delivery::new())).collect();
+        let deliveries = Deliveries::to(&members);
         self.reads.insert(
             read,
             PendingRead { command: id, collection, document, copies, began: cx.now, deliveries },
@@ -87,7 +86,7 @@ impl Replica {
     }
 
     fn read_delivery(&mut self, read: SessionId, member: NodeId) -> Option<&mut Delivery> {
-        self.reads.get_mut(&read)?.deliveries.get_mut(&member)
+        self.reads.get_mut(&read)?.deliveries.by_member.get_mut(&member)
     }
 
     /// Sends a coordinator what this replica has of a document: its state, its tombstone, or nothing.
@@ -148,7 +147,7 @@ impl Replica {
         if !self.merge_changes(from, changes, cx).is_whole {
             return self.on_fetch_refused(from, read);
         }
-        self.read_delivery(read, from).expect("merging ends no read").stage = Stage::Confirmed;
+        self.reads.get_mut(&read).expect("merging ends no read").deliveries.confirm(from);
         if self.reads.get(&read).is_some_and(|pending| pending.answers() >= pending.copies)
             && let Some(PendingRead { command, collection, document, .. }) = self.reads.remove(&read)
         {
@@ -171,7 +170,7 @@ impl Replica {
         let pending = self.reads.get_mut(&read).expect("the read is pending");
         let mut possible = 1;
         let (mut lost, mut silent) = (Vec::new(), Vec::new());
-        for (&member, delivery) in pending.deliveries.iter_mut() {
+        for (&member, delivery) in pending.deliveries.by_member.iter_mut() {
             let channel = self.channels.get(&member).expect("a delivery has a channel");
             if delivery.check(channel, cx.now) {
                 lost.push(member);

@@ -3,7 +3,8 @@
 //! Members refuse stamps that are too far ahead of their own clocks. So a replica whose clock is ahead would
 //! acknowledge writes that reach nobody, and its stamps would stay ahead after its clock is right again. Members
 //! tell each other their wall clocks, and a replica takes no writes that none of them would accept. After its start, it
-//! holds writes until more than half of all members have told whose clock is right, for a second at most.
+//! holds writes until more than half of all members have told whose clock is right, for a second at most. In a large
+//! cluster, it first asks [a sample](super::greeting).
 //!
 //! A replica whose clock is behind would refuse the writes of all others. If more than half of all members are that far
 //! ahead of it, it goes by their clocks.
@@ -23,14 +24,14 @@ use seedbed_contract::{CommandId, Context, Duration, NodeId, Time};
 use serde::Serialize;
 
 use super::Replica;
-use super::messages::{Command, Message, Notice, Timer};
+use super::messages::{Command, Message, Notice};
 use super::sorted_clocks::SortedClocks;
 use crate::{ClockAheadError, Refusal, Stamp};
 
 /// Nanoseconds per millisecond.
 const MILLI: u64 = 1_000_000;
 /// The time after its start in which a replica holds writes until it knows the clock of a member.
-const HOLD: Duration = Duration::from_secs(1);
+pub(super) const HOLD: Duration = Duration::from_secs(1);
 /// The maximum number of writes that a replica holds.
 const HELD_MAX: usize = 1_000;
 
@@ -85,13 +86,12 @@ impl Replica {
         }
     }
 
-    /// Asks all members for their clocks, and holds writes until enough have answered.
+    /// Asks members for their clocks, and holds writes until enough have answered.
     pub(super) fn hold_writes(&mut self, cx: &mut Context<'_, Self>) {
         self.check_lead(cx);
-        self.peers().iter().for_each(|other| self.tell_clock(*other, true, cx));
         if !self.peers().is_empty() {
             self.held = Some(Vec::new());
-            cx.set(Timer::Held, HOLD);
+            self.greet(cx);
         }
     }
 
@@ -125,13 +125,18 @@ impl Replica {
             self.tell_clock(from, false, cx);
         }
         self.record_clock(from, wall_ms, cx.now);
+        let (own, allowed_ms) = (self.own_clock(cx), self.config.parameters.ahead.as_millis());
+        let clock = wall_ms.saturating_sub(cx.now.0 / MILLI);
+        self.review_greeting(from, clock, clock.abs_diff(own) <= allowed_ms, cx);
         self.common_clock = self.common_of(&self.sorted_clocks);
         self.check_clock(cx);
-        let (own, allowed_ms) = (self.own_clock(cx), self.config.parameters.ahead.as_millis());
         let clocks = &self.sorted_clocks;
         let agreeing = clocks.near(own, allowed_ms) + 1;
         let enough = self.peers().len().div_ceil(2) + 1;
-        if agreeing >= enough || clocks.len() >= enough.min(self.peers().len()) {
+        if self.presumed_clock.is_some()
+            || agreeing >= enough
+            || clocks.len() >= enough.min(self.peers().len())
+        {
             self.release_writes(cx);
         }
     }
@@ -175,7 +180,14 @@ impl Replica {
 
     /// The latest of these clocks that more than half of all members have reached; 0 if there are too few.
     fn common_of(&self, clocks: &SortedClocks) -> u64 {
-        clocks.get(self.peers().len().div_ceil(2)).unwrap_or(0)
+        let rank = self.peers().len().div_ceil(2);
+        let Some(presumed) = self.presumed_clock else { return clocks.get(rank).unwrap_or(0) };
+        let unheard = self.peers().len() - self.sorted_clocks.len();
+        match rank.checked_sub(clocks.faster_than(presumed)) {
+            None => clocks.get(rank).unwrap_or(0),
+            Some(among_rest) if among_rest < unheard => presumed,
+            Some(_) => clocks.get(rank - unheard).unwrap_or(0),
+        }
     }
 
     /// The clock that this replica tells minus its steady clock, in milliseconds.
@@ -228,6 +240,10 @@ impl Replica {
     /// Compares the next stamp with the clocks of the members, and reports when it begins or ceases to be too far ahead.
     pub(super) fn check_clock(&mut self, cx: &mut Context<'_, Self>) {
         self.check_lead(cx);
+        // Stamps that lead must suit most members, so the replica needs to know them all.
+        if self.lead.is_some() {
+            self.widen_greeting(cx);
+        }
         let ahead = self.deciding_clock().and_then(|theirs| {
             let theirs_ms = theirs.saturating_add(cx.now.0 / MILLI);
             let ahead_ms = self.store.next_stamp(self.stamping_clock(cx)).millis().saturating_sub(theirs_ms);
@@ -259,7 +275,7 @@ mod tests {
     use super::*;
     use crate::DocumentId;
     use crate::reconcile::Method;
-    use crate::replica::Reply;
+    use crate::replica::{Reply, Timer};
     use seedbed_contract::{Input, Json};
 
     const HOUR: i64 = 3_600_000_000_000;

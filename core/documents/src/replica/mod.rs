@@ -34,6 +34,7 @@ mod commands;
 mod coverage;
 mod failures;
 mod flow;
+mod greeting;
 mod merging;
 mod messages;
 mod packed;
@@ -63,6 +64,7 @@ use self::anti_entropy::pushing::FreshWrite;
 use self::anti_entropy::sessions::OpenRequest;
 use self::clocks::StampLead;
 use self::flow::channel::{Channel, MarkNumber};
+use self::greeting::Greeting;
 use self::quorum::copies::{Part, PendingWrite};
 use self::quorum::quorum_reads::PendingRead;
 use self::readiness::FirstSync;
@@ -138,6 +140,12 @@ pub struct Replica {
     /// Set while the stamps of this replica are far ahead of its own wall clock.
     #[serde(skip_serializing_if = "Option::is_none")]
     lead: Option<StampLead>,
+    /// Set while it has asked only a sample of the members for their clocks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    greeting: Option<Greeting>,
+    /// The median of that sample, once enough agree. It stands for each member that has not told its clock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    presumed_clock: Option<u64>,
     /// The writes that wait for the clock of a member; none if the replica does not wait.
     held: Option<Vec<(CommandId, Command)>>,
     /// Set while no member accepts the stamps of this replica.
@@ -251,6 +259,8 @@ impl Protocol for Replica {
             common_clock: 0,
             is_behind: false,
             lead: None,
+            greeting: None,
+            presumed_clock: None,
             held: None,
             clock_error: None,
             first_sync: FirstSync::default(),
@@ -295,7 +305,7 @@ impl Protocol for Replica {
                     self.command(id, command, cx);
                 }
             }
-            Input::Timer { timer: Timer::Held } if !self.is_full => self.release_writes(cx),
+            Input::Timer { timer: Timer::Held } if !self.is_full => self.end_greeting(cx),
             // Data that is not on disk must not be sent or compared.
             Input::Timer { timer: Timer::Round } if self.is_full => self.rest(cx),
             Input::Timer { timer: Timer::Round } => self.round(cx),
@@ -563,7 +573,7 @@ impl Replica {
     fn save(&mut self, cx: &mut Context<'_, Self>) {
         self.is_full = false;
         self.checkpoint(cx);
-        self.release_writes(cx);
+        self.end_greeting(cx);
     }
 
     /// Updates the index after a change of the store. The fingerprint of all collections is updated

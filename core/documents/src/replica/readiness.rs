@@ -26,7 +26,7 @@ const LOG_MIN: u64 = 64 << 20;
 /// What a replica knows about its first sync.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct FirstSync {
-    is_done: bool,
+    pub(super) is_done: bool,
     /// Whether the replica started without data.
     was_empty: bool,
     began: Time,

@@ -3,6 +3,7 @@
 use seedbed_contract::{Context, NodeId};
 
 use super::handover::BATCH_BYTES;
+use crate::replica::greeting::{FEW_PEERS_MAX, sample};
 use crate::replica::messages::{Message, Timer};
 use crate::replica::{Replica, SyncIndex};
 use crate::store::Change;
@@ -130,13 +131,7 @@ impl Replica {
         if changes.is_empty() {
             return;
         }
-        let mut members: Vec<NodeId> =
-            self.peers().iter().copied().filter(|&other| Some(other) != except).collect();
-        let count = self.config.parameters.push as usize;
-        if count < members.len() {
-            cx.dice.shuffle(&mut members);
-            members.truncate(count);
-        }
+        let members = self.push_targets(except, cx);
         // Collections are few, and a member cannot take the documents of one that it lacks.
         let is_urgent = matches!(changes[0], Change::Collection { .. });
         for member in members {
@@ -150,5 +145,19 @@ impl Replica {
             }
             self.probe(member, cx);
         }
+    }
+
+    fn push_targets(&self, except: Option<NodeId>, cx: &mut Context<'_, Self>) -> Vec<NodeId> {
+        let count = self.config.parameters.push as usize;
+        if self.peers().len() > FEW_PEERS_MAX && 2 * count <= self.peers().len() {
+            return sample(self.peers(), count, except, &mut cx.dice);
+        }
+        let mut members: Vec<NodeId> =
+            self.peers().iter().copied().filter(|&other| Some(other) != except).collect();
+        if count < members.len() {
+            cx.dice.shuffle(&mut members);
+            members.truncate(count);
+        }
+        members
     }
 }

@@ -52,7 +52,9 @@ impl Replica {
         }
         // A round with more collections than sessions may last longer than until the next round.
         let partner = self.partner(cx);
-        partner.into_iter().for_each(|peer| self.tell_clock(peer, false, cx));
+        // The first sync needs the partner's catalogue, which a greeting of all members would have brought.
+        let asks = self.greeting.is_some() && !self.first_sync.is_done;
+        partner.into_iter().for_each(|peer| self.tell_clock(peer, asks, cx));
         if let Some(peer) = partner.filter(|peer| !self.waiting.iter().any(|(waiting, _)| waiting == peer)) {
             let channel = self.channels.entry(peer).or_default();
             let due = self.store.collections().filter(|(name, _)| !channel.postpones_session(name, cx.now));

@@ -1,0 +1,104 @@
+//! The start of a replica in a large cluster. If each one asked all others for their [clocks](super::clocks), that would be most of
+//! all messages. So it asks a random sample, and takes the other clocks to be like those. It asks all as soon as it has a doubt.
+//!
+//! `docs/cores/sync.md` gives the probability that a sample misleads.
+
+use seedbed_contract::{Context, Dice, Duration, NodeId};
+use serde::Serialize;
+
+use super::clocks::HOLD;
+use super::{Replica, Timer};
+
+/// A replica with more peers than this draws samples of them.
+pub(super) const FEW_PEERS_MAX: usize = 63;
+const ASKED: usize = 32;
+/// So many of them must agree. The others may be down.
+const AGREEING_MIN: usize = 24;
+/// The time for that. If the replica then asks all, it holds writes for a further [`HOLD`].
+const PATIENCE: Duration = Duration::from_millis(500);
+
+/// The answers of a sample, as long as nobody else has been asked.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Greeting {
+    unanswered: Vec<NodeId>,
+    /// The clocks of the others, the slowest first. All agree with that of this replica.
+    clocks: Vec<u64>,
+}
+
+impl Replica {
+    /// Asks for the clocks of members, and sets the timer for the answers.
+    pub(super) fn greet(&mut self, cx: &mut Context<'_, Self>) {
+        if self.peers().len() <= FEW_PEERS_MAX || self.lead.is_some() {
+            self.greet_all(cx);
+            return cx.set(Timer::Held, HOLD);
+        }
+        let asked = sample(self.peers(), ASKED, None, &mut cx.dice);
+        asked.iter().for_each(|member| self.tell_clock(*member, true, cx));
+        self.greeting = Some(Greeting { unanswered: asked, clocks: Vec::new() });
+        cx.set(Timer::Held, PATIENCE);
+    }
+
+    /// Judges the sample anew, after a clock of a member. `agrees` compares it with that of this replica.
+    pub(super) fn review_greeting(
+        &mut self,
+        from: NodeId,
+        clock: u64,
+        agrees: bool,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let Some(greeting) = &mut self.greeting else { return };
+        // Members that speak unasked are no random sample: those with wrong clocks greet everybody.
+        let Some(place) = greeting.unanswered.iter().position(|member| *member == from) else { return };
+        if !agrees {
+            self.presumed_clock = None;
+            return self.widen_greeting(cx);
+        }
+        greeting.unanswered.swap_remove(place);
+        greeting.clocks.insert(greeting.clocks.partition_point(|other| *other < clock), clock);
+        if greeting.clocks.len() == AGREEING_MIN {
+            self.presumed_clock = Some(greeting.clocks[AGREEING_MIN / 2]);
+        }
+    }
+
+    /// Asks all members, if it has asked only a sample so far.
+    pub(super) fn widen_greeting(&mut self, cx: &mut Context<'_, Self>) {
+        if self.greeting.take().is_none() {
+            return;
+        }
+        self.greet_all(cx);
+        if self.held.is_some() {
+            cx.set(Timer::Held, HOLD);
+        }
+    }
+
+    /// The time for answers is over.
+    pub(super) fn end_greeting(&mut self, cx: &mut Context<'_, Self>) {
+        if self.greeting.is_some() && self.presumed_clock.is_none() {
+            self.widen_greeting(cx);
+        } else {
+            self.release_writes(cx);
+        }
+    }
+
+    fn greet_all(&self, cx: &mut Context<'_, Self>) {
+        self.peers().iter().for_each(|member| self.tell_clock(*member, true, cx));
+    }
+}
+
+/// Draws different members without a look at all. They may be half of the members at most, so that few draws are in vain.
+pub(super) fn sample(
+    members: &[NodeId],
+    count: usize,
+    except: Option<NodeId>,
+    dice: &mut Dice<'_>,
+) -> Vec<NodeId> {
+    assert!(2 * count <= members.len(), "the sample is small");
+    let mut drawn = Vec::with_capacity(count);
+    while drawn.len() < count {
+        let member = members[dice.below(members.len() as u64) as usize];
+        if Some(member) != except && !drawn.contains(&member) {
+            drawn.push(member);
+        }
+    }
+    drawn
+}

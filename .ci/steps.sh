@@ -105,7 +105,7 @@ lint_python_scripts() {
 lint_python_package() {
     local config=python/pyproject.toml
     local folder
-    local benchmarks=(benches/experiments/{*.py,compare,scaling})
+    local benchmarks=(benches/experiments/{*.py,compare,growth,scaling})
     local all=(python examples/{python,policies,tuning} framework/template/{python,policy} docs/metrics docs/tutorial/python.ipynb "${benchmarks[@]}")
     local mypy=(env MYPYPATH=python "$python_bin/mypy" --config-file "$config" --cache-dir "$scratch/mypy")
     "$python_bin/ruff" format --check --no-cache --config $config "${all[@]}"

@@ -1,4 +1,4 @@
-"""The CPU time of `seedbed run`, for `compare` and `scaling`."""
+"""The CPU time of `seedbed run`, for the scripts beside this file."""
 
 import resource
 import subprocess

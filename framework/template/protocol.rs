@@ -88,7 +88,6 @@ impl Subject for Gossip {
     fn metrics() -> Vec<Metric> {
         vec![Metric::samples("spread_ms", "ms", "from a command until all live nodes know its rumour")]
     }
-
     fn declarations() -> Declarations<Self> {
         Declarations::default().with_directions(Directions::new().lower(&["spread_ms"]))
     }

@@ -131,3 +131,10 @@ def test_a_marker_that_cannot_move_does_not_stop_its_folder(plain, bucket):
         wire.do("PUT", f"/{bucket}/{key}")
     plain.seedbed("files", "mv", f"{bucket}/old", f"{bucket}/new")
     assert wire.do("GET", f"/{bucket}").texts("Key") == ["new/b", "old/a//"]
+
+
+def test_a_deployed_node_refuses_the_simulated_client(cloud):
+    found(cloud)
+    reply = cloud.seedbed("ask", "--service", "files", '{"Upload":["a",1,8000]}', at=cloud["alpha"], status=None)
+    assert "only for scenarios" in reply.err
+    assert health(cloud)["state"] == "healthy"

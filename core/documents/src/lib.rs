@@ -4,6 +4,14 @@
 //! collections with their indexes. [`reconcile`] finds the differences between two replicas. [`replica`]
 //! combines them into the protocol.
 //!
+//! # Read first
+//!
+//! 1. `replica/mod.rs`: the state of a replica, and its `step`.
+//! 2. `document/mod.rs`: how two states of a document merge.
+//! 3. `replica/anti_entropy/sessions.rs`: how two replicas find and exchange what they lack.
+//!
+//! `experiment/` has the probe, the raw tables and the workloads. `subject.rs` connects them with the protocol.
+//!
 //! # Example
 //!
 //! Two replicas change different fields of a document while they are offline. After a sync, both have both changes.

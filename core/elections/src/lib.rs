@@ -11,6 +11,14 @@
 //! All three share the commands and [`Notice`]s, the limits on timeouts ([`check_timing`]), the membership
 //! ([`Voters`]), and one [`ElectionProbe`], which measures and checks them through [`Elector`].
 //!
+//! # Read first
+//!
+//! 1. `raft/messages.rs`: what the nodes tell each other.
+//! 2. `raft/mod.rs`: the steps of an election.
+//! 3. `bully/mod.rs`: the shortest algorithm, and a model for your own.
+//!
+//! Only experiments need the files named `probe`, `census`, `opinions` and `raw`. Each `subject.rs` connects them with a protocol.
+//!
 //! # Example
 //!
 //! A node does no I/O, so a test can play its network. Here, one of three Raft nodes campaigns, and wins with a second vote.

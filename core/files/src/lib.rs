@@ -5,6 +5,14 @@
 //! clients. The leader of the log watches the nodes, and orders repair and migration. The protocol never looks into a chunk:
 //! the HTTP API or a simulated client [encrypts](cipher) it first. Files may share chunks, which the catalogue then counts.
 //!
+//! # Read first
+//!
+//! 1. `node.rs`: the state of a node, and its `step`.
+//! 2. `gateway/writing.rs`: how a chunk gets its copies.
+//! 3. `leader/repair.rs`: how lost copies are made again.
+//!
+//! `experiment/` has the probe, the raw tables and the workloads. `subject.rs` connects them with the protocol.
+//!
 //! # How the catalogue and the disks stay in step
 //!
 //! - A node registers at each start, and gets a new *incarnation*. Its copies count once it has compared its disk with the

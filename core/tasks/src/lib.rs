@@ -5,6 +5,14 @@
 //! trust in workers. `hub` is a state machine that combines them, and `cluster` is the protocol around it.
 //! `call` describes the computation of a task. `policy` has the traits for custom policies.
 //!
+//! # Read first
+//!
+//! 1. `cluster/mod.rs`: the messages between the hub and its workers.
+//! 2. `hub/mod.rs`: the state machine that makes all decisions.
+//! 3. `hub/dispatch/mod.rs`: how a task gets its worker.
+//!
+//! `experiment/` has the probe, the raw tables and the workloads. `subject.rs` connects them with the protocol.
+//!
 //! # Example
 //!
 //! HEFT plans a fork-join workflow on two processors. The two middle tasks run side by side, so 12 s of work take 7 s.

@@ -4,6 +4,11 @@
 extern crate seedbed_framework as seedbed;
 
 mod aliases;
+mod core_layout;
+mod true_kinds;
+mod large_clusters;
+mod directions;
+mod cached_verdicts;
 mod built_in;
 mod churn;
 mod distri;

@@ -1,0 +1,42 @@
+//! Which values of a metric win a comparison.
+
+use seedbed_core::contract::MetricKind;
+use seedbed_reports::Direction::{Higher, Lower};
+use seedbed_scenarios::run::Registry;
+
+use crate::probes::experiment;
+
+#[test]
+fn every_built_in_metric_has_a_direction() {
+    let mut missing = Vec::new();
+    for (protocol, entry) in Registry::ours().entries() {
+        for metric in entry.metrics() {
+            if matches!(metric.yields, MetricKind::Number | MetricKind::Samples) && entry.directions().of(metric.name).is_none() {
+                missing.push((protocol, metric.name));
+            }
+        }
+    }
+    assert_eq!(missing, []);
+}
+
+#[test]
+fn a_comparison_takes_the_direction_from_the_owner_of_its_metric() {
+    for (protocol, metric, better) in [
+        ("tasks", "throughput", Some(Higher)),
+        ("tasks", "wait_s.p95", Some(Lower)),
+        ("tasks", "wait_s.n", None),
+        ("raft", "split_brain_total_ms", Some(Lower)),
+        ("raft", "latency_ms", Some(Lower)),
+        ("raft", "sent", None),
+        ("documents", "discarded", Some(Lower)),
+    ] {
+        let text = format!(
+            r#"protocol = "{protocol}"
+            run.duration = "1s"
+            workload = {{ kind = "constant", every = "100ms" }}
+            sweep = [{{ name = "loss", key = "network.loss", values = [0.0, 0.1] }}]
+            comparison = [{{ axis = "loss", metric = "{metric}" }}]"#
+        );
+        assert_eq!(experiment(&text, &[]).comparisons()[0].better, better, "{metric}");
+    }
+}

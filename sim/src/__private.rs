@@ -61,12 +61,6 @@ impl Debug for WithKind<'_> {
     }
 }
 
-/// A number that changes when the blobs on a disk do, except by a fault. A node may hear of that only later.
-#[must_use]
-pub const fn blob_changes<P: Protocol>(world: &World<P>) -> u64 {
-    world.blob_changes
-}
-
 /// [`World::digest`], and how much it has read.
 #[derive(Clone, Copy, Debug)]
 pub struct MeasuredDigest {

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use seedbed_contract::{Blob, CommandId, EffectOf, InputOf, Life, NodeId, Protocol, Wire};
+use seedbed_contract::{Blob, BlobId, CommandId, EffectOf, InputOf, Life, NodeId, Protocol, Wire};
 
 use crate::fault::Action;
 use crate::world::World;
@@ -38,6 +38,9 @@ pub trait Watch<P: Protocol> {
     /// A message arrived, and the receiver is about to handle it.
     #[inline]
     fn delivered(&mut self, world: &World<P>, from: NodeId, to: NodeId, message: &P::Message) {}
+    /// A disk may have begun or ended the write of a blob, or dropped it. Faults have no such call.
+    #[inline]
+    fn blob_changed(&mut self, world: &World<P>, node: NodeId, id: BlobId) {}
     /// A node is about to go down, and still has its state.
     #[inline]
     fn stopping(&mut self, world: &World<P>, node: NodeId) {}
@@ -132,6 +135,9 @@ macro_rules! forward {
         }
         fn departs(&mut $self, world: &World<P>, node: NodeId) {
             $($to.departs(world, node);)+
+        }
+        fn blob_changed(&mut $self, world: &World<P>, node: NodeId, id: BlobId) {
+            $($to.blob_changed(world, node, id);)+
         }
         fn stopping(&mut $self, world: &World<P>, node: NodeId) {
             $($to.stopping(world, node);)+

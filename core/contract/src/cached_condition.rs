@@ -48,7 +48,7 @@ impl CachedCondition {
         scan: impl FnOnce(u32) -> Scan,
     ) -> bool {
         match stepped {
-            Some(stepped) if self.last.is_some() => {
+            Some(stepped) if !self.summaries.is_empty() => {
                 for &node in stepped {
                     let new = summary(node);
                     if new != self.summaries[node.0 as usize] {
@@ -59,6 +59,11 @@ impl CachedCondition {
             _ => self.restart(nodes, &summary),
         }
         matches!(self.last.get_or_insert_with(|| scan(self.end)), Scan::Holds)
+    }
+
+    /// Something else that the condition reads has changed.
+    pub fn outdate(&mut self) {
+        self.last = None;
     }
 
     fn change(&mut self, node: NodeId, new: Option<Summary>) {

@@ -237,7 +237,7 @@ pub trait Probe<P: Protocol>: Clone + Send {
     /// leaves the question to `holds`. A debug build compares both answers in clusters of up to 128 nodes.
     ///
     /// `stepped` has the nodes that have taken steps since the last call for this condition. It is `None` at the first call, and
-    /// whenever more may have changed: faults, members, or the blobs on disks.
+    /// whenever a fault or a change of members has come between. For blobs, see [`RunEvent::BlobChanged`].
     #[inline]
     fn holds_again(
         &mut self,

@@ -1,6 +1,6 @@
 //! What a probe sees besides an [`Observation`](crate::Observation): steps, pauses, and requests as their clients see them.
 
-use super::{CommandId, NodeId, Protocol, Time};
+use super::{BlobId, CommandId, NodeId, Protocol, Time};
 
 /// An event for [`Probe::on_event`](crate::Probe::on_event). `seedbed explore` has no time and no clients, and sends none.
 #[derive(Debug)]
@@ -14,12 +14,6 @@ pub enum RunEvent<'a, P: Protocol> {
     },
     /// A node has taken a step, with or without effects. The view shows its new state, and the step's observations follow.
     Stepped {
-        /// The node.
-        node: NodeId,
-    },
-    /// The view is about to lose the state of a node, which goes down. Only an engine that calls
-    /// [`Probe::note_step`](crate::Probe::note_step) sends this.
-    Stopping {
         /// The node.
         node: NodeId,
     },
@@ -44,6 +38,18 @@ pub enum RunEvent<'a, P: Protocol> {
         command: &'a P::Command,
         /// The last reply that reached the client.
         reply: Option<&'a P::Reply>,
+    },
+    /// Follows [`Began`](Self::Began) in the simulator, which alone sends the next two events.
+    Simulated,
+    /// A node is about to go down, and the view still has its state.
+    Stopping {
+        /// The node.
+        node: NodeId,
+    },
+    /// [`View::blob`](crate::View::blob) may have another answer for this blob at some node. Faults have no such event.
+    BlobChanged {
+        /// The blob.
+        id: BlobId,
     },
 }
 

@@ -128,12 +128,14 @@ impl<P: Protocol> World<P> {
                     if let Decoded::Halt { reason } = effect.decode() {
                         return self.halt(node, reason, watch);
                     }
+                    let id = blob.id();
                     self.store_blob(node, tag, blob);
+                    watch.blob_changed(self, node, id);
                 }
                 Effect::LoadBlob { tag, id } => self.load_blob(node, tag, id),
                 Effect::DropBlob { id } => {
-                    self.blob_changes += 1;
                     self.disk(node).drop_blob(id);
+                    watch.blob_changed(self, node, id);
                 }
                 Effect::Run { job } => self.run_job(node, job),
             }
@@ -436,7 +438,6 @@ impl<P: Protocol> World<P> {
             let news = BlobInput::Refused { tag, id };
             return self.other(self.now, node, Other::Blob { life, news });
         }
-        self.blob_changes += 1;
         let done = DiskCompletion::Store { tag, id, write: self.disk(node).put_blob(&blob) };
         let at = self.device(node, blob.length(), true);
         self.other(at, node, Other::Disk { life, done });
@@ -482,8 +483,8 @@ impl<P: Protocol> World<P> {
         let news = match done {
             DiskCompletion::Sync { upto, fails } => return self.synced(node, upto, fails, watch),
             DiskCompletion::Store { tag, id, write } => {
-                self.blob_changes += 1;
                 self.disk(node).keep_blob(id, write);
+                watch.blob_changed(self, node, id);
                 BlobInput::Stored { tag, id }
             }
             DiskCompletion::Load(news) => news,

@@ -173,8 +173,6 @@ pub struct World<P: Protocol> {
     traffic: Traffic,
     tally: Tally,
     tie: u64,
-    /// How often a disk has begun or ended the write of a blob, or dropped one. Faults do not count.
-    pub(crate) blob_changes: u64,
     modes: Modes,
 }
 
@@ -263,7 +261,6 @@ impl<P: Protocol> World<P> {
             queue: Queue::new(),
             faults: Schedule::default(),
             crash_points: Vec::new(),
-            blob_changes: 0,
             usage: Usage::default(),
             trace: Vec::new(),
             lasting: Lasting::default(),

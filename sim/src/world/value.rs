@@ -38,7 +38,6 @@ impl<P: Protocol> Clone for World<P> {
             digest: self.digest,
             traffic: self.traffic,
             tally: self.tally,
-            blob_changes: self.blob_changes,
             tie: self.tie,
             modes: self.modes,
         }

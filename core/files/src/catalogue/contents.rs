@@ -44,10 +44,22 @@ impl Catalogue {
         self.stored_parts(file.object).all(|(_, part)| self.chunks.all.get(&part.chunk).is_some())
     }
 
+    /// An object, and those of its segments.
+    pub(crate) fn with_segments(&self, object: u64) -> impl Iterator<Item = u64> {
+        [object].into_iter().chain(self.segments(object).map(|(_, segment)| segment.object))
+    }
+
+    /// The objects of the parts that a clone lacks, or has with another chunk.
+    pub(crate) fn objects_unlike<'a>(&'a self, clone: &'a Self) -> impl Iterator<Item = u64> {
+        let unshared = self.parts.unshared(&clone.parts);
+        unshared
+            .filter(|(key, part)| clone.parts.get(*key).is_none_or(|other| other.chunk != part.chunk))
+            .map(|(key, _)| key.object)
+    }
+
     fn stored_parts(&self, object: u64) -> impl Iterator<Item = (&PartKey, &StoredPart)> {
-        let objects = [object].into_iter().chain(self.segments(object).map(|(_, segment)| segment.object));
         // The parts of an upload may have gaps.
-        objects.flat_map(move |object| {
+        self.with_segments(object).flat_map(move |object| {
             self.parts.range(&PartKey::first_of(object)).take_while(move |(key, _)| key.object == object)
         })
     }

@@ -56,7 +56,10 @@ impl Files {
             self.layout.nodes.get(node).is_none_or(|known| known.state == NodeState::Up)
                 && !self.transfers.is_suspect(*node)
         };
-        let nodes = holders.iter().chain(self.layout.nodes.keys().filter(|node| is_up(node))).copied();
+        // A holder that is up beats all other nodes.
+        let has_holder = holders.iter().any(|node| is_up(node) && !asked.contains(node));
+        let others = self.layout.nodes.keys().take_while(|_| !has_holder).filter(|node| is_up(node));
+        let nodes = holders.iter().chain(others).copied();
         nodes.filter(|node| !asked.contains(node)).min_by_key(|node| {
             let lags = self.transfers.lags(*node, Direction::Fetch, cx.now);
             (!is_up(node), !holders.contains(node), lags, self.transfers.load(*node), distance(*id, *node))

@@ -6,7 +6,7 @@ use seedbed_contract::ordered::OrderedMap;
 use super::Placement;
 use crate::gateway::writing::LENGTH_MAX;
 use crate::layout::Nodes;
-use crate::{Layout, Location, StorageNode};
+use crate::{Assignment, Layout, Location, StorageNode};
 
 /// The most chunks whose targets are remembered. Those of further chunks are computed each time.
 const CHUNKS_MAX: usize = 16_384;
@@ -35,16 +35,7 @@ impl Memo {
 
     /// Whether this layout is sure to give the remembered targets.
     pub(crate) fn is_valid(&self, placement: &Placement, layout: &Layout) -> bool {
-        let is_alike = |old: &StorageNode, new: &StorageNode| {
-            // A custom policy sees how full nodes are. The built-in rule does not care while they have plenty of room.
-            let ignores_room =
-                placement.custom.is_none() && old.has_plenty(LENGTH_MAX) && new.has_plenty(LENGTH_MAX);
-            let has_same_room = old.limit() == new.limit() && old.holdings == new.holdings;
-            old.state == new.state && old.assignment == new.assignment && (ignores_room || has_same_room)
-        };
-        self.layout.copies == layout.copies
-            && self.layout.nodes.keys().eq(layout.nodes.keys())
-            && self.layout.nodes.values().zip(layout.nodes.values()).all(|(old, new)| is_alike(old, new))
+        placement.treats_alike(&self.layout, layout)
     }
 
     /// The targets of a chunk, if they are remembered.
@@ -69,4 +60,27 @@ impl Memo {
     pub(crate) fn forget(&mut self, id: BlobId) {
         self.known.remove(&id);
     }
+}
+
+impl Placement {
+    /// Whether two layouts are sure to give each chunk the same targets.
+    pub(crate) fn treats_alike(&self, before: &Layout, layout: &Layout) -> bool {
+        let is_alike = |old: &StorageNode, new: &StorageNode| {
+            // A custom policy sees how full nodes are. The built-in rule does not care while they have plenty of room.
+            let ignores_room =
+                self.custom.is_none() && old.has_plenty(LENGTH_MAX) && new.has_plenty(LENGTH_MAX);
+            let has_same_room = old.limit() == new.limit() && old.holdings == new.holdings;
+            old.state == new.state
+                && is_same(&old.assignment, &new.assignment)
+                && (ignores_room || has_same_room)
+        };
+        before.copies == layout.copies
+            && before.nodes.keys().eq(layout.nodes.keys())
+            && before.nodes.values().zip(layout.nodes.values()).all(|(old, new)| is_alike(old, new))
+    }
+}
+
+/// Most zones have no name, and `memcmp` is slowest for the dangling pointers of empty texts.
+fn is_same(Assignment { zone, weight, capacity }: &Assignment, other: &Assignment) -> bool {
+    (*weight, *capacity) == (other.weight, other.capacity) && zone.bytes().eq(other.zone.bytes())
 }

@@ -136,6 +136,16 @@ impl<K: Clone + Ord, V: Clone> SharedMap<K, V> {
         Some(value)
     }
 
+    /// The entries that are not shared with a clone. Among them are all that the clone lacks, or has with another value.
+    pub fn unshared<'a>(&'a self, clone: &'a Self) -> impl Iterator<Item = (&'a K, &'a V)> {
+        let mut theirs = clone.runs.iter().peekable();
+        let own = self.runs.iter().filter(move |run| {
+            while theirs.next_if(|other| !Arc::ptr_eq(run, other) && other[0].0 < run[0].0).is_some() {}
+            theirs.next_if(|other| Arc::ptr_eq(run, other)).is_none()
+        });
+        own.flat_map(|run| run.iter()).map(|(key, value)| (key, value))
+    }
+
     /// The entries whose keys are at least `from`, in ascending order.
     pub fn range<Q: Ord + ?Sized>(&self, from: &Q) -> impl Iterator<Item = (&K, &V)> + use<'_, K, V, Q>
     where

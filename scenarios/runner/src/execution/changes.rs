@@ -8,8 +8,6 @@ const STEPPED_MAX: usize = 64;
 #[derive(Clone, Default)]
 pub(super) struct Changes {
     conditions: Vec<SinceLastLook>,
-    /// The world's count at the last look.
-    blob_changes: u64,
 }
 
 #[derive(Clone)]
@@ -35,10 +33,7 @@ impl Changes {
     }
 
     #[inline]
-    pub(super) fn of(&mut self, condition: &str, blob_changes: u64) -> &mut SinceLastLook {
-        if std::mem::replace(&mut self.blob_changes, blob_changes) != blob_changes {
-            self.note_other();
-        }
+    pub(super) fn of(&mut self, condition: &str) -> &mut SinceLastLook {
         let known = self.conditions.iter().position(|since| since.condition == condition);
         let place = known.unwrap_or_else(|| {
             self.conditions.push(SinceLastLook {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    CommandId, Declared, EffectOf, Findings, InputOf, Keys, Life, Metric, NodeId, Observation, Probe,
+    BlobId, CommandId, Declared, EffectOf, Findings, InputOf, Keys, Life, Metric, NodeId, Observation, Probe,
     RunEvent, Subject, Time, View, expect_role,
 };
 use seedbed_sim::fault::Action;
@@ -79,6 +79,7 @@ pub struct Observer<P: Subject> {
     /// The end of the warm-up.
     measured_from: Time,
     has_begun: bool,
+    pub(super) is_simulated: bool,
     has_ended: bool,
 }
 
@@ -147,6 +148,7 @@ impl<P: Subject> Observer<P> {
             paused: BTreeSet::new(),
             measured_from: Time::ZERO + prepared.plan.warmup,
             has_begun: false,
+            is_simulated: false,
             has_ended: false,
         }
     }
@@ -434,6 +436,9 @@ impl<P: Subject> Watch<P> for Observer<P> {
     }
     fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {
         self.observe(Observation::Up { node, life }, world);
+    }
+    fn blob_changed(&mut self, world: &World<P>, _: NodeId, id: BlobId) {
+        self.tell(RunEvent::BlobChanged { id }, world);
     }
     fn stopping(&mut self, world: &World<P>, node: NodeId) {
         self.tell(RunEvent::Stopping { node }, world);

@@ -158,6 +158,7 @@ impl<P: Subject> PreparedRun<P> {
         };
         let (mut observer, mut agenda) = (Observer::of_run(self, world.config(), &keys), Agenda::new(script));
         observer.request_log = RequestLog::default();
+        observer.is_simulated = true;
         if trial.is_some_and(Trial::adds_faults) {
             observer.workload.excuse_failures();
         }

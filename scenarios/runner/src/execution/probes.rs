@@ -6,7 +6,6 @@ use std::sync::Arc;
 use seedbed_contract::__private::ready_holds_again;
 use seedbed_contract::ready::Judge;
 use seedbed_contract::{Check, Declared, Findings, NodeId, Observation, Probe, RunEvent, Subject, View};
-use seedbed_sim::__private::blob_changes;
 use seedbed_sim::World;
 
 use super::changes::Changes;
@@ -166,7 +165,7 @@ impl<P: Subject> Probes<P> {
 
     /// The same for the simulator, which asks after each event.
     pub(super) fn holds_again(&mut self, condition: &str, world: &World<P>) -> bool {
-        let since = self.changes.of(condition, blob_changes(world));
+        let since = self.changes.of(condition);
         let without_liars = WithoutLiars(world);
         let view: &dyn View<P> = if self.has_liars && !P::Probe::SEES_LIARS { &without_liars } else { world };
         let cached = ready_holds_again(&mut self.ready, condition, world.nodes(), since.stepped(), &|node| {

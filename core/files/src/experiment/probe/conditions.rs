@@ -1,83 +1,204 @@
-//! Judges the conditions of the store. They can change only with the leader's catalogue, the disks, or the nodes that are up.
-
-use std::sync::Arc;
+//! Judges the conditions of the store. Each asks something of every chunk. [`is_met`] looks at all of them, and [`Conditions`] only at
+//! those that may have changed since they last passed.
 
 use seedbed_contract::__private::{CachedCondition, Scan, Summary};
-use seedbed_contract::{NodeId, unknown_condition};
+use seedbed_contract::ordered::OrderedSet;
+use seedbed_contract::{BlobId, NodeId, unknown_condition};
 
+use super::needed::Needed;
 use super::{World, holders_first, intact, is_intact, live, orphans, suffice};
 use crate::layout::Nodes;
-use crate::{Catalogue, Files, Location};
+use crate::{Catalogue, Files, Holdings, Layout, Location};
 
-/// The last verdicts.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Conditions {
-    whole: Cached,
-    repaired: Cached,
-    no_orphans: Cached,
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Condition {
+    Whole,
+    Repaired,
+    NoOrphans,
 }
+
+impl Condition {
+    fn named(name: &str) -> Option<Self> {
+        match name {
+            "all-files-whole" => Some(Self::Whole),
+            "repaired" => Some(Self::Repaired),
+            "no-orphans" => Some(Self::NoOrphans),
+            _ => None,
+        }
+    }
+}
+
+pub(super) fn is_met(name: &str, view: World<'_>) -> bool {
+    let Some(leader) = leader(view) else { return false };
+    let catalogue = leader.log.machine();
+    let chunks = || {
+        catalogue.files.iter().flat_map(|(_, file)| catalogue.chunks_of(file.object)).map(|(_, chunk)| chunk)
+    };
+    match Condition::named(name) {
+        Some(Condition::Whole) => {
+            catalogue.files.iter().all(|(_, file)| catalogue.lists_all_chunks(file))
+                && chunks().all(|chunk| is_served(chunk.id, catalogue, view))
+        }
+        // The first pass takes any placement for right, because a custom policy may be slow.
+        Some(Condition::Repaired) => {
+            chunks().all(|chunk| is_repaired(&chunk, catalogue, view, Nodes::clone))
+                && chunks()
+                    .all(|chunk| is_repaired(&chunk, catalogue, view, |_| catalogue.chunks.targets(&chunk)))
+        }
+        Some(Condition::NoOrphans) => {
+            catalogue.expiring.is_empty()
+                && !has_unlisted_chunk(catalogue, view)
+                && orphans(catalogue, view) == 0
+        }
+        None => unknown_condition(name),
+    }
+}
+
+/// What is known of each [`Condition`].
+#[derive(Clone, Debug, Default)]
+pub(super) struct Conditions([Cached; 3]);
 
 #[derive(Clone, Debug, Default)]
 struct Cached {
     verdict: CachedCondition,
-    suspect: Option<Suspect>,
+    progress: Option<Box<Progress>>,
 }
 
-/// The chunk at which the last search has failed. The next one begins there, so a "no" is cheap. No verdict depends on it.
+/// The chunks that have passed, by the catalogue of one leader.
 #[derive(Clone, Debug)]
-pub(super) struct Suspect {
-    file: Arc<str>,
-    place: usize,
+struct Progress {
+    /// The node and its term.
+    leader: (NodeId, u64),
+    applied: u64,
+    needed: Needed,
+    /// The chunks that have changed since they passed, or that have failed.
+    unchecked: OrderedSet<BlobId>,
+    /// Whether all others may have changed, too. They need no look while one of these fails.
+    is_all_unchecked: bool,
+    /// For `no-orphans`: what each node held when its chunks were last listed.
+    listed: Vec<Holdings>,
 }
 
 impl Conditions {
+    pub(super) fn on_blob_changed(&mut self, id: BlobId) {
+        for condition in [Condition::Whole, Condition::Repaired] {
+            if let Cached { verdict, progress: Some(progress) } = &mut self.0[condition as usize]
+                && progress.needed.chunks.contains_key(&id)
+            {
+                progress.unchecked.insert(id);
+                verdict.outdate();
+            }
+        }
+    }
+
     /// See [`Probe::holds_again`](seedbed_contract::Probe::holds_again). `None` for a condition of the log.
-    pub(super) fn holds(
-        &mut self,
-        condition: &str,
-        stepped: Option<&[NodeId]>,
-        view: World<'_>,
-    ) -> Option<bool> {
-        let (Cached { verdict, suspect }, reads_inventories) = match condition {
-            "all-files-whole" => (&mut self.whole, false),
-            "repaired" => (&mut self.repaired, false),
-            "no-orphans" => (&mut self.no_orphans, true),
-            _ => return None,
-        };
+    pub(super) fn holds(&mut self, name: &str, stepped: Option<&[NodeId]>, view: World<'_>) -> Option<bool> {
+        let condition = Condition::named(name)?;
+        let Cached { verdict, progress } = &mut self.0[condition as usize];
+        if let (None, Some(progress)) = (stepped, &mut *progress) {
+            progress.is_all_unchecked = true;
+        }
         let summary = |node| {
             let state = view.state(node)?;
-            let held = if reads_inventories { state.inventory.holdings.fingerprint } else { 0 };
+            let held =
+                if condition == Condition::NoOrphans { state.inventory.holdings.fingerprint } else { 0 };
             let leads = leads(state);
             Some(Summary {
                 leads,
                 values: if leads { [held, state.log.term(), state.log.applied()] } else { [held, 0, 0] },
             })
         };
-        let scan = |_| if is_met(condition, suspect, view) { Scan::Holds } else { Scan::Fails };
-        Some(verdict.holds(view.nodes(), stepped, summary, scan))
+        Some(verdict.holds(view.nodes(), stepped, summary, |_| {
+            let Some(leader) = leader(view) else { return Scan::Fails };
+            let followed = progress.take().and_then(|progress| progress.follow(condition, leader));
+            let progress = progress.insert(followed.unwrap_or_else(|| Progress::new(leader)));
+            if progress.holds(condition, leader.log.machine(), view) { Scan::Holds } else { Scan::Fails }
+        }))
     }
 }
 
-pub(super) fn is_met(condition: &str, suspect: &mut Option<Suspect>, view: World<'_>) -> bool {
-    let leaders = live(view).map(|(_, state)| state).filter(|state| leads(state));
-    let Some(leader) = leaders.max_by_key(|state| state.log.term()) else { return false };
-    let catalogue = leader.log.machine();
-    match condition {
-        "all-files-whole" => {
-            let is_served = |chunk: &Location| {
-                let nodes = holders_first(chunk.id, catalogue, view);
-                suffice(nodes.filter(|node| view.is_up(*node) && is_intact(view, *node, chunk.id)), catalogue)
+impl Progress {
+    fn new(leader: &Files) -> Box<Self> {
+        Box::new(Self {
+            leader: (leader.me, leader.log.term()),
+            applied: leader.log.applied(),
+            needed: Needed::of(leader.log.machine()),
+            unchecked: OrderedSet::new(),
+            is_all_unchecked: true,
+            listed: Vec::new(),
+        })
+    }
+
+    /// Takes in the entries since the last look. `None` if it must begin anew.
+    fn follow(mut self: Box<Self>, condition: Condition, leader: &Files) -> Option<Box<Self>> {
+        let catalogue = leader.log.machine();
+        if self.leader != (leader.me, leader.log.term())
+            || self.needed.catalogue.identity != catalogue.identity
+        {
+            return None;
+        }
+        if std::mem::replace(&mut self.applied, leader.log.applied()) != leader.log.applied() {
+            self.is_all_unchecked |=
+                condition == Condition::Repaired && !places_alike(self.needed.catalogue.layout(), catalogue);
+            let unchecked = &mut self.unchecked;
+            self.needed = self.needed.follow(catalogue, &mut |id| _ = unchecked.insert(id))?;
+        }
+        Some(self)
+    }
+
+    fn holds(&mut self, condition: Condition, catalogue: &Catalogue, view: World<'_>) -> bool {
+        let is_possible = match condition {
+            Condition::Whole => self.needed.are_all_listed,
+            Condition::Repaired => true,
+            Condition::NoOrphans => catalogue.expiring.is_empty(),
+        };
+        if !is_possible || !self.pass_unchecked(condition, catalogue, view) {
+            return false;
+        }
+        let is_all_unchecked = std::mem::take(&mut self.is_all_unchecked);
+        if condition == Condition::NoOrphans {
+            self.list_changed_nodes(is_all_unchecked, catalogue, view);
+        } else if is_all_unchecked {
+            self.unchecked.extend(self.needed.chunks.keys().copied());
+        }
+        self.pass_unchecked(condition, catalogue, view)
+    }
+
+    /// Strikes off chunks, up to the first that fails.
+    fn pass_unchecked(&mut self, condition: Condition, catalogue: &Catalogue, view: World<'_>) -> bool {
+        while let Some(&id) = self.unchecked.last() {
+            let is_needed = self.needed.chunks.contains_key(&id);
+            let is_in_place =
+                |chunk| is_repaired(&chunk, catalogue, view, |_| catalogue.chunks.targets(&chunk));
+            let passes = match condition {
+                Condition::Whole => !is_needed || is_served(id, catalogue, view),
+                Condition::Repaired => !is_needed || catalogue.chunks.location(id).is_none_or(is_in_place),
+                Condition::NoOrphans => {
+                    is_needed || live(view).all(|(_, state)| state.inventory.chunks.get(&id).is_none())
+                }
             };
-            all_chunks(catalogue, suspect, &is_served)
-                && catalogue.files.iter().all(|(_, file)| catalogue.lists_all_chunks(file))
+            if !passes {
+                return false;
+            }
+            self.unchecked.pop_last();
         }
-        "repaired" => is_repaired(leader, suspect, view),
-        "no-orphans" => {
-            catalogue.expiring.is_empty()
-                && !has_unlisted_chunk(catalogue, view)
-                && orphans(catalogue, view) == 0
+        true
+    }
+
+    /// Finds the orphans of the nodes that have gained or lost chunks.
+    fn list_changed_nodes(&mut self, lists_all: bool, catalogue: &Catalogue, view: World<'_>) {
+        self.listed.resize(view.nodes() as usize, Holdings::default());
+        let are_all_needed = self.needed.chunks.len() == catalogue.chunks.all.len();
+        for (node, state) in live(view) {
+            let holdings = state.inventory.holdings;
+            let has_changed = std::mem::replace(&mut self.listed[node.0 as usize], holdings) != holdings;
+            let is_as_listed = || catalogue.layout().count(&[node], |known| known.holdings == holdings) == 1;
+            if (lists_all || has_changed) && !(are_all_needed && is_as_listed()) {
+                self.unchecked.extend(
+                    state.inventory.chunks.keys().filter(|id| !self.needed.chunks.contains_key(*id)).copied(),
+                );
+            }
         }
-        other => unknown_condition(other),
     }
 }
 
@@ -85,51 +206,43 @@ fn leads(state: &Files) -> bool {
     state.log.leads() && state.log.committed() > 0
 }
 
-/// Whether all chunks of all files pass a test.
-fn all_chunks(
-    catalogue: &Catalogue,
-    suspect: &mut Option<Suspect>,
-    passes: &dyn Fn(&Location) -> bool,
-) -> bool {
-    let Suspect { file: first, place } =
-        suspect.take().unwrap_or_else(|| Suspect { file: Arc::default(), place: 0 });
-    let later = catalogue
-        .files
-        .range(&first)
-        .map(|(name, file)| (name, file, if *name == first { place } else { 0 }));
-    let earlier =
-        catalogue.files.iter().take_while(|(name, _)| **name <= first).map(|(name, file)| (name, file, 0));
-    *suspect = later.chain(earlier).find_map(|(name, file, skipped)| {
-        let failing =
-            catalogue.chunks_of(file.object).skip(skipped).position(|(_, chunk)| !passes(&chunk))?;
-        Some(Suspect { file: Arc::clone(name), place: skipped + failing })
-    });
-    suspect.is_none()
+fn leader(view: World<'_>) -> Option<&Files> {
+    live(view).map(|(_, state)| state).filter(|state| leads(state)).max_by_key(|state| state.log.term())
 }
 
-/// Whether each chunk that is not lost is intact on just the nodes that should have it.
-fn is_repaired(leader: &Files, suspect: &mut Option<Suspect>, view: World<'_>) -> bool {
-    let catalogue = leader.log.machine();
-    let layout = &catalogue.chunks.layout;
-    let memo = leader.coordinator.as_ref().map(|coordinator| &coordinator.memo);
-    let memo = memo.filter(|memo| memo.is_valid(&catalogue.chunks.placement, layout));
-    all_chunks(catalogue, suspect, &|chunk| {
-        let mut copies: Nodes = intact(view, chunk.id).collect();
-        if copies.len() < catalogue.chunks.needed() {
-            return true;
-        }
-        copies.retain(|node| view.is_up(*node));
-        if copies.len() != usize::from(layout.copies)
-            || copies.iter().any(|node| !chunk.holders.contains(node))
-        {
-            return false;
-        }
-        // Placement comes last, because a custom policy may be slow.
-        let mut targets =
-            memo.and_then(|memo| memo.get(chunk)).unwrap_or_else(|| catalogue.chunks.targets(chunk));
-        targets.sort_unstable();
-        layout.is_settled(chunk, &targets) && copies == targets
-    })
+/// Whether each chunk has the targets that it had in an earlier layout, and the same copies count.
+fn places_alike(before: &Layout, catalogue: &Catalogue) -> bool {
+    let layout = catalogue.layout();
+    catalogue.chunks.placement.treats_alike(before, layout)
+        && before.nodes.values().zip(layout.nodes.values()).all(|(old, new)| old.is_good() == new.is_good())
+}
+
+fn is_served(id: BlobId, catalogue: &Catalogue, view: World<'_>) -> bool {
+    suffice(
+        holders_first(id, catalogue, view).filter(|node| view.is_up(*node) && is_intact(view, *node, id)),
+        catalogue,
+    )
+}
+
+/// Whether a chunk is lost, or intact on just the nodes that should have it. `targets` gets those that have it.
+fn is_repaired(
+    chunk: &Location,
+    catalogue: &Catalogue,
+    view: World<'_>,
+    targets: impl FnOnce(&Nodes) -> Nodes,
+) -> bool {
+    let mut copies: Nodes = intact(view, chunk.id).collect();
+    if copies.len() < catalogue.chunks.needed() {
+        return true;
+    }
+    copies.retain(|node| view.is_up(*node));
+    let layout = catalogue.layout();
+    if copies.len() != usize::from(layout.copies) || !layout.is_settled(chunk, &copies) {
+        return false;
+    }
+    let mut targets = targets(&copies);
+    targets.sort_unstable();
+    copies == targets
 }
 
 /// A quick way to find most orphans: it looks only at nodes that hold other chunks than the catalogue says.

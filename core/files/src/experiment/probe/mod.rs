@@ -4,6 +4,7 @@ mod availability;
 mod cases;
 mod conditions;
 pub(crate) mod ledger;
+mod needed;
 mod outage;
 mod rebuilding;
 mod space;
@@ -181,8 +182,6 @@ pub struct FilesProbe {
     /// How often each node has deleted each chunk since a node last changed, if the placement is a custom one.
     deletions: Option<OrderedMap<(BlobId, NodeId), u32>>,
     is_restless: bool,
-    /// Whether the probe gets [`RunEvent`]s.
-    sees_events: bool,
     /// Whether there are nodes for which the catalogue has no room. Set at the end.
     has_refused_nodes: bool,
     log: LogProbe<Catalogue>,
@@ -210,7 +209,6 @@ impl Default for FilesProbe {
             has_destroyed_file: false,
             deletions: None,
             is_restless: false,
-            sees_events: false,
             has_refused_nodes: false,
             log: LogProbe::default(),
         }
@@ -392,11 +390,12 @@ impl Probe<Files> for FilesProbe {
     fn on_event(&mut self, event: RunEvent<'_, Files>, view: World<'_>, findings: &mut Findings) {
         match event {
             RunEvent::Began { measured_from } => {
-                self.sees_events = true;
                 self.tally.begin(measured_from);
                 self.availability.begin(measured_from);
             }
             RunEvent::Stepped { node } => self.follow_catalogue(node, view, findings),
+            RunEvent::Simulated => self.ledger.hears_of_stops = true,
+            RunEvent::BlobChanged { id } => self.conditions.on_blob_changed(id),
             RunEvent::Stopping { node } => self.ledger.on_stopping(node, view),
             RunEvent::RequestEnded { request, command, reply } => {
                 if let Some(transfer) = transfer(command) {
@@ -405,11 +404,6 @@ impl Probe<Files> for FilesProbe {
             }
             _ => {}
         }
-    }
-
-    #[inline]
-    fn note_step(&mut self, _: NodeId) {
-        self.ledger.hears_of_stops = self.sees_events;
     }
 
     fn cases(&self, check: &str) -> Option<u64> {
@@ -456,7 +450,7 @@ impl Probe<Files> for FilesProbe {
             return self.log.holds(condition, view);
         }
         // The store owes nothing while its log owes no leader. The condition is then reported as not judged.
-        self.log.not_judged("has-leader").is_some() || conditions::is_met(condition, &mut None, view)
+        self.log.not_judged("has-leader").is_some() || conditions::is_met(condition, view)
     }
 
     fn holds_again(&mut self, condition: &str, stepped: Option<&[NodeId]>, view: World<'_>) -> Option<bool> {
@@ -575,7 +569,10 @@ impl FilesProbe {
         let Some((name, file)) = found.filter(|(_, file)| file.version == version) else { return };
         let chunks: Vec<BlobId> = catalogue.chunks_of(file.object).map(|(_, chunk)| chunk.id).collect();
         // A real node may be killed between a write and its notice.
-        let copies = |id: &BlobId| self.ledger.made(*id).max(intact(view, *id).count());
+        let copies = |id: &BlobId| match self.ledger.made(*id) {
+            made if made >= self.rules.write_quorum.into() => made,
+            made => made.max(intact(view, *id).count()),
+        };
         let needed = known.map_or(chunks.len(), |(_, content)| content.chunks() as usize);
         self.cases.with_chunks += u64::from(needed > 0);
         let least = (0..needed).map(|index| chunks.get(index).map_or(0, copies)).min();

@@ -22,6 +22,9 @@ impl<P: Subject> Observer<P> {
         if !self.has_begun {
             self.has_begun = true;
             self.tell(RunEvent::Began { measured_from: self.measured_from }, view);
+            if self.is_simulated {
+                self.tell(RunEvent::Simulated, view);
+            }
         }
     }
 

@@ -8,9 +8,17 @@ use serde::{Deserialize, Serialize};
 use super::{Blob, BlobInput, Protocol};
 
 /// The number of a node. A system with `n` nodes has the numbers 0 to `n - 1`.
-#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd)]
 #[serde(transparent)]
 pub struct NodeId(pub u32);
+
+/// A derived one is not inlined, and the digest of a large cluster encodes a list of all nodes for each node.
+impl Serialize for NodeId {
+    #[inline]
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_u32(self.0)
+    }
+}
 
 impl fmt::Display for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -99,7 +99,12 @@ impl Voters {
 
     /// Whether these nodes are a [quorum](Self::is_quorum). A candidate asks after each vote, so too few are refused without a search.
     pub(crate) fn is_quorum_of(&self, nodes: &OrderedSet<NodeId>) -> bool {
-        nodes.len() > self.incoming.len() / 2 && self.is_quorum(|voter| nodes.contains(&voter))
+        self.may_be_quorum(nodes.len()) && self.is_quorum(|voter| nodes.contains(&voter))
+    }
+
+    /// Whether so many nodes can be a quorum.
+    pub(crate) fn may_be_quorum(&self, count: usize) -> bool {
+        count > self.incoming.len() / 2
     }
 
     /// The largest value that a quorum has reached, such as the index up to which a majority stores a log. `value` gives

@@ -31,6 +31,14 @@ impl Wire for Message {
             Self::Mesh(packet) => packet.lane(),
         }
     }
+
+    fn true_kinds() -> &'static [&'static str] {
+        &[seedbed_core_log::__private::SIGNAL]
+    }
+
+    fn true_kind(&self, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
+        if let Self::Log(message) = self { message.true_kind(from, blob) } else { None }
+    }
 }
 
 /// What a blob between two nodes is.

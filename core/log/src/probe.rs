@@ -138,6 +138,9 @@ struct Noted<E> {
     underway: Option<(Kept<E>, u64)>,
 }
 
+/// In a larger group, the probe sees a change of a node's [`Standing`] only at that node's next event.
+const SCANNED_NODES_MAX: u32 = 16;
+
 /// What decides whether a node keeps the group from owing its conditions.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 struct Standing {
@@ -296,7 +299,9 @@ impl<M: Machine> GroupProbe<M> {
         findings: &mut Findings,
     ) {
         let actor = match what {
-            Observation::Sent { from: node, .. } | Observation::Notice { node, .. } => Some(node),
+            Observation::Sent { from: node, .. }
+            | Observation::Notice { node, .. }
+            | Observation::Command { node, .. } => Some(node),
             _ => None,
         };
         let had_second_founding = self.losses.has_second_founding();
@@ -331,7 +336,8 @@ impl<M: Machine> GroupProbe<M> {
         }
         if self.is_minority_down || self.losses.has_second_founding() {
             let is_news = had_second_founding != self.losses.has_second_founding();
-            self.review_waivers(if is_news { None } else { actor }, view);
+            let is_small = view.nodes() <= SCANNED_NODES_MAX;
+            self.review_waivers(if is_news || is_small { None } else { actor }, view);
         }
     }
 

@@ -50,12 +50,14 @@ fn draw(protocol: &str, own: &str, command: &str, seed: u64) -> String {
         // Only this key keeps asking while a condition is false and faults last.
         _ => {
             let condition = conditions[dice.below(conditions.len() as u64) as usize].name;
-            writeln!(text, "run.end_when = \"{condition}\"\nrun.warmup = \"{}s\"", 4 + dice.below(6)).unwrap();
+            writeln!(text, "run.end_when = \"{condition}\"\nrun.warmup = \"{}s\"", 4 + dice.below(6))
+                .unwrap();
         }
     }
     text += "fault = [\n";
     for _ in 0..4 {
-        let fault = FAULTS[dice.below(FAULTS.len() as u64) as usize].replace("NODE", &dice.below(nodes).to_string());
+        let fault =
+            FAULTS[dice.below(FAULTS.len() as u64) as usize].replace("NODE", &dice.below(nodes).to_string());
         writeln!(text, r#"{{ {fault}, at = "{}ms" }},"#, 1_000 + dice.below(9_000)).unwrap();
     }
     text += "]\ncheck = [\n";
@@ -70,13 +72,17 @@ fn draw(protocol: &str, own: &str, command: &str, seed: u64) -> String {
 #[cfg_attr(not(debug_assertions), ignore = "only debug builds compare")]
 fn cached_values_equal_their_scans() {
     for (protocol, own, command) in [
-        ("raft", "", ""),
+        ("raft", "params.check_quorum = true", ""),
         ("bully", "", ""),
         ("ring", "", ""),
         ("swim", r#"params = { interval = "200ms", timeout = "80ms" }"#, ""),
         ("kv", "", ""),
         ("tasks", "params.replicas = 3", r#"work = "100ms""#),
-        ("documents", "", "documents = 5, puts = 0.4, updates = 0.2, deletes = 0.2, read_copies = 3, write_copies = 2"),
+        (
+            "documents",
+            "",
+            "documents = 5, puts = 0.4, updates = 0.2, deletes = 0.2, read_copies = 3, write_copies = 2",
+        ),
         ("files", r#"params = { heartbeat = "200ms", repair_after = "2s" }"#, "files = 8"),
     ] {
         let (mut held, mut broken) = (0, 0);

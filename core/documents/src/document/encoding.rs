@@ -83,7 +83,7 @@ pub(super) struct Head {
     pub(super) epoch: Stamp,
     seen_beyond: VersionVector,
     pub(super) deleted: VersionVector,
-    stamps: SmallVec<[(Writer, u64); 4]>,
+    pub(super) stamps: SmallVec<[(Writer, u64); 4]>,
     pub(super) has_root: bool,
 }
 

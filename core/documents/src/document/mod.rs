@@ -218,9 +218,7 @@ impl DocumentState {
     /// When the document was last written as a whole; [`Stamp::ZERO`] if it is deleted.
     #[must_use]
     pub fn put_at(&self) -> Stamp {
-        let parts = self.parts();
-        let root = parts.registers.iter().find(|register| register.path.is_empty());
-        root.map(|register| register.stamp).unwrap_or_default()
+        self.parts().put_at()
     }
 
     /// Whether the document exists, and is not a tombstone.
@@ -314,19 +312,19 @@ impl DocumentState {
     /// at the time of the write.
     #[must_use]
     pub fn holds(&self, schema: &Schema, epoch: Stamp, path: &Pointer, stamp: Stamp) -> bool {
+        self.parts().holds(schema, epoch, path, stamp)
+    }
+
+    /// Whether the state has seen or replaced a write, and [`holds`](Self::holds) all its paths. It is decoded only once.
+    pub(crate) fn holds_all(&self, schema: &Schema, epoch: Stamp, paths: &[Pointer], stamp: Stamp) -> bool {
         let parts = self.parts();
-        if parts.epoch != epoch {
-            return parts.epoch > epoch;
-        }
-        let path = path.path();
-        // Dots and contributions may leave no register behind, so the vector of seen writes decides.
-        let is_causal = schema.kind(path).is_some();
-        let covers = |register: &Register<'_>| {
-            register.is_value() && is_within(path, &register.path) && register.stamp >= stamp
-        };
-        // After its tombstone was removed, a new document does not know the writes of its earlier life.
-        self.put_at() >= stamp
-            || parts.seen.covers(stamp) && (is_causal || parts.registers.iter().any(covers))
+        let is_seen = parts.epoch > epoch || parts.put_at() >= stamp || parts.seen.covers(stamp);
+        is_seen && paths.iter().all(|path| parts.holds(schema, epoch, path, stamp))
+    }
+
+    /// Whether a write still shows anywhere. Unlike [`written_at`](Self::written_at), it reads only the head.
+    pub(crate) fn shows(&self, stamp: Stamp) -> bool {
+        Head::decode(&self.0).is_some_and(|head| head.stamps.contains(&(stamp.writer, stamp.time)))
     }
 
     fn parts(&self) -> Parts<'_> {
@@ -371,6 +369,25 @@ fn is_deleted(deleted: &VersionVector, seen: &VersionVector) -> bool {
 }
 
 impl<'a> Parts<'a> {
+    fn put_at(&self) -> Stamp {
+        let root = self.registers.iter().find(|register| register.path.is_empty());
+        root.map(|register| register.stamp).unwrap_or_default()
+    }
+
+    fn holds(&self, schema: &Schema, epoch: Stamp, path: &Pointer, stamp: Stamp) -> bool {
+        if self.epoch != epoch {
+            return self.epoch > epoch;
+        }
+        let path = path.path();
+        // Dots and contributions may leave no register behind, so the vector of seen writes decides.
+        let is_causal = schema.kind(path).is_some();
+        let covers = |register: &Register<'_>| {
+            register.is_value() && is_within(path, &register.path) && register.stamp >= stamp
+        };
+        // After its tombstone was removed, a new document does not know the writes of its earlier life.
+        self.put_at() >= stamp || self.seen.covers(stamp) && (is_causal || self.registers.iter().any(covers))
+    }
+
     fn is_alive(&self) -> bool {
         self.registers.first().is_some_and(|root| root.path.is_empty())
             && !is_deleted(&self.deleted, &self.seen)

@@ -488,9 +488,7 @@ impl Store {
         }
         let state = &stored.index.get(receipt.id)?.state;
         let (_, schema) = stored.state.created.as_ref()?;
-        let is_later = state.epoch() > receipt.epoch || state.put_at() >= receipt.stamp;
-        let seen = is_later || state.seen().covers(receipt.stamp);
-        Some(seen && receipt.paths.iter().all(|path| state.holds(schema, receipt.epoch, path, receipt.stamp)))
+        Some(state.holds_all(schema, receipt.epoch, &receipt.paths, receipt.stamp))
     }
 
     /// Makes one write. Changes nothing if any part of it fails.

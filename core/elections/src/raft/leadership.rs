@@ -19,6 +19,9 @@ pub(super) struct Leadership {
     answered: OrderedMap<NodeId, Time>,
     /// The start of the latest round that a majority has answered.
     majority: Option<Time>,
+    /// At most so many followers have answered a later round.
+    #[serde(skip)]
+    ahead: usize,
     pub(super) since: Time,
     /// When each voter last sent any message of the log. It changes only when the leader steps down.
     #[serde(skip)]
@@ -32,6 +35,7 @@ impl Leadership {
             next: 0,
             answered: OrderedMap::new(),
             majority: None,
+            ahead: 0,
             since: now,
             contacts: OrderedMap::new(),
         }
@@ -53,8 +57,12 @@ impl Leadership {
         let back = self.next.checked_sub(round).and_then(|back| usize::try_from(back).ok());
         let index = back.and_then(|back| self.started.len().checked_sub(back));
         if let Some(&start) = index.and_then(|index| self.started.get(index)) {
+            let followers = self.answered.len();
             let latest = self.answered.entry(from).or_insert(start);
+            let was_behind = Some(*latest) <= self.majority;
             *latest = start.max(*latest);
+            let is_new = self.answered.len() > followers;
+            self.ahead += usize::from((was_behind || is_new) && Some(start) > self.majority);
         }
     }
 
@@ -69,7 +77,13 @@ impl Leadership {
             true => self.started.back().copied(),
             false => self.answered.get(&voter).copied(),
         };
+        // Only one answer in each round completes a majority, and the others need no look at all voters.
+        if !voters.may_be_quorum(self.ahead + 1) {
+            debug_assert!(voters.reached(latest) <= self.majority);
+            return;
+        }
         self.majority = self.majority.max(voters.reached(latest));
+        self.ahead = self.answered.values().filter(|start| Some(**start) > self.majority).count();
     }
 
     /// The leader was the only member up to now.

@@ -63,7 +63,8 @@ impl Roster {
     }
 
     pub(super) fn contains(&self, node: NodeId) -> bool {
-        self.ids.binary_search(&node).is_ok()
+        // Until a member leaves, each is at the place of its number.
+        self.ids.get(node.0 as usize) == Some(&node) || self.ids.binary_search(&node).is_ok()
     }
 
     pub(super) fn standing(&self, node: NodeId) -> Standing {

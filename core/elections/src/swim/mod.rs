@@ -258,7 +258,10 @@ impl Swim {
                     return Some(node);
                 }
             }
-            self.to_probe = self.members.ids().iter().copied().filter(|node| *node != cx.me).collect();
+            self.to_probe.extend_from_slice(self.members.ids());
+            if let Ok(own) = self.to_probe.binary_search(&cx.me) {
+                self.to_probe.remove(own);
+            }
             cx.dice.shuffle(&mut self.to_probe);
         }
         None

@@ -73,8 +73,8 @@ pub struct SwimProbe {
     opinions: Opinions,
     crashes: OrderedMap<NodeId, Crash>,
     waits: Waits,
-    /// The receiver and time of each ping that has no answer yet, by its sender and number.
-    pings: OrderedMap<(NodeId, u32), (NodeId, Time)>,
+    /// The receiver and time of each ping that has no answer yet, by its [`ping_key`].
+    pings: OrderedMap<u64, (NodeId, Time)>,
     sent: (u64, u64),
     /// The time that nodes have been down, without that of those that still are.
     downtime_s: f64,
@@ -231,7 +231,7 @@ impl SwimProbe {
         self.sent = (self.sent.0 + 1, self.sent.1 + message.size());
         match message.body {
             Body::Ping { number } => {
-                self.pings.insert((from, number), (to, now));
+                self.pings.insert(ping_key(from, number), (to, now));
                 if let Some(asked) = self.nodes.get_mut(to.0 as usize) {
                     asked.asked.get_or_insert(now);
                 }
@@ -240,11 +240,11 @@ impl SwimProbe {
             }
             Body::Ack { number } => {
                 // A helper passes on the answer of another node.
-                if let Some(&(asked_node, asked)) = self.pings.get(&(to, number))
+                if let Some(&(asked_node, asked)) = self.pings.get(&ping_key(to, number))
                     && asked_node == from
                     && let Some(watched) = self.nodes.get_mut(from.0 as usize)
                 {
-                    self.pings.remove(&(to, number));
+                    self.pings.remove(&ping_key(to, number));
                     (watched.asked, watched.was_late) = (None, now.since(asked) > self.timeout);
                 }
             }
@@ -402,6 +402,11 @@ impl SwimProbe {
         findings.ratio("node_messages", self.sent.0 as f64, node_seconds);
         findings.ratio("node_bytes", self.sent.1 as f64, node_seconds);
     }
+}
+
+/// One number is faster to compare than a pair.
+fn ping_key(sender: NodeId, number: u32) -> u64 {
+    u64::from(sender.0) << u32::BITS | u64::from(number)
 }
 
 impl Waits {

@@ -342,7 +342,8 @@ impl Spreading {
             } else if fate == Fate::Open
                 && let Some(store) = reached().find(|store| holds(store, &receipt))
             {
-                let state = state_of(store, &receipt).filter(|state| state.is_alive());
+                let state =
+                    state_of(store, &receipt).filter(|state| state.shows(receipt.stamp) && state.is_alive());
                 let shown = state.map(|state| state.written_at(receipt.stamp)).unwrap_or_default();
                 outdated += u32::from(receipt.paths.iter().any(|path| !shown.contains(path)));
             }

@@ -80,10 +80,10 @@ impl Replica {
     fn copied_up_to(&self, collection: &Name, copies: u32) -> u64 {
         let by_deletions = self.copied_tombstones.get(&(collection.clone(), copies)).copied().unwrap_or(0);
         let acknowledged = |member| self.acknowledged.get(&(collection.clone(), member)).copied();
-        let arrivals: Vec<u64> = self.others.iter().copied().filter_map(acknowledged).collect();
+        let mut arrivals: Vec<u64> = self.others.iter().copied().filter_map(acknowledged).collect();
         // This replica has one of the copies.
-        let has_copies =
-            |arrival: &&u64| arrivals.iter().filter(|other| other >= arrival).count() + 1 >= copies as usize;
-        arrivals.iter().filter(has_copies).copied().fold(by_deletions, u64::max)
+        let needed = (copies as usize).saturating_sub(1).max(1);
+        arrivals.sort_unstable();
+        arrivals.iter().nth_back(needed - 1).map_or(by_deletions, |arrival| by_deletions.max(*arrival))
     }
 }

@@ -41,18 +41,34 @@ fn a_replica_asks_all_if_too_few_of_its_sample_answer() {
 #[test]
 fn a_minority_whose_clocks_are_behind_goes_by_the_others() {
     for at in ["0s", "1s"] {
-        let findings = with_faults(&format!(r#"{{ kind = "clock-jump", target = "1..30", by = "1h", back = true, at = "{at}" }}"#), &[]);
-        assert_eq!(["writes", "converged", "refused_from_peers"].map(|it| findings.numbers[it]), [6.0, 1.0, 0.0], "{at}");
+        let findings = with_faults(
+            &format!(r#"{{ kind = "clock-jump", target = "1..30", by = "1h", back = true, at = "{at}" }}"#),
+            &[],
+        );
+        assert_eq!(
+            ["writes", "converged", "refused_from_peers"].map(|it| findings.numbers[it]),
+            [6.0, 1.0, 0.0],
+            "{at}"
+        );
     }
 }
 
 #[test]
 fn a_minority_whose_clocks_are_ahead_moves_nobody() {
     for at in ["0s", "1s"] {
-        let ahead = |nodes| with_faults(&format!(r#"{{ kind = "clock-jump", target = "{nodes}", by = "1h", at = "{at}" }}"#), &[]);
+        let ahead = |nodes| {
+            with_faults(
+                &format!(r#"{{ kind = "clock-jump", target = "{nodes}", by = "1h", at = "{at}" }}"#),
+                &[],
+            )
+        };
         assert_eq!(ahead("0").numbers["refused"], 6.0, "{at}");
         let others = ahead("1..35");
-        assert_eq!(["writes", "converged", "refused_from_peers"].map(|it| others.numbers[it]), [6.0, 1.0, 0.0], "{at}");
+        assert_eq!(
+            ["writes", "converged", "refused_from_peers"].map(|it| others.numbers[it]),
+            [6.0, 1.0, 0.0],
+            "{at}"
+        );
     }
 }
 
@@ -62,13 +78,29 @@ fn the_others_go_by_a_majority_whose_clocks_are_ahead() {
     assert_eq!(["writes", "converged", "refused_from_peers"].map(|it| findings.numbers[it]), [6.0, 1.0, 0.0]);
 }
 
+/// Their second greeting reaches only a part of the others, who would go on stamping their writes an hour ahead.
+#[test]
+fn the_others_soon_learn_that_a_majority_has_corrected_its_clocks() {
+    let faults = r#"
+        { kind = "clock-jump", target = "1..79", by = "1h", at = "0s" },
+        { kind = "crash", target = "1..79", at = "1s", lasts = "200ms" },
+        { kind = "clock-jump", target = "1..79", by = "1h", back = true, at = "1100ms" },
+    "#;
+    let findings = with_faults(faults, &[]);
+    assert_eq!(["writes", "converged", "refused_from_peers"].map(|it| findings.numbers[it]), [6.0, 1.0, 0.0]);
+}
+
 #[test]
 fn a_restored_disk_catches_up_also_with_stamps_that_are_ahead() {
     let restore = r#"{ kind = "restore", target = "7", at = "1s", lasts = "4s" }"#;
     let corrected = r#"{ kind = "clock-jump", target = "all", by = "1h", back = true, at = "4s" }"#;
     for faults in [restore.to_owned(), format!("{restore}, {corrected}")] {
         let findings = with_faults(&faults, &[]);
-        assert_eq!(["writes", "converged", "lost"].map(|it| findings.numbers[it]), [6.0, 1.0, 0.0], "{faults}");
+        assert_eq!(
+            ["writes", "converged", "lost"].map(|it| findings.numbers[it]),
+            [6.0, 1.0, 0.0],
+            "{faults}"
+        );
     }
 }
 
@@ -84,7 +116,10 @@ fn nodes_beyond_the_limit_of_the_catalogue_give_a_warning() {
 #[test]
 fn only_a_long_idle_run_names_its_timers() {
     let note = |duration| {
-        let experiment = experiment("protocol = \"raft\"\ncluster.nodes = 10\nrun.seeds = 1", &[("run.duration", duration)]);
+        let experiment = experiment(
+            "protocol = \"raft\"\ncluster.nodes = 10\nrun.seeds = 1",
+            &[("run.duration", duration)],
+        );
         let mut runs = Runs::default();
         runs.add(run_some(&experiment, &runs.missing(&experiment, Shard::WHOLE), &|_| (), &|_| ())).unwrap();
         note_on_idle_timers(&runs)

@@ -4,7 +4,7 @@
 //! acknowledge writes that reach nobody, and its stamps would stay ahead after its clock is right again. Members
 //! tell each other their wall clocks, and a replica takes no writes that none of them would accept. After its start, it
 //! holds writes until more than half of all members have told whose clock is right, for a second at most. In a large
-//! cluster, it first asks [a sample](super::greeting).
+//! cluster, it first asks [a sample](super::greeting), which may add half a second.
 //!
 //! A replica whose clock is behind would refuse the writes of all others. If more than half of all members are that far
 //! ahead of it, it goes by their clocks.
@@ -124,10 +124,11 @@ impl Replica {
         if asks {
             self.tell_clock(from, false, cx);
         }
+        let clock = wall_ms.saturating_sub(cx.now.0 / MILLI);
+        self.recheck_if_corrected(from, clock, cx);
         self.record_clock(from, wall_ms, cx.now);
         let (own, allowed_ms) = (self.own_clock(cx), self.config.parameters.ahead.as_millis());
-        let clock = wall_ms.saturating_sub(cx.now.0 / MILLI);
-        self.review_greeting(from, clock, clock.abs_diff(own) <= allowed_ms, cx);
+        self.review_greeting(from, clock, cx);
         self.common_clock = self.common_of(&self.sorted_clocks);
         self.check_clock(cx);
         let clocks = &self.sorted_clocks;
@@ -191,7 +192,7 @@ impl Replica {
     }
 
     /// The clock that this replica tells minus its steady clock, in milliseconds.
-    fn own_clock(&self, cx: &Context<'_, Self>) -> u64 {
+    pub(super) fn own_clock(&self, cx: &Context<'_, Self>) -> u64 {
         self.told_ms(cx).saturating_sub(cx.now.0 / MILLI)
     }
 

@@ -38,19 +38,14 @@ impl Replica {
         cx.set(Timer::Held, PATIENCE);
     }
 
-    /// Judges the sample anew, after a clock of a member. `agrees` compares it with that of this replica.
-    pub(super) fn review_greeting(
-        &mut self,
-        from: NodeId,
-        clock: u64,
-        agrees: bool,
-        cx: &mut Context<'_, Self>,
-    ) {
+    /// Judges the sample anew, after a clock of a member.
+    pub(super) fn review_greeting(&mut self, from: NodeId, clock: u64, cx: &mut Context<'_, Self>) {
+        // An answer may come much later, when the own clock has gone wrong.
+        let expected = self.presumed_clock.unwrap_or_else(|| self.own_clock(cx));
         let Some(greeting) = &mut self.greeting else { return };
         // Members that speak unasked are no random sample: those with wrong clocks greet everybody.
         let Some(place) = greeting.unanswered.iter().position(|member| *member == from) else { return };
-        if !agrees {
-            self.presumed_clock = None;
+        if clock.abs_diff(expected) > self.config.parameters.ahead.as_millis() {
             return self.widen_greeting(cx);
         }
         greeting.unanswered.swap_remove(place);
@@ -78,6 +73,51 @@ impl Replica {
         } else {
             self.release_writes(cx);
         }
+    }
+
+    /// A member with a wrong clock greets all, but after its correction only a sample. So each round asks one of those that were ahead.
+    pub(super) fn recheck_one_clock(&self, cx: &mut Context<'_, Self>) {
+        let ahead = self.members_ahead(cx);
+        if !ahead.is_empty() {
+            self.tell_clock(ahead[cx.dice.below(ahead.len() as u64) as usize], true, cx);
+        }
+    }
+
+    /// A member tells a clock, which is not recorded yet. If this replica goes by clocks that are ahead, and one of them has been
+    /// corrected, so may all. It asks them, once in a round at most.
+    pub(super) fn recheck_if_corrected(&mut self, from: NodeId, clock: u64, cx: &mut Context<'_, Self>) {
+        if !self.is_behind || self.peers().len() <= FEW_PEERS_MAX || self.rechecked_in == Some(self.rounds) {
+            return;
+        }
+        if self.is_ahead(self.clock_of(from), cx) && !self.is_ahead(Some(clock), cx) {
+            self.rechecked_in = Some(self.rounds);
+            self.members_ahead(cx).into_iter().for_each(|member| self.tell_clock(member, true, cx));
+        }
+    }
+
+    /// In a large cluster, the members whose last clocks are far ahead of that of this replica.
+    fn members_ahead(&self, cx: &Context<'_, Self>) -> Vec<NodeId> {
+        if self.peers().len() <= FEW_PEERS_MAX
+            || !self.is_ahead(self.sorted_clocks.get(0).max(self.presumed_clock), cx)
+        {
+            return Vec::new();
+        }
+        let told = self
+            .clocks
+            .iter()
+            .filter(|(_, clock)| self.is_ahead(Some(**clock), cx))
+            .map(|(member, _)| *member);
+        let presumed = if self.is_ahead(self.presumed_clock, cx) { self.peers() } else { &[] };
+        let unheard = presumed.iter().copied().filter(|member| !self.clocks.contains_key(member));
+        told.filter(|member| self.peers().binary_search(member).is_ok()).chain(unheard).collect()
+    }
+
+    fn clock_of(&self, member: NodeId) -> Option<u64> {
+        self.clocks.get(&member).copied().or(self.presumed_clock)
+    }
+
+    fn is_ahead(&self, clock: Option<u64>, cx: &Context<'_, Self>) -> bool {
+        clock > Some(self.own_clock(cx).saturating_add(self.config.parameters.ahead.as_millis()))
     }
 
     fn greet_all(&self, cx: &mut Context<'_, Self>) {

@@ -146,6 +146,9 @@ pub struct Replica {
     /// The median of that sample, once enough agree. It stands for each member that has not told its clock.
     #[serde(skip_serializing_if = "Option::is_none")]
     presumed_clock: Option<u64>,
+    /// The round in which it last asked all members whose clocks were ahead.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rechecked_in: Option<u64>,
     /// The writes that wait for the clock of a member; none if the replica does not wait.
     held: Option<Vec<(CommandId, Command)>>,
     /// Set while no member accepts the stamps of this replica.
@@ -261,6 +264,7 @@ impl Protocol for Replica {
             lead: None,
             greeting: None,
             presumed_clock: None,
+            rechecked_in: None,
             held: None,
             clock_error: None,
             first_sync: FirstSync::default(),

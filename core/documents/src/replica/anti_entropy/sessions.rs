@@ -45,6 +45,7 @@ impl Replica {
     pub(in crate::replica) fn round(&mut self, cx: &mut Context<'_, Self>) {
         self.collect(cx);
         self.check_clock(cx);
+        self.recheck_one_clock(cx);
         self.check_first_sync(cx.now);
         self.rest(cx);
         if cx.now < self.holds_off_until {

@@ -66,7 +66,6 @@ impl<P: Protocol> World<P> {
     #[inline(always)]
     fn step_plainly(&mut self, node: NodeId, input: InputOf<P>, watch: &mut impl Watch<P>) {
         watch.step(self, node, &input);
-        self.touch_role(node);
         let now = self.now;
         let slot = &mut self.slots[node.0 as usize];
         let (step, life) = (slot.steps, slot.life());
@@ -74,7 +73,12 @@ impl<P: Protocol> World<P> {
         self.tally.steps += 1;
         let (steady, wall) = (Time(now + slot.origin.as_nanos()), Time(WALL_START + now));
         let cx = Context::new(steady, wall, node, Dice::new(&self.keys, node, life, step), &mut self.effects);
+        // For a protocol without roles, this comparison compiles to nothing.
+        let indexed_role = self.role_index.is_some().then(|| slot.state.role());
         slot.state.step(input, &mut cx.in_overlay(self.network.overlay()).among(&self.roster));
+        if indexed_role.is_some_and(|role| role != slot.state.role()) {
+            self.touch_role(node);
+        }
         watch.stepped(self, node, &self.effects);
 
         let mut ordinal = step << SENDS_BITS;

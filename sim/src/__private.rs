@@ -66,12 +66,12 @@ impl Debug for WithKind<'_> {
 pub struct MeasuredDigest {
     /// The digest.
     pub digest: u64,
-    /// The length of the encoded states of all nodes.
+    /// The length of the encoded states.
     pub state_bytes: u64,
 }
 
-/// Computes both at once.
+/// Computes both at once. After `state_bytes_max`, it leaves out the states of further nodes.
 #[must_use]
-pub fn measured_digest<P: Protocol>(world: &World<P>) -> MeasuredDigest {
-    world.measured_digest()
+pub fn measured_digest<P: Protocol>(world: &World<P>, state_bytes_max: u64) -> MeasuredDigest {
+    world.measured_digest(state_bytes_max)
 }

@@ -395,17 +395,17 @@ impl<P: Protocol> World<P> {
     /// The digest of all events so far and of the present states of all nodes.
     #[must_use]
     pub fn digest(&self) -> u64 {
-        self.measured_digest().digest
+        self.measured_digest(u64::MAX).digest
     }
 
     /// Not inlined, so that a system that is optimised for size shares the instance of its event loop.
     #[inline(never)]
-    pub(crate) fn measured_digest(&self) -> MeasuredDigest {
+    pub(crate) fn measured_digest(&self, state_bytes_max: u64) -> MeasuredDigest {
         let mut state_bytes = 0;
         let mut digest = self.digest;
         for slot in &self.slots {
             digest.fold(u64::from(slot.life), u64::from(slot.is_up));
-            if slot.is_up {
+            if slot.is_up && state_bytes < state_bytes_max {
                 state_bytes += digest.encode_and_count(&slot.state);
             }
         }

@@ -31,7 +31,7 @@ pub(crate) struct Fingerprint {
     pub(crate) digest: u64,
     /// A digest of the contents of messages, which the other one leaves out.
     pub(crate) contents: u64,
-    /// The length of the encoded states of all nodes at the end of that part.
+    /// The length of the encoded states in the digest.
     pub(crate) state_bytes: u64,
 }
 

@@ -55,6 +55,8 @@ const LOOK_EVERY: u64 = 1 << 16;
 /// How many events the first part of a run has: one run of an experiment repeats it, to see whether it comes
 /// out the same.
 const FIRST_PART: u64 = 1 << 14;
+/// That comparison reads the states of nodes until it has so many bytes. Further nodes run the same code, and their events count.
+const FIRST_PART_STATE_BYTES: u64 = 16 << 20;
 /// The most events under way, plus some for each node.
 const UNDER_WAY_MAX: usize = 20_000_000;
 const UNDER_WAY_PER_NODE: usize = 16;
@@ -162,7 +164,9 @@ impl<P: Subject> Run<'_, P> {
                 return self.observer.monitor.rest();
             }
             self.events += 1;
-            if self.events == FIRST_PART && Arc::clone(&self.observer.monitor).first_part(|| self.digest()) {
+            if self.events == FIRST_PART
+                && Arc::clone(&self.observer.monitor).first_part(|| self.digest(FIRST_PART_STATE_BYTES))
+            {
                 let message = "the run was ended after its first part".into();
                 self.failure = Some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message });
                 return;
@@ -238,8 +242,8 @@ impl<P: Subject> Run<'_, P> {
 
     /// The digest of the world. The first call also gives the monitor its fingerprint.
     #[cold]
-    fn digest(&mut self) -> u64 {
-        let MeasuredDigest { digest, state_bytes } = measured_digest(&self.world);
+    fn digest(&mut self, state_bytes_max: u64) -> u64 {
+        let MeasuredDigest { digest, state_bytes } = measured_digest(&self.world, state_bytes_max);
         if let Some(contents) = self.observer.contents.take() {
             let _ = self.observer.monitor.fingerprint.set(Fingerprint {
                 digest,
@@ -258,7 +262,7 @@ impl<P: Subject> Run<'_, P> {
             matches!(it.owed, RunGuarantee::NoPanic | RunGuarantee::NoHang | RunGuarantee::Machine)
         };
         let is_sound = !self.failure.as_ref().is_some_and(has_panicked) && !ends_after_first_part;
-        if is_sound { self.digest() } else { self.world.history_digest() }
+        if is_sound { self.digest(u64::MAX) } else { self.world.history_digest() }
     }
 
     pub(crate) fn outcome(self, digest: u64) -> RunOutcome {

@@ -30,7 +30,8 @@ fn quorum_reads_can_be_told_from_sessions() {
 #[test]
 fn a_scripted_loss_finds_a_message_by_either_kind() {
     for kind in ["Open", "QuorumRead"] {
-        let text = format!(r#"{READS}message = [{{ from = 0, to = 1, kind = "{kind}", nth = 3 }}]"#);
+        let text =
+            format!(r#"{READS}message = [{{ from = 0, to = 1, kind = "{kind}", nth = 3, fate = "lose" }}]"#);
         assert_eq!(sent(&findings(&text, &[]), "quorum_answer"), 99.0, "{kind}");
     }
 }
@@ -47,5 +48,9 @@ fn markers_can_be_told_from_chunks() {
     let findings = findings(slow, &[]);
     assert!(sent(&findings, "marker") > 0.0);
     assert_eq!(sent(&findings, "marker_passed"), sent(&findings, "marker"));
-    assert_eq!(sent(&findings, "store") - sent(&findings, "marker"), 2.0, "the copies for the other two nodes");
+    assert_eq!(
+        sent(&findings, "store") - sent(&findings, "marker"),
+        2.0,
+        "the copies for the other two nodes"
+    );
 }

@@ -9,11 +9,11 @@ from pathlib import Path
 CHECK_FAILED = 1
 
 
-def time_run(program: Path, arguments: list[str], out: Path) -> float:
+def time_run(program: Path, arguments: list[str], out: Path, timeout: float | None = None) -> float:
     """Runs a scenario on one core. Returns the seconds in user and system mode."""
     command = [str(program.resolve()), "run", *arguments, "--jobs=1", f"--out={out}"]
     before = _children_seconds()
-    ended = subprocess.run(command, capture_output=True, text=True, check=False)
+    ended = subprocess.run(command, capture_output=True, text=True, check=False, timeout=timeout)
     if ended.returncode not in (0, CHECK_FAILED) or not (out / "runs.csv").exists():
         sys.exit(f"{' '.join(command)} has failed:\n{ended.stderr}")
     return _children_seconds() - before

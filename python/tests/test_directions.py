@@ -1,7 +1,6 @@
 """A class says which values of its metrics win."""
 
 import pytest
-
 import seedbed
 
 FILTER = """

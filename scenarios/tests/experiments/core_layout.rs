@@ -7,7 +7,13 @@ const CORES: [&str; 4] = ["documents", "elections", "files", "tasks"];
 const ENTRIES_MAX: usize = 20;
 
 /// Released types and digests tie these to preloaded documents, simulated clients and saboteurs.
-const EXCEPTIONS: [&str; 5] = ["documents/src/replica/mod.rs", "files/src/node.rs", "files/src/parameters.rs", "tasks/src/cluster/mod.rs", "tasks/src/cluster/parameters.rs"];
+const EXCEPTIONS: [&str; 5] = [
+    "documents/src/replica/mod.rs",
+    "files/src/node.rs",
+    "files/src/parameters.rs",
+    "tasks/src/cluster/mod.rs",
+    "tasks/src/cluster/parameters.rs",
+];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../core")
@@ -27,8 +33,11 @@ fn sources() -> impl Iterator<Item = PathBuf> {
 
 #[test]
 fn only_lib_and_subject_name_the_experiment() {
-    let may_name = |path: &Path| path.iter().any(|part| part == "experiment" || part == "lib.rs" || part == "subject.rs");
-    let naming = sources().filter(|path| path.is_file() && fs::read_to_string(path).unwrap().contains("experiment::"));
+    let may_name = |path: &Path| {
+        path.iter().any(|part| part == "experiment" || part == "lib.rs" || part == "subject.rs")
+    };
+    let naming =
+        sources().filter(|path| path.is_file() && fs::read_to_string(path).unwrap().contains("experiment::"));
     let mut found: Vec<PathBuf> = naming.map(|path| path.strip_prefix(root()).unwrap().into()).collect();
     found.retain(|path| !may_name(path));
     found.sort();

@@ -11,7 +11,9 @@ fn every_built_in_metric_has_a_direction() {
     let mut missing = Vec::new();
     for (protocol, entry) in Registry::ours().entries() {
         for metric in entry.metrics() {
-            if matches!(metric.yields, MetricKind::Number | MetricKind::Samples) && entry.directions().of(metric.name).is_none() {
+            if matches!(metric.yields, MetricKind::Number | MetricKind::Samples)
+                && entry.directions().of(metric.name).is_none()
+            {
                 missing.push((protocol, metric.name));
             }
         }

@@ -4,17 +4,16 @@
 extern crate seedbed_framework as seedbed;
 
 mod aliases;
-mod core_layout;
-mod true_kinds;
-mod large_clusters;
-mod directions;
-mod cached_verdicts;
 mod built_in;
+mod cached_verdicts;
 mod churn;
+mod core_layout;
+mod directions;
 mod distri;
 mod districloud;
 mod every_check;
 mod hostile;
+mod large_clusters;
 mod phases;
 mod probes;
 mod reports;
@@ -24,3 +23,4 @@ mod slow_motion;
 mod sync_metrics;
 mod sync_workloads;
 mod templates;
+mod true_kinds;

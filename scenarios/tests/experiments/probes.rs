@@ -10,12 +10,12 @@ pub(crate) fn experiment(text: &str, sets: &[(&str, &str)]) -> Experiment {
     let source = Source::of(Document::parse("scenario", text).expect("TOML"), Path::new("scenario"));
     let sets = sets.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
     let experiment = Experiment::read(&source, &Registry::ours(), Request { sets, ..Request::default() });
-experiment.unwrap_or_else(|report| panic!("{report}"))
+    experiment.unwrap_or_else(|report| panic!("{report}"))
 }
 
 /// The run of a scenario with the seed 0.
 pub(crate) fn outcome(text: &str, sets: &[(&str, &str)]) -> RunOutcome {
-let experiment = experiment(text, sets);
+    let experiment = experiment(text, sets);
     let (outcome, _) = replay(&experiment.points[0], 0, Replay::default());
     assert!(outcome.failure.is_none(), "{:?}", outcome.failure);
     outcome

@@ -6,6 +6,7 @@
 use crate::censored::{self, MARK};
 use crate::chart::{Measure, grouped};
 use crate::data::Data;
+use crate::fairness::unlike_metric;
 use crate::figures::{ESTIMATES, estimate, never_seen};
 use crate::formula::{Formula, Relation, Unit};
 use crate::paired::Direction;
@@ -200,6 +201,18 @@ pub(crate) fn formulas(answer: &Answer) -> impl Iterator<Item = Formula> {
     })
 }
 
+/// The formulas by which a part of an answer ranks points.
+#[must_use]
+pub fn ranked_formulas(answer: &Answer) -> Vec<String> {
+    let ranked = |piece| match piece {
+        Piece::Figure(Figure { reduction: Reduction::First(_), formula, .. }) => {
+            Some(formula.text().to_owned())
+        }
+        _ => None,
+    };
+    pieces(&answer.text).into_iter().flatten().filter_map(ranked).collect()
+}
+
 /// The prose and the figures of a text. Two braces in a row stand for one.
 fn pieces(text: &str) -> std::result::Result<Vec<Piece<'_>>, String> {
     let (mut pieces, mut rest, mut figures) = (Vec::new(), text, 0);
@@ -286,10 +299,21 @@ impl Figure {
         let text = column.map_or(self.formula.text(), |column| &column.name);
         let measure = Measure::new(text, false, Statistic::Mean, data, terms).ok()?;
         if let Reduction::First(direction) = self.reduction {
-            let text = ranking::first(direction, &measure, data, terms, &runs)?;
+            if let Some(metric) = unlike_metric(data.experiment, text, &runs) {
+                let text = format!("not known (`{metric}` has several definitions)");
+                return Some(Computed { value: None, unit: Unit::default(), text, notes: Vec::new() });
+            }
+            let ranking::First { names, left_out } = ranking::first(direction, &measure, data, terms, &runs)?;
+            let mut notes = Vec::new();
+            if !left_out.is_empty() {
+                notes.push(format!(
+                    "The ranking leaves out what has no value of `{text}`: {}.",
+                    ranking::listed(&left_out, "and")
+                ));
+            }
             let failed = measure.censored(data, terms, &runs).failed;
-            let text = if failed.is_some() { text + MARK } else { text };
-            let notes = Vec::from_iter(failed.map(|failed| format!("{MARK} {}", failed.note())));
+            let text = if failed.is_some() { names + MARK } else { names };
+            notes.extend(failed.map(|failed| format!("{MARK} {}", failed.note())));
             return Some(Computed { value: None, unit: Unit::default(), text, notes });
         }
         let unit = self.unit_from(&measure.unit).ok()?;

@@ -15,6 +15,7 @@ mod compare;
 mod data;
 mod error;
 mod failures;
+mod fairness;
 mod figures;
 mod folder;
 mod formula;
@@ -60,10 +61,13 @@ pub use verdicts::{CheckRole, CheckVerdict, RunResult, RunVerdict, RunWarning, V
 /// Plumbing between Seedbed's crates, which may change in any release.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::answer::ranked_formulas;
     pub use crate::chart::PACKETS;
+    pub use crate::fairness::{definitions_row, metrics_in, not_judged_row};
     pub use crate::folder::{REPORT_FILES, RESULT_TABLES};
     pub use crate::main_metrics::main_metrics_row;
     pub use crate::preview::{ALL_RUNS, Preview};
+    pub use crate::ranking::listed;
     pub use crate::requests::{REQUEST_METRICS, RequestResult, RequestTables, TimedRequest, shows_requests};
     pub use crate::scale::{shown_unit, split_unit};
     pub use crate::verdicts::{requests_of, requests_of_mut};

@@ -190,7 +190,7 @@ fn verdict(experiment: &Experiment, verdicts: &Verdicts, points: usize) -> Strin
     let checks: Vec<_> = named.chain(verdicts.others().cloned()).collect();
     let has_all_held = checks.iter().all(|check| check.result() == CheckResult::Held);
     let violated = experiment.runs.iter().filter(|run| run.verdict == Verdict::Violated).count();
-    match (checks.len(), violated) {
+    let summary = match (checks.len(), violated) {
         (0, 0) => format!("{size}; the scenario has no checks."),
         // Results before version 4 do not tell whether a check was judged.
         (_, 0) if has_all_held && verdicts.checks.is_empty() => format!("{size}; no check was violated."),
@@ -199,5 +199,7 @@ fn verdict(experiment: &Experiment, verdicts: &Verdicts, points: usize) -> Strin
         (_, runs) => {
             format!("{size}; checks: {results}. {} violated a check that must hold.", count(runs, "run"))
         }
-    }
+    };
+    let gaps: Vec<&str> = crate::fairness::not_judged(experiment).collect();
+    if gaps.is_empty() { summary } else { format!("{summary} But {}.", gaps.join("; ")) }
 }

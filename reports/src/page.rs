@@ -283,9 +283,9 @@ fn notes(experiment: &Experiment) -> Markup {
         put!(notes, "<p><strong>Input:</strong> {}.</p>\n", prose(input));
     }
     let mut last = "";
-    for About { key, value, .. } in about(experiment, Section::Note)
-        .filter(|row| !row.is_warning() && !row.is_caveat() && !row.is_input())
-    {
+    for About { key, value, .. } in about(experiment, Section::Note).filter(|row| {
+        !row.is_warning() && !row.is_caveat() && !row.is_input() && !crate::fairness::is_not_judged_row(row)
+    }) {
         if key != last {
             put!(notes, "<h3>{}</h3>\n", key);
         }

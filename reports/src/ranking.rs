@@ -11,14 +11,22 @@ use crate::terms::Terms;
 /// The most names in a sentence.
 const NAMES_MAX: usize = 6;
 
-/// `raft`, or `bully or raft (too close to call)`. `None` unless two points have a value.
+/// The first place of a ranking.
+pub(crate) struct First {
+    /// `raft`, or `bully or raft (too close to call)`.
+    pub(crate) names: String,
+    /// The points without a value, which have no rank.
+    pub(crate) left_out: Vec<String>,
+}
+
+/// `None` unless two points have a value.
 pub(crate) fn first<'e>(
     direction: Direction,
     measure: &Measure<'e>,
     data: &Data<'e>,
     terms: &Terms<'_, 'e>,
     runs: &[&'e Run],
-) -> Option<String> {
+) -> Option<First> {
     let keys = data.varying(runs);
     let (sign, beaten) = match direction {
         Direction::Lower => (1.0, Standing::Higher),
@@ -33,7 +41,7 @@ pub(crate) fn first<'e>(
         return None;
     }
     let (best, _) = centers.into_iter().min_by(|a, b| a.1.total_cmp(&b.1))?;
-    let others = || (0..points.len()).filter(|at| *at != best);
+    let others = || (0..points.len()).filter(|at| *at != best && center(*at).is_some());
     let evidence: Vec<Evidence> =
         others().map(|at| Evidence::new(&extents[best], &extents[at], true)).collect();
     let (rivals, standings): (Vec<usize>, Vec<Standing>) =
@@ -43,13 +51,14 @@ pub(crate) fn first<'e>(
             keys.iter().map(|key| named(key, data.key(points[at][0], key))).collect::<Vec<_>>().join(" / ");
         if name.contains(',') { format!("\"{name}\"") } else { name }
     };
+    let left_out = (0..points.len()).filter(|at| center(*at).is_none()).map(name).collect();
     let is_single = points.iter().all(|runs| runs.len() == 1);
     // One seed may be all that a scenario needs, as for a trace. In a preview, it only saves time.
     let is_whole = Preview::of(data.experiment).is_none();
     if is_single && is_whole && evidence.iter().all(|it| it.bound().is_some()) {
         let equal: Vec<String> =
             (0..points.len()).filter(|at| center(*at) == center(best)).map(name).collect();
-        return Some(listed(&equal, "or") + " (in a single run)");
+        return Some(First { names: listed(&equal, "or") + " (in a single run)", left_out });
     }
     let names: Vec<String> = [best].into_iter().chain(rivals).map(name).collect();
     let reason = match standings.into_iter().max() {
@@ -59,11 +68,12 @@ pub(crate) fn first<'e>(
         Some(Standing::Untested) => " (too few runs to tell)",
         Some(_) => " (too close to call)",
     };
-    Some(listed(&names, "or") + reason)
+    Some(First { names: listed(&names, "or") + reason, left_out })
 }
 
 /// `a, b and c`; of many names only the first.
-pub(crate) fn listed(names: &[String], conjunction: &str) -> String {
+#[must_use]
+pub fn listed(names: &[String], conjunction: &str) -> String {
     match names {
         [] | [_] => names.concat(),
         [first @ .., last] if names.len() <= NAMES_MAX => {

@@ -46,6 +46,9 @@ pub(crate) fn lines(experiment: &Experiment, verdicts: &Verdicts) -> String {
     } else if !has_total {
         text += &format!("–  {} not exercised\n", not_exercised.len());
     }
+    for clause in crate::fairness::not_judged(experiment) {
+        text += &format!("–  {}\n", terminal_line(clause));
+    }
     if has_total {
         text += &format!("\n{}\n", broken::results(&experiment.checks, verdicts));
     }

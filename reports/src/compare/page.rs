@@ -89,7 +89,10 @@ impl Side {
     /// The set-up by key; with `is_split`, each parameter by itself.
     fn facts(&self, is_split: bool, shows_protocol: &dyn Fn(&str) -> bool) -> Vec<(String, &str)> {
         let is_whole = |row: &&About| !(is_split && row.key.starts_with(PARAMETERS_OF));
-        let shown = |row: &&About| [Section::Head, Section::Setup].contains(&row.section);
+        let shown = |row: &&About| {
+            [Section::Head, Section::Setup].contains(&row.section)
+                && !crate::fairness::is_definitions_row(row)
+        };
         let rows = self.about.iter().filter(shown).filter(is_whole);
         let rows = rows.map(|row| (row.key.clone(), row.value.as_str()));
         let parameters = self.parameters.iter().filter(|row| is_split && shows_protocol(&row.protocol));

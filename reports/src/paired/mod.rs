@@ -109,6 +109,8 @@ struct Side<'e> {
     violated: usize,
     /// The number of those that have ended early.
     aborted: usize,
+    /// Whether it has complete runs, and none of them has a value.
+    is_unmeasured: bool,
 }
 
 /// A point with the values of one metric.
@@ -224,7 +226,12 @@ impl<'e> Measured<'e> {
         let mut values: BTreeMap<u64, Option<f64>> = runs.iter().map(|run| (run.seed, None)).collect();
         values.extend(values_of(&complete).into_iter().map(|(seed, value)| (seed, Some(value))));
         let violated = runs.iter().filter(|run| violates(run)).count();
-        Self { side: Side { run: runs[0], violated, aborted: runs.len() - complete.len() }, values, complete }
+        let is_unmeasured = !complete.is_empty() && values.values().all(Option::is_none);
+        Self {
+            side: Side { run: runs[0], violated, is_unmeasured, aborted: runs.len() - complete.len() },
+            values,
+            complete,
+        }
     }
 }
 

@@ -5,6 +5,7 @@ use seedbed_sort::ordered::OrderedMap;
 use super::{Difference, Differences, Direction};
 use crate::censored::MARK;
 use crate::data::Data;
+use crate::fairness::unlike_metric;
 use crate::ranking::listed;
 use crate::stats::Standing;
 
@@ -15,6 +16,10 @@ enum Outcome {
     Loses,
     /// Nobody has won, or it is not known who.
     Stands(Standing),
+    /// The sides define the metric differently.
+    Unlike,
+    /// One side has no value in any run.
+    Unmeasured,
 }
 
 impl<'e> Differences<'e> {
@@ -35,7 +40,7 @@ impl<'e> Differences<'e> {
         for (baseline, points) in data.by_key(&self.asked.axis, &runs) {
             let mut rows: OrderedMap<Outcome, Vec<&Difference<'e>>> = OrderedMap::new();
             for row in self.rows.iter().filter(|row| name(row) == baseline) {
-                rows.entry(self.outcome(row)).or_default().push(row);
+                rows.entry(self.outcome(row, data)).or_default().push(row);
             }
             for (outcome, rows) in rows {
                 // Unlike censored values, failed commands are not allowed for.
@@ -58,7 +63,15 @@ impl<'e> Differences<'e> {
         crate::chart::named(&self.asked.axis, level)
     }
 
-    fn outcome(&self, row: &Difference<'e>) -> Outcome {
+    fn outcome(&self, row: &Difference<'e>, data: &Data<'e>) -> Outcome {
+        if unlike_metric(data.experiment, &self.asked.metric, &[row.candidate.run, row.baseline.run])
+            .is_some()
+        {
+            return Outcome::Unlike;
+        }
+        if [row.candidate, row.baseline].iter().any(|side| side.is_unmeasured) && !row.censored.is_any() {
+            return Outcome::Unmeasured;
+        }
         let (outcome, winner) = match (row.standing, self.asked.better) {
             (Standing::Lower, Some(Direction::Lower)) | (Standing::Higher, Some(Direction::Higher)) => {
                 (Outcome::Wins, row.candidate)
@@ -79,6 +92,10 @@ impl Outcome {
     fn clause(self, baselines: &str) -> String {
         match self {
             Self::Wins => format!("wins against {baselines}"),
+            Self::Unlike => format!("cannot be ranked against {baselines}, because the definitions differ"),
+            Self::Unmeasured => {
+                format!("cannot be ranked against {baselines}, because one side has no value")
+            }
             Self::Loses => format!("loses to {baselines}"),
             Self::Stands(Standing::Lower) => format!("is lower than {baselines}"),
             Self::Stands(Standing::Higher) => format!("is higher than {baselines}"),

@@ -3,6 +3,7 @@
 pub(crate) mod bounds;
 mod check_lists;
 pub(crate) mod delegated;
+mod fairness;
 pub(crate) mod graphs;
 mod idle_axes;
 pub(crate) mod inputs;

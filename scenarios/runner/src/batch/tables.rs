@@ -43,6 +43,7 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
     let warnings =
         warnings(experiment, &rows).into_iter().chain(verdicts::warnings(experiment, &rows, &verdicts));
     tables.about.extend(warnings.map(reports::About::warning));
+    tables.about.extend(super::fairness::about(experiment, &rows));
     let mut tally = Tally { runs: rows.len(), ..Tally::default() };
     for row in rows {
         tally.broken_runs += usize::from(!row.run.violated.is_empty());

@@ -1,0 +1,161 @@
+//! Says where the protocols of a sweep are not measured or judged alike.
+
+use seedbed_contract::Metric;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_reports::__private::{definitions_row, listed, metrics_in, not_judged_row, ranked_formulas};
+use seedbed_reports::About;
+
+use super::runs::FinishedRun;
+use crate::experiment::{Experiment, Point, charts};
+use crate::plan::metrics::EVERY_RUN;
+
+/// Up to so many checks are named. More are counted.
+const CHECKS_NAMED_MAX: usize = 3;
+
+/// A protocol with its custom policies, which declare metrics too.
+struct Rival<'e> {
+    first_point: &'e Point,
+    name: String,
+    metrics: Vec<Metric>,
+}
+
+pub(super) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
+    let mut rivals: Vec<Rival<'_>> = Vec::new();
+    let mut rival_of_point = Vec::new();
+    for point in &experiment.points {
+        let policies = point.ready.policies();
+        let name =
+            policies.identities().fold(format!("`{}`", point.scenario.protocol.value), |name, policy| {
+                format!("{name} with `{}`", policy.name)
+            });
+        rival_of_point.push(rivals.iter().position(|rival| rival.name == name).unwrap_or_else(|| {
+            rivals.push(Rival { first_point: point, name, metrics: point.ready.metrics() });
+            rivals.len() - 1
+        }));
+    }
+    if rivals.len() < 2 {
+        return Vec::new();
+    }
+    let compared = compared_metrics(experiment);
+    [unjudged(experiment, runs), unlike(experiment, &rivals, &rival_of_point), missing(&rivals, &compared)]
+        .concat()
+}
+
+impl Rival<'_> {
+    fn metric(&self, name: &str) -> Option<&Metric> {
+        self.metrics.iter().find(|metric| metric.name == name)
+    }
+
+    fn protocol(&self) -> &str {
+        &self.first_point.scenario.protocol
+    }
+}
+
+/// The metrics by which the scenario's answer, comparisons and charts set all points side by side.
+fn compared_metrics(experiment: &Experiment) -> OrderedSet<String> {
+    let ranked = experiment.scenario().answer.0.iter().flat_map(|part| ranked_formulas(&part.answer()));
+    let paired = experiment.comparisons().into_iter().map(|comparison| comparison.metric);
+    let charted = charts::drawn(experiment)
+        .filter(|chart| chart.only.is_empty())
+        .filter_map(|chart| Some(chart.y.as_ref()?.value.clone()));
+    ranked.chain(paired).chain(charted).flat_map(|formula| metrics_in(&formula)).collect()
+}
+
+/// A check that has held says nothing of the protocols that lack it.
+fn unjudged(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
+    let mut judged: OrderedMap<&str, OrderedSet<&str>> = OrderedMap::new();
+    // Who writes a check for some protocols knows that it skips the others.
+    let mut of_all = OrderedSet::new();
+    for run in runs {
+        let point = &experiment.points[run.run.point as usize];
+        let labels = judged.entry(point.scenario.protocol.as_str()).or_default();
+        for (check, _) in point.checks.iter().zip(&run.held).filter(|(_, held)| held.is_some()) {
+            labels.insert(check.label.as_str());
+            of_all.extend((!check.is_written()).then_some(check.label.as_str()));
+        }
+    }
+    let mut rows = Vec::new();
+    let mut by_gap: OrderedMap<Vec<String>, Vec<String>> = OrderedMap::new();
+    for (protocol, labels) in &judged {
+        if labels.is_empty() && judged.values().any(|others| !others.is_empty()) {
+            rows.push(not_judged_row(format!("no check has judged {protocol}")));
+            rows.push(About::warning(format!(
+                "no check has judged `{protocol}`: the verdicts are those of the other protocols"
+            )));
+        } else {
+            let gap =
+                of_all.iter().filter(|label| !labels.contains(**label)).map(|label| (*label).to_owned());
+            by_gap.entry(gap.collect()).or_default().push((*protocol).to_owned());
+        }
+    }
+    for (gap, protocols) in by_gap.iter().filter(|(gap, _)| !gap.is_empty()) {
+        let checks = match gap.len() {
+            all if all == of_all.len() && all > 1 => format!("the {all} safety checks"),
+            ..=CHECKS_NAMED_MAX => listed(gap, "and"),
+            many => format!("{many} of the safety checks"),
+        };
+        rows.push(not_judged_row(format!("{checks} did not judge {}", protocols.join(", "))));
+    }
+    rows
+}
+
+/// A definition is all that Seedbed knows of a metric: its description, its unit and its kind.
+fn unlike(experiment: &Experiment, rivals: &[Rival<'_>], rival_of_point: &[usize]) -> Vec<About> {
+    let mut rows = Vec::new();
+    // A replaced metric has no values beside those of the policy that has taken its name.
+    let names = experiment.columns.iter().map(|column| column.metric().name);
+    for name in names.filter(|name| !experiment.replaced_metrics.contains(name)) {
+        let mut definitions: Vec<&Metric> = Vec::new();
+        for metric in rivals.iter().filter_map(|rival| rival.metric(name)) {
+            if !definitions.contains(&metric) {
+                definitions.push(metric);
+            }
+        }
+        if definitions.len() < 2 {
+            continue;
+        }
+        let number =
+            |rival: &usize| definitions.iter().position(|it| Some(*it) == rivals[*rival].metric(name));
+        rows.push(definitions_row(name, &rival_of_point.iter().map(number).collect::<Vec<_>>()));
+        let owners = |metric: &Metric| {
+            let owners = rivals.iter().filter(|rival| rival.metric(name) == Some(metric));
+            listed(&owners.map(|rival| rival.name.clone()).collect::<Vec<_>>(), "and")
+        };
+        let told = |metric: &&Metric| {
+            let is_ambiguous = definitions.iter().filter(|other| other.about == metric.about).count() > 1;
+            let form = if is_ambiguous { form_of(metric) } else { String::new() };
+            format!("For {}: \"{}\"{form}", owners(metric), metric.about)
+        };
+        let all: Vec<String> = definitions.iter().map(told).collect();
+        rows.push(About::warning(format!(
+            "`{name}` has {} definitions, so it names no winner among them. {}",
+            all.len(),
+            all.join(". ")
+        )));
+    }
+    rows
+}
+
+fn form_of(metric: &Metric) -> String {
+    let kind = if metric.is_total { "total".into() } else { format!("{:?}", metric.yields).to_lowercase() };
+    format!(" ({kind}, unit \"{}\")", metric.unit)
+}
+
+/// Nobody expects the metric of one policy from another one, so only whole protocols can lack a metric.
+fn missing(rivals: &[Rival<'_>], compared: &OrderedSet<String>) -> Vec<About> {
+    let warning = |name: &String| {
+        let owners: OrderedSet<&str> =
+            rivals.iter().filter(|rival| rival.metric(name).is_some()).map(Rival::protocol).collect();
+        let others = rivals.iter().map(Rival::protocol).filter(|protocol| !owners.contains(protocol));
+        let others: OrderedSet<String> = others.map(|protocol| format!("`{protocol}`")).collect();
+        // A protocol may declare what the runner measures for all.
+        if owners.is_empty() || others.is_empty() || EVERY_RUN.iter().any(|metric| metric.name == name) {
+            return None;
+        }
+        let others = listed(&others.into_iter().collect::<Vec<_>>(), "or");
+        Some(About::warning(format!(
+            "`{name}` is not a metric of {others}, so its charts and rankings have only the other protocols"
+        )))
+    };
+    compared.iter().filter_map(warning).collect()
+}

@@ -12,7 +12,7 @@ from ._dice import Dice
 from ._futures import Cancelled, Future, TooFewAnswers
 from ._metrics import Check, Condition, Counter, Invariant, Number, Samples, Series, Stopwatch, Word
 from ._native import Distribution
-from ._node import Node, Probe, Turn
+from ._node import Election, Node, Probe, Turn
 from ._params import Duration, Probability, RandomDuration, RandomNumber, Size
 from ._sync import Event, Lock, Queue, QueueEmpty, QueueFull
 from ._tasks import NO_ANSWER, Answer, Task
@@ -38,6 +38,7 @@ __all__ = [
     "Dice",
     "Distribution",
     "Duration",
+    "Election",
     "Event",
     "Finding",
     "Future",

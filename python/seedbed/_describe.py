@@ -9,7 +9,7 @@ from . import _native
 from ._errors import LoadError
 from ._fields import Annotations, Fields
 from ._metrics import TIME_UNITS, Check, Condition, Declaration, Invariant, Metric, Number, Stopwatch
-from ._node import Node, Probe, RegisterLoad
+from ._node import Election, Node, Probe, RegisterLoad
 
 D = TypeVar("D", bound=Declaration)
 
@@ -18,6 +18,7 @@ _COLUMNS = """
     point seed digest verdict violated no_effect sent delivered dropped crashes halts records_lost
     commands answered failed latency_ms bytes
 """.split()  # noqa: SIM905
+_ONE_LEADER_PER_TERM = "one-leader-per-term"
 # A method of a node with so similar a name is probably a misspelt handler.
 _SIMILARITY_MIN = 0.85
 # Other frameworks have these names for handlers.
@@ -56,6 +57,11 @@ class Description:
         self.roles = self._names("roles")
         self.ready_checks = self._names("ready_checks")
         self.lies = self._names("lies")
+        self.is_election = issubclass(node, Election)
+        if self.is_election and "leader" not in self.roles:
+            raise LoadError(f'`{node.__name__}.roles` must include "leader"')
+        if self.is_election and _ONE_LEADER_PER_TERM not in (*self.ready_checks, *self.declarations):
+            self.ready_checks.append(_ONE_LEADER_PER_TERM)
         self.companions = {name: Description(cls, annotations_of, {}) for name, cls in companions.items()}
         for companion in self.companions.values():
             self._merge(companion)
@@ -88,7 +94,7 @@ class Description:
     def _merge(self, companion: "Description") -> None:
         own = companion.node.__name__
         for name in _OF_WHOLE_RUN:
-            if all(_attribute(companion.node, name) != _attribute(base, name) for base in self.node.__mro__):
+            if all(_attribute(companion.node, name) != _attribute(base, name) for base in (*self.node.__mro__, Election)):
                 raise LoadError(
                     f"`{own}.{name}` would have no effect\ndeclare it in `{self.node.__name__}`, the scenario's `protocol`"
                 )
@@ -149,7 +155,7 @@ class Description:
             raise LoadError(f"a scenario cannot write the default of one of the parameters: {error}") from None
 
     def _declared_params(self) -> dict[str, object]:
-        return {"fields": self.fields["Params"].declared(), "validates": self.fields["Params"].validates}
+        return {"fields": self.fields["Params"].declared(), "validates": self.fields["Params"].validates, "is_election": self.is_election}
 
     def warn_of_misspelt_handlers(self) -> None:
         """Seedbed would never call such a method."""

@@ -194,6 +194,12 @@ class View:
     def linked(self, sender: int, receiver: int) -> bool:
         """Whether no partition stops the messages from one node to another."""
 
+    def delivers(self, sender: int, receiver: int) -> bool:
+        """Whether a message can arrive now: the nodes are linked, neither is paused, and the link does not lose everything."""
+
+    def is_frozen(self, node: int) -> bool:
+        """Whether the node is up, but paused by a fault."""
+
     def class_of(self, node: int) -> str:
         """The name of the node's class in the scenario. It is empty if the node has none."""
 

@@ -133,6 +133,36 @@ class Node:
         """Does a job of `cx.run`, outside any step. The result must depend on nothing but the job."""
 
 
+class Election(Node):
+    """A node of a leader election. It gets the metrics, conditions and raw table of the built-in ones, by the same definitions.
+
+    Keep these attributes up to date. Seedbed reads them after each step.
+
+    Attributes:
+        role: "leader", "candidate" or "follower".
+        leader: The number of the leader that this node knows, or None.
+        term: Its term, from 1, for the check `one-leader-per-term`. It stays 0 if the algorithm has no terms.
+    """
+
+    roles: ClassVar[Sequence[str]] = ("leader", "candidate", "follower")
+    role: Any = "follower"
+    leader: int | None = None
+    term: int = 0
+
+    def on_command(self, cx: Context, id: int, command: Any) -> Any:
+        """Answers any command with the leader."""
+        leader = cx.me if self.role == "leader" else self.leader
+        if leader is None:
+            cx.refuse(id, "the node knows no leader")
+        else:
+            cx.reply(id, {"Leader": leader})
+
+    @staticmethod
+    def command(turn: Turn) -> Any:
+        """Clients ask which node leads."""
+        return "WhoLeads"
+
+
 class Probe:
     """Looks at one run from outside, and feeds metrics and checks. Make it the attribute `Probe` of a `Node`.
 

@@ -52,6 +52,7 @@ struct Declared {
 struct DeclaredParams {
     fields: Vec<Field>,
     validates: bool,
+    is_election: bool,
 }
 
 #[derive(Deserialize)]
@@ -147,6 +148,9 @@ impl Class {
         let description =
             Description::new(interned(&declared.about)).roles(roles).checks(declared.checks()?.leak());
         let description = declared.bears()?.map_or(description, |faults| description.bears(faults.leak()));
+        let has_election =
+            declared.params.is_election || declared.companions.values().any(|it| it.is_election);
+        let description = if has_election { description.reports_following() } else { description };
         Ok(Arc::new_cyclic(|this| Self {
             this: this.clone(),
             source: source.clone().unbind(),
@@ -160,6 +164,10 @@ impl Class {
             lies,
             declared,
         }))
+    }
+
+    pub(crate) fn has_ready_check(&self, check: Check) -> bool {
+        self.declared.ready_checks.iter().any(|name| name == check.name)
     }
 
     /// Whether it promises to count each case of this check.
@@ -340,6 +348,12 @@ impl Setup {
             params,
             in_python: PyOnceLock::new(),
         })
+    }
+
+    /// Whether its nodes derive from `seedbed.Election`.
+    pub(crate) fn is_election(&self) -> bool {
+        let declared = &self.class.declared;
+        self.companion.map_or(&declared.params, |name| &declared.companions[name]).is_election
     }
 
     /// Its `seedbed._source.Setup`.

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use pyo3::exceptions::PyValueError;
 use pyo3::intern;
 use pyo3::prelude::*;
-use pyo3::types::PyString;
-use seedbed_contract::ready::fingerprint;
+use pyo3::types::{PyBool, PyString};
+use seedbed_contract::ready::{ONE_LEADER_PER_TERM, fingerprint};
 use seedbed_contract::{BlobId, BlobInput, CommandId, Dice, NodeId};
 use seedbed_library::library::{Command, Data, Event, Io, Reply};
 use seedbed_library::opaque::{Call, Instance, LEAVE_TIMER, Occurrence, Oracle, StateHash, Tree};
@@ -202,8 +202,35 @@ impl PythonNode {
                 }
             };
             with_step(|step| step.io.role(role))?;
+            if setup.is_election() {
+                Self::report_election(setup, node, role)?;
+            }
         }
         Ok(())
+    }
+
+    fn report_election(setup: &Setup, node: &Bound<'_, PyAny>, role: &str) -> PyResult<()> {
+        let leader = node.getattr(intern!(node.py(), "leader"))?;
+        let term = node.getattr(intern!(node.py(), "term"))?;
+        let nodes = with_step(|step| step.io.nodes)?;
+        // A deployed cluster may have grown, and `True` would pass for node 1.
+        let is_node = |number: u32| (number < nodes || is_deployed()) && !leader.is_instance_of::<PyBool>();
+        let Some(known) = leader.extract::<Option<u32>>().ok().filter(|it| it.is_none_or(is_node)) else {
+            return Err(PyValueError::new_err(format!(
+                "`self.leader` is {leader:?}: expected the number of a node, or None"
+            )));
+        };
+        let Ok(term) = term.extract::<u64>() else {
+            return Err(PyValueError::new_err(format!(
+                "`self.term` is {term:?}: expected a whole number from 0"
+            )));
+        };
+        with_step(|step| {
+            step.io.follow(known.map(NodeId), term);
+            if term > 0 && role == "leader" && setup.class.has_ready_check(ONE_LEADER_PER_TERM) {
+                step.io.lead(term);
+            }
+        })
     }
 
     fn inspect<T>(&self, act: impl FnOnce(&Bound<'_, PyAny>, &Bound<'_, PyAny>) -> PyResult<T>) -> Option<T> {

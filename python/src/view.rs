@@ -85,6 +85,17 @@ impl View {
         of_node(sender, |view, sender| view.linked(sender, receiver))
     }
 
+    /// Whether a message can arrive now: the nodes are linked, neither is paused, and the link does not lose everything.
+    fn delivers(&self, sender: i64, receiver: i64) -> PyResult<bool> {
+        let receiver = of_node(receiver, |_, node| node)?;
+        of_node(sender, |view, sender| view.delivers(sender, receiver))
+    }
+
+    /// Whether the node is up, but paused by a fault.
+    fn is_frozen(&self, node: i64) -> PyResult<bool> {
+        of_node(node, |view, node| view.is_frozen(node))
+    }
+
     /// The name of the node's class in the scenario. It is empty if the node has none.
     fn class_of(&self, node: i64) -> PyResult<String> {
         of_node(node, |view, node| view.class(node).to_owned())

@@ -81,7 +81,9 @@ impl Subject for Cache {
     fn declarations() -> Declarations<Self> {
         let directions =
             Directions::new().lower(&["purge_ms"]).higher(&["offload"]).neither(&["origin_fetches"]);
-        Declarations::default().with_directions(directions)
+        Declarations::default()
+            .with_directions(directions)
+            .with_following(|node: &Self| replication::__private::following(&node.log))
     }
 
     fn checks() -> Vec<Check> {

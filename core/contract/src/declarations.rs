@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::Protocol;
+use crate::{Following, Protocol};
 
 /// Further facts about a protocol. Start from [`Default`], and add those that apply.
 #[non_exhaustive]
@@ -11,11 +11,22 @@ pub struct Declarations<P: Protocol> {
     pub directions: Directions,
     /// Whether a command exists only for scenarios, on either engine. A deployed node refuses it. By default, none does.
     pub is_only_for_scenarios: fn(&P::Command) -> bool,
+    /// See [`with_following`](Self::with_following).
+    #[doc(hidden)]
+    pub following: Option<fn(&P) -> Option<Following>>,
+    /// What a deployed node with this configuration tells its operator.
+    #[doc(hidden)]
+    pub warning_for_operator: fn(&P::Config) -> Option<&'static str>,
 }
 
 impl<P: Protocol> Default for Declarations<P> {
     fn default() -> Self {
-        Self { directions: Directions::new(), is_only_for_scenarios: |_| false }
+        Self {
+            directions: Directions::new(),
+            is_only_for_scenarios: |_| false,
+            following: None,
+            warning_for_operator: |_| None,
+        }
     }
 }
 
@@ -24,6 +35,13 @@ impl<P: Protocol> Declarations<P> {
     #[must_use]
     pub fn with_directions(self, directions: Directions) -> Self {
         Self { directions, ..self }
+    }
+
+    /// Says whom each node follows, or `None` for a node without a vote. Each protocol with the role `leader` gets the metrics of
+    /// elections. With this, they have the same definitions as for Raft, so that a report can name a winner.
+    #[must_use]
+    pub fn with_following(self, following: fn(&P) -> Option<Following>) -> Self {
+        Self { following: Some(following), ..self }
     }
 }
 

@@ -71,6 +71,7 @@ pub use faults::{ActiveFault, FaultKind};
 pub use gantt::{BAR_NODES_MAX, BARS_MAX, Bar, BarNode, Ending, Lanes};
 pub use input::{CommandId, Input, InputOf, Life, Members, NodeId};
 pub use json::{DEPTH_MAX, Json, JsonError};
+pub use leadership::following::Following;
 pub use machine::{Machine, Moment, Opening, Page};
 pub use observe::{
     Findings, NodeCpu, Observation, Probe, StateSpan, UNDECLARED_MEMORY, View, Violation, all_follow_one_liar,
@@ -112,8 +113,13 @@ pub mod __private {
     pub use seedbed_settings::__private::*;
 
     pub use crate::cached_condition::{CachedCondition, Scan, Summary};
+    pub use crate::leadership::census::{Belief, Census, Claimant};
+    pub use crate::leadership::conditions::{ELECTION_CONDITIONS, Successors};
+    pub use crate::leadership::roles_table::RolesTable;
     pub use crate::leadership::terms::Terms;
-    pub use crate::leadership::{Leader, Leadership, election_metrics, has_degraded_link, is_linked};
+    pub use crate::leadership::{
+        Leader, Leadership, by_roles, election_metrics, has_degraded_link, is_linked,
+    };
     pub use crate::policy::end::end_hooks;
     pub use crate::policy::factory::direction_of_policy;
     pub use crate::popularity::Popularity;

@@ -15,9 +15,9 @@
 //!
 //! 1. `raft/messages.rs`: what the nodes tell each other.
 //! 2. `raft/mod.rs`: the steps of an election.
-//! 3. `bully/mod.rs`: the shortest algorithm, and a model for your own.
+//! 3. `bully/mod.rs`: the shortest algorithm. For one of your own, see [`custom`].
 //!
-//! Only experiments need the files named `probe`, `census`, `opinions` and `raw`. Each `subject.rs` connects them with a protocol.
+//! Only experiments need the files named `probe`, `opinions` and `raw`. Each `subject.rs` connects them with a protocol.
 //!
 //! # Example
 //!
@@ -45,8 +45,9 @@
 //! The manual has experiments with whole clusters, in `docs/cores/elections.md`.
 
 pub mod bully;
-mod census;
+pub mod custom;
 mod detection;
+pub mod policy;
 mod probe;
 pub mod raft;
 mod raw;
@@ -56,7 +57,7 @@ pub mod swim;
 pub(crate) mod testing;
 mod voters;
 
-use seedbed_contract::__private::election_metrics;
+use seedbed_contract::__private::{Belief, election_metrics};
 use seedbed_contract::settings;
 use seedbed_contract::{Answer, Duration, Metric, NodeId, Protocol, Time, UnusedKey};
 use seedbed_contract::{Directions, choice};
@@ -222,6 +223,16 @@ pub trait Elector: Protocol<Notice = Notice, Command = Command, Reply = Reply> {
 
     /// The minimum time between two campaigns, or two polls, that a node starts on its own.
     fn campaign_gap(config: &Self::Config) -> Duration;
+
+    /// What a reader of the results should know of this node.
+    #[doc(hidden)]
+    fn warning(&self) -> Option<&'static str> {
+        None
+    }
+}
+
+fn belief_of(elector: &impl Elector) -> Belief {
+    Belief { role: elector.role(), leads: elector.leads(), term: elector.term(), leader: elector.leader() }
 }
 
 /// The leader that a node knows, as a row of its status page.
@@ -240,7 +251,7 @@ fn metrics_of<E: Elector>() -> Vec<Metric> {
 fn directions_of<E: Elector>() -> Directions {
     let (_, shared) = election_metrics();
     let of_kinds: Vec<&str> = E::KINDS.iter().map(|kind| kind.metric.name).collect();
-    shared.neither(&["elections", "leader_changes", "messages", "heartbeats"]).neither(&of_kinds)
+    shared.neither(&["messages", "heartbeats"]).neither(&of_kinds)
 }
 
 /// No protocol of this crate uses an overlay.

@@ -9,16 +9,16 @@ use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 
 use seedbed_contract::__private::{
-    CachedCondition, Leadership, Scan, Summary, Terms, has_degraded_link, is_linked,
+    CachedCondition, Census, Claimant, ELECTION_CONDITIONS, Leadership, Scan, Successors, Summary, Terms,
+    has_degraded_link, is_linked,
 };
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    ActiveFault, Check, Duration, FaultKind, Findings, Metric, NodeId, Observation, Probe, RunEvent, Time,
-    View, all_follow_one_liar, unknown_condition,
+    Check, Duration, Findings, Metric, NodeId, Observation, Probe, RunEvent, Time, View, all_follow_one_liar,
+    unknown_condition,
 };
 
-use super::census::{self, Census, Claimant};
-use super::{Class, Command, Elector, Notice};
+use super::{Class, Command, Elector, Notice, belief_of};
 
 const fn check(name: &'static str, about: &'static str) -> Check {
     Check { name, about }
@@ -33,11 +33,11 @@ pub const METRICS: &[Metric] = &[
     Leadership::FIRST_LEADER,
     Leadership::SPLIT_BRAIN,
     Leadership::SPLIT_BRAIN_TOTAL,
-    Metric::total("elections", "", "campaigns that nodes started"),
-    Metric::total("leader_changes", "", "how often a node became leader, not counting the first time"),
+    Leadership::CAMPAIGNS,
+    Leadership::LEADER_CHANGES,
     Metric::total("messages", "", "election messages sent, including answers"),
     Metric::total("heartbeats", "", "heartbeats, pings and answers to pings sent"),
-    Metric::series("leaders", "", "nodes that believe that they lead"),
+    Leadership::LEADERS,
     Leadership::OUTCOME,
     Leadership::SETTLED,
 ];
@@ -64,29 +64,14 @@ pub const TERM_PROMISES: &[Check] = &[
 ];
 
 /// The conditions of every election.
-pub const CONDITIONS: &[Check] = &[
-    check(
-        "one-leader",
-        "exactly one node leads, and every live node that can exchange messages with it follows it",
-    ),
-    check("majority-led", "a leader reaches a majority of all nodes"),
-    check("settles", "there were at most five new leaders since the last crash, restart or change of links"),
-    check(
-        "steady",
-        "like settles, but the count also begins anew when a node campaigns under any fault but a crash or a cut",
-    ),
-];
+pub const CONDITIONS: &[Check] = ELECTION_CONDITIONS;
 
 /// The metrics that are wrong if a pause goes unseen.
 const METRICS_OF_REACH: [&str; 6] =
     ["unavailable_ms", "unavailable_total_ms", "failover_ms", "first_leader_ms", "outcome", "settled_ms"];
 
-/// The new leaders that one fault can explain.
-const SUCCESSORS_MAX: u32 = 5;
-
-const fn is_crash_or_cut(fault: &ActiveFault) -> bool {
-    matches!(fault, ActiveFault::Down(_) | ActiveFault::Links { kind: FaultKind::Cut, .. })
-}
+/// In a smaller cluster, a look at all nodes is faster than a census.
+const CENSUS_NODES_MIN: usize = 64;
 
 /// Measures and checks an election.
 #[derive(Clone, Debug)]
@@ -99,10 +84,12 @@ pub struct ElectionProbe<P> {
     campaigns: u64,
     polls: u64,
     leaderships: u64,
-    /// Those since the last fault.
-    successors: u32,
-    /// Those of them that no lasting fault explains. A slow link or a hanging disk may depose any number of leaders.
-    unexplained: u32,
+    successors: Successors,
+    /// The node whose present step has sent more requests than the campaigns so far explain.
+    suspect: Option<NodeId>,
+    /// The requests of steps that a crash has cut short, perhaps before the notice of their campaign.
+    excused_asks: u64,
+    warning_of_node: Option<&'static str>,
     leases: u64,
     /// The messages with a term whose sender had sent a term before.
     repeated_terms: u64,
@@ -150,8 +137,10 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             campaigns: 0,
             polls: 0,
             leaderships: 0,
-            successors: 0,
-            unexplained: 0,
+            successors: Successors::default(),
+            suspect: None,
+            excused_asks: 0,
+            warning_of_node: None,
             leases: 0,
             repeated_terms: 0,
             sees_pauses: false,
@@ -171,7 +160,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
     #[inline]
     fn note_step(&mut self, node: NodeId) {
         let nodes = self.nodes.len();
-        if nodes >= census::NODES_MIN {
+        if nodes >= CENSUS_NODES_MIN {
             self.census.get_or_insert_with(|| Box::new(Census::new(nodes))).outdate(node);
         }
     }
@@ -181,8 +170,11 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             self.census = None;
         }
         self.leadership.begin(findings);
+        if self.suspect.is_some() {
+            self.judge_asks(Some(&what), view.now(), findings);
+        }
         if matches!(what, Observation::Up { .. } | Observation::Down { .. } | Observation::Links) {
-            (self.successors, self.unexplained) = (0, 0);
+            self.successors = Successors::default();
         }
         match what {
             Observation::Sent { from, to, message } if from != to => {
@@ -190,9 +182,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
             }
             Observation::Notice { node, notice } => {
                 self.noticed(node, *notice, view, findings);
-                if self.unexplained > 0 && !view.faults().iter().all(is_crash_or_cut) {
-                    self.unexplained = 0;
-                }
+                self.successors.note_change(view);
                 let before = self.leadership.effective();
                 self.look(node, view, findings);
                 if let Some((leader, _)) = before
@@ -244,6 +234,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
                 self.sees_pauses = true;
                 self.terms.measured_from = measured_from;
             }
+            RunEvent::Stepped { .. } if self.suspect.is_some() => self.judge_asks(None, view.now(), findings),
             RunEvent::Paused { node } | RunEvent::Resumed { node } => {
                 self.paused_or_resumed(node, view, findings)
             }
@@ -270,17 +261,17 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
         } else if self.has_lost_degraded_leader {
             Leadership::DEGRADED_WARNING
         } else {
-            return Vec::new();
+            return Vec::from_iter(self.warning_of_node.map(String::from));
         };
-        vec![warning.into()]
+        [warning].into_iter().chain(self.warning_of_node).map(String::from).collect()
     }
 
     fn holds(&self, condition: &str, view: &dyn View<P>) -> bool {
         match condition {
             "one-leader" => has_one_leader(view),
             "majority-led" => self.leadership.effective().is_some(),
-            "settles" => self.successors <= SUCCESSORS_MAX,
-            "steady" => self.unexplained <= SUCCESSORS_MAX,
+            "settles" => self.successors.settles(),
+            "steady" => self.successors.is_steady(),
             other => unknown_condition(other),
         }
     }
@@ -391,14 +382,37 @@ impl<P: Elector> ElectionProbe<P> {
         }
         if P::KINDS[kind].class == Class::Ask {
             self.asks += 1;
-            let allowed = self.asks_max.saturating_mul(self.campaigns + self.polls);
-            if self.asks > allowed {
-                let asks = self.asks;
-                let text =
-                    || format!("nodes sent {asks} requests, but their campaigns explain only {allowed}");
-                findings.violation("bounded-messages", view.now(), text);
+            if self.asks > self.allowed_asks() {
+                self.suspect = Some(from);
             }
         }
+    }
+
+    const fn allowed_asks(&self) -> u64 {
+        self.asks_max.saturating_mul(self.campaigns + self.polls).saturating_add(self.excused_asks)
+    }
+
+    /// Judges the requests of a step once it is over. A protocol that embeds an election sends them before it reports the campaign.
+    #[cold]
+    fn judge_asks(&mut self, next: Option<&Observation<'_, P>>, now: Time, findings: &mut Findings) {
+        let (asks, allowed) = (self.asks, self.allowed_asks());
+        match next {
+            Some(
+                Observation::Sent { from: node, .. }
+                | Observation::Notice { node, .. }
+                | Observation::Reply { node, .. },
+            ) if self.suspect == Some(*node) => return,
+            Some(Observation::Down { node }) if self.suspect == Some(*node) => {
+                self.excused_asks += asks.saturating_sub(allowed)
+            }
+            _ if asks > allowed => {
+                let text =
+                    || format!("nodes sent {asks} requests, but their campaigns explain only {allowed}");
+                findings.violation("bounded-messages", now, text);
+            }
+            _ => {}
+        }
+        self.suspect = None;
     }
 
     fn noticed(&mut self, node: NodeId, notice: Notice, view: &dyn View<P>, findings: &mut Findings) {
@@ -416,8 +430,7 @@ impl<P: Elector> ElectionProbe<P> {
             }
             Notice::Leading { term } => {
                 self.leaderships += 1;
-                self.successors += 1;
-                self.unexplained += 1;
+                self.successors.add();
                 self.terms.note_victory(term);
                 self.leadership.note_victory(view.now(), findings);
                 if term > 0
@@ -466,6 +479,7 @@ impl<P: Elector> ElectionProbe<P> {
         if let Some(census) = &mut self.census {
             census.outdate(node);
         }
+        self.warning_of_node = self.warning_of_node.or_else(|| view.state(node)?.warning());
         let state = view.state(node).map_or(DOWN, P::role);
         if let Some(watched) = self.nodes.get_mut(node.0 as usize)
             && watched.state != state
@@ -482,7 +496,10 @@ impl<P: Elector> ElectionProbe<P> {
 
     fn find_leader(&mut self, view: &dyn View<P>, findings: &mut Findings) {
         let now = view.now();
-        let claimants = self.census.as_mut().map_or_else(|| claimants(view), |census| census.claimants(view));
+        let claimants = self.census.as_mut().map_or_else(
+            || claimants(view),
+            |census| census.claimants(view, |node| view.state(node).map(belief_of)),
+        );
         let leaders = claimants.len() as u32;
         let with_majority = claimants.iter().filter(|claimant| claimant.reached > view.nodes() as usize / 2);
         let effective = with_majority.map(|claimant| (claimant.term, claimant.node)).max();
@@ -499,11 +516,10 @@ impl<P: Elector> ElectionProbe<P> {
         for (node, watched) in (0..).map(NodeId).zip(&self.nodes) {
             findings.span(node, watched.state, watched.since, now);
         }
+        self.warning_of_node =
+            self.warning_of_node.or_else(|| live(view).find_map(|(_, state)| state.warning()));
         self.leadership.finish(now, findings);
-        match self.leadership.first_leader() {
-            Some(first) => findings.number("first_leader_ms", first.since(Time::ZERO).as_millis_f64()),
-            None => findings.unfinished("first_leader_ms", now.since(Time::ZERO).as_millis_f64()),
-        }
+        self.leadership.report_first_leader(now, findings);
         findings.number("elections", self.campaigns as f64);
         findings.number("leader_changes", self.leaderships.saturating_sub(1) as f64);
         findings.number("messages", self.sent_of(&[Class::Ask, Class::Answer]) as f64);

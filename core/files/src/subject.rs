@@ -111,7 +111,9 @@ impl Subject for Files {
     }
 
     fn declarations() -> Declarations<Self> {
-        let mut declarations = Declarations::default().with_directions(probe::directions());
+        let mut declarations = Declarations::default()
+            .with_directions(probe::directions())
+            .with_following(|node: &Self| replication::__private::following(&node.log));
         // The simulated client has a key of its own, so no real one could read its files.
         declarations.is_only_for_scenarios = |command| {
             matches!(

@@ -48,7 +48,9 @@ impl Subject for FunctionNode {
 
     fn declarations() -> Declarations<Self> {
         let directions = Directions::new().lower(&["repeated"]).neither(&["server_completed"]);
-        Declarations::default().with_directions(directions)
+        Declarations::default()
+            .with_directions(directions)
+            .with_following(|node: &Self| replication::__private::following(&node.log))
     }
 
     fn checks() -> Vec<Check> {

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::refusal::Refusal;
 use seedbed_contract::{
-    Context, Embeds, Input, InputOf, Lifted, Machine, Members, Never, NodeId, Occasion, Protocol, Tag, Time,
+    Context, Embeds, Following, Input, InputOf, Lifted, Machine, Members, Never, NodeId, Occasion, Protocol,
+    Tag, Time,
 };
 use seedbed_core_elections as election;
 use seedbed_core_elections::__private::{excuse_heartbeat, hear_member, misses_heartbeat};
@@ -248,6 +249,15 @@ impl<M: Machine> Protocol for Group<M> {
 #[must_use]
 pub const fn commit_index<M: Machine>(group: &Group<M>) -> u64 {
     group.commit_index
+}
+
+/// Whom a voter follows, for the metrics of elections. During a change of members, the new voters count.
+#[must_use]
+pub fn following<M: Machine>(group: &Group<M>) -> Option<Following> {
+    let voters = &group.members().voters;
+    let mut following = Following::new(group.leader().filter(|_| group.halted.is_none()), group.term());
+    following.voters = Some(voters.len() as u32);
+    (group.leads() || voters.contains(&group.me)).then_some(following)
 }
 
 /// The roles of a node in every group.

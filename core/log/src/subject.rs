@@ -137,7 +137,7 @@ impl<M: MachineSubject> Subject for Group<M> {
             "checkpoints",
             "installed",
         ]);
-        Declarations::default().with_directions(directions)
+        Declarations::default().with_directions(directions).with_following(crate::group::following)
     }
 
     fn checks() -> Vec<Check> {

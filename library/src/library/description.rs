@@ -12,6 +12,7 @@ pub struct Description {
     pub(crate) acts: &'static [&'static str],
     pub(crate) faults: &'static [FaultKind],
     pub(crate) crash_stop: Option<fn(u32) -> u32>,
+    pub(crate) reports_following: bool,
 }
 
 /// The usual faults of a protocol, but without full disks, and with a minority that stays down.
@@ -34,12 +35,25 @@ const FAULTS: &[FaultKind] = &[
 impl Description {
     /// A library with this line for `seedbed list`.
     pub const fn new(about: &'static str) -> Self {
-        Self { about, roles: &[], checks: &[], acts: &[], faults: FAULTS, crash_stop: None }
+        Self {
+            about,
+            roles: &[],
+            checks: &[],
+            acts: &[],
+            faults: FAULTS,
+            crash_stop: None,
+            reports_following: false,
+        }
     }
 
     /// All that [`Io::role`](super::Io::role) may say. Faults and clients can select nodes by these.
     pub const fn roles(self, roles: &'static [&'static str]) -> Self {
         Self { roles, ..self }
+    }
+
+    /// Each voter calls [`Io::follow`](super::Io::follow), so the metrics of elections have the same definitions as for Raft.
+    pub const fn reports_following(self) -> Self {
+        Self { reports_following: true, ..self }
     }
 
     /// The [built-in](super::ready) checks that apply, and one for each name that [`Io::assert`](super::Io::assert) gets.

@@ -9,7 +9,7 @@ use seedbed_contract::ready::{
     AGREEMENT, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES, ValueText, fingerprint,
 };
 use seedbed_contract::settings::{Problem, Span};
-use seedbed_contract::{CommandId, Dice, Duration, NodeId, Time, expect_role, no_overlay};
+use seedbed_contract::{CommandId, Dice, Duration, Following, NodeId, Time, expect_role, no_overlay};
 use serde::{Deserialize, Serialize};
 
 use super::{Description, Reply};
@@ -63,6 +63,7 @@ impl Entropy {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Shown {
     pub(crate) role: &'static str,
+    pub(crate) following: Option<Following>,
     pub(crate) values: Vec<(&'static str, u64)>,
     pub(crate) state: Option<u64>,
     /// The checks that the last step has tested, and how often. They are not notices, because those would change the digest.
@@ -338,6 +339,16 @@ impl Io {
     pub fn role(&mut self, role: &'static str) {
         expect_role(role, self.description.roles);
         self.shown.role = role;
+    }
+
+    /// The node knows this leader from now on, and is in this term. A node that has not called this in its life has no vote.
+    ///
+    /// # Panics
+    /// Without [`Description::reports_following`].
+    #[track_caller]
+    pub fn follow(&mut self, leader: Option<NodeId>, term: u64) {
+        assert!(self.description.reports_following, "`Io::follow` needs `Description::reports_following`");
+        self.shown.following = Some(Following::new(leader, term));
     }
 
     /// Reports an event, such as `("snapshot", index)`. The hunt branches from rare ones.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::ready::{ANSWERED, CONVERGED, PROGRESS, fingerprint};
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Value};
-use seedbed_contract::{Check, Directions, FaultKind, Metric, NodeId};
+use seedbed_contract::{Check, Declarations, Directions, FaultKind, Metric, NodeId};
 use seedbed_runner::__private::{BETWEEN_CHANGES, EXITED, STARTED};
 use seedbed_runner::run::driver::Driver;
 use seedbed_runner::run::{self, ProgramEvent, Registry};
@@ -145,6 +145,13 @@ impl run::Description<Opaque> for Registered {
     fn directions(&self) -> Directions {
         self.definition.directions()
     }
+    fn declarations(&self) -> Declarations<Opaque> {
+        match self.definition.description().reports_following {
+            true => Declarations::default().with_following(|node: &Opaque| node.shown().following),
+            false => Declarations::default(),
+        }
+    }
+
     fn program_event(&self, notice: &Notice) -> Option<ProgramEvent> {
         let Notice::Event { name, number } = notice else { return None };
         match name.as_str() {

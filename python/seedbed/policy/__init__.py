@@ -10,6 +10,7 @@ from ._bindings import (
     Batch,
     Chunk,
     CopyResult,
+    ElectionTimer,
     Item,
     Peer,
     Placement,
@@ -47,6 +48,7 @@ from ._hub import (
 )
 from ._stores import ChunkerPolicy, EvictionPolicy, PeerPolicy, PlacementPolicy
 from ._testing import create
+from ._timeout import TimeoutPolicy
 
 __all__ = [
     "Accept",
@@ -58,6 +60,7 @@ __all__ = [
     "Context",
     "CopyResult",
     "Draw",
+    "ElectionTimer",
     "Ending",
     "EvictionPolicy",
     "Fail",
@@ -81,6 +84,7 @@ __all__ = [
     "Session",
     "Slot",
     "Task",
+    "TimeoutPolicy",
     "TrustChange",
     "TrustPolicy",
     "Usage",

@@ -16,6 +16,7 @@ from . import _returns
 from ._base import Policy
 from ._hub import BatchPolicy, NodePolicy, Overtaking, QueuePolicy, Search, TrustPolicy, WorkflowPolicy
 from ._stores import ChunkerPolicy, EvictionPolicy, PeerPolicy, PlacementPolicy
+from ._timeout import TimeoutPolicy
 
 # A method with so similar a name is probably a misspelt one of the base class.
 _SIMILARITY_MIN = 0.8
@@ -44,6 +45,7 @@ KINDS = {
     "placement": Kind(PlacementPolicy, "place", stateless="placement"),
     "chunker": Kind(ChunkerPolicy, "cut", stateless="chunking"),
     "peer": Kind(PeerPolicy, "choose"),
+    "timeout": Kind(TimeoutPolicy, "timeout"),
 }
 
 

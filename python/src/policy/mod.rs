@@ -1,6 +1,6 @@
 //! Policies in Python. The manual is `docs/policies/python.md`, and the other half of the code is in `seedbed/policy/`.
 //!
-//! One type, [`object::PythonPolicy`], implements the traits of all kinds. The impls are in `hub.rs` and `stores.rs`.
+//! One type, [`object::PythonPolicy`], implements the traits of all kinds. Each impl is beside the records of its kind.
 
 mod batch;
 mod call;
@@ -12,6 +12,7 @@ mod object;
 mod record;
 mod stores;
 mod testing;
+mod timeout;
 mod workflow;
 
 pub(crate) use call::{measure, now};
@@ -30,6 +31,8 @@ pub(crate) mod bindings {
     use super::stores::{Chunk, Item, Peer, Round, Server, Session, Usage};
     #[pymodule_export]
     use super::testing::{read_params, record_metrics_with, with_dice};
+    #[pymodule_export]
+    use super::timeout::ElectionTimer;
     #[pymodule_export]
     use super::workflow::{Plan, Slot, Workflow};
 }

@@ -38,6 +38,8 @@ pub(super) struct Runner {
     about: About,
     /// The deliberate bugs in its parameters.
     pub(super) flaws: Option<String>,
+    /// What the protocol has against its configuration.
+    warning: Option<&'static str>,
     /// See [`Operations::needs_revoked_voters`](super::Operations::needs_revoked_voters).
     pub(super) needs_revoked_voters: bool,
     policies: AgreedPolicies,
@@ -94,6 +96,7 @@ impl Runner {
         services: JobRunner<P>,
     ) -> Self {
         let agreed = AgreedPolicies::of(&policies, &P::decisions());
+        let warning = (P::declarations().warning_for_operator)(&config);
         let begin = move |foundation| {
             let Foundation { me, members, limits, link, opened, observer, recorder, version } = foundation;
             let setup = Setup::new(me, Arc::new(config));
@@ -110,6 +113,7 @@ impl Runner {
             start_record: host::encoded_start_record::<P>,
             about,
             flaws: None,
+            warning,
             needs_revoked_voters: true,
             policies: agreed,
             job_needs: JobNeeds::default(),
@@ -207,6 +211,7 @@ impl Opened {
                     packs_blobs,
                     about,
                     flaws,
+                    warning,
                     needs_revoked_voters,
                     job_needs,
                     ..
@@ -226,6 +231,9 @@ impl Opened {
         };
         let log = name.as_ref().map_or_else(|| shared.log.clone(), |name| shared.log.of(name));
         let (mut observer, observed) = Observer::new(shared.events.clone());
+        if let Some(warning) = warning {
+            log.warn(warning);
+        }
         if let Some(planted) = flaws {
             log.warn(flaws::warning(&planted));
             observer = observer.with_fact(flaws::FLAW, planted);

@@ -1,9 +1,13 @@
-//! The metrics of leader elections. The built-in elections and unmodified servers share them, so their figures compare.
+//! The metrics of leader elections. The built-in elections, those of users and unmodified servers share them, so their figures compare.
 //!
 //! A probe decides which node is the *effective leader*: a live leader that reaches a majority. Any time without one counts as
 //! unavailable, from the start of the run on. Such an interval is a *failover* if a crash, a pause or a link failure begins it. Time
 //! in which two nodes believe that they lead counts as split-brain, whatever their terms.
 
+pub(crate) mod census;
+pub(crate) mod conditions;
+pub(crate) mod following;
+pub(crate) mod roles_table;
 mod stretches;
 pub(crate) mod terms;
 mod trial;
@@ -28,7 +32,6 @@ pub struct Leadership {
     trial: Option<Trial>,
 }
 
-/// The declarations of what it measures.
 /// The metrics of elections that any protocol can report, and which of their values win.
 #[must_use]
 pub fn election_metrics() -> (Vec<Metric>, Directions) {
@@ -45,12 +48,45 @@ pub fn election_metrics() -> (Vec<Metric>, Directions) {
     let directions = Directions::new()
         .lower(&times.map(|metric| metric.name))
         .lower(&["terms_per_election", "split_vote_rate"])
-        .neither(&["terms"]);
+        .neither(&["terms", "elections", "leader_changes"]);
     ([&times, terms::Terms::METRICS].concat(), directions)
+}
+
+/// The same metric for nodes that do not say whom they follow. It differs if it depends on whom a leader reaches.
+#[must_use]
+pub fn by_roles(metric: Metric) -> Metric {
+    let about = match metric {
+        Leadership::FIRST_LEADER => "time until the first leader has links to a majority",
+        Leadership::UNAVAILABLE => {
+            "each interval without a leader that has links to a majority, the one before the first leader included; \
+             partial loss and slow links do not count"
+        }
+        Leadership::UNAVAILABLE_TOTAL => {
+            "total time without a leader that has links to a majority, the time before the first leader included; \
+             partial loss and slow links do not count"
+        }
+        Leadership::FAILOVER => {
+            "each interval without a leader that has links to a majority, if a crash, a pause, a cut or total loss began it"
+        }
+        Leadership::OUTCOME => {
+            "what follows the first link failure, until healing: stable, live, stuck or unstable, \
+             by the leader that has links to a majority"
+        }
+        Leadership::SETTLED => {
+            "from the first link failure to the last change of the leader that has links to a majority; \
+             censored if the outcome is stuck or unstable"
+        }
+        _ => metric.about,
+    };
+    Metric { about, ..metric }
 }
 
 #[expect(missing_docs, reason = "each describes itself")]
 impl Leadership {
+    pub const CAMPAIGNS: Metric = Metric::total("elections", "", "campaigns that nodes started");
+    pub const LEADER_CHANGES: Metric =
+        Metric::total("leader_changes", "", "how often a node became leader, not counting the first time");
+    pub const LEADERS: Metric = Metric::series("leaders", "", "nodes that believe that they lead");
     pub const FIRST_LEADER: Metric =
         Metric::number("first_leader_ms", "ms", "time until the first leader reaches a majority");
     pub const UNAVAILABLE: Metric = Metric::samples(
@@ -124,10 +160,13 @@ impl Leadership {
         self.effective
     }
 
-    /// When there first was an effective leader.
-    #[must_use]
-    pub const fn first_leader(&self) -> Option<Time> {
-        self.first_leader
+    /// The run is over: sets or censors [`FIRST_LEADER`](Self::FIRST_LEADER).
+    pub fn report_first_leader(&self, now: Time, findings: &mut Findings) {
+        let name = Self::FIRST_LEADER.name;
+        match self.first_leader {
+            Some(first) => findings.number(name, first.since(Time::ZERO).as_millis_f64()),
+            None => findings.unfinished(name, now.since(Time::ZERO).as_millis_f64()),
+        }
     }
 
     /// A run begins without a leader. Call this before each observation, because any may be the first.

@@ -36,6 +36,7 @@ pub(crate) mod queueing;
 mod subject;
 #[cfg(test)]
 mod tests;
+mod timeouts;
 
 use std::sync::Arc;
 
@@ -46,6 +47,7 @@ use serde::Serialize;
 use super::{Command, Elector, Notice, Reply, Voters};
 use distance::Distance;
 use leadership::Leadership;
+use timeouts::CustomTimeouts;
 
 pub use messages::{Message, Position, Record, Timer};
 pub use parameters::{Config, Flaw, Parameters};
@@ -75,6 +77,8 @@ pub struct Raft {
     /// It changes only the lengths of timeouts.
     #[serde(skip)]
     distance: Distance,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    custom_timeouts: Option<Box<CustomTimeouts>>,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -118,6 +122,7 @@ impl Protocol for Raft {
             role: Role::Follower,
             around: embedded::Around::default(),
             distance: Distance::default(),
+            custom_timeouts: config.timeout_policy.as_ref().map(CustomTimeouts::new),
         }
     }
 
@@ -193,6 +198,9 @@ impl Raft {
             return false;
         }
         self.leader = None;
+        self.custom_timeouts
+            .iter_mut()
+            .for_each(|custom| custom.campaigns = custom.campaigns.saturating_add(1));
         if self.config.parameters.pre_vote {
             self.become_pre_candidate(cx)
         } else {
@@ -251,6 +259,7 @@ impl Raft {
     fn become_leader(&mut self, cx: &mut Context<'_, Self>) {
         self.role = Role::Leader(Leadership::new(cx.now));
         self.distance.on_victory(cx.now, &self.config.parameters);
+        self.custom_timeouts.iter_mut().for_each(|custom| custom.campaigns = 0);
         self.leader = Some(cx.me);
         self.replicate(0);
         cx.cancel(Timer::Election);
@@ -308,7 +317,9 @@ impl Raft {
         if self.has(Flaw::PreVoteContact) {
             self.heard = self.heard.map(|_| cx.now);
         }
-        let granted = !self.is_sticky(cx.now) && self.would_vote(from, term, last);
+        // Thesis 9.6: a voter that hears from a leader refuses. Unlike stickiness, this leaves real votes alone.
+        let has_leader = self.leader.is_some() && self.has_heard_leader(cx.now);
+        let granted = !has_leader && !self.is_sticky(cx.now) && self.would_vote(from, term, last);
         // The requested term is hypothetical: no node adopts it.
         let term = if granted { term } else { self.term };
         self.save_and_send(from, Message::PreVote { term, granted }, cx);
@@ -407,6 +418,7 @@ impl Raft {
         self.leader = Some(leader);
         self.heard = Some(cx.now);
         self.distance.on_leader();
+        self.custom_timeouts.iter_mut().for_each(|custom| custom.on_heartbeat(term, cx.now));
         self.reset_election_timer(cx);
         if is_new {
             let lag = self.config.parameters.log_lag;
@@ -449,11 +461,6 @@ impl Raft {
         }
     }
 
-    /// Restarts the timeout for a leader or for votes.
-    fn reset_election_timer(&self, cx: &mut Context<'_, Self>) {
-        cx.set_within(Timer::Election, self.distance.election_timeout(&self.config.parameters));
-    }
-
     fn on_new_members(&mut self, was_alone: bool, cx: &mut Context<'_, Self>) {
         if !self.voters.contains(cx.me) && !matches!(self.role, Role::Follower) {
             return self.step_down(self.term, cx);
@@ -491,9 +498,11 @@ impl Raft {
 
     /// Whether the node received a heartbeat so recently that it must not help to replace the leader.
     fn is_sticky(&self, now: Time) -> bool {
-        let parameters = &self.config.parameters;
-        let is_recent = |heard| now.since(heard) < parameters.timeout_min;
-        parameters.stickiness && (self.leads() || self.heard.is_some_and(is_recent))
+        self.config.parameters.stickiness && self.has_heard_leader(now)
+    }
+
+    fn has_heard_leader(&self, now: Time) -> bool {
+        self.leads() || self.heard.is_some_and(|heard| now.since(heard) < self.config.parameters.timeout_min)
     }
 
     /// Sends a message that relies on term and vote. It leaves after both are on disk.

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use seedbed_contract::choice;
+use seedbed_contract::policy::Factory;
 use seedbed_contract::settings;
 use seedbed_contract::{Duration, NodeId};
 
+use crate::policy::TimeoutPolicy;
 use crate::{LONGEST, SHORTEST, check_timing};
 
 settings! {
@@ -18,7 +20,8 @@ settings! {
         /// Upper end of the election timeout. Each wait is drawn from the range `timeout_min` to
         /// `timeout_max`.
         pub timeout_max: Duration = Duration::from_millis(300), in SHORTEST..=LONGEST;
-        /// If true, a node first asks whether it could win, and raises its term only then (thesis 9.6).
+        /// If true, a node first asks whether it could win, and raises its term only then. A voter that hears from a leader
+        /// says no (thesis 9.6). Under partial partitions, this needs `check_quorum`.
         pub pre_vote: bool = false;
         /// If true, a leader steps down after `timeout_max` without answers from a majority (thesis 6.2).
         pub check_quorum: bool = false;
@@ -81,6 +84,7 @@ pub struct Config {
     /// A lease of `l` by the leader's clock takes at most `l / (1 - d)` in true time. With `l = timeout_min
     /// (1 - 2d)` the lease always ends first.
     pub(super) lease: Duration,
+    pub(super) timeout_policy: Option<Factory<dyn TimeoutPolicy>>,
 }
 
 impl Config {
@@ -96,6 +100,7 @@ impl Config {
         Ok(Self {
             parameters: parameters.clone(),
             voters: (0..nodes).map(NodeId).collect(),
+            timeout_policy: None,
             lease: Duration::from_nanos(u64::try_from(lease).unwrap_or(u64::MAX)),
         })
     }

@@ -1,16 +1,22 @@
 //! Raft's election as a subject of experiments.
 
+use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::{
     Answer, Check, Declarations, Dice, Duration, FaultKind, Metric, NodeId, Subject, Time, Turn, UnusedKey,
+    View,
 };
 
 use super::{Config, Message, Parameters, Raft, Role};
+use crate::policy::TimeoutPolicy;
 use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, TERM_PROMISES,
     directions_of, leader_fact, metrics_of, unused_overlay,
 };
+
+const LACKS_CHECK_QUORUM: &str = "`pre_vote` is set without `check_quorum`: under a partial partition, a leader that has lost its \
+    majority can keep all others from being elected. Set `check_quorum = true`";
 
 impl Subject for Raft {
     type Settings = Parameters;
@@ -36,7 +42,35 @@ impl Subject for Raft {
     }
 
     fn declarations() -> Declarations<Self> {
-        Declarations::default().with_directions(directions_of::<Self>())
+        let mut declarations = Declarations::default().with_directions(directions_of::<Self>());
+        declarations.warning_for_operator = |config: &Config| {
+            (config.parameters.pre_vote && !config.parameters.check_quorum).then_some(LACKS_CHECK_QUORUM)
+        };
+        declarations
+    }
+
+    fn decisions() -> Vec<Decision> {
+        let decision = Decision::new::<dyn TimeoutPolicy>("how long a node waits before it campaigns");
+        vec![decision.with_built_in("uniform", "A random time from `timeout_min` to `timeout_max`.").local()]
+    }
+
+    fn set_policies(config: &mut Config, policies: &Policies) -> Result<(), String> {
+        config.timeout_policy = policies.factory();
+        Ok(())
+    }
+
+    fn visit_meters(&self, visit: &mut dyn FnMut(Scope, &Meter)) {
+        if let Some(custom) = &self.custom_timeouts {
+            visit(Scope::Life, custom.policy.meter());
+        }
+    }
+
+    fn end_policies(view: &dyn View<Self>, hooks: &mut EndHooks<'_>) {
+        for node in (0..view.nodes()).map(NodeId) {
+            if let Some(custom) = view.state(node).and_then(|raft| raft.custom_timeouts.as_ref()) {
+                hooks.call(&custom.policy, view.clock(node));
+            }
+        }
     }
 
     fn raw_writer(_: &Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {
@@ -158,6 +192,10 @@ impl Elector for Raft {
     }
 
     fn campaign_gap(config: &Config) -> Duration {
-        config.parameters.timeout_min
+        if config.timeout_policy.is_some() { Duration::ZERO } else { config.parameters.timeout_min }
+    }
+
+    fn warning(&self) -> Option<&'static str> {
+        self.custom_timeouts.as_ref()?.warning()
     }
 }

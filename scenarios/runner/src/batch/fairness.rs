@@ -1,5 +1,6 @@
 //! Says where the protocols of a sweep are not measured or judged alike.
 
+use seedbed_contract::__private::by_roles;
 use seedbed_contract::Metric;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_reports::__private::{definitions_row, listed, metrics_in, not_judged_row, ranked_formulas};
@@ -102,6 +103,8 @@ fn unjudged(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
 /// A definition is all that Seedbed knows of a metric: its description, its unit and its kind.
 fn unlike(experiment: &Experiment, rivals: &[Rival<'_>], rival_of_point: &[usize]) -> Vec<About> {
     let mut rows = Vec::new();
+    // These share one warning, because they have one cause.
+    let mut by_roles_alone: OrderedMap<String, Vec<String>> = OrderedMap::new();
     // A replaced metric has no values beside those of the policy that has taken its name.
     let names = experiment.columns.iter().map(|column| column.metric().name);
     for name in names.filter(|name| !experiment.replaced_metrics.contains(name)) {
@@ -121,6 +124,12 @@ fn unlike(experiment: &Experiment, rivals: &[Rival<'_>], rival_of_point: &[usize
             let owners = rivals.iter().filter(|rival| rival.metric(name) == Some(metric));
             listed(&owners.map(|rival| rival.name.clone()).collect::<Vec<_>>(), "and")
         };
+        if let [one, other] = definitions[..]
+            && by_roles(*one) == by_roles(*other)
+        {
+            by_roles_alone.entry(owners(&by_roles(*one))).or_default().push(format!("`{name}`"));
+            continue;
+        }
         let told = |metric: &&Metric| {
             let is_ambiguous = definitions.iter().filter(|other| other.about == metric.about).count() > 1;
             let form = if is_ambiguous { form_of(metric) } else { String::new() };
@@ -133,6 +142,14 @@ fn unlike(experiment: &Experiment, rivals: &[Rival<'_>], rival_of_point: &[usize
             all.join(". ")
         )));
     }
+    rows.extend(by_roles_alone.iter().map(|(owners, names)| {
+        About::warning(format!(
+            "for {owners}, a leader counts as soon as it has links to a majority, because no node reports whom it follows. For the \
+             others, it counts once a majority follows it, which is later. So no winner is named by {}. To report it, see \
+             docs/metrics/elections.md",
+            listed(names, "or")
+        ))
+    }));
     rows
 }
 

@@ -7,7 +7,7 @@ use seedbed_contract::__private::{read_generator, workload_shape};
 use seedbed_contract::distribution::Files;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::{self, Node, Problems, Setting, Shape};
-use seedbed_contract::{Check, Directions, FaultKind, Metric, NodeId, Subject};
+use seedbed_contract::{Check, Declarations, Directions, FaultKind, Metric, NodeId, Subject};
 
 use crate::common::program_event::ProgramEvent;
 use crate::scenario::{ClassSpec, Scenario};
@@ -64,6 +64,12 @@ pub trait Description<P: Subject>: Send + Sync {
     fn directions(&self) -> Directions {
         P::declarations().directions
     }
+    /// See [`Subject::declarations`].
+    #[doc(hidden)]
+    fn declarations(&self) -> Declarations<P> {
+        P::declarations()
+    }
+
     /// See [`Subject::checks`].
     fn checks(&self) -> Vec<Check> {
         P::checks()

@@ -33,6 +33,9 @@ impl<P: Subject> Probes<P> {
         if name == LINEARIZABLE.name && declared.contains(&LINEARIZABLE) {
             return None;
         }
+        if let Some(elections) = self.elections.as_ref().filter(|it| it.has_condition(name)) {
+            return Some(elections.cases(name));
+        }
         ready_cases(&self.ready, name, declared).or_else(|| self.own.cases(name))
     }
 }

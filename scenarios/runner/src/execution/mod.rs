@@ -8,6 +8,7 @@ pub(crate) mod conditions;
 pub(crate) mod details;
 pub(crate) mod driver;
 mod early_end;
+pub(crate) mod elections;
 pub(crate) mod event_loop;
 mod idle_timers;
 pub(crate) mod no_effect;

@@ -6,6 +6,7 @@ mod planned_end;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use seedbed_contract::__private::RolesTable;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
     BlobId, CommandId, Declared, EffectOf, Findings, InputOf, Keys, Life, Metric, NodeId, Observation, Probe,
@@ -21,6 +22,7 @@ use super::prepared_run::PreparedRun;
 use super::probes::Probes;
 use super::raw::run_tables::RunTables;
 use super::raw::{OnlyInOriginal, ProtocolTables};
+use super::ready::Ready;
 use super::request_log::RequestLog;
 use crate::common::monitor::{Monitor, RequestDetail};
 use crate::common::remarks::{add_warning, warn_of_results};
@@ -106,20 +108,33 @@ impl<P: Subject> Observer<P> {
     pub fn of_run(prepared: &PreparedRun<P>, config: &P::Config, keys: &Keys) -> Self {
         let description = &*prepared.description;
         let checks = prepared.plan.workload.spec().checks(description.checks());
-        let conditions = description.conditions();
+        let conditions = [description.conditions(), prepared.election_offer.conditions.clone()].concat();
         let nodes = prepared.plan.setup.nodes;
-        let mut probe = Probes::new(config, nodes, &conditions);
+        let mut probe = Probes::new(config, nodes, description, &prepared.election_offer);
+        probe
+            .elections
+            .iter_mut()
+            .for_each(|elections| elections.has_clients = !prepared.plan.clients.is_empty());
         let mut raw = OnlyInOriginal(None);
         if let Some(folder) = take_raw_folder() {
             raw.0 = Some(RunTables::new(&prepared.plan, folder.clone()).into());
-            probe.raw.0 =
-                P::raw_writer(config, nodes).map(|writer| ProtocolTables::new(writer, folder).into());
+            let writer = P::raw_writer(config, nodes);
+            let has_roles = writer
+                .iter()
+                .flat_map(|writer| writer.tables())
+                .any(|table| table.name == RolesTable::TABLE.name);
+            if let Some(elections) = &mut probe.elections
+                && !has_roles
+            {
+                elections.write_roles_to(folder.clone(), nodes);
+            }
+            probe.raw.0 = writer.map(|writer| ProtocolTables::new(writer, folder).into());
         }
         let mut workload = Workload::new(&prepared.plan.workload, keys, description.nature(config));
         if P::Probe::SEES_REQUESTS || probe.raw.0.is_some() {
             workload.keep_exchanges();
         }
-        let mut findings = Findings::of(Declared { metrics: description.metrics(), checks: checks.clone() });
+        let mut findings = Findings::of(Declared { metrics: prepared.metrics(), checks: checks.clone() });
         let policies = PolicyMeters::of::<P>(description.policies(), &mut findings);
         Self {
             probe,
@@ -170,6 +185,7 @@ impl<P: Subject> Observer<P> {
         count(&mut findings, traffic, tally);
         self.warm_up =
             Some(WarmUp { numbers: findings.numbers, ratios: findings.ratios, samples, unfinished });
+        self.probe.elections.iter_mut().for_each(|elections| elections.end_warm_up());
         self.workload.warm_up(self.clients.as_mut(), view.now());
     }
 

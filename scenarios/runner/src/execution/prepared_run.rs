@@ -11,6 +11,7 @@ use seedbed_sim::{Digest, JobRunner, Setup, Watch, World};
 use super::conditions::Conditions;
 use super::details::Details;
 use super::driver::Driver;
+use super::elections::offer::ElectionOffer;
 use super::observer::Observer;
 use super::past::Prefix;
 use super::ready::Ready;
@@ -70,6 +71,7 @@ pub struct PreparedRun<P: Subject> {
     /// What makes commands from the `loads`.
     pub(crate) generators: Generators<P>,
     pub(crate) is_configured_by_workload: bool,
+    pub(crate) election_offer: Arc<ElectionOffer>,
     /// What each node finds on a new disk.
     pub(crate) initial_log: Arc<[P::Record]>,
     /// For each class, the configuration of its nodes, if they have one of their own.

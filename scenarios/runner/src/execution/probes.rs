@@ -5,11 +5,14 @@ use std::sync::Arc;
 
 use seedbed_contract::__private::ready_holds_again;
 use seedbed_contract::ready::Judge;
-use seedbed_contract::{Check, Declared, Findings, NodeId, Observation, Probe, RunEvent, Subject, View};
+use seedbed_contract::{Declared, Findings, NodeId, Observation, Probe, RunEvent, Subject, View};
 use seedbed_sim::World;
 
 use super::changes::Changes;
+use super::elections::Elections;
+use super::elections::offer::ElectionOffer;
 use super::raw::{OnlyInOriginal, ProtocolTables};
+use crate::common::description::Description;
 use crate::plan::byzantine::WithoutLiars;
 
 /// Up to this size, a debug build compares each cached verdict with the scan that it replaces.
@@ -20,6 +23,7 @@ const COMPARED_NODES_MAX: u32 = 128;
 pub struct Probes<P: Subject> {
     pub(crate) own: P::Probe,
     pub(crate) ready: Judge,
+    pub(super) elections: Option<Box<Elections<P>>>,
     /// They get the same events as `own`.
     pub(super) raw: OnlyInOriginal<ProtocolTables<P>>,
     has_liars: bool,
@@ -29,11 +33,17 @@ pub struct Probes<P: Subject> {
 }
 
 impl<P: Subject> Probes<P> {
-    /// For a protocol that declares these conditions.
-    pub(crate) fn new(config: &P::Config, nodes: u32, conditions: &[Check]) -> Self {
+    pub(crate) fn new(
+        config: &P::Config,
+        nodes: u32,
+        description: &dyn Description<P>,
+        offer: &Arc<ElectionOffer>,
+    ) -> Self {
+        let declarations = description.declarations();
         Self {
             own: P::Probe::new(config, nodes),
-            ready: Judge::new(conditions),
+            ready: Judge::new(&description.conditions()),
+            elections: Elections::of(offer, declarations.following).map(Box::new),
             raw: OnlyInOriginal(None),
             has_liars: false,
             changes: Changes::default(),
@@ -62,6 +72,14 @@ impl<P: Subject> Probes<P> {
         if let Some(raw) = &mut self.raw.0 {
             raw.observe(&what, view);
         }
+        if let Some(elections) = &mut self.elections {
+            // The protocol's own timeline, if it has one, is complete only after the end.
+            if matches!(what, Observation::End) {
+                self.own.observe(what, view, findings);
+                return elections.observe(&Observation::End, view, findings);
+            }
+            elections.observe(&what, view, findings);
+        }
         self.own.observe(what, view, findings);
     }
 
@@ -82,6 +100,9 @@ impl<P: Subject> Probes<P> {
         let view = if hides_liars { &without_liars } else { view };
         if let Some(raw) = &mut self.raw.0 {
             raw.on_event(event, view);
+        }
+        if let Some(elections) = &mut self.elections {
+            elections.on_event(event, view);
         }
         if P::Probe::SEES_REQUESTS || !matches!(event, RunEvent::RequestEnded { .. }) {
             self.own.on_event(event, view, findings);
@@ -159,8 +180,12 @@ impl<P: Subject> Probes<P> {
     pub(crate) fn holds(&self, condition: &str, view: &dyn View<P>) -> bool {
         let without_liars = WithoutLiars(view);
         let hides_liars = self.has_liars && !P::Probe::SEES_LIARS;
-        let of_own = || self.own.holds(condition, if hides_liars { &without_liars } else { view });
-        self.ready.holds(condition, &mut judged(view)).unwrap_or_else(of_own)
+        let shown = if hides_liars { &without_liars } else { view };
+        let built_in = self
+            .ready
+            .holds(condition, &mut judged(view))
+            .or_else(|| self.elections.as_ref()?.holds(condition, shown));
+        built_in.unwrap_or_else(|| self.own.holds(condition, shown))
     }
 
     /// The same for the simulator, which asks after each event.
@@ -171,6 +196,7 @@ impl<P: Subject> Probes<P> {
         let cached = ready_holds_again(&mut self.ready, condition, world.nodes(), since.stepped(), &|node| {
             is_judged(node, world)
         })
+        .or_else(|| self.elections.as_mut()?.holds_again(condition, view))
         .or_else(|| self.own.holds_again(condition, since.stepped(), view));
         since.clear();
         let Some(holds) = cached else { return self.own.holds(condition, view) };
@@ -183,6 +209,9 @@ impl<P: Subject> Probes<P> {
 
     /// Why the run could not judge a check or a condition.
     pub(crate) fn not_judged(&self, check: &str, view: &dyn View<P>) -> Option<String> {
+        if self.elections.as_ref().is_some_and(|elections| elections.has_condition(check)) {
+            return None;
+        }
         let of_own = match self.has_liars && !P::Probe::SEES_LIARS {
             true => self.own.not_judged(check, &WithoutLiars(view)),
             false => self.own.not_judged(check, view),

@@ -262,7 +262,7 @@ impl<P: Subject> Ready for PreparedRun<P> {
     }
 
     fn metrics(&self) -> Vec<Metric> {
-        self.description.metrics()
+        [self.description.metrics(), self.election_offer.metrics.clone()].concat()
     }
 
     fn directions(&self) -> Directions {

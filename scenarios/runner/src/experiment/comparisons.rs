@@ -1,6 +1,6 @@
 //! What a `[[comparison]]` may name, and what it asks of the report.
 
-use seedbed_contract::__private::{direction_of_policy, election_metrics};
+use seedbed_contract::__private::{by_roles, direction_of_policy, election_metrics};
 use seedbed_contract::Better;
 use seedbed_contract::settings::Problem;
 use seedbed_reports::{Direction, PairedComparison};
@@ -55,9 +55,10 @@ fn declared_direction(ready: &dyn Ready, name: &str) -> Option<Better> {
     let Some(metric) = ready.metrics().into_iter().find(|metric| metric.name == name) else {
         return metrics::direction(name);
     };
-    // Users' elections report these through the built-in probe.
+    // Users' elections get these from Seedbed.
     let (of_elections, directions) = election_metrics();
-    let inherited = if of_elections.contains(&metric) { directions.of(name) } else { None };
+    let is_of_elections = of_elections.iter().any(|it| [*it, by_roles(*it)].contains(&metric));
+    let inherited = if is_of_elections { directions.of(name) } else { None };
     let declared = direction_of_policy(&ready.policies(), name).or_else(|| ready.directions().of(name));
     Some(declared.or(inherited).unwrap_or(Better::Neither))
 }

@@ -10,8 +10,8 @@ use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
-    Check, CommandId, Context, Declared, Dice, Duration, Effect, EffectOf, Input, InputOf, Keys, Life,
-    NodeId, Overlay, Probe, Subject, Time, UNDECLARED_MEMORY, View, Wire,
+    CommandId, Context, Declared, Dice, Duration, Effect, EffectOf, Input, InputOf, Keys, Life, NodeId,
+    Overlay, Probe, Subject, Time, UNDECLARED_MEMORY, View, Wire,
 };
 use seedbed_sim::__private::WithKind;
 use seedbed_sim::clock::WALL_START;
@@ -22,6 +22,7 @@ use super::observer::{StateCopy, TypedObserver, hash_of};
 use super::search::{Enabled, Model, Observer, Outcome, ProbeList, Stop, Unnumbered};
 use crate::common::description::Description;
 use crate::execution::branches::COPIES_DIFFER;
+use crate::execution::elections::offer::ElectionOffer;
 use crate::execution::probes::Probes;
 use crate::plan::Plan;
 use crate::scenario::{ExploreSpec, Rule};
@@ -38,7 +39,7 @@ pub(crate) struct TypedModel<'a, P: Subject> {
     policies: Policies,
     plan: &'a Plan,
     spec: &'a ExploreSpec,
-    declared_conditions: Vec<Check>,
+    description: &'a dyn Description<P>,
     keys: Keys,
     overlay: Option<Arc<Overlay>>,
     /// Threads lock a node only to copy it.
@@ -94,7 +95,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl<'a, P: Subject> TypedModel<'a, P> {
     pub(crate) fn new(
         config: Arc<P::Config>,
-        description: &dyn Description<P>,
+        description: &'a dyn Description<P>,
         plan: &'a Plan,
         spec: &'a ExploreSpec,
     ) -> Self {
@@ -108,7 +109,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
             policies: description.policies(),
             plan,
             spec,
-            declared_conditions: description.conditions(),
+            description,
             keys: Keys::from_seed(0),
             overlay: plan.overlay.as_ref().map(|overlay| overlay.of_seed(0)),
             locals: Vec::new(),
@@ -251,7 +252,12 @@ impl<'a, P: Subject> TypedModel<'a, P> {
     }
 
     fn first_probe(&self) -> Probes<P> {
-        Probes::new(&*self.config, self.plan.setup.nodes, &self.declared_conditions)
+        Probes::new(
+            &*self.config,
+            self.plan.setup.nodes,
+            self.description,
+            &ElectionOffer::to(self.description).into(),
+        )
     }
 }
 

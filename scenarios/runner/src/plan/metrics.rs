@@ -99,19 +99,33 @@ const LATER_METRICS: &[&str] = &[
     "deduplication_ratio",
     "destroyed",
     "discarded",
+    "election_ms",
+    "elections",
+    "failover_ms",
+    "first_leader_ms",
+    "inexact_sessions",
     "inline_bytes",
+    "leader_changes",
+    "leaders",
     "logical_bytes",
     "migration_read_bytes",
     "missed_own_writes",
     "new_bytes",
+    "outcome",
     "repair_read_bytes",
     "repaired_bytes",
+    "settled_ms",
+    "split_brain_ms",
+    "split_brain_total_ms",
     "split_vote_rate",
     "spread_ms",
     "stale_age_ms",
     "stale_reads",
+    "state_bytes",
     "terms",
     "terms_per_election",
+    "unavailable_ms",
+    "unavailable_total_ms",
     "unique_bytes",
     "unique_chunks",
     "visibility_ms",
@@ -153,7 +167,12 @@ pub(crate) fn open_commands(own: &[Metric]) -> &'static str {
 
 /// The columns of a protocol's runs, in order.
 pub(crate) fn columns(declared: &Declarations, measured: Measured) -> Vec<Column> {
-    let own = &declared.metrics;
+    let (mut own, mut of_role) =
+        declared.metrics.split_at(declared.metrics.len() - declared.metrics_of_role.len());
+    // Reports open with the first columns. Elections are the subject only if nothing else is measured.
+    if own.is_empty() && !measured.workload.has_clients() {
+        std::mem::swap(&mut own, &mut of_role);
+    }
     let clients: &[Metric] = if measured.workload.has_clients() { &with_clients(own) } else { &[] };
     let traffic = if measured.has_traffic { network_metrics::of_traffic(declared) } else { Vec::new() };
     let overlay: &[Metric] = if measured.has_overlay { &network_metrics::OF_OVERLAY } else { &[] };
@@ -173,6 +192,7 @@ pub(crate) fn columns(declared: &Declarations, measured: Measured) -> Vec<Column
                 .filter(|it| measured.has_turnover && own.iter().all(|own| own.name != it.name)),
         )
         .chain([&NO_EFFECT])
+        .chain(of_role)
         .copied()
         .map(Column::of)
         .collect()

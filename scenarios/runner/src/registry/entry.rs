@@ -38,6 +38,11 @@ pub trait Entry: Any + Send + Sync {
     }
     /// What it measures.
     fn metrics(&self) -> Vec<Metric>;
+    /// The last of these, which it gets for its role `leader`.
+    #[doc(hidden)]
+    fn metrics_of_role(&self) -> Vec<Metric> {
+        Vec::new()
+    }
     /// Which values of these metrics win.
     fn directions(&self) -> Directions {
         Directions::new()
@@ -95,6 +100,7 @@ pub trait Entry: Any + Send + Sync {
 pub(crate) fn declarations(entry: &dyn Entry) -> Declarations {
     Declarations {
         metrics: entry.metrics(),
+        metrics_of_role: entry.metrics_of_role(),
         checks: entry.checks(),
         conditions: entry.conditions(),
         invariants: entry.invariants(),

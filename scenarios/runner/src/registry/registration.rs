@@ -16,6 +16,7 @@ use super::guests::{GuestName, Loader};
 use super::with_policies::WithPolicies;
 use crate::common::description::{Description, configure};
 use crate::execution::driver::Driver;
+use crate::execution::elections::offer::ElectionOffer;
 use crate::execution::prepared_run::{NO_REAL_ENGINE, PreparedRun};
 use crate::execution::ready::Ready;
 use crate::plan::prepare::prepare;
@@ -108,6 +109,7 @@ impl<P: Subject> Registration<P> {
         let client_roles = self.description.roles().iter().copied().filter(is_target).collect();
         Ok(PreparedRun {
             client_roles,
+            election_offer: ElectionOffer::to(&*self.description).into(),
             config: Arc::new(config),
             parameters: written(&settings),
             past: None,
@@ -175,7 +177,11 @@ impl<P: Subject> Entry for Registration<P> {
         self.description.policies()
     }
     fn metrics(&self) -> Vec<Metric> {
-        self.description.metrics()
+        [self.description.metrics(), self.metrics_of_role()].concat()
+    }
+
+    fn metrics_of_role(&self) -> Vec<Metric> {
+        ElectionOffer::to(&*self.description).metrics
     }
     fn directions(&self) -> Directions {
         self.description.directions()
@@ -184,7 +190,7 @@ impl<P: Subject> Entry for Registration<P> {
         self.description.checks()
     }
     fn conditions(&self) -> Vec<Check> {
-        self.description.conditions()
+        [self.description.conditions(), ElectionOffer::to(&*self.description).conditions].concat()
     }
     fn caveats(&self) -> &'static [&'static str] {
         P::caveats()

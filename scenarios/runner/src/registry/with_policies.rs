@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::{Node, Problems, Shape};
-use seedbed_contract::{Check, Directions, FaultKind, Metric, Subject};
+use seedbed_contract::{Check, Declarations, Directions, FaultKind, Metric, Subject};
 
 use super::guests::Loader;
 use crate::common::description::{Description, Nature};
@@ -31,6 +31,10 @@ impl<P: Subject> Description<P> for WithPolicies<P> {
     fn directions(&self) -> Directions {
         self.protocol.directions()
     }
+    fn declarations(&self) -> Declarations<P> {
+        self.protocol.declarations()
+    }
+
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         match &self.loader {
             Some(loader) => loader.around_policy_run(seed, &mut || self.protocol.around_run(seed, run)),

@@ -105,7 +105,10 @@ impl Election {
     /// Whether the node must not help to replace its leader now.
     pub(crate) fn is_sticky(&self, step: &Step<'_, Raft>) -> bool {
         let is_recent = |at| step.now.since(at) < self.parameters.timeout_min;
-        self.parameters.stickiness && (step.before.leads || self.followed_at.is_some_and(is_recent))
+        // Thesis 9.6: with or without stickiness, a node that has a leader refuses a pre-vote.
+        let is_poll = matches!(step.heard(), Some((_, Message::RequestPreVote { .. })));
+        let applies = self.parameters.stickiness || is_poll && step.before.leader.is_some();
+        applies && (step.before.leads || self.followed_at.is_some_and(is_recent))
     }
 
     pub(crate) fn has_voted_for_another(&self, term: u64, candidate: NodeId) -> bool {

@@ -4,7 +4,7 @@
 //! that leads itself or has printed a later term. Of several leaders that reach a majority, the one with the latest term is
 //! effective, or else the one that has won last.
 
-use seedbed_contract::__private::{Leader, Leadership, Terms, has_degraded_link, is_linked};
+use seedbed_contract::__private::{Leader, Leadership, Terms, by_roles, has_degraded_link, is_linked};
 use seedbed_contract::{Findings, Metric, NodeId, Observation, RunEvent, Time, View};
 use seedbed_library::opaque::Opaque;
 use seedbed_runner::__private::warn_of_results;
@@ -15,7 +15,6 @@ use super::meters::{ProgramEvent, nodes_under_test};
 /// With terms in its patterns, this role shows the campaigns.
 pub(super) const CANDIDATE: &str = "candidate";
 
-const CAMPAIGNS: Metric = Metric::total("elections", "", "campaigns that nodes started");
 const METRICS: [Metric; 8] = [
     Leadership::UNAVAILABLE,
     Leadership::UNAVAILABLE_TOTAL,
@@ -72,10 +71,10 @@ impl Elections {
     pub(super) fn metrics(cluster: &Cluster) -> Vec<Metric> {
         let mut metrics = Vec::new();
         if cluster.has_leaders() {
-            metrics.extend(METRICS);
+            metrics.extend(METRICS.map(by_roles));
         }
         if cluster.is_for_listing() || shows_campaigns(cluster) {
-            metrics.push(CAMPAIGNS);
+            metrics.push(Leadership::CAMPAIGNS);
             metrics.extend(Terms::METRICS);
         }
         metrics
@@ -209,7 +208,7 @@ impl Elections {
     fn finish(&mut self, now: Time, findings: &mut Findings) {
         self.leadership.finish(now, findings);
         if let Some(terms) = &self.terms {
-            findings.number(CAMPAIGNS.name, self.campaigns as f64);
+            findings.number(Leadership::CAMPAIGNS.name, self.campaigns as f64);
             let candidates = self.members.iter().filter(|member| member.role == CANDIDATE);
             terms.report(&candidates.map(|member| member.term).collect::<Vec<_>>(), findings);
         }

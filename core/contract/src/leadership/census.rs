@@ -3,26 +3,37 @@
 //! Each node reports its new leader. If the probe looked at all nodes each time, an election would take quadratic time. So a census
 //! looks only at the nodes that may have changed.
 
-use seedbed_contract::__private::{Leader, is_linked};
-use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_contract::{NodeId, View};
+use super::{Leader, is_linked};
+use crate::ordered::{OrderedMap, OrderedSet};
+use crate::{NodeId, Protocol, View};
 
-use super::Elector;
-
-/// In a smaller cluster, a look at all nodes is faster.
-pub(super) const NODES_MIN: usize = 64;
+/// What a node that is up believes.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct Belief {
+    /// Its role.
+    pub role: &'static str,
+    /// Whether it leads.
+    pub leads: bool,
+    /// 0 in an algorithm without terms.
+    pub term: u64,
+    /// The node itself, if it leads.
+    pub leader: Option<NodeId>,
+}
 
 /// A node that believes that it leads.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) struct Claimant {
-    pub(super) node: NodeId,
-    pub(super) term: u64,
+pub struct Claimant {
+    /// The node.
+    pub node: NodeId,
+    /// Its term.
+    pub term: u64,
     /// The nodes that it reaches, itself included.
-    pub(super) reached: usize,
+    pub reached: usize,
 }
 
+/// Counts the followers of each leader.
 #[derive(Clone, Debug)]
-pub(super) struct Census {
+pub struct Census {
     nodes: Vec<Counted>,
     outdated: Vec<NodeId>,
     /// The terms of the nodes that believe that they lead.
@@ -44,7 +55,7 @@ struct Counted {
 
 impl Census {
     /// A census that has not looked at any node yet.
-    pub(super) fn new(nodes: usize) -> Self {
+    pub fn new(nodes: usize) -> Self {
         Self {
             nodes: vec![Counted { leader: None, is_outdated: true }; nodes],
             outdated: (0..).map(NodeId).take(nodes).collect(),
@@ -57,7 +68,7 @@ impl Census {
 
     /// A node has started, stopped or taken a step.
     #[inline]
-    pub(super) fn outdate(&mut self, node: NodeId) {
+    pub fn outdate(&mut self, node: NodeId) {
         if let Some(counted) = self.nodes.get_mut(node.0 as usize)
             && !std::mem::replace(&mut counted.is_outdated, true)
         {
@@ -66,7 +77,7 @@ impl Census {
     }
 
     /// A node is paused or has resumed, which also decides whether it reaches its followers.
-    pub(super) fn outdate_with_followers(&mut self, node: NodeId) {
+    pub fn outdate_with_followers(&mut self, node: NodeId) {
         if self.followed.contains(&node) {
             *self = Self::new(self.nodes.len());
         }
@@ -74,13 +85,17 @@ impl Census {
     }
 
     /// The present claimants, in ascending order. The links must be those of all earlier calls, or all be healed.
-    pub(super) fn claimants<P: Elector>(&mut self, view: &dyn View<P>) -> Vec<Claimant> {
+    pub fn claimants<P: Protocol>(
+        &mut self,
+        view: &dyn View<P>,
+        belief_of: impl Fn(NodeId) -> Option<Belief>,
+    ) -> Vec<Claimant> {
         // The healing of a run opens all links and restarts nodes before the probe hears of it.
         if self.cut.is_some_and(|[one, other]| is_linked(view, one, other)) {
             *self = Self::new(self.nodes.len());
         }
         while let Some(node) = self.outdated.pop() {
-            self.count(node, view);
+            self.count(node, belief_of(node), view);
         }
         let reached = |leader: Leader| self.reached.get(&leader).copied().unwrap_or(0);
         self.terms
@@ -89,14 +104,13 @@ impl Census {
             .collect()
     }
 
-    fn count<P: Elector>(&mut self, node: NodeId, view: &dyn View<P>) {
-        let state = view.state(node);
-        match state.filter(|state| state.leads()) {
-            Some(state) => _ = self.terms.insert(node, state.term()),
+    fn count<P: Protocol>(&mut self, node: NodeId, state: Option<Belief>, view: &dyn View<P>) {
+        match state.filter(|state| state.leads) {
+            Some(state) => _ = self.terms.insert(node, state.term),
             None => _ = self.terms.remove(&node),
         }
         let mut leader = state
-            .and_then(|state| Some((state.leader()?, state.term())))
+            .and_then(|state| Some((state.leader?, state.term)))
             .filter(|(leader, _)| leader.0 < view.nodes());
         if let Some((leader, _)) = leader {
             self.followed.insert(leader);

@@ -1,0 +1,61 @@
+//! The conditions of all elections.
+
+use crate::{ActiveFault, Check, FaultKind, Protocol, View};
+
+/// Their names and meanings.
+pub const ELECTION_CONDITIONS: &[Check] = &[
+    Check {
+        name: "one-leader",
+        about: "exactly one node leads, and every live node that can exchange messages with it follows it",
+    },
+    Check { name: "majority-led", about: "a leader reaches a majority of all nodes" },
+    Check {
+        name: "settles",
+        about: "there were at most five new leaders since the last crash, restart or change of links",
+    },
+    Check {
+        name: "steady",
+        about: "like settles, but the count also begins anew when a node campaigns under any fault but a crash or a cut",
+    },
+];
+
+/// The new leaders that one fault can explain.
+const SUCCESSORS_MAX: u32 = 5;
+
+/// Counts new leaders for `settles` and `steady`. Each crash, restart and change of links begins a new count.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Successors {
+    all: u32,
+    /// Those that no lasting fault explains. A slow link or a hanging disk may depose any number of leaders.
+    unexplained: u32,
+}
+
+impl Successors {
+    /// A node has become leader.
+    pub const fn add(&mut self) {
+        self.all += 1;
+        self.unexplained += 1;
+    }
+
+    /// A node has changed its role or its leader.
+    pub fn note_change<P: Protocol>(&mut self, view: &dyn View<P>) {
+        let is_crash_or_cut = |fault: &ActiveFault| {
+            matches!(fault, ActiveFault::Down(_) | ActiveFault::Links { kind: FaultKind::Cut, .. })
+        };
+        if self.unexplained > 0 && !view.faults().iter().all(is_crash_or_cut) {
+            self.unexplained = 0;
+        }
+    }
+
+    /// The condition `settles`.
+    #[must_use]
+    pub const fn settles(self) -> bool {
+        self.all <= SUCCESSORS_MAX
+    }
+
+    /// The condition `steady`.
+    #[must_use]
+    pub const fn is_steady(self) -> bool {
+        self.unexplained <= SUCCESSORS_MAX
+    }
+}

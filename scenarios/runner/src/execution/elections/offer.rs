@@ -1,0 +1,73 @@
+//! Which metrics and conditions of elections a protocol gets.
+
+use seedbed_contract::__private::{ELECTION_CONDITIONS, Leadership, Terms, by_roles};
+use seedbed_contract::settings::Shape;
+use seedbed_contract::{Check, Metric, Subject};
+
+use super::{LEADER, MAJORITY_LED, ONE_LEADER};
+use crate::common::description::Description;
+
+const METRICS: [Metric; 11] = [
+    Leadership::UNAVAILABLE,
+    Leadership::UNAVAILABLE_TOTAL,
+    Leadership::FAILOVER,
+    Leadership::ELECTION,
+    Leadership::FIRST_LEADER,
+    Leadership::SPLIT_BRAIN,
+    Leadership::SPLIT_BRAIN_TOTAL,
+    Leadership::LEADER_CHANGES,
+    Leadership::LEADERS,
+    Leadership::OUTCOME,
+    Leadership::SETTLED,
+];
+
+/// What a protocol gets beside its own. It is empty without the role `leader`.
+#[derive(Debug, Default)]
+pub(crate) struct ElectionOffer {
+    pub(crate) metrics: Vec<Metric>,
+    pub(crate) conditions: Vec<Check>,
+}
+
+impl ElectionOffer {
+    pub(crate) fn to<P: Subject>(description: &dyn Description<P>) -> Self {
+        if !description.roles().contains(&LEADER) {
+            return Self::default();
+        }
+        let rules = [description.conditions(), description.checks()].concat();
+        Self::beside(
+            &description.metrics(),
+            &rules,
+            &description.params(),
+            description.declarations().following.is_some(),
+        )
+    }
+
+    fn beside(own: &[Metric], own_rules: &[Check], params: &Shape, knows_followers: bool) -> Self {
+        // The built-in elections and servers have probes that see more than roles.
+        if own.contains(&Leadership::FAILOVER) || own.contains(&by_roles(Leadership::FAILOVER)) {
+            return Self::default();
+        }
+        let mut metrics = match knows_followers {
+            true => [&METRICS[..], &[Leadership::CAMPAIGNS], Terms::METRICS].concat(),
+            false => METRICS.map(by_roles).into(),
+        };
+        // In a formula, a metric would hide the parameter of its name.
+        let is_parameter = |name: &str| matches!(params, Shape::Table(fields) if fields.plain.iter().any(|field| field.name == name));
+        metrics.retain(|metric| own.iter().all(|own| own.name != metric.name) && !is_parameter(metric.name));
+        let described = |condition: &Check| match condition.name {
+            ONE_LEADER if !knows_followers => Check { about: "exactly one node leads", ..*condition },
+            MAJORITY_LED if !knows_followers => {
+                Check { about: "a leader has links to a majority of all nodes", ..*condition }
+            }
+            _ => *condition,
+        };
+        let free = ELECTION_CONDITIONS
+            .iter()
+            .filter(|condition| own_rules.iter().all(|own| own.name != condition.name));
+        Self { metrics, conditions: free.map(described).collect() }
+    }
+
+    pub(super) fn has_metric(&self, name: &str) -> bool {
+        self.metrics.iter().any(|metric| metric.name == name)
+    }
+}

@@ -1,0 +1,346 @@
+//! What the nodes of a run have believed, turned into the metrics and conditions of elections.
+
+use std::collections::BTreeMap;
+
+use seedbed_contract::__private::{
+    Belief, Census, Leader, Leadership, Successors, Terms, has_degraded_link, is_linked,
+};
+use seedbed_contract::{Findings, NodeId, Time, unknown_condition};
+
+use super::links::LinksView;
+use super::offer::ElectionOffer;
+use super::{MAJORITY_LED, ONE_LEADER};
+use crate::common::remarks::warn_of_results;
+
+const CANDIDATE: &str = "candidate";
+const DOWN: &str = "down";
+
+const NO_FOLLOWER: &str = "nodes have led, but no other node has ever named a leader, so none counts as reaching a majority: report whom each node follows";
+
+/// What a node that is up says of itself.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(super) struct Standing {
+    pub(super) belief: Belief,
+    pub(super) is_voter: bool,
+    pub(super) voters: Option<u32>,
+}
+
+#[derive(Clone, Copy)]
+struct Member {
+    standing: Option<Standing>,
+    /// When it took its role.
+    since: Time,
+    /// These two outlast a crash.
+    term: u64,
+    is_voter: bool,
+}
+
+impl Member {
+    fn belief(&self) -> Option<Belief> {
+        self.standing.map(|standing| standing.belief)
+    }
+
+    fn role(&self) -> &'static str {
+        self.belief().map_or(DOWN, |belief| belief.role)
+    }
+
+    fn leads(&self) -> bool {
+        self.belief().is_some_and(|belief| belief.leads)
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct ElectionRecord {
+    members: Vec<Member>,
+    voters: usize,
+    up: usize,
+    /// The nodes that believe that they lead, in the order of their victories.
+    leaders: Vec<NodeId>,
+    /// `None` if the nodes do not say whom they follow.
+    census: Option<Census>,
+    leadership: Leadership,
+    terms: Terms,
+    campaigns: u64,
+    pub(super) victories: u64,
+    successors: Successors,
+    has_seen_follower: bool,
+    has_lost_degraded_leader: bool,
+    /// The verdict on `one-leader`, until something changes.
+    one_leader: Option<bool>,
+    /// Kept apart until the end, because the protocol may have metrics of the same names.
+    figures: Findings,
+}
+
+impl ElectionRecord {
+    pub(super) fn new(nodes: u32, knows_followers: bool, measured_from: Time) -> Self {
+        let nodes = nodes as usize;
+        let mut record = Self {
+            members: vec![Member { standing: None, since: Time::ZERO, term: 0, is_voter: true }; nodes],
+            voters: nodes,
+            up: 0,
+            leaders: Vec::new(),
+            census: knows_followers.then(|| Census::new(nodes)),
+            leadership: Leadership::default(),
+            terms: Terms::default(),
+            campaigns: 0,
+            victories: 0,
+            successors: Successors::default(),
+            has_seen_follower: false,
+            has_lost_degraded_leader: false,
+            one_leader: None,
+            figures: Findings::default(),
+        };
+        record.terms.measured_from = measured_from;
+        record.leadership.begin(&mut record.figures);
+        record
+    }
+
+    pub(super) fn on_up(&mut self, node: NodeId, has_lost_data: bool) {
+        self.successors = Successors::default();
+        if has_lost_data {
+            self.terms.note_lost_disk(node);
+            self.members[node.0 as usize].term = 0;
+        }
+    }
+
+    /// A node has taken a step, or has gone down.
+    pub(super) fn change(&mut self, node: NodeId, standing: Option<Standing>, view: LinksView<'_>) {
+        let member = &mut self.members[node.0 as usize];
+        if member.standing == standing {
+            return;
+        }
+        let before = *member;
+        member.standing = standing;
+        if let Some(standing) = standing {
+            member.term = standing.belief.term;
+            member.is_voter = standing.is_voter;
+        }
+        if member.role() != before.role() {
+            member.since = view.now();
+            add_span(node, &before, view.now(), &mut self.figures);
+        }
+        self.voters = self.voters + usize::from(member.is_voter) - usize::from(before.is_voter);
+        self.up = self.up + usize::from(standing.is_some()) - usize::from(before.standing.is_some());
+        match standing {
+            Some(standing) => self.on_belief(node, &before, standing.belief, view),
+            None => self.on_down(node, &before, view),
+        }
+    }
+
+    fn on_belief(&mut self, node: NodeId, before: &Member, belief: Belief, view: LinksView<'_>) {
+        let now = view.now();
+        self.has_seen_follower |= !belief.leads && belief.leader.is_some();
+        // A node may campaign and win in one step.
+        if belief.term > before.term && (belief.leads || belief.role == CANDIDATE) {
+            self.campaigns += 1;
+            self.terms.note_campaign(node, belief.term, now);
+        }
+        if belief.leads && (!before.leads() || belief.term != before.term) {
+            self.victories += 1;
+            self.successors.add();
+            self.terms.note_victory(belief.term);
+            self.leadership.note_victory(now, &mut self.figures);
+        }
+        // A look at the faults takes time for each node, so new followers get none.
+        if belief.leads || belief.role == CANDIDATE {
+            self.successors.note_change(view);
+        }
+        let effective = self.leadership.effective();
+        let has_latest_majority = effective.is_some_and(|(leader, _)| self.leaders.last() == Some(&leader));
+        if belief.leads != before.leads() {
+            self.set_leading(node, belief.leads, now);
+        } else if self.census.is_none() && (before.standing.is_some() || has_latest_majority) {
+            // By roles alone, such a change cannot make another leader effective.
+            return;
+        }
+        self.census.iter_mut().for_each(|census| census.outdate(node));
+        self.update(view);
+        if let Some((deposed, _)) = effective.filter(|_| self.leadership.effective() != effective) {
+            self.has_lost_degraded_leader = self.has_lost_degraded_leader || has_degraded_link(deposed, view);
+        }
+    }
+
+    fn on_down(&mut self, node: NodeId, before: &Member, view: LinksView<'_>) {
+        self.successors = Successors::default();
+        if before.leads() {
+            self.set_leading(node, false, view.now());
+            self.leadership.note_crash_of_leader(view.now(), &mut self.figures);
+        }
+        self.census.iter_mut().for_each(|census| census.outdate_with_followers(node));
+        self.update(view);
+        self.leadership.note_failure(view.now(), &mut self.figures);
+    }
+
+    fn set_leading(&mut self, node: NodeId, leads: bool, now: Time) {
+        if leads {
+            self.leaders.push(node);
+        } else {
+            self.leaders.retain(|leader| *leader != node);
+        }
+        self.figures.series(Leadership::LEADERS.name, now, self.leaders.len() as f64);
+    }
+
+    /// A node is paused, or has resumed.
+    pub(super) fn on_pause(&mut self, node: NodeId, view: LinksView<'_>) {
+        self.census.iter_mut().for_each(|census| census.outdate_with_followers(node));
+        self.update(view);
+        if view.is_frozen(node) {
+            self.leadership.note_failure(view.now(), &mut self.figures);
+        }
+    }
+
+    pub(super) fn on_links(&mut self, view: LinksView<'_>) {
+        self.successors = Successors::default();
+        self.leadership.note_links(view);
+        self.count_anew(view);
+        self.leadership.note_failure(view.now(), &mut self.figures);
+    }
+
+    pub(super) fn on_healed(&mut self, view: LinksView<'_>) {
+        self.leadership.report_outcome(view.now(), &mut self.figures);
+        // Healing opens the links without an event of its own.
+        self.count_anew(view);
+    }
+
+    fn count_anew(&mut self, view: LinksView<'_>) {
+        self.census.iter_mut().for_each(|census| *census = Census::new(self.members.len()));
+        self.update(view);
+    }
+
+    fn update(&mut self, view: LinksView<'_>) {
+        self.one_leader = None;
+        let effective = self.effective(view);
+        self.leadership.update(self.leaders.len(), effective, view.now(), &mut self.figures);
+    }
+
+    fn effective(&mut self, view: LinksView<'_>) -> Option<Leader> {
+        let member = |node: NodeId| &self.members[node.0 as usize];
+        let Some(census) = &mut self.census else {
+            let others_needed = self.voters / 2;
+            if self.up - self.leaders.len() < others_needed {
+                return None;
+            }
+            let has_majority = |leader: &&NodeId| {
+                let may_follow = |node: &NodeId| {
+                    member(*node).standing.is_some()
+                        && !member(*node).leads()
+                        && is_linked(view, **leader, *node)
+                };
+                !view.is_frozen(**leader)
+                    && (0..view.nodes()).map(NodeId).filter(may_follow).take(others_needed).count()
+                        == others_needed
+            };
+            return self.leaders.iter().rfind(has_majority).map(|leader| (*leader, 0));
+        };
+        let voters_of = |node| {
+            member(node).standing.and_then(|it| it.voters).map_or(self.voters, |voters| voters as usize)
+        };
+        let claimants = census.claimants(view, |node| member(node).belief());
+        let with_majority =
+            claimants.iter().filter(|claimant| claimant.reached > voters_of(claimant.node) / 2);
+        with_majority
+            .max_by_key(|claimant| (claimant.term, claimant.node))
+            .map(|claimant| (claimant.node, claimant.term))
+    }
+
+    pub(super) fn holds(&self, condition: &str, view: LinksView<'_>) -> bool {
+        match condition {
+            ONE_LEADER => self.has_one_leader(view),
+            MAJORITY_LED => self.leadership.effective().is_some(),
+            "settles" => self.successors.settles(),
+            "steady" => self.successors.is_steady(),
+            other => unknown_condition(other),
+        }
+    }
+
+    pub(super) fn holds_again(&mut self, condition: &str, view: LinksView<'_>) -> bool {
+        // Without a leader, the verdict also depends on who has become Byzantine.
+        if condition != ONE_LEADER || self.leaders.is_empty() {
+            return self.holds(condition, view);
+        }
+        let holds = self.one_leader.unwrap_or_else(|| self.has_one_leader(view));
+        *self.one_leader.insert(holds)
+    }
+
+    fn has_one_leader(&self, view: LinksView<'_>) -> bool {
+        let voters = self.members.iter().enumerate().rev().filter(|(_, member)| member.is_voter);
+        let mut beliefs = voters.filter_map(|(node, member)| Some((NodeId(node as u32), member.belief()?)));
+        match self.leaders[..] {
+            [leader] => {
+                let term = self.members[leader.0 as usize].term;
+                let follows = |belief: Belief| belief.leader == Some(leader) && belief.term == term;
+                !view.is_frozen(leader)
+                    && (self.census.is_none()
+                        || beliefs.all(|(node, belief)| follows(belief) || !is_linked(view, leader, node)))
+            }
+            // Nobody can look into a Byzantine leader.
+            [] => {
+                let first = beliefs.next().and_then(|(_, belief)| belief.leader);
+                first.is_some_and(|leader| leader.0 < view.nodes() && view.is_byzantine(leader))
+                    && beliefs.all(|(_, belief)| belief.leader == first)
+            }
+            _ => false,
+        }
+    }
+
+    /// The runner subtracts the totals itself, but has not seen these values yet.
+    pub(super) fn end_warm_up(&mut self) {
+        self.figures.samples.clear();
+        self.figures.unfinished.clear();
+    }
+
+    /// Adds the offered metrics to the findings of the run.
+    pub(super) fn finish(
+        &mut self,
+        offer: &ElectionOffer,
+        warns_of_slow_links: bool,
+        now: Time,
+        findings: &mut Findings,
+    ) {
+        let mut figures = std::mem::take(&mut self.figures);
+        self.leadership.finish(now, &mut figures);
+        self.leadership.report_first_leader(now, &mut figures);
+        figures.number(Leadership::LEADER_CHANGES.name, self.victories.saturating_sub(1) as f64);
+        // Only a rising term shows the second campaign of a candidate. So without terms, these metrics have no value.
+        if self.campaigns > 0 {
+            figures.number(Leadership::CAMPAIGNS.name, self.campaigns as f64);
+            let candidates = self.members.iter().filter(|member| member.role() == CANDIDATE);
+            self.terms.report(&candidates.map(|member| member.term).collect::<Vec<_>>(), &mut figures);
+        }
+        if findings.spans.is_empty() {
+            (0..)
+                .map(NodeId)
+                .zip(&self.members)
+                .for_each(|(node, member)| add_span(node, member, now, &mut figures));
+            findings.spans = figures.spans;
+        }
+        hand_over(figures.numbers, &mut findings.numbers, offer);
+        hand_over(figures.ratios, &mut findings.ratios, offer);
+        hand_over(figures.words, &mut findings.words, offer);
+        hand_over(figures.samples, &mut findings.samples, offer);
+        hand_over(figures.unfinished, &mut findings.unfinished, offer);
+        hand_over(figures.series, &mut findings.series, offer);
+        if self.census.is_some() && offer.has_metric(Leadership::UNAVAILABLE.name) {
+            if self.has_lost_degraded_leader && warns_of_slow_links {
+                warn_of_results(findings, Leadership::DEGRADED_WARNING.into());
+            }
+            if self.victories > 0
+                && self.voters > 1
+                && !self.has_seen_follower
+                && self.leadership.effective().is_none()
+            {
+                warn_of_results(findings, NO_FOLLOWER.into());
+            }
+        }
+    }
+}
+
+fn add_span(node: NodeId, member: &Member, end: Time, figures: &mut Findings) {
+    if !member.role().is_empty() {
+        figures.span(node, member.role(), member.since, end);
+    }
+}
+
+fn hand_over<T>(from: BTreeMap<&'static str, T>, to: &mut BTreeMap<&'static str, T>, offer: &ElectionOffer) {
+    to.extend(from.into_iter().filter(|(name, _)| offer.has_metric(name)));
+}

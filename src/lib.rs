@@ -49,8 +49,8 @@ mod reference;
 
 pub use program::{Cli, check, check_str, cli, hunt};
 pub use seedbed_core::{
-    cache, choice, chunks, contract, election, history, objects, ordered, replication, scheduler, settings,
-    sync, variants, written,
+    cache, choice, chunks, contract, crdt, election, history, objects, ordered, replication, scheduler,
+    settings, sync, variants, written,
 };
 pub use seedbed_framework::Check;
 pub use seedbed_library::{Library, check_library, library, opaque};

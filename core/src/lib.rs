@@ -5,6 +5,7 @@
 pub use seedbed_contract as contract;
 pub use seedbed_contract::{choice, distribution, history, ordered, settings, table, variants, written};
 pub use seedbed_core_cache as cache;
+pub use seedbed_core_crdt as crdt;
 pub use seedbed_core_documents as sync;
 pub use seedbed_core_elections as election;
 pub use seedbed_core_elections::swim;

@@ -157,6 +157,12 @@ def tombstones(run: Run) -> float | None:
     return _on_first_replica(run, "deleted")
 
 
+def state_bytes(run: Run) -> float | None:
+    """Size of the encoded states at the end, on the first replica that is up."""
+    final, up = _final(run), _up_at_end(run)
+    return int(final.bytes[final.node == up[0]].sum()) if up else None
+
+
 def collected(run: Run) -> float:
     """Tombstones removed, summed over all replicas."""
     events = _measured(run, "events")
@@ -171,6 +177,11 @@ def sessions(run: Run) -> float:
 def given_up(run: Run) -> float:
     """Sessions that replicas gave up."""
     return int((_measured(run, "sessions").outcome == "given-up").sum())
+
+
+def inexact_sessions(run: Run) -> float:
+    """Sessions whose method missed a difference, or took an equal document for one."""
+    return int((_measured(run, "sessions").outcome == "failed").sum())
 
 
 def session_bytes(run: Run) -> float:

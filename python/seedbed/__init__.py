@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from . import _native
 from ._context import Context, View
+from ._crdt import Crdt, Origin, Update
 from ._dice import Dice
 from ._futures import Cancelled, Future, TooFewAnswers
 from ._metrics import Check, Condition, Counter, Invariant, Number, Samples, Series, Stopwatch, Word
@@ -35,6 +36,7 @@ __all__ = [
     "Condition",
     "Context",
     "Counter",
+    "Crdt",
     "Dice",
     "Distribution",
     "Duration",
@@ -47,6 +49,7 @@ __all__ = [
     "Lock",
     "Node",
     "Number",
+    "Origin",
     "Probability",
     "Probe",
     "Queue",
@@ -63,6 +66,7 @@ __all__ = [
     "Task",
     "TooFewAnswers",
     "Turn",
+    "Update",
     "Verdict",
     "View",
     "Word",

@@ -5,7 +5,7 @@ import json
 from collections.abc import Mapping
 from typing import TypeVar
 
-from . import _native
+from . import _crdt, _native
 from ._errors import LoadError
 from ._fields import Annotations, Fields
 from ._metrics import TIME_UNITS, Check, Condition, Declaration, Invariant, Metric, Number, Stopwatch
@@ -145,6 +145,7 @@ class Description:
             "companions": {name: it._declared_params() for name, it in self.companions.items()},
             "load": self.fields["Load"].declared(),
             "probe_methods": {name: overrides(self.probe, Probe, name) for name in _handlers(Probe)},
+            "crdt": self._declared_crdt(),
             "has_probe": has_probe,
             "is_looked_at": has_probe or bool(self.conditions) or any(number.at_end for number in self.all_of(Number)),
             "takes_commands": any(overrides(it.node, Node, "on_command") for it in self.with_companions()),
@@ -153,6 +154,13 @@ class Description:
             return json.dumps(declared, allow_nan=False)
         except (TypeError, ValueError) as error:
             raise LoadError(f"a scenario cannot write the default of one of the parameters: {error}") from None
+
+    def _declared_crdt(self) -> dict[str, object] | None:
+        if self.companions and any(issubclass(it.node, _crdt.Crdt) for it in self.with_companions()):
+            raise LoadError("all replicas of a CRDT have the same type\nremove `protocol` from each `[[class]]`")
+        if not issubclass(self.node, _crdt.Crdt):
+            return None
+        return _crdt.declared(self.node, list(self.fields["Params"].all), list(self.declarations))
 
     def _declared_params(self) -> dict[str, object]:
         return {"fields": self.fields["Params"].declared(), "validates": self.fields["Params"].validates, "is_election": self.is_election}

@@ -11,6 +11,7 @@ from typing import Any, TypeVar, get_type_hints
 from . import _failures, _generators, _native
 from ._code import Code
 from ._context import View
+from ._crdt_calls import Calls
 from ._data import DataFiles
 from ._describe import Description, role_name
 from ._errors import LoadError
@@ -214,6 +215,11 @@ class Setup:
         node.params = self._values()
         node.__init__()  # type: ignore[misc]
         return node
+
+    def calls(self) -> Calls:
+        """For one call of a CRDT's methods."""
+        cls: Any = self.description().node
+        return Calls(cls, self._values())
 
     def view(self) -> View:
         view = View()

@@ -24,7 +24,8 @@ from ._source import find_class
 from .policy._describe import KINDS
 
 _DECLARATIONS = ("Check", "Condition", "Counter", "Invariant", "Number", "Samples", "Series", "Stopwatch", "Word")
-_SEEDBED_NAMES = (*_DECLARATIONS, "Election", "Node", "Probe", "Duration", "Probability", "RandomDuration", "RandomNumber", "Size")
+_BASES = ("Crdt", "Election", "Node", "Probe")
+_SEEDBED_NAMES = (*_DECLARATIONS, *_BASES, "Duration", "Probability", "RandomDuration", "RandomNumber", "Size")
 _POLICIES = SimpleNamespace(**{kind.base.__name__: kind.base for kind in KINDS.values()}, Policy=policy.Policy)
 # All that the text can reach outside itself.
 _MODULES = {

@@ -10,6 +10,7 @@ from typing import Any, Literal, NamedTuple
 
 from . import _futures, _library_values, _native
 from ._context import Context, View
+from ._crdt import Crdt, Origin
 from ._dice import Dice, DiceRandom
 from ._fields import Values
 from ._metrics import Declaration
@@ -47,6 +48,9 @@ def _field_names(cls: type) -> tuple[str, ...] | None:
         import dataclasses
 
         return tuple(field.name for field in dataclasses.fields(cls))
+    if issubclass(cls, Crdt):
+        # One CRDT may contain others. Their attributes travel like those of a dataclass that are not fields.
+        return ()
     return getattr(cls, "_fields", None) if issubclass(cls, tuple) else None
 
 
@@ -64,7 +68,8 @@ class Classes:
         self._by_name: dict[str, type] = {}
         self._names: dict[type, str] = {}
         self._fields: dict[type, tuple[str, ...]] = {}
-        for cls in classes:
+        # The state of a CRDT may keep the origins of its updates.
+        for cls in (*classes, Origin):
             self._register(cls)
         # A real node knows only the classes that an import shows.
         self._sendable = frozenset(self._names)

@@ -16,6 +16,7 @@ use seedbed_runner::scenario::ClassSpec;
 use serde::Deserialize;
 
 use crate::claims::forget_claimed;
+use crate::crdt::DeclaredCrdt;
 use crate::interpreter::{call, call_unwatched, exclusively};
 use crate::names::interned;
 use crate::node::PythonNode;
@@ -46,6 +47,7 @@ struct Declared {
     has_probe: bool,
     is_looked_at: bool,
     takes_commands: bool,
+    crdt: Option<DeclaredCrdt>,
 }
 
 #[derive(Deserialize)]
@@ -166,6 +168,15 @@ impl Class {
         }))
     }
 
+    /// `None` unless it derives from `seedbed.Crdt`.
+    pub(crate) const fn crdt(&self) -> Option<&DeclaredCrdt> {
+        self.declared.crdt.as_ref()
+    }
+
+    pub(crate) fn about(&self) -> &'static str {
+        interned(&self.declared.about)
+    }
+
     pub(crate) fn has_ready_check(&self, check: Check) -> bool {
         self.declared.ready_checks.iter().any(|name| name == check.name)
     }
@@ -176,12 +187,12 @@ impl Class {
     }
 
     /// Reads the parameters of the main class, or of a companion. `own` are those of `params` that only its nodes get.
-    fn setup(
+    pub(crate) fn setup(
         &self,
         companion: Option<&str>,
         params: &Node,
         own: Option<&Table>,
-    ) -> Result<Arc<dyn Configured>, Problems> {
+    ) -> Result<Arc<Setup>, Problems> {
         let declared = match companion {
             None => &self.declared.params,
             Some(name) => self
@@ -259,12 +270,12 @@ impl Definition for Class {
     }
 
     fn configure(&self, params: &Node) -> Result<Arc<dyn Configured>, Problems> {
-        self.setup(None, params, None)
+        Ok(self.setup(None, params, None)?)
     }
 
     fn configure_class(&self, class: &ClassSpec, params: &Node) -> Result<Arc<dyn Configured>, Problems> {
         let companion = class.protocol.as_ref().map(|name| name.value.as_str());
-        self.setup(companion, params, class.params.as_ref().and_then(Node::table))
+        Ok(self.setup(companion, params, class.params.as_ref().and_then(Node::table))?)
     }
 
     fn describe_message(&self, bytes: &[u8]) -> String {
@@ -335,7 +346,7 @@ pub(crate) struct Setup {
     pub(crate) class: Arc<Class>,
     /// The `protocol` of the `[[class]]` whose nodes it makes.
     companion: Option<&'static str>,
-    params: Params,
+    pub(crate) params: Params,
     in_python: PyOnceLock<Py<PyAny>>,
 }
 

@@ -9,6 +9,7 @@ mod claims;
 mod class;
 mod command;
 mod context;
+mod crdt;
 mod dice;
 mod executor;
 mod interpreter;

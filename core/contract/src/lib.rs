@@ -122,6 +122,7 @@ pub mod __private {
     };
     pub use crate::policy::end::end_hooks;
     pub use crate::policy::factory::direction_of_policy;
+    pub use crate::policy::instance::call_user;
     pub use crate::popularity::Popularity;
     pub use crate::progress::{MIN_PEER_RATE, time_at_min_rate};
     pub use crate::ready::judge::{ready_cases, ready_holds_again};

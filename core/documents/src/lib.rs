@@ -84,3 +84,11 @@ pub use stamp::{Clock, ClockAheadError, Stamp};
 pub use store::{Change, Receipt, Record, Store};
 pub use vector::VersionVector;
 pub use writer::Writer;
+
+/// For the other crates of this workspace only.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::experiment::metrics::{SPREAD, STATE_BYTES, VISIBILITY};
+    pub use crate::experiment::workload::field::FieldChange;
+    pub use crate::experiment::workload::for_crdts::{FieldCommand, FieldWorkload};
+}

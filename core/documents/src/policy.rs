@@ -1,4 +1,6 @@
-//! Custom anti-entropy: with which peer a replica syncs next.
+//! Custom anti-entropy: with which peer a replica syncs next, and how the two find their differences.
+
+use std::sync::Arc;
 
 use seedbed_contract::policy::Context;
 use seedbed_contract::{Duration, NodeId};
@@ -78,4 +80,46 @@ impl Session {
     pub const fn new(peer: NodeId) -> Self {
         Self { peer, is_complete: true, took: Duration::ZERO, documents: 0, bytes: 0 }
     }
+}
+
+/// A method of set reconciliation, for the simulator. Each replica has one instance for all its sessions.
+///
+/// A session first compares fingerprints. If the sets differ, the two sides take turns until one makes its last offer.
+pub trait ReconcilePolicy {
+    /// Answers the peer's message, and names entries that the peer lacks.
+    fn reconcile(&mut self, turn: &Turn, cx: &mut Context<'_>) -> Offer;
+}
+
+seedbed_contract::policy_kind!(ReconcilePolicy, "reconcile");
+
+/// What one side of a session knows.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+#[non_exhaustive]
+pub struct Turn {
+    /// Counts the turns of both sides, from 0. Turn 0 has no message.
+    pub number: u32,
+    /// Whether the peer's offer was its last one. The answer then has no message.
+    pub is_last: bool,
+    /// A random number that both sides know, and that is new in each session.
+    pub salt: u64,
+    /// The peer's message.
+    pub message: Vec<u8>,
+    /// The `memory` of this side's previous offer in this session.
+    pub memory: Vec<u8>,
+    /// A hash of each version of a document that this side has, in ascending order. They stay the same during the session.
+    pub entries: Arc<[u64]>,
+}
+
+/// What one side does in its turn.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+#[non_exhaustive]
+pub struct Offer {
+    /// The message for the peer, of less than 2 MB.
+    pub message: Vec<u8>,
+    /// Those of this side's entries whose documents the replica should send.
+    pub give: Vec<u64>,
+    /// Whether the session ends with the peer's next turn.
+    pub is_last: bool,
+    /// Anything that this side needs in its next turn. It is not sent.
+    pub memory: Vec<u8>,
 }

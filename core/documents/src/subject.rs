@@ -14,7 +14,7 @@ use crate::experiment::workload::field::Field;
 use crate::experiment::workload::forge::ENOUGH;
 use crate::experiment::workload::preload::mix_in_seed;
 use crate::experiment::workload::{self, Workload};
-use crate::policy::PeerPolicy;
+use crate::policy::{PeerPolicy, ReconcilePolicy};
 use crate::reconcile::{Method, SessionOutcome};
 use crate::replica::{
     Command, Config, Load, Notice, Parameters, Peers, Replica, ReplicaProbe, Reply, Tombstones,
@@ -71,11 +71,17 @@ impl Subject for Replica {
 
     fn decisions() -> Vec<Decision> {
         let decision = Decision::new::<dyn PeerPolicy>("with which peer a replica syncs next");
-        vec![decision.chosen_by::<Peers>(Key::Param("peers")).local()]
+        let method = Decision::new::<dyn ReconcilePolicy>("how two replicas find their differences").chosen_by::<Method>(Key::Param("method")).simulated_only("real replicas must prove that they hold the same documents, and a custom method proves nothing");
+        vec![decision.chosen_by::<Peers>(Key::Param("peers")).local(), method]
     }
 
     /// The configuration has only public fields, so it cannot take the policy. Each replica gets it in `equip`.
-    fn set_policies(_: &mut Config, _: &Policies) -> Result<(), String> {
+    fn set_policies(config: &mut Config, policies: &Policies) -> Result<(), String> {
+        if config.parameters.method == Method::Overwrite
+            && policies.factory::<dyn ReconcilePolicy>().is_some()
+        {
+            return Err("with `method = \"overwrite\"`, replicas look for no differences: remove it, or `policy.reconcile`".into());
+        }
         Ok(())
     }
 
@@ -83,12 +89,18 @@ impl Subject for Replica {
         if let Some(chooser) = &self.chooser {
             visit(Scope::Life, chooser.policy.meter());
         }
+        if let Some(reconciler) = &self.reconciler {
+            visit(Scope::Life, reconciler.meter());
+        }
     }
 
     fn end_policies(view: &dyn View<Self>, hooks: &mut EndHooks<'_>) {
         for node in (0..view.nodes()).map(NodeId) {
             if let Some(chooser) = view.state(node).and_then(|replica| replica.chooser.as_ref()) {
                 hooks.call(&chooser.policy, view.clock(node));
+            }
+            if let Some(reconciler) = view.state(node).and_then(|replica| replica.reconciler.as_ref()) {
+                hooks.call(reconciler, view.clock(node));
             }
         }
     }

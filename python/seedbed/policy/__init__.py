@@ -46,6 +46,7 @@ from ._hub import (
     Wait,
     WorkflowPolicy,
 )
+from ._reconcile import Offer, ReconcilePolicy, Turn
 from ._stores import ChunkerPolicy, EvictionPolicy, PeerPolicy, PlacementPolicy
 from ._testing import create
 from ._timeout import TimeoutPolicy
@@ -68,6 +69,7 @@ __all__ = [
     "Judgement",
     "Need",
     "NodePolicy",
+    "Offer",
     "Overtaking",
     "Peer",
     "PeerPolicy",
@@ -76,6 +78,7 @@ __all__ = [
     "Plan",
     "Policy",
     "QueuePolicy",
+    "ReconcilePolicy",
     "Replicate",
     "Round",
     "Running",
@@ -87,6 +90,7 @@ __all__ = [
     "TimeoutPolicy",
     "TrustChange",
     "TrustPolicy",
+    "Turn",
     "Usage",
     "Verdict",
     "Votes",

@@ -15,6 +15,7 @@ from .._paths import shown_path
 from . import _returns
 from ._base import Policy
 from ._hub import BatchPolicy, NodePolicy, Overtaking, QueuePolicy, Search, TrustPolicy, WorkflowPolicy
+from ._reconcile import ReconcilePolicy
 from ._stores import ChunkerPolicy, EvictionPolicy, PeerPolicy, PlacementPolicy
 from ._timeout import TimeoutPolicy
 
@@ -45,6 +46,7 @@ KINDS = {
     "placement": Kind(PlacementPolicy, "place", stateless="placement"),
     "chunker": Kind(ChunkerPolicy, "cut", stateless="chunking"),
     "peer": Kind(PeerPolicy, "choose"),
+    "reconcile": Kind(ReconcilePolicy, "reconcile"),
     "timeout": Kind(TimeoutPolicy, "timeout"),
 }
 

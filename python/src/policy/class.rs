@@ -7,7 +7,7 @@ use seedbed_contract::Metric;
 use seedbed_contract::policy::{Configured, Definition, Kind, KindOf};
 use seedbed_contract::settings::{Node, Problem, Problems, StoredValue, Value};
 use seedbed_core_cache::policy::EvictionPolicy;
-use seedbed_core_documents::policy::PeerPolicy;
+use seedbed_core_documents::policy::{PeerPolicy, ReconcilePolicy};
 use seedbed_core_elections::policy::TimeoutPolicy;
 use seedbed_core_files::policy::{ChunkerPolicy, PlacementPolicy};
 use seedbed_core_tasks::policy::{BatchPolicy, NodePolicy, QueuePolicy, TrustPolicy, WorkflowPolicy};
@@ -71,6 +71,7 @@ pub(crate) fn definition(kind: &str, source: &Bound<'_, PyAny>) -> Result<Defini
         "eviction" => definition_of::<dyn EvictionPolicy>(source),
         "placement" => definition_of::<dyn PlacementPolicy>(source),
         CHUNKER => definition_of::<dyn ChunkerPolicy>(source),
+        "reconcile" => definition_of::<dyn ReconcilePolicy>(source),
         "timeout" => definition_of::<dyn TimeoutPolicy>(source),
         "peer" => definition_of::<dyn PeerPolicy>(source),
         _ => Err(format!("Python has no base class for `policy.{kind}`")),

@@ -9,6 +9,7 @@ mod field;
 mod hub;
 mod hub_records;
 mod object;
+mod reconcile;
 mod record;
 mod stores;
 mod testing;

@@ -186,6 +186,13 @@ pub struct Failure {
     pub call: String,
 }
 
+/// Calls other code of the user, such as the `merge` of a CRDT. Its panic gets the words of `call`, like that of a policy.
+pub fn call_user<T>(call: impl FnOnce() -> String, act: impl FnOnce() -> T) -> T {
+    catch_unwind(AssertUnwindSafe(act)).unwrap_or_else(|payload| {
+        resume_unwind(Box::new(Failure { cause: Failure::message_of(&*payload), place: None, call: call() }))
+    })
+}
+
 impl Failure {
     /// The message of a panic's payload, which may be a `Failure`.
     #[must_use]

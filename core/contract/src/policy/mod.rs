@@ -15,7 +15,7 @@ mod decision;
 mod definition;
 pub(crate) mod end;
 pub(crate) mod factory;
-mod instance;
+pub(crate) mod instance;
 mod meter;
 mod object;
 

@@ -2,6 +2,22 @@
 
 use seedbed_contract::{Directions, Metric};
 
+/// Custom CRDTs have it, too.
+pub const VISIBILITY: Metric = Metric::samples(
+    "visibility_ms",
+    "ms",
+    "from an acknowledged write or deletion until another replica has it, for each replica",
+);
+/// Custom CRDTs have it, too.
+pub const SPREAD: Metric =
+    Metric::samples("spread_ms", "ms", "from an acknowledged write or deletion until all replicas have it");
+/// Custom CRDTs have it, too.
+pub const STATE_BYTES: Metric = Metric::number(
+    "state_bytes",
+    "B",
+    "size of the encoded states at the end, on the first replica that is up",
+);
+
 pub(crate) fn all() -> Vec<Metric> {
     let (metric, total) = (Metric::number, Metric::total);
     let mut metrics = vec![
@@ -73,16 +89,8 @@ pub(crate) fn all() -> Vec<Metric> {
             "from each write until all replicas have it, and from each change of links or nodes until all hold \
                  the same documents",
         ),
-        Metric::samples(
-            "visibility_ms",
-            "ms",
-            "from an acknowledged write or deletion until another replica has it, for each replica",
-        ),
-        Metric::samples(
-            "spread_ms",
-            "ms",
-            "from an acknowledged write or deletion until all replicas have it",
-        ),
+        VISIBILITY,
+        SPREAD,
         Metric::samples(
             "sync_bytes",
             "B",
@@ -132,6 +140,12 @@ pub(crate) fn replaceable() -> Vec<Metric> {
             "",
             "superseded writes whose document lost as a whole, because another replica created the same name",
         ),
+        STATE_BYTES,
+        Metric::total(
+            "inexact_sessions",
+            "",
+            "sessions whose method missed a difference, or took an equal document for one",
+        ),
     ]
 }
 
@@ -156,6 +170,8 @@ pub(crate) fn directions() -> Directions {
             "missed_own_writes",
             "backward_reads",
             "conflicts",
+            "state_bytes",
+            "inexact_sessions",
             "discarded",
             "superseded",
         ])

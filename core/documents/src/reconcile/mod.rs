@@ -21,6 +21,7 @@
 
 mod auto;
 mod cells;
+mod custom;
 mod delta;
 mod digest;
 mod entry;
@@ -38,6 +39,7 @@ mod wire;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use custom::Adviser;
 pub use entry::{Aggregate, CollectionKey, Entry, Key, SessionKey};
 pub use knowledge::{Knowledge, WRITERS_MAX};
 pub(crate) use session::{FETCH, FETCHED};

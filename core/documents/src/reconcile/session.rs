@@ -5,6 +5,7 @@ use seedbed_contract::frame::HEADER_SIZE;
 use serde::{Deserialize, Serialize};
 
 use super::auto::Auto;
+use super::custom::{Adviser, Custom};
 use super::delta::Delta;
 use super::digest::Digest;
 use super::entry::{Aggregate, CollectionKey, SessionKey};
@@ -27,6 +28,8 @@ const DONE: u8 = 3;
 const FINAL: u8 = 4;
 const RESTART: u8 = 5;
 const OPEN: u8 = 6;
+/// Stands for a custom policy where the first message names its [`Method`].
+const CUSTOM: u8 = 0xF;
 /// The kinds of the two bodies of a quorum read. They travel in the messages of sessions, but never reach one.
 pub(crate) const FETCH: u8 = 7;
 pub(crate) const FETCHED: u8 = 8;
@@ -98,7 +101,7 @@ pub enum SessionOutcome {
     /// The differences follow from version vectors, or everything is sent. The next session will check the
     /// result.
     Unchecked,
-    /// Even full lists do not agree: the peer is faulty.
+    /// Even full lists do not agree: the peer is faulty. Or a custom method has not found exactly the differences.
     Failed,
 }
 
@@ -145,6 +148,7 @@ enum Engine {
     Riblt(Riblt),
     Delta(Delta),
     Auto(Box<Auto>),
+    Custom(Box<Custom>),
 }
 
 impl Engine {
@@ -170,6 +174,7 @@ impl Engine {
             Self::Riblt(engine) => engine,
             Self::Delta(engine) => engine,
             Self::Auto(engine) => &mut **engine,
+            Self::Custom(_) => unreachable!("a custom method needs its policy"),
         }
     }
 }
@@ -208,14 +213,27 @@ impl Session {
         set: &EntrySet,
         options: Options,
     ) -> (Self, Vec<u8>) {
+        Self::open_with(Some(method), collection, salt, set, options)
+    }
+
+    /// The same. Without a method, both sides use their custom policies.
+    pub(crate) fn open_with(
+        method: Option<Method>,
+        collection: CollectionKey,
+        salt: u64,
+        set: &EntrySet,
+        options: Options,
+    ) -> (Self, Vec<u8>) {
         let mut session = Self::new(method, collection, salt, set, options, true);
-        let mut message = vec![OPEN, method as u8 | (set.order() as u8) << 4];
+        let mut message = vec![OPEN, method.map_or(CUSTOM, |method| method as u8) | (set.order() as u8) << 4];
         message.extend(salt.to_le_bytes());
         message.extend(session.key.root(&session.base));
-        let mut turn = session.begin(set);
-        session.engine.reconciler().hello(&mut turn);
-        session.counters = turn.counters;
-        message.extend(turn.out);
+        if method.is_some() {
+            let mut turn = session.begin(set);
+            session.engine.reconciler().hello(&mut turn);
+            session.counters = turn.counters;
+            message.extend(turn.out);
+        }
         session.sent(&message);
         (session, message)
     }
@@ -230,6 +248,17 @@ impl Session {
         options: Options,
         message: &[u8],
     ) -> Result<(Self, SessionStep), SessionError> {
+        Self::accept_with(collection, set, options, message, None)
+    }
+
+    /// The same for a replica that may have a custom policy.
+    pub(crate) fn accept_with(
+        collection: CollectionKey,
+        set: &EntrySet,
+        options: Options,
+        message: &[u8],
+        adviser: Option<Adviser<'_, '_>>,
+    ) -> Result<(Self, SessionStep), SessionError> {
         if message.len() > MESSAGE_MAX {
             return Err(SessionError::TooLong(message.len()));
         }
@@ -238,7 +267,10 @@ impl Session {
             return Err(SessionError::OutOfTurn);
         }
         let kind = body.byte()?;
-        let method = Method::read(&mut Reader(&[kind & 0xF]))?;
+        let method = match kind & 0xF {
+            CUSTOM if adviser.is_some() => None,
+            code => Some(Method::read(&mut Reader(&[code]))?),
+        };
         let order = match kind >> 4 {
             0 => Order::Id,
             1 => Order::Time,
@@ -253,21 +285,24 @@ impl Session {
         let mut session = Self::new(method, collection, salt, set, options, false);
         session.count(message);
         // Distri compares only versions, so databases with equal ones never converge.
-        if root == session.key.root(&session.base) && method != Method::Overwrite {
+        if root == session.key.root(&session.base) && method != Some(Method::Overwrite) {
             let mut step = SessionStep::default();
             session.finish(SessionOutcome::Equal, &mut step);
             session.reply(EQUAL, &[], &[], &mut step);
             return Ok((session, step));
         }
         let mut turn = session.begin(set);
-        let next = session.engine.reconciler().lead(&mut turn, &mut body)?;
+        let next = match session.advised(&mut turn, &mut body, false, adviser) {
+            Some(next) => next,
+            None => session.engine.reconciler().lead(&mut turn, &mut body)?,
+        };
         body.end()?;
         let step = session.conclude(set, turn, next, None, false)?;
         Ok((session, step))
     }
 
     fn new(
-        method: Method,
+        method: Option<Method>,
         collection: CollectionKey,
         salt: u64,
         set: &EntrySet,
@@ -275,7 +310,7 @@ impl Session {
         is_opener: bool,
     ) -> Self {
         Self {
-            engine: Engine::new(method),
+            engine: method.map_or_else(|| Engine::Custom(Custom::new(salt, is_opener).into()), Engine::new),
             collection,
             salt,
             key: collection.session(salt),
@@ -321,6 +356,16 @@ impl Session {
     /// # Errors
     /// If the message is not valid at this point. The session must then be dropped.
     pub fn receive(&mut self, set: &EntrySet, message: &[u8]) -> Result<SessionStep, SessionError> {
+        self.receive_with(set, message, None)
+    }
+
+    /// The same for a replica that may have a custom policy.
+    pub(crate) fn receive_with(
+        &mut self,
+        set: &EntrySet,
+        message: &[u8],
+        adviser: Option<Adviser<'_, '_>>,
+    ) -> Result<SessionStep, SessionError> {
         if message.len() > MESSAGE_MAX {
             return Err(SessionError::TooLong(message.len()));
         }
@@ -359,7 +404,10 @@ impl Session {
             ASK | CHECK | FINAL => {
                 let check = if tag == CHECK { Some((body.byte()? != 0, body.array()?)) } else { None };
                 let mut turn = self.begin(set);
-                let next = self.engine.reconciler().receive(&mut turn, &mut body)?;
+                let next = match self.advised(&mut turn, &mut body, check.is_some(), adviser) {
+                    Some(next) => next,
+                    None => self.engine.reconciler().receive(&mut turn, &mut body)?,
+                };
                 self.conclude(set, turn, next, check, tag == FINAL)?
             }
             _ => return Err(SessionError::Malformed),
@@ -367,6 +415,26 @@ impl Session {
         body.end()?;
         step.restarted |= restarted;
         Ok(step)
+    }
+
+    pub(crate) const fn is_custom(&self) -> bool {
+        matches!(self.engine, Engine::Custom(_))
+    }
+
+    /// Takes a turn of a custom method. `None` for a built-in one.
+    fn advised(
+        &mut self,
+        turn: &mut SessionTurn<'_>,
+        body: &mut Reader<'_>,
+        is_last: bool,
+        adviser: Option<Adviser<'_, '_>>,
+    ) -> Option<Next> {
+        let Engine::Custom(custom) = &mut self.engine else { return None };
+        if !custom.has_begun() {
+            // The result is checked against the entries that the policy sees.
+            self.base = turn.set.total();
+        }
+        Some(custom.take_turn(turn, std::mem::take(&mut body.0), is_last, adviser?))
     }
 
     fn begin<'a>(&self, set: &'a EntrySet) -> SessionTurn<'a> {
@@ -422,7 +490,7 @@ impl Session {
     ) -> Result<SessionStep, SessionError> {
         let SessionTurn { out, mut step, given, counters, .. } = turn;
         (self.given, self.counters) = (given, counters);
-        let has_moved = set.revision() != self.revision;
+        let has_moved = set.revision() != self.revision && !self.is_custom();
         match next {
             Next::Ask => self.reply(ASK, &[], &out, &mut step),
             Next::Last => {
@@ -435,7 +503,8 @@ impl Session {
                     (0, SessionOutcome::Converged)
                 } else if has_moved || peer_moved {
                     (1, SessionOutcome::Moved)
-                } else if matches!(self.engine, Engine::Digest(_)) {
+                } else if matches!(self.engine, Engine::Digest(_) | Engine::Custom(_)) {
+                    // No other method makes up for a custom one, or its figures would not be its own.
                     (2, SessionOutcome::Failed)
                 } else {
                     return self.lead_again(set, Method::Digest, step);

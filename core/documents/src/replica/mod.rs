@@ -51,7 +51,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_contract::policy::Policies;
+use seedbed_contract::policy::{Instance, Policies};
 use seedbed_contract::{
     CommandId, Context, Duration, Input, InputOf, Members, Never, NodeId, Protocol, Time,
 };
@@ -73,6 +73,7 @@ use self::wire::Decoded;
 use super::reconcile::{CollectionKey, Entry, EntrySet, Method, Options};
 use super::store::{self, Change, Store};
 use super::{ClockAheadError, Limits, Name, Refusal, Stamp, VersionVector, Writer};
+use crate::policy::ReconcilePolicy;
 
 pub use crate::experiment::probe::ReplicaProbe;
 pub use coverage::Coverage;
@@ -119,6 +120,9 @@ pub struct Replica {
     /// Set if a custom policy chooses the partners of the rounds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) chooser: Option<Box<Chooser>>,
+    /// Set if a custom policy finds the differences.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) reconciler: Option<Box<Instance<dyn ReconcilePolicy>>>,
     /// The collections of the last round that wait for a session, each with the member.
     waiting: VecDeque<(NodeId, Name)>,
     /// The documents to push, each with the member that it came from.
@@ -252,6 +256,7 @@ impl Protocol for Replica {
             due: OrderedSet::new(),
             rounds: 0,
             chooser: None,
+            reconciler: None,
             waiting: VecDeque::new(),
             fresh: OrderedSet::new(),
             catalogue: 0,
@@ -287,6 +292,7 @@ impl Protocol for Replica {
     fn equip(&mut self, policies: &Policies) {
         let factory = policies.factory::<dyn crate::policy::PeerPolicy>();
         self.chooser = factory.map(|factory| Box::new(Chooser::new(factory.instance())));
+        self.reconciler = policies.factory().map(|factory| Box::new(factory.instance()));
     }
 
     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {

@@ -43,7 +43,7 @@ const CONVERGED: &str = "converged";
 const RECEIPTS_MAX: usize = 200_000;
 
 /// The metrics that start at zero.
-const COUNTS: [&str; 15] = [
+const COUNTS: [&str; 16] = [
     "writes",
     "deletions",
     "reads",
@@ -52,6 +52,7 @@ const COUNTS: [&str; 15] = [
     "collected",
     "sessions",
     "given_up",
+    "inexact_sessions",
     "session_bytes",
     "document_bytes",
     "documents_moved",
@@ -557,6 +558,10 @@ impl ReplicaProbe {
             let (entries, tombstones) = counts.fold((0, 0), |sum, count| (sum.0 + count.0, sum.1 + count.1));
             findings.number("documents", (entries - tombstones) as f64);
             findings.number("tombstones", tombstones as f64);
+            let states =
+                replica.store().collections().flat_map(|(name, _)| replica.store().entries(name.as_str()));
+            findings
+                .number("state_bytes", states.map(|(_, state)| state.as_bytes().len()).sum::<usize>() as f64);
         }
     }
 
@@ -692,6 +697,9 @@ fn noticed(notice: &Notice, findings: &mut Findings) {
                     None if cost.round_trips > 0 => findings.unfinished(metric, value as f64),
                     None => {}
                 }
+            }
+            if *outcome == Some(SessionOutcome::Failed) {
+                findings.add("inexact_sessions", 1.0);
             }
             if outcome.is_none() {
                 findings.add("given_up", 1.0);

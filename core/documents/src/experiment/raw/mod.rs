@@ -32,7 +32,7 @@ const WRITES: RawTable =
     table!("writes": "collection" "document" "write" "kind" "paths" "seen" "acknowledged_ns" "declared");
 const ARRIVALS: RawTable = table!("arrivals": "write");
 const STATES: RawTable =
-    table!("states": "collection" "document" "state" "version" "epoch" "seen" "stamps" "dots");
+    table!("states": "collection" "document" "state" "version" "epoch" "seen" "stamps" "dots" "bytes");
 const COLLECTIONS: RawTable = table!("collections": "versions");
 const SESSIONS: RawTable =
     table!("sessions": "peer" "outcome" "bytes" "round_trips" "examined" "documents" "document_bytes");
@@ -442,6 +442,7 @@ fn write_state(
         &seen_text(state),
         &stamps.to_string(),
         &dots.to_string(),
+        &state.as_bytes().len().to_string(),
     ];
     now.row(&STATES, node, &cells.map(Cell::Text), rows);
 }

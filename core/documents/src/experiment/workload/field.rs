@@ -1,6 +1,7 @@
 //! The kinds of fields that a workload can write, and the values that it writes to them.
 
 use seedbed_contract::{Dice, choice};
+use serde::Serialize;
 
 use crate::FieldKind;
 
@@ -46,7 +47,7 @@ impl Field {
     /// The JSON of its value before the first write.
     pub(crate) fn initial(self, bytes: u32) -> String {
         match self {
-            Self::Register | Self::MultiValue => text(String::new(), bytes),
+            Self::Register | Self::MultiValue => format!(r#""{}""#, text(String::new(), bytes)),
             Self::Counter => "0".into(),
             Self::Set => "[]".into(),
         }
@@ -55,23 +56,51 @@ impl Field {
     /// The JSON of its value in a whole document.
     pub(crate) fn put(self, bytes: u32, dice: &mut Dice<'_>) -> String {
         match self {
-            Self::Register | Self::MultiValue => text(format!("{:016x}", dice.below(u64::MAX)), bytes),
+            Self::Register | Self::MultiValue => format!(r#""{}""#, value(bytes, dice)),
             Self::Counter => "1".into(),
-            Self::Set => format!("[{}]", element(bytes, dice)),
+            Self::Set => format!(r#"["{}"]"#, element(bytes, dice)),
         }
     }
 
-    /// The JSON of its change in a patch.
-    pub(crate) fn update(self, bytes: u32, dice: &mut Dice<'_>) -> String {
+    /// Draws what an update does to it.
+    pub(crate) fn change(self, bytes: u32, dice: &mut Dice<'_>) -> FieldChange {
         match self {
-            Self::Register | Self::MultiValue => self.put(bytes, dice),
-            Self::Counter => r#"{"$add":1}"#.into(),
+            Self::Register | Self::MultiValue => FieldChange::Write(value(bytes, dice)),
+            Self::Counter => FieldChange::Increment(1),
             Self::Set => {
-                let operation = if dice.below(2) == 0 { "$add" } else { "$remove" };
-                format!(r#"{{"{operation}":[{}]}}"#, element(bytes, dice))
+                let change = if dice.below(2) == 0 { FieldChange::Add } else { FieldChange::Remove };
+                change(element(bytes, dice))
             }
         }
     }
+
+    /// The JSON of such a change in a patch.
+    pub(crate) fn update(self, bytes: u32, dice: &mut Dice<'_>) -> String {
+        match self.change(bytes, dice) {
+            FieldChange::Write(value) => format!(r#""{value}""#),
+            FieldChange::Increment(amount) => format!(r#"{{"$add":{amount}}}"#),
+            FieldChange::Add(element) => format!(r#"{{"$add":["{element}"]}}"#),
+            FieldChange::Remove(element) => format!(r#"{{"$remove":["{element}"]}}"#),
+        }
+    }
+}
+
+/// An update of a field. As JSON, it is the operation that a custom CRDT gets.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FieldChange {
+    /// Of a register.
+    Write(String),
+    /// Of a counter.
+    Increment(u64),
+    /// To a set.
+    Add(String),
+    /// From a set.
+    Remove(String),
+}
+
+fn value(bytes: u32, dice: &mut Dice<'_>) -> String {
+    text(format!("{:016x}", dice.below(u64::MAX)), bytes)
 }
 
 /// Its first letter tells it from the others, so it keeps doing that at any length.
@@ -79,10 +108,10 @@ fn element(bytes: u32, dice: &mut Dice<'_>) -> String {
     text(format!("{:x}", dice.below(SET_ELEMENTS)), bytes)
 }
 
-/// A JSON string of this length, which begins with these hexadecimal digits.
+/// A text of this length, which begins with these hexadecimal digits. It needs no escapes in JSON.
 fn text(mut digits: String, bytes: u32) -> String {
     let bytes = bytes as usize;
     digits.extend(std::iter::repeat_n('.', bytes.saturating_sub(digits.len())));
     digits.truncate(bytes);
-    format!("\"{digits}\"")
+    digits
 }

@@ -1,6 +1,7 @@
 //! The commands of clients, with the keys of `[workload.command]` for which the frozen [`Load`] has no fields.
 
 pub(crate) mod field;
+pub(crate) mod for_crdts;
 pub(crate) mod forge;
 pub(crate) mod initial_data;
 pub(crate) mod preload;
@@ -171,11 +172,7 @@ pub(crate) fn command(
 ) -> Option<Command> {
     let collection: Name = load.collection.parse().ok()?;
     let (id, ask) = if load.script.is_empty() {
-        let id = match popularity {
-            Some(popularity) => popularity.draw(dice),
-            None => dice.below(load.documents),
-        };
-        (id, draw_ask(load, dice))
+        (draw_document(load, popularity, dice), draw_ask(load, dice))
     } else {
         (turn.client, *load.script.get(usize::try_from(turn.nth).ok()?)?)
     };
@@ -197,6 +194,13 @@ pub(crate) fn command(
         Ask::Get => Command::GetDocument { collection, id },
         Ask::Page => Command::ReadCollection { collection, query: Query { limit: PAGE, ..Query::default() } },
     })
+}
+
+fn draw_document(load: &Load, popularity: Option<&Popularity>, dice: &mut Dice<'_>) -> u64 {
+    match popularity {
+        Some(popularity) => popularity.draw(dice),
+        None => dice.below(load.documents),
+    }
 }
 
 /// Draws the kind of a command, by the shares.

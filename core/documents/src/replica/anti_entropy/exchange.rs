@@ -110,6 +110,8 @@ impl Exchange {
     /// exchanged.
     pub(in crate::replica) fn is_proof(&self) -> bool {
         match self.session.ended() {
+            // The removal of a tombstone cannot be undone, so it never rests on a custom method.
+            _ if self.session.is_custom() => false,
             Some(SessionOutcome::Equal | SessionOutcome::Converged) => !self.session.overwrites(),
             Some(SessionOutcome::Unchecked) => self.is_full,
             _ => false,

@@ -10,14 +10,16 @@ use crate::replica::{Replica, Tombstones};
 const STRANDED_TOMBSTONES: &str = "tombstones stay for ever: their removal needs a session with every member, but with an \
     `[overlay]` a replica syncs only with its neighbours. Set `tombstones` in `[params]` to \"kept\" or \"ttl\"";
 
+const UNPROVEN_TOMBSTONES: &str = "tombstones stay for ever: the sessions of a custom `reconcile` policy do not prove that a member \
+    has them. Set `tombstones` in `[params]` to \"kept\" or \"ttl\"";
 const DISCONNECTED: &str = "the `[overlay]` is not connected, so writes never reach some replicas: see the metric `overlay_components`";
 
-/// What the overlay has kept the replicas from doing, at the end of a run.
+/// What the overlay, or a custom method, has kept the replicas from doing, at the end of a run.
 pub(crate) fn warnings(view: &dyn View<Replica>) -> Vec<&'static str> {
     let replicas: Vec<&Replica> = (0..view.nodes()).filter_map(|node| view.state(NodeId(node))).collect();
     let mut warnings = Vec::new();
-    if replicas.iter().any(|replica| replica.has_stranded_tombstones()) {
-        warnings.push(STRANDED_TOMBSTONES);
+    if let Some(replica) = replicas.iter().find(|replica| replica.has_stranded_tombstones()) {
+        warnings.push(if replica.has_overlay() { STRANDED_TOMBSTONES } else { UNPROVEN_TOMBSTONES });
     }
     // A node that is down tells no neighbours.
     if replicas.len() == view.nodes() as usize && replicas[0].has_overlay() && !is_connected(&replicas) {
@@ -54,10 +56,10 @@ impl Replica {
         self.neighbours.is_some()
     }
 
-    /// Whether it has tombstones that only the overlay keeps from being removed.
+    /// Whether it has tombstones that only the overlay, or a custom method, keeps from being removed.
     fn has_stranded_tombstones(&self) -> bool {
         self.config.parameters.tombstones == Tombstones::Acknowledged
-            && self.has_overlay()
+            && (self.has_overlay() || self.reconciler.is_some())
             && self.store.collections().any(|(name, _)| self.store.tombstones(name.as_str()).next().is_some())
     }
 }

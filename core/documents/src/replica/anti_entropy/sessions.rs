@@ -11,7 +11,7 @@
 use seedbed_contract::{Context, Duration, NodeId};
 
 use super::exchange::{Exchange, SessionStart};
-use crate::reconcile::{self, Method, Session, SessionOutcome, WRITERS_MAX};
+use crate::reconcile::{self, Adviser, Method, Session, SessionOutcome, WRITERS_MAX};
 use crate::replica::messages::{Message, Notice, SessionId, Timer};
 use crate::replica::{Replica, SyncIndex};
 use crate::store::{Change, Record};
@@ -152,7 +152,8 @@ impl Replica {
         let (number, salt) = drawn(cx);
         let options = self.options(&collection, peer);
         let Some(SyncIndex { epoch, key, set, .. }) = self.indexes.get(&collection) else { return };
-        let (session, body) = Session::open(self.config.parameters.method, *key, salt, set, options);
+        let method = self.reconciler.is_none().then_some(self.config.parameters.method);
+        let (session, body) = Session::open_with(method, *key, salt, set, options);
         let id = SessionId { opener: self.me, number };
         let start = SessionStart {
             epoch: *epoch,
@@ -268,7 +269,10 @@ impl Replica {
         };
         let local_version = index.set.versions().clone();
         let overwrites = self.config.parameters.method == Method::Overwrite;
-        match Session::accept(index.key, &index.set, self.options(&collection, from), body) {
+        let options = self.options(&collection, from);
+        let adviser =
+            self.reconciler.as_deref_mut().map(|policy| Adviser { policy, now: cx.now, dice: &mut cx.dice });
+        match Session::accept_with(index.key, &index.set, options, body, adviser) {
             Err(refusal) => self.refuse(from, id, &refusal.to_string(), cx),
             Ok((session, _)) if session.overwrites() != overwrites => {
                 self.refuse(from, id, &reconcile::SessionError::Overwrites.to_string(), cx);
@@ -314,7 +318,9 @@ impl Replica {
         if exchange.is_fresh && exchange.awaited == 0 && !versions.is_empty() {
             exchange.peer_version = versions;
         }
-        match exchange.session.receive(&index.set, body) {
+        let adviser =
+            self.reconciler.as_deref_mut().map(|policy| Adviser { policy, now: cx.now, dice: &mut cx.dice });
+        match exchange.session.receive_with(&index.set, body, adviser) {
             Err(refusal) => self.refuse(from, id, &refusal.to_string(), cx),
             Ok(step) => self.follow(id, step, cx),
         }

@@ -1,0 +1,297 @@
+//! The checks of a CRDT, on the states that a run has really made.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Check, Findings, NodeId, Time};
+
+use super::history::History;
+use crate::data_type::{DataType, Disagreement};
+use crate::messages::{Object, Seen};
+use crate::models::Event;
+use crate::replica::{Cause, Change};
+
+const COMMUTATIVE: Check = Check { name: "commutative", about: "merge(a, b) == merge(b, a)" };
+const ASSOCIATIVE: Check =
+    Check { name: "associative", about: "merge(merge(a, b), c) == merge(a, merge(b, c))" };
+const IDEMPOTENT: Check = Check { name: "idempotent", about: "merge(a, a) == a" };
+const INFLATIONARY: Check =
+    Check { name: "inflationary", about: "merge(before, after) == after, for each update" };
+const CONVERGENT: Check =
+    Check { name: "convergent", about: "replicas that have the same updates have equal states" };
+const NOTHING_LOST: Check = Check {
+    name: "nothing-acknowledged-is-lost",
+    about: "at the end, a replica that has kept its disk still has each update that it acknowledged",
+};
+pub(super) const MEANING: Check = Check {
+    name: "meaning",
+    about: "`read` returns what the model says: in the first 1,000 states of a run, in a sample of later ones, and at the end",
+};
+
+pub(crate) const CHECKS: [Check; 7] =
+    [COMMUTATIVE, ASSOCIATIVE, IDEMPOTENT, INFLATIONARY, CONVERGENT, NOTHING_LOST, MEANING];
+
+/// A model reads all operations of its object, so to ask it about each state of a long run would take quadratic time.
+const MODELLED_IN_FULL: u64 = 1_000;
+/// Later, the gap between two samples is this part of the states so far.
+const SAMPLE_GAP_PART: u64 = 100;
+/// The third state for associativity is one of so many recent updates, which are the likeliest to be concurrent with a merge.
+const RECENT_MAX: usize = 4;
+
+#[derive(Clone)]
+pub(super) struct Laws {
+    pub(super) data_type: Arc<dyn DataType>,
+    objects: OrderedMap<u64, Past>,
+    pub(super) cases: OrderedMap<&'static str, u64>,
+    states: u64,
+    next_modelled: u64,
+}
+
+#[derive(Clone, Default)]
+struct Past {
+    history: History,
+    recent: VecDeque<Object>,
+}
+
+/// A state, and what a violation calls it.
+#[derive(Clone, Copy)]
+struct Term<'s>(&'s str, &'s [u8]);
+
+/// Judges the states of one object at one moment.
+struct Hearing<'a> {
+    data_type: &'a dyn DataType,
+    history: &'a History,
+    cases: &'a mut OrderedMap<&'static str, u64>,
+    findings: &'a mut Findings,
+    now: Time,
+    /// Completes "when ...".
+    occasion: String,
+    /// The updates of the states that are judged.
+    seen: Arc<Seen>,
+}
+
+impl Laws {
+    pub(super) fn new(data_type: Arc<dyn DataType>) -> Self {
+        Self { data_type, objects: OrderedMap::new(), cases: OrderedMap::new(), states: 0, next_modelled: 0 }
+    }
+
+    pub(super) fn judge(&mut self, node: NodeId, change: &Change, now: Time, findings: &mut Findings) {
+        let Change { before, cause, after } = change;
+        let is_modelled = after != before && self.is_model_due();
+        let past = self.objects.entry(after.key).or_default();
+        match cause {
+            Cause::Update { operation, origin } => {
+                let number = after.seen.of(origin.writer);
+                past.history.add(
+                    node,
+                    Event { operation: operation.clone(), origin: *origin, number, seen: after.seen.clone() },
+                );
+                past.recent.truncate(RECENT_MAX - 1);
+                past.recent.push_front(after.clone());
+                self.hearing(after, format!("{node} updates"), now, findings).update(
+                    before,
+                    after,
+                    is_modelled,
+                );
+            }
+            Cause::Merge { from, received } => {
+                let turn = self.cases.get(ASSOCIATIVE.name).copied().unwrap_or(0) as usize;
+                let third = past.recent.get(turn % past.recent.len().max(1)).cloned();
+                let mut hearing =
+                    self.hearing(after, format!("{node} merges the state of {from}"), now, findings);
+                hearing.merge(before, received, after, is_modelled);
+                if let Some(third) = third {
+                    hearing.associate(before, received, after, &third);
+                }
+            }
+        }
+    }
+
+    /// At the end: the replica's state must have absorbed that of an update which it has acknowledged.
+    pub(super) fn judge_kept(
+        &mut self,
+        node: NodeId,
+        acknowledged: &Object,
+        last: Option<&Object>,
+        now: Time,
+        findings: &mut Findings,
+    ) {
+        let mut hearing = self.hearing(acknowledged, format!("the run ends at {node}"), now, findings);
+        let given = [Term("acknowledged", &acknowledged.state)];
+        match last.filter(|last| last.seen.joined(&acknowledged.seen) == last.seen) {
+            Some(last) => {
+                let merged = hearing.merged(&last.state, &acknowledged.state);
+                hearing.require_equal(
+                    NOTHING_LOST,
+                    Term("merge(last, acknowledged)", &merged),
+                    Term("last", &last.state),
+                    &given,
+                );
+            }
+            None => hearing.violate(NOTHING_LOST, "an update is gone".into(), &given, ""),
+        }
+    }
+
+    /// At the end: `twin` is the state of an earlier replica that has the same updates.
+    pub(super) fn judge_last(
+        &mut self,
+        node: NodeId,
+        object: &Object,
+        twin: Option<&Object>,
+        now: Time,
+        findings: &mut Findings,
+    ) {
+        let mut hearing = self.hearing(object, format!("the run ends at {node}"), now, findings);
+        let own = Term("its state", &object.state);
+        match twin {
+            Some(twin) => {
+                hearing.require_equal(CONVERGENT, own, Term("that of another replica", &twin.state), &[])
+            }
+            None => hearing.require_meaning(own, &[]),
+        }
+    }
+
+    fn is_model_due(&mut self) -> bool {
+        self.states += 1;
+        let is_due = self.states <= MODELLED_IN_FULL || self.states >= self.next_modelled;
+        if is_due {
+            self.next_modelled = self.states + self.states / SAMPLE_GAP_PART;
+        }
+        is_due
+    }
+
+    fn hearing<'a>(
+        &'a mut self,
+        object: &Object,
+        occasion: String,
+        now: Time,
+        findings: &'a mut Findings,
+    ) -> Hearing<'a> {
+        Hearing {
+            data_type: &*self.data_type,
+            history: &self.objects.entry(object.key).or_default().history,
+            cases: &mut self.cases,
+            findings,
+            now,
+            occasion: if object.key == 0 { occasion } else { format!("{occasion} (key {})", object.key) },
+            seen: object.seen.clone(),
+        }
+    }
+}
+
+impl Hearing<'_> {
+    fn update(&mut self, before: &Object, after: &Object, is_modelled: bool) {
+        let given = [Term("before", &before.state)];
+        let result = Term("after", &after.state);
+        self.require_equal(
+            INFLATIONARY,
+            Term("merge(before, after)", &self.merged(&before.state, &after.state)),
+            result,
+            &given,
+        );
+        self.require_idempotent(&after.state);
+        if is_modelled {
+            self.require_meaning(result, &given);
+        }
+    }
+
+    fn merge(&mut self, own: &Object, received: &Object, after: &Object, is_modelled: bool) {
+        let given @ [a, b] = [Term("a", &own.state), Term("b", &received.state)];
+        let result = Term("merge(a, b)", &after.state);
+        self.require_equal(
+            COMMUTATIVE,
+            result,
+            Term("merge(b, a)", &self.merged(&received.state, &own.state)),
+            &given,
+        );
+        if after.seen == own.seen {
+            self.require_equal(CONVERGENT, result, a, &[b]);
+        }
+        if after.seen == received.seen {
+            self.require_equal(CONVERGENT, result, b, &[a]);
+        }
+        if after.state != own.state && after.state != received.state {
+            self.require_idempotent(&after.state);
+        }
+        if is_modelled {
+            self.require_meaning(result, &given);
+        }
+    }
+
+    fn associate(mut self, own: &Object, received: &Object, after: &Object, third: &Object) {
+        self.seen = self.seen.joined(&third.seen);
+        let left = self.merged(&after.state, &third.state);
+        let right = self.merged(&own.state, &self.merged(&received.state, &third.state));
+        let given = [Term("a", &own.state), Term("b", &received.state), Term("c", &third.state)];
+        self.require_equal(
+            ASSOCIATIVE,
+            Term("merge(merge(a, b), c)", &left),
+            Term("merge(a, merge(b, c))", &right),
+            &given,
+        );
+    }
+
+    fn require_idempotent(&mut self, state: &[u8]) {
+        self.require_equal(
+            IDEMPOTENT,
+            Term("merge(a, a)", &self.merged(state, state)),
+            Term("a", state),
+            &[],
+        );
+    }
+
+    fn merged(&self, one: &[u8], other: &[u8]) -> Vec<u8> {
+        self.data_type.merge(one, other).expect("the type has made this state")
+    }
+
+    fn require_equal(&mut self, check: Check, left: Term<'_>, right: Term<'_>, given: &[Term<'_>]) {
+        *self.cases.entry(check.name).or_default() += 1;
+        let (Term(left_name, left_state), Term(right_name, right_state)) = (left, right);
+        if self.data_type.are_equal(left_state, right_state) {
+            return;
+        }
+        let hint = match self.data_type.read(left_state) == self.data_type.read(right_state) {
+            true => "\nBoth read the same. If their difference can never matter, let `==` ignore it",
+            false => "",
+        };
+        self.violate(
+            check,
+            format!("{left_name} differs from {right_name}"),
+            &[given, &[left, right]].concat(),
+            hint,
+        );
+    }
+
+    fn require_meaning(&mut self, term: Term<'_>, given: &[Term<'_>]) {
+        if !self.data_type.has_model() {
+            return;
+        }
+        let Some(events) = self.history.of(&self.seen) else { return };
+        *self.cases.entry(MEANING.name).or_default() += 1;
+        let Term(_, state) = term;
+        if let Some(Disagreement { read, expected }) = self.data_type.compare_with_model(state, &events) {
+            self.violate(
+                MEANING,
+                format!("the model disagrees: it says {expected}, but `read` returns {read}"),
+                &[given, &[term]].concat(),
+                "",
+            );
+        }
+    }
+
+    fn violate(&mut self, check: Check, what: String, terms: &[Term<'_>], hint: &str) {
+        self.findings.violation(check.name, self.now, || {
+            let states: Vec<String> = terms
+                .iter()
+                .map(|Term(name, state)| format!("\n{name} = {}", self.data_type.describe(state)))
+                .collect();
+            format!(
+                "{what}, when {}{}{}{hint}",
+                self.occasion,
+                self.history.lines(&self.seen),
+                states.concat()
+            )
+        });
+    }
+}

@@ -1,0 +1,8 @@
+//! What only experiments need: clients, metrics and checks.
+#![expect(missing_debug_implementations, reason = "they hold the user's type")]
+
+mod history;
+pub(crate) mod laws;
+pub(crate) mod probe;
+mod spreading;
+pub(crate) mod workload;

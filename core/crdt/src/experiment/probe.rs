@@ -1,0 +1,203 @@
+//! Watches the replicas, and passes their updates and merges to the laws and the metrics.
+
+use seedbed_contract::frame::HEADER_SIZE;
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{
+    Check, Findings, Metric, NodeId, Observation, Probe, RunEvent, Time, View, Wire, unknown_condition,
+};
+use seedbed_core_documents::__private::{SPREAD, STATE_BYTES, VISIBILITY};
+
+use super::laws::{Laws, MEANING};
+use super::spreading::Spreading;
+use crate::Replica;
+use crate::data_type::Source;
+use crate::messages::{Object, Reply, UpdateId};
+use crate::parameters::Config;
+use crate::replica::{Cause, Change, Objects};
+
+const GOSSIP_BYTES: Metric =
+    Metric::total("gossip_bytes", "B", "bytes that replicas sent, with the headers of frames");
+pub(crate) const METRICS: [Metric; 4] = [VISIBILITY, SPREAD, GOSSIP_BYTES, STATE_BYTES];
+
+pub(crate) const CONVERGED: Check = Check {
+    name: "converged",
+    about: "all replicas that are not left down are up, and have the same updates and equal states",
+};
+
+#[derive(Clone)]
+pub struct ReplicaProbe {
+    laws: Laws,
+    spreading: Spreading,
+    promises: Vec<Promises>,
+    updates: u64,
+    /// The verdict on `converged`, until a state changes.
+    converged: Option<bool>,
+}
+
+/// The states after the updates of one node.
+#[derive(Clone, Default)]
+struct Promises {
+    unanswered: OrderedMap<UpdateId, Object>,
+    /// For each key, the latest acknowledged one of each writer.
+    acknowledged: OrderedMap<u64, OrderedMap<u64, Object>>,
+}
+
+impl<C: Source> Probe<Replica<C>> for ReplicaProbe {
+    fn new(config: &Config, nodes: u32) -> Self {
+        Self {
+            laws: Laws::new(config.data_type.clone()),
+            spreading: Spreading::default(),
+            promises: vec![Promises::default(); nodes as usize],
+            updates: 0,
+            converged: None,
+        }
+    }
+
+    fn observe(
+        &mut self,
+        what: Observation<'_, Replica<C>>,
+        view: &dyn View<Replica<C>>,
+        findings: &mut Findings,
+    ) {
+        match what {
+            Observation::Sent { message, .. } => {
+                findings.add(GOSSIP_BYTES.name, (message.size() + HEADER_SIZE as u64) as f64)
+            }
+            Observation::Reply { node, reply: &Reply::Updated(id), .. } => {
+                let promises = &mut self.promises[node.0 as usize];
+                if let Some(object) = promises.unanswered.remove(&id) {
+                    promises.acknowledged.entry(id.key).or_default().insert(id.writer, object);
+                }
+                self.spreading.on_acknowledged(
+                    id,
+                    judged(view).filter(|other| *other != node).collect(),
+                    findings,
+                );
+            }
+            Observation::Up { node, .. } if view.lost_data(node) => {
+                self.promises[node.0 as usize] = Promises::default()
+            }
+            Observation::End => {
+                let replicas: Vec<_> = (0..view.nodes()).map(|node| objects(view, NodeId(node))).collect();
+                self.finish(&replicas, view.now(), findings);
+            }
+            _ => {}
+        }
+    }
+
+    fn on_event(
+        &mut self,
+        event: RunEvent<'_, Replica<C>>,
+        view: &dyn View<Replica<C>>,
+        findings: &mut Findings,
+    ) {
+        if let RunEvent::Stepped { node } = event
+            && let Some(replica) = view.state(node)
+        {
+            replica
+                .store
+                .changes
+                .iter()
+                .for_each(|change| self.on_change(node, change, view.now(), findings));
+        }
+    }
+
+    fn holds(&self, condition: &str, view: &dyn View<Replica<C>>) -> bool {
+        if condition != CONVERGED.name {
+            unknown_condition(condition);
+        }
+        let Some(first) = judged(view).next().and_then(|node| objects(view, node)) else { return false };
+        let all_agree = |is_same: &dyn Fn(&Object, &Object) -> bool| {
+            let agrees = |own: &Objects| {
+                own.len() == first.len()
+                    && own.values().zip(first.values()).all(|(one, other)| is_same(one, other))
+            };
+            judged(view).all(|node| objects(view, node).is_some_and(agrees))
+        };
+        // The user's `==` is slow, and mostly not needed.
+        all_agree(&|one, other| one.key == other.key && one.seen == other.seen)
+            && all_agree(&|one, other| self.laws.data_type.are_equal(&one.state, &other.state))
+    }
+
+    fn holds_again(
+        &mut self,
+        condition: &str,
+        stepped: Option<&[NodeId]>,
+        view: &dyn View<Replica<C>>,
+    ) -> Option<bool> {
+        if stepped.is_none() || self.converged.is_none() {
+            self.converged = Some(self.holds(condition, view));
+        }
+        self.converged
+    }
+
+    fn cases(&self, check: &str) -> Option<u64> {
+        if check == CONVERGED.name {
+            return Some(self.updates);
+        }
+        (!self.lacks_model_for(check)).then(|| self.laws.cases.get(check).copied().unwrap_or(0))
+    }
+
+    fn not_judged(&self, check: &str, _: &dyn View<Replica<C>>) -> Option<String> {
+        if self.lacks_model_for(check) {
+            return Some("the type has no model, so replicas may agree on a wrong value".into());
+        }
+        (self.updates == 0).then(|| "no replica has carried out an update".into())
+    }
+}
+
+impl ReplicaProbe {
+    fn lacks_model_for(&self, check: &str) -> bool {
+        check == MEANING.name && !self.laws.data_type.has_model()
+    }
+
+    fn on_change(&mut self, node: NodeId, change: &Change, now: Time, findings: &mut Findings) {
+        let Change { before, cause, after } = change;
+        if before != after {
+            self.converged = None;
+        }
+        match cause {
+            Cause::Update { origin, .. } => {
+                let id =
+                    UpdateId { key: after.key, writer: origin.writer, number: after.seen.of(origin.writer) };
+                self.updates += 1;
+                self.spreading.on_update(id, now);
+                self.promises[node.0 as usize].unanswered.insert(id, after.clone());
+            }
+            Cause::Merge { .. } => self.spreading.on_merge(node, before, after, now, findings),
+        }
+        self.laws.judge(node, change, now, findings);
+    }
+
+    fn finish(&mut self, replicas: &[Option<&Objects>], now: Time, findings: &mut Findings) {
+        self.spreading.finish(now, findings);
+        findings.add(GOSSIP_BYTES.name, 0.0);
+        if let Some(first) = replicas.iter().flatten().next() {
+            findings.number(
+                STATE_BYTES.name,
+                first.values().map(|object| object.state.len()).sum::<usize>() as f64,
+            );
+        }
+        let mut versions: OrderedMap<u64, Vec<&Object>> = OrderedMap::new();
+        for ((node, objects), promises) in (0..).map(NodeId).zip(replicas).zip(&self.promises) {
+            let Some(objects) = objects else { continue };
+            for acknowledged in promises.acknowledged.values().flat_map(OrderedMap::values) {
+                self.laws.judge_kept(node, acknowledged, objects.get(&acknowledged.key), now, findings);
+            }
+            for object in objects.values() {
+                let known = versions.entry(object.key).or_default();
+                let twin = known.iter().copied().find(|other| other.seen == object.seen);
+                known.extend(twin.is_none().then_some(object));
+                self.laws.judge_last(node, object, twin, now, findings);
+            }
+        }
+    }
+}
+
+fn judged<C: Source>(view: &dyn View<Replica<C>>) -> impl Iterator<Item = NodeId> {
+    (0..view.nodes()).map(NodeId).filter(|node| !view.is_left_down(*node))
+}
+
+fn objects<C: Source>(view: &dyn View<Replica<C>>, node: NodeId) -> Option<&Objects> {
+    view.state(node).map(|replica| &replica.store.objects)
+}

@@ -1,0 +1,86 @@
+//! A state-based CRDT of your own. Implement [`Crdt`], and register [`Replica`] as a protocol. `seedbed new --crdt` writes an example.
+//!
+//! The replica stores each update before it acknowledges it, and gossips states as `documents` does. Each run checks the laws of merging
+//! on the states that occur, and compares reads with a [model](models). The manual is `docs/cores/crdts.md`.
+
+mod data_type;
+mod encoding;
+mod experiment;
+mod messages;
+pub mod models;
+mod native;
+mod parameters;
+mod replica;
+mod subject;
+
+use std::fmt::Debug;
+
+use seedbed_contract::{Dice, Time, Turn};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+pub use replica::Replica;
+
+/// A state that replicas update on their own, and merge in any order. It begins as its default.
+///
+/// The laws compare states with `==`, so that must ignore whatever carries no meaning, such as the order of a list.
+pub trait Crdt: Clone + Debug + Default + PartialEq + Serialize + DeserializeOwned + 'static {
+    /// Raise it after each change of the state's fields.
+    const VERSION: u16 = 1;
+    /// Says what [`read`](Self::read) must return. Without a model, the check `meaning` is not judged.
+    const MODEL: Option<models::Model<Self>> = None;
+
+    /// What clients ask for. The types in [`models`] take the workload of `documents`.
+    type Operation: Debug + Serialize + DeserializeOwned;
+    /// What clients see.
+    type Value: Debug + PartialEq + Serialize;
+
+    /// Carries out the operation of a client.
+    fn update(&mut self, operation: Self::Operation, origin: Origin);
+
+    /// Takes in the state of another replica.
+    fn merge(&mut self, other: Self);
+
+    /// The present value.
+    fn read(&self) -> Self::Value;
+
+    /// Draws the operation of a client. By default, clients send those operations of [`models`] that the type takes.
+    fn draw(turn: Turn, dice: &mut Dice<'_>) -> Option<Self::Operation> {
+        let _ = (turn, dice);
+        None
+    }
+}
+
+/// Who makes an update, and when.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub struct Origin {
+    /// The writer ID, or actor. A replica draws a new one at each start, because its disk may be empty or an old copy.
+    pub writer: u64,
+    /// The replica's wall clock, which may be wrong. It rises with each update of one writer.
+    pub time: Time,
+}
+
+impl Origin {
+    /// An update of this writer at this time.
+    #[must_use]
+    pub const fn new(writer: u64, time: Time) -> Self {
+        Self { writer, time }
+    }
+}
+
+/// For the other crates of this workspace only.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::data_type::{DataType, Disagreement, Guest, shortened};
+    pub use crate::messages::Json;
+    pub use crate::native::typed_history;
+    pub use crate::parameters::{Gossip, Parameters};
+
+    /// How many events of each writer an event had seen, itself included.
+    pub fn seen_by<Operation>(
+        event: &crate::models::Event<Operation>,
+    ) -> &std::collections::BTreeMap<u64, u64> {
+        &event.seen.0
+    }
+}

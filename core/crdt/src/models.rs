@@ -1,0 +1,99 @@
+//! What a CRDT means: the value of a set of operations, given which of them had seen which.
+//!
+//! The three models are the specifications of Burckhardt, Gotsman, Yang and Zawirski, "Replicated Data Types: Specification,
+//! Verification, Optimality", 2014.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::messages::Seen;
+use crate::{Crdt, Origin};
+
+/// Computes the value of a replica that has these operations. Each comes after all that it had seen.
+pub type Model<C> = fn(&[Event<<C as Crdt>::Operation>]) -> <C as Crdt>::Value;
+
+/// An operation that a replica has carried out.
+#[derive(Clone, Debug)]
+pub struct Event<Operation> {
+    /// What the client asked for.
+    pub operation: Operation,
+    /// What `update` got with it.
+    pub origin: Origin,
+    /// Counts the updates of its writer, from 1.
+    pub(crate) number: u64,
+    /// It includes the event itself.
+    pub(crate) seen: Arc<Seen>,
+}
+
+impl<Operation> Event<Operation> {
+    /// Whether its replica already had the other operation. Two operations are concurrent if neither has seen the other.
+    #[must_use]
+    pub fn has_seen(&self, other: &Self) -> bool {
+        let is_itself = self.origin.writer == other.origin.writer && self.number == other.number;
+        !is_itself && other.is_in(&self.seen)
+    }
+
+    pub(crate) fn is_in(&self, seen: &Seen) -> bool {
+        self.number <= seen.of(self.origin.writer)
+    }
+}
+
+/// The operation of a counter. These three enums will never grow, so that a type can match them in full.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum CounterOperation {
+    /// Adds a number. It is positive, unless the type draws its own operations.
+    Increment(i64),
+}
+
+/// The operations of a set.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum SetOperation {
+    /// Adds an element, which may be there already.
+    Add(String),
+    /// Removes an element, which may be absent.
+    Remove(String),
+}
+
+/// The operation of a register.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum RegisterOperation {
+    /// Sets the value.
+    Write(String),
+}
+
+/// The sum of all increments.
+#[must_use]
+pub fn counter(history: &[Event<CounterOperation>]) -> i64 {
+    history.iter().map(|Event { operation: CounterOperation::Increment(amount), .. }| amount).sum()
+}
+
+/// The elements with an addition that no removal of them has seen.
+#[must_use]
+pub fn add_wins_set(history: &[Event<SetOperation>]) -> BTreeSet<String> {
+    let mut additions: BTreeMap<&String, Vec<&Event<SetOperation>>> = BTreeMap::new();
+    for event in history {
+        match &event.operation {
+            SetOperation::Add(element) => additions.entry(element).or_default().push(event),
+            SetOperation::Remove(element) => {
+                additions.entry(element).or_default().retain(|addition| !event.has_seen(addition))
+            }
+        }
+    }
+    additions.into_iter().filter(|(_, alive)| !alive.is_empty()).map(|(element, _)| element.clone()).collect()
+}
+
+/// The values of the writes that no other write has seen.
+#[must_use]
+pub fn multi_value_register(history: &[Event<RegisterOperation>]) -> BTreeSet<String> {
+    let mut latest: Vec<&Event<RegisterOperation>> = Vec::new();
+    for event in history {
+        latest.retain(|earlier| !event.has_seen(earlier));
+        latest.push(event);
+    }
+    latest.into_iter().map(|Event { operation: RegisterOperation::Write(value), .. }| value.clone()).collect()
+}

@@ -1,0 +1,91 @@
+//! The replica as a subject of experiments.
+
+use seedbed_contract::settings::Problem;
+use seedbed_contract::{
+    Answer, Check, Declarations, Dice, Directions, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey,
+};
+
+use crate::Replica;
+use crate::data_type::Source;
+use crate::experiment::laws::CHECKS;
+use crate::experiment::probe::{CONVERGED, METRICS, ReplicaProbe};
+use crate::experiment::workload::Load;
+use crate::messages::{Command, Reply};
+use crate::parameters::{Config, Parameters};
+
+impl<C: Source> Subject for Replica<C> {
+    type Settings = Parameters;
+    type Load = Load;
+    type Probe = ReplicaProbe;
+    const ABOUT: &'static str = "replicas that gossip the states of a custom CRDT";
+    const TELLS_RECORDS: bool = false;
+
+    fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
+        let data_type =
+            C::data_type().or_else(|| parameters.guest.clone()).ok_or("the parameters name no type")?;
+        Ok(Config { gossip: parameters.gossip.clone(), members: (0..nodes).map(NodeId).collect(), data_type })
+    }
+
+    fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
+        Vec::from_iter(
+            (parameters.gossip.push == 0)
+                .then(|| UnusedKey::new("params.linger", "with `push = 0`, replicas push nothing")),
+        )
+    }
+
+    fn metrics() -> Vec<Metric> {
+        METRICS.into()
+    }
+
+    fn declarations() -> Declarations<Self> {
+        Declarations::default().with_directions(Directions::new().lower(&METRICS.map(|metric| metric.name)))
+    }
+
+    fn checks() -> Vec<Check> {
+        CHECKS.into()
+    }
+
+    fn conditions() -> Vec<Check> {
+        vec![CONVERGED]
+    }
+
+    fn bears(_: &Config) -> Vec<FaultKind> {
+        FaultKind::usual_and(&[FaultKind::LostDisk, FaultKind::MinorityDown])
+    }
+
+    fn roles() -> &'static [&'static str] {
+        &["replica"]
+    }
+
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        vec![("objects", self.store.objects.len().to_string())]
+    }
+
+    fn mismatch(parameters: &Parameters, load: &Load) -> Option<(&'static str, Problem)> {
+        Some(("field", load.mismatch(&*Self::config(parameters, 1).ok()?.data_type)?))
+    }
+
+    fn fit(load: &mut Load, config: &Config) {
+        load.fit(config);
+    }
+
+    fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
+        load.command(turn, dice)
+    }
+
+    fn may_repeat(command: &Command) -> bool {
+        matches!(command, Command::Read { .. })
+    }
+
+    fn command_kind(command: &Command) -> Option<&'static str> {
+        Some(if matches!(command, Command::Read { .. }) { "get" } else { "update" })
+    }
+
+    fn answer(reply: &Reply) -> Answer {
+        if matches!(reply, Reply::Refused(_)) { Answer::Failed } else { Answer::Done }
+    }
+
+    fn failure_reason(reply: &Reply) -> Option<String> {
+        if let Reply::Refused(why) = reply { Some(why.clone()) } else { None }
+    }
+}

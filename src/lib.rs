@@ -53,6 +53,7 @@ pub use seedbed_core::{
     settings, sync, variants, written,
 };
 pub use seedbed_framework::Check;
+pub use seedbed_framework::{Referee, property_test};
 pub use seedbed_library::{Library, check_library, library, opaque};
 pub use seedbed_reports as reports;
 pub use seedbed_scenarios as scenarios;

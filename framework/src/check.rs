@@ -1,6 +1,7 @@
 //! Scenarios in `cargo test`: many seeds in one call, which fails with the command that repeats a violation.
 
 mod hunt;
+pub(crate) mod property;
 
 use std::fmt::Write as _;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -49,6 +50,8 @@ pub struct Check {
     text: Option<String>,
     request: Request,
     hunt_seed: Option<u64>,
+    /// Whether a hunt saves its finding, and tells its story.
+    tells_story: bool,
     register: fn(&'static str) -> Registry,
     policies: Vec<Definition>,
 }
@@ -67,6 +70,7 @@ impl Check {
             text: None,
             request: Request::default(),
             hunt_seed: None,
+            tells_story: false,
             register,
             policies: Vec::new(),
         }
@@ -74,10 +78,7 @@ impl Check {
 
     /// The same for a scenario that is given as text.
     pub fn of_text(scenario: &str, register: fn(&'static str) -> Registry) -> Self {
-        let mut hasher = DefaultHasher::new();
-        scenario.hash(&mut hasher);
-        let file = std::env::temp_dir().join(format!("seedbed-check-{:016x}.toml", hasher.finish()));
-        Self { text: Some(scenario.into()), ..Self::of_file(&file, register) }
+        Self { text: Some(scenario.into()), ..Self::of_file(&temporary_file(scenario), register) }
     }
 
     /// Adds the policy `P` of the kind `K`, as [`Cli::policy`](crate::Cli::policy) does.
@@ -150,6 +151,13 @@ impl Check {
         let file = dunce::canonicalize(&self.file).unwrap_or_else(|_| self.file.clone());
         Ok((Experiment::read(&Source::of(document, &file), &registry, self.request.clone())?, registry))
     }
+}
+
+/// Where a scenario is saved that somebody has to repeat.
+fn temporary_file(scenario: &str) -> PathBuf {
+    let mut hasher = DefaultHasher::new();
+    scenario.hash(&mut hasher);
+    std::env::temp_dir().join(format!("seedbed-check-{:016x}.toml", hasher.finish()))
 }
 
 /// Prints a line even if the test passes, when the harness would swallow that of `eprintln!`.

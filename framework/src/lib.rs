@@ -22,17 +22,20 @@ mod program;
 #[cfg(windows)]
 mod wildcards;
 
+pub use check::property::property_test;
 pub use check::{Check, check, check_str, hunt};
 pub use program::{Cli, cli};
 pub use seedbed_contract as contract;
 pub use seedbed_contract::{choice, history, ordered, settings, variants, written};
 pub use seedbed_reports as reports;
 pub use seedbed_runner as scenarios;
+pub use seedbed_runner::run::Referee;
 pub use seedbed_sim as sim;
 
 /// Plumbing between the crates of Seedbed. It may change in any version.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::check::property::property_scenario;
     pub use crate::commands::unoptimised::note_for_nodes;
     pub use crate::program::REAL_COMMANDS;
 }

@@ -13,13 +13,13 @@ mod program;
 pub use library::Library;
 pub use program::{Cli, check_library, cli};
 pub use seedbed_framework::{
-    Check, check, check_str, choice, contract, history, hunt, ordered, reports, scenarios, settings, sim,
-    variants, written,
+    Check, Referee, check, check_str, choice, contract, history, hunt, ordered, property_test, reports,
+    scenarios, settings, sim, variants, written,
 };
 
 /// For the other crates of this workspace only.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::library::io::count_case;
+    pub use crate::library::io::{count_case, requests, timer_name};
     pub use crate::opaque::onlooker::READY_CHECKS;
 }

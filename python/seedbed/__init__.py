@@ -15,6 +15,7 @@ from ._metrics import Check, Condition, Counter, Invariant, Number, Samples, Ser
 from ._native import Distribution
 from ._node import Election, Node, Probe, Turn
 from ._params import Duration, Probability, RandomDuration, RandomNumber, Size
+from ._rules import Step, StepRule
 from ._sync import Event, Lock, Queue, QueueEmpty, QueueFull
 from ._tasks import NO_ANSWER, Answer, Task
 
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from . import policy
     from ._experiments import check, hunt, run
     from ._findings import Finding, HuntFailure
+    from ._property import property_test
     from ._results import Results, load
     from ._subprocess import SeedbedError
     from ._verdicts import Verdict
@@ -62,6 +64,8 @@ __all__ = [
     "SeedbedError",
     "Series",
     "Size",
+    "Step",
+    "StepRule",
     "Stopwatch",
     "Task",
     "TooFewAnswers",
@@ -74,6 +78,7 @@ __all__ = [
     "hunt",
     "load",
     "policy",
+    "property_test",
     "run",
 ]
 
@@ -82,6 +87,7 @@ _IMPORTED_ON_USE = {
     "check": "_experiments",
     "hunt": "_experiments",
     "run": "_experiments",
+    "property_test": "_property",
     "Finding": "_findings",
     "HuntFailure": "_findings",
     "Results": "_results",

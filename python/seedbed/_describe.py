@@ -10,6 +10,7 @@ from ._errors import LoadError
 from ._fields import Annotations, Fields
 from ._metrics import TIME_UNITS, Check, Condition, Declaration, Invariant, Metric, Number, Stopwatch
 from ._node import Election, Node, Probe, RegisterLoad
+from ._rules import StepRule
 
 D = TypeVar("D", bound=Declaration)
 
@@ -19,6 +20,7 @@ _COLUMNS = """
     commands answered failed latency_ms bytes
 """.split()  # noqa: SIM905
 _ONE_LEADER_PER_TERM = "one-leader-per-term"
+_ONE_VOTE_PER_TERM = "one-vote-per-term"
 # A method of a node with so similar a name is probably a misspelt handler.
 _SIMILARITY_MIN = 0.85
 # Other frameworks have these names for handlers.
@@ -62,9 +64,13 @@ class Description:
             raise LoadError(f'`{node.__name__}.roles` must include "leader"')
         if self.is_election and _ONE_LEADER_PER_TERM not in (*self.ready_checks, *self.declarations):
             self.ready_checks.append(_ONE_LEADER_PER_TERM)
+        if hasattr(node, "vote_in") and self.is_election and _ONE_VOTE_PER_TERM not in (*self.ready_checks, *self.declarations):
+            self.ready_checks.append(_ONE_VOTE_PER_TERM)
         self.companions = {name: Description(cls, annotations_of, {}) for name, cls in companions.items()}
         for companion in self.companions.values():
             self._merge(companion)
+        if _ONE_VOTE_PER_TERM in self.ready_checks and not hasattr(node, "vote_in"):
+            raise LoadError(f"`{_ONE_VOTE_PER_TERM}` needs the static method `{node.__name__}.vote_in(message)`")
         for each in self.with_companions():
             # If any class has roles, each node is asked for its own.
             if self.roles and not each.node.roles and not hasattr(each.node, "role"):
@@ -146,6 +152,7 @@ class Description:
             "load": self.fields["Load"].declared(),
             "probe_methods": {name: overrides(self.probe, Probe, name) for name in _handlers(Probe)},
             "crdt": self._declared_crdt(),
+            "has_step_rules": bool(self.all_of(StepRule)),
             "has_probe": has_probe,
             "is_looked_at": has_probe or bool(self.conditions) or any(number.at_end for number in self.all_of(Number)),
             "takes_commands": any(overrides(it.node, Node, "on_command") for it in self.with_companions()),
@@ -163,7 +170,11 @@ class Description:
         return _crdt.declared(self.node, list(self.fields["Params"].all), list(self.declarations))
 
     def _declared_params(self) -> dict[str, object]:
-        return {"fields": self.fields["Params"].declared(), "validates": self.fields["Params"].validates, "is_election": self.is_election}
+        return {
+            "fields": self.fields["Params"].declared(),
+            "validates": self.fields["Params"].validates,
+            "is_election": self.is_election,
+        }
 
     def warn_of_misspelt_handlers(self) -> None:
         """Seedbed would never call such a method."""

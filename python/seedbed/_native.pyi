@@ -144,6 +144,12 @@ class Context:
     def decide(self, position: int, entry: object) -> None:
         """States that the entry at a position of the log is permanently decided, for the built-in check `same-entries`."""
 
+    def stored(self, position: int, entry: object) -> None:
+        """States that the record just persisted has this entry of the log, for the built-in check `stored-by-majority`."""
+
+    def committed(self, position: int, entry: object, *, voters: int | None = None) -> None:
+        """States that this entry is committed, for the same check. By default, all nodes are voters."""
+
     def agree(self, topic: str, key: object, value: object) -> None:
         """States that a key of a topic permanently has this value at all nodes, for the built-in check `agreement`."""
 
@@ -270,6 +276,9 @@ def serve(host: Callable[[], object], redirect: Callable[[], None]) -> None:
 
 def read_file(name: str) -> str:
     """The text of a file of the code that is being loaded."""
+
+def property_scenario(protocol: str, sizes: list[int], conditions: list[str], has_commands: bool) -> str:
+    """The text of the scenario of `seedbed.property_test`."""
 
 def built_in_scenario(name: str) -> str | None:
     """The text of the built-in scenario of this name, or None."""

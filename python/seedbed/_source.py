@@ -13,11 +13,12 @@ from ._code import Code
 from ._context import View
 from ._crdt_calls import Calls
 from ._data import DataFiles
-from ._describe import Description, role_name
+from ._describe import Description, declarations_of, role_name
 from ._errors import LoadError
 from ._metrics import Counter, Number, verdict
 from ._node import Node, Turn
 from ._paths import shown_path
+from ._rules import Referee, StepRule
 from ._shared import Namespaces, SharedState
 from ._values import Classes, attributes
 
@@ -151,6 +152,19 @@ class Source(ImportedCode):
         if holds is None:
             raise TypeError(f"the function of `{condition}` has returned None: it must return True or False")
         return holds is True or verdict(holds, f"the function of `{condition}`")
+
+    def referee(self, node: Node) -> Referee:
+        declarations = {**declarations_of(type(node)), **declarations_of(self.description.probe)}
+        return Referee([it for it in declarations.values() if isinstance(it, StepRule)], node, self.snapshot)
+
+    def vote_in(self, message: object) -> tuple[bool, int] | None:
+        """Whether the message votes for its sender, and the term."""
+        match vote := self.description.node.vote_in(message):  # type: ignore[attr-defined]
+            case None:
+                return None
+            case ("sender" | "receiver" as candidate, int(term)) if term >= 0:
+                return candidate == "sender", term
+        raise ValueError(f'`vote_in` has returned {vote!r}: expected ("receiver", term), ("sender", term) or None')
 
     def name_of_role(self, role: object) -> object:
         name = role_name(role)

@@ -5,6 +5,7 @@ use std::sync::{Arc, Weak};
 
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
+use seedbed_contract::__private::ONE_VOTE_PER_TERM;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{self, Node, Problem, Problems, Shape, Span, Table, Value};
 use seedbed_contract::{Check, Dice, Directions, FaultKind, Metric, Turn};
@@ -47,6 +48,7 @@ struct Declared {
     has_probe: bool,
     is_looked_at: bool,
     takes_commands: bool,
+    has_step_rules: bool,
     crdt: Option<DeclaredCrdt>,
 }
 
@@ -177,6 +179,10 @@ impl Class {
         interned(&self.declared.about)
     }
 
+    pub(crate) const fn has_step_rules(&self) -> bool {
+        self.declared.has_step_rules
+    }
+
     pub(crate) fn has_ready_check(&self, check: Check) -> bool {
         self.declared.ready_checks.iter().any(|name| name == check.name)
     }
@@ -241,9 +247,10 @@ impl Declared {
     }
 
     fn checks(&self) -> Result<Vec<Check>, String> {
+        let known = || READY_CHECKS.into_iter().chain([ONE_VOTE_PER_TERM]);
         let ready = self.ready_checks.iter().map(|name| {
-            READY_CHECKS.into_iter().find(|check| check.name == name).ok_or_else(|| {
-                Problem::unknown(Span::default(), "built-in check", name, READY_CHECKS.map(|it| it.name))
+            known().find(|check| check.name == name).ok_or_else(|| {
+                Problem::unknown(Span::default(), "built-in check", name, known().map(|it| it.name))
                     .to_string()
             })
         });

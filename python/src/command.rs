@@ -244,6 +244,18 @@ pub(crate) fn built_in_scenario(name: &str) -> Option<&'static str> {
     library::find(registry.library().scenarios, name).map(|scenario| scenario.text)
 }
 
+/// The text of the scenario of `seedbed.property_test`.
+#[pyfunction]
+pub(crate) fn property_scenario(
+    protocol: &str,
+    sizes: Vec<u32>,
+    conditions: Vec<String>,
+    has_commands: bool,
+) -> String {
+    let conditions: Vec<&str> = conditions.iter().map(String::as_str).collect();
+    seedbed_framework::__private::property_scenario(protocol, &sizes, &conditions, has_commands)
+}
+
 /// Prints a warning once, however many runs have cause for it.
 #[pyfunction]
 pub(crate) fn warn(warning: String) {

@@ -3,10 +3,10 @@
 use pyo3::exceptions::{PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyFloat};
-use seedbed_contract::ready::{AGREEMENT, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES};
+use seedbed_contract::ready::{AGREEMENT, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES, STORED_BY_MAJORITY};
 use seedbed_contract::{Blob, BlobId, Check, CommandId, Duration, NodeId, Tag};
 use seedbed_library::library::{Io, Reply, Timer};
-use seedbed_library::opaque::{Parcel, Question, Request};
+use seedbed_library::opaque::{Notice, Parcel, Question, Request};
 
 use crate::claims::Claimed;
 use crate::command::is_deployed;
@@ -399,6 +399,27 @@ impl Context {
     fn decide(&self, position: u64, entry: &Bound<'_, PyAny>) -> PyResult<()> {
         let value = Claimed::of(entry)?;
         claim(entry.py(), SAME_ENTRIES, |io| value.state(io, |io, value| io.decide(position, value)))
+    }
+
+    /// States that the record just persisted has this entry of the log, for the built-in check `stored-by-majority`.
+    fn stored(&self, position: u64, entry: &Bound<'_, PyAny>) -> PyResult<()> {
+        let value = Claimed::of(entry)?.number;
+        claim(entry.py(), STORED_BY_MAJORITY, |io| {
+            io.request(Request::Notify(Notice::Stored { position, value }))
+        })
+    }
+
+    /// States that this entry is committed, for the same check. By default, all nodes are voters.
+    #[pyo3(signature = (position, entry, *, voters = None))]
+    fn committed(&self, position: u64, entry: &Bound<'_, PyAny>, voters: Option<u32>) -> PyResult<()> {
+        let value = Claimed::of(entry)?.number;
+        claim(entry.py(), STORED_BY_MAJORITY, |io| {
+            io.request(Request::Notify(Notice::Commits {
+                position,
+                value,
+                voters: voters.unwrap_or(io.nodes),
+            }))
+        })
     }
 
     /// States that a key of a topic permanently has this value at all nodes, for the built-in check `agreement`.

@@ -19,6 +19,7 @@ mod node;
 mod params;
 mod policy;
 mod probe;
+mod rules;
 mod scope;
 mod steady;
 mod stopwatches;
@@ -37,7 +38,7 @@ mod _native {
     #[pymodule_export]
     use crate::command::{
         built_in_scenario, kept_data_files, main, main_warm, note_data_file, note_seed, print_to_log,
-        read_file, serve, wait_for_debugger, warn,
+        property_scenario, read_file, serve, wait_for_debugger, warn,
     };
     #[pymodule_export]
     use crate::context::{Context, clock, next_serial, steady_seconds};

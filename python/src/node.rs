@@ -17,6 +17,7 @@ use crate::class::Setup;
 use crate::command::{is_deployed, note_members};
 use crate::interpreter::{call, inspect};
 use crate::names::interned;
+use crate::rules::describe_step;
 use crate::scope::{LentOracle, ORACLE, Rare, STEP, Step, with_step};
 use crate::tasks::{SLEEP_TIMER, TIMEOUT_TIMER, expire, run_ready, take_answer};
 use crate::timers::name_in_python;
@@ -30,6 +31,8 @@ pub(crate) struct PythonNode {
     /// The user's object. `None` before the start.
     pub(crate) object: Option<Py<PyAny>>,
     rare: Option<Box<Rare>>,
+    /// A `seedbed._rules.Referee`, if the class has rules for steps.
+    referee: Option<Py<PyAny>>,
 }
 
 /// The handlers of one node.
@@ -178,17 +181,29 @@ fn occasion(node: NodeId, input: &Call) -> String {
 
 impl PythonNode {
     pub(crate) const fn new(setup: Arc<Setup>) -> Self {
-        Self { setup, object: None, rare: None }
+        Self { setup, object: None, rare: None, referee: None }
     }
 
-    fn step(setup: &Setup, object: &mut Option<Py<PyAny>>, input: &Call, py: Python<'_>) -> PyResult<()> {
+    fn step(
+        setup: &Setup,
+        object: &mut Option<Py<PyAny>>,
+        referee: &mut Option<Py<PyAny>>,
+        input: &Call,
+        py: Python<'_>,
+    ) -> PyResult<()> {
         let class = &*setup.class;
         let node = match object {
             Some(node) => node.bind(py),
             None => object.insert(setup.in_python(py)?.call_method0(intern!(py, "node"))?.unbind()).bind(py),
         };
+        if class.has_step_rules() && matches!(input, Call::Start(_)) && !is_deployed() {
+            *referee = Some(class.source.call_method1(py, "referee", (node,))?);
+        }
         Handlers { node, cx: class.cx.bind(py), tasks: class.tasks.bind(py) }.take(input)?;
         run_ready(py)?;
+        if let Some(referee) = referee.as_ref().filter(|_| !is_deployed()) {
+            referee.call_method1(py, intern!(py, "judge"), (describe_step(py, input)?,))?;
+        }
         if !class.roles.is_empty() {
             let role = node.getattr(intern!(py, "role"))?;
             let known = |role: &Bound<'_, PyAny>| {
@@ -253,7 +268,7 @@ impl PythonNode {
 
 impl Instance for PythonNode {
     fn call(&mut self, input: Call, io: Box<Io>, oracle: &mut dyn Oracle) -> Box<Io> {
-        let Self { setup, object, rare } = self;
+        let Self { setup, object, rare, referee } = self;
         let me = io.me;
         call(
             &setup.class.source,
@@ -261,7 +276,7 @@ impl Instance for PythonNode {
             |py| {
                 let mut step = Step::new(io, rare.take());
                 let done = STEP.set(&mut step, || {
-                    ORACLE.set(LentOracle(oracle), || Self::step(setup, object, &input, py))
+                    ORACLE.set(LentOracle(oracle), || Self::step(setup, object, referee, &input, py))
                 });
                 step.cover_waits();
                 *rare = step.rare;
@@ -297,7 +312,7 @@ impl Instance for PythonNode {
         let object = self.object.as_ref().filter(|_| class.is_looked_at)?;
         let occasion = || "a node is copied for the probe".into();
         let copy = call(&class.source, occasion, |py| class.source.call_method1(py, "snapshot", (object,)));
-        Some(Box::new(Self { setup: self.setup.clone(), object: Some(copy), rare: None }))
+        Some(Box::new(Self { setup: self.setup.clone(), object: Some(copy), rare: None, referee: None }))
     }
 
     fn lie(&self, lie: &str, to: NodeId, message: Vec<u8>, dice: &mut Dice<'_>) -> Vec<Vec<u8>> {

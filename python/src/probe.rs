@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock};
 use pyo3::exceptions::{PyRuntimeError, PyValueError};
 use pyo3::intern;
 use pyo3::prelude::*;
+use seedbed_contract::__private::{ONE_VOTE_PER_TERM, Votes};
 use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{Findings, NodeId, Observation, Time, View};
 use seedbed_library::library::Reply;
@@ -19,6 +20,7 @@ use crate::class::Setup;
 use crate::interpreter::call;
 use crate::names::interned;
 use crate::node::command_in_python;
+use crate::rules::vote_in;
 use crate::scope::{NOTES, STEP, VIEW};
 use crate::stopwatches::Stopwatches;
 use crate::values::{Envelope, decode, decode_data, encode_for_comparison, encode_state};
@@ -174,6 +176,7 @@ pub(crate) struct PythonProbe {
     not_judged: BTreeMap<&'static str, String>,
     /// The cases that the probe has counted for each check.
     cases: BTreeMap<&'static str, u64>,
+    votes: Option<Votes>,
 }
 
 impl PythonProbe {
@@ -184,6 +187,7 @@ impl PythonProbe {
             |py| Ok(setup.in_python(py)?.call_method0("view")?.unbind()),
         );
         Self {
+            votes: setup.class.has_ready_check(ONE_VOTE_PER_TERM).then(Votes::default),
             setup,
             view: Arc::new(view),
             stopwatches: Stopwatches::default(),
@@ -263,6 +267,13 @@ impl Onlooker for PythonProbe {
         if let Observation::Notice { node, notice: &Notice::Times { metric, timing, key } } = *what {
             self.stopwatches.of(metric.as_str()).take(timing, key, Some(node), seen.now(), findings);
         }
+        if let (Some(votes), Observation::Sent { from, to, message }) = (&mut self.votes, what) {
+            let source = &self.setup.class.source;
+            let occasion = || format!("`vote_in` gets the message {message:?}");
+            if let Some(vote) = call(source, occasion, |py| vote_in(source.bind(py), message.as_ref())) {
+                votes.note(*from, *to, vote, seen.now(), findings);
+            }
+        }
         if self.setup.class.probe_methods.want(what) {
             let mut notes = Vec::new();
             self.call(seen, occasion(what), |py| NOTES.set(&mut notes, || self.show(what, py)));
@@ -313,10 +324,14 @@ impl Onlooker for PythonProbe {
     }
 
     fn cases(&self, check: &str) -> Option<u64> {
+        if let Some(votes) = self.votes.as_ref().filter(|_| check == ONE_VOTE_PER_TERM.name) {
+            return Some(votes.cases());
+        }
         self.cases.get(check).copied().or_else(|| self.setup.class.counts(check).then_some(0))
     }
 
     fn memory(&self, hasher: &mut dyn Hasher) {
+        self.votes.iter().for_each(|votes| votes.memory(hasher));
         if self.setup.class.has_probe {
             let memory = call(
                 &self.setup.class.source,
@@ -345,6 +360,7 @@ impl Onlooker for PythonProbe {
             stopwatches: self.stopwatches.clone(),
             not_judged: self.not_judged.clone(),
             cases: self.cases.clone(),
+            votes: self.votes.clone(),
         })
     }
 }

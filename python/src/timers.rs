@@ -75,3 +75,8 @@ pub(crate) fn name_in_python<'py>(py: Python<'py>, text: &str, number: u64) -> P
         _ => (recent_text(py, text.as_bytes())?, number).into_bound_py_any(py),
     }
 }
+
+/// The text with which the name of a timer begins.
+pub(crate) fn text_of(name: &str) -> &str {
+    name.strip_suffix(ZERO).unwrap_or(name)
+}

@@ -7,7 +7,9 @@ import pytest
 import seedbed
 
 
-@pytest.mark.parametrize("kind", ["node", "queue", "workflow", "batch", "trust", "eviction", "placement", "chunker", "peer"])
+@pytest.mark.parametrize(
+    "kind", ["node", "queue", "workflow", "batch", "trust", "eviction", "placement", "chunker", "peer", "reconcile", "timeout"]
+)
 def test_a_new_policy_passes_its_tests_and_differs_from_each_baseline(folder, monkeypatch, kind):
     folder.seedbed("new", "--policy", kind, "my-rule")
     monkeypatch.syspath_prepend(folder.path / "my-rule")

@@ -14,7 +14,8 @@ mod registration;
 pub use program::{Cli, check, check_str, cli, hunt, opaque_driver};
 pub use registration::{Entry, RecordedCluster, Registration, find};
 pub use seedbed_framework::{
-    Check, choice, contract, history, ordered, reports, scenarios, settings, sim, variants, written,
+    Check, Referee, choice, contract, history, ordered, property_test, reports, scenarios, settings, sim,
+    variants, written,
 };
 pub use seedbed_library::{Library, check_library, library, opaque};
 pub use seedbed_runtime as transport;

@@ -19,6 +19,10 @@ pub trait Watch<P: Protocol> {
     #[inline]
     fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {}
 
+    /// A crash cuts off the effects of the step that is under way.
+    #[doc(hidden)]
+    fn cuts_step(&mut self) {}
+
     /// If messages are encoded: the sender's life and the ordinal of the one that arrives next. The world also
     /// calls this before it drops a message that has waited for the bandwidth of a node.
     #[inline]
@@ -93,6 +97,9 @@ macro_rules! forward {
         }
         fn stepped(&mut $self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
             $($to.stepped(world, node, effects);)+
+        }
+        fn cuts_step(&mut $self) {
+            $($to.cuts_step();)+
         }
         fn decoded(&mut $self, life: Life, ordinal: u64) {
             $($to.decoded(life, ordinal);)+

@@ -2,7 +2,13 @@
 
 use std::fmt;
 
-use crate::{Following, Protocol};
+use crate::ready::Vote;
+use crate::ready::votes::ONE_VOTE_PER_TERM;
+use crate::step::StepRule;
+use crate::{Check, Following, Protocol, Step, Subject};
+
+/// Finds the vote in a message.
+pub type VoteIn<P> = fn(&<P as Protocol>::Message) -> Option<Vote>;
 
 /// Further facts about a protocol. Start from [`Default`], and add those that apply.
 #[non_exhaustive]
@@ -17,6 +23,12 @@ pub struct Declarations<P: Protocol> {
     /// What a deployed node with this configuration tells its operator.
     #[doc(hidden)]
     pub warning_for_operator: fn(&P::Config) -> Option<&'static str>,
+    /// See [`with_rule`](Self::with_rule).
+    #[doc(hidden)]
+    pub rules: Vec<(Check, Box<dyn StepRule<P>>)>,
+    /// See [`with_votes`](Self::with_votes).
+    #[doc(hidden)]
+    pub votes: Option<VoteIn<P>>,
 }
 
 impl<P: Protocol> Default for Declarations<P> {
@@ -26,6 +38,8 @@ impl<P: Protocol> Default for Declarations<P> {
             is_only_for_scenarios: |_| false,
             following: None,
             warning_for_operator: |_| None,
+            rules: Vec::new(),
+            votes: None,
         }
     }
 }
@@ -43,6 +57,37 @@ impl<P: Protocol> Declarations<P> {
     pub fn with_following(self, following: fn(&P) -> Option<Following>) -> Self {
         Self { following: Some(following), ..self }
     }
+
+    /// Adds a check that the simulator applies to each step. The rule returns whether the step is allowed. Each life of a node gets a
+    /// fresh clone of the closure, which can remember earlier steps in its captured variables.
+    #[must_use]
+    pub fn with_rule(
+        mut self,
+        check: Check,
+        rule: impl FnMut(&Step<'_, P>) -> bool + Clone + Send + 'static,
+    ) -> Self {
+        self.rules.push((check, Box::new(rule)));
+        self
+    }
+
+    /// Adds the check `one-vote-per-term`. The function says which vote a message gives, if any.
+    #[must_use]
+    pub fn with_votes(self, vote_in: fn(&P::Message) -> Option<Vote>) -> Self {
+        Self { votes: Some(vote_in), ..self }
+    }
+}
+
+/// [`Subject::checks`], and those that its declarations add.
+#[must_use]
+pub fn all_checks<P: Subject>() -> Vec<Check> {
+    let Declarations { rules, votes, .. } = P::declarations();
+    let mut checks = P::checks();
+    for added in rules.iter().map(|(check, _)| *check).chain(votes.map(|_| ONE_VOTE_PER_TERM)) {
+        if checks.iter().all(|known| known.name != added.name) {
+            checks.push(added);
+        }
+    }
+    checks
 }
 
 impl<P: Protocol> fmt::Debug for Declarations<P> {

@@ -50,6 +50,7 @@ pub mod rendezvous;
 pub mod reserved;
 mod run_event;
 mod speed;
+mod step;
 mod stopwatch;
 mod subject;
 mod system_input;
@@ -85,6 +86,7 @@ pub use run_event::{Request, RequestOutcome, RunEvent};
 pub use seedbed_settings::splitmix;
 pub use seedbed_sort::ordered;
 pub use speed::Speed;
+pub use step::Step;
 pub use stopwatch::Stopwatch;
 pub use subject::{Answer, Check, Gauge, GaugeValue, Metric, MetricKind, Place, Store, Subject, Turn};
 pub use system_input::{SystemInput, SystemOutput};
@@ -113,6 +115,7 @@ pub mod __private {
     pub use seedbed_settings::__private::*;
 
     pub use crate::cached_condition::{CachedCondition, Scan, Summary};
+    pub use crate::declarations::{VoteIn, all_checks};
     pub use crate::leadership::census::{Belief, Census, Claimant};
     pub use crate::leadership::conditions::{ELECTION_CONDITIONS, Successors};
     pub use crate::leadership::roles_table::RolesTable;
@@ -120,12 +123,15 @@ pub mod __private {
     pub use crate::leadership::{
         Leader, Leadership, by_roles, election_metrics, has_degraded_link, is_linked,
     };
+    pub use crate::observe::LogWrites;
     pub use crate::policy::end::end_hooks;
     pub use crate::policy::factory::direction_of_policy;
     pub use crate::policy::instance::call_user;
     pub use crate::popularity::Popularity;
     pub use crate::progress::{MIN_PEER_RATE, time_at_min_rate};
     pub use crate::ready::judge::{ready_cases, ready_holds_again};
+    pub use crate::ready::votes::{ONE_VOTE_PER_TERM, Votes};
+    pub use crate::step::{StepRule, last_step};
     pub use crate::workload_keys::{read_generator, workload_setup, workload_shape};
 }
 

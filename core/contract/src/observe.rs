@@ -66,6 +66,12 @@ pub trait View<P: Protocol> {
         None
     }
 
+    /// How far the node's log is synced. Only the simulator can tell.
+    #[doc(hidden)]
+    fn log_writes(&self, node: NodeId) -> Option<LogWrites> {
+        let _ = node;
+        None
+    }
     /// The faults that have begun and not ended. The call takes time for each node.
     fn faults(&self) -> Vec<ActiveFault> {
         (0..self.nodes()).map(NodeId).filter(|node| !self.is_up(*node)).map(ActiveFault::Down).collect()
@@ -92,6 +98,15 @@ pub trait View<P: Protocol> {
     fn is_up(&self, node: NodeId) -> bool {
         self.state(node).is_some()
     }
+}
+
+/// Counts of the writes to a log.
+#[derive(Clone, Copy, Debug)]
+pub struct LogWrites {
+    /// All so far.
+    pub made: u64,
+    /// Those that are synced.
+    pub durable: u64,
 }
 
 /// The CPU of a simulated node.

@@ -2,9 +2,11 @@
 
 use std::ffi::OsStr;
 
-use seedbed_runner::hunt::{Finding, Search, Target, shrink};
+use seedbed_runner::explain::Side;
+use seedbed_runner::hunt::{Finding, Search, Shrunk, Target, shrink};
+use seedbed_runner::run::quoted;
 
-use super::{Check, program, show};
+use super::{Check, program, show, temporary_file};
 
 const SEED_VARIABLE: &str = "SEEDBED_SEED";
 
@@ -37,11 +39,19 @@ impl Check {
             let mut search = Search::new(&target, seed);
             while search.advance(runs) && search.findings.is_empty() {}
             if let Some(Finding { case, failure, run, .. }) = search.findings.first() {
+                let shrunk = shrink(&target, case, failure);
+                if self.tells_story {
+                    return Err(format!(
+                        "run {run} violates {}\n\n{}\n\nThe hunt had the seed {seed}.",
+                        shrunk.failure,
+                        story(&shrunk)
+                    ));
+                }
                 return Err(format!(
                     "run {run} violates {}. The hunt had the seed {seed}. Save this scenario, and run `{} explain FILE`:\n\n{}",
                     failure.check,
                     program(),
-                    shrink(&target, case, failure).text
+                    shrunk.text
                 ));
             }
             search.ensure_verdict()?;
@@ -57,6 +67,23 @@ impl Check {
         }
         Ok(())
     }
+}
+
+/// What has led to the failure, its scenario, and the commands that show it again.
+fn story(shrunk: &Shrunk) -> String {
+    let sentences: Vec<String> = match Side::Run(shrunk.case.clone()).end() {
+        Ok(trace) => {
+            trace.story().zip(1..).map(|(sentence, number)| format!("{number:3}. {sentence}")).collect()
+        }
+        Err(why) => vec![format!("The run has no story: {why}")],
+    };
+    let path = temporary_file(&shrunk.text);
+    let file = quoted(&path.to_string_lossy());
+    let commands = match std::fs::write(&path, &shrunk.text) {
+        Ok(()) => format!("    {0} replay {file} --seed 0 --log -\n    {0} explain {file}", program()),
+        Err(error) => format!("Cannot save this scenario as {file}: {error}"),
+    };
+    [&sentences.join("\n"), shrunk.text.trim_end(), &commands].join("\n\n")
 }
 
 fn seed(of_caller: Option<u64>, variable: &OsStr) -> Result<u64, String> {

@@ -11,7 +11,7 @@ fn main() -> ExitCode {
     #[cfg(not(feature = "real"))]
     let cli = seedbed::cli();
     #[cfg(feature = "real")]
-    let cli = seedbed_real::cli().commands::<seedbed_system_SYSTEM::Command>();
+    let cli = seedbed_real::cli().COMMANDS;
     cli.register(register).run()
 }
 

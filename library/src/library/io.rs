@@ -96,6 +96,18 @@ pub struct Io {
     pub(crate) shown: Shown,
 }
 
+/// What the step has asked for so far.
+#[must_use]
+pub fn requests(io: &Io) -> &[Request] {
+    &io.requests
+}
+
+/// The name of a timer, without its number.
+#[must_use]
+pub const fn timer_name(timer: Timer) -> &'static str {
+    timer.name.as_str()
+}
+
 /// Counts one occasion on which a check could have failed.
 pub fn count_case(io: &mut Io, check: &'static str) {
     match io.shown.cases.iter_mut().find(|(name, _)| *name == check) {

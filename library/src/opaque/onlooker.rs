@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::hash::Hasher;
 
-use seedbed_contract::ready::{AGREEMENT, LINEARIZABLE, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES};
+use seedbed_contract::ready::{
+    AGREEMENT, LINEARIZABLE, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES, STORED_BY_MAJORITY,
+};
 use seedbed_contract::{Check, Findings, Observation, Probe, RunEvent, Time, View, unknown_condition};
 use seedbed_runner::__private::note_uncounted;
 use serde::{Deserialize, Serialize};
@@ -12,7 +14,8 @@ use super::node::Config;
 use super::{Notice, Opaque};
 
 /// The runner counts the cases of these checks.
-pub const READY_CHECKS: [Check; 5] = [ONE_LEADER_PER_TERM, SAME_ENTRIES, AGREEMENT, NO_GAPS, LINEARIZABLE];
+pub const READY_CHECKS: [Check; 6] =
+    [ONE_LEADER_PER_TERM, SAME_ENTRIES, AGREEMENT, NO_GAPS, LINEARIZABLE, STORED_BY_MAJORITY];
 
 /// The probe of a guest. The methods mean what those of [`Probe`] mean.
 pub trait Onlooker: Send {

@@ -186,6 +186,15 @@ pub enum Notice {
         check: Name,
         reason: String,
     },
+    Stored {
+        position: u64,
+        value: u64,
+    },
+    Commits {
+        position: u64,
+        value: u64,
+        voters: u32,
+    },
     // This one must stay the last: serde numbers the variants after a skipped one differently for reading and writing.
     #[serde(skip)]
     WithText {
@@ -228,6 +237,8 @@ impl Notice {
             Self::Violates { check, ref why } => Claim::Violated { check: check.0, why: why.clone() },
             Self::AsksService(ref request) => Claim::AsksService(request.clone()),
             Self::Initialised => Claim::Initialised,
+            Self::Stored { position, value } => Claim::Stored { position, value },
+            Self::Commits { position, value, voters } => Claim::Committed { position, value, voters },
         })
     }
 }
@@ -238,6 +249,8 @@ impl fmt::Debug for Notice {
         match self {
             Self::Event { name, number } => write!(f, "{name:?} {number}"),
             Self::Decided { position, value } => write!(f, "entry {position} is {value}"),
+            Self::Stored { position, .. } => write!(f, "store entry {position}"),
+            Self::Commits { position, .. } => write!(f, "commit entry {position}"),
             Self::Leads { term } => write!(f, "lead in term {term}"),
             Self::Agrees { topic, key, value } => write!(f, "{topic:?} {key} is {value}"),
             Self::Feeds { reader, position } => write!(f, "position {position} for reader {reader}"),

@@ -27,6 +27,7 @@ pub use crate::common::shell::quoted;
 pub use crate::execution::past::Past;
 pub use crate::execution::prepared_run::Options;
 pub use crate::execution::ready::Ready;
+pub use crate::execution::referee::Referee;
 pub use crate::execution::trial;
 pub use crate::experiment::copy::{Asked, COPY, CopiedFile};
 pub use crate::experiment::source::Source;

@@ -35,6 +35,8 @@ templates! {
     placement in "../../../framework/template/policy/placement/policy.rs",
     chunker in "../../../framework/template/policy/chunker/policy.rs",
     peer in "../../../framework/template/policy/peer/policy.rs",
+    reconcile in "../../../framework/template/policy/reconcile/policy.rs",
+    timeout in "../../../framework/template/policy/timeout/policy.rs",
 }
 
 /// `python/tests/test_chunkers.py` has the same bytes, and the same list.

@@ -93,6 +93,7 @@ impl<P: Protocol> World<P> {
                 self.effects.iter().enumerate().filter(|(_, effect)| CrashPoint::counts::<P>(effect));
             let first_lost = counted.nth(point.effects).map_or(usize::MAX, |(place, _)| place);
             self.effects.truncate(first_lost);
+            watch.cuts_step();
         }
         watch.stepped(self, node, &self.effects);
         if point.is_none() && self.step_cost(node).is_some() {

@@ -1,5 +1,6 @@
 //! The world as probes and selectors see it.
 
+use seedbed_contract::__private::LogWrites;
 use seedbed_contract::{ActiveFault, BlobId, BlobState, NodeCpu, NodeId, Protocol, Speed, Time, View};
 
 use super::World;
@@ -26,6 +27,10 @@ impl<P: Protocol> View<P> for World<P> {
     }
     fn is_frozen(&self, node: NodeId) -> bool {
         self.state(node).is_some() && self.rare_of(node).is_some_and(|rare| rare.held.paused)
+    }
+    fn log_writes(&self, node: NodeId) -> Option<LogWrites> {
+        let (written, durable) = self.writes(node);
+        Some(LogWrites { made: written + self.cached_records(node), durable })
     }
     fn node_cpu(&self, node: NodeId) -> Option<NodeCpu> {
         let model = self.cpu_model(node);

@@ -176,6 +176,8 @@ impl Judge {
             }
             Claim::View(view) => self.views.extend(node.map(|node| (node, claimed(view)))),
             Claim::AsksService(_) | Claim::Initialised => {}
+            // The runner judges these, because it sees the disks.
+            Claim::Stored { .. } | Claim::Committed { .. } => {}
             Claim::Violated { check, why } => findings.violation(check, now, || format!("{by}: {why}")),
         }
     }

@@ -8,12 +8,14 @@ pub(crate) mod judge;
 #[cfg(test)]
 mod tests;
 mod text;
+pub(crate) mod votes;
 
 use std::fmt::Debug;
 use std::hash::{Hash, Hasher};
 
 pub use judge::Judge;
 pub use text::ValueText;
+pub use votes::Vote;
 
 use crate::Check;
 use crate::splitmix::scatter;
@@ -24,6 +26,9 @@ pub const SAME_ENTRIES: Check =
 /// Judges [`Claim::Leader`].
 pub const ONE_LEADER_PER_TERM: Check =
     Check { name: "one-leader-per-term", about: "no two nodes lead in the same term" };
+/// Judges [`Claim::Stored`] and [`Claim::Committed`], in the simulator.
+pub const STORED_BY_MAJORITY: Check =
+    Check { name: "stored-by-majority", about: "each committed entry is on the disks of a majority" };
 /// Judges [`Claim::Agree`].
 pub const AGREEMENT: Check =
     Check { name: "agreement", about: "all nodes name the same value for each key of each topic" };
@@ -101,6 +106,22 @@ pub enum Claim {
         claim: Box<Claim>,
         /// What a violation shows instead of the fingerprint.
         text: ValueText,
+    },
+    /// The node has just asked to persist this entry, in the place of any other at its position. It counts once that record is synced.
+    Stored {
+        /// The position in the log.
+        position: u64,
+        /// The entry, or its [`fingerprint`].
+        value: u64,
+    },
+    /// The node regards this entry as committed. See [`STORED_BY_MAJORITY`].
+    Committed {
+        /// The position in the log.
+        position: u64,
+        /// The entry, as in [`Claim::Stored`].
+        value: u64,
+        /// The number of nodes of which a majority must have it.
+        voters: u32,
     },
 }
 

@@ -1,5 +1,6 @@
 //! `seedbed new`: a scenario, a protocol, a policy or the glue of a library to start from.
 
+mod algorithm;
 mod own_crate;
 mod policy;
 mod python;
@@ -10,24 +11,25 @@ use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail};
-use clap::{ArgAction, Args};
+use anyhow::{Context, bail, ensure};
+use clap::{ArgAction, Args, ValueEnum};
 use seedbed_contract::settings::nearest;
 use seedbed_runner::library::{self, Builtin, Library};
 use seedbed_runner::run::{Registry, quoted};
 
 use self::own_crate::Example;
-use self::policy::Language;
 use self::textbook::Chapter;
 use super::{Done, Verdict, print, program};
 
-/// Write a starting point: a scenario, a policy, a protocol in Python or Rust, or a test of a library or an unmodified server.
+/// Write a starting point: a scenario, a policy, an election, a CRDT, another protocol, or a test of a library or an unmodified server.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed new first.toml
   seedbed new regions.toml --from quickstart
   seedbed new --policy node mine
   seedbed new --policy eviction mine --language rust
+  seedbed new --election mine
+  seedbed new --crdt mine
   seedbed new --python gossip
   seedbed new --servers store
   seedbed new --protocol paxos
@@ -56,15 +58,40 @@ pub(super) struct New {
     #[arg(long, value_name = "NAME", conflicts_with = "from", group = "crate")]
     library: Option<String>,
     /// Write a folder with a policy, its tests, and a scenario that compares it with the built-in ones. KIND is `node`, `queue`,
-    /// `workflow`, `batch`, `trust`, `eviction`, `placement`, `chunker` or `peer`.
+    /// `workflow`, `batch`, `trust`, `eviction`, `placement`, `chunker`, `peer`, `reconcile` or `timeout`.
     #[arg(long, num_args = 2, value_names = ["KIND", "NAME"], action = ArgAction::Set, conflicts_with = "from", group = "crate")]
     policy: Vec<String>,
-    /// The language of the policy. Default: `python` if this command comes from the Python wheel, and otherwise `rust`.
-    #[arg(long, requires = "policy", conflicts_with_all = ["file", "python", "servers", "protocol", "library"])]
+    /// Write a folder with a leader election, a scenario that compares it with Raft, bully and ring, a property test and a cluster file.
+    #[arg(long, value_name = "NAME", conflicts_with = "from", group = "crate")]
+    election: Option<String>,
+    /// The same for a state-based CRDT, which the scenario compares with `documents`.
+    #[arg(long, value_name = "NAME", conflicts_with = "from", group = "crate")]
+    crdt: Option<String>,
+    /// The language of the policy, the election or the CRDT. Default: `python` if this command comes from the Python wheel,
+    /// and otherwise `rust`.
+    #[arg(long, requires = "crate", conflicts_with_all = ["file", "python", "servers", "protocol", "library"])]
     language: Option<Language>,
     /// The source of seedbed for the crate's dependency. Default: the source of this program.
     #[arg(long, value_name = "FOLDER|URL", requires = "crate")]
     seedbed: Option<String>,
+}
+
+/// The language of a new policy or algorithm.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
+enum Language {
+    Python,
+    Rust,
+}
+
+impl Language {
+    fn chosen(asked: Option<Self>, seedbed: Option<&str>, registry: &Registry) -> anyhow::Result<Self> {
+        let language = asked.unwrap_or(if registry.loader().is_some() { Self::Python } else { Self::Rust });
+        ensure!(
+            language == Self::Rust || seedbed.is_none(),
+            "only a crate needs --seedbed: remove it, or add `--language rust`"
+        );
+        Ok(language)
+    }
 }
 
 impl New {
@@ -77,6 +104,11 @@ impl New {
         }
         if let [kind, name] = self.policy.as_slice() {
             return policy::write(kind, name, self.language, self.seedbed.as_deref(), registry);
+        }
+        for (name, template) in [(&self.election, &algorithm::ELECTION), (&self.crdt, &algorithm::CRDT)] {
+            if let Some(name) = name {
+                return template.write(name, self.language, self.seedbed.as_deref(), registry);
+            }
         }
         match (&self.protocol, &self.library, &self.file) {
             (Some(name), ..) => {

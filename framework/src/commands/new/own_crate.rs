@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use seedbed_runner::run::Registry;
 
+use super::algorithm::AlgorithmTemplate;
 use super::policy::PolicyTemplate;
 use super::textbook::Chapter;
 use crate::commands::{Done, Verdict, print};
@@ -15,6 +16,7 @@ pub(super) enum Example {
     Template(&'static Template),
     Textbook(Chapter),
     Policy(&'static PolicyTemplate),
+    Algorithm(&'static AlgorithmTemplate),
 }
 
 /// A file of a new crate.
@@ -142,6 +144,7 @@ pub(super) fn write(example: Example, name: &str, seedbed: Option<&str>, registr
     let (holds, first_command) = match example {
         Example::Template(template) => (template.holds, template.first_command),
         Example::Textbook(_) => ("a protocol of the textbook, its scenarios and tests", "run"),
+        Example::Algorithm(_) => ("an algorithm in Rust, a scenario, a test and a cluster file", "run"),
         Example::Policy(_) => ("a policy in Rust, a scenario and tests", "run"),
     };
     print(&format!(
@@ -160,6 +163,7 @@ impl Example {
             Self::Template(template) => {
                 Ok(template.files.iter().map(|file| template.file(*file, name, source)).collect())
             }
+            Self::Algorithm(template) => Ok(template.crate_files(name, source)),
             Self::Policy(template) => Ok(template.crate_files(name, source)),
             Self::Textbook(chapter) => {
                 let checkout = source.checkout().context(

@@ -1,20 +1,12 @@
 //! `seedbed new --policy KIND NAME`: a policy with its tests, and a scenario that compares it with the built-in ones.
 
 use anyhow::{Result, bail, ensure};
-use clap::ValueEnum;
 use seedbed_contract::settings::nearest;
 use seedbed_runner::run::Registry;
 
 use super::own_crate::{self, CrateFile, Example, Package, Source};
-use super::python;
+use super::{Language, python};
 use crate::commands::Done;
-
-/// The language of a new policy.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-pub(super) enum Language {
-    Python,
-    Rust,
-}
 
 /// The example of one kind of policy. The tests of `seedbed-scenarios` and of the Python package run these files.
 pub(super) struct PolicyTemplate {
@@ -25,6 +17,8 @@ pub(super) struct PolicyTemplate {
     service: Package,
     /// The calls that add the system to a registry, for the simulator alone.
     simulated: &'static str,
+    /// Whether the system adds commands for its clients.
+    has_commands: bool,
     scenario: &'static str,
     rust: &'static str,
     python: &'static str,
@@ -47,6 +41,7 @@ macro_rules! template {
                 folder: concat!("systems/", $system),
             },
             simulated: $simulated,
+            has_commands: true,
             scenario: include_str!(concat!("../../../template/policy/", $kind, "/scenario.toml")),
             rust: include_str!(concat!("../../../template/policy/", $kind, "/policy.rs")),
             python: include_str!(concat!("../../../template/policy/", $kind, "/my_policy.py")),
@@ -57,9 +52,10 @@ macro_rules! template {
 
 const HUB: &str =
     r#"with::<seedbed_core_tasks::cluster::Cluster>("scheduler").with_alias("scheduler", "tasks")"#;
+const REPLICA: &str = r#"with::<seedbed_core_documents::replica::Replica>("documents")"#;
 const STORE: &str = r#"with::<seedbed_core_files::Files>("files")"#;
 
-static TEMPLATES: [PolicyTemplate; 9] = [
+static TEMPLATES: [PolicyTemplate; 11] = [
     template!("node", "tasks", HUB),
     template!("queue", "tasks", HUB),
     template!("workflow", "tasks", HUB),
@@ -68,37 +64,18 @@ static TEMPLATES: [PolicyTemplate; 9] = [
     template!("eviction", "cache", r#"with::<seedbed_core_cache::Cache>("cache")"#),
     template!("placement", "files", STORE),
     template!("chunker", "files", STORE),
-    template!("peer", "documents", r#"with::<seedbed_core_documents::replica::Replica>("documents")"#),
+    template!("peer", "documents", REPLICA),
+    template!("reconcile", "documents", REPLICA),
+    PolicyTemplate {
+        has_commands: false,
+        ..template!("timeout", "elections", r#"with::<seedbed_core_elections::raft::Raft>("raft")"#)
+    },
 ];
 
 /// What the templates call the policy in scenarios, its module in Python, and its class.
 const NAME: &str = "my-policy";
 const MODULE: &str = "my_policy";
 const CLASS: &str = "MyPolicy";
-
-/// The test imports the policy's module. That fails for these likely names, which are keywords or modules that pytest has loaded.
-const NOT_IMPORTABLE: [&str; 20] = [
-    "abc",
-    "async",
-    "bisect",
-    "class",
-    "code",
-    "collections",
-    "copy",
-    "global",
-    "heapq",
-    "lambda",
-    "math",
-    "pass",
-    "queue",
-    "select",
-    "signal",
-    "token",
-    "try",
-    "types",
-    "typing",
-    "yield",
-];
 
 /// Writes a folder of this name. `seedbed` is the folder or the address of this project's source.
 pub(super) fn write(
@@ -115,12 +92,8 @@ pub(super) fn write(
         bail!("`policy.{kind}` takes no policy of your own: choose one of {}", names.join(", "));
     }
     let template = PolicyTemplate::of(kind)?;
-    let runs_python = registry.loader().is_some();
-    match language.unwrap_or(if runs_python { Language::Python } else { Language::Rust }) {
-        Language::Python => {
-            ensure!(seedbed.is_none(), "only a crate needs --seedbed: remove it, or add `--language rust`");
-            template.write_python(name, registry)
-        }
+    match Language::chosen(language, seedbed, registry)? {
+        Language::Python => template.write_python(name, registry),
         Language::Rust => {
             ensure!(!template.has_baseline(name), "`{name}` is a built-in policy: choose another name");
             own_crate::write(Example::Policy(template), name, seedbed, registry)
@@ -146,17 +119,14 @@ impl PolicyTemplate {
     }
 
     fn write_python(&self, name: &str, registry: &Registry) -> Done {
-        let names = python::Names::of(name)?;
+        let names = python::Names::importable(name)?;
         let python::Names { module, class } = &names;
-        ensure!(
-            !NOT_IMPORTABLE.contains(&module.as_str()),
-            "Python needs the name `{name}` itself: choose another name"
-        );
         let filled = |text: &str| text.replace(MODULE, module).replace(CLASS, class);
         let texts = python::Texts {
             code: filled(self.python),
             scenario: self.scenario.replace(NAME, &format!("{module}.py:{class}")),
             test: filled(self.python_test),
+            cluster: None,
         };
         python::write_folder(name, &names, texts, &[format!("run {module}.toml")], registry)
     }
@@ -173,6 +143,10 @@ impl PolicyTemplate {
             manifest.text = source.fill_in(&manifest.text, package);
         }
         let main = include_str!("../../../template/policy/main.rs")
+            .replace(
+                ".COMMANDS",
+                if self.has_commands { ".commands::<seedbed_system_SYSTEM::Command>()" } else { "" },
+            )
             .replace("SYSTEM", self.system)
             .replace("SIMULATED", self.simulated);
         let (ignore_file, ignored) = own_crate::IGNORED;

@@ -6,6 +6,7 @@ use anyhow::{Result, ensure};
 use seedbed_runner::run::Registry;
 use seedbed_runner::run::guests::NEEDS_WHEEL;
 
+use super::algorithm::CLUSTER_FILE;
 use crate::commands::{Done, Verdict, print, program};
 
 /// In the templates, these stand for the names of the module and of the class.
@@ -15,6 +16,30 @@ const CLASS: &str = "CLASS";
 /// A module of such a name would hide one that the templates or their tools import. A class cannot have the name of a constant.
 const TAKEN: [&str; 10] =
     ["false", "none", "numpy", "pandas", "pathlib", "pytest", "random", "seedbed", "time", "true"];
+
+/// A test may import the new module. That fails for these likely names, which are keywords or modules that pytest has loaded.
+const NOT_IMPORTABLE: [&str; 20] = [
+    "abc",
+    "async",
+    "bisect",
+    "class",
+    "code",
+    "collections",
+    "copy",
+    "global",
+    "heapq",
+    "lambda",
+    "math",
+    "pass",
+    "queue",
+    "select",
+    "signal",
+    "token",
+    "try",
+    "types",
+    "typing",
+    "yield",
+];
 
 /// What Python calls the code in a new folder.
 pub(super) struct Names {
@@ -27,6 +52,7 @@ pub(super) struct Texts {
     pub(super) code: String,
     pub(super) scenario: String,
     pub(super) test: String,
+    pub(super) cluster: Option<String>,
 }
 
 pub(super) fn write(name: &str, registry: &Registry) -> Done {
@@ -38,6 +64,7 @@ pub(super) fn write(name: &str, registry: &Registry) -> Done {
         code: filled(include_str!("../../../template/python/protocol.py")),
         scenario: filled(include_str!("../../../template/python/scenario.toml")),
         test: filled(include_str!("../../../template/python/test.py")),
+        cluster: None,
     };
     let next = [format!("run {module}.toml"), format!("hunt {module}.toml --runs 300")];
     write_folder(name, &names, texts, &next, registry)
@@ -52,16 +79,17 @@ pub(super) fn write_folder(
     registry: &Registry,
 ) -> Done {
     let module = &names.module;
-    let files = [
-        (format!("{module}.py"), texts.code),
-        (format!("{module}.toml"), texts.scenario),
-        (format!("test_{module}.py"), texts.test),
-    ];
-    super::write(&files.map(|(file, text)| (Path::new(folder).join(file), text)))?;
+    let mut files = vec![(format!("{module}.py"), texts.code), (format!("{module}.toml"), texts.scenario)];
+    files.extend(texts.cluster.map(|text| (CLUSTER_FILE.into(), text)));
+    let listed = files.iter().map(|(file, _)| file.as_str()).collect::<Vec<_>>().join(", ");
+    files.push((format!("test_{module}.py"), texts.test));
+    super::write(
+        &files.into_iter().map(|(file, text)| (Path::new(folder).join(file), text)).collect::<Vec<_>>(),
+    )?;
     let program = registry.loader().map_or_else(|| "seedbed".into(), |_| program());
     let next: Vec<String> = next.iter().map(|command| format!("  {program} {command}\n")).collect();
     print(&format!(
-        "wrote {module}.py, {module}.toml and test_{module}.py in {folder}. Next:\n  cd {folder}\n{}  pytest\n",
+        "wrote {listed} and test_{module}.py in {folder}. Next:\n  cd {folder}\n{}  pytest\n",
         next.concat()
     ))?;
     if registry.loader().is_none() {
@@ -71,6 +99,16 @@ pub(super) fn write_folder(
 }
 
 impl Names {
+    /// The names for a module that its test imports.
+    pub(super) fn importable(name: &str) -> Result<Self> {
+        let names = Self::of(name)?;
+        ensure!(
+            !NOT_IMPORTABLE.contains(&names.module.as_str()),
+            "Python needs the name `{name}` itself: choose another name"
+        );
+        Ok(names)
+    }
+
     pub(super) fn of(name: &str) -> Result<Self> {
         let is_name = name.starts_with(|first: char| first.is_ascii_alphabetic())
             && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));

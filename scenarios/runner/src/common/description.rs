@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::{read_generator, workload_shape};
+use seedbed_contract::__private::{all_checks, read_generator, workload_shape};
 use seedbed_contract::distribution::Files;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::{self, Node, Problems, Setting, Shape};
@@ -72,7 +72,7 @@ pub trait Description<P: Subject>: Send + Sync {
 
     /// See [`Subject::checks`].
     fn checks(&self) -> Vec<Check> {
-        P::checks()
+        all_checks::<P>()
     }
     /// See [`Subject::conditions`].
     fn conditions(&self) -> Vec<Check> {

@@ -36,6 +36,8 @@ impl<P: Subject> Probes<P> {
         if let Some(elections) = self.elections.as_ref().filter(|it| it.has_condition(name)) {
             return Some(elections.cases(name));
         }
-        ready_cases(&self.ready, name, declared).or_else(|| self.own.cases(name))
+        ready_cases(&self.ready, name, declared)
+            .or_else(|| self.rules.as_ref()?.cases(name))
+            .or_else(|| self.own.cases(name))
     }
 }

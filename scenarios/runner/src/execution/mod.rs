@@ -20,6 +20,8 @@ pub(crate) mod prepared_run;
 pub(crate) mod probes;
 pub(crate) mod raw;
 pub(crate) mod ready;
+pub(crate) mod referee;
 pub(crate) mod request_log;
+mod rules;
 pub(crate) mod run;
 pub mod trial;

@@ -383,10 +383,14 @@ impl<P: Subject> Watch<P> for Observer<P> {
         if !self.paused.is_empty() {
             self.follow_pause(node, world);
         }
+        self.probe.begin_step(node, input, world);
+    }
+    fn cuts_step(&mut self) {
+        self.probe.cut_off_step();
     }
     #[inline]
-    fn stepped(&mut self, world: &World<P>, node: NodeId, _: &VecDeque<EffectOf<P>>) {
-        self.probe.note_step(node, world);
+    fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
+        self.probe.end_step(node, effects, world, &mut self.findings);
         self.read_meters(node, world);
     }
     fn true_kind(&mut self, kind: &'static str) {

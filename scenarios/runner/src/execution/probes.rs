@@ -1,17 +1,21 @@
 //! A protocol's own probe together with the built-in checks.
 
+use std::collections::VecDeque;
 use std::hash::Hasher;
 use std::sync::Arc;
 
 use seedbed_contract::__private::ready_holds_again;
 use seedbed_contract::ready::Judge;
-use seedbed_contract::{Declared, Findings, NodeId, Observation, Probe, RunEvent, Subject, View};
+use seedbed_contract::{
+    Declared, EffectOf, Findings, InputOf, NodeId, Observation, Probe, RunEvent, Subject, View,
+};
 use seedbed_sim::World;
 
 use super::changes::Changes;
 use super::elections::Elections;
 use super::elections::offer::ElectionOffer;
 use super::raw::{OnlyInOriginal, ProtocolTables};
+use super::rules::Rules;
 use crate::common::description::Description;
 use crate::plan::byzantine::WithoutLiars;
 
@@ -24,6 +28,7 @@ pub struct Probes<P: Subject> {
     pub(crate) own: P::Probe,
     pub(crate) ready: Judge,
     pub(super) elections: Option<Box<Elections<P>>>,
+    pub(super) rules: Option<Box<Rules<P>>>,
     /// They get the same events as `own`.
     pub(super) raw: OnlyInOriginal<ProtocolTables<P>>,
     has_liars: bool,
@@ -44,6 +49,7 @@ impl<P: Subject> Probes<P> {
             own: P::Probe::new(config, nodes),
             ready: Judge::new(&description.conditions()),
             elections: Elections::of(offer, declarations.following).map(Box::new),
+            rules: Rules::of(declarations, &description.checks()).map(Box::new),
             raw: OnlyInOriginal(None),
             has_liars: false,
             changes: Changes::default(),
@@ -118,6 +124,32 @@ impl<P: Subject> Probes<P> {
         }
     }
 
+    /// A simulated node is about to take a step.
+    #[inline]
+    pub(super) fn begin_step(&mut self, node: NodeId, input: &InputOf<P>, world: &World<P>) {
+        if let Some(rules) = &mut self.rules {
+            rules.steps.begin(node, input, world);
+        }
+    }
+
+    pub(super) fn cut_off_step(&mut self) {
+        self.rules.iter_mut().for_each(|rules| rules.steps.cut_off());
+    }
+
+    #[inline]
+    pub(super) fn end_step(
+        &mut self,
+        node: NodeId,
+        effects: &VecDeque<EffectOf<P>>,
+        world: &World<P>,
+        findings: &mut Findings,
+    ) {
+        if let Some(rules) = &mut self.rules {
+            rules.steps.end(node, effects, world, findings);
+        }
+        self.note_step(node, world);
+    }
+
     /// A node has become Byzantine.
     pub(crate) fn mark(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
         self.has_liars = true;
@@ -157,6 +189,9 @@ impl<P: Subject> Probes<P> {
     /// Shows an event to the built-in checks.
     #[inline]
     fn judge(&mut self, what: &Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+        if let Some(rules) = &mut self.rules {
+            rules.observe(what, view, findings);
+        }
         match *what {
             Observation::Notice { node, notice } => {
                 if let Some(claim) = P::claim(notice) {
@@ -212,6 +247,9 @@ impl<P: Subject> Probes<P> {
         if self.elections.as_ref().is_some_and(|elections| elections.has_condition(check)) {
             return None;
         }
+        if let Some(why) = self.rules.as_ref().and_then(|rules| rules.not_judged(check)) {
+            return Some(why.into());
+        }
         let of_own = match self.has_liars && !P::Probe::SEES_LIARS {
             true => self.own.not_judged(check, &WithoutLiars(view)),
             false => self.own.not_judged(check, view),
@@ -233,6 +271,7 @@ impl<P: Subject> Probes<P> {
     pub(crate) fn memory(&self, hasher: &mut dyn Hasher) {
         self.own.memory(hasher);
         self.ready.memory(hasher);
+        self.rules.iter().for_each(|rules| rules.votes.memory(hasher));
     }
 }
 

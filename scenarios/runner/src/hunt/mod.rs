@@ -9,6 +9,7 @@ mod contents;
 mod crash_stop;
 mod crashpoints;
 pub(crate) mod failure;
+mod lasting;
 mod liars;
 mod line;
 mod novelty;

@@ -14,7 +14,7 @@ use super::sends::crash_between;
 use super::servers::{Guide, Tactic};
 use super::swarm::{self, EVEN, Odds, Role, spread};
 use super::vet::{must_end, note, repeat, take_machine_failure};
-use super::{Case, Failure, Finding, Tally, Target};
+use super::{Case, Failure, Finding, Tally, Target, lasting};
 use crate::batch::workers::executor::Remote;
 use crate::execution::trial::RiskKind;
 
@@ -54,6 +54,12 @@ const HALVINGS_MAX: u64 = 3;
 const RUNS_PER_CRASH_IN_SENDS: u64 = 12;
 const RUNS_PER_CRASH_IN_SENDS_WITHOUT_DISK: u64 = 3;
 
+/// After so many other runs, one has a crash that lasts to the end: among the opening runs, and later.
+const RUNS_PER_LASTING_CRASH_EARLY: u64 = 2;
+const RUNS_PER_LASTING_CRASH_LATER: u64 = 12;
+/// Such a crash follows a rare moment of an earlier run. Otherwise, its run has no further faults.
+const LASTS_FROM_MOMENT: Odds = Odds { part: 1, of: 3 };
+
 /// If none of so many first runs of servers has a verdict, the model cannot run their programs at all.
 const TRIES_FOR_VERDICT: u64 = 3;
 
@@ -62,7 +68,15 @@ struct Drawn {
     case: Case,
     /// Its number among the runs of its sort, from 0.
     number: u64,
-    crashes_in_sends: bool,
+    sort: Sort,
+}
+
+/// The main runs do not depend on the others, which come in addition.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum Sort {
+    Main,
+    CrashInSends,
+    LastingCrash,
 }
 
 /// A run that has shown a feature, and when.
@@ -147,8 +161,10 @@ pub struct Search {
     dangers: Moments,
     /// The same for the places between two sends. Nearly every step has some, so they would crowd out the other dangers.
     sends: Moments,
-    /// The runs that have crashed a node at such a place. They come in addition to the others, which do not depend on them.
+    /// The runs that have crashed a node at such a place.
     crashes_in_sends: u64,
+    /// The runs with a crash that lasts to the end.
+    lasting_crashes: u64,
     servers: Guide,
     tally: Tally,
     machine_failure: Option<String>,
@@ -198,6 +214,7 @@ impl Search {
             dangers: Moments::default(),
             sends: Moments::default(),
             crashes_in_sends: 0,
+            lasting_crashes: 0,
             servers: Guide::default(),
             tally: Tally::default(),
             machine_failure: None,
@@ -235,15 +252,19 @@ impl Search {
     /// Learns from the results of a round. Returns whether the search continues.
     fn take_in(&mut self, round: Vec<Drawn>, results: Vec<Ran<Coverage>>, runs_max: u64) -> bool {
         let keys = self.keys.clone();
-        for (mut ran, Drawn { case, number, crashes_in_sends }) in results.into_iter().zip(round) {
+        for (mut ran, Drawn { case, number, sort }) in results.into_iter().zip(round) {
             let case = Arc::new(case);
             self.runs += 1;
-            self.crashes_in_sends += u64::from(crashes_in_sends);
+            self.crashes_in_sends += u64::from(sort == Sort::CrashInSends);
+            self.lasting_crashes += u64::from(sort == Sort::LastingCrash);
             self.cost += ran.cost;
             self.early_end = self.early_end.or(ran.early_end);
             self.undecided += u64::from(ran.is_undecided);
             let unjudged: Option<Failure> = ran.failures.extract_if(.., |it| case.is_unjudged_by(it)).last();
             let has_passed = ran.failures.is_empty() && unjudged.is_none();
+            if sort == Sort::LastingCrash && lasting::excuse(&case, &mut ran.failures) {
+                self.tally.needed_nodes += 1;
+            }
             if self.runs_with_verdict() == 1 && has_passed {
                 repeat(&mut self.findings, &case, self.runs);
             }
@@ -253,11 +274,16 @@ impl Search {
             }
             // The violation of an unnamed check is often the first step towards that of a named one.
             if unjudged.is_none()
+                && sort != Sort::LastingCrash
                 && ran.failures.iter().all(|failure| failure.is_unnamed)
                 && let Some(coverage) = &ran.listener
             {
-                self.learn_sends(&case, coverage, &mut Dice::new(&keys, NodeId(4), Life(0), self.runs));
-                if !crashes_in_sends {
+                self.learn_sends(
+                    &case,
+                    coverage,
+                    &mut Dice::new(&keys, NodeId(4), Life(0), self.runs - self.lasting_crashes),
+                );
+                if sort == Sort::Main {
                     self.learn(&case, coverage, &mut Dice::new(&keys, NodeId(2), Life(0), number + 1));
                 }
             }
@@ -305,14 +331,14 @@ impl Search {
             return self.draw_round_of_servers(left);
         }
         let keys = self.keys.clone();
-        let first = self.runs - self.crashes_in_sends;
+        let first = self.runs - self.crashes_in_sends - self.lasting_crashes;
         let size = (first / RUNS_PER_RUN_OF_ROUND).clamp(*ROUND.start(), *ROUND.end());
         let mut round = Vec::new();
         for number in first..first + size.min(left) {
             let dice = &mut Dice::new(&keys, NodeId(0), Life(0), number);
             let case =
                 if number < OPENING_RUNS && number % 2 == 1 { self.mixture(dice) } else { self.draw(dice) };
-            round.push(Drawn { case, number, crashes_in_sends: false });
+            round.push(Drawn { case, number, sort: Sort::Main });
         }
         let has_disk = !self.dangers.all.is_empty();
         let spacing = if has_disk { RUNS_PER_CRASH_IN_SENDS } else { RUNS_PER_CRASH_IN_SENDS_WITHOUT_DISK };
@@ -321,9 +347,30 @@ impl Search {
             let dice = &mut Dice::new(&keys, NodeId(3), Life(0), number);
             let Some(moment) = self.sends.choose(dice, |it| it.tried) else { break };
             let case = crash_between(dice, &moment.case, &moment.sighting);
-            round.push(Drawn { case, number, crashes_in_sends: true });
+            round.push(Drawn { case, number, sort: Sort::CrashInSends });
         }
+        let room = left.saturating_sub(round.len() as u64);
+        round.extend(self.draw_lasting_crashes(first + size).take(room as usize));
         round
+    }
+
+    /// The runs of that sort that are due after so many main ones.
+    fn draw_lasting_crashes(&self, main_runs: u64) -> impl Iterator<Item = Drawn> {
+        let early = main_runs.min(OPENING_RUNS);
+        let due = early / RUNS_PER_LASTING_CRASH_EARLY + (main_runs - early) / RUNS_PER_LASTING_CRASH_LATER;
+        let file = self.file.as_ref().filter(|file| lasting::is_useful(file));
+        (self.lasting_crashes..due).map_while(move |number| {
+            let dice = &mut Dice::new(&self.keys, NodeId(5), Life(0), number);
+            let mut fresh = file?.only(|line| !line.is_draw()).seeded(dice.below(SEEDS));
+            let moment = swarm::pick(dice, &self.rare.all).filter(|_| LASTS_FROM_MOMENT.draw(dice));
+            let case = moment
+                .and_then(|it| lasting::crash_after(dice, &it.case, &it.sighting))
+                .unwrap_or_else(|| {
+                    self.within_horizon(&mut fresh, |case| lasting::add_crashes(dice, case));
+                    fresh
+                });
+            Some(Drawn { case, number, sort: Sort::LastingCrash })
+        })
     }
 
     /// A run of servers takes seconds, so its rounds grow slowly. The first run is that of the file, and shows when they are ready.
@@ -337,7 +384,7 @@ impl Search {
         let numbers = self.runs..self.runs + size.min(left);
         let drawn = |number| {
             let dice = &mut Dice::new(&keys, NodeId(0), Life(0), number);
-            Drawn { case: self.draw_for_servers(dice, number), number, crashes_in_sends: false }
+            Drawn { case: self.draw_for_servers(dice, number), number, sort: Sort::Main }
         };
         numbers.map(drawn).collect()
     }
@@ -407,7 +454,11 @@ impl Search {
 
     /// Draws the next run.
     fn draw(&mut self, dice: &mut Dice<'_>) -> Case {
-        let aims_at_danger = if self.runs < EARLY_RUNS { AIMS_AT_DANGER_EARLY } else { AIMS_AT_DANGER_LATER };
+        let aims_at_danger = if self.runs - self.lasting_crashes < EARLY_RUNS {
+            AIMS_AT_DANGER_EARLY
+        } else {
+            AIMS_AT_DANGER_LATER
+        };
         let moment = match IS_BRANCH.draw(dice) {
             true if !self.dangers.all.is_empty() && aims_at_danger.draw(dice) => {
                 self.dangers.choose(dice, Moment::wear)

@@ -203,21 +203,23 @@ pub(super) fn add_mixture(dice: &mut Dice<'_>, case: &mut Case) {
     }
 }
 
-fn leave_minority_down(dice: &mut Dice<'_>, case: &mut Case, roles: &[Role]) {
-    let most = u64::from(case.scenario.cluster.nodes - 1) / 2;
-    let may =
-        case.scenario.hunt.faults.contains(&FaultKind::MinorityDown) && left_down(&case.lines).is_none();
+/// How many nodes the hunt may leave down at the end of this run.
+pub(super) fn most_left_down(case: &Case) -> u64 {
     // A node that has lost its disk may need all others for its recovery. Byzantine nodes and absent nodes may use up all that a
     // protocol tolerates.
-    if may
+    let may = case.scenario.hunt.faults.contains(&FaultKind::MinorityDown)
+        && left_down(&case.lines).is_none()
         && !case.scenario.has_turnover()
         && !case.has_added_liars()
         && !case.scenario.fault.iter().any(|fault| matches!(fault.what, What::Byzantine { .. }))
-        && most > 0
         && !case.heal.is_zero()
-        && !case.kinds().contains(&FaultKind::LostDisk)
-        && LEAVES_MINORITY_DOWN.draw(dice)
-    {
+        && !case.kinds().contains(&FaultKind::LostDisk);
+    if may { u64::from(case.scenario.cluster.nodes - 1) / 2 } else { 0 }
+}
+
+fn leave_minority_down(dice: &mut Dice<'_>, case: &mut Case, roles: &[Role]) {
+    let most = most_left_down(case);
+    if most > 0 && LEAVES_MINORITY_DOWN.draw(dice) {
         let count = if EVEN.draw(dice) { most } else { 1 + dice.below(most) };
         let nodes = pick_role(dice, roles)
             .filter(|_| EVEN.draw(dice))

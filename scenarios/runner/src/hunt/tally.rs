@@ -209,6 +209,8 @@ pub struct Tally {
     runs: u64,
     /// The runs without a violation. The others end early, so they say nothing of further checks.
     passed: u64,
+    /// The runs that have failed only because the protocol needs a node that has crashed for good.
+    pub(super) needed_nodes: u64,
     /// For each fault kind, the runs in which it has struck.
     struck: OrderedMap<FaultKind, u64>,
     has_used_disk: bool,
@@ -359,6 +361,9 @@ impl Tally {
             true => "no fault that a hunt can add struck in any run".into(),
             false => format!("runs in which a fault struck: {}", counts.join(", ")),
         });
+        if self.needed_nodes > 0 {
+            lines.push(format!("not judged after the healing: {} of {} runs, in which a node that the protocol needs stayed down", self.needed_nodes, self.runs));
+        }
         let claimed = case.ready.bears();
         let mut missing: OrderedMap<&str, Vec<&str>> = OrderedMap::new();
         for &kind in
@@ -477,7 +482,7 @@ impl Tally {
     /// In strict mode, a line for each named check that no run has judged.
     #[must_use]
     pub fn strict_failures(&self, target: &Target<'_>) -> Vec<String> {
-        let ended = self.runs - self.without_verdict.as_ref().map_or(0, |it| it.runs);
+        let ended = self.runs - self.needed_nodes - self.without_verdict.as_ref().map_or(0, |it| it.runs);
         let not_exercised = self.not_exercised(target);
         // A scenario with `hunt.faults = []` asks only for other seeds and orders of threads.
         let lacks_faults = self.has_spared_scripts(target) && !target.added_faults().is_empty();

@@ -103,6 +103,12 @@ impl<P: Subject> Recorder<P> {
     pub(crate) fn new(plan: &Plan, checks: &[Check]) -> Self {
         let is_named = plan.rules[..plan.named_rules()].iter().any(is_asked);
         let has_repeats = plan.clients.iter().any(|clients| clients.persistence.needs_memory());
+        let repeats = (has_repeats && !is_named && !checks.contains(&LINEARIZABLE)).then(Repeats::new);
+        Self { is_named, repeats, ..Self::named() }
+    }
+
+    /// For commands that are sent once, and a check that somebody has asked for.
+    pub(crate) fn named() -> Self {
         Self {
             history: History::default(),
             waiting: OrderedMap::new(),
@@ -110,9 +116,13 @@ impl<P: Subject> Recorder<P> {
             is_full: false,
             succeeded: 0,
             cases: 0,
-            is_named,
-            repeats: (has_repeats && !is_named && !checks.contains(&LINEARIZABLE)).then(Repeats::new),
+            is_named: true,
+            repeats: None,
         }
+    }
+
+    pub(crate) const fn has_cases(&self) -> bool {
+        self.succeeded > 0 && self.cases > 0
     }
 
     /// A client sends a command.

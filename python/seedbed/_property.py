@@ -1,0 +1,76 @@
+"""A test that needs no scenario."""
+
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+
+from . import _native
+from ._classes import generated_file, name_of
+from ._crdt import Crdt
+from ._describe import declarations_of, overrides, role_name
+from ._experiments import hunt
+from ._findings import Finding, HuntFailure
+from ._metrics import Condition, Invariant
+from ._node import Node, Probe
+
+
+def property_test(
+    protocol: type[Node],
+    *,
+    runs: int = 100,
+    nodes: Sequence[int] = (3, 5),
+    eventually: Sequence[str] | None = None,
+    set: Mapping[str, object] | None = None,
+) -> None:
+    """Tests a class without a scenario: draws faults and commands for 3 s, and judges all checks.
+
+    The seed is that of the environment variable `SEEDBED_SEED`, or else 0.
+
+    Args:
+        protocol: The class.
+        runs: The runs for each size in `nodes`. As many further ones get drawn sizes, networks and parameters.
+        nodes: The sizes of the clusters.
+        eventually: The conditions that must hold within 10 s after the faults. By default, those that the class declares, or else
+            "converged" for a `Crdt`, and "one-leader" for a class with the role "leader".
+        set: Keys of the scenario, such as `{"params.timeout": "1s", "run.heal": "1min"}`.
+
+    Raises:
+        HuntFailure: A check is violated. The message has the story of the shrunk run, and the command that replays it.
+        SeedbedError: The class or a setting is invalid.
+    """
+    __tracebackhide__ = True
+    if not (isinstance(protocol, type) and issubclass(protocol, Node)):
+        raise TypeError("`property_test` takes a subclass of `seedbed.Node`, without `()`. For a scenario, call `hunt`")
+    if not isinstance(nodes, Sequence) or not nodes or isinstance(eventually, str):
+        raise TypeError('`nodes` and `eventually` take lists, such as `nodes=[4]` and `eventually=["converged"]`')
+    conditions = _conditions(protocol) if eventually is None else list(eventually)
+    has_commands = issubclass(protocol, Crdt) or overrides(protocol, Node, "on_command")
+    text = _native.property_scenario(name_of(protocol), list(nodes), conditions, has_commands)
+    try:
+        hunt(generated_file("property.toml", text), set=set, runs=runs)
+    except HuntFailure as failure:
+        failure.args = ("\n\n".join([*map(_story, failure.findings), str(failure)]),)
+        raise
+
+
+def _conditions(protocol: type[Node]) -> list[str]:
+    if issubclass(protocol, Crdt):
+        return ["converged"]
+    declarations = {**declarations_of(protocol), **declarations_of(getattr(protocol, "Probe", None) or Probe)}
+    own = [name for name, it in declarations.items() if isinstance(it, Condition) and not isinstance(it, Invariant)]
+    return own or (["one-leader"] if "leader" in map(role_name, protocol.roles) else [])
+
+
+def _story(finding: Finding) -> str:
+    """`explain` tells it on standard error. Its page goes beside the scenario."""
+    command = [
+        sys.executable,
+        "-P",
+        "-m",
+        "seedbed",
+        "explain",
+        str(finding.path),
+        "--out",
+        str(finding.path.with_suffix(".html")),
+    ]
+    return subprocess.run(command, capture_output=True, encoding="utf-8", errors="replace", check=False).stderr.rstrip()

@@ -1,0 +1,115 @@
+//! The check `stored-by-majority`.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use seedbed_contract::__private::LogWrites;
+use seedbed_contract::ready::{Claim, STORED_BY_MAJORITY};
+use seedbed_contract::{Findings, NodeId, Time};
+
+type Disks<'a> = &'a dyn Fn(NodeId) -> Option<LogWrites>;
+
+#[derive(Clone, Default)]
+pub(super) struct Storage {
+    /// For each node, in the order of its writes.
+    unsynced: BTreeMap<NodeId, VecDeque<Unsynced>>,
+    positions: BTreeMap<u64, Position>,
+    pub(super) cases: u64,
+}
+
+#[derive(Clone, Copy)]
+struct Unsynced {
+    position: u64,
+    value: u64,
+    /// It is on the disk when so many writes are.
+    writes: u64,
+}
+
+#[derive(Clone, Default)]
+struct Position {
+    /// Each node with a value that its disk has or, after a crash, may have.
+    copies: BTreeSet<(NodeId, u64)>,
+    /// The first one that had its majority.
+    commit: Option<Commit>,
+}
+
+#[derive(Clone, Copy)]
+struct Commit {
+    value: u64,
+    voters: u32,
+}
+
+impl Position {
+    /// Says where the entry is, unless a majority has it.
+    fn shortfall(&self, Commit { value, voters }: Commit) -> Option<String> {
+        let holders = self.copies.iter().filter(|(_, stored)| *stored == value).count();
+        (holders <= voters as usize / 2)
+            .then(|| format!("{holders} of {voters} voters have it on their disks"))
+    }
+}
+
+impl Storage {
+    pub(super) fn claim(
+        &mut self,
+        node: NodeId,
+        claim: &Claim,
+        disks: Disks<'_>,
+        now: Time,
+        findings: &mut Findings,
+    ) {
+        let Some(disk) = disks(node) else { return };
+        match *claim {
+            Claim::WithText { ref claim, .. } => self.claim(node, claim, disks, now, findings),
+            Claim::Stored { position, value } => {
+                self.unsynced.entry(node).or_default().push_back(Unsynced {
+                    position,
+                    value,
+                    writes: disk.made,
+                });
+                self.follow_syncs(disks, now, findings);
+            }
+            Claim::Committed { position, value, voters } => {
+                self.follow_syncs(disks, now, findings);
+                self.cases += 1;
+                let known = self.positions.entry(position).or_default();
+                // The voters may have changed before a node learns of an old commit.
+                if known.commit.is_some_and(|first| first.value == value) {
+                    return;
+                }
+                let commit = Commit { value, voters };
+                match known.shortfall(commit) {
+                    Some(few) => findings.violation(STORED_BY_MAJORITY.name, now, || {
+                        format!("{node} commits entry {position}, but {few}")
+                    }),
+                    None => known.commit = Some(commit),
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn follow_syncs(&mut self, disks: Disks<'_>, now: Time, findings: &mut Findings) {
+        self.unsynced.retain(|&node, unsynced| {
+            let durable = disks(node).map_or(0, |disk| disk.durable);
+            let synced = unsynced.partition_point(|entry| entry.writes <= durable);
+            for Unsynced { position, value, .. } in unsynced.drain(..synced) {
+                let known = self.positions.entry(position).or_default();
+                known.copies.retain(|(holder, _)| *holder != node);
+                known.copies.insert((node, value));
+                if let Some(few) = known.commit.and_then(|commit| known.shortfall(commit)) {
+                    known.commit = None;
+                    findings.violation(STORED_BY_MAJORITY.name, now, || {
+                        format!("{node} has replaced the committed entry {position}, so {few}")
+                    });
+                }
+            }
+            !unsynced.is_empty()
+        });
+    }
+
+    /// A crash may keep any of the unsynced records. Both the old and the new entry then count, so that no alarm is false.
+    pub(super) fn down(&mut self, node: NodeId) {
+        for Unsynced { position, value, .. } in self.unsynced.remove(&node).unwrap_or_default() {
+            self.positions.entry(position).or_default().copies.insert((node, value));
+        }
+    }
+}

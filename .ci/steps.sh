@@ -360,6 +360,8 @@ step_python() {
     .ci/notices --check "$scratch"/wheel/*.whl
     tiered_pytest --numprocesses 2 python/tests
     python3 tests/tutorial/follow.py "$python_bin/seedbed" python.md
+    python3 tests/tutorial/follow.py "$python_bin/seedbed" election.md
+    python3 tests/tutorial/follow.py "$python_bin/seedbed" crdt.md
     in_full "docs/tutorial/policy.md" || return 0
     python3 tests/tutorial/follow.py "$python_bin/seedbed" policy.md
 }

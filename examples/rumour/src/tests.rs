@@ -6,6 +6,7 @@ use std::sync::Arc;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
+use seedbed::Referee;
 use seedbed::contract::{CommandId, Duration, NodeId, Subject, View};
 use seedbed::sim::distribution::Distribution;
 use seedbed::sim::fault::Action;
@@ -58,17 +59,19 @@ proptest! {
         let config = Gossip::config(&Parameters::default(), NODES).unwrap();
         let setup = Setup { nodes: NODES, seed, disk, ..Setup::default() };
         let mut world = World::<Gossip>::new(Arc::new(config), setup, JobRunner::registered());
-        let mut acknowledged = Acknowledged::default();
-        world.start(&mut acknowledged);
+        let mut watches = (Acknowledged::default(), Referee::new(&world));
+        world.start(&mut watches);
         for (number, (pause, event)) in (1..).zip(history) {
-            world.run_until(world.now() + Duration::from_millis(pause), &mut acknowledged);
+            world.run_until(world.now() + Duration::from_millis(pause), &mut watches);
             match event {
                 Event::Tell(node) => world.command(world.now(), node, CommandId(number), Rumour(number)),
-                Event::Crash(node) => world.act(Action::Crash { node, loss: Loss::Unsynced }, &mut acknowledged),
+                Event::Crash(node) => world.act(Action::Crash { node, loss: Loss::Unsynced }, &mut watches),
             }
         }
-        world.heal(&mut acknowledged);
-        world.run_until(world.now() + Duration::from_secs(10), &mut acknowledged);
+        world.heal(&mut watches);
+        world.run_until(world.now() + Duration::from_secs(10), &mut watches);
+        let (acknowledged, referee) = watches;
+        referee.verdict(&world).map_err(TestCaseError::fail)?;
         for node in (0..NODES).map(NodeId) {
             prop_assert!(world.state(node).unwrap().latest >= acknowledged.0);
         }

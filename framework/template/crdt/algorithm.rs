@@ -32,7 +32,8 @@ impl Crdt for MyAlgorithm {
                 self.added.insert(Addition { element, writer: origin.writer, time: origin.time });
             }
             SetOperation::Remove(element) => {
-                self.removed.extend(self.added.iter().filter(|addition| addition.element == element).cloned());
+                self.removed
+                    .extend(self.added.iter().filter(|addition| addition.element == element).cloned());
             }
         }
     }

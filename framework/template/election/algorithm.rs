@@ -36,7 +36,12 @@ impl Election for MyAlgorithm {
     type Timer = ();
     type Record = Never;
 
-    fn step(&mut self, input: InputOf<Node<Self>>, config: &Config<Params>, cx: &mut Context<'_, Node<Self>>) {
+    fn step(
+        &mut self,
+        input: InputOf<Node<Self>>,
+        config: &Config<Params>,
+        cx: &mut Context<'_, Node<Self>>,
+    ) {
         let Params { heartbeat, timeout_min, timeout_max } = config.params;
         let me = cx.me;
         match input {

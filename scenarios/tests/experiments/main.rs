@@ -14,8 +14,11 @@ mod districloud;
 mod every_check;
 mod hostile;
 mod large_clusters;
+mod own_crdts;
+mod own_elections;
 mod phases;
 mod probes;
+mod raft_options;
 mod reports;
 #[cfg(feature = "real")]
 #[path = "../../../tests/support/slow_motion.rs"]

@@ -180,7 +180,7 @@ def given_up(run: Run) -> float:
 
 
 def inexact_sessions(run: Run) -> float:
-    """Sessions whose method missed a difference, or took an equal document for one."""
+    """Sessions whose method missed a difference."""
     return int((_measured(run, "sessions").outcome == "failed").sum())
 
 

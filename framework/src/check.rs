@@ -50,8 +50,8 @@ pub struct Check {
     text: Option<String>,
     request: Request,
     hunt_seed: Option<u64>,
-    /// Whether a hunt saves its finding, and tells its story.
-    tells_story: bool,
+    /// Whether Seedbed has written the scenario.
+    is_property_test: bool,
     register: fn(&'static str) -> Registry,
     policies: Vec<Definition>,
 }
@@ -70,7 +70,7 @@ impl Check {
             text: None,
             request: Request::default(),
             hunt_seed: None,
-            tells_story: false,
+            is_property_test: false,
             register,
             policies: Vec::new(),
         }

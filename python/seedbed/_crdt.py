@@ -67,7 +67,7 @@ class Crdt(Node):
     operations: ClassVar[Sequence[str]] = ()
 
     @property
-    def params(self) -> Any:  # type: ignore[override]
+    def params(self) -> Any:
         """The values of `[params]` that `class Params` declares."""
         return CURRENT.params
 

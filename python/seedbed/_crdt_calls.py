@@ -31,6 +31,10 @@ class Calls:
     def initial(self) -> State:
         return attributes(self._class())
 
+    def fits(self, state: State) -> bool:
+        """A state that an earlier version of the class has stored may lack attributes."""
+        return self.initial().keys() <= state.keys()
+
     def update(self, state: State, operation: object, writer: int, time: int) -> State:
         return self._changed(state, "update", operation, Origin(writer, time))
 
@@ -53,5 +57,5 @@ class Calls:
     def agree(self, read: object, expected: object) -> bool:
         """A list may stand for a set."""
         if isinstance(expected, set) and isinstance(read, list | tuple):
-            return all(it in read for it in expected) and all(it in [*expected] for it in read)
+            return len(read) == len(expected) and all(it in read for it in expected)
         return bool(read == expected)

@@ -277,7 +277,7 @@ def serve(host: Callable[[], object], redirect: Callable[[], None]) -> None:
 def read_file(name: str) -> str:
     """The text of a file of the code that is being loaded."""
 
-def property_scenario(protocol: str, sizes: list[int], conditions: list[str], has_commands: bool) -> str:
+def property_scenario(protocol: str, sizes: list[int], conditions: list[str], has_commands: bool, has_duplicates: bool) -> str:
     """The text of the scenario of `seedbed.property_test`."""
 
 def built_in_scenario(name: str) -> str | None:

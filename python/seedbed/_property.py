@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+import warnings
 from collections.abc import Mapping, Sequence
 
 from . import _native
@@ -11,14 +12,14 @@ from ._describe import declarations_of, overrides, role_name
 from ._experiments import hunt
 from ._findings import Finding, HuntFailure
 from ._metrics import Condition, Invariant
-from ._node import Node, Probe
+from ._node import Election, Node, Probe
 
 
 def property_test(
     protocol: type[Node],
     *,
     runs: int = 100,
-    nodes: Sequence[int] = (3, 5),
+    nodes: Sequence[int] = (3, 4, 5),
     eventually: Sequence[str] | None = None,
     set: Mapping[str, object] | None = None,
 ) -> None:
@@ -30,8 +31,8 @@ def property_test(
         protocol: The class.
         runs: The runs for each size in `nodes`. As many further ones get drawn sizes, networks and parameters.
         nodes: The sizes of the clusters.
-        eventually: The conditions that must hold within 10 s after the faults. By default, those that the class declares, or else
-            "converged" for a `Crdt`, and "one-leader" for a class with the role "leader".
+        eventually: The conditions that must hold after the faults. By default, those that the class declares,
+            "converged" for a `Crdt`, and "one-leader" for an election.
         set: Keys of the scenario, such as `{"params.timeout": "1s", "run.heal": "1min"}`.
 
     Raises:
@@ -45,9 +46,15 @@ def property_test(
         raise TypeError('`nodes` and `eventually` take lists, such as `nodes=[4]` and `eventually=["converged"]`')
     conditions = _conditions(protocol) if eventually is None else list(eventually)
     has_commands = issubclass(protocol, Crdt) or overrides(protocol, Node, "on_command")
-    text = _native.property_scenario(name_of(protocol), list(nodes), conditions, has_commands)
+    has_duplicates = protocol.crash_stop is None and (protocol.bears is None or "message" in protocol.bears)
+    text = _native.property_scenario(name_of(protocol), list(nodes), conditions, has_commands, has_duplicates)
+    scenario = generated_file("property.toml", text)
     try:
-        hunt(generated_file("property.toml", text), set=set, runs=runs)
+        # This point lacks the conditions on purpose, and the others have all its further gaps.
+        with warnings.catch_warnings(action="ignore"):
+            hunt(scenario, set={**(set or {}), "cluster": "drawn"}, runs=runs)
+        for size in nodes:
+            hunt(scenario, set={**(set or {}), "cluster": f"{size}-nodes"}, runs=runs)
     except HuntFailure as failure:
         failure.args = ("\n\n".join([*map(_story, failure.findings), str(failure)]),)
         raise
@@ -58,7 +65,8 @@ def _conditions(protocol: type[Node]) -> list[str]:
         return ["converged"]
     declarations = {**declarations_of(protocol), **declarations_of(getattr(protocol, "Probe", None) or Probe)}
     own = [name for name, it in declarations.items() if isinstance(it, Condition) and not isinstance(it, Invariant)]
-    return own or (["one-leader"] if "leader" in map(role_name, protocol.roles) else [])
+    is_election = issubclass(protocol, Election) or (not own and "leader" in map(role_name, protocol.roles))
+    return [*own, "one-leader"] if is_election and "one-leader" not in declarations else own
 
 
 def _story(finding: Finding) -> str:

@@ -54,7 +54,7 @@ def annotations_of(cls: type) -> Mapping[str, object]:
 class ImportedCode(ABC):
     """The code of a protocol or a policy, with the guards that keep its runs independent of each other."""
 
-    ADVICE_ON_STATE = "keep state in attributes of `self` that `on_start` sets"
+    ADVICE_ON_STATE = "keep state in attributes of `self` that `__init__` or `on_start` sets"
 
     def __init__(self, code: Code, class_name: str, folder: Path) -> None:
         self._code, self._class_name = code, class_name

@@ -73,7 +73,9 @@ class Classes:
             self._register(cls)
         # A real node knows only the classes that an import shows.
         self._sendable = frozenset(self._names)
-        self.layouts = _native.Layouts(self._names, self._fields)
+        self.layouts = _native.Layouts(
+            {cls: name for cls, name in self._names.items() if not issubclass(cls, Crdt)}, self._fields
+        )
         """With these, the native module copies the usual message without the methods below."""
 
     def _register(self, cls: type) -> None:
@@ -96,9 +98,8 @@ class Classes:
             )
         if cls in self._fields and not (is_state and isinstance(value, Node)):
             fields = {name: getattr(value, name) for name in self._fields[cls]}
-            more = {
-                name: item for name, item in getattr(value, "__dict__", {}).items() if name not in fields and name[:2] != "__"
-            }
+            others = attributes(value) if isinstance(value, Crdt) else getattr(value, "__dict__", {})
+            more = {name: item for name, item in others.items() if name not in fields and name[:2] != "__"}
             return Parts("record", self._names[cls], {**fields, **more} if is_state or not more else {**fields, _MORE: more})
         if isinstance(value, enum.Enum):
             return Parts("member", self._names[cls], _member_name(value))
@@ -128,7 +129,10 @@ class Classes:
             built = object.__new__(cls)
             for field, value in zip(names, values, strict=True):
                 object.__setattr__(built, field, value)
-        if _MORE in fields:
+        if isinstance(built, Crdt):
+            for attribute, value in fields.get(_MORE, {}).items():
+                object.__setattr__(built, attribute, value)
+        elif _MORE in fields:
             vars(built).update(fields[_MORE])
         return built
 

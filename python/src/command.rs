@@ -251,9 +251,16 @@ pub(crate) fn property_scenario(
     sizes: Vec<u32>,
     conditions: Vec<String>,
     has_commands: bool,
+    has_duplicates: bool,
 ) -> String {
     let conditions: Vec<&str> = conditions.iter().map(String::as_str).collect();
-    seedbed_framework::__private::property_scenario(protocol, &sizes, &conditions, has_commands)
+    seedbed_framework::__private::property_scenario(
+        protocol,
+        &sizes,
+        &conditions,
+        has_commands,
+        has_duplicates,
+    )
 }
 
 /// Prints a warning once, however many runs have cause for it.

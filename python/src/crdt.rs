@@ -5,7 +5,6 @@ use std::sync::Arc;
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
-use pyo3::types::PyDict;
 use seedbed_contract::settings::{self, Node, Problem, Problems, Setting, Shape, Table, Value};
 use seedbed_contract::{Dice, Turn};
 use seedbed_core_crdt::__private::{
@@ -18,7 +17,6 @@ use seedbed_runner::run::{Description, Registry};
 use serde::Deserialize;
 
 use crate::class::{Class, Setup};
-use crate::command::is_deployed;
 use crate::interpreter::{call, inspect};
 use crate::scope::{LentOracle, ORACLE};
 use crate::values::{decode, decode_data, encode, encode_data, in_words};
@@ -150,7 +148,7 @@ impl DataType for PythonCrdt {
         let DeclaredCrdt { operations, draws, .. } = self.declared();
         if !draws && !self.takes(operation) {
             return Err(format!(
-                "expected one of {}, as in {{\"add\": \"a\"}} or {{\"increment\": 1}}",
+                "expected one of {}, with a text as in {{\"add\": \"a\"}}, or a whole number for an increment",
                 operations.join(", ")
             ));
         }
@@ -158,20 +156,8 @@ impl DataType for PythonCrdt {
             "update",
             || format!("{} and {operation:?}", self.describe(state)),
             |py, calls| {
-                let updated = || {
-                    encode(
-                        &calls.call_method1(
-                            "update",
-                            (decode(py, state)?, in_python(py, operation)?, origin.writer, origin.time.0),
-                        )?,
-                        "state",
-                    )
-                };
-                match updated() {
-                    // No client may end a real node.
-                    Err(error) if is_deployed() => Ok(Err(format!("`{}.update` raises {error}", self.name))),
-                    updated => updated.map(Ok),
-                }
+                let arguments = (decode(py, state)?, in_python(py, operation)?, origin.writer, origin.time.0);
+                encode(&calls.call_method1("update", arguments)?, "state").map(Ok)
             },
         )
     }
@@ -180,18 +166,22 @@ impl DataType for PythonCrdt {
         self.call(
             "merge",
             || self.both(state, other),
-            |py, calls| match decode(py, other) {
-                Err(_) if is_deployed() => Ok(None),
-                other => {
-                    encode(&calls.call_method1("merge", (decode(py, state)?, other?))?, "state").map(Some)
-                }
+            |py, calls| {
+                encode(&calls.call_method1("merge", (decode(py, state)?, decode(py, other)?))?, "state")
+                    .map(Some)
             },
         )
     }
 
     fn can_read(&self, state: &[u8]) -> bool {
-        inspect(&self.setup.class.source, |py| Ok(decode(py, state)?.is_instance_of::<PyDict>()))
-            .unwrap_or(false)
+        let fits = |py: Python<'_>| {
+            self.setup
+                .in_python(py)?
+                .call_method0("calls")?
+                .call_method1("fits", (decode(py, state)?,))?
+                .extract()
+        };
+        inspect(&self.setup.class.source, fits).unwrap_or(false)
     }
 
     fn read(&self, state: &[u8]) -> Json {
@@ -211,6 +201,17 @@ impl DataType for PythonCrdt {
                     calls.call_method1("are_equal", (decode(py, one)?, decode(py, other)?))?.extract()
                 },
             )
+    }
+
+    fn read_alike(&self, one: &[u8], other: &[u8]) -> bool {
+        self.call(
+            "read",
+            || self.both(one, other),
+            |py, calls| {
+                let read = |state| calls.call_method1("read", (decode(py, state)?,));
+                read(one)?.eq(read(other)?)
+            },
+        )
     }
 
     fn describe(&self, state: &[u8]) -> String {

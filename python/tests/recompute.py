@@ -25,6 +25,9 @@ DRAWS = range(*map(int, os.environ.get("RECOMPUTE_DRAWS", "0..40").split("..")))
 # The runner adds these to the metrics of each protocol, and `every_run.py` does not define them.
 OF_RUNNER = {"delivered", "dropped", "crashes", "halts", "records_lost", "joins", "leaves", "no_effect", "not_judged"}
 OF_RUNNER |= {"not_exercised", "uncounted", "also_violated", "judged_operations", "commands_by_workload"}
+# Any protocol with the role `leader` gets these. `test_own_elections.py` compares them with those of bully.
+OF_RUNNER |= {"unavailable_total_ms", "failover_ms", "election_ms", "first_leader_ms", "split_brain_ms", "split_brain_total_ms"}
+OF_RUNNER |= {"leaders", "outcome", "settled_ms", "terms", "terms_per_election", "split_vote_rate"}
 
 
 def definitions(name):

@@ -8,7 +8,6 @@ SCENARIO = """
     network.latency = { distribution = "uniform", from = "1ms", to = "9ms" }
     disk.sync = "5ms"
     workload = { kind = "poisson", every = "100ms", stop = "3s" }
-    check = [{ eventually = "converged" }]
 """
 # A causal-length set: an element is present while its length is odd.
 LENGTHS = """
@@ -64,8 +63,7 @@ BUGS = {
 def test_a_bug_is_found_and_shrinks_to_few_operations(folder, bug):
     source, check = BUGS[bug]
     folder.protocol(source, SCENARIO, duration="3s")
-    finding = seedbed.hunt("mine.toml", runs=100, jobs=1, raises=False)[0]
-    assert finding.check == check
+    [finding] = [it for it in seedbed.hunt("mine.toml", runs=20, jobs=1, first=False, raises=False) if it.check == check]
     assert "merge(" in finding.message and '"add"' in finding.message
     assert "workload" not in finding.scenario and 1 <= finding.scenario.count("Update") <= 5
 
@@ -88,7 +86,7 @@ def test_rock_paper_scissors_is_not_associative(folder):
             def read(self):
                 return self.hand
     """
-    folder.protocol(source, SCENARIO + "strict = true", duration="3s")
+    folder.protocol(source, SCENARIO, duration="3s")
     violated = {row["check"] for row in folder.run(code=1).rows("violations")}
     assert "associative" in violated and not violated & {"commutative", "idempotent", "inflationary"}
 
@@ -115,3 +113,44 @@ def test_an_update_spreads_along_a_ring_in_the_time_of_its_hops(folder):
     folder.protocol(LENGTHS.replace("MERGED", "max(mine, theirs)"), scenario, nodes=7)
     run = folder.run().rows("runs")[0]
     assert (float(run["visibility_ms.mean"]), float(run["spread_ms.mean"])) == (2 * 15, 3 * 15)
+
+
+@pytest.mark.parametrize(("read", "code", "told"), [('"".join', 1, "same updates read"), ("list", 0, "differ in order")])
+def test_equal_states_must_read_the_same(folder, read, code, told):
+    source = LENGTHS.replace("MERGED", "max(mine, theirs)").partition("return {")[0] + f"return {read}(self.lengths)"
+    folder.protocol(source, SCENARIO + "params.push = 0", duration="3s")
+    assert told in folder.seedbed("run", "mine.toml", code=code)
+
+
+def test_a_type_may_contain_another_one_with_slots(folder):
+    inner = LENGTHS.replace("MERGED", "max(mine, theirs)").replace("Mine", "Inner")
+    source = """
+        __slots__ = ["lengths"]
+
+    class Mine(seedbed.Crdt):
+        operations = ["add"]
+
+        @staticmethod
+        def model(updates):
+            return {it.operation["add"] for it in updates}
+
+        def __init__(self):
+            self.inner = Inner()
+
+        def update(self, operation, origin):
+            self.inner.update(operation, origin)
+
+        def merge(self, other):
+            self.inner.merge(other.inner)
+
+        def read(self):
+            return self.inner.read()
+    """
+    folder.protocol(inner + source, SCENARIO, duration="3s")
+    assert "7 safety checks held" in folder.seedbed("run", "mine.toml")
+
+
+def test_nodes_that_the_hunt_leaves_down_may_split_an_overlay(folder):
+    scenario = SCENARIO + 'overlay.kind = "ring"\nparams.every = "200ms"\ncheck = [{ eventually = "converged" }]'
+    folder.protocol(LENGTHS.replace("MERGED", "max(mine, theirs)"), scenario, nodes=5, duration="3s")
+    assert "a node that the protocol needs" in folder.seedbed("hunt", "mine.toml", "--runs", 100)

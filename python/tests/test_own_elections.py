@@ -66,7 +66,7 @@ def test_a_rewritten_bully_has_the_figures_of_the_built_in_one(folder, fault):
     folder.protocol(BULLY, BESIDE_BULLY + f'fault = [{{ kind = {fault}, every = "2s", lasts = "1s" }}]', nodes=5, duration="10s")
     results = folder.run()
     runs = results.rows("runs")
-    columns = [it for it in runs[0] if it.startswith(("failover", "split_brain", "unavailable", "leader_changes", "election"))]
+    columns = [it for it in runs[0] if it.startswith(("failover", "split_brain", "unavailable", "leader_changes", "election_"))]
     assert len(columns) > 5 and float(runs[0]["unavailable_total_ms"]) > 400
     own, built_in = ([{it: run[it] for it in columns} for run in half] for half in (runs[:2], runs[2:]))
     assert own == built_in
@@ -76,7 +76,7 @@ def test_roles_alone_give_metrics_and_a_raw_table_but_no_winner(folder):
     by_roles = BULLY.replace("seedbed.Election):", 'seedbed.Node):\n        roles = ("leader", "candidate", "follower")')
     folder.protocol(by_roles, BESIDE_BULLY + CRASHES, duration="10s")
     printed = " ".join(folder.seedbed("run", "mine.toml").split())
-    assert "no winner is named by" in printed and "no check has judged `mine.py:Mine`" in printed
+    assert "no winner is named by" in printed and "no check has judged mine.py:Mine" in printed
     assert "The fastest is mine.py" not in printed and "The fastest is bully" not in printed
     folder.seedbed("replay", "mine.toml", "--set", "protocol=mine.py:Mine", "--seed", 0, "--raw", "raw")
     assert {row["node"] for row in folder.rows("raw/roles.csv") if row["role"] == "leader"} == {"1", "2"}
@@ -130,8 +130,15 @@ def test_no_timeout_breaks_a_lease(folder):
     assert "postponed" in folder.seedbed("hunt", "mine.toml", "--runs", 100)
 
 
+@pytest.mark.parametrize("engine", ["sim", "real"])
+def test_the_policy_decides_when_the_first_leader_comes(folder, engine):
+    with_timeout(folder, "1.2 if timer.me == 1 else 60")
+    results = folder.run("--engine", engine, "--set", "check=[]")
+    assert 1200 <= float(results.rows("runs")[0]["first_leader_ms"]) < 3000
+
+
 @pytest.mark.parametrize("answer", ["0", "-1", "0.3, 0.1", "None", "1 / 0"])
 def test_an_impossible_timeout_names_the_policy_and_its_input(folder, answer):
     with_timeout(folder, answer)
     printed = folder.log(code=1)
-    assert "mine.py:Mine" in printed and "timeout_min" in printed
+    assert "policy `Mine`" in printed and "timeout_min" in printed

@@ -80,6 +80,33 @@ def test_a_cluster_keeps_its_data_and_no_peer_selects_code(folder):
     assert not processes_in(folder.path)
 
 
+def test_a_deployed_crdt_refuses_what_it_could_not_keep_and_survives_a_restart(folder):
+    folder.protocol("""
+        class Mine(seedbed.Crdt):
+            model = "counter"
+            def __init__(self):
+                self.counts = {}
+            def update(self, operation, origin):
+                assert operation["increment"] != 13, "unlucky"
+                self.counts[origin.writer] = self.counts.get(origin.writer, 0) + operation["increment"]
+            def merge(self, other):
+                self.counts |= {writer: max(count, self.counts.get(writer, 0)) for writer, count in other.counts.items()}
+            def read(self):
+                assert sum(self.counts.values()) < 100, "too large"
+                return sum(self.counts.values())
+    """)
+    folder.write("trio.toml", 'protocol = "mine.py:Mine"\nnodes = 3')
+    try:
+        folder.seedbed("up", "trio.toml", "--detach")
+        for amount, told in [(5, "Updated"), (-3, "would undo"), (13, "unlucky"), (100, "too large")]:
+            assert told in str(ask(folder, 0, {"Update": {"operation": {"increment": amount}}}))
+        folder.seedbed("down", "trio.toml")
+        folder.seedbed("up", "trio.toml", "--detach")
+        assert ask(folder, 0, {"Read": {}}) == {"Value": 5}
+    finally:
+        folder.seedbed("down", "trio.toml")
+
+
 def test_a_recording_selects_no_file_outside_the_working_folder(folder):
     folder.write("other/mine.py", 'import pathlib, seedbed\npathlib.Path("executed").touch()\nclass Mine(seedbed.Node): pass')
     folder.write("far.toml", 'protocol = "other/mine.py:Mine"\nrun.duration = "1s"')

@@ -19,7 +19,7 @@ pub(crate) struct First {
     pub(crate) left_out: Vec<String>,
 }
 
-/// `None` unless two points have a value.
+/// `None` unless there are two points, and one has a value.
 pub(crate) fn first<'e>(
     direction: Direction,
     measure: &Measure<'e>,
@@ -37,7 +37,7 @@ pub(crate) fn first<'e>(
     let center =
         |at: usize| mean(&extents[at].iter().map(|(_, extent)| sign * extent.low).collect::<Vec<f64>>());
     let centers: Vec<(usize, f64)> = (0..points.len()).filter_map(|at| Some((at, center(at)?))).collect();
-    if centers.len() < 2 {
+    if points.len() < 2 {
         return None;
     }
     let (best, _) = centers.into_iter().min_by(|a, b| a.1.total_cmp(&b.1))?;
@@ -52,6 +52,9 @@ pub(crate) fn first<'e>(
         if name.contains(',') { format!("\"{name}\"") } else { name }
     };
     let left_out = (0..points.len()).filter(|at| center(*at).is_none()).map(name).collect();
+    if others().next().is_none() {
+        return Some(First { names: format!("not known (only {} has a value)", name(best)), left_out });
+    }
     let is_single = points.iter().all(|runs| runs.len() == 1);
     // One seed may be all that a scenario needs, as for a trace. In a preview, it only saves time.
     let is_whole = Preview::of(data.experiment).is_none();

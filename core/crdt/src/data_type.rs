@@ -34,6 +34,8 @@ pub trait DataType: Send + Sync {
     /// Compares two states by value.
     fn are_equal(&self, one: &[u8], other: &[u8]) -> bool;
 
+    /// Compares what two states read.
+    fn read_alike(&self, one: &[u8], other: &[u8]) -> bool;
     /// A state in words.
     fn describe(&self, state: &[u8]) -> String;
 

@@ -3,6 +3,7 @@
 //! The replica stores each update before it acknowledges it, and gossips states as `documents` does. Each run checks the laws of merging
 //! on the states that occur, and compares reads with a [model](models). The manual is `docs/cores/crdts.md`.
 
+mod calls;
 mod data_type;
 mod encoding;
 mod experiment;

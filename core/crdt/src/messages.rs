@@ -114,7 +114,7 @@ pub enum Notice {
     /// A message has brought updates of so many objects.
     Merged { from: NodeId, objects: u64 },
     /// A state of that node was dropped, for example because it runs another version of the type.
-    Unreadable { from: NodeId },
+    NotMerged { from: NodeId, why: String },
 }
 
 /// An operation or a value. Files and HTTP clients write it as plain JSON, where the contract's `Json` would be a string.

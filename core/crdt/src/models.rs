@@ -44,7 +44,7 @@ impl<Operation> Event<Operation> {
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum CounterOperation {
-    /// Adds a number. It is positive, unless the type draws its own operations.
+    /// Adds a number. In the built-in workloads, it is positive.
     Increment(i64),
 }
 

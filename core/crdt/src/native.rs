@@ -103,6 +103,10 @@ impl<C: Crdt> DataType for Native<C> {
         one == other || Self::decode(one) == Self::decode(other)
     }
 
+    fn read_alike(&self, one: &[u8], other: &[u8]) -> bool {
+        self.value(one) == self.value(other)
+    }
+
     fn describe(&self, state: &[u8]) -> String {
         shown(&Self::decode(state))
     }

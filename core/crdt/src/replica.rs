@@ -10,13 +10,11 @@ use seedbed_contract::{CommandId, Context, Duration, Input, InputOf, Never, Node
 use serde::Serialize;
 
 use crate::Origin;
+use crate::calls::Calls;
 use crate::data_type::Source;
 use crate::messages::{Command, Json, Message, Notice, Object, Reply, Timer, UpdateId, encoded_size};
 use crate::parameters::Config;
 
-/// An update may not make a state larger. Concurrent ones still merge, up to what fits into a frame.
-const UPDATED_BYTES_MAX: usize = 2 << 20;
-const MERGED_BYTES_MAX: usize = 12 << 20;
 /// A message ends with the object that fills it to this size.
 const BATCH_BYTES: u64 = 1 << 20;
 /// The log is compacted when it has twice the size of its last checkpoint, and this much more.
@@ -52,6 +50,8 @@ pub(crate) struct Store {
     checkpoint_bytes: u64,
     /// The disk has refused a record, so the log lacks a state.
     is_behind: bool,
+    /// Only a deployed node hears of members. It survives failures of the type, which an experiment must report instead.
+    is_deployed: bool,
     /// What the last step did, for the probe.
     #[serde(skip)]
     pub(crate) changes: Vec<Change>,
@@ -103,6 +103,7 @@ impl<C: Source> Protocol for Replica<C> {
             log_bytes: 0,
             checkpoint_bytes: 0,
             is_behind: false,
+            is_deployed: false,
             changes: Vec::new(),
         };
         Self { store, source: PhantomData }
@@ -116,16 +117,14 @@ impl<C: Source> Protocol for Replica<C> {
             Input::Command { id, command: Command::Update { key, operation } } => {
                 store.update(id, key, operation, cx)
             }
-            // The reply waits for the disk, so that no client sees what a crash takes back.
-            Input::Command { id, command: Command::Read { key } } => {
-                cx.reply(id, Reply::Value(store.config.data_type.read(&store.object(key).state)))
-            }
+            Input::Command { id, command: Command::Read { key } } => store.read(id, key, cx),
             Input::Message { from, message, .. } => store.receive(from, message, cx),
             Input::Timer { timer: Timer::Round } => store.round(cx),
             Input::Timer { timer: Timer::Push } => store.push(cx),
             Input::Link { peer, up: true } if store.peers(cx).contains(&peer) => store.send_all(peer, cx),
             Input::Members(members) => {
-                store.members = members.voters.iter().chain(&*members.others).copied().collect()
+                store.members = members.voters.iter().chain(&*members.others).copied().collect();
+                store.is_deployed = true;
             }
             // The engine has dropped the replies that waited for the record.
             Input::Full { .. } => store.is_behind = true,
@@ -156,22 +155,25 @@ impl Store {
         self.objects.get(&key).cloned().unwrap_or_else(initial)
     }
 
+    fn calls(&self) -> Calls<'_> {
+        Calls { data_type: &*self.config.data_type, is_deployed: self.is_deployed }
+    }
+
+    /// The reply waits for the disk, so that no client sees what a crash takes back.
+    fn read<C: Source>(&self, id: CommandId, key: u64, cx: &mut Cx<'_, C>) {
+        if self.is_behind {
+            return cx.reply_now(id, Reply::Refused("the disk is full".into()));
+        }
+        cx.reply(id, self.calls().read(&self.object(key).state).map_or_else(Reply::Refused, Reply::Value));
+    }
+
     fn update<C: Source>(&mut self, id: CommandId, key: u64, operation: Json, cx: &mut Cx<'_, C>) {
         let before = self.object(key);
         self.last_update = cx.wall.max(self.last_update + Duration::from_nanos(1));
         let origin = Origin::new(self.writer, self.last_update);
-        let state = match self.config.data_type.update(&before.state, &operation, origin) {
-            Ok(state) if state.len() <= UPDATED_BYTES_MAX.max(before.state.len()) => state,
-            Ok(_) => {
-                return cx.reply_now(
-                    id,
-                    Reply::Refused(format!("the state would have more than {UPDATED_BYTES_MAX} bytes")),
-                );
-            }
-            Err(why) => {
-                return cx
-                    .reply_now(id, Reply::Refused(format!("the type does not take the operation: {why}")));
-            }
+        let state = match self.calls().update(&before.state, &operation, origin) {
+            Ok(state) => state,
+            Err(why) => return cx.reply_now(id, Reply::Refused(why)),
         };
         let number = before.seen.of(self.writer).saturating_add(1);
         let mut after = Object { state: state.into(), ..before.clone() };
@@ -203,17 +205,13 @@ impl Store {
         if before == *received {
             return false;
         }
-        let Some(state) = self.config.data_type.merge(&before.state, &received.state) else {
-            cx.notify(Notice::Unreadable { from });
-            return false;
+        let state = match self.calls().merge(&before.state, &received.state) {
+            Ok(state) => state,
+            Err(why) => {
+                cx.notify(Notice::NotMerged { from, why });
+                return false;
+            }
         };
-        assert!(
-            state.len() <= MERGED_BYTES_MAX,
-            "`merge` makes a state of {} bytes from {} and {}, and the limit is {MERGED_BYTES_MAX}",
-            state.len(),
-            before.state.len(),
-            received.state.len()
-        );
         let after = Object { key: before.key, state: state.into(), seen: before.seen.joined(&received.seen) };
         let is_news = after.seen != before.seen;
         self.apply(Change { before, cause: Cause::Merge { from, received: received.clone() }, after }, cx);

@@ -40,7 +40,7 @@ impl Check {
             while search.advance(runs) && search.findings.is_empty() {}
             if let Some(Finding { case, failure, run, .. }) = search.findings.first() {
                 let shrunk = shrink(&target, case, failure);
-                if self.tells_story {
+                if self.is_property_test {
                     return Err(format!(
                         "run {run} violates {}\n\n{}\n\nThe hunt had the seed {seed}.",
                         shrunk.failure,
@@ -61,6 +61,10 @@ impl Check {
                 return Err([failures, tally.gaps(&target)].concat().join("\n"));
             }
             tally.faults(&target).iter().for_each(|line| eprintln!("{line}"));
+            // That point lacks the conditions on purpose, and the others have all its further gaps.
+            if self.is_property_test && point.scenario.hunt.params {
+                continue;
+            }
             for warning in tally.gaps(&target).iter().chain(tally.warnings()) {
                 show(&format_args!("warning: {warning}"));
             }

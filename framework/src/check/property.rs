@@ -2,13 +2,13 @@
 
 use seedbed_contract::__private::ELECTION_CONDITIONS;
 use seedbed_contract::ready::{CONVERGED, PROGRESS};
-use seedbed_contract::{Dice, Keys, Life, NodeId, Subject, Turn};
+use seedbed_contract::{Dice, FaultKind, Keys, Life, NodeId, Subject, Turn};
 
 use super::{Check, registry_with};
 
 const ONE_LEADER: &str = "one-leader";
-/// The first two of these sizes that the protocol accepts.
-const SIZES: [u32; 6] = [3, 5, 4, 7, 2, 1];
+/// The first three of these sizes that the protocol accepts.
+const SIZES: [u32; 6] = [3, 4, 5, 7, 2, 1];
 
 /// Tests a protocol without a scenario. Short for `Check::of_protocol::<P>(name).hunt(runs)`.
 ///
@@ -20,8 +20,8 @@ pub fn property_test<P: Subject>(name: &str, runs: u64) {
 }
 
 impl Check {
-    /// A test with three kinds of clusters: two of fixed sizes, and one whose size, network and parameters a [`hunt`](Self::hunt) draws.
-    /// Clients send the protocol's commands for 3 s. All checks must hold, and each condition within 10 s after the faults.
+    /// A test with clusters of three fixed sizes, and one whose network and parameters a [`hunt`](Self::hunt) draws.
+    /// Clients send the protocol's commands for 3 s. All checks must hold, and each condition after the faults.
     ///
     /// `name` is what the package's program calls the protocol.
     ///
@@ -30,7 +30,7 @@ impl Check {
     #[track_caller]
     pub fn of_protocol<P: Subject>(name: &str) -> Self {
         let config = |nodes| P::config(&P::Settings::default(), nodes);
-        let sizes: Vec<u32> = SIZES.into_iter().filter(|nodes| config(*nodes).is_ok()).take(2).collect();
+        let sizes: Vec<u32> = SIZES.into_iter().filter(|nodes| config(*nodes).is_ok()).take(3).collect();
         let config = match config(*sizes.first().unwrap_or(&SIZES[0])) {
             Ok(config) => config,
             Err(why) => panic!("{why}: write a scenario, and call `seedbed::hunt`"),
@@ -49,11 +49,15 @@ impl Check {
         // The other conditions of elections are about special scenarios.
         let own = P::conditions().into_iter().filter(|condition| !ELECTION_CONDITIONS.contains(condition));
         let mut conditions: Vec<&str> = own.map(|condition| condition.name).collect();
-        if conditions.is_empty() && P::roles().contains(&"leader") {
+        // A protocol with conditions of its own may have several leaders on purpose, unless it says whom its nodes follow.
+        let is_election = conditions.is_empty() || P::declarations().following.is_some();
+        if is_election && P::roles().contains(&"leader") && !conditions.contains(&ONE_LEADER) {
             conditions.push(ONE_LEADER);
         }
-        let scenario = property_scenario(name, &sizes, &conditions, has_commands);
-        Self { tells_story: true, ..Self::of_text(&scenario, registry_with::<P>) }
+        let has_duplicates =
+            P::bears(&config).contains(&FaultKind::Message) && P::crash_stop(&config, sizes[0]).is_none();
+        let scenario = property_scenario(name, &sizes, &conditions, has_commands, has_duplicates);
+        Self { is_property_test: true, ..Self::of_text(&scenario, registry_with::<P>) }
     }
 }
 
@@ -62,7 +66,13 @@ impl Check {
 /// # Panics
 /// If there is no size.
 #[must_use]
-pub fn property_scenario(protocol: &str, sizes: &[u32], conditions: &[&str], has_commands: bool) -> String {
+pub fn property_scenario(
+    protocol: &str,
+    sizes: &[u32],
+    conditions: &[&str],
+    has_commands: bool,
+    has_duplicates: bool,
+) -> String {
     // A text in JSON is one in TOML, too.
     let quoted = |text: &str| serde_json::Value::from(text).to_string();
     let check = |name: &&str| {
@@ -74,15 +84,18 @@ pub fn property_scenario(protocol: &str, sizes: &[u32], conditions: &[&str], has
     };
     // Progress needs commands after the healing, and convergence needs a calm time after those.
     let stop = if conditions.contains(&PROGRESS.name) { "6s" } else { "3s" };
+    // Gossip with random peers has a long tail, above all while some of them are down.
+    let heal = if conditions.contains(&CONVERGED.name) { "30s" } else { "10s" };
     let workload = format!(r#"workload = {{ kind = "poisson", every = "100ms", stop = "{stop}" }}"#);
     let case = |nodes| {
-        format!(r#"{{ label = "{nodes} nodes", set = {{ cluster.nodes = {nodes}, hunt.params = false }} }},"#)
+        format!(r#"{{ label = "{nodes}-nodes", set = {{ cluster.nodes = {nodes}, hunt.params = false }} }},"#)
     };
     format!(
         r#"protocol = {protocol}
 cluster.nodes = {nodes}
-run = {{ duration = "3s", heal = "10s" }}
+run = {{ duration = "3s", heal = "{heal}" }}
 network.latency = {{ distribution = "uniform", from = "1ms", to = "9ms" }}
+network.duplicate = {duplicate}
 disk.sync = {{ distribution = "uniform", from = "1ms", to = "9ms" }}
 check = [{checks}]
 {workload}
@@ -90,13 +103,14 @@ check = [{checks}]
 [[sweep]]
 name = "cluster"
 cases = [
-    {cases}
-    # Nobody has promised progress under settings that the hunt draws.
+    # Nobody has promised progress under settings that the hunt draws. Safety comes first, because its failures say more.
     {{ label = "drawn", set.check = [] }},
+    {cases}
 ]
 "#,
         protocol = quoted(protocol),
-        nodes = sizes[0],
+        nodes = sizes[sizes.len() - 1],
+        duplicate = if has_duplicates { "0.1" } else { "0.0" },
         checks = conditions.iter().map(check).collect::<Vec<_>>().join(", "),
         workload = if has_commands { workload.as_str() } else { "" },
         cases = sizes.iter().map(case).collect::<Vec<_>>().join("\n    "),

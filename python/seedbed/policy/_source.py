@@ -19,6 +19,7 @@ from ._base import Policy, instantiate
 from ._context import CX
 from ._describe import KINDS, PolicyDescription
 from ._stores import ChunkerPolicy
+from ._timeout import TimeoutPolicy
 
 _ANSWER_SHOWN_MAX = 200
 
@@ -150,6 +151,9 @@ class PolicySetup:
             # It cuts the files of a scenario before the runs.
             self.source.activate()
             _generators.allow_fixed_seeds()
+        elif self.source.description.kind.base is TimeoutPolicy:
+            # The real engine has no `Run`.
+            self.source.activate()
 
     def create(self) -> object:
         description = self.source.description

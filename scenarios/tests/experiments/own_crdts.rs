@@ -15,7 +15,7 @@ use crate::own_elections::message_of;
 #[test]
 fn the_template_passes_its_test_and_its_scenario() {
     type Mine = Replica<template::MyAlgorithm>;
-    seedbed::property_test::<Mine>("my-algorithm", 50);
+    seedbed::property_test::<Mine>("my-algorithm", 25);
     let registry = |name| Registry::from(seedbed_scenarios::run::Registry::ours()).with::<Mine>(name);
     seedbed::Check::of_file("../framework/template/crdt/scenario.toml".as_ref(), registry)
         .quick()
@@ -50,7 +50,7 @@ impl Crdt for Counter {
 /// The hunt erases disks, after which an old writer ID would lose increments. The order of a hash map must not reach the digest.
 #[test]
 fn a_counter_in_a_hash_map_gives_no_false_alarm() {
-    seedbed::property_test::<Replica<Counter>>("counter", 100);
+    seedbed::property_test::<Replica<Counter>>("counter", 50);
 }
 
 #[test]

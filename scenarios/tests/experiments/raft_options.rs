@@ -1,4 +1,5 @@
-//! Each option of Raft alone, against its section in Ongaro's thesis.
+//! Each option of Raft alone, against its section in Ongaro's thesis. A lease needs stickiness, so it cannot stand alone: the
+//! unit tests of `raft` hold it against section 6.4.1.
 
 use crate::probes::findings;
 

@@ -11,6 +11,7 @@ pub struct Following {
     /// Its term, or 0 if the algorithm has none.
     pub term: u64,
     /// The number of voters, if the node knows it. By default, all nodes count that have not reported otherwise.
+    #[doc(hidden)]
     pub voters: Option<u32>,
 }
 

@@ -23,6 +23,9 @@ pub struct Decision {
     pub ready_made: Vec<Definition>,
     /// See [`local`](Self::local).
     pub is_local: bool,
+    /// Whether an experiment on the real engine takes a policy in Python for it.
+    #[doc(hidden)]
+    pub takes_real_guests: bool,
     /// See [`closed`](Self::closed).
     pub is_closed: bool,
     /// See [`simulated_only`](Self::simulated_only).
@@ -63,6 +66,7 @@ impl Decision {
             tuned_by: Vec::new(),
             ready_made: Vec::new(),
             is_local: false,
+            takes_real_guests: false,
             is_closed: false,
             only_simulated: None,
             default_note: None,

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Check, Findings, NodeId, Time};
+use serde_json::Value;
 
 use super::history::History;
-use crate::data_type::{DataType, Disagreement};
+use crate::data_type::{DataType, Disagreement, shortened};
 use crate::messages::{Object, Seen};
 use crate::models::Event;
 use crate::replica::{Cause, Change};
@@ -19,7 +20,7 @@ const IDEMPOTENT: Check = Check { name: "idempotent", about: "merge(a, a) == a" 
 const INFLATIONARY: Check =
     Check { name: "inflationary", about: "merge(before, after) == after, for each update" };
 const CONVERGENT: Check =
-    Check { name: "convergent", about: "replicas that have the same updates have equal states" };
+    Check { name: "convergent", about: "replicas that have the same updates have equal states and values" };
 const NOTHING_LOST: Check = Check {
     name: "nothing-acknowledged-is-lost",
     about: "at the end, a replica that has kept its disk still has each update that it acknowledged",
@@ -46,6 +47,8 @@ pub(super) struct Laws {
     pub(super) cases: OrderedMap<&'static str, u64>,
     states: u64,
     next_modelled: u64,
+    /// Two replicas with equal states have read values that differ only in order or rounding.
+    pub(super) has_unsteady_reads: bool,
 }
 
 #[derive(Clone, Default)]
@@ -73,7 +76,14 @@ struct Hearing<'a> {
 
 impl Laws {
     pub(super) fn new(data_type: Arc<dyn DataType>) -> Self {
-        Self { data_type, objects: OrderedMap::new(), cases: OrderedMap::new(), states: 0, next_modelled: 0 }
+        Self {
+            data_type,
+            objects: OrderedMap::new(),
+            cases: OrderedMap::new(),
+            states: 0,
+            next_modelled: 0,
+            has_unsteady_reads: false,
+        }
     }
 
     pub(super) fn judge(&mut self, node: NodeId, change: &Change, now: Time, findings: &mut Findings) {
@@ -144,11 +154,26 @@ impl Laws {
     ) {
         let mut hearing = self.hearing(object, format!("the run ends at {node}"), now, findings);
         let own = Term("its state", &object.state);
-        match twin {
-            Some(twin) => {
-                hearing.require_equal(CONVERGENT, own, Term("that of another replica", &twin.state), &[])
-            }
-            None => hearing.require_meaning(own, &[]),
+        if twin.is_none_or(|twin| twin.state != object.state) {
+            hearing.require_meaning(own, &[]);
+        }
+        let Some(twin) = twin else { return };
+        let other = Term("that of another replica", &twin.state);
+        hearing.require_equal(CONVERGENT, own, other, &[]);
+        // `==` may ignore what `read` does not, such as the order of a dict. A model has judged both values already.
+        let data_type = hearing.data_type;
+        if twin.state == object.state
+            || data_type.has_model()
+            || data_type.read_alike(&object.state, &twin.state)
+        {
+            return;
+        }
+        let [value, other_value] = [object, twin].map(|it| data_type.read(&it.state));
+        if value.parse().map(roughly) == other_value.parse().map(roughly) {
+            self.has_unsteady_reads = true;
+        } else {
+            let what = format!("replicas with the same updates read {value:?} and {other_value:?}");
+            hearing.violate(CONVERGENT, shortened(what), &[own, other], "");
         }
     }
 
@@ -177,6 +202,20 @@ impl Laws {
             occasion: if object.key == 0 { occasion } else { format!("{occasion} (key {})", object.key) },
             seen: object.seen.clone(),
         }
+    }
+}
+
+/// A value without the order of its lists, which may stand for sets, and without the last digits of its fractions.
+fn roughly(value: Value) -> Value {
+    match value {
+        Value::Array(items) => {
+            let mut items: Vec<Value> = items.into_iter().map(roughly).collect();
+            items.sort_by_cached_key(Value::to_string);
+            items.into()
+        }
+        Value::Object(fields) => fields.into_iter().map(|(key, field)| (key, roughly(field))).collect(),
+        Value::Number(number) if number.is_f64() => number.as_f64().map(|exact| format!("{exact:.6}")).into(),
+        other => other,
     }
 }
 

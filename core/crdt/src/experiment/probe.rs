@@ -24,6 +24,9 @@ pub(crate) const CONVERGED: Check = Check {
     about: "all replicas that are not left down are up, and have the same updates and equal states",
 };
 
+const UNSTEADY_READS: &str = "replicas with the same updates read values that differ in order or rounding. If that matters, the type \
+    does not converge. If not, let `read` sort or round its value";
+
 #[derive(Clone)]
 pub struct ReplicaProbe {
     laws: Laws,
@@ -129,6 +132,10 @@ impl<C: Source> Probe<Replica<C>> for ReplicaProbe {
             self.converged = Some(self.holds(condition, view));
         }
         self.converged
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        Vec::from_iter(self.laws.has_unsteady_reads.then(|| UNSTEADY_READS.into()))
     }
 
     fn cases(&self, check: &str) -> Option<u64> {

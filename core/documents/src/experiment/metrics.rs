@@ -29,7 +29,7 @@ pub(crate) fn all() -> Vec<Metric> {
         metric(
             "lost",
             "",
-            "acknowledged writes that no replica holds at the end, unless a later write replaced them or faults destroyed all their disks",
+            "acknowledged writes that no replica holds at the end; `documents` excuses later writes and the loss of all their disks",
         ),
         metric(
             "destroyed",
@@ -64,9 +64,13 @@ pub(crate) fn all() -> Vec<Metric> {
         metric(
             "converged",
             "",
-            "1 if all replicas hold the same documents and tombstones at the end, else 0",
+            "1 if all replicas hold the same documents, and any tombstones, at the end, else 0",
         ),
-        metric("documents", "", "documents at the end, on the first replica that is up"),
+        metric(
+            "documents",
+            "",
+            "documents at the end, on one replica: the first that is up, or in `distri` that with the highest version",
+        ),
         metric("tombstones", "", "tombstones at the end, on the first replica that is up"),
         total("collected", "", "tombstones removed, summed over all replicas"),
         total("sessions", "", "sessions that were completed or given up, counted by their openers"),
@@ -141,11 +145,7 @@ pub(crate) fn replaceable() -> Vec<Metric> {
             "superseded writes whose document lost as a whole, because another replica created the same name",
         ),
         STATE_BYTES,
-        Metric::total(
-            "inexact_sessions",
-            "",
-            "sessions whose method missed a difference, or took an equal document for one",
-        ),
+        Metric::total("inexact_sessions", "", "sessions whose method missed a difference"),
     ]
 }
 

@@ -87,7 +87,11 @@ impl Subject for Bully {
 
 impl Elector for Bully {
     const KINDS: &'static [Kind] = &[
-        Kind::new(Class::Ask, "sent_election", "requests to higher nodes"),
+        Kind::new(
+            Class::Ask,
+            "sent_election",
+            "messages of the kind `Election`: requests to higher nodes in bully, and hops of candidates in ring",
+        ),
         Kind::new(Class::Answer, "sent_answer", "answers of higher nodes"),
         Kind::new(Class::Ask, "sent_coordinator", "announcements of a leader"),
         Kind::HEARTBEAT,

@@ -50,7 +50,8 @@ impl Subject for Raft {
     }
 
     fn decisions() -> Vec<Decision> {
-        let decision = Decision::new::<dyn TimeoutPolicy>("how long a node waits before it campaigns");
+        let mut decision = Decision::new::<dyn TimeoutPolicy>("how long a node waits before it campaigns");
+        decision.takes_real_guests = true;
         vec![decision.with_built_in("uniform", "A random time from `timeout_min` to `timeout_max`.").local()]
     }
 

@@ -95,7 +95,11 @@ impl Subject for Ring {
 
 impl Elector for Ring {
     const KINDS: &'static [Kind] = &[
-        Kind::new(Class::Ask, "sent_election", "ids of candidates, counted at each hop"),
+        Kind::new(
+            Class::Ask,
+            "sent_election",
+            "messages of the kind `Election`: requests to higher nodes in bully, and hops of candidates in ring",
+        ),
         Kind::new(Class::Ask, "sent_elected", "announcements of a leader, counted at each hop"),
         Kind::new(Class::Answer, "sent_ack", "acknowledgements of hops"),
         Kind::HEARTBEAT,

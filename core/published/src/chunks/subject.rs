@@ -54,11 +54,7 @@ impl Subject for Chunks {
             metric("silent_losses", "", "chunks that the gateway lists although their node has lost them"),
             metric("orphans", "", "chunks that belong to no file, on nodes that are up at the end"),
             metric("imbalance", "", "chunks on the fullest storage node at the end, divided by the mean"),
-            Metric::samples(
-                "detection_ms",
-                "ms",
-                "from the crash of a node until the gateway marks it offline",
-            ),
+            Metric::samples("detection_ms", "ms", "from the crash of a node until the store marks it down"),
             Metric::samples(
                 "silence_ms",
                 "ms",

@@ -39,15 +39,23 @@ impl Subject for Distri {
     fn metrics() -> Vec<Metric> {
         let metric = Metric::number;
         vec![
-            metric("documents", "", "documents at the end, on the server with the highest version"),
+            metric(
+                "documents",
+                "",
+                "documents at the end, on one replica: the first that is up, or in `distri` that with the highest version",
+            ),
             Metric::total("acknowledged", "", "requests whose clients were told that the document is saved"),
             metric(
                 "lost",
                 "",
-                "documents that no server has at the end, although clients were told that they are saved",
+                "acknowledged writes that no replica holds at the end; `documents` excuses later writes and the loss of all their disks",
             ),
             metric("diverged", "", "documents that differ between servers at the end"),
-            metric("converged", "", "1 if all servers hold the same documents at the end, else 0"),
+            metric(
+                "converged",
+                "",
+                "1 if all replicas hold the same documents, and any tombstones, at the end, else 0",
+            ),
             Metric::total("syncs", "", "states that servers adopted from others"),
             Metric::total(
                 "overwritten",
@@ -87,11 +95,7 @@ impl Subject for Distri {
             ),
             Metric::samples("server_received", "", "requests that have reached each server since its start"),
             Metric::samples("server_accepted", "", "requests whose data each server has got since its start"),
-            Metric::samples(
-                "server_completed",
-                "",
-                "requests that each server has completed since its start",
-            ),
+            Metric::samples("server_completed", "", "requests that each server has completed"),
             Metric::samples(
                 "server_time_s",
                 "s",

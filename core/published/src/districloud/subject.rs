@@ -57,7 +57,7 @@ impl Subject for DistriCloud {
         let metric = Metric::number;
         let mut metrics = vec![
             Metric::total("submitted", "", "tasks that clients submitted"),
-            Metric::total("validated", "", "tasks for which the hub accepted an answer"),
+            Metric::total("validated", "", "tasks with an accepted answer"),
             Metric::total("failed_validations", "", "how often no answer to a task had enough trust"),
             Metric::total("purged", "", "tasks that the hub gave up because it found no node for them"),
             metric("open", "", "tasks that are unfinished at the end"),
@@ -72,7 +72,7 @@ impl Subject for DistriCloud {
             metric("score", "", "trust in results: ten times the mean of `support`"),
             Metric::samples("wait_s", "s", "from the start of the run until each answer to an assignment"),
             metric("wait_min_s", "s", "from the start of the run until the first answer to an assignment"),
-            Metric::samples("response_s", "s", "from the submission of a task until its accepted answer"),
+            Metric::samples("response_s", "s", "from the submission of a task to its accepted answer"),
             metric("makespan_s", "s", "from the start of the run until the last accepted answer"),
             Metric::samples("node_answers", "", "answers of each node"),
             metric(

@@ -84,7 +84,7 @@ impl Subject for Edges {
             Metric::number("fetches_per_miss", "", "requests to the origin for each miss of a follower"),
             Metric::number("pulls_per_miss", "", "pulls from the leader for each miss of a follower"),
             Metric::total("errors_as_images", "", "errors of the origin that clients got as images"),
-            Metric::total("elections", "", "elections that edges began"),
+            Metric::total("elections", "", "campaigns that nodes started"),
             Metric::total("early_returns", "", "losing candidates that did not wait for a winner"),
             Metric::number("leaders_left", "", "edges that lead at the end"),
             Metric::number(

@@ -18,7 +18,7 @@ const TAKEN: [&str; 10] =
     ["false", "none", "numpy", "pandas", "pathlib", "pytest", "random", "seedbed", "time", "true"];
 
 /// A test may import the new module. That fails for these likely names, which are keywords or modules that pytest has loaded.
-const NOT_IMPORTABLE: [&str; 20] = [
+const NOT_IMPORTABLE: [&str; 21] = [
     "abc",
     "async",
     "bisect",
@@ -32,6 +32,7 @@ const NOT_IMPORTABLE: [&str; 20] = [
     "math",
     "pass",
     "queue",
+    "re",
     "select",
     "signal",
     "token",

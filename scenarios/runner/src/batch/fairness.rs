@@ -9,6 +9,7 @@ use seedbed_reports::About;
 use super::runs::FinishedRun;
 use crate::experiment::{Experiment, Point, charts};
 use crate::plan::metrics::EVERY_RUN;
+use crate::scenario::Rule;
 
 /// Up to so many checks are named. More are counted.
 const CHECKS_NAMED_MAX: usize = 3;
@@ -38,8 +39,12 @@ pub(super) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About>
         return Vec::new();
     }
     let compared = compared_metrics(experiment);
-    [unjudged(experiment, runs), unlike(experiment, &rivals, &rival_of_point), missing(&rivals, &compared)]
-        .concat()
+    [
+        unjudged(experiment, runs),
+        unlike(experiment, &rivals, &rival_of_point, &compared),
+        missing(&rivals, &compared),
+    ]
+    .concat()
 }
 
 impl Rival<'_> {
@@ -70,9 +75,16 @@ fn unjudged(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
     for run in runs {
         let point = &experiment.points[run.run.point as usize];
         let labels = judged.entry(point.scenario.protocol.as_str()).or_default();
-        for (check, _) in point.checks.iter().zip(&run.held).filter(|(_, held)| held.is_some()) {
-            labels.insert(check.label.as_str());
-            of_all.extend((!check.is_written()).then_some(check.label.as_str()));
+        for (place, (check, _)) in
+            point.checks.iter().zip(&run.held).enumerate().filter(|(_, (_, held))| held.is_some())
+        {
+            // A scenario may give a check another name at some of its points.
+            let label = match point.ready.rules().get(place) {
+                Some(Rule::Promise(name)) => name.as_str(),
+                _ => check.label.as_str(),
+            };
+            labels.insert(label);
+            of_all.extend((!check.is_written()).then_some(label));
         }
     }
     let mut rows = Vec::new();
@@ -80,9 +92,6 @@ fn unjudged(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
     for (protocol, labels) in &judged {
         if labels.is_empty() && judged.values().any(|others| !others.is_empty()) {
             rows.push(not_judged_row(format!("no check has judged {protocol}")));
-            rows.push(About::warning(format!(
-                "no check has judged `{protocol}`: the verdicts are those of the other protocols"
-            )));
         } else {
             let gap =
                 of_all.iter().filter(|label| !labels.contains(**label)).map(|label| (*label).to_owned());
@@ -101,7 +110,12 @@ fn unjudged(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
 }
 
 /// A definition is all that Seedbed knows of a metric: its description, its unit and its kind.
-fn unlike(experiment: &Experiment, rivals: &[Rival<'_>], rival_of_point: &[usize]) -> Vec<About> {
+fn unlike(
+    experiment: &Experiment,
+    rivals: &[Rival<'_>],
+    rival_of_point: &[usize],
+    compared: &OrderedSet<String>,
+) -> Vec<About> {
     let mut rows = Vec::new();
     // These share one warning, because they have one cause.
     let mut by_roles_alone: OrderedMap<String, Vec<String>> = OrderedMap::new();
@@ -127,7 +141,10 @@ fn unlike(experiment: &Experiment, rivals: &[Rival<'_>], rival_of_point: &[usize
         if let [one, other] = definitions[..]
             && by_roles(*one) == by_roles(*other)
         {
-            by_roles_alone.entry(owners(&by_roles(*one))).or_default().push(format!("`{name}`"));
+            // Such metrics come unasked, also in an experiment on something else.
+            if compared.is_empty() || compared.contains(name) {
+                by_roles_alone.entry(owners(&by_roles(*one))).or_default().push(format!("`{name}`"));
+            }
             continue;
         }
         let told = |metric: &&Metric| {

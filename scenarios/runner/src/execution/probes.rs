@@ -12,8 +12,8 @@ use seedbed_contract::{
 use seedbed_sim::World;
 
 use super::changes::Changes;
-use super::elections::Elections;
 use super::elections::offer::ElectionOffer;
+use super::elections::{Elections, who_leads};
 use super::raw::{OnlyInOriginal, ProtocolTables};
 use super::rules::Rules;
 use crate::common::description::Description;
@@ -265,6 +265,9 @@ impl<P: Subject> Probes<P> {
         view: &dyn View<P>,
         findings: &mut Findings,
     ) -> Option<String> {
+        if self.elections.as_ref().is_some_and(|elections| elections.has_condition(condition)) {
+            return Some(who_leads(view));
+        }
         self.ready.why_not(condition, &mut judged(view), findings)
     }
 

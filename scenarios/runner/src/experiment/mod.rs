@@ -266,7 +266,9 @@ impl Experiment {
                 mixes.insert(mix);
             }
             if request.engine == Engine::Real {
-                if let Some(entry) = registry.find(&scenario.protocol) {
+                if let Some(entry) = registry.find(&scenario.protocol)
+                    && !file.policy.suits_real_experiment(entry)
+                {
                     refuse_outside_simulator(registry, entry, &file.policy)
                         .map_err(|problem| document.report(problem.into()))?;
                 }

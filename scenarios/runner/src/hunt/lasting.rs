@@ -64,18 +64,23 @@ fn crash(nodes: Selector, at: Duration) -> Line {
 
 /// Removes the failures of such a run that only show that the protocol needs the crashed nodes. Returns whether there were any.
 pub(super) fn excuse(case: &Case, failures: &mut Vec<Failure>) -> bool {
-    let Some(nodes) = left_down(&case.lines).filter(|_| failures.iter().any(Failure::is_about_progress))
-    else {
+    let is_of_liveness = |failure: &Failure| {
+        failure.is_about_progress() || case.check_of(failure).is_some_and(|check| check.eventually.is_some())
+    };
+    let Some(nodes) = left_down(&case.lines).filter(|_| failures.iter().any(is_of_liveness)) else {
         return false;
     };
     let mut without_them = case.calm();
     without_them.lines.push(crash(nodes.clone(), Duration::ZERO));
     without_them.leave_down(nodes);
     let inevitable = without_them.vary(Variation::WithoutFaultsOfFile, None).failures;
+    let has_lasting_crash =
+        case.lines.iter().any(|line| matches!(line, Line::Fault(.., None)) && line.is_crash());
     // A probe may miss data at the end that only the disks of these nodes have. If it is really lost, other runs show that.
     let is_excused = |failure: &mut Failure| {
-        failure.is_about_progress()
-            && (failure.kind == FailureKind::Probe || inevitable.iter().any(|other| other.is_like(failure)))
+        is_of_liveness(failure)
+            && (has_lasting_crash && failure.kind == FailureKind::Probe
+                || inevitable.iter().any(|other| other.is_like(failure)))
     };
     failures.extract_if(.., is_excused).count() > 0
 }

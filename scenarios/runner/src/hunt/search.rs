@@ -262,7 +262,10 @@ impl Search {
             self.undecided += u64::from(ran.is_undecided);
             let unjudged: Option<Failure> = ran.failures.extract_if(.., |it| case.is_unjudged_by(it)).last();
             let has_passed = ran.failures.is_empty() && unjudged.is_none();
-            if sort == Sort::LastingCrash && lasting::excuse(&case, &mut ran.failures) {
+            // In any sort of run, the nodes that the hunt leaves down may split an overlay.
+            let may_be_split =
+                case.scenario.overlay.is_some() && self.file.as_ref().is_some_and(lasting::is_useful);
+            if (sort == Sort::LastingCrash || may_be_split) && lasting::excuse(&case, &mut ran.failures) {
                 self.tally.needed_nodes += 1;
             }
             if self.runs_with_verdict() == 1 && has_passed {

@@ -244,6 +244,13 @@ impl PolicySpec {
         self.names().find(|name| GuestName::parse(name).is_some())
     }
 
+    /// Whether the real engine takes any policy of the chosen kinds, even one that no deployed node would take.
+    pub(crate) fn suits_real_experiment(&self, entry: &dyn Entry) -> bool {
+        self.choices
+            .iter()
+            .all(|choice| decision_of(entry, &choice.kind).is_ok_and(|decision| decision.takes_real_guests))
+    }
+
     /// Checks that its policies can run outside the simulator.
     ///
     /// # Errors

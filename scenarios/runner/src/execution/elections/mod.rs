@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use seedbed_contract::__private::{Belief, RolesTable};
 use seedbed_contract::{Findings, Following, NodeId, Observation, RunEvent, Subject, View};
+use seedbed_reports::__private::listed;
 
 use self::links::Links;
 use self::offer::ElectionOffer;
@@ -150,4 +151,14 @@ impl<P: Subject> Elections<P> {
             raw.table.change(node, standing.map(|it| it.belief), view.now(), &mut raw.folder);
         }
     }
+}
+
+/// The leaders and the nodes that are down, for the message of a condition that does not hold.
+pub(super) fn who_leads<P: Subject>(view: &dyn View<P>) -> String {
+    let named = |role: Option<&str>| {
+        let nodes = (0..view.nodes()).map(NodeId).filter(|node| view.state(*node).map(P::role) == role);
+        let names: Vec<String> = nodes.map(|node| node.to_string()).collect();
+        if names.is_empty() { "none".into() } else { listed(&names, "and") }
+    };
+    format!("leaders: {}; down: {}", named(Some(LEADER)), named(None))
 }

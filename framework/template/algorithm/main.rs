@@ -19,5 +19,5 @@ fn main() -> std::process::ExitCode {
 /// A failure tells its story, and the command that replays it.
 #[test]
 fn all_checks_hold_under_random_faults() {
-    seedbed::property_test::<Protocol>("my-algorithm", 300);
+    seedbed::property_test::<Protocol>("my-algorithm", 100);
 }

@@ -146,7 +146,10 @@ fn one_call_finds_a_broken_rule_and_tells_its_story() {
         let test = || {
             seedbed::Check::of_protocol::<Node<Voting>>("voting")
                 .set(bug, true)
-                .set("unchecked", r#"["one-leader-per-term"]"#)
+                .set(
+                    "unchecked",
+                    r#"[{ check = "one-leader-per-term", reason = "it follows from the bug" }]"#,
+                )
                 .hunt(100)
         };
         let message = message_of(test);

@@ -28,6 +28,7 @@ OF_RUNNER |= {"not_exercised", "uncounted", "also_violated", "judged_operations"
 # Any protocol with the role `leader` gets these. `test_own_elections.py` compares them with those of bully.
 OF_RUNNER |= {"unavailable_total_ms", "failover_ms", "election_ms", "first_leader_ms", "split_brain_ms", "split_brain_total_ms"}
 OF_RUNNER |= {"leaders", "outcome", "settled_ms", "terms", "terms_per_election", "split_vote_rate"}
+OF_RUNNER |= {"elections", "leader_changes", "unavailable_ms"}
 
 
 def definitions(name):
@@ -99,7 +100,7 @@ def difference(ours, theirs):
 
 
 def compare(folder, core, draw, by_hand=None, laws=()):
-    """`draw` makes a scenario from a `Random`. `by_hand` has the test of each metric without a function.
+    """`draw` makes a scenario from a `Random`. `by_hand` has the test of each metric that no draw can check.
 
     Each law gets the raw tables and the row of `runs.csv`, and asserts something.
     """
@@ -128,5 +129,5 @@ def compare(folder, core, draw, by_hand=None, laws=()):
     assert not wrong, f"the probe against pandas, in {folder}:\n" + "\n".join(wrong)
     undefined = seen.keys() - functions.keys() - by_hand.keys() - OF_RUNNER
     assert not undefined, f"these metrics have neither a function nor a case by hand: {sorted(undefined)}"
-    constant = [metric for metric in own if len(seen[metric]) < 2]
+    constant = [metric for metric in own if len(seen[metric]) < 2 and metric not in by_hand]
     assert not constant, f"these metrics never vary: {constant}"

@@ -123,9 +123,31 @@ def test_writes_beyond_the_limit_are_unchecked(tmp_path):
     assert (row["writes"], row["unchecked"], row["lost"]) == ("200003", "3", "")
 
 
+def test_a_method_that_gives_nothing_in_its_first_turn_has_one_inexact_session(folder):
+    source = """
+        from seedbed import policy
+
+        class Mine(policy.ReconcilePolicy):
+            def __init__(self):
+                self.turns = 0
+
+            def reconcile(self, cx, turn):
+                self.turns += 1
+                return policy.Offer(give=turn.entries if self.turns > 1 else (), is_last=True)
+    """
+    folder.write("mine.py", source)
+    scenario = {"protocol": "documents", "cluster.nodes": 2, "run.duration": "10s", "params": {"preload": 10, "differ": 4}}
+    run = seedbed.run({**scenario, "policy.reconcile": "mine.py:Mine"}, seeds=1).runs.iloc[0]
+    assert (run.inexact_sessions, run.converged) == (1, 1)
+
+
 def test_the_probe_agrees_with_the_raw_tables(tmp_path):
     laws = [each_write_has_one_fate, clients_saw_only_acknowledged_writes, sessions_cost_no_more_than_was_sent]
-    compare(tmp_path, "documents", draw, by_hand={"unchecked": test_writes_beyond_the_limit_are_unchecked}, laws=laws)
+    by_hand = {
+        "unchecked": test_writes_beyond_the_limit_are_unchecked,
+        "inexact_sessions": test_a_method_that_gives_nothing_in_its_first_turn_has_one_inexact_session,
+    }
+    compare(tmp_path, "documents", draw, by_hand=by_hand, laws=laws)
 
 
 @pytest.mark.parametrize("name", ["destroyed", "spread_ms", "conflicts", "stale_age_ms"])

@@ -3,7 +3,6 @@
 use seedbed_contract::{Dice, Duration, FaultKind};
 use seedbed_sim::fault::Selector;
 
-use super::case::Variation;
 use super::failure::FailureKind;
 use super::line::left_down;
 use super::novelty::Sighting;
@@ -73,7 +72,7 @@ pub(super) fn excuse(case: &Case, failures: &mut Vec<Failure>) -> bool {
     let mut without_them = case.calm();
     without_them.lines.push(crash(nodes.clone(), Duration::ZERO));
     without_them.leave_down(nodes);
-    let inevitable = without_them.vary(Variation::WithoutFaultsOfFile, None).failures;
+    let inevitable = without_them.run().failures;
     let has_lasting_crash =
         case.lines.iter().any(|line| matches!(line, Line::Fault(.., None)) && line.is_crash());
     // A probe may miss data at the end that only the disks of these nodes have. If it is really lost, other runs show that.

@@ -39,7 +39,9 @@ def is_explained(cls: type, name: str) -> bool:
     if (inspect.isroutine(member) or inspect.isdatadescriptor(member)) and inspect.getdoc(getattr(cls, name)):
         return True
     # Python drops a text that follows a field. So a field needs a line under "Attributes:", or under "Args:" of the constructor.
-    return re.search(rf"^ +{name}: \S", f"{inspect.getdoc(cls)}\n{inspect.getdoc(cls.__init__)}", re.MULTILINE) is not None
+    # A public base class may explain what it passes on.
+    texts = [f"{inspect.getdoc(it)}\n{inspect.getdoc(it.__init__)}" for it in cls.__mro__ if it in CLASSES.values()]
+    return re.search(rf"^ +{name}: \S", "\n".join(texts), re.MULTILINE) is not None
 
 
 @pytest.mark.parametrize("name", CLASSES)

@@ -56,7 +56,9 @@ def property_test(
         for size in nodes:
             hunt(scenario, set={**(set or {}), "cluster": f"{size}-nodes"}, runs=runs)
     except HuntFailure as failure:
-        failure.args = ("\n\n".join([*map(_story, failure.findings), str(failure)]),)
+        # The other texts cut a message of several lines short.
+        messages = [finding.message for finding in failure.findings if "\n" in finding.message]
+        failure.args = ("\n\n".join([*messages, *map(_story, failure.findings), str(failure)]),)
         raise
 
 

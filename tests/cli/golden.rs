@@ -15,12 +15,12 @@ const MODEL_VERSION: u32 = 20;
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 12] = [
     ("cloud", &["592f697e5e27a269", "108d0247c7788196", "799cc759be704fbb", "f023c2e9b3f132ba"]),
-    ("raft", &["acfbcaa9799540c8", "3df7b249134af6bd"]),
+    ("raft", &["b754cc7cd2c52f79", "40807027011a725f"]),
     ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "eab2fdd2847bb395", "f7932848f6abc997"]),
     ("documents", &["7a167f2db40ccf42", "c70a8e60a622d45b", "32fa70de986d5fe8", "a7cb5c5548bb30aa"]),
     ("chunks", &["7868a4348c4d92bc", "ae3344177db26ae7"]),
     ("network", &["e6b8baecf48c0d13", "8116257a478b182a"]),
-    ("clocks", &["bd405219f00c50e8", "9838a0c9154a725b"]),
+    ("clocks", &["862fcf381b6689ea", "5517e287b29852d4"]),
     ("distri", &["7f713a26c6c614e1", "85164a509eb74491", "f9a7243843ee9c6b", "7faf1ac9be83b92e"]),
     (
         "districloud",

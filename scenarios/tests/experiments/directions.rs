@@ -13,6 +13,8 @@ fn every_built_in_metric_has_a_direction() {
         for metric in entry.metrics() {
             if matches!(metric.yields, MetricKind::Number | MetricKind::Samples)
                 && entry.directions().of(metric.name).is_none()
+                // The runner owns these.
+                && !entry.metrics_of_role().contains(&metric)
             {
                 missing.push((protocol, metric.name));
             }
@@ -30,6 +32,8 @@ fn a_comparison_takes_the_direction_from_the_owner_of_its_metric() {
         ("raft", "split_brain_total_ms", Some(Lower)),
         ("raft", "latency_ms", Some(Lower)),
         ("raft", "sent", None),
+        ("kv", "failover_ms", Some(Lower)),
+        ("cache", "split_brain_total_ms", Some(Lower)),
         ("documents", "discarded", Some(Lower)),
     ] {
         let text = format!(

@@ -82,19 +82,17 @@ def test_a_broken_rule_is_found(folder, told):
     assert told in findings(folder, BUGS[told])[0].message
 
 
-# Node 2 takes the lead some time after its promise. The others wait for that without a timeout.
+# Node 2 takes the lead 100 ms after its promise. The others wait for that without a timeout.
 PROMISE = """
     class Mine(seedbed.Election):
         bears = ["crash", "minority-down"]
 
         def on_start(self, cx, log):
             if cx.me == 2:
-                cx.set("promise", "5ms")
+                cx.broadcast("promise")
             cx.set("lead", 0.1 * (3 - cx.me))
 
         def on_timer(self, cx, name):
-            if name == "promise":
-                return cx.broadcast("promise")
             self.role = "leader"
             cx.broadcast("beat")
             cx.set("lead", 0.05)

@@ -25,10 +25,17 @@ DRAWS = range(*map(int, os.environ.get("RECOMPUTE_DRAWS", "0..40").split("..")))
 # The runner adds these to the metrics of each protocol, and `every_run.py` does not define them.
 OF_RUNNER = {"delivered", "dropped", "crashes", "halts", "records_lost", "joins", "leaves", "no_effect", "not_judged"}
 OF_RUNNER |= {"not_exercised", "uncounted", "also_violated", "judged_operations", "commands_by_workload"}
-# Any protocol with the role `leader` gets these. `test_own_elections.py` compares them with those of bully.
-OF_RUNNER |= {"unavailable_total_ms", "failover_ms", "election_ms", "first_leader_ms", "split_brain_ms", "split_brain_total_ms"}
-OF_RUNNER |= {"leaders", "outcome", "settled_ms", "terms", "terms_per_election", "split_vote_rate"}
-OF_RUNNER |= {"elections", "leader_changes", "unavailable_ms"}
+# `files` gets these for its role `leader`. `test_own_elections.py` compares them with those of bully.
+OF_LEADER_ROLE = {
+    "unavailable_total_ms",
+    "failover_ms",
+    "election_ms",
+    "first_leader_ms",
+    "split_brain_ms",
+    "split_brain_total_ms",
+}
+OF_LEADER_ROLE |= {"leaders", "outcome", "settled_ms", "terms", "terms_per_election", "split_vote_rate"}
+OF_LEADER_ROLE |= {"elections", "leader_changes", "unavailable_ms"}
 
 
 def definitions(name):
@@ -128,6 +135,8 @@ def compare(folder, core, draw, by_hand=None, laws=()):
             raise
     assert not wrong, f"the probe against pandas, in {folder}:\n" + "\n".join(wrong)
     undefined = seen.keys() - functions.keys() - by_hand.keys() - OF_RUNNER
+    if core == "files":
+        undefined -= OF_LEADER_ROLE
     assert not undefined, f"these metrics have neither a function nor a case by hand: {sorted(undefined)}"
     constant = [metric for metric in own if len(seen[metric]) < 2 and metric not in by_hand]
     assert not constant, f"these metrics never vary: {constant}"

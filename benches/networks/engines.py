@@ -1,7 +1,7 @@
 """The four cores on both engines, on far and narrow links: `SEEDBED=target/release/seedbed python engines.py`.
 
 A cell is one of the files in scenarios/ with a round trip, a bandwidth, and a number of clients. This prints each figure of the
-real engine as a multiple of the simulated one, and writes engines.csv and engines.png. All cells take about six minutes.
+real engine as a multiple of the simulated one, and writes engines.csv and engines.png. All cells take about seven minutes.
 """
 
 import argparse
@@ -24,6 +24,9 @@ SCENARIOS = pathlib.Path(__file__).resolve().parent / "scenarios"
 ROUND_TRIPS_MS = [40, 200]
 BANDWIDTHS_MBIT = [5, 100]
 CLIENTS = [4, 32]
+CHUNKS_KIB = [64, 1024]
+# At this rate, two cores can encrypt and store the chunks of four nodes.
+TRANSFERS_MBIT = 50
 # A real figure may differ from the simulated one by this share, unless its cell needs more of the CPUs than CPU_SHARE_MAX.
 TOLERANCE = 0.25
 CPU_SHARE_MAX = 0.8
@@ -42,10 +45,13 @@ class Cell:
     round_trip_ms: int
     bandwidth_mbit: int
     clients: int | None = None
+    chunk_kib: int | None = None
 
     @property
     def name(self) -> str:
         link = f"{self.core}-{self.round_trip_ms}ms-{self.bandwidth_mbit}Mbit"
+        if self.chunk_kib:
+            return f"{link}-{self.chunk_kib}KiB"
         return f"{link}-{self.clients}clients" if self.clients else link
 
     @property
@@ -55,6 +61,8 @@ class Cell:
     @property
     def settings(self) -> list[str]:
         link = [f"network.latency={self.round_trip_ms / 2}ms", f"network.bandwidth={self.bandwidth_mbit}Mbit/s"]
+        if self.chunk_kib:
+            return [*link, f"policy.params.chunker.size={self.chunk_kib}KiB"]
         return [*link, f"workload.clients={self.clients}"] if self.clients else link
 
     def seeds(self, engine: str) -> int:
@@ -63,7 +71,7 @@ class Cell:
     @property
     def mostly_waits(self) -> bool:
         """Whether its real run leaves enough of the CPUs for others."""
-        if self.core == "files":
+        if self.core in ("files", "transfers"):
             return self.bandwidth_mbit == min(BANDWIDTHS_MBIT)
         return self.core != "sync" or self.round_trip_ms == max(ROUND_TRIPS_MS)
 
@@ -71,6 +79,7 @@ class Cell:
 LINKS = list(itertools.product(ROUND_TRIPS_MS, BANDWIDTHS_MBIT))
 CELLS = [Cell(core, *link, clients) for core in ["sync", "files"] for clients in CLIENTS for link in LINKS]
 CELLS += [Cell(core, *link) for core in ["elections", "scheduler"] for link in LINKS]
+CELLS += [Cell("transfers", min(ROUND_TRIPS_MS), TRANSFERS_MBIT, chunk_kib=size) for size in CHUNKS_KIB]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -95,6 +104,8 @@ class Results:
     def figures(self, core: str) -> dict[str, float]:
         if core == "elections":
             return {"failover_ms": self.median("failover_ms")}
+        if core == "transfers":
+            return {f"{kind}_ms": self.median(f"{kind}_latency_ms") for kind in ["upload", "download"]}
         if core == "scheduler":
             if self.mean("open") > 0:
                 raise RuntimeError("the workflow has not ended: raise `run.duration`")
@@ -208,7 +219,7 @@ def write_figures(rows: Sequence[Row], path: pathlib.Path) -> None:
         [*dataclasses.astuple(row.cell), row.figure, *(f"{x:.4g}" for x in [row.simulated, row.real, row.ratio, row.cpu_share])]
         for row in rows
     )
-    write_table(path, "core,round_trip_ms,bandwidth_mbit,clients,figure,simulated,real,ratio,cpu_share", records)
+    write_table(path, "core,round_trip_ms,bandwidth_mbit,clients,chunk_kib,figure,simulated,real,ratio,cpu_share", records)
 
 
 def draw_chart(rows: Sequence[Row], path: pathlib.Path) -> None:

@@ -22,6 +22,11 @@ def unavailable_total_ms(run: Run) -> float:
     return _total(run, _outages(run))
 
 
+def leader_availability(run: Run) -> float:
+    """The share of the time after the warm-up with a leader that reaches a majority."""
+    return 1 - unavailable_total_ms(run) * 1e6 / (run.end_ns - run.warmup_ns)
+
+
 def failover_ms(run: Run) -> Samples:
     """Each interval without such a leader that a crash, a pause, a cut or total loss began."""
     failures = {*run["nodes"].query("state != 'up'").from_ns, *run["links"].from_ns} - {0}

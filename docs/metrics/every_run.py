@@ -33,11 +33,36 @@ def open_commands(run: Run) -> int:
 
 def latency_ms(run: Run) -> Samples:
     """From command to reply; censored for the commands that timed out or were open."""
+    return _latencies(run, *run["requests"]["kind"].unique())
 
-    def waited(requests: pd.DataFrame) -> "pd.Series[float]":
+
+def read_latency_ms(run: Run) -> Samples:
+    """The same for the reads of `documents`."""
+    return _latencies(run, "get", "page")
+
+
+def write_latency_ms(run: Run) -> Samples:
+    """The same for the writes of `documents`."""
+    return _latencies(run, "put", "update", "delete")
+
+
+def upload_latency_ms(run: Run) -> Samples:
+    """The same for the uploads of `files`."""
+    return _latencies(run, "upload")
+
+
+def download_latency_ms(run: Run) -> Samples:
+    """The same for the downloads of `files`."""
+    return _latencies(run, "download")
+
+
+def _latencies(run: Run, *kinds: str) -> Samples:
+    def waited(*outcomes: str) -> "pd.Series[float]":
+        requests = _requests(run, *outcomes)
+        requests = requests[requests["kind"].isin(kinds)]
         return (requests["ended_ns"].fillna(run.end_ns) - requests["began_ns"]) / _NS_PER_MS
 
-    return Samples(waited(_requests(run, "succeeded")), waited(_requests(run, "timed-out", "open")))
+    return Samples(waited("succeeded"), waited("timed-out", "open"))
 
 
 def _requests(run: Run, *outcomes: str) -> pd.DataFrame:

@@ -50,11 +50,13 @@ def readable_files(run: Run) -> float | None:
 
 def files_lost(run: Run) -> float | None:
     """The share of files with too few intact copies or shards of a chunk on all disks at the end, or without their catalogue."""
-    files, parts, copies = run["files"], run["parts"], _at_end(run["copies"])
-    intact = copies["chunk"][copies["rotten_ns"].isna()].value_counts()
-    is_readable = parts["chunk"].map(intact) >= run["chunks"]["needed"].max()
-    left = files["file"].map(parts["file"][is_readable].value_counts()).fillna(0)
-    return float((files["is_forgotten"] | (left < files["chunks"])).mean()) if len(files) else None
+    is_lost = run["files"]["is_forgotten"] | _lacks_chunks(run) | (not run["voters"]["has_log"].any())
+    return float(is_lost.mean()) if len(is_lost) else None
+
+
+def files_with_lost_chunks(run: Run) -> float | None:
+    """The same for the chunks alone. The tables cannot tell it for a forgotten catalogue, whose parts they lack."""
+    return float(_lacks_chunks(run).mean()) if len(run["files"]) and not run["files"]["is_forgotten"].any() else None
 
 
 def logical_bytes(run: Run) -> float:
@@ -212,6 +214,13 @@ class _Span(NamedTuple):
 
 def _files(run: Run) -> pd.DataFrame:
     return run["files"].query("is_forgotten == False")
+
+
+def _lacks_chunks(run: Run) -> pd.Series:
+    files, parts, copies = run["files"], run["parts"], _at_end(run["copies"])
+    intact = copies["chunk"][copies["rotten_ns"].isna()].value_counts()
+    is_readable = parts["chunk"].map(intact) >= run["chunks"]["needed"].max()
+    return files["file"].map(parts["file"][is_readable].value_counts()).fillna(0) < files["chunks"]
 
 
 def _distinct(run: Run) -> pd.DataFrame:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import graphlib
+import itertools
 import math
 from collections.abc import Hashable
 
@@ -92,15 +93,15 @@ def jain(run: Run) -> float | None:
 
 def utilisation(run: Run) -> float | None:
     """Share of the core-seconds of live workers (up, not paused) that copies occupied."""
-    busy, live = (_core_time(_unpaused(run, run[table]), run.warmup_ns) for table in ("attempts", "workers"))
+    busy, live = (_core_time(_unpaused(run, rows), run.warmup_ns) for rows in (_busy(run), run["workers"]))
     return _ratio(busy, live)
 
 
 def utilisation_now(run: Run) -> pd.Series:
     """Share of the cores of live workers that copies occupy."""
-    levels = {table: _level(run, _unpaused(run, run[table]), "cores") for table in ("attempts", "workers")}
+    levels = {name: _level(run, _unpaused(run, rows), "cores") for name, rows in [("busy", _busy(run)), ("live", run["workers"])]}
     cores = pd.DataFrame(levels).sort_index().ffill().fillna(0)
-    return (cores.attempts / cores.workers).fillna(0)
+    return (cores.busy / cores.live).fillna(0)
 
 
 def workers_now(run: Run) -> pd.Series:
@@ -248,19 +249,28 @@ def _sum(values: pd.Series) -> float | None:
 
 
 @functools.lru_cache(maxsize=1)
+@functools.lru_cache(maxsize=1)
+def _busy(run: Run) -> pd.DataFrame:
+    """The intervals in which a worker has a constant number of busy cores. Copies that share cores need more than there are."""
+    attempts = run["attempts"].fillna({"to_ns": run.end_ns})
+    rows = []
+    for node, cores, began, ended in run["workers"][["node", "cores", "from_ns", "to_ns"]].fillna(run.end_ns).to_numpy():
+        own = attempts[(attempts.node == node) & attempts.from_ns.between(began, ended, inclusive="left")]
+        level = _level(run, own, "cores").clip(upper=cores)
+        for busy, (since, until) in zip(level, itertools.pairwise([*level.index, ended]), strict=True):
+            rows.append([node, busy, busy / cores, since, until])
+    return pd.DataFrame(rows, columns=["node", "cores", "share", "from_ns", "to_ns"], dtype=float)
+
+
 def _bills(run: Run) -> pd.DataFrame:
     """The seconds and the tariff of each node that has been a live worker since the warm-up."""
-    lives = run["workers"]
-    # A worker may draw another number of cores in each life.
-    copies = run["attempts"].merge(lives, on="node", suffixes=("", "_life"))
-    copies = copies[(copies.from_ns >= copies.from_ns_life) & ~(copies.from_ns >= copies.to_ns_life)]
 
     def seconds(intervals: pd.DataFrame) -> pd.Series:
         parts = _unpaused(run, intervals[["node", "share", "from_ns", "to_ns"]])
         length = (parts.to_ns - parts.from_ns.clip(lower=run.warmup_ns)).clip(lower=0)
         return (parts.share * length / SECOND).groupby(parts.node).sum()
 
-    live, busy = seconds(lives.assign(share=1)), seconds(copies.assign(share=copies.cores / copies.cores_life))
+    live, busy = seconds(run["workers"].assign(share=1)), seconds(_busy(run))
     bills = pd.DataFrame({"live_s": live, "busy_s": busy}).astype(float).fillna(0)
     return bills[bills.live_s > 0].join(run["tariffs"].set_index("node").astype(float))
 

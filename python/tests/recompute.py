@@ -35,7 +35,7 @@ OF_LEADER_ROLE = {
     "split_brain_total_ms",
 }
 OF_LEADER_ROLE |= {"leaders", "outcome", "settled_ms", "terms", "terms_per_election", "split_vote_rate"}
-OF_LEADER_ROLE |= {"elections", "leader_changes", "unavailable_ms"}
+OF_LEADER_ROLE |= {"elections", "leader_changes", "unavailable_ms", "leader_availability"}
 
 
 def definitions(name):

@@ -59,6 +59,7 @@ run = {{ duration = "{choice([35, 90])}s", warmup = "{choice([0, 0, 4, 15])}s" }
 cluster = {{ nodes = {nodes}, start = {{ distribution = "uniform", to = "2s" }} }}
 network = {{ latency = {{ distribution = "uniform", from = "1ms", to = "200ms" }}, loss = {choice([0.0, 0.0, 0.1])} }}
 {sometimes(0.3, 'disk.sync = "150ms"')}
+cpu.discipline = "{"processor-sharing" if nodes == 5 else "first-come"}"
 fault = [{", ".join(faults)}]
 {sometimes(0.3, '''command = [{ at = "7s", to = 0, what = { Cancel = { user = 0, task = 0 } } }]''')}
 {sometimes(0.06, 'policy.trust = "harsh.py:Harsh"')}
@@ -308,7 +309,7 @@ def test_submissions_reach_a_hub(run_plain, hubs):
 @pytest.mark.parametrize(
     ("sets", "warning"),
     [
-        ({"cpu__cores": 8}, "`cpu.cores` gives a worker no more tasks"),
+        ({"cpu__cores": 8, "params__worker": [{"cores": 2}]}, "`cpu.cores` gives a worker no more tasks"),
         ({"cpu__speed": 2.0, "params__worker": [{"cores": 4}]}, "share one core"),
         ({"cpu__speed": 2.0, "params__worker": [{"speed": 4.0}]}, "replaces the speed"),
         (

@@ -9,7 +9,7 @@ use crate::failures::{Failed, FailingKind};
 use crate::paired::ComparedMetric;
 use crate::quantity::sort_naturally;
 use crate::requests::RequestTables;
-use crate::rows::{Column, Role, Run, Value};
+use crate::rows::{Chart, Column, Role, Run, Value};
 use crate::scale::Scale;
 use crate::stats::{self, Pool};
 use crate::{Experiment, Quantity, sample_columns, sample_values};
@@ -32,6 +32,8 @@ pub(crate) struct Data<'e> {
     samples: OrderedMap<&'e str, OrderedMap<RunId, [Vec<f64>; 2]>>,
     /// The metrics of the scenario's comparisons.
     pub(crate) compared: Vec<ComparedMetric>,
+    /// The first chart that has a figure for each point. The table of results begins with that figure.
+    pub(crate) first_chart: Option<Chart>,
     /// By metric and point: see [`extent::remainders`].
     remainders: OrderedMap<&'e str, OrderedMap<u32, f64>>,
 }
@@ -59,6 +61,7 @@ impl<'e> Data<'e> {
             values: position(&[Role::Metric, Role::Text]),
             columns: experiment.columns.iter().map(|column| (column.name.as_str(), column)).collect(),
             compared: Vec::new(),
+            first_chart: None,
             remainders: samples.iter().map(|(metric, runs)| (*metric, extent::remainders(runs))).collect(),
             samples,
         }

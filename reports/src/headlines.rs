@@ -95,6 +95,10 @@ fn chosen<'e>(data: &Data<'e>, medium: Medium) -> Vec<&'e Column> {
         Some(main) => fill_with_main(&mut all, &main, data),
         None => fill_with_others(&mut all, data),
     }
+    if let Some(first) = data.first_chart.as_ref().and_then(|chart| data.metric(split_unit(&chart.y).0)) {
+        let others = std::mem::replace(&mut all, vec![first]);
+        add(&mut all, others.into_iter());
+    }
     if medium == Medium::Terminal {
         all.truncate(in_terminal);
     }

@@ -30,7 +30,10 @@ pub(crate) fn report(report: &Report<'_, '_>) -> String {
         experiment.inputs().map(|input| format!("**Input:** {}.", prose(input))).collect();
     for note in experiment.about.iter().filter(|row| row.section == Section::Note) {
         match note.key.as_str() {
-            _ if note.is_warning() || note.is_caveat() || note.is_input() => {}
+            _ if note.is_warning()
+                || note.is_caveat()
+                || note.is_input()
+                || crate::model_notes::has_own_place(note) => {}
             "" => notes.push(prose(&note.value)),
             key => notes.push(format!("{}: {}", prose(key), prose(&note.value))),
         }

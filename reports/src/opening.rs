@@ -82,6 +82,7 @@ impl Opening {
             caveats.retain(|caveat| caveat != crate::figures::ESTIMATES);
         }
         answer.extend(crate::failures::sentence(data));
+        caveats.extend(crate::model_notes::of_model(experiment).map(String::from));
         caveats.extend(experiment.about.iter().filter(|row| row.is_caveat()).map(|row| row.value.clone()));
         Opening {
             title: head("title").unwrap_or_else(|| "Experiment".into()),

@@ -284,7 +284,11 @@ fn notes(experiment: &Experiment) -> Markup {
     }
     let mut last = "";
     for About { key, value, .. } in about(experiment, Section::Note).filter(|row| {
-        !row.is_warning() && !row.is_caveat() && !row.is_input() && !crate::fairness::is_not_judged_row(row)
+        !row.is_warning()
+            && !row.is_caveat()
+            && !row.is_input()
+            && !crate::model_notes::has_own_place(row)
+            && !crate::fairness::is_not_judged_row(row)
     }) {
         if key != last {
             put!(notes, "<h3>{}</h3>\n", key);

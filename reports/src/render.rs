@@ -6,10 +6,11 @@ use crate::data::Data;
 use crate::grid::Grid;
 use crate::headlines::{self, Medium};
 use crate::opening::{self, Opening};
-use crate::paired;
 use crate::rows::Chart;
 use crate::summary::{self, Summary, summarise};
 use crate::{Error, Experiment, Result, Verdicts, chart, latex, markdown, overlay, page, tables, terminal};
+use crate::{charted, paired};
+use seedbed_sort::ColdSort;
 use std::path::{Path, PathBuf};
 
 /// Rows of the results table that a page still wants to see.
@@ -99,6 +100,8 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     data.scales = headlines::scales(&data, &summary);
     let differences = paired::differences(&data, &verdicts, dir)?;
     data.compared = differences.iter().filter_map(paired::Differences::metric).collect();
+    let mut rows = opening::charts(&data);
+    data.first_chart = rows.iter().find(|chart| charted::has_figures(chart)).cloned();
     let results = tables::results(&data, &summary, Medium::Terminal);
     let failures = crate::failures::sentence(&data);
     let mut matrices: Vec<Grid> = experiment
@@ -107,7 +110,9 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
         .enumerate()
         .map(|(at, table)| tables::matrix(at, table, &data))
         .collect::<Result<_>>()?;
-    summary::write(&experiment, &summary, dir)?;
+    let mut with_formulas = [summary.clone(), charted::summaries(&data)].concat();
+    with_formulas.cold_sort_by_key(|row| row.point);
+    summary::write(&experiment, &with_formulas, dir)?;
     let mut files = vec![dir.join("summary.csv")];
     files.extend(paired::write(&differences, &data, dir)?);
     matrices.extend(differences.iter().map(|table| table.grid(&data)));
@@ -132,7 +137,6 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
         files.extend(drawing.write(&charts, &figure.name)?);
         Ok::<Figure, Error>(figure)
     };
-    let mut rows = opening::charts(&data);
     let unasked = chart::requests::unasked(&data);
     let figures = std::thread::scope(|scope| {
         // Nobody has asked for this chart, so nobody should wait for it.

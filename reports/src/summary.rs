@@ -80,7 +80,7 @@ pub fn summarise(experiment: &Experiment) -> Vec<Summary> {
     rows
 }
 
-fn describe(pool: &Pool) -> Summary {
+pub(crate) fn describe(pool: &Pool) -> Summary {
     if pool.is_empty() {
         return Summary::default();
     }

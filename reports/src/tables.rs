@@ -13,7 +13,7 @@ use crate::quantity::natural_order;
 use crate::rows::{Role, Run, Statistic, Table, Value};
 use crate::scale::{is_named_in, split_unit};
 use crate::stats::Pool;
-use crate::summary::Summary;
+use crate::summary::{Summary, describe};
 use crate::terms::Terms;
 use crate::{Error, Result};
 
@@ -21,11 +21,19 @@ pub(crate) const MATRIX_SIDE_MAX: usize = 100;
 
 /// One row per point: its keys, runs, and headline metrics with their intervals.
 pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> Grid {
-    let headlines = headlines(data, summary, medium);
+    let terms = Terms::new(data);
+    let charted = crate::charted::own_column(data, &terms);
+    let mut headlines = headlines(data, summary, medium);
+    if let Some(chart) = data.first_chart.as_ref().filter(|chart| chart.statistic == Statistic::P95) {
+        headlines
+            .iter_mut()
+            .for_each(|headline| headline.has_p95 &= headline.column.name != split_unit(&chart.y).0);
+    }
     let names = || headlines.iter().map(|headline| headline.column.name.as_str());
     let mut header: Vec<String> =
         data.experiment.columns_of(&[Role::Key]).map(|key| key.name.clone()).collect();
     header.push("runs".into());
+    header.extend(charted.as_ref().map(|measure| measure.label("")));
     for Headline { column, scale, has_p95 } in &headlines {
         header.push(scale.heading(&column.name));
         if *has_p95 {
@@ -39,6 +47,7 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> G
     for (runs, summary) in data.points().into_values().zip(by_point) {
         let mut row: Vec<Cell> = runs[0].keys.iter().cloned().map(Cell::from).collect();
         row.push(runs.len().to_string().into());
+        row.extend(charted.as_ref().map(|measure| as_charted(measure, data, &terms, &runs).into()));
         for Headline { column, scale, has_p95 } in &headlines {
             if column.role == Role::Text {
                 row.push(commonest(data, &column.name, &runs).map_or(String::new(), |(_, text)| text).into());
@@ -50,6 +59,7 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> G
             let bound = |statistic| lower_bound(&pool(), statistic);
             let center = found.as_ref().map(|found| match medians.contains(&column.name.as_str()) {
                 true => median(&pool(), censored),
+                false if found.mean.is_none() => censored.marked(bound(Statistic::Mean)),
                 false => mean(found, runs.len(), censored),
             });
             row.push(center.unwrap_or_else(|| "–".into()).into());
@@ -62,16 +72,36 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> G
         rows.push(row);
     }
     let is_sampled = headlines.iter().any(|headline| headline.has_p95);
-    let mut note = intervals(data.points().values().map(Vec::len).max().unwrap_or(0), is_sampled, medium);
+    let has_quantiles =
+        !medians.is_empty() || charted.as_ref().is_some_and(|measure| measure.statistic != Statistic::Mean);
+    let mut note =
+        intervals(data.points().values().map(Vec::len).max().unwrap_or(0), is_sampled, has_quantiles, medium);
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
-    if let Some(censored) = censored::note(names().map(|name| data.censored(name, &all))) {
+    let mut censored: Vec<_> = names().map(|name| data.censored(name, &all)).collect();
+    censored.extend(charted.iter().flat_map(|measure| measure.censored_by_metric(data, &terms, &all)));
+    let is_any_censored = censored.iter().any(|(_, values)| values.is_any());
+    if let Some(censored) = censored::note(censored) {
         note += &format!(" {MARK} {censored}");
     }
     if !medians.is_empty() {
         note += " Medians allow for them (Kaplan-Meier).";
     }
+    if is_any_censored && let Some(advice) = crate::model_notes::of_open_work(data.experiment) {
+        note += &format!(" {advice}");
+    }
     let keys = data.experiment.columns_of(&[Role::Key]).count();
     Grid { title: "Results".into(), header, rows, note, keys }
+}
+
+/// A cell with the statistic of a chart.
+fn as_charted<'e>(measure: &Measure<'e>, data: &Data<'e>, terms: &Terms<'_, 'e>, runs: &[&'e Run]) -> String {
+    let pool = measure.pool(data, terms, runs);
+    let censored = measure.censored(data, terms, runs);
+    let Some(share) = measure.statistic.share() else { return mean(&describe(&pool), runs.len(), censored) };
+    censored.marked(match pool.quantile(share) {
+        Some(quantile) => ranged(quantile, pool.quantile_interval(share)),
+        None => lower_bound(&pool, measure.statistic),
+    })
 }
 
 /// A cell of a metric that has many censored values, here or at another point.
@@ -100,11 +130,13 @@ fn lower_bound(pool: &Pool, statistic: Statistic) -> String {
 }
 
 /// What the intervals of a table are with so many runs per point.
-fn intervals(runs: usize, is_sampled: bool, medium: Medium) -> String {
-    let mean = "Mean ± half the width of its 95 % confidence interval (Student's t over runs)";
+fn intervals(runs: usize, is_sampled: bool, has_quantiles: bool, medium: Medium) -> String {
+    let unless = if has_quantiles { " where no other statistic is named" } else { "" };
+    let mean =
+        format!("Mean ± half the width of its 95 % confidence interval (Student's t over runs){unless}");
     match (runs, is_sampled) {
-        (0 | 1, _) => "Means; a single run has no confidence interval.".into(),
-        _ if medium == Medium::Terminal => "Means, with 95 % confidence intervals.".into(),
+        (0 | 1, _) => format!("Means{unless}; a single run has no confidence interval."),
+        _ if medium == Medium::Terminal => format!("Means{unless}, with 95 % confidence intervals."),
         (_, false) => format!("{mean}."),
         (_, true) => format!("{mean}; p95 with its 95 % interval (∞: too few runs to bound it)."),
     }

@@ -23,6 +23,11 @@ pub(crate) fn print(rendered: &Rendered, width: usize) -> String {
     if !inputs.is_empty() {
         text += &format!("\n{inputs}");
     }
+    let notes: String =
+        crate::model_notes::of_model(experiment).map(|it| format!("note: {}\n", terminal_line(it))).collect();
+    if !notes.is_empty() {
+        text += &format!("\n{notes}");
+    }
     let warnings: String =
         experiment.warnings().map(|it| format!("warning: {}\n", terminal_line(it))).collect();
     if !warnings.is_empty() {

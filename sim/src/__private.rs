@@ -26,6 +26,12 @@ pub fn carries_messages(network: &Network, from: NodeId, to: NodeId) -> bool {
 /// Lets the world's CPUs follow [`Subject::jobs_max`].
 pub fn apply_job_limits<P: Subject>(world: &mut World<P>) {
     world.jobs_max = P::jobs_max;
+    world.job_demands = P::declarations().job_demands;
+}
+
+/// While this is set, blobs take no bandwidth.
+pub const fn set_preloading<P: Protocol>(world: &mut World<P>, is_preloading: bool) {
+    world.is_preloading = is_preloading;
 }
 
 /// Sets the log that a node finds on a new disk.

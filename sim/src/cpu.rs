@@ -33,7 +33,7 @@ choice! {
     pub enum Discipline {
         /// Each job has a core of its own until it ends. The others wait in the order in which they came.
         FirstCome,
-        /// All jobs run, with equal shares of the cores. No job gets more than one core.
+        /// All jobs run, with equal shares of the cores. No job gets more cores than it needs.
         ProcessorSharing,
     }
 }
@@ -76,7 +76,7 @@ impl<J> Cpu<J> {
 #[derive(Clone, Debug)]
 pub(crate) struct Cores {
     cores: usize,
-    /// The time until which each core is busy. Cores that were never needed are missing.
+    /// The time until which each core is busy. Free cores may be missing.
     busy: BinaryHeap<Reverse<u64>>,
 }
 
@@ -85,13 +85,19 @@ impl Cores {
         Self { cores: cores as usize, busy: BinaryHeap::new() }
     }
 
-    /// Adds a job, and returns the time at which it ends.
-    pub(crate) fn add(&mut self, now: u64, span: u64) -> u64 {
-        let is_full = self.busy.len() >= self.cores;
-        let is_next = |first: &Reverse<u64>| is_full || first.0 <= now;
-        let free = if self.busy.peek().is_some_and(is_next) { self.busy.pop() } else { None };
-        let done = free.map_or(now, |Reverse(at)| at.max(now)).saturating_add(span);
-        self.busy.push(Reverse(done));
+    /// Adds a job that needs `width` cores at once, and returns the time at which it ends. On fewer cores, it takes longer.
+    pub(crate) fn add(&mut self, now: u64, span: u64, width: u32) -> u64 {
+        let taken = self.cores.min(width as usize).max(1);
+        let mut start = now;
+        while let Some(&Reverse(free_at)) = self.busy.peek()
+            && (free_at <= now || self.busy.len() + taken > self.cores)
+        {
+            self.busy.pop();
+            start = start.max(free_at);
+        }
+        let stretched = (u128::from(span) * u128::from(width)).div_ceil(taken as u128);
+        let done = start.saturating_add(u64::try_from(stretched).unwrap_or(NEVER));
+        self.busy.extend(std::iter::repeat_n(Reverse(done), taken));
         done
     }
 }
@@ -106,6 +112,8 @@ impl Cores {
 pub(crate) struct Sharing<J> {
     cores: u64,
     jobs: BinaryHeap<Share<J>>,
+    /// The sum of their widths. A job of several cores counts as so many jobs that end together.
+    demand: u64,
     /// How many jobs ever came.
     came: u64,
     /// Virtual time in 2^-64 ns. It never runs faster than the world's.
@@ -123,6 +131,7 @@ struct Share<J> {
     end: u128,
     /// Which of all jobs it is.
     nth: u64,
+    width: u32,
     job: J,
 }
 
@@ -131,6 +140,7 @@ impl<J> Sharing<J> {
         Self {
             cores: u64::from(cores.max(1)),
             jobs: BinaryHeap::new(),
+            demand: 0,
             came: 0,
             virtual_time: 0,
             since: 0,
@@ -139,14 +149,22 @@ impl<J> Sharing<J> {
     }
 
     /// A job comes.
-    pub(crate) fn add(&mut self, now: u64, span: u64, job: J) {
+    pub(crate) fn add(&mut self, now: u64, span: u64, width: u32, job: J) {
         if self.jobs.is_empty() {
             (self.virtual_time, self.since) = (0, now);
         }
         self.go_on(now);
         let end = self.virtual_time.saturating_add(u128::from(span) << 64);
-        self.jobs.push(Share { end, nth: self.came, job });
+        self.jobs.push(Share { end, nth: self.came, width, job });
+        self.demand += u64::from(width);
         self.came += 1;
+    }
+
+    /// Removes the jobs that nobody wants any more.
+    pub(crate) fn retain(&mut self, now: u64, is_wanted: impl Fn(&J) -> bool) {
+        self.go_on(now);
+        self.jobs.retain(|share| is_wanted(&share.job));
+        self.demand = self.jobs.iter().map(|share| u64::from(share.width)).sum();
     }
 
     /// A queue entry has come up. False if another took over.
@@ -165,6 +183,7 @@ impl<J> Sharing<J> {
         if first.end > self.virtual_time {
             return None;
         }
+        self.demand -= u64::from(first.width);
         self.jobs.pop().map(|share| share.job)
     }
 
@@ -180,7 +199,7 @@ impl<J> Sharing<J> {
 
     /// Virtual time runs on until `now`: by a core's share, and at most as fast as the world's. Rounded up.
     fn go_on(&mut self, now: u64) {
-        let jobs = self.jobs.len() as u128;
+        let jobs = u128::from(self.demand);
         let given = u128::from(now.saturating_sub(self.since)) * self.used();
         self.since = now;
         if let (Some(whole), Some(rest)) = (given.checked_div(jobs), given.checked_rem(jobs)) {
@@ -192,7 +211,7 @@ impl<J> Sharing<J> {
     /// `ceil(x * used * 2^64 / jobs) >= left` if and only if `x > (left - 1) * jobs / (used * 2^64)`.
     fn wait(&self, left: u128) -> u64 {
         let Some(left) = left.checked_sub(1) else { return 0 };
-        let jobs = self.jobs.len() as u128;
+        let jobs = u128::from(self.demand);
         let (whole, rest) = (left >> 64, left & u128::from(u64::MAX));
         let due = (whole * jobs).saturating_add((rest * jobs) >> 64) / self.used();
         u64::try_from(due).unwrap_or(NEVER).saturating_add(1)
@@ -200,7 +219,7 @@ impl<J> Sharing<J> {
 
     /// How many cores have something to do: at least one if there are jobs.
     fn used(&self) -> u128 {
-        u128::from(self.cores).min(self.jobs.len() as u128)
+        u128::from(self.cores).min(u128::from(self.demand))
     }
 }
 

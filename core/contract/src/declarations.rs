@@ -2,8 +2,10 @@
 
 use std::fmt;
 
+use crate::hardware::{FitToHardware, JobDemands};
 use crate::ready::Vote;
 use crate::ready::votes::ONE_VOTE_PER_TERM;
+use crate::request_kind::RequestKind;
 use crate::step::StepRule;
 use crate::{Check, Following, Protocol, Step, Subject};
 
@@ -29,6 +31,18 @@ pub struct Declarations<P: Protocol> {
     /// See [`with_votes`](Self::with_votes).
     #[doc(hidden)]
     pub votes: Option<VoteIn<P>>,
+    /// Lets its parameters default to the machines of a scenario.
+    #[doc(hidden)]
+    pub fit_to_hardware: Option<FitToHardware<P>>,
+    /// Without it, each simulated job takes one core, and runs to its end.
+    #[doc(hidden)]
+    pub job_demands: Option<JobDemands<P>>,
+    /// Without any, a scenario may ask for the latency of any kind.
+    #[doc(hidden)]
+    pub request_kinds: &'static [RequestKind],
+    /// Why a request of this kind has failed, although its reply is final and right, as for the download of an absent file.
+    #[doc(hidden)]
+    pub miss: fn(&str, &P::Reply) -> Option<&'static str>,
 }
 
 impl<P: Protocol> Default for Declarations<P> {
@@ -40,6 +54,10 @@ impl<P: Protocol> Default for Declarations<P> {
             warning_for_operator: |_| None,
             rules: Vec::new(),
             votes: None,
+            fit_to_hardware: None,
+            job_demands: None,
+            request_kinds: &[],
+            miss: |_, _| None,
         }
     }
 }

@@ -31,6 +31,7 @@ mod effect;
 mod faults;
 pub mod frame;
 mod gantt;
+mod hardware;
 mod input;
 mod json;
 mod leadership;
@@ -47,6 +48,7 @@ pub mod raw;
 pub mod ready;
 pub mod refusal;
 pub mod rendezvous;
+mod request_kind;
 pub mod reserved;
 mod run_event;
 mod speed;
@@ -116,6 +118,10 @@ pub mod __private {
 
     pub use crate::cached_condition::{CachedCondition, Scan, Summary};
     pub use crate::declarations::{VoteIn, all_checks};
+    pub use crate::hardware::{
+        Bandwidths, FitToHardware, Fitting, Hardware, JobDemands, ModelRemarks, NodeClass, NodeHardware,
+        Reconfigure,
+    };
     pub use crate::leadership::census::{Belief, Census, Claimant};
     pub use crate::leadership::conditions::{ELECTION_CONDITIONS, Successors};
     pub use crate::leadership::roles_table::RolesTable;
@@ -131,8 +137,9 @@ pub mod __private {
     pub use crate::progress::{MIN_PEER_RATE, time_at_min_rate};
     pub use crate::ready::judge::{ready_cases, ready_holds_again};
     pub use crate::ready::votes::{ONE_VOTE_PER_TERM, Votes};
+    pub use crate::request_kind::RequestKind;
     pub use crate::step::{StepRule, last_step};
-    pub use crate::workload_keys::{read_generator, workload_setup, workload_shape};
+    pub use crate::workload_keys::{Preloading, read_generator, workload_setup, workload_shape};
 }
 
 /// The older name of [`MetricKind`].

@@ -2,7 +2,7 @@
 
 use crate::distribution::Files;
 use crate::settings::{self, Node, Problem, Problems, Setting, Shape};
-use crate::{Dice, Subject, Turn};
+use crate::{Dice, Duration, Subject, Turn};
 
 /// All keys of one workload's `[workload.command]`, and the commands that follow from them.
 ///
@@ -33,6 +33,29 @@ pub trait CommandGenerator<P: Subject>: Send + Sync {
 
     /// Takes the place of [`Subject::command`]. `load` has been through [`Subject::supply`] and [`Subject::fit`].
     fn command(&self, load: &P::Load, turn: Turn, dice: &mut Dice<'_>) -> Option<P::Command>;
+
+    /// The data that must be stored before the clients start.
+    #[doc(hidden)]
+    fn preloading(&self, config: &P::Config) -> Option<Preloading> {
+        let _ = config;
+        None
+    }
+
+    /// The command that stores one item of these. Without an item, one that changes nothing, and succeeds once the system serves.
+    #[doc(hidden)]
+    fn preload_command(&self, item: Option<u64>, dice: &mut Dice<'_>) -> Option<P::Command> {
+        let _ = (item, dice);
+        None
+    }
+}
+
+/// See `CommandGenerator::preloading`.
+#[derive(Clone, Copy, Debug)]
+pub struct Preloading {
+    /// The number of items.
+    pub items: u64,
+    /// How long all nodes need to join a system that has begun to serve, apart from round trips.
+    pub settling: Duration,
 }
 
 /// What a [`CommandGenerator`] may read and change before the runs.

@@ -1,5 +1,6 @@
 //! The replica as a subject of experiments.
 
+use seedbed_contract::__private::RequestKind;
 use seedbed_contract::settings::Problem;
 use seedbed_contract::{
     Answer, Check, Declarations, Dice, Directions, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey,
@@ -12,6 +13,13 @@ use crate::experiment::probe::{CONVERGED, METRICS, ReplicaProbe};
 use crate::experiment::workload::Load;
 use crate::messages::{Command, Reply};
 use crate::parameters::{Config, Parameters};
+
+const REQUEST_KINDS: &[RequestKind] = &[
+    RequestKind::always("read", &["get"]),
+    RequestKind::always("write", &["update"]),
+    RequestKind::on_demand("get"),
+    RequestKind::on_demand("update"),
+];
 
 impl<C: Source> Subject for Replica<C> {
     type Settings = Parameters;
@@ -38,7 +46,10 @@ impl<C: Source> Subject for Replica<C> {
     }
 
     fn declarations() -> Declarations<Self> {
-        Declarations::default().with_directions(Directions::new().lower(&METRICS.map(|metric| metric.name)))
+        let mut declarations = Declarations::default()
+            .with_directions(Directions::new().lower(&METRICS.map(|metric| metric.name)));
+        declarations.request_kinds = REQUEST_KINDS;
+        declarations
     }
 
     fn checks() -> Vec<Check> {

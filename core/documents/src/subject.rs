@@ -1,5 +1,6 @@
 //! Replicas as a subject of experiments.
 
+use seedbed_contract::__private::RequestKind;
 use seedbed_contract::policy::{Decision, EndHooks, Key, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::settings::{Problem, Span};
@@ -19,6 +20,16 @@ use crate::reconcile::{Method, SessionOutcome};
 use crate::replica::{
     Command, Config, Load, Notice, Parameters, Peers, Replica, ReplicaProbe, Reply, Tombstones,
 };
+
+const REQUEST_KINDS: &[RequestKind] = &[
+    RequestKind::always("read", &["get", "page"]),
+    RequestKind::always("write", &["put", "update", "delete"]),
+    RequestKind::on_demand("get"),
+    RequestKind::on_demand("page"),
+    RequestKind::on_demand("put"),
+    RequestKind::on_demand("update"),
+    RequestKind::on_demand("delete"),
+];
 
 impl Subject for Replica {
     type Settings = Parameters;
@@ -118,7 +129,10 @@ impl Subject for Replica {
     }
 
     fn declarations() -> Declarations<Self> {
-        Declarations::default().with_directions(crate::experiment::metrics::directions())
+        let mut declarations =
+            Declarations::default().with_directions(crate::experiment::metrics::directions());
+        declarations.request_kinds = REQUEST_KINDS;
+        declarations
     }
 
     fn replaceable_metrics() -> Vec<&'static str> {

@@ -254,9 +254,16 @@ fn directions_of<E: Elector>() -> Directions {
     shared.neither(&["messages", "heartbeats"]).neither(&of_kinds)
 }
 
-/// No protocol of this crate uses an overlay.
-fn unused_overlay() -> UnusedKey {
-    UnusedKey::new("overlay", "the protocol never asks for its neighbours")
+/// The keys that no protocol of this crate uses.
+fn unused_by_all() -> Vec<UnusedKey> {
+    vec![
+        UnusedKey::new("overlay", "the protocol never asks for its neighbours"),
+        UnusedKey::new(
+            "clocks.skew",
+            "the protocol never reads the wall clock. `clocks.drift_ppm` changes its timers",
+        ),
+        UnusedKey::new("network.hints", "the protocol detects failures only by its own timeouts"),
+    ]
 }
 
 /// A kind of message, with the metric that counts it.

@@ -40,6 +40,7 @@ pub const METRICS: &[Metric] = &[
     Leadership::LEADERS,
     Leadership::OUTCOME,
     Leadership::SETTLED,
+    Leadership::AVAILABILITY,
 ];
 
 /// The additional metrics of an election that [counts its terms](crate::Elector::COUNTS_TERMS).

@@ -104,6 +104,7 @@ pub mod __private {
         DOWNLOAD_FAILED, DOWNLOADS, Tally, Transfer, TransferEnd, UPLOAD_FAILED, UPLOADS,
     };
     pub use crate::gateway::admission::{admits_download, admits_upload};
+    pub use crate::gateway::window::{Slot, Window};
 }
 
 /// The name of the protocol.

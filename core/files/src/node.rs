@@ -21,10 +21,12 @@ use super::{
 };
 use crate::experiment::workload::client::Request;
 use crate::experiment::workload::content::Content;
+use crate::experiment::workload::download::Download;
 use crate::experiment::workload::turns::Turns;
 use crate::gateway::admission::Backlog;
 use crate::gateway::reading::Read;
 use crate::gateway::transfers::{Direction, Transfers};
+use crate::gateway::window::Window;
 use crate::gateway::writing::{QueuedWrite, Write};
 use crate::leader::repair::Coordinator;
 use crate::storage::comparison::Comparisons;
@@ -74,6 +76,11 @@ pub struct Files {
     pub(super) shard_reads: OrderedMap<BlobId, ShardRead>,
     pub(super) surveys: OrderedMap<u64, Survey>,
     pub(super) requests: OrderedMap<CommandId, Request>,
+    /// A deployed node has none, and its recorded states stay as they were.
+    #[serde(skip_serializing_if = "OrderedMap::is_empty")]
+    pub(super) downloads: OrderedMap<CommandId, Download>,
+    #[serde(skip_serializing_if = "Window::is_unused")]
+    pub(super) read_window: Window,
     /// As long as this node leads.
     pub(super) coordinator: Option<Box<Coordinator>>,
 }
@@ -95,6 +102,7 @@ pub(super) enum Waiter {
     Copy(BlobId),
     Survey(u64),
     Reporting,
+    Download(CommandId),
 }
 
 impl EmbedsLog for Files {
@@ -193,6 +201,8 @@ impl Protocol for Files {
             shard_reads: OrderedMap::new(),
             surveys: OrderedMap::new(),
             requests: OrderedMap::new(),
+            downloads: OrderedMap::new(),
+            read_window: Window::INITIAL,
             coordinator: None,
         }
     }
@@ -281,7 +291,7 @@ impl Files {
     fn is_busy(&self) -> bool {
         let writes = self.writes.len() + self.queued_writes.len();
         let reads = self.reads.len() + self.shard_reads.len();
-        writes + reads + self.surveys.len() + self.requests.len() >= COMMANDS_MAX
+        writes + reads + self.surveys.len() + self.requests.len() + self.downloads.len() >= COMMANDS_MAX
     }
 
     /// Ends the commands that wait for other nodes. The log itself ends those that wait for it.
@@ -294,7 +304,7 @@ impl Files {
             reads.chain(std::mem::take(&mut self.shard_reads).into_iter().flat_map(|(_, read)| read.waiters));
         let surveys = std::mem::take(&mut self.surveys).into_iter().map(|(_, survey)| survey.waiter);
         for waiter in writes.chain(reads).chain(surveys) {
-            if matches!(waiter, Waiter::Client(_) | Waiter::Request(_)) {
+            if matches!(waiter, Waiter::Client(_) | Waiter::Request(_) | Waiter::Download(_)) {
                 self.reply(waiter, Reply::Refused(refusal.into()), cx);
             }
         }
@@ -350,6 +360,7 @@ impl Files {
         match waiter {
             Waiter::Client(id) => cx.reply_now(id, reply),
             Waiter::Request(id) => self.continue_request(id, reply, cx),
+            Waiter::Download(id) => self.continue_download(id, reply, cx),
             Waiter::Write(id) => self.on_committed(id, reply, cx),
             Waiter::Copy(id) => self.on_copied(id, reply, cx),
             Waiter::Survey(nonce) => self.on_census(nonce, reply, cx),

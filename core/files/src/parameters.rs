@@ -32,7 +32,8 @@ settings! {
         /// If true, the store may begin with fewer nodes than `copies`, because the others join later. A node then counts
         /// from its first start on.
         pub growing: bool = false;
-        /// Zone, weight and capacity of node 0, node 1 and so on. Further nodes have the defaults.
+        /// Zone, weight and capacity of node 0, node 1 and so on. Further nodes have the defaults. In a class, the entries apply
+        /// to its nodes in turn.
         pub node: Vec<Assignment> = Vec::new(), in 0..=1024;
         /// Number of nodes that replicate the catalogue in a scenario, from node 0 on. In a cluster, its voters do.
         pub voters: u32 = 3, in 1..=9;
@@ -91,7 +92,7 @@ choice! {
 settings! {
     /// The commands of clients: first uploads, then a mix in which the rest are downloads.
     pub struct Load {
-        /// Number of files. Clients upload each once before they do anything else.
+        /// Number of files. The first commands upload each once. Later ones do not wait for that, unless `stored` is set.
         pub files: u64 = 20, in 1..=1_000_000;
         /// Sizes of the files, used in turn.
         pub sizes: Vec<Bytes> = vec![Bytes(3_000_000)], in 1..=1000;

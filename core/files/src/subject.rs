@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use seedbed_contract::__private::RequestKind;
 use seedbed_contract::history::{Action, Operation, Outcome, Value};
 use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
@@ -19,7 +20,7 @@ use super::{
 };
 use crate::experiment::raw::FilesWriter;
 use crate::experiment::workload::recorded;
-use crate::experiment::{probe, workload};
+use crate::experiment::{probe, workload, zones};
 
 /// The chunks that one job lists.
 const LISTED_MAX: usize = 8192;
@@ -28,6 +29,16 @@ const REAL_BYTES_MAX: u64 = 2 << 30;
 
 const CATALOGUE_IS_BEHIND: &str = "the catalogue has lost changes that it had confirmed, so this node deletes no chunks: \
     put the voters' latest data back, or restart this node to accept the loss";
+
+const REQUEST_KINDS: &[RequestKind] = &[
+    RequestKind::always("upload", &[]),
+    RequestKind::always("download", &[]),
+    RequestKind::on_demand("delete"),
+    RequestKind::on_demand("health"),
+    RequestKind::on_demand("layout"),
+    RequestKind::on_demand("share"),
+    RequestKind::on_demand("view"),
+];
 
 impl Subject for Files {
     type Settings = Parameters;
@@ -49,8 +60,12 @@ impl Subject for Files {
         let mut keys = vec![
             UnusedKey::new("params.cluster_key", "the files of a workload have a key of their own"),
             UnusedKey::new("overlay", "the protocol never asks for its neighbours"),
+            UnusedKey::new(
+                "clocks.skew",
+                "no figure depends on the wall clock. `clocks.drift_ppm` changes the timers",
+            ),
         ];
-        let of_jobs = ["cpu.cores", "cpu.speed", "cpu.node", "cpu.discipline"];
+        let of_jobs = ["cpu.cores", "cpu.speed", "cpu.node", "cpu.discipline", "class.cores", "class.speed"];
         keys.extend(
             of_jobs.map(|path| UnusedKey::new(path, "the store's jobs take no time: use `cpu.step`")),
         );
@@ -114,6 +129,13 @@ impl Subject for Files {
         let mut declarations = Declarations::default()
             .with_directions(probe::directions())
             .with_following(|node: &Self| replication::__private::following(&node.log));
+        declarations.fit_to_hardware = Some(zones::fit);
+        declarations.request_kinds = REQUEST_KINDS;
+        declarations.miss = |kind, reply| match reply {
+            Reply::Refused(FileError::NoFile) if kind == "download" => Some("the file is absent"),
+            Reply::Forbidden => Some("the user may not read the file"),
+            _ => None,
+        };
         // The simulated client has a key of its own, so no real one could read its files.
         declarations.is_only_for_scenarios = |command| {
             matches!(
@@ -241,7 +263,7 @@ impl Subject for Files {
     }
 
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
-        workload::command(load, turn.number, dice)
+        workload::command(load, None, turn.number, dice)
     }
 
     fn workload_keys() -> Option<WorkloadKeys<Self>> {

@@ -245,6 +245,12 @@ impl<M: Machine> Protocol for Group<M> {
     }
 }
 
+/// Whether a replica has, or has had, any entry.
+#[must_use]
+pub fn has_entries<M: Machine>(group: &Group<M>) -> bool {
+    group.log.last().index > 0
+}
+
 /// The index of the last committed entry in the log. After a loss of writes, [`Group::committed`] is higher.
 #[must_use]
 pub const fn commit_index<M: Machine>(group: &Group<M>) -> u64 {

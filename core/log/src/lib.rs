@@ -98,6 +98,6 @@ pub use subject::MachineSubject;
 #[doc(hidden)]
 pub mod __private {
     pub use crate::follower::received_bytes;
-    pub use crate::group::{commit_index, following};
+    pub use crate::group::{commit_index, following, has_entries};
     pub use crate::signals::SIGNAL;
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use seedbed_contract::__private::JobDemands;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
@@ -13,10 +14,11 @@ use seedbed_core_log as replication;
 
 use crate::call::stand_in;
 use crate::cluster::{
-    Cluster, ClusterProbe, Command, Config, Job, JobOutcome, Load, Notice, Parameters, Refusal, Reply,
+    Cluster, ClusterProbe, Command, Config, How, Job, JobOutcome, Load, Notice, Parameters, Refusal, Reply,
 };
 use crate::experiment::raw::ClusterWriter;
 use crate::experiment::workload::recorded;
+use crate::hub::time_sharing::slots;
 
 impl Subject for Cluster {
     type Settings = Parameters;
@@ -70,7 +72,14 @@ impl Subject for Cluster {
     }
 
     fn declarations() -> Declarations<Self> {
-        Declarations::default().with_directions(crate::experiment::probe::directions())
+        let mut declarations =
+            Declarations::default().with_directions(crate::experiment::probe::directions());
+        declarations.fit_to_hardware = Some(crate::experiment::offers::fit);
+        declarations.job_demands = Some(JobDemands {
+            cores: |node: &Self, job| node.worker().and_then(|worker| worker.cores_of(job.copy)).unwrap_or(1),
+            is_withdrawal: |notice| matches!(notice, Notice::Ended { how: How::Stopped, .. }),
+        });
+        declarations
     }
 
     fn replaceable_metrics() -> Vec<&'static str> {
@@ -235,8 +244,8 @@ impl Subject for Cluster {
     }
 
     fn jobs_max(config: &Config, node: NodeId) -> Option<u32> {
-        // A worker starts a copy only if it has a free core, and a revoked copy frees its cores at once.
-        Self::cores(config, node).map(|(cores, _)| cores)
+        // A worker starts a copy only if it has a free slot, and a revoked copy frees its slots at once.
+        Self::cores(config, node).map(|(cores, _)| slots(cores, &config.worker(node).tags))
     }
 
     fn issued_numbers(reply: &Reply) -> Vec<u64> {

@@ -139,6 +139,12 @@ fn protocol(name: &str, entry: &dyn Entry, registry: &Registry) -> String {
     section("roles", line(entry.roles()));
     section("lies: [[fault]] kind = \"byzantine\", behaviour = \"lie\", lie = ...", line(entry.lies()));
     section("metrics", metrics(&entry.metrics()));
+    let latencies: Vec<String> =
+        entry.request_kinds().iter().map(|kind| format!("{}_latency_ms", kind.name)).collect();
+    section(
+        "metrics: `latency_ms` by kind of request",
+        line(&latencies.iter().map(String::as_str).collect::<Vec<_>>()),
+    );
     let mut promises = entry.checks();
     if promises.iter().all(|check| check.name != LINEARIZABLE.name) && entry.names_operations() {
         promises.push(LINEARIZABLE);

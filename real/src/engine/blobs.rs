@@ -1,6 +1,7 @@
 //! The blobs of real nodes, as probes and jobs see them.
 //!
-//! A deployed node may pack its blobs. Here, each is a file of the node's store, so that the faults of disks reach it.
+//! A deployed node may pack its blobs. If `[disk]` or a fault must reach them, each is a file of the node's store instead, with a sync
+//! of its own.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -10,11 +11,18 @@ use seedbed_contract::{Blob, BlobId, BlobState, NodeId, Store, Subject};
 use seedbed_runtime::host::JobRunner;
 use seedbed_runtime::store::StoreError;
 use seedbed_runtime::store::log::{blob_ids, read_blob};
+use seedbed_sim::DiskModel;
+use seedbed_sim::fault::Generator;
 
 use super::machine::OnFailure;
 
 /// Probes see the bytes of blobs up to this length.
 const SHOWN_MAX: u64 = 128 << 10;
+
+/// Whether nothing in a scenario can concern the blobs on a disk.
+pub(super) fn can_pack(faults: &[Generator], disk: &DiskModel) -> bool {
+    faults.is_empty() && *disk == DiskModel::default()
+}
 
 /// What a step has done with a blob, or has learned of it.
 #[derive(Debug)]
@@ -107,6 +115,9 @@ impl Store for Listed<'_> {
     }
 
     fn list(&self, after: Option<BlobId>, limit: usize) -> Option<Vec<(BlobId, u64)>> {
+        if let Some(packed) = self.store.list(after, limit) {
+            return Some(packed);
+        }
         let ids: OrderedSet<BlobId> =
             self.watch(blob_ids(self.folder))?.into_iter().filter(|id| Some(*id) > after).collect();
         let with_length = |id| Some((id, self.watch(read_blob(self.folder, id))??.length()));

@@ -243,7 +243,9 @@ impl<P: Subject> Cluster<P> {
     fn gone(&mut self, node: NodeId, observer: &mut Observer<P>) {
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
         member.is_paused = false;
-        if let Err(error) = member.disk_view.read(&self.lives.store(node)) {
+        if !self.lives.packs_blobs
+            && let Err(error) = member.disk_view.read(&self.lives.store(node))
+        {
             (self.lives.on_failure)(node, format!("cannot list its blobs: {error}"));
         }
         if member.state.take().is_some() {

@@ -219,6 +219,9 @@ impl<'a, P: Subject> RealRun<'a, P> {
             // What a file says is checked; what a protocol says of its nodes may be more than there are
             // threads for.
             cores: plan.setup.cpus.iter().map(|cpu| cpu.cores.min(CORES_MAX) as usize).collect(),
+            packs_blobs: P::PACKS_BLOBS
+                && super::blobs::can_pack(&plan.generators, &plan.setup.disk)
+                && plan.leave_down.is_none(),
             disk: disk(&plan.setup.disk),
         };
         let skew = |node| {

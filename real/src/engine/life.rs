@@ -16,6 +16,7 @@ use seedbed_runtime::link::fault_injection::{Cuts, FaultyLink};
 use seedbed_runtime::recording::{About, Recorder};
 use seedbed_runtime::store::faulty::{Faults, FaultyStore, Settings};
 use seedbed_runtime::store::log::{Log, Options};
+use seedbed_runtime::store::pack::Pack;
 use seedbed_runtime::store::{OpenedStore, Store, StoreError};
 use seedbed_runtime::task;
 use seedbed_sim::distribution::Distribution;
@@ -54,6 +55,8 @@ pub(super) struct Lives<P: Subject> {
     pub(super) cores: Vec<usize>,
     /// How disks behave; each has a seed of its own.
     pub(super) disk: Settings,
+    /// See [`can_pack`](super::blobs::can_pack).
+    pub(super) packs_blobs: bool,
 }
 
 impl<P: Subject> Lives<P> {
@@ -80,8 +83,19 @@ impl<P: Subject> Lives<P> {
         let initial_log = self.initial_log.clone();
         let limits = setup.limits.clone();
         let on_failure = self.on_failure.clone();
-        let foundation =
-            Foundation { store, initial_log, links, on_failure, disk, node, number, limits, policy, peers };
+        let foundation = Foundation {
+            store,
+            packs_blobs: self.packs_blobs,
+            initial_log,
+            links,
+            on_failure,
+            disk,
+            node,
+            number,
+            limits,
+            policy,
+            peers,
+        };
         let (network, record) = (self.network.clone(), self.record.clone());
         let policies = self.policies.clone();
         let future = async move {
@@ -112,6 +126,7 @@ impl<P: Subject> Lives<P> {
 /// The parts of a life that do not depend on its protocol.
 struct Foundation {
     store: PathBuf,
+    packs_blobs: bool,
     initial_log: Arc<[Vec<u8>]>,
     links: Arc<Links>,
     on_failure: OnFailure,
@@ -142,9 +157,21 @@ impl Foundation {
     }
 
     async fn open_and_connect(self) -> Result<Parts, BeginError> {
-        let Self { store, initial_log, links, on_failure, disk, node, number, limits, policy, peers } = self;
+        let Self {
+            store,
+            packs_blobs,
+            initial_log,
+            links,
+            on_failure,
+            disk,
+            node,
+            number,
+            limits,
+            policy,
+            peers,
+        } = self;
         let machine = |error: std::io::Error| BeginError::Machine(error.to_string());
-        let opened = tokio::task::spawn_blocking(move || open_store(&store, &initial_log)).await;
+        let opened = tokio::task::spawn_blocking(move || open_store(&store, &initial_log, packs_blobs)).await;
         let opened = opened.map_err(|error| BeginError::Machine(error.to_string()))?;
         let opened = WatchedStore::around(opened.map_err(BeginError::Store)?, node, on_failure);
         let (mut opened, faults) = FaultyStore::around(opened, disk);
@@ -160,8 +187,15 @@ impl Foundation {
 }
 
 /// Opens the store of a node. An empty one gets these records.
-fn open_store(folder: &Path, initial_log: &[Vec<u8>]) -> Result<OpenedStore<Log>, StoreError> {
+fn open_store(
+    folder: &Path,
+    initial_log: &[Vec<u8>],
+    packs_blobs: bool,
+) -> Result<OpenedStore<Log>, StoreError> {
     let mut opened = Log::open(folder, Options { create: true, ..Options::default() })?;
+    if packs_blobs {
+        opened.store.set_pack(Pack::open(&folder.with_extension("pack"))?);
+    }
     if opened.log.is_empty() && !initial_log.is_empty() {
         opened.store.checkpoint(Tag(0), initial_log)?;
         opened.store.sync()?;

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use seedbed_contract::{Blob, BlobId, NodeId, Tag};
 use seedbed_runtime::__private::require_open_files;
 use seedbed_runtime::store::log::Log;
+use seedbed_runtime::store::pack::Pack;
 use seedbed_runtime::store::{OpenedStore, Store, StoreError};
 
 /// Is told at which node the machine has failed, and how.
@@ -75,6 +76,10 @@ impl WatchedStore {
 }
 
 impl Store for WatchedStore {
+    fn take_pack(&mut self) -> Option<Pack> {
+        self.store.take_pack()
+    }
+
     fn append(&mut self, tag: Tag, record: &[u8]) -> Result<(), StoreError> {
         self.watch(|store| store.append(tag, record))
     }

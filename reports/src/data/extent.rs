@@ -36,7 +36,9 @@ impl<'e> Data<'e> {
     /// answer, tables and charts alike: a mean beside a median is no comparison.
     pub(crate) fn takes_median(&self, column: &str) -> bool {
         // The answer then speaks of means, and medians beside it might seem to contradict it.
-        if self.compared.iter().any(|metric| metric.name == column && metric.has_sound_means) {
+        if self.compared.iter().any(|metric| metric.name == column && metric.has_sound_means)
+            || crate::charted::keeps_means(column, self)
+        {
             return false;
         }
         self.points().values().any(|runs| {

@@ -14,6 +14,8 @@ mod districloud;
 mod every_check;
 mod hostile;
 mod large_clusters;
+mod laws;
+mod machines;
 mod own_crdts;
 mod own_elections;
 mod phases;
@@ -23,6 +25,7 @@ mod reports;
 #[cfg(feature = "real")]
 #[path = "../../../tests/support/slow_motion.rs"]
 mod slow_motion;
+mod storage_workloads;
 mod sync_metrics;
 mod sync_workloads;
 mod templates;

@@ -50,6 +50,8 @@ pub enum Generator {
         /// The probability that a link is moved.
         rewire: f64,
     },
+    /// Each node is linked with all others.
+    Full,
 }
 
 impl Generator {
@@ -96,6 +98,7 @@ impl Generator {
             }
             Self::Grid { .. } | Self::Tree { .. } => 2.0 * count,
             Self::ErdosRenyi { probability } => probability * count * (count - 1.0) / 2.0,
+            Self::Full => count * (count - 1.0) / 2.0,
             Self::BarabasiAlbert { links } => count * f64::from(links),
         };
         match links > LINKS_MAX as f64 {
@@ -109,7 +112,7 @@ impl Generator {
     /// Returns true if the graph differs from seed to seed.
     #[must_use]
     pub const fn is_random(self) -> bool {
-        !matches!(self, Self::Ring { .. } | Self::Grid { .. } | Self::Tree { .. })
+        !matches!(self, Self::Ring { .. } | Self::Grid { .. } | Self::Tree { .. } | Self::Full)
     }
 
     /// Makes the overlay of the run with this seed. The same seed gives the same overlay on every machine.
@@ -124,6 +127,7 @@ impl Generator {
             Self::Ring { degree } => ring(nodes, degree),
             Self::Grid { columns, is_torus } => grid(nodes, columns, is_torus),
             Self::Tree { children } => (1..nodes).map(|node| link((node - 1) / children, node)).collect(),
+            Self::Full => (0..nodes).flat_map(|node| (0..node).map(move |lower| link(lower, node))).collect(),
             Self::RandomRegular { degree } => random_regular(nodes, degree, draws),
             Self::ErdosRenyi { probability } => erdos_renyi(nodes, probability, draws),
             Self::BarabasiAlbert { links } => barabasi_albert(nodes, links, draws),

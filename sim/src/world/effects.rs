@@ -88,6 +88,9 @@ impl<P: Protocol> World<P> {
                     self.digest.fold(self.now, u64::from(node.0));
                     self.digest.encode(&notice);
                     watch.notice(self, node, &notice);
+                    if self.job_demands.is_some_and(|demands| (demands.is_withdrawal)(&notice)) {
+                        self.withdraw_jobs(node);
+                    }
                 }
                 Effect::Reply { id, durable, reply } => match if durable { log } else { Log::Durable } {
                     Log::Durable => self.answer(node, id, &reply, watch),
@@ -269,7 +272,8 @@ impl<P: Protocol> World<P> {
     #[cold]
     fn size(&self, from: NodeId, to: NodeId, message: &P::Message, blob: Option<&Blob>) -> u64 {
         if self.network.measures_size(from, to) {
-            message.size().saturating_add(frame::HEADER_SIZE as u64 + blob.map_or(0, Blob::length))
+            let of_blob = if self.is_preloading { 0 } else { blob.map_or(0, Blob::length) };
+            message.size().saturating_add(frame::HEADER_SIZE as u64 + of_blob)
         } else {
             0
         }

@@ -1,6 +1,6 @@
 //! The jobs of a protocol run on the CPU of their node, whatever its steps cost.
 
-use seedbed_contract::{Input, NodeId, Protocol};
+use seedbed_contract::{Input, NodeId, Protocol, View};
 
 use super::{Other, World};
 use crate::cpu::{Cpu, CpuModel};
@@ -14,26 +14,46 @@ impl<P: Protocol> World<P> {
             self.usage.note_cpu();
         }
         let mut model = self.cpu_model(node);
+        let mut width = 1;
         // All jobs that the node waits for fit, so only those that it has given up could make one wait.
         if (self.jobs_max)(self.config_of(node), self.identity(node))
             .is_some_and(|jobs| (1..=model.cores).contains(&jobs))
         {
             model.cores = u32::MAX;
+        } else if let Some(demands) = self.job_demands
+            && let Some(state) = self.state(node)
+        {
+            width = (demands.cores)(state, &job).max(1);
         }
         let (now, life, span) = (self.now, self.slots[node.0 as usize].life, model.span(cost));
         let cpu = self.rare(node).cpu.get_or_insert_with(|| Box::new(Cpu::new(model)));
         match &mut **cpu {
             Cpu::FirstCome(cores) => {
-                let done = cores.add(now, span);
+                let done = cores.add(now, span, width);
                 self.other(done, node, Other::Ran { life, job });
             }
             Cpu::Sharing(sharing) => {
-                sharing.add(now, span, job);
+                sharing.add(now, span, width, job);
                 if let Some(at) = sharing.next_entry() {
                     self.other(at, node, Other::Served { life });
                 }
             }
         }
+    }
+
+    /// The jobs that a node has given up lose their shares. Those that have cores of their own run to their end.
+    #[cold]
+    pub(super) fn withdraw_jobs(&mut self, node: NodeId) {
+        let Some(mut cpu) = self.rare(node).cpu.take() else { return };
+        if let Cpu::Sharing(sharing) = &mut *cpu
+            && let Some(state) = self.state(node)
+        {
+            sharing.retain(self.now, |job| state.wants_job(job));
+            if let Some(at) = sharing.next_entry() {
+                self.other(at, node, Other::Served { life: self.slots[node.0 as usize].life });
+            }
+        }
+        self.rare(node).cpu = Some(cpu);
     }
 
     pub(super) fn cpu_model(&self, node: NodeId) -> CpuModel {

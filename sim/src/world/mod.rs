@@ -27,6 +27,7 @@ use std::collections::VecDeque;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
+use seedbed_contract::__private::JobDemands;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{
     CommandId, Duration, EffectOf, Keys, Life, Members, NodeId, Protocol, Purpose, Store, Subject, Time,
@@ -56,7 +57,7 @@ pub use usage::Usage;
 
 /// The version of the simulator's model. Every change that moves a random draw or the order of events raises
 /// it. With the same model version, scenario and seed, a run has the same digest.
-pub const MODEL_VERSION: u32 = 20;
+pub const MODEL_VERSION: u32 = 21;
 
 /// The description of a world: its nodes, network, disks, clocks, CPUs, and its seed.
 #[derive(Clone, Debug, Default)]
@@ -147,6 +148,9 @@ pub struct World<P: Protocol> {
     job_runner: JobRunner<P>,
     /// See [`Subject::jobs_max`].
     pub(crate) jobs_max: fn(&P::Config, NodeId) -> Option<u32>,
+    pub(crate) job_demands: Option<JobDemands<P>>,
+    /// While the initial data of a workload are being stored, blobs take no bandwidth.
+    pub(crate) is_preloading: bool,
     setup: Arc<Setup>,
     keys: Keys,
     now: u64,
@@ -256,6 +260,8 @@ impl<P: Protocol> World<P> {
             initial_log: AssertUnwindSafe(Arc::default()),
             job_runner,
             jobs_max: |_, _| None,
+            job_demands: None,
+            is_preloading: false,
             keys,
             now: 0,
             queue: Queue::new(),

@@ -17,6 +17,8 @@ impl<P: Protocol> Clone for World<P> {
             initial_log: std::panic::AssertUnwindSafe(self.initial_log.0.clone()),
             job_runner: self.job_runner,
             jobs_max: self.jobs_max,
+            job_demands: self.job_demands,
+            is_preloading: self.is_preloading,
             setup: self.setup.clone(),
             keys: self.keys.clone(),
             now: self.now,

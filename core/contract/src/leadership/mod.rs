@@ -48,8 +48,9 @@ pub fn election_metrics() -> (Vec<Metric>, Directions) {
     let directions = Directions::new()
         .lower(&times.map(|metric| metric.name))
         .lower(&["terms_per_election", "split_vote_rate"])
+        .higher(&[Leadership::AVAILABILITY.name])
         .neither(&["terms", "elections", "leader_changes"]);
-    ([&times, terms::Terms::METRICS].concat(), directions)
+    ([&times, terms::Terms::METRICS, &[Leadership::AVAILABILITY]].concat(), directions)
 }
 
 /// The same metric for nodes that do not say whom they follow. It differs if it depends on whom a leader reaches.
@@ -64,6 +65,9 @@ pub fn by_roles(metric: Metric) -> Metric {
         Leadership::UNAVAILABLE_TOTAL => {
             "total time without a leader that has links to a majority, the time before the first leader included; \
              partial loss and slow links do not count"
+        }
+        Leadership::AVAILABILITY => {
+            "share of the run with a leader that has links to a majority; partial loss and slow links do not count"
         }
         Leadership::FAILOVER => {
             "each interval without a leader that has links to a majority, if a crash, a pause, a cut or total loss began it"
@@ -100,6 +104,11 @@ impl Leadership {
         "ms",
         "total time without a leader that reaches a majority, the time before the first leader included; partial loss \
          and slow links do not count",
+    );
+    pub const AVAILABILITY: Metric = Metric::number(
+        "leader_availability",
+        "ratio",
+        "share of the run with a leader that reaches a majority; partial loss and slow links do not count",
     );
     pub const FAILOVER: Metric = Metric::samples(
         "failover_ms",
@@ -249,6 +258,18 @@ impl Leadership {
         self.split_brain.cut_off(now, findings);
         findings.number(Self::UNAVAILABLE_TOTAL.name, self.unavailable.total_ms);
         findings.number(Self::SPLIT_BRAIN_TOTAL.name, self.split_brain.total_ms);
+        // An older election may list its metrics itself, or have one of its own with this name.
+        let is_listed = |metrics: &[Metric]| {
+            metrics.contains(&Self::AVAILABILITY) || metrics.contains(&by_roles(Self::AVAILABILITY))
+        };
+        if findings.declared.as_ref().is_none_or(|declared| is_listed(&declared.metrics)) {
+            let whole_ms = now.since(Time::ZERO).as_millis_f64();
+            findings.ratio(
+                Self::AVAILABILITY.name,
+                (whole_ms - self.unavailable.total_ms).max(0.0),
+                whole_ms,
+            );
+        }
     }
 }
 

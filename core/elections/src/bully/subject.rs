@@ -9,7 +9,7 @@ use super::{Bully, Config, Message, Parameters, Phase};
 use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, directions_of,
-    leader_fact, metrics_of, unused_overlay,
+    leader_fact, metrics_of, unused_by_all,
 };
 
 impl Subject for Bully {
@@ -24,7 +24,7 @@ impl Subject for Bully {
     }
 
     fn unused_keys(_: &Parameters, _: u32) -> Vec<UnusedKey> {
-        vec![unused_overlay()]
+        unused_by_all()
     }
 
     fn metrics() -> Vec<Metric> {

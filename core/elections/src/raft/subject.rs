@@ -12,7 +12,7 @@ use crate::policy::TimeoutPolicy;
 use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, TERM_PROMISES,
-    directions_of, leader_fact, metrics_of, unused_overlay,
+    directions_of, leader_fact, metrics_of, unused_by_all,
 };
 
 const LACKS_CHECK_QUORUM: &str = "`pre_vote` is set without `check_quorum`: under a partial partition, a leader that has lost its \
@@ -30,7 +30,7 @@ impl Subject for Raft {
     }
 
     fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
-        let mut keys = vec![unused_overlay()];
+        let mut keys = unused_by_all();
         if !parameters.lease {
             keys.push(UnusedKey::new("params.drift_ppm", "only `lease = true` reads it"));
         }

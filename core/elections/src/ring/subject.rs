@@ -10,7 +10,7 @@ use super::{Config, Leg, Message, Order, Parameters, Phase, Ring};
 use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, directions_of,
-    leader_fact, metrics_of, unused_overlay,
+    leader_fact, metrics_of, unused_by_all,
 };
 
 impl Subject for Ring {
@@ -29,7 +29,7 @@ impl Subject for Ring {
     }
 
     fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
-        let mut keys = vec![unused_overlay()];
+        let mut keys = unused_by_all();
         if parameters.order != Order::Random {
             keys.push(UnusedKey::new("params.ring_seed", "only `order = \"random\"` reads it"));
         }

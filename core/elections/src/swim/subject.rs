@@ -4,7 +4,7 @@ use seedbed_contract::{Check, Declarations, Dice, FaultKind, Metric, Subject, Tu
 
 use super::probe::{CHECKS, CONDITIONS, METRICS, directions};
 use super::{Command, Config, Parameters, Standing, Swim, SwimProbe};
-use crate::unused_overlay;
+use crate::unused_by_all;
 
 impl Subject for Swim {
     type Settings = Parameters;
@@ -18,7 +18,7 @@ impl Subject for Swim {
     }
 
     fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
-        let mut keys = vec![unused_overlay()];
+        let mut keys = unused_by_all();
         if !parameters.awareness {
             keys.push(UnusedKey::new("params.awareness_max", "only `awareness = true` reads it"));
         }

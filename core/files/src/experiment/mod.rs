@@ -4,3 +4,4 @@ pub(crate) mod probe;
 pub(crate) mod raw;
 pub(crate) mod tally;
 pub(crate) mod workload;
+pub(crate) mod zones;

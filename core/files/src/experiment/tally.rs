@@ -12,8 +12,11 @@ pub const UPLOAD_FAILED: Metric = Metric::total("upload_failed", "", "uploads th
 /// Successful downloads.
 pub const DOWNLOADS: Metric = Metric::total("downloads", "", "files downloaded");
 /// Failed downloads.
-pub const DOWNLOAD_FAILED: Metric =
-    Metric::total("download_failed", "", "downloads that failed or timed out; an absent file is no failure");
+pub const DOWNLOAD_FAILED: Metric = Metric::total(
+    "download_failed",
+    "",
+    "downloads that failed or timed out; those of absent or forbidden files count only in `failed`",
+);
 
 /// The runner numbers the commands of `[[command]]` and of recordings from here on. No request ends for them.
 pub(crate) const FIRST_ID_WITHOUT_CLIENT: CommandId = CommandId(1 << 52);

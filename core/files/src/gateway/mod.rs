@@ -3,4 +3,5 @@
 pub(crate) mod admission;
 pub(crate) mod reading;
 pub(crate) mod transfers;
+pub(crate) mod window;
 pub(crate) mod writing;

@@ -53,6 +53,7 @@ pub use messages::{
     AssignedCopy, Command, How, Job, JobOutcome, Message, Notice, Query, Record, Refusal, Reply, Summary,
     TaskStatus, Timer, WorkerStatus,
 };
+pub(crate) use parameters::KINDS_MAX;
 pub use parameters::{Config, Flaw, Parameters, Sabotage, WorkerSpec};
 pub use worker::Worker;
 

@@ -9,6 +9,7 @@ use seedbed_contract::settings::{Bytes, Probability, Rate};
 use seedbed_contract::{Duration, FaultKind, NodeId, NodeTariff};
 use seedbed_core_log as replication;
 
+use crate::experiment::offers::Offers;
 use crate::experiment::probe::Watts;
 use crate::experiment::saboteurs::Saboteurs;
 use crate::experiment::workload::recorded::RecordedJobs;
@@ -18,7 +19,7 @@ use crate::trust::{self, Comparator, Saboteur};
 /// The maximum number of hubs.
 const REPLICAS_MAX: u32 = 9;
 /// The maximum number of kinds of workers, and of kinds of saboteurs.
-const KINDS_MAX: usize = 1_000;
+pub(crate) const KINDS_MAX: usize = 1_000;
 
 settings! {
     /// Parameters of a cluster that runs tasks: a hub and workers.
@@ -43,7 +44,7 @@ settings! {
         /// Time between two heartbeats of a worker.
         pub heartbeat: Duration = Duration::from_secs(10), in Duration::from_millis(1)..=Duration::from_secs(86_400);
         /// Kinds of workers. The first worker is of the first kind, the second of the second, and so on in
-        /// turns.
+        /// turns. In a scenario, `cores`, `speed` and `rate` default to those of the machine and its network.
         pub worker: Vec<WorkerSpec> = vec![WorkerSpec::default()], in 1..=KINDS_MAX;
         /// Groups of untrusted workers.
         pub saboteur: Vec<Sabotage> = Vec::new(), in 0..=KINDS_MAX;
@@ -164,6 +165,8 @@ pub struct Config {
     pub(crate) recorded_jobs: RecordedJobs,
     /// The watts and prices by node. Empty if no class has any.
     pub(crate) tariffs: Arc<[NodeTariff]>,
+    /// What follows from the machines of a scenario.
+    pub(crate) offers: Arc<Offers>,
 }
 
 impl Config {
@@ -203,6 +206,7 @@ impl Config {
             nodes,
             recorded_jobs: RecordedJobs::default(),
             tariffs: Arc::default(),
+            offers: Arc::default(),
         })
     }
 
@@ -230,6 +234,16 @@ impl Config {
         };
         self.tariffs = tariffs.into();
         self.rules = Arc::new(self.rules.with_tariffs(tariffs.iter().map(for_policies).collect()));
+        self.log = Arc::new(log_config(&self.parameters, self.nodes, &self.rules)?);
+        Ok(())
+    }
+
+    pub(crate) fn set_offers(&mut self, offers: &Arc<Offers>) -> Result<(), String> {
+        if offers.by_node.iter().any(|offer| offer.tags.len() > TAGS_MAX) {
+            return Err(format!("with `processor-sharing`, a worker may have at most {} tags", TAGS_MAX - 1));
+        }
+        self.offers = Arc::clone(offers);
+        Arc::make_mut(&mut self.rules).paths.clone_from(&offers.paths);
         self.log = Arc::new(log_config(&self.parameters, self.nodes, &self.rules)?);
         Ok(())
     }
@@ -306,8 +320,15 @@ impl Config {
     /// The kind of a worker, with the bounds of its random capacity.
     #[must_use]
     pub fn worker(&self, node: NodeId) -> &WorkerSpec {
-        let kinds = &self.parameters.worker;
-        &kinds[node.0.saturating_sub(self.parameters.replicas) as usize % kinds.len()]
+        self.offers
+            .by_node
+            .get(node.0 as usize)
+            .unwrap_or_else(|| &self.parameters.worker[self.kind_of(node)])
+    }
+
+    /// The position of a node's entry in `params.worker`.
+    pub(crate) fn kind_of(&self, node: NodeId) -> usize {
+        node.0.saturating_sub(self.parameters.replicas) as usize % self.parameters.worker.len()
     }
 }
 

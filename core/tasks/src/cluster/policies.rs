@@ -17,7 +17,7 @@ pub(crate) fn decisions() -> Vec<Decision> {
     )
     .chosen_by::<trust::Validation>(Key::Param("validation"));
     trust.default_note = Some(
-        "the default `validation = \"credibility\"` runs tasks several times; `params.validation = \"none\"` runs each once",
+        "the default `policy.trust = \"credibility\"` runs tasks several times; `policy.trust = \"none\"` runs each once",
     );
     vec![
         Decision::new::<dyn NodePolicy>("which worker gets a task")

@@ -136,6 +136,11 @@ impl Worker {
         self.occupied.contains_key(&copy)
     }
 
+    /// The cores that a started copy needs.
+    pub(crate) fn cores_of(&self, copy: CopyId) -> Option<u32> {
+        self.occupied.get(&copy).map(|(cores, _)| *cores)
+    }
+
     /// The nodes that may lead the hubs. Without the log, the worker cannot tell which nodes have become hubs.
     fn hubs(&self) -> impl Iterator<Item = NodeId> {
         let first = self.config.possible_hubs().filter(|_| self.nodes.is_none());
@@ -340,7 +345,7 @@ impl Worker {
             (cores + u64::from(*more), bytes.saturating_add(ram.0))
         });
         self.occupied.is_empty()
-            || taken.0 + u64::from(cores) <= u64::from(self.capacity.cores)
+            || taken.0 + u64::from(cores) <= u64::from(self.capacity.slots())
                 && taken.1.saturating_add(ram.0) <= self.capacity.ram.0
     }
 

@@ -25,6 +25,10 @@ pub(crate) fn keys(parameters: &Parameters) -> Vec<UnusedKey> {
     let Parameters { hub, trust, saboteur, .. } = parameters;
     let mut keys = vec![
         UnusedKey::new("overlay", "the protocol never asks for its neighbours"),
+        UnusedKey::new(
+            "clocks.skew",
+            "no figure depends on the wall clock. `clocks.drift_ppm` changes the timers",
+        ),
         UnusedKey::on_real_engine(
             "params.worker.speed",
             "real workers all compute at the speed of this machine",

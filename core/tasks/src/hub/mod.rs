@@ -55,6 +55,7 @@ mod sliced;
 pub(crate) mod state;
 #[cfg(test)]
 mod tests;
+pub(crate) mod time_sharing;
 
 use std::sync::Arc;
 

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use seedbed_contract::__private::Bandwidths;
 use seedbed_contract::settings;
 use seedbed_contract::settings::StoredValue;
 use seedbed_contract::{Duration, Keys};
@@ -124,6 +125,8 @@ pub struct Rules {
     pub(super) factories: Option<Arc<Factories>>,
     /// What custom policies will see of each node's power and price.
     pub(super) tariffs: Arc<[Tariff]>,
+    /// In a simulation with unequal links: the rates that replace a worker's own.
+    pub(crate) paths: Option<Bandwidths>,
 }
 
 /// What a worker consumes and costs in a simulation.
@@ -153,6 +156,7 @@ impl Rules {
             keys: Keys::from_seed(0),
             factories: None,
             tariffs: Arc::default(),
+            paths: None,
         }
     }
 
@@ -230,11 +234,12 @@ impl Rules {
         hub: &StoredValue,
         trust: &StoredValue,
         factories: Option<Arc<Factories>>,
+        paths: Option<Bandwidths>,
     ) -> Option<Self> {
         let hub = Factories::parameters_in(factories.as_deref(), hub)?;
         let (hub, trust): (Parameters, trust::Parameters) = (hub.read()?, trust.read()?);
         let comparator = Comparator::of(&trust);
-        Some(Self { decisions, is_logged: true, factories, ..Self::new(&hub, &trust, comparator) })
+        Some(Self { decisions, is_logged: true, factories, paths, ..Self::new(&hub, &trust, comparator) })
     }
 
     /// The policy with this name; without a name, the hub's own.

@@ -58,7 +58,13 @@ impl SlicedEvent {
         if let (Next::Begin, Event::Rules { decisions, hub: parameters, trust }) = (&self.next, event) {
             // Rules that this program cannot read were never valid: the writer had read them, too.
             let decisions = hub.rules.decisions_after(*decisions);
-            if let Some(rules) = Rules::restore(decisions, parameters, trust, hub.rules.factories.clone()) {
+            if let Some(rules) = Rules::restore(
+                decisions,
+                parameters,
+                trust,
+                hub.rules.factories.clone(),
+                hub.rules.paths.clone(),
+            ) {
                 rules.policy(None).take_over(&mut hub.state.book);
                 hub.rules = Arc::new(rules);
                 if let Some(custom) = &mut hub.custom {

@@ -9,6 +9,7 @@ mod idle_axes;
 pub(crate) mod inputs;
 pub(crate) mod journal;
 pub(crate) mod judgement;
+mod open_work;
 pub(crate) mod overload;
 pub(crate) mod precision;
 pub(crate) mod preview;
@@ -475,7 +476,12 @@ fn finite(values: &[f64]) -> impl Iterator<Item = f64> {
 
 /// How many values of one metric are kept of each run.
 pub(crate) fn samples_max(experiment: &Experiment) -> usize {
-    let sampled = experiment.columns.iter().filter(|column| matches!(column, Column::Samples(_))).count();
+    // To ask for the latency of a kind must not change the quantiles of other metrics.
+    let sampled = experiment
+        .columns
+        .iter()
+        .filter(|column| matches!(column, Column::Samples(_)) && !crate::plan::latencies::is_part(column))
+        .count();
     let runs = experiment.points.len() * (experiment.seeds.end - experiment.seeds.start) as usize;
     (SAMPLES_ALL_MAX / (runs * sampled).max(1)).clamp(1, SAMPLES_MAX)
 }

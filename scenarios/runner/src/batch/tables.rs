@@ -1,16 +1,17 @@
 //! The tables of a run folder, from what all runs came to.
 
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_reports::__private::{ALL_RUNS, requests_of_mut};
+use seedbed_reports::__private::{ALL_RUNS, advice_on_open_work, model_note, requests_of_mut};
 use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdicts};
 
-use super::runs::FinishedRun;
+use super::runs::{FinishedRun, value_columns};
 use super::setup::{parameters, protocols, setup};
 use super::warnings::{drop_warnings_of_seen_lines, warnings};
-use super::{JudgedResults, Results, Tally, bounds, graphs, inputs, preview, verdicts};
+use super::{JudgedResults, Results, Tally, bounds, graphs, inputs, open_work, preview, verdicts};
 use crate::common::engine::Engine;
 use crate::common::run_failure::RunGuarantee;
 use crate::common::shell::{quoted, quoted_assignment};
+use crate::execution::no_effect::{Part, Unused};
 use crate::experiment::named_check::NamedCheck;
 use crate::experiment::{Experiment, Point, charts, server_figures};
 use crate::plan::metrics::{self, Column};
@@ -44,6 +45,8 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
         warnings(experiment, &rows).into_iter().chain(verdicts::warnings(experiment, &rows, &verdicts));
     tables.about.extend(warnings.map(reports::About::warning));
     tables.about.extend(super::fairness::about(experiment, &rows));
+    tables.about.extend(experiment.model_notes.iter().copied().map(model_note));
+    tables.about.extend(open_work::advice(experiment, &rows).map(advice_on_open_work));
     let mut tally = Tally { runs: rows.len(), ..Tally::default() };
     for row in rows {
         tally.broken_runs += usize::from(!row.run.violated.is_empty());
@@ -198,11 +201,26 @@ struct PointRuns {
 
 /// An experiment whose clients sent nothing at some point says nothing about it.
 fn idle(experiment: &Experiment, tables: &mut reports::Experiment) {
-    let columns = tables.columns_of(&[reports::Role::Metric, reports::Role::Text]);
-    let Some(commands) = columns.into_iter().position(|column| column.name == "commands") else { return };
+    let columns = value_columns(experiment);
+    let position = |name: &str| columns.iter().position(|column| column == name);
+    let Some(commands) = position("commands") else { return };
+    // The metric leaves out the warm-up, but the list of parts without effect does not.
+    let has_sent_in_warm_up = |run: &reports::Run| {
+        let scenario = &experiment.points[run.point as usize].scenario;
+        let listed =
+            position(metrics::NO_EFFECT.name).map_or_else(String::new, |at| run.values[at].to_string());
+        let silent = Unused::list(&listed).filter(|unused| matches!(unused.part, Part::Workload(_)));
+        !scenario.run.warmup.is_zero() && silent.count() < scenario.workload.len()
+    };
+    let has_no_command = |run: &reports::Run| run.values[commands] == reports::Value::Number(0.0);
+    if tables.runs.iter().any(|run| has_no_command(run) && has_sent_in_warm_up(run)) {
+        tables.about.push(model_note(
+            "Clients sent all their commands within `run.warmup`, which the figures of requests leave out.",
+        ));
+    }
     let mut points: OrderedMap<u32, PointRuns> = OrderedMap::new();
     for run in &tables.runs {
-        let is_idle = run.values[commands] == reports::Value::Number(0.0);
+        let is_idle = has_no_command(run) && !has_sent_in_warm_up(run);
         let point =
             points.entry(run.point).or_insert(PointRuns { first_seed: run.seed, count: 0, are_idle: true });
         point.count += 1;
@@ -224,9 +242,8 @@ fn idle(experiment: &Experiment, tables: &mut reports::Experiment) {
             seed: *seed,
             at_s: None,
             message: format!(
-                "no client sent a command in {runs} runs of {}: compare the times in [workload] with `run.duration`{}",
-                at.scenario.run.duration,
-                if at.scenario.run.warmup.is_zero() { "" } else { " and `run.warmup`" }
+                "no client sent a command in {runs} runs of {}: compare the times in [workload] with `run.duration`",
+at.scenario.run.duration,
             ),
             command: replay_command(experiment, at, *seed),
         });

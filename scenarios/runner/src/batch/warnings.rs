@@ -17,7 +17,7 @@ use crate::execution::no_effect::{Part, Reason, Unused};
 use crate::experiment::server_figures::{no_line_warning, output_metrics};
 use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::NO_EFFECT;
-use crate::scenario::{CpuSpec, Scenario};
+use crate::scenario::{CpuOf, CpuSpec, Scenario};
 
 /// The most warnings that are told one by one.
 const WARNINGS_MAX: usize = 50;
@@ -136,6 +136,9 @@ fn spares_point(part: Part, reasons: &OrderedSet<Reason>) -> bool {
 fn has_key(part: Part, key: &str, scenario: &Scenario) -> bool {
     let named = |list: &str, name: &Option<Spanned<String>>| Some(format!("{list}.{}", name.as_ref()?.value));
     let other_path = match part {
+        Part::Cpu if key.starts_with("class.") => {
+            return !key.contains(".params.") && (key.ends_with(".cores") || key.ends_with(".speed"));
+        }
         Part::Fault(_) if scenario.fault.len() == 1 => Some("fault".into()),
         Part::Workload(_) if scenario.workload.len() == 1 => Some("workload".into()),
         Part::Fault(index) => scenario.fault.get(index).and_then(|fault| named("fault", &fault.name)),
@@ -164,9 +167,18 @@ fn text(part: Part, point: &Point) -> Option<String> {
         Part::Check(_) => return None,
         Part::Network => written(&scenario.network),
         Part::Disk => written(&scenario.disk),
-        Part::Cpu => written(&CpuSpec { step: None, ..scenario.cpu.clone() }),
+        Part::Cpu => written_cpus(scenario),
     };
     (!text.is_empty()).then_some(text)
+}
+
+/// The cores, speeds and the discipline, with those of classes.
+fn written_cpus(scenario: &Scenario) -> String {
+    let mut texts = vec![written(&CpuSpec { step: None, ..scenario.cpu.clone() })];
+    texts.retain(|text| !text.is_empty());
+    let classes = scenario.class.iter().filter(|class| class.cpu != CpuOf::default());
+    texts.extend(classes.map(|class| format!("{} of the class `{}`", written(&class.cpu), class.name.value)));
+    texts.join("; ")
 }
 
 /// What the user calls a part: its name, or else its key and what is written there.

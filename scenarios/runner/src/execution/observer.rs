@@ -146,7 +146,7 @@ impl<P: Subject> Observer<P> {
             workload,
             clients: Some(&prepared.plan.clients)
                 .filter(|plans| !plans.is_empty())
-                .map(|plans| Clients::new(plans, keys)),
+                .map(|plans| Clients::new(plans, keys).measuring(&prepared.plan.additions.latencies)),
             contents: None,
             idle: IdleTimers::default(),
             warm_up: None,

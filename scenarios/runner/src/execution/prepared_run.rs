@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use seedbed_contract::__private::ModelRemarks;
 use seedbed_contract::{Subject, UnusedKey};
 use seedbed_sim::__private::{apply_job_limits, set_initial_log};
 use seedbed_sim::fault::{Schedule, Timed};
@@ -71,6 +72,9 @@ pub struct PreparedRun<P: Subject> {
     /// What makes commands from the `loads`.
     pub(crate) generators: Generators<P>,
     pub(crate) is_configured_by_workload: bool,
+    /// Whether the machines have given the nodes a configuration that no parameters could.
+    pub(crate) is_beyond_parameters: bool,
+    pub(crate) model_remarks: ModelRemarks,
     pub(crate) election_offer: Arc<ElectionOffer>,
     /// What each node finds on a new disk.
     pub(crate) initial_log: Arc<[P::Record]>,

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use seedbed_contract::__private::ModelRemarks;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{Directions, FaultKind, Metric, NodeId, Subject, UnusedKey};
 use seedbed_sim::Watch;
@@ -65,6 +66,11 @@ pub trait Ready: Send + Sync {
     /// The keys that the protocol does not use with these parameters, nor with those of any class.
     fn unused_keys(&self) -> Vec<UnusedKey> {
         Vec::new()
+    }
+    /// Where the model does not do what the scenario suggests.
+    #[doc(hidden)]
+    fn model_remarks(&self) -> ModelRemarks {
+        ModelRemarks::default()
     }
     /// The custom policies, with all their parameters.
     fn policies(&self) -> Policies {
@@ -151,6 +157,10 @@ pub trait Ready: Send + Sync {
 }
 
 impl<P: Subject> Ready for PreparedRun<P> {
+    fn model_remarks(&self) -> ModelRemarks {
+        self.model_remarks.clone()
+    }
+
     fn is_configured_by_workload(&self) -> bool {
         self.is_configured_by_workload
     }
@@ -245,6 +255,9 @@ impl<P: Subject> Ready for PreparedRun<P> {
             |it: &Generator| matches!(it.kind, Kind::Join { .. } | Kind::Leave(..) | Kind::Byzantine(..));
         if !self.class_configs.is_empty() || self.plan.generators.iter().any(is_unusual) {
             return Err("a recording cannot hold classes, newcomers, leavers or Byzantine nodes".into());
+        }
+        if self.is_beyond_parameters {
+            return Err("a recording holds only parameters, which cannot describe these unequal machines or links: set `params.worker`".into());
         }
         self.driver.as_ref().ok_or(NO_REAL_ENGINE)?.record(self, seed, engine, folder)
     }

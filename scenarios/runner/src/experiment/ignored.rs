@@ -208,8 +208,7 @@ impl Keys<'_> {
         for name in of_map.plain.iter().map(|field| field.name.as_str()).chain(["local"]) {
             self.key(&format!("network.{name}"), network.map.is_none(), "it needs a `network.map`");
         }
-        let has_bandwidth =
-            network.bandwidth.is_some() || network.link.iter().any(|link| link.bandwidth.is_some());
+        let has_bandwidth = self.scenario.limits_links();
         self.key("network.queue", !has_bandwidth, "messages wait only on a link with a `bandwidth`");
         self.key(
             "network.sharing",
@@ -250,7 +249,7 @@ impl Keys<'_> {
     fn machines(&mut self) {
         let Scenario { cpu, disk, fault, .. } = self.scenario;
         self.entries_of_nodes("cpu.node", cpu.node.len());
-        let has_entries = !cpu.node.is_empty();
+        let has_entries = self.document.find("cpu.node.0").is_some();
         let why = "every entry of `cpu.node` has its own";
         self.key("cpu.cores", has_entries && cpu.node.iter().all(|node| node.cores.is_some()), why);
         self.key("cpu.speed", has_entries && cpu.node.iter().all(|node| node.speed.is_some()), why);

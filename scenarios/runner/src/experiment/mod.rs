@@ -6,6 +6,7 @@ pub(crate) mod copy;
 pub(crate) mod default_notes;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
+mod model_remarks;
 pub(crate) mod named_check;
 mod of_servers;
 mod policies;
@@ -25,6 +26,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
 
+use seedbed_contract::__private::RequestKind;
 use seedbed_contract::Metric;
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::settings::{Problem, Problems, Setting, Spanned, StoredValue, Value};
@@ -45,10 +47,10 @@ use crate::common::engine::Engine;
 use crate::common::run_context::RunContext;
 use crate::execution::ready::Ready;
 use crate::format::{self, Axis, Document, NOWHERE, Report, expand_beside};
-use crate::plan::WorkloadKind;
 use crate::plan::checks;
 use crate::plan::metrics::{self, Column, Measured};
 use crate::plan::prepare::unknown_figure;
+use crate::plan::{WorkloadKind, latencies};
 use crate::registry::Registry;
 use crate::registry::entry::declarations;
 use crate::registry::guests::GuestName;
@@ -125,6 +127,8 @@ pub struct Experiment {
     /// The keys of the sweep that these warnings are about.
     pub(crate) ignored_swept_keys: OrderedSet<String>,
     default_notes: Vec<&'static str>,
+    /// The limits of the model that bear on its figures.
+    pub(crate) model_notes: Vec<&'static str>,
     comparisons: Vec<ComparisonSpec>,
     /// How it has read these files.
     pub(crate) readings: Readings,
@@ -152,6 +156,8 @@ pub struct Point {
     pub(crate) unchecked: Vec<Unchecked>,
     /// What the protocol cannot keep.
     pub(crate) caveats: &'static [&'static str],
+    /// Whether the protocol has the condition `all-done`.
+    pub(crate) can_end_when_done: bool,
 }
 
 impl Point {
@@ -281,7 +287,7 @@ impl Experiment {
                     .map_err(|problems| document.report(problems))?;
             }
             policies.resolve(&mut file, &mut ignored).map_err(|problem| document.report(problem.into()))?;
-            let made = make(file, point, &document, registry, &files, &mut columns)
+            let made = make(file, point, &document, registry, &files, &measured, &mut columns)
                 .map_err(|problems| document.report(problems))?;
             if let Some((key, why)) = made.ready.unreal().filter(|_| request.engine == Engine::Real) {
                 let problem = crate::registry::refuse::refuse_workload(document.root(), key, &why);
@@ -327,7 +333,12 @@ impl Experiment {
         let unused_keys = ignored.add_unused_keys();
         let ignored_swept_keys = ignored.swept_keys();
         let (plain_sets, warnings) = (assigned.plain, ignored.warnings());
-        let warnings = warnings.into_iter().chain(has_old_stays.then(|| stored::OLD_STAYS.into())).collect();
+        let of_model = model_remarks::of(&points, registry);
+        let warnings = warnings
+            .into_iter()
+            .chain(of_model.warnings)
+            .chain(has_old_stays.then(|| stored::OLD_STAYS.into()))
+            .collect();
         let workers = registry.loader().filter(|_| points.iter().any(Point::has_guests)).map(|loader| {
             let sent = SentExperiment {
                 text: copy::for_workers(&text, copy_of.is_some()),
@@ -342,6 +353,7 @@ impl Experiment {
         });
         Ok(Self {
             default_notes: default_notes::of(&points, registry),
+            model_notes: of_model.notes,
             path,
             text,
             request,
@@ -456,16 +468,26 @@ fn note_columns(columns: &mut Vec<Column>, document: &Document, axes: &[Axis], r
         has_later_commands: false,
     };
     let plain = root("protocol").cloned();
+    let mut request_kinds = Vec::new();
     for node in axes.iter().flat_map(|axis| axis.values_of("protocol")).chain(plain) {
         if let Value::Text(name) = &node.value
             && let Some(entry) = registry.find(name)
         {
             let listed = metrics::columns(&declarations(entry), measured);
+            request_kinds.extend(entry.request_kinds());
             add_columns(
                 columns,
                 listed.into_iter().filter(|column| server_figures::is_certain(name, column)),
             );
         }
+    }
+    if root("workload").is_some() {
+        add_columns(
+            columns,
+            request_kinds
+                .iter()
+                .map(|kind: &RequestKind| latencies::column(&format!("{}{}", kind.name, latencies::SUFFIX))),
+        );
     }
 }
 
@@ -543,6 +565,7 @@ fn make(
     document: &Document,
     registry: &Registry,
     files: &dyn Files,
+    of_all_protocols: &[Column],
     columns: &mut Vec<Column>,
 ) -> Result<Point, Problems> {
     let ScenarioFile {
@@ -594,8 +617,15 @@ fn make(
     let listed = metrics::columns(&declared, Measured::of(&scenario));
     TakenNames { listed: &listed, labels: &point.labels, of_earlier_points: columns }
         .refuse(&scenario, &params, &*ready)?;
-    let own_columns = server_figures::columns(&*ready, listed, &point.labels);
+    let mut own_columns = server_figures::columns(&*ready, listed, &point.labels);
     policies::refuse_taken_metrics(entry, &policy, &own_columns)?;
+    let mut latencies = latencies::parts(&scenario, document.root(), entry.request_kinds());
+    // A protocol's or a policy's own metric keeps its name.
+    latencies.retain(|part| {
+        let mut known = own_columns.iter().chain(of_all_protocols).chain(columns.iter());
+        known.all(|column| column.metric().name != part.metric || latencies::is_part(column))
+    });
+    own_columns.extend(latencies.iter().map(|part| latencies::column(&part.metric)));
     let mut checks_here =
         scenario.check.iter().filter(|it| it.is_for(&scenario.protocol) && it.is_at(&point.labels));
     if let Some(problem) = checks_here.find_map(|check| unknown_figure(check.metric.as_ref()?, &own_columns))
@@ -614,6 +644,7 @@ fn make(
         policy,
         end_when,
         step_limit,
+        latencies,
     });
     let (labels, arguments) = (point.labels.clone(), point.arguments.clone());
     // `--set` may have replaced what the sweep sets.
@@ -631,6 +662,7 @@ fn make(
         checks,
         unchecked,
         caveats: entry.caveats(),
+        can_end_when_done: declared.conditions.iter().any(|condition| condition.name == "all-done"),
         scenario,
     })
 }

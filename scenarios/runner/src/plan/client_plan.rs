@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use seedbed_contract::__private::Preloading;
 use seedbed_contract::{Duration, NodeId};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::Selector;
@@ -12,6 +13,7 @@ pub struct ClientPlan {
     pub arrivals: ArrivalPlan,
     /// Whether the commands are the rows of the trace, so that each must keep its own time.
     pub(crate) sends_rows: bool,
+    pub(crate) preloading: Option<Preloading>,
     pub to: Selector,
     pub access: Option<Distribution>,
     pub loss: u64,

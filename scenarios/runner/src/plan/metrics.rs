@@ -102,9 +102,11 @@ const LATER_METRICS: &[&str] = &[
     "election_ms",
     "elections",
     "failover_ms",
+    "files_with_lost_chunks",
     "first_leader_ms",
     "inexact_sessions",
     "inline_bytes",
+    "leader_availability",
     "leader_changes",
     "leaders",
     "logical_bytes",
@@ -136,6 +138,7 @@ pub(crate) fn give_way_to_axis(columns: &mut Vec<Column>, axis: &str) {
     if LATER_METRICS.contains(&axis) || kinds::has_metric(axis) {
         columns.retain(|column| column.metric().name != axis);
     }
+    columns.retain(|column| column.metric().name != axis || !super::latencies::is_part(column));
 }
 
 /// What a run with clients yields, if its protocol has these metrics.

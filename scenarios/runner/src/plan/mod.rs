@@ -5,6 +5,7 @@ pub(crate) mod checks;
 pub(crate) mod client_plan;
 pub(crate) mod declarations;
 pub(crate) mod faults;
+pub(crate) mod latencies;
 pub(crate) mod layout;
 pub(crate) mod maelstrom;
 pub(crate) mod metrics;

@@ -123,7 +123,7 @@ impl OfKind {
 }
 
 /// `request_vote` for `RequestVote` and for `request-vote`.
-fn snake_case(name: &str) -> String {
+pub(crate) fn snake_case(name: &str) -> String {
     let (mut snake, mut follows_lower_case) = (String::new(), false);
     for letter in name.chars() {
         if letter.is_uppercase() && follows_lower_case {
@@ -136,7 +136,7 @@ fn snake_case(name: &str) -> String {
 }
 
 /// The texts of a metric must live as long as the program. Each is kept once, and there are a few for each kind of messages.
-fn kept(text: String) -> &'static str {
+pub(crate) fn kept(text: String) -> &'static str {
     static TEXTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
     let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
     texts.get(text.as_str()).copied().unwrap_or_else(|| {

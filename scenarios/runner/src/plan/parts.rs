@@ -6,7 +6,7 @@ use seedbed_sim::fault::Selector;
 use seedbed_sim::network::Network;
 
 use super::layout::Layout;
-use crate::scenario::{CpuSpec, Exception, NetworkSpec, Scenario};
+use crate::scenario::{CpuOf, CpuSpec, Exception, NetworkSpec, Scenario};
 
 /// What a plan must remember of its scenario to find the parts without effect.
 #[derive(Debug)]
@@ -27,7 +27,8 @@ impl Parts {
             fault_of,
             unused_links: unused_links(scenario, network),
             describes_network: scenario.network != NetworkSpec::default(),
-            describes_cores: CpuSpec { step: None, ..scenario.cpu.clone() } != CpuSpec::default(),
+            describes_cores: CpuSpec { step: None, ..scenario.cpu.clone() } != CpuSpec::default()
+                || scenario.class.iter().any(|class| class.cpu != CpuOf::default()),
         }
     }
 }

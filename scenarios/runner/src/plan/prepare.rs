@@ -407,8 +407,10 @@ impl Builder<'_> {
                 self.problems.push(problem.expected(format!("less than `run.heal` = {}", scenario.run.heal)));
             }
             // A plan does not know its point. A bound for other points may name the metric of another policy.
+            // The point also adds the latencies by kind.
             if check.only.is_empty()
                 && let Some(bound) = &check.metric
+                && !bound.metric.contains(super::latencies::SUFFIX)
             {
                 self.problems
                     .extend(unknown_figure(bound, &metrics::columns(declared, Measured::of(scenario))));
@@ -481,6 +483,7 @@ impl Builder<'_> {
         Some(ClientPlan {
             arrivals,
             sends_rows,
+            preloading: None,
             to: match &workload.to.value {
                 // `any` draws other nodes, so it can replace `random(1)` only where no seed of an earlier version would change.
                 Selector::Random(1) if scenario.has_population() => Selector::Any,

@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::sync::Arc;
 
+use seedbed_contract::__private::RequestKind;
 use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::settings::{Node, Problems, Shape};
 use seedbed_contract::{Check, Directions, Metric};
@@ -42,6 +43,11 @@ pub trait Entry: Any + Send + Sync {
     #[doc(hidden)]
     fn metrics_of_role(&self) -> Vec<Metric> {
         Vec::new()
+    }
+    /// The kinds of its requests, if it declares them.
+    #[doc(hidden)]
+    fn request_kinds(&self) -> &'static [RequestKind] {
+        &[]
     }
     /// Which values of these metrics win.
     fn directions(&self) -> Directions {

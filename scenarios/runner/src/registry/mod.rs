@@ -4,6 +4,7 @@ mod aliases;
 pub(crate) mod beside;
 pub(crate) mod entry;
 pub(crate) mod guests;
+mod hardware;
 mod key_names;
 pub(crate) mod mixed;
 pub(crate) mod policies;

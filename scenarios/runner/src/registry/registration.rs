@@ -3,16 +3,17 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use seedbed_contract::__private::{read_generator, workload_setup};
+use seedbed_contract::__private::{Fitting, ModelRemarks, RequestKind, read_generator, workload_setup};
 use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Span, Table, Value, with_files};
-use seedbed_contract::{Check, Directions, Metric, NodeId, NodeTariff, Subject, UnusedKey, Wire};
+use seedbed_contract::{Check, Directions, Metric, NodeId, Subject, UnusedKey, Wire};
+use seedbed_sim::Classes;
 use seedbed_sim::distribution::Files;
-use seedbed_sim::{Classes, CpuModel};
 
 use super::entry::{Entry, declarations};
 use super::guests::{GuestName, Loader};
+use super::hardware::{self, apply_cpus_of_classes, cpus, set_tariffs};
 use super::with_policies::WithPolicies;
 use crate::common::description::{Description, configure};
 use crate::execution::driver::Driver;
@@ -21,7 +22,7 @@ use crate::execution::prepared_run::{NO_REAL_ENGINE, PreparedRun};
 use crate::execution::ready::Ready;
 use crate::plan::prepare::prepare;
 use crate::scenario::class::members;
-use crate::scenario::{ClassSpec, Scenario, Workload, speed_of};
+use crate::scenario::{ClassSpec, Scenario, Workload};
 use crate::workload::generators::Generators;
 use crate::workload::recorder;
 
@@ -93,15 +94,40 @@ impl<P: Subject> Registration<P> {
         let of_class = |class: &ClassSpec| {
             self.config_of_class(class, scenario, params, files, &generators, &mut unused_keys)
         };
-        let class_configs: Vec<_> = scenario.class.iter().map(of_class).collect::<Result<_, _>>()?;
+        let mut class_configs: Vec<_> = scenario.class.iter().map(of_class).collect::<Result<_, _>>()?;
         let classes = plan.setup.network.classes();
-        let config_of = |node| {
-            classes.position(node).and_then(|class| class_configs[class].as_deref()).unwrap_or(&config)
-        };
-        let configs: Vec<&P::Config> =
-            (0..scenario.cluster.nodes).map(|node| config_of(NodeId(node))).collect();
+        let nodes = scenario.cluster.nodes;
+        let mut parameters = settings.write();
+        let mut model_remarks = ModelRemarks::default();
+        let mut is_beyond_parameters = false;
+        // The nodes of a recorded past keep the parameters that they had.
+        if let Some(fit) = P::declarations().fit_to_hardware
+            && scenario.past.is_none()
+        {
+            let members = members(&scenario.class, nodes)?;
+            let hardware = hardware::describe(scenario, params, &members, &plan.setup.network);
+            let Fitting { change, parameter, value, remarks } =
+                fit(&hardware, &by_node(&config, &class_configs, classes, nodes), &loads);
+            if let Some(change) = change {
+                let mut all = class_configs.iter_mut().flatten().chain([&mut config]);
+                all.try_for_each(change).map_err(|message| Problem::new(params.span, message))?;
+                is_beyond_parameters = value.is_none();
+                // The parameters of classes stay apart, in reports, too.
+                if let Some(value) = value
+                    && let Some(Value::Table(all)) = &mut parameters
+                    && scenario.class.is_empty()
+                {
+                    all.insert(parameter, params.span, Node::unwritten(value));
+                }
+            }
+            model_remarks = remarks;
+        }
+        for (clients, generator) in plan.clients.iter_mut().zip(generators.iter()) {
+            clients.preloading = generator.preloading(&config);
+        }
+        let configs = by_node(&config, &class_configs, classes, nodes);
         loads.iter_mut().for_each(|load| P::fit_to_nodes(load, &configs, files));
-        if let Some(cpus) = cpus(&|node| P::cores(config_of(node), node), scenario) {
+        if let Some(cpus) = cpus(&|node| P::cores(configs[node.0 as usize], node), scenario) {
             plan.setup.cpus = cpus;
         }
         apply_cpus_of_classes(&mut plan.setup.cpus, classes, scenario);
@@ -111,7 +137,9 @@ impl<P: Subject> Registration<P> {
             client_roles,
             election_offer: ElectionOffer::to(&*self.description).into(),
             config: Arc::new(config),
-            parameters: written(&settings),
+            parameters: parameters.map_or_else(String::new, in_lines),
+            model_remarks,
+            is_beyond_parameters,
             past: None,
             loads,
             generators,
@@ -120,7 +148,7 @@ impl<P: Subject> Registration<P> {
             plan,
             description: self.description.clone(),
             driver: self.driver.clone(),
-            class_configs,
+            class_configs: class_configs.into_iter().map(|config| config.map(Arc::new)).collect(),
             unused_keys,
         })
     }
@@ -135,7 +163,7 @@ impl<P: Subject> Registration<P> {
         files: &dyn Files,
         generators: &Generators<P>,
         unused_keys: &mut Vec<UnusedKey>,
-    ) -> Result<Option<Arc<P::Config>>, Problems> {
+    ) -> Result<Option<P::Config>, Problems> {
         let own = match (&class.params, &class.protocol) {
             (Some(own), _) => own,
             (None, Some(protocol)) => &Node { span: protocol.span, value: Value::Table(Table::default()) },
@@ -149,7 +177,7 @@ impl<P: Subject> Registration<P> {
         generators.iter().for_each(|generator| _ = generator.configure(&mut config));
         let of_class = P::unused_keys(&settings, scenario.cluster.nodes);
         unused_keys.retain(|key| of_class.iter().any(|own| own.path == key.path));
-        Ok(Some(Arc::new(config)))
+        Ok(Some(config))
     }
 }
 
@@ -182,6 +210,9 @@ impl<P: Subject> Entry for Registration<P> {
 
     fn metrics_of_role(&self) -> Vec<Metric> {
         ElectionOffer::to(&*self.description).metrics
+    }
+    fn request_kinds(&self) -> &'static [RequestKind] {
+        P::declarations().request_kinds
     }
     fn directions(&self) -> Directions {
         self.description.directions()
@@ -337,51 +368,10 @@ fn span_of_key(key: &str, command: Option<&Node>, params: &Node) -> Span {
     key.or(command).unwrap_or(params).span
 }
 
-/// The CPUs of nodes that the protocol knows, where the scenario says nothing of them.
-fn cpus(cores_of: &dyn Fn(NodeId) -> Option<(u32, f64)>, scenario: &Scenario) -> Option<Vec<CpuModel>> {
-    let discipline = scenario.cpu.discipline;
-    let nodes = scenario.cluster.nodes;
-    let known = |node| {
-        cores_of(NodeId(node)).map(|(cores, speed)| CpuModel { cores, speed: speed_of(speed), discipline })
-    };
-    // Who knows of any knows of the last.
-    known(nodes.checked_sub(1)?).filter(|_| scenario.cpu.is_unsaid())?;
-    Some(
-        (0..nodes)
-            .map(|node| known(node).unwrap_or(CpuModel { discipline, ..CpuModel::default() }))
-            .collect(),
-    )
-}
-
-/// Hands the watts and prices of the classes to the protocol, if there are any.
-fn set_tariffs<P: Subject>(config: &mut P::Config, scenario: &Scenario) -> Result<(), Problem> {
-    let Some(first) = scenario.class.iter().find(|class| class.tariff().is_some()) else { return Ok(()) };
-    let mut tariffs = vec![NodeTariff::default(); scenario.cluster.nodes as usize];
-    for (class, nodes) in scenario.class.iter().zip(members(&scenario.class, scenario.cluster.nodes)?) {
-        let tariff = class.tariff().unwrap_or_default();
-        nodes.into_iter().for_each(|node| tariffs[node.0 as usize] = tariff);
-    }
-    P::set_tariffs(config, &tariffs).map_err(|message| {
-        Problem::new(first.name.span, message)
-            .help("remove `idle_watts`, `busy_watts` and `price` from this class")
-    })
-}
-
-/// Gives each node a CPU of its own, if classes have cores or speeds.
-fn apply_cpus_of_classes(cpus: &mut Vec<CpuModel>, classes: &Classes, scenario: &Scenario) {
-    if scenario.class.iter().all(|class| class.cpu.cores.is_none() && class.cpu.speed.is_none()) {
-        return;
-    }
-    let of_node = |(node, usual): (u32, &CpuModel)| {
-        let Some(class) = classes.position(NodeId(node)) else { return *usual };
-        let own = &scenario.class[class].cpu;
-        CpuModel {
-            cores: own.cores.unwrap_or(usual.cores),
-            speed: own.speed.map_or(usual.speed, speed_of),
-            ..*usual
-        }
-    };
-    *cpus = (0..scenario.cluster.nodes).zip(cpus.iter().cycle()).map(of_node).collect();
+/// The configuration of each node.
+fn by_node<'a, C>(shared: &'a C, of_classes: &'a [Option<C>], classes: &Classes, nodes: u32) -> Vec<&'a C> {
+    let of_class = |node| of_classes[classes.position(NodeId(node))?].as_ref();
+    (0..nodes).map(|node| of_class(node).unwrap_or(shared)).collect()
 }
 
 /// The parameters of all nodes, with those of a class in their place.
@@ -394,11 +384,11 @@ pub(super) fn overlaid(shared: &Node, own: &Node) -> Node {
 
 /// Settings as a scenario would write them, one per line.
 pub fn written<S: Setting>(settings: &S) -> String {
-    match settings.write() {
-        Some(Value::Table(table)) => {
-            let pairs = table.entries().iter().map(|entry| format!("{} = {}", entry.key, entry.node.value));
-            pairs.collect::<Vec<_>>().join("\n")
-        }
-        other => other.map_or_else(String::new, |value| value.to_string()),
-    }
+    settings.write().map_or_else(String::new, in_lines)
+}
+
+fn in_lines(settings: Value) -> String {
+    let Value::Table(table) = settings else { return settings.to_string() };
+    let pairs = table.entries().iter().map(|entry| format!("{} = {}", entry.key, entry.node.value));
+    pairs.collect::<Vec<_>>().join("\n")
 }

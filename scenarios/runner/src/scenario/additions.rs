@@ -6,7 +6,7 @@ use seedbed_contract::settings::{Node, Problems, Setting, Shape, Span, Spanned, 
 use seedbed_contract::{Duration, settings};
 use serde::{Deserialize, Serialize};
 
-use super::{Check, ComparisonSpec, HuntSpec, NODES_MAX, PolicySpec, Rule, RunSpec, Scenario};
+use super::{Check, ComparisonSpec, CpuSpec, HuntSpec, NODES_MAX, PolicySpec, Rule, RunSpec, Scenario};
 
 /// The watchdog looks four times a second, so it cannot keep a shorter limit.
 const STEP_LIMIT_MIN: Duration = Duration::from_secs(1);
@@ -31,6 +31,25 @@ pub struct Additions {
     pub(crate) end_when: Option<String>,
     /// How long a step may compute or be blocked, if the scenario says it.
     pub(crate) step_limit: Option<Duration>,
+    /// The metrics that have the latencies of some requests only.
+    pub(crate) latencies: Vec<LatencyPart>,
+}
+
+/// A part of `latency_ms` as a metric.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct LatencyPart {
+    pub(crate) metric: String,
+    pub(crate) requests: Requests,
+}
+
+/// Some of the requests of a run. Kinds are in snake case.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) enum Requests {
+    Kinds(Vec<String>),
+    /// The protocol does not declare its kinds, so this one may not exist.
+    UndeclaredKind(String),
+    /// By its position.
+    Workload(usize),
 }
 
 /// The conditions that give a warning if they are false at the end of a run in which `eventually` holds.
@@ -188,6 +207,9 @@ impl Setting for ScenarioFile {
         let root = RootKeys::read(&rest, problems);
         let grown = GrownTables::read(&Node { span: node.span, value: Value::Table(grown) }, problems)?;
         let RootKeys { mut scenario, strict, unchecked, policy, comparison } = root?;
+        if let Some(cpu) = node.table().and_then(|root| root.find("cpu")?.table()) {
+            scenario.cpu.keep_written_defaults(cpu);
+        }
         scenario.check = grown.check.into_iter().map(CheckKeys::into_check).collect();
         let crash_stop = grown.hunt.as_ref().and_then(|keys| keys.crash_stop);
         let crash_at_most = grown.hunt.as_ref().and_then(|keys| keys.crash_at_most);
@@ -279,6 +301,9 @@ impl Additions {
         }
         if let Some(limit) = self.step_limit.and_then(|limit| limit.write()) {
             put_below(root, "run", "step_limit", limit);
+        }
+        if let Some(Node { value: Value::Table(cpu), .. }) = root.find_mut("cpu") {
+            CpuSpec::remove_defaults(cpu);
         }
         spell_stays(root);
     }

@@ -1,8 +1,8 @@
 //! What steps cost, and what jobs run on.
 
-use seedbed_contract::Speed;
 use seedbed_contract::settings;
-use seedbed_contract::settings::Spanned;
+use seedbed_contract::settings::{Setting, Spanned, Table};
+use seedbed_contract::{NodeId, Speed};
 use seedbed_sim::distribution::DistributionSpec;
 use seedbed_sim::{CpuModel, Discipline};
 
@@ -51,6 +51,38 @@ impl CpuSpec {
     pub fn is_unsaid(&self) -> bool {
         let usual = Self::default();
         self.cores == usual.cores && self.speed == usual.speed && self.node.is_empty()
+    }
+
+    /// This frozen type cannot tell `cores = 1` or `speed = 1.0` from its defaults. An entry of `node` can, and means the same.
+    pub(super) fn keep_written_defaults(&mut self, written: &Table) {
+        let usual = Self::default();
+        let entry = CpuOf {
+            cores: (written.find("cores").is_some() && self.cores == usual.cores).then_some(self.cores),
+            speed: (written.find("speed").is_some() && self.speed == usual.speed).then_some(self.speed),
+        };
+        if self.node.is_empty() && entry != CpuOf::default() {
+            self.node.push(entry);
+        }
+    }
+
+    /// The reverse: removes the defaults that [`Setting::write`] has spelled out, which would now count as written.
+    pub(super) fn remove_defaults(written: &mut Table) {
+        let usual = Self::default();
+        for (key, default) in [("cores", usual.cores.write()), ("speed", usual.speed.write())] {
+            if written.find(key).map(|node| &node.value) == default.as_ref() {
+                written.remove(key);
+            }
+        }
+    }
+
+    /// What it says of one node.
+    pub(crate) fn of(&self, node: NodeId) -> CpuOf {
+        let usual = Self::default();
+        let own = self.node.get(node.0 as usize % self.node.len().max(1)).cloned().unwrap_or_default();
+        CpuOf {
+            cores: own.cores.or((self.cores != usual.cores).then_some(self.cores)),
+            speed: own.speed.or((self.speed != usual.speed).then_some(self.speed)),
+        }
     }
 
     /// The CPUs of the nodes, in order and from the start again.

@@ -126,6 +126,11 @@ impl Scenario {
             || self.class.iter().any(|class| class.uplink.or(class.downlink).is_some())
     }
 
+    /// Whether any link has a bandwidth of its own.
+    pub(crate) fn limits_links(&self) -> bool {
+        self.network.bandwidth.is_some() || self.network.link.iter().any(|link| link.bandwidth.is_some())
+    }
+
     /// Whether runs count messages and bytes by node and by kind.
     pub(crate) fn counts_traffic(&self) -> bool {
         self.network.traffic || self.limits_bandwidth()

@@ -19,6 +19,10 @@ variants! {
             /// The number of neighbours: the nearest nodes, half of them on each side.
             degree: u32 = 2, in 2..=NODES_MAX;
         }
+        /// The nodes form a chain, in the order of their numbers.
+        Line {}
+        /// Each node is a neighbour of all others.
+        Full {}
         /// The nodes fill the rows of a grid, and are linked along rows and columns.
         Grid {
             /// The length of a row. Default: the square root of the nodes, rounded up.
@@ -118,6 +122,8 @@ impl OverlayPlan {
                 let side = nodes.saturating_sub(1).isqrt() + 1;
                 Generator::Grid { columns: columns.unwrap_or(side), is_torus: torus }
             }
+            OverlaySpec::Line {} => Generator::Tree { children: 1 },
+            OverlaySpec::Full {} => Generator::Full,
             &OverlaySpec::Tree { children } => Generator::Tree { children },
             &OverlaySpec::RandomRegular { degree } => Generator::RandomRegular { degree },
             OverlaySpec::ErdosRenyi { degree: Some(degree), probability: None } => {

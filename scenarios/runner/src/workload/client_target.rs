@@ -12,9 +12,18 @@ pub trait ClientTarget<P: Subject>: Scene {
     fn keys(&self) -> &Keys;
     /// Hands a command to a node at a time that is not past.
     fn command(&mut self, at: Time, node: NodeId, id: CommandId, command: P::Command);
+    /// While the initial data of workloads are being stored, a simulated network carries them for free.
+    #[doc(hidden)]
+    fn set_preloading(&mut self, is_preloading: bool) {
+        let _ = is_preloading;
+    }
 }
 
 impl<P: Subject> ClientTarget<P> for World<P> {
+    fn set_preloading(&mut self, is_preloading: bool) {
+        seedbed_sim::__private::set_preloading(self, is_preloading);
+    }
+
     fn now(&self) -> Time {
         Self::now(self)
     }

@@ -15,11 +15,15 @@ use seedbed_sim::fault::{Impact, Scene, identities};
 use super::client_target::ClientTarget;
 use super::ended::{Ended, Exchange, command_kind};
 use super::generators::{CommandSource, Generators};
+use super::latencies::{self, Latencies, Latency};
 use super::persistent::Persistent;
+use super::preload::Preload;
 use super::recorder::Recorder;
 use super::sessions::Sessions;
+use crate::common::remarks::warn_of_results;
 use crate::plan::client_plan::{ArrivalPlan, ClientPlan};
 use crate::plan::metrics::COMMANDS_BY_WORKLOAD;
+use crate::scenario::additions::LatencyPart;
 
 /// All clients of a run: a value, like the world. Those of one `[workload]` are a group.
 #[derive(Clone, Debug)]
@@ -27,6 +31,10 @@ pub struct Clients {
     groups: Vec<Group>,
     /// Commands of all groups so far.
     sent: u64,
+    /// No client starts while this lasts.
+    preload: Option<Box<Preload>>,
+    has_started_late: bool,
+    latency_parts: Vec<LatencyPart>,
 }
 
 /// The commands in the recorded past of a run.
@@ -42,6 +50,9 @@ pub struct Earlier {
 impl Earlier {
     /// Counts a recorded command, so that no later one gets its id.
     pub fn note(&mut self, id: CommandId) {
+        if Preload::has_sent(id) {
+            return;
+        }
         let used = self.used.entry(id.0 >> GROUP).or_default();
         (*used, self.count) = ((*used).max(id.0 % (1 << GROUP) % ATTEMPT + 1), self.count + 1);
     }
@@ -77,9 +88,7 @@ struct Measured {
     sent: u64,
     answered: u64,
     failed: u64,
-    /// Of the failed commands, those whose clients gave up.
-    timed_out: u64,
-    latencies: Vec<f64>,
+    latencies: Latencies,
 }
 
 /// In which draws of a command's address: arrivals, delays and losses are apart.
@@ -99,7 +108,9 @@ const GROUP: u32 = 48;
 const PAUSE: Duration = Duration::from_micros(1);
 const PAUSE_FAILED: Duration = Duration::from_millis(1);
 /// Not a node: whose dice clients throw.
-const CLIENTS: NodeId = NodeId(u32::MAX);
+pub(super) const CLIENTS: NodeId = NodeId(u32::MAX);
+/// Clients that wait longer than this for their data have waited for more than the start of the cluster.
+const PRELOAD_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// A way between a client and a node.
 #[derive(Clone, Copy)]
@@ -187,6 +198,11 @@ impl Clients {
         }
     }
 
+    /// The kind of a request that still waits.
+    pub(super) fn kind_of(&self, id: u64) -> Option<&'static str> {
+        Some(self.groups.get(Self::group_of(id))?.waiting.get(&id)?.kind)
+    }
+
     /// An operation has its result.
     pub(super) fn conclude(&mut self, keys: &Keys, id: u64, answer: Answer, now: Time) {
         self.groups[Self::group_of(id)].conclude(keys, id, answer, now);
@@ -197,11 +213,26 @@ impl Clients {
     /// The clients of these workloads, before their first command.
     pub fn new(plans: &[ClientPlan], keys: &Keys) -> Self {
         let groups = plans.iter().zip(0..).map(|(plan, group)| Group::new(plan, group << GROUP, keys));
-        Self { groups: groups.collect(), sent: 0 }
+        Self {
+            groups: groups.collect(),
+            sent: 0,
+            preload: Preload::of(plans).map(Box::new),
+            has_started_late: false,
+            latency_parts: Vec::new(),
+        }
+    }
+
+    /// The same with further metrics.
+    pub(crate) fn measuring(self, parts: &[LatencyPart]) -> Self {
+        Self { latency_parts: parts.into(), ..self }
     }
 
     /// Continues at this time, after the commands of a recorded past. No id comes twice.
     pub(crate) fn resume(&mut self, at: Time, earlier: &Earlier) {
+        if earlier.is_simulated {
+            self.preload = None;
+        }
+        self.preload.iter_mut().for_each(|preload| preload.not_before = at);
         for (group, number) in self.groups.iter_mut().zip(0..) {
             match earlier.is_simulated {
                 true => group.sent = earlier.used.get(&number).copied().unwrap_or_default(),
@@ -214,6 +245,9 @@ impl Clients {
 
     /// When a client does something next.
     pub fn next(&self) -> Time {
+        if let Some(preload) = &self.preload {
+            return preload.next();
+        }
         self.groups.iter().map(Group::next).min().unwrap_or(Time::MAX)
     }
 
@@ -231,6 +265,17 @@ impl Clients {
         sessions: &mut Sessions<P>,
         recorder: &mut Option<Recorder<P>>,
     ) {
+        if let Some(preload) = &mut self.preload {
+            preload.act(generators, system, recorder);
+            system.set_preloading(!preload.is_done());
+            if !preload.is_done() {
+                return;
+            }
+            self.preload = None;
+            for group in &mut self.groups {
+                self.has_started_late |= group.postpone_start(system.now()) > PRELOAD_WAIT_MAX;
+            }
+        }
         for (group, source) in self.groups.iter_mut().zip(CommandSource::all(loads, generators)) {
             group.act(&source, &mut self.sent, system, sessions, recorder);
         }
@@ -239,11 +284,18 @@ impl Clients {
 
     /// A node answered. The answer still has to reach its client: returns when it does, if it does.
     pub fn replied(&mut self, keys: &Keys, id: CommandId, answer: Answer, now: Time) -> Option<Time> {
+        if Preload::has_sent(id) {
+            self.preload.as_mut()?.ended(id, answer, now);
+            return Some(now);
+        }
         self.groups.get_mut((id.0 >> GROUP) as usize)?.replied(keys, id, answer, now)
     }
 
     /// The node was down: the client's connection is refused. Returns when the client knows it.
     pub fn refused(&mut self, keys: &Keys, id: CommandId, now: Time) -> Option<Time> {
+        if Preload::has_sent(id) {
+            return self.replied(keys, id, Answer::Failed, now);
+        }
         let group = self.groups.get_mut((id.0 >> GROUP) as usize)?;
         let at = now + group.access(keys, id.0, BACK);
         group.settle(keys, id.0, RequestOutcome::NodeDown, at);
@@ -272,7 +324,7 @@ impl Clients {
     pub fn measured(&self) -> usize {
         self.groups
             .iter()
-            .map(|group| group.measured.latencies.len() + group.measured.timed_out as usize)
+            .map(|group| group.measured.latencies.finished.len() + group.measured.latencies.censored.len())
             .sum()
     }
 
@@ -299,11 +351,19 @@ impl Clients {
         findings.number("answered", count(&|group| group.measured.answered));
         findings.number("failed", count(&|group| group.measured.failed));
         findings.number(open, count(&|group| group.open().count() as u64));
-        for waited in self.groups.iter().flat_map(|group| group.censored(end)) {
-            findings.unfinished("latency_ms", waited);
+        if self.preload.is_some() {
+            warn_of_results(findings, "no client has started, because the data of `stored` were never all stored: check `run.duration`, the room on the disks, and the faults".into());
+        } else if self.has_started_late {
+            warn_of_results(
+                findings,
+                format!(
+                    "clients have waited more than {PRELOAD_WAIT_MAX} for the data of `stored`: raise `workload.start`"
+                ),
+            );
         }
-        let latencies = self.groups.into_iter().flat_map(|group| group.measured.latencies);
-        findings.samples.insert("latency_ms", latencies.collect());
+        let latencies: Vec<Latencies> =
+            self.groups.into_iter().map(|group| group.into_latencies(end)).collect();
+        latencies::report(&latencies, &self.latency_parts, findings);
     }
 }
 
@@ -354,12 +414,24 @@ impl Group {
         self.waiting.values().map(|command| &command.request).filter(|request| request.is_measured)
     }
 
-    /// How long clients have waited for the replies that they never got, in milliseconds.
-    fn censored(&self, end: Time) -> impl Iterator<Item = f64> {
-        let timeout = self.plan.timeout;
-        let timed_out = std::iter::repeat_n(timeout, self.measured.timed_out as usize);
-        let open = self.open().map(move |command| end.since(command.began).min(timeout));
-        timed_out.chain(open).map(|waited| waited.as_millis_f64())
+    /// The requests that still wait are censored.
+    fn into_latencies(self, end: Time) -> Latencies {
+        let mut latencies = self.measured.latencies;
+        for Ended { request, kind, .. } in self.waiting.values().filter(|open| open.request.is_measured) {
+            latencies.censored.push(Latency {
+                kind,
+                milliseconds: end.since(request.began).min(self.plan.timeout).as_millis_f64(),
+            });
+        }
+        latencies
+    }
+
+    /// Lets the clients start no sooner than now. Returns their delay.
+    fn postpone_start(&mut self, now: Time) -> Duration {
+        let delay = now.since(Time::ZERO + self.plan.start);
+        self.plan.start += delay;
+        self.arrivals = self.arrivals.iter().map(|(at, client)| (*at + delay, *client)).collect();
+        delay
     }
 
     fn is_done(&self) -> bool {
@@ -432,6 +504,7 @@ impl Group {
             exchanges.insert(id, Exchange { command: command.clone(), reply: None });
         }
         let kind = command_kind::<P>(&command);
+        self.measured.latencies.kinds.insert(kind);
         let persistence = self.plan.persistence;
         let with_memory = sessions
             .take_idle(Clients::group_of(id), client)
@@ -510,12 +583,15 @@ impl Group {
         let Request { client, began, is_measured, .. } = waiting.request;
         self.deadlines.remove(&(began + self.plan.timeout, id));
         self.think(keys, client, id, at, if outcome.is_failure() { PAUSE_FAILED } else { PAUSE });
+        let latency = |time: Duration| Latency { kind: waiting.kind, milliseconds: time.as_millis_f64() };
         if is_measured && outcome.is_failure() {
             self.measured.failed += 1;
-            self.measured.timed_out += u64::from(outcome == RequestOutcome::TimedOut);
+            if outcome == RequestOutcome::TimedOut {
+                self.measured.latencies.censored.push(latency(self.plan.timeout));
+            }
         } else if is_measured {
             self.measured.answered += 1;
-            self.measured.latencies.push(at.since(began).as_millis_f64());
+            self.measured.latencies.finished.push(latency(at.since(began)));
         }
         self.ended.push_back(waiting.conclude(outcome, at));
     }

@@ -52,6 +52,13 @@ pub(super) fn note_reply<P: Subject>(
     }
 }
 
+/// Gives a request that has just ended the reason of its [miss](super::sessions::Sessions::miss), if it is one.
+pub(super) fn note_miss(clients: &mut Clients, request: u64, miss: Option<&'static str>) {
+    if let Some(reason) = miss {
+        clients.note_failure(request, RequestOutcome::Failed, Some(reason.into()));
+    }
+}
+
 /// `None` if the reply is a success.
 fn failure_reason<P: Subject>(reply: &P::Reply) -> Option<Cow<'static, str>> {
     let by_default = || variant_name(reply).unwrap_or("refused").into();

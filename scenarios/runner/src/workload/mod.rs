@@ -8,22 +8,24 @@ pub(crate) mod client_target;
 pub(crate) mod clients;
 pub(crate) mod ended;
 pub(crate) mod generators;
+mod latencies;
 pub(crate) mod later_commands;
 pub(crate) mod maelstrom;
 pub(crate) mod persistent;
+mod preload;
 pub(crate) mod recorder;
 pub(crate) mod repeats;
 pub(crate) mod sessions;
 
 use seedbed_contract::ready::Judge;
 use seedbed_contract::settings::{Problem, Span};
-use seedbed_contract::{CommandId, Findings, Keys, NodeId, Observation, Subject, Time, View};
+use seedbed_contract::{Answer, CommandId, Findings, Keys, NodeId, Observation, Subject, Time, View};
 use seedbed_sim::fault::Action;
 
 use self::agenda::FIRST_ID;
 use self::client_target::ClientTarget;
 use self::clients::Clients;
-use self::ended::{Ended, Exchange, note_reply};
+use self::ended::{Ended, Exchange, note_miss, note_reply};
 use self::generators::Generators;
 use self::maelstrom::{MaelstromRun, Purpose, RequestId};
 use self::recorder::Recorder;
@@ -34,6 +36,7 @@ use crate::plan::{WorkloadKind, WorkloadPlan};
 
 /// The workload of one run. It is an enum and not a trait object, because some hooks run at each event and must be inlined.
 #[derive(Clone)]
+#[expect(clippy::large_enum_variant, reason = "a run has one, and reads its sessions at each event")]
 pub(crate) enum Workload<P: Subject> {
     /// Any number of `[workload]` groups, with the operations of their stateful clients.
     Clients(Sessions<P>),
@@ -177,7 +180,10 @@ impl<P: Subject> Workload<P> {
             }
             (Self::Clients(sessions), clients) => {
                 let arrival = clients.as_mut().and_then(|clients| {
-                    let arrival = clients.replied(keys, id, P::answer(reply), now)?;
+                    let miss = sessions.miss(clients, id.0, reply);
+                    let answer = if miss.is_some() { Answer::Failed } else { P::answer(reply) };
+                    let arrival = clients.replied(keys, id, answer, now)?;
+                    note_miss(clients, id.0, miss);
                     note_reply(clients, &mut sessions.exchanges, id.0, reply);
                     Some(arrival)
                 });

@@ -13,7 +13,7 @@ use seedbed_contract::{
 
 use super::client_target::ClientTarget;
 use super::clients::{Clients, Way};
-use super::ended::{Exchanges, note_reply};
+use super::ended::{Exchanges, note_miss, note_reply};
 use super::recorder::Recorder;
 
 /// All stateful clients of a run.
@@ -26,6 +26,7 @@ pub(crate) struct Sessions<P: Subject> {
     book: Book,
     /// Those of all requests, also of clients without a state, if an observer asks for them.
     pub(super) exchanges: Option<Exchanges<P>>,
+    miss: fn(&str, &P::Reply) -> Option<&'static str>,
 }
 
 /// What does not depend on the protocol, and so is compiled once.
@@ -125,7 +126,18 @@ impl Book {
 
 impl<P: Subject> Sessions<P> {
     pub(crate) fn new() -> Self {
-        Self { places: Vec::new(), idle: Vec::new(), book: Book::default(), exchanges: None }
+        Self {
+            places: Vec::new(),
+            idle: Vec::new(),
+            book: Book::default(),
+            exchanges: None,
+            miss: P::declarations().miss,
+        }
+    }
+
+    /// Why the last reply to a request is no success, although there is nothing to try again.
+    pub(super) fn miss(&self, clients: &Clients, request: u64, reply: &P::Reply) -> Option<&'static str> {
+        (self.miss)(clients.kind_of(request)?, reply)
     }
 
     /// When something reaches a client next.
@@ -289,7 +301,9 @@ impl<P: Subject> Sessions<P> {
         if let Some(reply) = result {
             note_reply(clients, &mut self.exchanges, id, reply);
         }
-        clients.conclude(system.keys(), id, answer, now);
+        let miss = result.and_then(|reply| self.miss(clients, id, reply));
+        clients.conclude(system.keys(), id, if miss.is_some() { Answer::Failed } else { answer }, now);
+        note_miss(clients, id, miss);
         let Some(recorder) = recorder else { return };
         match result {
             Some(reply) if answer == Answer::Done || all_have_failed => {

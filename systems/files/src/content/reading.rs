@@ -131,12 +131,12 @@ impl Reader {
             let part = self.next_part().await?;
             let length = (part.bytes.end - part.bytes.start) as usize;
             let Some(slot) = READS.slot(length, self.under_way) else { break };
-            self.under_way += slot.weight;
+            self.under_way += slot.weight();
             let task = self.ask_for_chunk(part);
             self.reading.push_back(Reading { task, slot });
         }
         let Some(mut reading) = self.reading.pop_front() else { return Ok(None) };
-        self.under_way -= reading.slot.weight;
+        self.under_way -= reading.slot.weight();
         (&mut reading.task).await.map_err(internal)?.map(Some)
     }
 

@@ -1,87 +1,53 @@
-//! How many bytes of chunks the requests of this process have on their way.
-//!
-//! Each request may have one chunk. All share some further MiB, whose number follows the time that a chunk takes, like the congestion
-//! window of TCP. So a distant link stays full, and a new request does not wait long for a narrow one.
+//! The [windows](Window) that all requests of this process share.
 
-use std::sync::atomic::AtomicUsize;
-use std::sync::atomic::Ordering::Relaxed;
-use std::time::{Duration, Instant};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
 
-use seedbed_core_files::CHUNK;
+use seedbed_contract::Duration;
+use seedbed_core_files::__private::{Slot as Room, Window};
 
 /// Reads have their own window, because those from the node's disk say nothing about its links.
-pub(super) static READS: Window = Window::new();
-pub(super) static WRITES: Window = Window::new();
+pub(super) static READS: SharedWindow = SharedWindow(Mutex::new(Window::INITIAL));
+pub(super) static WRITES: SharedWindow = SharedWindow(Mutex::new(Window::INITIAL));
 
-/// The shared MiB: at least, at first, at most between near nodes, and at most between distant ones.
-const SHARED_MIN: usize = 3;
-const SHARED_INITIAL: usize = 7;
-const SHARED_NEAR: usize = 8;
-const SHARED_FAR: usize = 16;
-/// A chunk that takes this long has waited for round trips.
-const FAR: Duration = Duration::from_millis(150);
-/// One that takes this long has waited for bandwidth.
-const CONGESTED: Duration = Duration::from_secs(3);
-/// A shorter chunk counts as this long, because a node works on a limited number of commands.
-const WEIGHT_MIN: usize = 32 << 10;
+pub(super) struct SharedWindow(Mutex<Window>);
 
-pub(super) struct Window {
-    /// In MiB.
-    shared: AtomicUsize,
-    /// In bytes.
-    taken: AtomicUsize,
-}
-
-/// The room for one chunk.
+/// The room for one chunk, until this is dropped.
 pub(super) struct Slot {
-    /// None for the chunk that each request may have.
-    shared_in: Option<&'static Window>,
-    /// The bytes as which the chunk counts.
-    pub(super) weight: usize,
+    window: &'static SharedWindow,
+    room: Room,
 }
 
-impl Window {
-    const fn new() -> Self {
-        Self { shared: AtomicUsize::new(SHARED_INITIAL), taken: AtomicUsize::new(0) }
-    }
-
-    /// Room for a further chunk of this length, if its request has slots with a weight of `under_way`.
+impl SharedWindow {
+    /// See [`Window::slot`].
     pub(super) fn slot(&'static self, length: usize, under_way: usize) -> Option<Slot> {
-        let weight = length.max(WEIGHT_MIN);
-        if under_way == 0 {
-            return Some(Slot { shared_in: None, weight });
-        }
-        let shared = self.shared.load(Relaxed);
-        // One request leaves a quarter to the others, because its client may stall.
-        if under_way >= (shared - shared / 4) * CHUNK {
-            return None;
-        }
-        let take = |taken| (taken < shared * CHUNK).then_some(taken + weight);
-        self.taken.fetch_update(Relaxed, Relaxed, take).ok()?;
-        Some(Slot { shared_in: Some(self), weight })
+        let room = self.lock().slot(length, under_way)?;
+        Some(Slot { window: self, room })
     }
 
-    /// Whether a recent chunk has waited for bandwidth, or nothing is known yet.
     pub(super) fn may_be_congested(&self) -> bool {
-        self.shared.load(Relaxed) < SHARED_NEAR
+        self.lock().may_be_congested()
     }
 
     /// A chunk that began at this time is through.
     pub(super) fn adapt(&self, began: Instant) {
-        let shared = self.shared.load(Relaxed);
-        let next = match began.elapsed() {
-            time if time >= CONGESTED => (shared / 2).max(SHARED_MIN),
-            time if time < FAR && shared >= SHARED_NEAR => (shared - 1).max(SHARED_NEAR),
-            _ => (shared + 1).min(SHARED_FAR),
-        };
-        self.shared.store(next, Relaxed);
+        self.lock().adapt(Duration::from_micros(began.elapsed().as_micros() as u64));
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Window> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Slot {
+    /// The bytes as which the chunk counts.
+    pub(super) const fn weight(&self) -> usize {
+        self.room.weight
     }
 }
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        if let Some(window) = self.shared_in {
-            window.taken.fetch_sub(self.weight, Relaxed);
-        }
+        self.window.lock().release(self.room);
     }
 }

@@ -47,11 +47,9 @@ impl Appender {
                 self.under_way -= done.map_err(internal)??;
             }
         };
-        self.under_way += slot.weight;
+        self.under_way += slot.weight();
         let api = self.api.clone();
         self.writes.spawn(async move {
-            // A task that names only one field would take only that one along.
-            let slot = slot;
             let command = compute(length, seal).await?;
             let began = Instant::now();
             match submit(&api, command).await? {
@@ -59,7 +57,7 @@ impl Appender {
                 Reply::Refused(FileError::Log(Refusal::Busy)) => return Err(TransferError::Busy),
                 other => return Err(refusal(other).into()),
             }
-            Ok(slot.weight)
+            Ok(slot.weight())
         });
         Ok(())
     }

@@ -204,6 +204,11 @@ impl<S: Store> Disk<S> {
 }
 
 impl<S: Store> Store for FaultyStore<S> {
+    /// No fault reaches the blobs of a pack.
+    fn take_pack(&mut self) -> Option<super::pack::Pack> {
+        self.0.disk().store().ok()?.take_pack()
+    }
+
     fn append(&mut self, tag: Tag, record: &[u8]) -> Result<(), StoreError> {
         let disk = &mut *self.0.disk();
         disk.store()?;

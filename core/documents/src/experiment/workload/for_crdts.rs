@@ -31,7 +31,7 @@ impl Setting for FieldWorkload {
     }
 
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
-        let keys = Keys::read(node, problems)?;
+        let keys = Keys::read(&super::shares::fitted(node), problems)?;
         let Some(field) = keys.field else {
             let problem = Problem::new(
                 node.span,

@@ -5,6 +5,7 @@ pub(crate) mod for_crdts;
 pub(crate) mod forge;
 pub(crate) mod initial_data;
 pub(crate) mod preload;
+mod shares;
 
 use seedbed_contract::__private::Popularity;
 use seedbed_contract::settings::{Node, Probability, Problem, Problems, Setting, Shape, Span, Value};
@@ -26,7 +27,7 @@ const FIELD_OVERHEAD: u64 = 25;
 
 settings! {
     /// The commands of clients. Either random commands on random documents, with a given share of each kind;
-    /// the rest are reads. Or a script, where each client has its own document.
+    /// the rest are reads. If the shares exceed 1, the defaults give way. Or a script, where each client has its own document.
     struct Keys {
         /// The keys of the frozen type.
         load: Load, flat;
@@ -66,7 +67,7 @@ impl Setting for Workload {
     }
 
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
-        Some(Self { keys: Keys::read(node, problems)?, popularity: None })
+        Some(Self { keys: Keys::read(&shares::fitted(node), problems)?, popularity: None })
     }
 
     fn write(&self) -> Option<Value> {

@@ -15,8 +15,8 @@ pub(crate) struct Ledger {
     made: OrderedSet<(BlobId, NodeId)>,
     /// Those that their nodes can know to be destroyed.
     destroyed: OrderedMap<(BlobId, NodeId), Loss>,
-    /// The number of files of each catalogue whose furthest replica has lost its disk, by its identity.
-    abandoned: OrderedMap<u64, usize>,
+    /// Each catalogue whose furthest replica has lost its disk, by its identity.
+    abandoned: OrderedMap<u64, Catalogue>,
 }
 
 /// Whether the catalogue knows that a copy is destroyed.
@@ -84,8 +84,13 @@ impl Ledger {
 
     /// The number of files that were lost with an earlier catalogue than this one.
     pub(crate) fn forgotten_files(&self, catalogue: &Catalogue) -> usize {
-        let earlier = self.abandoned.iter().filter(|(identity, _)| **identity != catalogue.identity);
-        earlier.map(|(_, files)| files).sum()
+        self.forgotten(Some(catalogue)).map(|earlier| earlier.files.len()).sum()
+    }
+
+    /// The catalogues before the present one.
+    pub(super) fn forgotten(&self, present: Option<&Catalogue>) -> impl Iterator<Item = &Catalogue> {
+        let identity = present.map(|present| present.identity);
+        self.abandoned.values().filter(move |earlier| Some(earlier.identity) != identity)
     }
 
     /// A node starts with an empty disk, or with an old copy.
@@ -97,7 +102,7 @@ impl Ledger {
         }
         if let Some(Latest { kept: Some(catalogue), .. }) = self.latest.take_if(|latest| latest.node == node)
         {
-            self.abandoned.insert(catalogue.identity, catalogue.files.len());
+            self.abandoned.insert(catalogue.identity, catalogue);
         }
         for other in 0..view.nodes() {
             self.look(NodeId(other), view);

@@ -4,6 +4,7 @@ mod availability;
 mod cases;
 mod conditions;
 pub(crate) mod ledger;
+mod losses;
 mod needed;
 mod outage;
 mod rebuilding;
@@ -41,7 +42,7 @@ pub(crate) fn metrics() -> Vec<Metric> {
 
 /// Policies may be older than these metrics, and have their own of the same names.
 pub(crate) fn replaceable_metrics() -> Vec<Metric> {
-    [&space::METRICS[..], &rebuilding::METRICS, &[availability::METRIC]].concat()
+    [&space::METRICS[..], &rebuilding::METRICS, &[availability::METRIC, losses::METRIC]].concat()
 }
 
 const METRICS: &[Metric] = &[
@@ -79,6 +80,7 @@ pub(crate) fn directions() -> Directions {
             "upload_failed",
             "download_failed",
             "files_lost",
+            "files_with_lost_chunks",
             "orphans",
             "imbalance",
             "first_copy_ms",
@@ -382,7 +384,10 @@ impl Probe<Files> for FilesProbe {
                 self.availability.survey(self.ledger.catalogue(1, view), view);
                 self.outage.survey(self.ledger.catalogue(1, view), self.rules.copies, view, findings);
             }
-            Observation::End => self.finish(view, findings),
+            Observation::End => {
+                self.finish(view, findings);
+                self.count_losses(view, findings);
+            }
             _ => {}
         }
     }
@@ -718,6 +723,14 @@ impl FilesProbe {
                 self.outage.recount(self.ledger.catalogue(1, view), view, findings);
             }
             _ => {}
+        }
+    }
+
+    fn count_losses(&mut self, view: World<'_>, findings: &mut Findings) {
+        let files = if sees_disks(view) { losses::report_chunks(&self.ledger, view, findings) } else { 0 };
+        if files > 0 && self.config.as_ref().is_some_and(|config| losses::is_catalogue_erased(config, view)) {
+            self.has_destroyed_file = true;
+            findings.number("files_lost", 1.0);
         }
     }
 

@@ -107,10 +107,10 @@ pub(super) fn write_transfer(
     let is_open = request.outcome == RequestOutcome::Open;
     let outcome = match reply {
         _ if is_open => "open",
-        _ if request.outcome.is_failure() => "failed",
-        Some(Reply::Answer(Answer::Written(..)) | Reply::Downloaded(..)) => "succeeded",
         Some(Reply::Refused(FileError::NoFile)) => "absent",
         Some(Reply::Forbidden) => "forbidden",
+        _ if request.outcome.is_failure() => "failed",
+        Some(Reply::Answer(Answer::Written(..)) | Reply::Downloaded(..)) => "succeeded",
         _ => "failed",
     };
     let ended = if is_open { None } else { Some(request.ended) };

@@ -7,6 +7,7 @@ mod rebuilds;
 
 use seedbed_contract::raw::{RawTable, RawWriter, Rows};
 use seedbed_contract::{BlobId, NodeId, Observation, RunEvent, View};
+use seedbed_core_log::__private::has_entries;
 
 use self::answers::Answers;
 use self::disks::Disks;
@@ -14,6 +15,7 @@ use self::listing::Listing;
 use crate::{Config, Files, Notice};
 
 const FETCHES: RawTable = RawTable::new("fetches", &["at_ns", "node", "bytes"]);
+const VOTERS: RawTable = RawTable::new("voters", &["node", "has_log"]);
 
 type World<'a> = &'a dyn View<Files>;
 
@@ -32,7 +34,8 @@ impl FilesWriter {
 
 impl RawWriter<Files> for FilesWriter {
     fn tables(&self) -> Vec<RawTable> {
-        [listing::TABLES.as_slice(), &[disks::COPIES, FETCHES], &answers::TABLES, &rebuilds::TABLES].concat()
+        [listing::TABLES.as_slice(), &[disks::COPIES, FETCHES, VOTERS], &answers::TABLES, &rebuilds::TABLES]
+            .concat()
     }
 
     fn observe(&mut self, what: &Observation<'_, Files>, view: World<'_>, rows: &mut dyn Rows) {
@@ -72,6 +75,11 @@ impl RawWriter<Files> for FilesWriter {
                 self.disks.look_at_all(self.listing.catalogue(), view, rows);
                 self.disks.finish(rows);
                 self.listing.finish(view.now(), rows);
+                for &node in self.listing.config.log.voters.iter() {
+                    let on_disk = !view.lost_data(node) || view.has_old_copy(node);
+                    let has_log = view.state(node).map_or(on_disk, |state| has_entries(&state.log));
+                    rows.write(&VOTERS, &[node.into(), has_log.into()]);
+                }
             }
             Observation::Sent { from, to, message } => rebuilds::on_sent(from, to, message, view, rows),
             Observation::Links | Observation::Healed => {}

@@ -127,7 +127,7 @@ pub(crate) struct Keyed {
 }
 
 /// Where a chunk is in its file, and in its upload. The numbers differ in the later segments of a multipart upload.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize)]
 pub(crate) struct PartNumber {
     pub(crate) in_file: u32,
     pub(crate) in_upload: u32,

@@ -4,17 +4,21 @@ pub(crate) mod assembly;
 pub(crate) mod client;
 pub(crate) mod content;
 pub(crate) mod corpus;
+pub(crate) mod download;
 pub(crate) mod recorded;
 pub(crate) mod turns;
 
 use std::sync::Arc;
 
+use seedbed_contract::__private::{Popularity, Preloading};
 use seedbed_contract::settings::{Bytes, Node, Probability, Problem, Problems, Setting, Shape, Span, Value};
 use seedbed_contract::users::{Grant, Level};
 use seedbed_contract::{CommandGenerator, Dice, NodeId, Turn, WorkloadSetup, settings};
 
 use crate::chunking::Chunking;
-use crate::{Assignment, CHUNK, Command, Condition, Config, Entry, Files, Load, Share, Viewer, check_name};
+use crate::{
+    Assignment, CHUNK, Command, Condition, Config, Entry, Files, Load, Query, Share, Viewer, check_name,
+};
 use corpus::{Corpus, CorpusFile, Edits, Generated, Manifest, Pieces, SEED_BITS};
 
 /// A chunker is tried on so many bytes before the runs, so that most of its mistakes are errors of the scenario.
@@ -23,6 +27,8 @@ const TRIED_BYTES: u64 = 2 * CHUNK as u64;
 const BUCKET: &str = "bucket";
 /// Otherwise, that of the files of `versions` and `edits`.
 const FOLDER: &str = "versions";
+/// A node registers at its next heartbeat once there is a leader, and the gateways hear of it at theirs.
+const HEARTBEATS_TO_REGISTER: u64 = 4;
 
 settings! {
     /// The commands of clients: first uploads, then a mix in which the rest are downloads.
@@ -34,6 +40,10 @@ settings! {
         versions: Vec<String> = Vec::new(), in 0..=10_000;
         /// The same with generated versions of one file.
         edits: Option<Edits> = None;
+        /// If true, all files are stored before the clients start. That takes no bandwidth, and counts as no request.
+        stored: bool = false;
+        /// The exponent of Zipf's law, by which commands draw their files. With 0, all are equally popular.
+        zipf: f64 = 0.0, in 0.0..=10.0;
     }
 }
 
@@ -42,6 +52,8 @@ pub(crate) struct Workload {
     keys: Keys,
     /// None with `files` and `sizes`.
     corpus: Option<Arc<Corpus>>,
+    /// None if all files are equally popular.
+    popularity: Option<Popularity>,
 }
 
 /// A key, and what is wrong with it.
@@ -49,7 +61,11 @@ type KeyProblem = (&'static str, Box<Problem>);
 
 impl Default for Workload {
     fn default() -> Self {
-        Self { keys: Keys { load: Load::default(), versions: Vec::new(), edits: None }, corpus: None }
+        Self {
+            keys: Keys { load: Load::default(), versions: Vec::new(), edits: None, stored: false, zipf: 0.0 },
+            corpus: None,
+            popularity: None,
+        }
     }
 }
 
@@ -71,7 +87,14 @@ impl Setting for Workload {
             problems.push(Problem::new(node.span, message).help("remove one of the two keys"));
             return None;
         }
-        Some(Self { keys, corpus: None })
+        if keys.load.views.is_some() && (keys.stored || keys.zipf > 0.0) {
+            problems.push(
+                Problem::new(node.span, "with `views`, there are no files for `stored` or `zipf`")
+                    .help("remove these keys"),
+            );
+            return None;
+        }
+        Some(Self { keys, corpus: None, popularity: None })
     }
 
     fn write(&self) -> Option<Value> {
@@ -88,7 +111,49 @@ impl CommandGenerator<Files> for Workload {
     }
 
     fn prepare(&mut self, setup: WorkloadSetup<'_, Files>) -> Result<(), KeyProblem> {
-        let Keys { load, versions, edits } = &self.keys;
+        self.read_files(setup)?;
+        self.popularity = (self.keys.zipf > 0.0).then(|| Popularity::new(self.files(), self.keys.zipf));
+        Ok(())
+    }
+
+    fn configure(&self, config: &mut Config) -> bool {
+        let Some(corpus) = &self.corpus else { return false };
+        config.corpus = Some(Arc::clone(corpus));
+        true
+    }
+
+    fn command(&self, load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
+        if self.keys.stored {
+            return self.numbered(load, self.files() + turn.number, dice);
+        }
+        let only_uploads =
+            self.corpus.is_some() && shares(load).iter().all(|(_, share)| *share == Probability::NEVER);
+        if only_uploads && turn.number >= self.files() {
+            None
+        } else {
+            self.numbered(load, turn.number, dice)
+        }
+    }
+
+    fn preloading(&self, config: &Config) -> Option<Preloading> {
+        self.keys.stored.then(|| Preloading {
+            items: self.files(),
+            settling: config.parameters.heartbeat * HEARTBEATS_TO_REGISTER,
+        })
+    }
+
+    fn preload_command(&self, item: Option<u64>, dice: &mut Dice<'_>) -> Option<Command> {
+        match item {
+            Some(file) => self.numbered(&self.keys.load, file, dice),
+            // Any question needs a leader.
+            None => Some(Query::Parts(0, 0).into()),
+        }
+    }
+}
+
+impl Workload {
+    fn read_files(&mut self, setup: WorkloadSetup<'_, Files>) -> Result<(), KeyProblem> {
+        let Keys { load, versions, edits, .. } = &self.keys;
         let chunking = setup.config.chunking.as_ref();
         let folder = if load.multipart == Probability::NEVER { FOLDER } else { BUCKET };
         let corpus = match edits {
@@ -110,17 +175,24 @@ impl CommandGenerator<Files> for Workload {
         Ok(())
     }
 
-    fn configure(&self, config: &mut Config) -> bool {
-        let Some(corpus) = &self.corpus else { return false };
-        config.corpus = Some(Arc::clone(corpus));
-        true
+    fn files(&self) -> u64 {
+        self.corpus.as_ref().map_or(self.keys.load.files, |corpus| corpus.files.len() as u64)
     }
 
-    fn command(&self, load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
+    /// The first numbers are those of the uploads of all files.
+    fn numbered(&self, load: &Load, number: u64, dice: &mut Dice<'_>) -> Option<Command> {
+        let popularity = self.popularity.as_ref();
         match &self.corpus {
-            Some(corpus) => command_on_corpus(load, &corpus.files, turn.number, dice),
-            None => command(load, turn.number, dice),
+            Some(corpus) => command_on_corpus(load, &corpus.files, popularity, number, dice),
+            None => command(load, popularity, number, dice),
         }
+    }
+}
+
+fn draw_file(files: u64, popularity: Option<&Popularity>, dice: &mut Dice<'_>) -> u64 {
+    match popularity {
+        Some(popularity) => popularity.draw(dice),
+        None => dice.below(files),
     }
 }
 
@@ -198,12 +270,18 @@ fn draw_ask(load: &Load, dice: &mut Dice<'_>) -> Ask {
 }
 
 /// The command with this number, for `files` and `sizes`.
-pub(crate) fn command(load: &Load, number: u64, dice: &mut Dice<'_>) -> Option<Command> {
+pub(crate) fn command(
+    load: &Load,
+    popularity: Option<&Popularity>,
+    number: u64,
+    dice: &mut Dice<'_>,
+) -> Option<Command> {
     if let Some(views) = load.views {
         return Some(sharing(views, number, dice).into());
     }
     let is_first = number < load.files;
-    let mut name = format!("file-{}", if is_first { number } else { dice.below(load.files) });
+    let mut name =
+        format!("file-{}", if is_first { number } else { draw_file(load.files, popularity, dice) });
     if load.multipart != Probability::NEVER {
         name = format!("{BUCKET}/{name}");
     }
@@ -213,16 +291,19 @@ pub(crate) fn command(load: &Load, number: u64, dice: &mut Dice<'_>) -> Option<C
 }
 
 /// The same for `versions` and `edits`. A later upload gives a file the content of any of them.
-fn command_on_corpus(load: &Load, files: &[CorpusFile], number: u64, dice: &mut Dice<'_>) -> Option<Command> {
+fn command_on_corpus(
+    load: &Load,
+    files: &[CorpusFile],
+    popularity: Option<&Popularity>,
+    number: u64,
+    dice: &mut Dice<'_>,
+) -> Option<Command> {
     let content_of = |file: &CorpusFile| Upload { seed: file.seed, size: file.size };
     if let Some(file) = files.get(usize::try_from(number).ok()?) {
         return command_of(Ask::Upload, load, file.name.clone(), |_| content_of(file), dice);
     }
-    if shares(load).iter().all(|(_, share)| *share == Probability::NEVER) {
-        return None;
-    }
     let any_file = |dice: &mut Dice<'_>| &files[dice.below(files.len() as u64) as usize];
-    let name = any_file(dice).name.clone();
+    let name = files[draw_file(files.len() as u64, popularity, dice) as usize].name.clone();
     command_of(draw_ask(load, dice), load, name, |dice| content_of(any_file(dice)), dice)
 }
 

@@ -1,12 +1,13 @@
 //! Follows the copies on the cores of workers, and checks the limits of their capacity.
 
-use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{BAR_NODES_MAX, BARS_MAX, Bar, Ending, Findings, Lanes, NodeId, Time};
 
 use super::WorldView;
 use super::bills::Bills;
 use super::utilisation::Utilisation;
 use crate::cluster::{Cluster, How, hub_node};
+use crate::hub::time_sharing::OVERCOMMITMENT_MAX;
 use crate::hub::{CopyId, Hub, TaskId, UserId};
 use crate::trust::Identity;
 
@@ -20,6 +21,7 @@ pub(super) struct Machines {
     pub(super) utilisation: Utilisation,
     /// How often a copy has taken cores of a worker.
     pub(super) started: u64,
+    pub(super) warnings: OrderedSet<String>,
 }
 
 /// What a hub knows of a copy.
@@ -81,6 +83,7 @@ impl Machines {
             lanes: Lanes::default(),
             utilisation: Utilisation::new(bills),
             started: 0,
+            warnings: OrderedSet::new(),
         }
     }
 
@@ -132,7 +135,16 @@ impl Machines {
         let now = view.now();
         let Some(worker) = view.state(node).and_then(Cluster::worker) else { return };
         let capacity = worker.capacity();
-        findings.lanes(node, capacity.cores);
+        let needed = self.utilisation.of(node).busy + order.cores;
+        findings.lanes(node, capacity.cores.max(needed.min(Lanes::MAX)));
+        if capacity.is_time_shared() {
+            if needed + order.cores > capacity.slots() {
+                self.warnings.insert(format!("a worker has reached its limit of {OVERCOMMITMENT_MAX} shared cores beyond its own, so further tasks wait"));
+            }
+            if computed_on != node {
+                self.warnings.insert("a job has spanned workers, and has shared only the CPU of the first one, so times may be too short".into());
+            }
+        }
         let is_charted = findings.bars.len() < BARS_MAX && findings.bar_nodes[&node].place < BAR_NODES_MAX;
         self.started += 1;
         self.utilisation.change(node, now, findings, |cores| cores.busy += order.cores);
@@ -147,7 +159,7 @@ impl Machines {
         let (cores, ram) = self.copies_on(node).fold((0_u64, 0_u64), |(cores, ram), (_, running)| {
             (cores + u64::from(running.order.cores), ram.saturating_add(running.order.ram))
         });
-        if cores > u64::from(capacity.cores) || ram > capacity.ram.0 {
+        if cores > u64::from(capacity.slots()) || ram > capacity.ram.0 {
             findings.violation("capacity-is-respected", now, || {
                 let (has, bytes) = (capacity.cores, capacity.ram.0);
                 format!("{node} uses {cores} cores and {ram} bytes, but it has only {has} and {bytes}")

@@ -10,6 +10,7 @@ mod roster;
 mod series;
 mod tables;
 mod tasks;
+mod transfers;
 mod utilisation;
 mod warnings;
 mod workflows;
@@ -31,6 +32,7 @@ use machines::Machines;
 use policies::PolicyProbe;
 use roster::Roster;
 use tasks::Tasks;
+use transfers::Transfers;
 use workflows::Workflows;
 
 pub(crate) use bills::Watts;
@@ -61,7 +63,8 @@ pub struct ClusterProbe {
     /// The assignments of tasks that depend on others.
     dependent_assignments: u64,
     roster: Roster,
-    cpu_warnings: OrderedSet<&'static str>,
+    transfers: Transfers,
+    model_warnings: OrderedSet<&'static str>,
     /// The checks that could not be judged, each with the reason.
     unjudged: OrderedMap<&'static str, &'static str>,
     messages: u64,
@@ -103,7 +106,8 @@ impl Probe<Cluster> for ClusterProbe {
             roster: Roster::new(
                 config.worker_nodes().filter(|node| config.saboteur(*node).is_some()).collect(),
             ),
-            cpu_warnings: OrderedSet::new(),
+            transfers: Transfers::default(),
+            model_warnings: OrderedSet::new(),
             unjudged: OrderedMap::new(),
             messages: 0,
             has_healed: false,
@@ -124,10 +128,11 @@ impl Probe<Cluster> for ClusterProbe {
             }
             Observation::Notice { node, notice: &Notice::Ended { copy, how } } => {
                 if how == How::Stopped
+                    && !self.config.offers.is_time_shared
                     && let Some(worker) = view.state(node).and_then(Cluster::worker)
                     && let Some(cpu) = view.node_cpu(node)
                 {
-                    self.cpu_warnings.extend(warnings::of_revoked_copy(worker.spec(), cpu));
+                    self.model_warnings.extend(warnings::of_revoked_copy(worker.spec(), cpu));
                 }
                 if let Some(copy) = self.machines.ended(node, copy, Some(how), view.now(), findings) {
                     self.tasks.spent(copy);
@@ -186,7 +191,8 @@ impl Probe<Cluster> for ClusterProbe {
 
     fn warnings(&self) -> Vec<String> {
         let mut warnings = self.policies.warnings(&self.config);
-        warnings.extend(self.cpu_warnings.iter().copied().map(String::from));
+        warnings.extend(self.model_warnings.iter().copied().map(String::from));
+        warnings.extend(self.machines.warnings.iter().cloned());
         warnings.extend(self.machines.utilisation.bills.warnings().map(String::from));
         warnings.extend(warnings::of_users(&self.config, &self.tasks).map(String::from));
         warnings.extend(warnings::of_saboteurs(&self.config));
@@ -245,9 +251,6 @@ impl ClusterProbe {
             Some(worker) if !is_counted => {
                 let offered = worker.capacity().cores;
                 self.machines.utilisation.change(node, view.now(), findings, |cores| cores.offered = offered);
-                if let Some(cpu) = view.node_cpu(node) {
-                    self.cpu_warnings.extend(warnings::of_cpu(worker.spec(), cpu));
-                }
             }
             None if is_counted => self.stop_worker(node, view.now(), findings),
             _ => {}
@@ -273,6 +276,7 @@ impl ClusterProbe {
         let Message::Assign { assignments, .. } = message else { return };
         let Some(sender) = view.state(from).and_then(Cluster::hub) else { return };
         for assignment in assignments {
+            self.model_warnings.extend(self.transfers.begin(to, assignment, &self.config, view));
             // A hub that stops may have assigned a task without reporting it. The next one sends the copy.
             if let Some(task) = self.machines.sent(to, assignment.copy, sender.hub())
                 && self.tasks.awaits_worker(task)

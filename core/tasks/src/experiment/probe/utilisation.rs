@@ -32,6 +32,11 @@ pub(super) struct NodeCores {
 }
 
 impl NodeCores {
+    /// Under time sharing, copies may need more cores than there are.
+    fn in_use(self) -> u32 {
+        self.busy.min(self.offered)
+    }
+
     pub(super) fn pause(&mut self, now: Time) {
         self.paused_since.get_or_insert(now);
     }
@@ -82,15 +87,15 @@ impl Utilisation {
         let cores = &mut self.nodes[index];
         if cores.paused_since.is_none() {
             self.live_cores -= u64::from(cores.offered);
-            self.busy_cores -= u64::from(cores.busy);
+            self.busy_cores -= u64::from(cores.in_use());
         }
         change(cores);
         if cores.paused_since.is_none() {
             self.live_cores += u64::from(cores.offered);
-            self.busy_cores += u64::from(cores.busy);
+            self.busy_cores += u64::from(cores.in_use());
         }
         let is_live = cores.paused_since.is_none() && cores.offered > 0;
-        self.bills.set_load(node, is_live.then(|| f64::from(cores.busy) / f64::from(cores.offered)), now);
+        self.bills.set_load(node, is_live.then(|| f64::from(cores.in_use()) / f64::from(cores.offered)), now);
         if self.is_measured {
             self.series.set(now, self.busy_cores as f64 / self.live_cores.max(1) as f64, findings);
         }

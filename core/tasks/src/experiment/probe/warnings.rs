@@ -6,29 +6,6 @@ use super::tasks::Tasks;
 use crate::cluster::{Config, WorkerSpec};
 use crate::hub::QueuePolicy;
 
-/// The simulator keeps speeds in millionths.
-const SPEED_PRECISION: f64 = 1e-6;
-
-/// Where `[cpu]` contradicts `params.worker`. The hub knows only the latter, and the former runs the jobs.
-pub(super) fn of_cpu(worker: &WorkerSpec, cpu: NodeCpu) -> impl Iterator<Item = &'static str> + use<> {
-    let cores = worker.cores_to.unwrap_or(worker.cores);
-    let has_own_speed = worker.speed != WorkerSpec::default().speed;
-    [
-        (cpu.cores > cores).then_some(
-            "`cpu.cores` gives a worker no more tasks: set `params.worker = [{ cores = ... }]` instead",
-        ),
-        // Several cores, but fewer than the worker offers, are deliberate oversubscription.
-        (cpu.cores == 1 && cores > 1).then_some(
-            "`[cpu]` replaces the cores of `params.worker`, so a worker's tasks share one core: set only `params.worker`",
-        ),
-        (has_own_speed && (cpu.speed - worker.speed).abs() > SPEED_PRECISION).then_some(
-            "`[cpu]` replaces the speed of `params.worker`, with which the hub still plans: set only `params.worker`",
-        ),
-    ]
-    .into_iter()
-    .flatten()
-}
-
 /// A copy was stopped on this worker. Its job goes on, which matters only if the worker's jobs compete for the CPU.
 pub(super) fn of_revoked_copy(worker: &WorkerSpec, cpu: NodeCpu) -> Option<&'static str> {
     (cpu.cores < worker.cores_to.unwrap_or(worker.cores)).then_some(

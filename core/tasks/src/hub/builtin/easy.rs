@@ -91,7 +91,9 @@ impl Transition<'_> {
         let estimate = profile.and_then(|profile| profile.estimate);
         let work = estimate.unwrap_or_else(|| self.state.work_on(id, who));
         to_the_second(
-            self.state.now + worker.takes(work) + worker.receives(self.state.missing_bytes(task, who)),
+            self.state.now
+                + worker.takes(work)
+                + worker.receives(self.state.missing_bytes(task, who, self.rules)),
         )
     }
 

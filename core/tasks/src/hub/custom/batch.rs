@@ -177,7 +177,8 @@ impl<'a> View<'a> {
 
     fn expected_time(&self, id: TaskId, who: Identity, worker: &Worker) -> Duration {
         let work = self.estimate(id).unwrap_or_else(|| self.state.work_on(id, who));
-        worker.takes(work) + worker.receives(self.state.missing_bytes(&self.state.tasks[&id], who))
+        worker.takes(work)
+            + worker.receives(self.state.missing_bytes(&self.state.tasks[&id], who, self.rules))
     }
 
     fn expected_length(&self, assignment: &Assignment) -> Duration {

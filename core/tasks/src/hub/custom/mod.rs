@@ -118,7 +118,7 @@ impl Custom {
                 state.copies.get(&copy).filter(|it| it.slot == SlotState::Live && it.right.is_none())?;
             let output = state.tasks.get(&assignment.task)?.spec.output;
             let expected = state.expected_time(assignment, assignment.data.0.saturating_add(output.0));
-            Some(rules.lease(expected, &assignment.call))
+            Some(rules.lease(expected * state.slowdown_max(assignment.worker), &assignment.call))
         };
         for &(at, alarm) in state.alarms.iter() {
             if let Alarm::Reconsider(task) = alarm {

@@ -101,7 +101,7 @@ impl Transition<'_> {
         task.bound.push((who, place));
         // Only a task that waits behind another one could have had another place.
         let is_behind =
-            |worker: &Worker| worker.line.len() > 1 && worker.taken_cores() > worker.capacity.cores.into();
+            |worker: &Worker| worker.line.len() > 1 && worker.taken_cores() > worker.capacity.slots().into();
         let is_behind = task.place.is_none() && state.workers.worker(who).is_some_and(is_behind);
         if is_behind && self.rules.hub.binding == Binding::Push && self.reorders_queue() {
             self.count(Override::LinedUp, 1);

@@ -285,7 +285,7 @@ impl Transition<'_> {
         let state = &*self.state;
         let arrival = state.extras.arrivals.get(&id).copied().unwrap_or_default();
         let rest = state.workers.worker(who).map_or(0, |it| it.capacity.gets(arrival.since(state.now)));
-        task.spec.input.0.saturating_add(rest)
+        state.at_own_rate(task.spec.input.0, None, who, self.rules).saturating_add(rest)
     }
 
     /// Gives a worker a task, or a spot-check in its place. Returns false if it gets neither.
@@ -322,7 +322,7 @@ impl Transition<'_> {
         let is_planned = |task: &Task| task.place.as_ref().is_some_and(|place| place.worker == who);
         let data = self.state.tasks.get(&id).map_or(0, |task| match is_planned(task) {
             true if self.rules.decisions >= 2 => self.rest_of_data(id, task, who),
-            _ => self.state.missing_bytes(task, who),
+            _ => self.state.missing_bytes(task, who, self.rules),
         });
         let work = self.state.work_on(id, who);
         let parts = mem::take(&mut self.parts);
@@ -383,7 +383,7 @@ impl Transition<'_> {
         let attempt = assignment.right.is_none().then_some(assignment.attempt);
         let (call, work, data) = (Arc::clone(&assignment.call), assignment.work, assignment.data);
         let expected = state.expected_time(&assignment, bytes);
-        let length = self.rules.lease(expected, &call);
+        let length = self.rules.lease(expected * state.slowdown_max(worker), &call);
         let lease = state.now + length;
         if let Some(custom) = &mut self.custom
             && assignment.right.is_none()

@@ -246,16 +246,16 @@ impl Transition<'_> {
 
     fn candidate(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> Candidate {
         let transfer = match self.node_policy {
-            NodePolicy::Locality => worker.receives(self.state.missing_bytes(task, who)),
+            NodePolicy::Locality => worker.receives(self.state.missing_bytes(task, who, self.rules)),
             _ if self.is_listed(task) || self.has_custom_node() => {
-                worker.receives(self.state.missing_bytes(task, who))
+                worker.receives(self.state.missing_bytes(task, who, self.rules))
             }
             _ => Duration::ZERO,
         };
         Candidate {
             who,
             cores: worker.capacity.cores,
-            free_cores: u64::from(worker.free_cores).saturating_sub(worker.line_cores) as u32,
+            free_cores: u64::from(worker.idle_cores()).saturating_sub(worker.line_cores) as u32,
             taken_cores: worker.taken_cores(),
             ram: worker.capacity.ram,
             free_ram: Bytes(worker.free_ram.saturating_sub(worker.line_ram)),

@@ -42,8 +42,12 @@ impl Transition<'_> {
         let (mut missing, mut parts, mut end) = (needs.cores, Vec::new(), state.now);
         for (who, worker) in state.workers.idlest() {
             let has_ram = worker.free_ram >= needs.ram.0;
-            if has_ram && self.could_use(id, task, who, worker) && !self.holds.keep(who) {
-                let cores = worker.free_cores.min(missing);
+            if has_ram
+                && worker.idle_cores() > 0
+                && self.could_use(id, task, who, worker)
+                && !self.holds.keep(who)
+            {
+                let cores = worker.idle_cores().min(missing);
                 missing -= cores;
                 parts.push((who, cores));
                 end = end.max(self.expected_end(id, task, who, worker));

@@ -64,7 +64,8 @@ impl Transition<'_> {
         let Some(place) = task.place.as_ref().filter(|place| place.worker != from) else { return };
         let data = task.dependencies.iter().find(|(dependency, _)| *dependency == id);
         if let Some((worker, (_, data))) = state.workers.worker(place.worker).zip(data) {
-            let arrival = state.now + worker.receives(data.0);
+            let arrival =
+                state.now + worker.receives(state.at_own_rate(data.0, Some(from), place.worker, self.rules));
             let known = state.extras.arrivals.entry(to).or_default();
             *known = (*known).max(arrival);
         }

@@ -193,8 +193,8 @@ impl Transition<'_> {
         let turns = &state.supplement.turns;
         for (_, id) in worker.line.iter().filter(|(_, id)| !turns.has(*id, who)) {
             let task = &state.tasks[id];
-            let length =
-                worker.takes(state.work_on(*id, who)) + worker.receives(state.missing_bytes(task, who));
+            let length = worker.takes(state.work_on(*id, who))
+                + worker.receives(state.missing_bytes(task, who, self.rules));
             book(&task.spec.needs, Duration::ZERO, length);
         }
         for turn in turns.of(who) {

@@ -93,7 +93,7 @@ impl Hub {
         };
         let shares = worker.copies.iter().filter_map(share);
         let (cores, ram) = shares.fold((0, 0), |sum, share| (sum.0 + share.0, sum.1 + share.1));
-        let all = (u64::from(worker.capacity.cores), worker.capacity.ram.0);
+        let all = (u64::from(worker.capacity.slots()), worker.capacity.ram.0);
         if (cores + u64::from(worker.free_cores), ram + worker.free_ram) != all {
             return Err(Breach::Reservation(who));
         }

@@ -120,7 +120,7 @@ impl Hub {
 
     fn assert_worker(&self, who: Identity) {
         let Some(worker) = self.state.workers.worker(who) else { return };
-        debug_assert!(worker.free_cores <= worker.capacity.cores, "{who:?} has more free cores than cores");
+        debug_assert!(worker.free_cores <= worker.capacity.slots(), "{who:?} has more free cores than cores");
         debug_assert!(worker.free_ram <= worker.capacity.ram.0, "{who:?} has more free memory than memory");
         debug_assert_eq!(
             worker.line.is_empty(),

@@ -25,7 +25,10 @@ use super::builtin::queue::{Key, LaneId, Queue};
 use super::entry::{CopyId, Needs, Spec, TaskId, UserId};
 use super::lifecycle::stage::TaskStage;
 use super::planning::turns::Place;
+use super::rules::Rules;
 use crate::call::Call;
+use crate::cluster::HUB;
+use crate::cluster::hub_node::node;
 use crate::trust::{Fixed, Identity, TaskAnswer, TrustBook, Votes};
 use finished::Finished;
 use history::{Submissions, TaskHistory};
@@ -249,14 +252,37 @@ impl State {
 
     /// The amount of data that a worker must receive: the task's input, and the outputs of its dependencies
     /// that other workers computed.
-    pub(super) fn missing_bytes(&self, task: &Task, who: Identity) -> u64 {
-        let is_there = |dependency: &TaskId| {
+    pub(super) fn missing_bytes(&self, task: &Task, who: Identity, rules: &Rules) -> u64 {
+        let of_dependencies = task.dependencies.iter().map(|(dependency, data)| {
             let accepted = self.tasks.get(dependency).and_then(|dependency| dependency.votes.accepted());
-            accepted.is_some_and(|accepted| accepted.answer == who)
+            match accepted.map(|accepted| accepted.answer) {
+                Some(source) if source == who => 0,
+                source => self.at_own_rate(data.0, source, who, rules),
+            }
+        });
+        of_dependencies.fold(self.at_own_rate(task.spec.input.0, None, who, rules), u64::saturating_add)
+    }
+
+    /// The bytes that take as long at a worker's rate as these do on their path. Without a source, they come from the hub.
+    pub(super) fn at_own_rate(
+        &self,
+        bytes: u64,
+        source: Option<Identity>,
+        who: Identity,
+        rules: &Rules,
+    ) -> u64 {
+        let scaled = || {
+            let of_path = rules.paths.as_ref()?.between(source.map_or(HUB, node), node(who))?;
+            let own = self.workers.worker(who)?.capacity.rate;
+            let scaled = (u128::from(bytes) * u128::from(own.0)).div_ceil(of_path.0.into());
+            Some(u64::try_from(scaled).unwrap_or(u64::MAX))
         };
-        let others =
-            task.dependencies.iter().filter(|(dependency, _)| !is_there(dependency)).map(|(_, data)| data.0);
-        others.fold(task.spec.input.0, u64::saturating_add)
+        scaled().unwrap_or(bytes)
+    }
+
+    /// A lease must allow for this factor.
+    pub(super) fn slowdown_max(&self, who: Identity) -> u64 {
+        self.workers.worker(who).map_or(1, |worker| worker.capacity.slowdown_max())
     }
 
     /// The time that a copy should take at its worker, with the transfer of so many bytes.

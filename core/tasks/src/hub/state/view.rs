@@ -155,7 +155,7 @@ impl Hub {
     pub fn workers(&self) -> impl Iterator<Item = (Identity, WorkerView<'_>)> {
         self.state.workers.iter().map(|(who, worker)| {
             let copies = worker.copies.len() as u32;
-            (who, WorkerView { capacity: &worker.capacity, free_cores: worker.free_cores, copies })
+            (who, WorkerView { capacity: &worker.capacity, free_cores: worker.idle_cores(), copies })
         })
     }
 

@@ -16,6 +16,7 @@ use crate::trust::Identity;
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Worker {
     pub(in crate::hub) capacity: Capacity,
+    /// Its free [slots](Capacity::slots).
     pub(in crate::hub) free_cores: u32,
     pub(in crate::hub) free_ram: u64,
     pub(in crate::hub) heard: Time,
@@ -38,7 +39,7 @@ pub(in crate::hub) struct Worker {
 
 impl Worker {
     pub(in crate::hub) fn new(capacity: Capacity, heard: Time, is_barred: bool) -> Self {
-        let (free_cores, free_ram) = (capacity.cores, capacity.ram.0);
+        let (free_cores, free_ram) = (capacity.slots(), capacity.ram.0);
         Self {
             capacity,
             free_cores,
@@ -75,9 +76,14 @@ impl Worker {
         self.free_cores >= needs.cores && self.free_ram >= needs.ram.0 && self.could_take(needs)
     }
 
+    /// The cores that no copy needs.
+    pub(in crate::hub) fn idle_cores(&self) -> u32 {
+        self.free_cores.saturating_sub(self.capacity.slots() - self.capacity.cores)
+    }
+
     /// The cores that its copies and the tasks in its line need.
     pub(in crate::hub) fn taken_cores(&self) -> u64 {
-        u64::from(self.capacity.cores.saturating_sub(self.free_cores)) + self.line_cores
+        u64::from(self.capacity.slots().saturating_sub(self.free_cores)) + self.line_cores
     }
 
     /// The time that one core of this worker needs for `work`.
@@ -243,7 +249,7 @@ impl Workers {
             return false;
         }
         let before = worker.free_cores;
-        worker.free_cores = worker.free_cores.saturating_add(needs.cores).min(worker.capacity.cores);
+        worker.free_cores = worker.free_cores.saturating_add(needs.cores).min(worker.capacity.slots());
         worker.free_ram = worker.free_ram.saturating_add(needs.ram.0).min(worker.capacity.ram.0);
         worker.backlog = worker.backlog.saturating_sub(work);
         self.ranking.update(who, Some(worker));

@@ -35,10 +35,14 @@ impl Backlog {
     pub(super) fn of(source: &dyn Source, worker: usize) -> Self {
         let capacity = source.capacity(worker);
         let mut present = Moment { time: Duration::ZERO, free: capacity, copies: Vec::new() };
+        let mut future = present.clone();
         for copy in source.running(worker) {
-            present.occupy(Queued { demand: Resources::new(copy.cores, copy.ram), run_time: copy.remaining });
+            let copy = Queued { demand: Resources::new(copy.cores, copy.ram), run_time: copy.remaining };
+            present.occupy(copy);
+            // Copies that share cores keep the worker busy for as long as if they ran one after another.
+            future.occupy_when_free(copy);
         }
-        let mut backlog = Self { capacity, future: present.clone(), present, line: Vec::new() };
+        let mut backlog = Self { capacity, future, present, line: Vec::new() };
         source.line(worker).into_iter().for_each(|task| backlog.line_up(task));
         backlog
     }

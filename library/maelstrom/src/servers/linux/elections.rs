@@ -15,7 +15,7 @@ use super::meters::{ProgramEvent, nodes_under_test};
 /// With terms in its patterns, this role shows the campaigns.
 pub(super) const CANDIDATE: &str = "candidate";
 
-const METRICS: [Metric; 8] = [
+const METRICS: [Metric; 9] = [
     Leadership::UNAVAILABLE,
     Leadership::UNAVAILABLE_TOTAL,
     Leadership::FAILOVER,
@@ -24,6 +24,7 @@ const METRICS: [Metric; 8] = [
     Leadership::SPLIT_BRAIN_TOTAL,
     Leadership::OUTCOME,
     Leadership::SETTLED,
+    Leadership::AVAILABILITY,
 ];
 
 #[derive(Clone)]

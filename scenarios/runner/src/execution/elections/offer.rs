@@ -7,7 +7,7 @@ use seedbed_contract::{Check, Metric, Subject};
 use super::{LEADER, MAJORITY_LED, ONE_LEADER};
 use crate::common::description::Description;
 
-const METRICS: [Metric; 11] = [
+const METRICS: [Metric; 12] = [
     Leadership::UNAVAILABLE,
     Leadership::UNAVAILABLE_TOTAL,
     Leadership::FAILOVER,
@@ -19,6 +19,7 @@ const METRICS: [Metric; 11] = [
     Leadership::LEADERS,
     Leadership::OUTCOME,
     Leadership::SETTLED,
+    Leadership::AVAILABILITY,
 ];
 
 /// What a protocol gets beside its own. It is empty without the role `leader`.

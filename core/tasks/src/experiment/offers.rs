@@ -1,0 +1,232 @@
+//! What each worker offers to the hub: its entry of `params.worker`, and its machine for the keys that this leaves out.
+
+use std::any::Any;
+use std::sync::Arc;
+
+use seedbed_contract::__private::{Bandwidths, Fitting, Hardware, ModelRemarks, NodeHardware, Reconfigure};
+use seedbed_contract::NodeId;
+use seedbed_contract::settings::{Rate, Setting, Value};
+
+use crate::cluster::{Config, HUB, KINDS_MAX, Load, WorkerSpec, Workflow};
+use crate::hub::Binding;
+use crate::hub::time_sharing::TIME_SHARED;
+
+/// A worker's mean rate is taken over about so many senders, so that a large cluster needs no look at all pairs.
+const SENDERS_SAMPLED: usize = 61;
+
+const SPARE_CORES: &str = "`cpu.cores` gives a worker no more tasks than the `cores` of `params.worker`, nor do those of a class: \
+    remove one of the two";
+const ONE_CORE: &str =
+    "`[cpu]` replaces the cores of `params.worker`, so a worker's tasks share one core: set `cpu.cores`";
+const OTHER_SPEED: &str = "`[cpu]` or a class replaces the speed of `params.worker`, with which the hub still plans: \
+    set the speed only there";
+const NOTHING_TO_SHARE: &str = "`cpu.discipline` has no effect on a worker that offers no more `cores` than its machine has: \
+    remove them from `params.worker`";
+const FASTER_THAN_LINK: &str = "the `rate` of `params.worker` replaces the network's bandwidth, so the data of tasks are faster than \
+    their link: remove it";
+const UNSHARED_LINKS: &str = "The data of tasks do not share links: each transfer has the whole rate, and the metrics of traffic leave it out.";
+const MEAN_RATES: &str = "Each transfer has the rate of its own path, but workflow policies plan with one mean rate for each worker.";
+const LIMITED_SHARING: &str = "Only as many tasks share a CPU as fit into the `cores` of `params.worker`. Without that key, no task waits.";
+const UNSENT_OUTPUT: &str = "The `output` of a task stays on its worker, so it takes no time. The `data` of a workflow are transferred.";
+const LATE_BINDING: &str = "Late binding hides differences of node policies, which choose only among workers with room. \
+    With `params.binding = \"push\"`, tasks queue at the chosen worker.";
+
+/// The workers on the machines of a scenario.
+#[derive(Debug, Default)]
+pub(crate) struct Offers {
+    /// Empty if the parameters say all.
+    pub(crate) by_node: Vec<WorkerSpec>,
+    /// The rates between nodes, if one rate for each worker cannot describe them.
+    pub(crate) paths: Option<Bandwidths>,
+    pub(crate) shared_links: SharedLinks,
+    pub(crate) is_time_shared: bool,
+}
+
+/// Which transfers would compete in the scenario's network.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub(crate) enum SharedLinks {
+    #[default]
+    None,
+    /// Those to the same worker.
+    OfReceivers,
+    /// Also those to different workers.
+    OfSenders,
+}
+
+/// The keys that a node's entry of `params.worker` has.
+#[derive(Clone, Copy)]
+struct Written {
+    cores: bool,
+    speed: bool,
+    rate: bool,
+}
+
+impl Written {
+    fn of(machine: &NodeHardware<'_>, kind: usize) -> Self {
+        let entry = machine.written("worker").and_then(|kinds| match &kinds.value {
+            Value::List(entries) => entries.get(kind)?.table(),
+            _ => kinds.table(),
+        });
+        let has = |key| entry.is_some_and(|entry| entry.find(key).is_some());
+        Self { cores: has("cores") || has("cores_to"), speed: has("speed"), rate: has("rate") }
+    }
+}
+
+/// See `Declarations::fit_to_hardware`.
+pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any) -> Fitting<Config> {
+    let loads: &Vec<Load> = loads.downcast_ref().expect("the loads of this protocol");
+    let hub = configs[0];
+    let is_passed_on = loads.iter().any(passes_data_on);
+    let has_data = is_passed_on || loads.iter().any(|load| load.submissions.input.0 > 0);
+    let has_paths = is_passed_on && hardware.have_senders_unequal_rates;
+    // Policies weigh the transfers between workers, so a worker's one rate describes these if there are any.
+    let senders: Vec<NodeId> = if has_paths { hub.worker_nodes().collect() } else { hub.hubs().collect() };
+
+    let mut remarks = ModelRemarks::default();
+    let mut offers = Offers { is_time_shared: hardware.is_time_shared, ..Offers::default() };
+    let mut has_own_rate = Vec::new();
+    for (node, machine) in (0..).map(NodeId).zip(&hardware.machines) {
+        let config = configs[node.0 as usize];
+        let written = Written::of(machine, config.kind_of(node));
+        let mut offer = config.worker(node).clone();
+        if !hub.is_hub(node) || hub.has_pairs() {
+            take_cpu(&mut offer, written, machine, hardware, &mut remarks);
+            match hardware.bandwidths.as_ref().and_then(|links| mean_rate(links, &senders, node)) {
+                Some(rate) if !written.rate => offer.rate = rate,
+                Some(rate) if has_data && offer.rate > rate => remarks.warn(FASTER_THAN_LINK),
+                _ => {}
+            }
+        }
+        has_own_rate.push(written.rate);
+        offers.by_node.push(offer);
+    }
+
+    if let Some(links) = hardware.bandwidths.clone()
+        && has_data
+    {
+        let senders =
+            if is_passed_on { &hardware.machines } else { &hardware.machines[..hub.hubs().count()] };
+        let has_uplink = senders.iter().any(|machine| machine.has_uplink);
+        offers.shared_links = if has_uplink { SharedLinks::OfSenders } else { SharedLinks::OfReceivers };
+        remarks.notes.push(UNSHARED_LINKS);
+        if has_paths && has_own_rate.contains(&false) {
+            offers.paths = Some(paths(links, has_own_rate));
+            remarks.notes.push(MEAN_RATES);
+        }
+    }
+    if loads.iter().any(|load| load.submissions.output.0 > 0) {
+        remarks.notes.push(UNSENT_OUTPUT);
+    }
+    let has_node_policy = hardware.machines[0].written("node").is_some()
+        || hub.rules.custom_policies().any(|policy| policy.kind == "node");
+    // Under time sharing, all workers have room.
+    if has_node_policy && hub.parameters.hub.binding == Binding::Late && !hardware.is_time_shared {
+        remarks.notes.push(LATE_BINDING);
+    }
+
+    let is_unchanged = |node: usize| offers.by_node[node] == *configs[node].worker(NodeId(node as u32));
+    if (0..configs.len()).all(is_unchanged) {
+        offers.by_node.clear();
+    }
+    let value = offers.as_kinds(hub).and_then(|kinds| kinds.write());
+    let offers = Arc::new(offers);
+    let change: Reconfigure<Config> = Box::new(move |config| config.set_offers(&offers));
+    Fitting { change: Some(change), parameter: "worker", value, remarks }
+}
+
+fn passes_data_on(load: &Load) -> bool {
+    match &load.submissions.workflow {
+        None => false,
+        Some(
+            Workflow::Chain { data, .. } | Workflow::ForkJoin { data, .. } | Workflow::Layers { data, .. },
+        ) => data.0 > 0,
+        Some(Workflow::File { file, .. }) => !file.is_empty(),
+    }
+}
+
+/// Where both are written, the hub plans with the offer, and the machine runs the jobs.
+fn take_cpu(
+    offer: &mut WorkerSpec,
+    written: Written,
+    machine: &NodeHardware<'_>,
+    hardware: &Hardware<'_>,
+    remarks: &mut ModelRemarks,
+) {
+    let speed = machine.speed.or(hardware.has_cpu_table.then_some(1.0));
+    match speed {
+        Some(speed) if !written.speed => offer.speed = speed,
+        Some(speed) if speed != offer.speed => remarks.warn(OTHER_SPEED),
+        _ => {}
+    }
+    let cores = machine.cores.or(hardware.has_cpu_table.then_some(1));
+    if written.cores
+        && let Some(cores) = cores
+    {
+        let offered = offer.cores_to.unwrap_or(offer.cores);
+        // An offer of more cores than the scenario gives the machine is deliberate oversubscription.
+        if cores > offered {
+            remarks.warn(SPARE_CORES);
+        } else if cores < offered && machine.cores.is_none() {
+            remarks.warn(ONE_CORE);
+        } else if offered == 1 && hardware.is_time_shared {
+            remarks.warn(NOTHING_TO_SHARE);
+        } else if hardware.is_time_shared && !remarks.notes.contains(&LIMITED_SHARING) {
+            remarks.notes.push(LIMITED_SHARING);
+        }
+        return;
+    }
+    offer.cores = cores.unwrap_or(offer.cores);
+    if hardware.is_time_shared
+        && let Err(place) = offer.tags.binary_search_by(|tag| tag.as_str().cmp(TIME_SHARED))
+    {
+        offer.tags.insert(place, TIME_SHARED.into());
+    }
+}
+
+/// The rate at which a transfer takes the mean time of those from these senders. `None` if no path has a limit.
+fn mean_rate(links: &Bandwidths, senders: &[NodeId], to: NodeId) -> Option<Rate> {
+    let sampled = senders.iter().step_by(senders.len().div_ceil(SENDERS_SAMPLED).max(1));
+    let rates: Vec<Option<Rate>> =
+        sampled.filter(|from| **from != to).map(|from| links.between(*from, to)).collect();
+    // The worker inside the only hub gets its data from outside, over the usual link.
+    let Some(first) = rates.first() else { return links.between(to, to) };
+    if rates.iter().all(|rate| rate == first) {
+        return *first;
+    }
+    let seconds_per_bit: f64 = rates.iter().map(|rate| 1.0 / rate.unwrap_or_else(usual_rate).0 as f64).sum();
+    Some(Rate((rates.len() as f64 / seconds_per_bit).ceil() as u64))
+}
+
+/// The rate of a path that the scenario does not limit.
+fn usual_rate() -> Rate {
+    WorkerSpec::default().rate
+}
+
+fn paths(links: Bandwidths, has_own_rate: Vec<bool>) -> Bandwidths {
+    Bandwidths::new(move |from, to| {
+        let follows_network = !*has_own_rate.get(to.0 as usize)?;
+        // The hub's own answers have an identity that is no node.
+        let from = if (from.0 as usize) < has_own_rate.len() { from } else { HUB };
+        follows_network.then(|| links.between(from, to).unwrap_or_else(usual_rate))
+    })
+}
+
+impl Offers {
+    /// The shortest `params.worker` that says the same.
+    fn as_kinds(&self, hub: &Config) -> Option<Vec<WorkerSpec>> {
+        if self.paths.is_some() {
+            return None;
+        }
+        if self.by_node.is_empty() {
+            return Some(hub.parameters.worker.clone());
+        }
+        // Hubs that compute are of the first kind.
+        let (hubs, workers) = self.by_node.split_at(hub.hubs().count().min(self.by_node.len() - 1));
+        if hub.has_pairs() && hubs.iter().any(|offer| *offer != workers[0]) {
+            return None;
+        }
+        let period =
+            (1..=workers.len().min(KINDS_MAX)).find(|period| workers.starts_with(&workers[*period..]))?;
+        Some(workers[..period].into())
+    }
+}

@@ -1,0 +1,28 @@
+//! What the reader of an experiment should know of the model at any of its points.
+
+use seedbed_contract::__private::ModelRemarks;
+
+use super::Point;
+use crate::registry::Registry;
+
+const FREE_CLIENTS: &str = "Bytes between a client and its node take no bandwidth, so latencies include only the transfers between nodes.";
+
+pub(super) fn of(points: &[Point], registry: &Registry) -> ModelRemarks {
+    let mut all = ModelRemarks::default();
+    for point in points {
+        let ModelRemarks { warnings, mut notes } = point.ready.model_remarks();
+        let scenario = &point.scenario;
+        // The stores declare their kinds of requests, and it is their requests that carry data.
+        let is_store = registry.entry_of(scenario).is_some_and(|entry| !entry.request_kinds().is_empty());
+        if is_store
+            && !scenario.workload.is_empty()
+            && (scenario.limits_links() || scenario.limits_bandwidth())
+        {
+            notes.push(FREE_CLIENTS);
+        }
+        warnings.iter().for_each(|warning| all.warn(warning));
+        notes.retain(|note| !all.notes.contains(note));
+        all.notes.extend(notes);
+    }
+    all
+}

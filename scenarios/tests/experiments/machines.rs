@@ -1,0 +1,99 @@
+//! The scheduler on the machines of a scenario, in cases whose figures follow by hand.
+
+use seedbed_core::contract::Findings;
+use seedbed_scenarios::run::run_all;
+
+use crate::probes::{experiment, findings};
+
+const BAG: &str = r#"
+protocol = "tasks"
+cluster.nodes = 2
+run = { duration = "30d", seeds = 1, end_when = "all-done" }
+policy.trust = "none"
+params = { heartbeat = "1h", silence = "1d" }
+workload = { kind = "constant", every = "1s", count = 1, command = { tasks = 4, work = "10s" } }
+"#;
+const SHARING: (&str, &str) = ("cpu.discipline", "processor-sharing");
+
+pub(crate) fn mean(findings: &Findings, metric: &str) -> f64 {
+    findings.samples[metric].iter().sum::<f64>() / findings.samples[metric].len() as f64
+}
+
+#[track_caller]
+pub(crate) fn assert_near(value: f64, expected: f64, tolerance: f64) {
+    assert!((value / expected - 1.0).abs() <= tolerance, "{value} is not {expected}");
+}
+
+/// The rows of `about.csv` with this key.
+pub(crate) fn told(key: &str, scenario: &str, sets: &[(&str, &str)]) -> String {
+    let about = run_all(&experiment(scenario, sets), &|_| ()).tables.about;
+    about.into_iter().filter(|row| row.key == key).map(|row| row.value).collect()
+}
+
+#[test]
+fn min_min_plans_with_the_speed_of_a_class() {
+    let sets = [
+        ("cluster.nodes", "3"),
+        ("class", "[{ name = 'usual', count = 2 }, { name = 'fast', speed = 4.0 }]"),
+        ("workload.command", "{ tasks = 20, work = '40s' }"),
+        ("policy.batch", "min-min"),
+    ];
+    assert_near(findings(BAG, &sets).numbers["makespan_s"], 20.0 * 40.0 / (1.0 + 4.0), 1e-3);
+    assert_eq!(told("warning", BAG, &sets), "");
+}
+
+#[test]
+fn the_input_of_a_task_takes_the_time_of_its_link() {
+    for (bandwidth, seconds) in [("10Mbit/s", 81.0), ("100Mbit/s", 9.0), ("10Gbit/s", 1.08)] {
+        let sets = [("network.bandwidth", bandwidth), ("workload.command", "{ input = '100MB' }")];
+        assert_near(mean(&findings(BAG, &sets), "response_s"), seconds, 3e-3);
+        assert_eq!(told("warning", BAG, &sets), "");
+    }
+}
+
+#[test]
+fn one_core_counts_as_written() {
+    for (cores, seconds) in [("1", 40.0), ("2", 20.0), ("4", 10.0)] {
+        let sets = [("cpu.cores", cores), SHARING, ("params.worker", "[{ cores = 4 }]")];
+        assert_near(mean(&findings(BAG, &sets), "response_s"), seconds, 1e-3);
+        assert_eq!(told("warning", BAG, &sets), "");
+    }
+}
+
+/// Kleinrock (1967): the mean response is the mean work over 1 - load, whatever its distribution. In order of arrival, it would be
+/// 24.75 s for constant work.
+#[test]
+fn processor_sharing_meets_the_formula_of_m_g_1() {
+    for work in ["'16500ms'", "{ distribution = 'uniform', from = '0s', to = '33s' }"] {
+        let workload = format!("{{ kind = 'poisson', every = '33s', count = 5000, command.work = {work} }}");
+        let findings = findings(BAG, &[SHARING, ("workload", &workload)]);
+        assert_near(mean(&findings, "response_s"), 16.5 / (1.0 - 0.5), 0.1);
+        assert_near(findings.numbers["utilisation"], 0.5, 0.05);
+        assert_eq!(mean(&findings, "wait_s"), 0.0);
+    }
+}
+
+#[test]
+fn no_lease_ends_because_tasks_share_a_core() {
+    let numbers =
+        findings(BAG, &[SHARING, ("cluster.nodes", "3"), ("workload.command.tasks", "400")]).numbers;
+    assert_eq!(numbers["jobs_per_task"], 1.0);
+    assert_near(numbers["makespan_s"], 2000.0, 1e-4);
+}
+
+#[test]
+fn the_report_names_the_limits_of_the_model_that_bear_on_it() {
+    let data = ("workload.command.input", "10MB");
+    let uplink = ("network.uplink", "10Mbit/s");
+    assert!(
+        told("warning", BAG, &[data, uplink, ("cluster.nodes", "3")])
+            .contains("do not share the limited links")
+    );
+    assert!(
+        told("warning", BAG, &[data, uplink, ("params.worker", "[{ rate = '1Gbit/s' }]")])
+            .contains("faster than their link")
+    );
+    assert!(told("model", BAG, &[data, uplink]).contains("do not share links"));
+    assert!(told("model", BAG, &[("policy.node", "random")]).contains("Late binding"));
+    assert_eq!(told("model", BAG, &[uplink, ("policy.node", "random"), ("params.binding", "push")]), "");
+}

@@ -178,6 +178,9 @@ fn by_point<'e>(data: &Data<'e>, runs: &[&'e Run]) -> OrderedMap<u32, Failed> {
 }
 
 fn times_requests(metric: &Column) -> bool {
-    Unit::named(&metric.unit).is_like(&Unit::named("s"))
-        && !metric.name.split('_').any(|word| NOT_OF_REQUESTS.contains(&word))
+    Unit::named(&metric.unit).is_like(&Unit::named("s")) && may_concern_requests(&metric.name)
+}
+
+pub(crate) fn may_concern_requests(metric: &str) -> bool {
+    !metric.split('_').any(|word| NOT_OF_REQUESTS.contains(&word))
 }

@@ -79,14 +79,15 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> G
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
     let mut censored: Vec<_> = names().map(|name| data.censored(name, &all)).collect();
     censored.extend(charted.iter().flat_map(|measure| measure.censored_by_metric(data, &terms, &all)));
-    let is_any_censored = censored.iter().any(|(_, values)| values.is_any());
+    let is_work_censored =
+        censored.iter().any(|(name, values)| values.is_any() && crate::failures::may_concern_requests(name));
     if let Some(censored) = censored::note(censored) {
         note += &format!(" {MARK} {censored}");
     }
     if !medians.is_empty() {
         note += " Medians allow for them (Kaplan-Meier).";
     }
-    if is_any_censored && let Some(advice) = crate::model_notes::of_open_work(data.experiment) {
+    if is_work_censored && let Some(advice) = crate::model_notes::of_open_work(data.experiment) {
         note += &format!(" {advice}");
     }
     let keys = data.experiment.columns_of(&[Role::Key]).count();

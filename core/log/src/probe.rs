@@ -720,6 +720,13 @@ impl<M: Machine> GroupProbe<M> {
         for total in METRICS.iter().filter(|metric| metric.is_total) {
             findings.add(total.name, 0.0);
         }
+        // An erased node need not have started again.
+        if let Some(erased) =
+            (0..view.nodes()).map(NodeId).find(|node| view.lost_data(*node) && !view.has_old_copy(*node))
+        {
+            self.losses.lose(erased, view);
+            self.forget_what_no_disk_holds();
+        }
         if !self.losses.reaches(self.told) && live(view).all(|(_, state)| state.log.last().index < self.told)
         {
             self.unjudged.insert(

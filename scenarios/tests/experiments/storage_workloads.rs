@@ -93,6 +93,8 @@ fn files_are_lost_with_their_catalogue_although_their_chunks_are_not() {
         ] {
             let fault = format!("[{{ kind = 'crash', disk = '{disk}', at = '5s', target = '{target}' }}]");
             let findings = findings(FIFTY_FILES, &[only_voters, ("fault", &fault), ("run.heal", heal)]);
+            let is_log_lost = lost[0] > lost[1];
+            assert_eq!(unjudged::of(&findings).contains_key("nothing-lost"), is_log_lost, "{fault}, {heal}");
             assert_eq!(
                 ["files_lost", "files_with_lost_chunks"].map(|name| findings.numbers[name]),
                 lost,

@@ -21,7 +21,7 @@ pub(super) fn advice(experiment: &Experiment, runs: &[FinishedRun]) -> Option<&'
         let scenario = &point.scenario;
         let end = scenario.run.duration + scenario.run.heal;
         let sent = number(run, "commands") as u64;
-        let sends_to_the_end = scenario.workload.iter().any(|it| it.count > sent && it.stop.is_none_or(|stop| stop >= end));
+        let sends_to_the_end = scenario.workload.iter().any(|it| (1..it.count).contains(&sent) && it.stop.is_none_or(|stop| stop >= end));
         // A write may still spread although it has its reply. A timeout is censored, too, but no more time would end it.
         let is_spreading = || sends_to_the_end && run.samples.iter().any(|sample| sample.censored && !sample.metric.ends_with("latency_ms"));
         let has_open_work = number(run, "open") > 0.0 || !point.can_end_when_done && is_spreading();

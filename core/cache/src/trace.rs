@@ -13,8 +13,9 @@ mod sites;
 #[cfg(test)]
 mod tests;
 
-use seedbed_contract::__private::Notes;
+use seedbed_contract::__private::{Notes, are_units, has_any, size_unit};
 use seedbed_contract::distribution::{Reading, RowsUsed};
+use seedbed_contract::settings::Bytes;
 use seedbed_contract::table::{Cell, ColumnName, Decimal, cell, excerpt};
 
 use crate::sizes::SIZE_MAX;
@@ -89,7 +90,7 @@ seedbed_contract::choice! {
 #[derive(Clone, Copy, Debug)]
 struct Line<'a> {
     /// From 1.
-    number: usize,
+    number: u32,
     text: &'a str,
 }
 
@@ -114,23 +115,23 @@ impl Trace {
 
 pub(super) fn read(text: &str, keys: &TraceKeys) -> Result<Trace, String> {
     let mut notes = Notes::default();
-    let lines = margins::lines(text, &mut notes)?;
+    let mut lines = margins::lines(text, &mut notes)?;
     if lines.is_empty() {
         return Err("the trace has no requests".into());
     }
     let mut trace = if let Some(trace) = fields::read(text, &lines, keys) {
         trace?
     } else if let Some(log) = log_of(&lines, keys) {
-        let lines = if log == Log::Twitter { margins::trim(&lines, keys, &mut notes) } else { &lines };
+        if log == Log::Twitter {
+            margins::trim(text, &mut lines, keys, &mut notes)?;
+        }
         let has_header = keys.header.unwrap_or_else(|| !log.has(lines[0]) && has_key_title(lines[0]));
         log.read(&lines[usize::from(has_header)..], keys)?
-    } else if keys.format == Some(TraceFormat::Lines) {
-        without_operations(text, &lines, keys)?
     } else {
-        let rows = margins::trim(&lines, keys, &mut notes);
-        notes.doubts.extend(margins::doubt_of_totals(rows));
-        notes.doubts.extend(margins::doubt_of_nameless_sum(rows));
-        without_operations(text, rows, keys)?
+        if keys.format != Some(TraceFormat::Lines) {
+            margins::trim(text, &mut lines, keys, &mut notes)?;
+        }
+        without_operations(text, &lines, keys, &notes)?
     };
     notes.add_to(&mut trace.reading);
     if keys.size_column.is_some() && trace.sizes.len() != trace.keys.len() {
@@ -161,22 +162,30 @@ fn has_key_title(line: Line<'_>) -> bool {
 }
 
 /// Reads a trace that is not a log.
-fn without_operations(text: &str, lines: &[Line<'_>], keys: &TraceKeys) -> Result<Trace, String> {
+fn without_operations(
+    text: &str,
+    lines: &[Line<'_>],
+    keys: &TraceKeys,
+    notes: &Notes,
+) -> Result<Trace, String> {
     if !keys.operations.is_empty() {
         return Err(
             "`operations` is for the logs of web servers and the traces of Twitter, without a `column`"
                 .into(),
         );
     }
-    let comment = text.lines().take(lines[0].number - 1).filter_map(|line| line.strip_prefix('#')).last();
+    let comment =
+        text.lines().take(lines[0].number as usize - 1).filter_map(|line| line.strip_prefix('#')).last();
     match (keys.format, &keys.column) {
         (Some(_), Some(_)) => Err("`format` is for traces without a `column`: leave one of them out".into()),
         (Some(TraceFormat::Arc), None) => blocks(&lines[usize::from(keys.header == Some(true))..]),
         (Some(_), None) => Ok(whole_lines(lines, keys)),
-        (None, Some(_)) => table(lines, comment, keys),
-        (None, None) if keys.separator.is_some() || keys.size_column.is_some() => table(lines, comment, keys),
+        (None, Some(_)) => table(lines, comment, keys, notes),
+        (None, None) if keys.separator.is_some() || keys.size_column.is_some() => {
+            table(lines, comment, keys, notes)
+        }
         (None, None) if is_arc(lines) => blocks(lines),
-        (None, None) if has_columns(lines) => table(lines, comment, keys),
+        (None, None) if has_columns(lines) => table(lines, comment, keys, notes),
         (None, None) => refuse_stray_rows(lines)
             .and_then(|()| refuse_unknown_log(lines))
             .map(|()| whole_lines(lines, keys)),
@@ -212,11 +221,7 @@ fn bytes(text: &str) -> Option<u64> {
 }
 
 fn is_known_title(cell: &str) -> bool {
-    KEY_TITLES
-        .iter()
-        .chain(&OTHER_KEY_TITLES)
-        .chain(&OTHER_TITLES)
-        .any(|title| title.eq_ignore_ascii_case(cell))
+    [&KEY_TITLES[..], &OTHER_KEY_TITLES, &OTHER_TITLES].iter().any(|titles| has_any(&[cell], titles))
 }
 
 fn is_number(text: &str) -> bool {
@@ -261,10 +266,9 @@ fn whole_lines(lines: &[Line<'_>], keys: &TraceKeys) -> Trace {
     // A word that comes again is a key, even if it could be a title.
     let comes_again = || lines[1..].iter().any(|line| line.text == lines[0].text);
     let has_header = keys.header.unwrap_or_else(|| has_titles(&sample) && !comes_again());
-    let mut trace = Trace::new(
-        "list of keys",
-        lines[usize::from(has_header)..].iter().map(|line| key(line.text)).collect(),
-    );
+    let requests = lines[usize::from(has_header)..].iter().map(|line| line.text);
+    let mut trace = Trace::new("list of keys", requests.clone().map(key).collect());
+    trace.reading = trace.reading.with_first_rows(requests.map(excerpt));
     if has_header {
         trace.reading.remarks.push(format!("below the header {:?}", excerpt(lines[0].text.trim())));
     } else if keys.header.is_none() {
@@ -307,7 +311,12 @@ fn refuse_stray_rows(lines: &[Line<'_>]) -> Result<(), String> {
 }
 
 /// One column has the keys. `comment` is the last one above the table, which may have its titles.
-fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<Trace, String> {
+fn table(
+    lines: &[Line<'_>],
+    comment: Option<&str>,
+    keys: &TraceKeys,
+    notes: &Notes,
+) -> Result<Trace, String> {
     let separator = keys.separator.as_deref().map_or_else(|| Separator::find(lines), Separator::named);
     let sample: Vec<Vec<&str>> = lines.iter().take(SAMPLE).map(|line| separator.cells(line.text)).collect();
     let first = &sample[0];
@@ -326,10 +335,10 @@ fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<
     );
     let has_header = keys.header.unwrap_or_else(|| is_named || has_titles(&sample));
     let titles = if has_header { first } else { &commented };
-    let may_be_key =
-        titles.get(1).is_none_or(|title| VAGUE_KEY_TITLES.iter().any(|it| it.eq_ignore_ascii_case(title)));
-    let by_values =
-        || (may_be_key && is_time_key_and_size(&lines[usize::from(has_header)..], separator)).then_some(1);
+    let has_units = has_header && has_units(&sample);
+    let rows = &lines[usize::from(has_header) + usize::from(has_units)..];
+    let may_be_key = titles.get(1).is_none_or(|title| has_any(&[title], &VAGUE_KEY_TITLES));
+    let by_values = || (may_be_key && is_time_key_and_size(rows, separator)).then_some(1);
     let position = |name: &ColumnName| match name {
         ColumnName::Position(position) => Ok(*position as usize - 1),
         ColumnName::Title(title) => titled(titles, title).ok_or_else(|| {
@@ -344,18 +353,13 @@ fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<
     let mut sizes = Vec::new();
     let fields = Fields::around(column, titles, keys);
     let mut requests = Requests::default();
-    let has_units = has_header
-        && matches!(&sample[..], [_, second, third, ..] if margins::are_units(second) && third.iter().any(|cell| is_number(cell)));
-    if has_units {
-        let unit = size_column.and_then(|column| sample[1].get(column));
-        if let Some(unit) = unit.filter(|unit| margins::is_above_bytes(unit)) {
-            return Err(format!("line {} gives the sizes in {unit}: write them in bytes", lines[1].number));
-        }
-        requests.skip();
-    }
-    for line in &lines[usize::from(has_header) + usize::from(has_units)..] {
+    let units = if has_units { &sample[1][..] } else { &[] };
+    let unit = size_column
+        .and_then(|column| size_unit(units.get(column)?.trim_matches(['(', ')', '[', ']'])))
+        .unwrap_or(Bytes(1));
+    for line in rows {
         let cells = separator.cells(line.text);
-        if cells.get(column).is_none_or(|cell| cell.is_empty()) {
+        if cells.get(column).is_none_or(|cell| cell.is_empty() && notes.nameless_sum != Some(line.number)) {
             return Err(format!(
                 "line {} has no key in column {}: it has {}; `separator` can say what stands between the columns",
                 line.number,
@@ -363,21 +367,28 @@ fn table(lines: &[Line<'_>], comment: Option<&str>, keys: &TraceKeys) -> Result<
                 listed(&cells)
             ));
         }
-        // Files that were joined repeat their titles.
-        if has_header && cells.len() > 1 && cells == *titles {
-            requests.skip();
-        } else {
-            fields.add(&cells, &mut requests, keys);
-            if let Some(column) = size_column {
-                sizes.push(size(*line, &cells, column)?);
-            }
+        fields.add(&cells, &mut requests, keys);
+        if let Some(column) = size_column {
+            sizes.push(size(*line, &cells, column, unit)?);
         }
     }
-    Ok(Trace { sizes, ..requests.finish("table", fields.names(titles), keys)? })
+    let mut trace = requests.finish("table", keys)?;
+    trace.reading = fields.describe(trace.reading, titles, first.len(), size_column);
+    trace
+        .reading
+        .details
+        .extend(size_column.map(|column| format!("sizes: column {} times {unit}", column + 1)));
+    Ok(Trace { sizes, ..trace })
 }
 
-fn size(line: Line<'_>, cells: &[&str], column: usize) -> Result<u64, String> {
-    cells.get(column).and_then(|cell| bytes(cell)).filter(|size| *size <= SIZE_MAX.0).ok_or_else(|| {
+/// Whether the second row has the units of the numbers below it.
+fn has_units(rows: &[Vec<&str>]) -> bool {
+    matches!(rows, [_, units, next, ..] if units.len() > 1 && are_units(units.iter().copied()) && next.iter().any(|cell| is_number(cell)))
+}
+
+fn size(line: Line<'_>, cells: &[&str], column: usize, unit: Bytes) -> Result<u64, String> {
+    let size = cells.get(column).and_then(|cell| bytes(cell)?.checked_mul(unit.0));
+    size.filter(|size| *size <= SIZE_MAX.0).ok_or_else(|| {
         format!(
             "line {} has no number of bytes up to {SIZE_MAX} in column {}: it has {}",
             line.number,
@@ -390,8 +401,11 @@ fn size(line: Line<'_>, cells: &[&str], column: usize) -> Result<u64, String> {
 /// Whether the first row has titles: a known one, or a word above a column of numbers.
 fn has_titles(rows: &[Vec<&str>]) -> bool {
     let Some((first, rest)) = rows.split_first() else { return false };
-    // Files that were joined repeat their header. With a single known title, such a row may as well be a request.
-    let may_repeat = first.iter().filter(|cell| is_known_title(cell)).count() > 1;
+    let rest = &rest[usize::from(has_units(rows))..];
+    // Files that were joined repeat their header. Unless it stands out from the other rows, it may as well be a request.
+    let known = first.iter().filter(|cell| is_known_title(cell)).count();
+    let others_have_numbers = rest.iter().all(|row| row == first || row.iter().any(|cell| is_number(cell)));
+    let may_repeat = known > 1 || others_have_numbers && (known == 1 || first.len() > 1);
     let rest: Vec<&Vec<&str>> = rest.iter().filter(|row| !(may_repeat && *row == first)).collect();
     let is_title = |(column, title): (usize, &&str)| {
         let mut below = rest.iter().filter_map(|row| row.get(column));
@@ -492,5 +506,6 @@ fn blocks(lines: &[Line<'_>]) -> Result<Trace, String> {
         }
         keys.extend((0..count).map(|nth| start.wrapping_add(nth)));
     }
-    Ok(Trace::new("ranges of blocks of ARC", keys))
+    let trace = Trace::new("ranges of blocks of ARC", keys);
+    Ok(Trace { reading: trace.reading.with_first_rows(&trace.keys), ..trace })
 }

@@ -86,6 +86,10 @@ impl Subject for Cluster {
         crate::experiment::probe::replaceable_metrics().iter().map(|metric| metric.name).collect()
     }
 
+    fn raw_writer_with_loads(config: &Config, _: u32, loads: &[Load]) -> Option<Box<dyn RawWriter<Self>>> {
+        Some(Box::new(ClusterWriter::new(config).with_users_of(loads)))
+    }
+
     fn raw_writer(config: &Config, _: u32) -> Option<Box<dyn RawWriter<Self>>> {
         Some(Box::new(ClusterWriter::new(config)))
     }
@@ -209,6 +213,10 @@ impl Subject for Cluster {
 
     fn fit_to_nodes(load: &mut Load, configs: &[&Config], files: &dyn Files) {
         load.fit_to_nodes(configs, files);
+    }
+
+    fn memory_needed(load: &Load, config: &Config, commands: u64) -> u64 {
+        load.memory_needed(config, commands).0
     }
 
     fn arrivals(load: &Load, file: &str) -> Option<Result<Arc<[Duration]>, String>> {

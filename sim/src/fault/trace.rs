@@ -1,6 +1,6 @@
 //! Failure traces: recordings of the times at which nodes were down.
 
-use seedbed_contract::__private::{MomentColumns, Notes, drop_summaries, spell_dates};
+use seedbed_contract::__private::{MomentColumns, Notes, read_rows, spell_dates};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Duration, NodeId, Time};
 use seedbed_sort::ColdSort;
@@ -16,6 +16,8 @@ pub const OUTAGES_MAX: usize = 1_000_000;
 const SECONDS_MAX: f64 = 1e9;
 /// The latest time since 1970, in seconds: in the year 2096.
 const EPOCH_MAX: f64 = 4e9;
+/// The place of a row without a name. It counts as an outage, but no node of a cluster has it.
+const NO_NODE: u64 = u64::MAX;
 
 /// A period in which a node was down.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -110,11 +112,11 @@ impl Trace {
     /// # Errors
     /// If the text is not such a trace. The error names the line.
     pub fn parse(text: &str, system: Option<u64>) -> Result<Self, TraceError> {
-        let mut table = Table::read(text, &Keys::default(), true)?;
+        let mut margins = Notes::default();
+        let (mut table, body) = read_rows(text, &Keys::default(), true, &mut margins)?;
         if table.rows() == 0 {
             return Err(TraceError::Empty);
         }
-        let body = table.body();
         let columns = Columns::find(&table, &body)?;
         if let (Columns::Plain(_), Some(system)) = (&columns, system) {
             return Err(TraceError::NoSystem { system, known: "no column `System`".into() });
@@ -123,12 +125,13 @@ impl Trace {
             let problem = format!("more than {OUTAGES_MAX} outages");
             return Err(table.wrong(body.first + OUTAGES_MAX, 0, problem).into());
         }
-        let notes = [drop_summaries(&mut table, &body), columns.spell_dates(&mut table, &body)];
+        let notes = columns.spell_dates(&mut table, &body);
         let dates = columns.dates(&table, &body)?;
         let hosts = columns.hosts(&table, &body);
         let mut records = Vec::new();
         for row in body.first..table.rows() {
-            records.extend(columns.read(&table, &body, row, dates, &hosts)?);
+            let is_sum = margins.nameless_sum == Some(table.line(row));
+            records.extend(columns.read(&table, &body, row, dates, &hosts, is_sum)?);
         }
         let systems: OrderedSet<u64> = records.iter().map(|record| record.system).collect();
         if let Some(system) = system.filter(|system| !systems.contains(system)) {
@@ -136,24 +139,47 @@ impl Trace {
             return Err(TraceError::NoSystem { system, known: known.join(", ") });
         }
         records.retain(|record| system.is_none_or(|system| record.system == system));
+        let has_dates = columns.has_dates(&table, &body, dates);
         let trace =
-            Self::of(&records, matches!(columns, Columns::Lanl(_)), columns.has_dates(&table, &body, dates))
-                .ok_or(TraceError::Empty)?;
+            Self::of(&records, matches!(columns, Columns::Lanl(_)), has_dates).ok_or(TraceError::Empty)?;
+        let trace = Self { hosts: hosts.into_names(), ..trace };
         let (form, chosen) = match &columns {
             Columns::Plain(chosen) => ("table", &chosen[..]),
             Columns::Lanl(chosen) => ("failure data of Los Alamos", &chosen[..]),
         };
         let times =
             trace.spans.iter().flat_map(|span| [span.from, span.until]).filter(|time| *time < u64::MAX);
+        let (Columns::Plain([.., down, up]) | Columns::Lanl([.., down, up])) = columns;
+        let unit = |column: usize| match table.cell(body.first, down) {
+            Cell::Number(value, _) => body.moment_unit(column).unwrap_or(Unit::of_size(value)).to_string(),
+            _ => "dates".into(),
+        };
         let mut reading = Reading::new(form, trace.spans.len(), "outage")
             .with_columns(chosen.iter().map(|column| body.name(*column)))
-            .with_span(times.max().map(|last| Duration::from_nanos(last - trace.spans[0].from)));
+            .with_span(times.max().map(|last| Duration::from_nanos(last - trace.spans[0].from)))
+            .with_detail(format!("units: {} and {}", unit(down), unit(up)))
+            .with_first_rows(trace.spans.iter().map(|span| trace.describe(span)))
+            .with_unused_columns(table.width(), &[chosen, &notes.joined_columns].concat(), |column| {
+                body.name(column)
+            });
         let rows = table.rows() - body.first;
         if rows != trace.spans.len() {
             reading.remarks.push(format!("from {rows} rows"));
         }
-        notes.into_iter().for_each(|notes| notes.add_to(&mut reading));
-        Ok(Self { hosts: hosts.into_names(), reading, ..trace })
+        margins.add_to(&mut reading);
+        notes.add_to(&mut reading);
+        Ok(Self { reading, ..trace })
+    }
+
+    fn describe(&self, &TraceOutage { place, from, until }: &TraceOutage) -> String {
+        let number = if place == NO_NODE { "no node".into() } else { format!("node {place}") };
+        let node = self.hosts.get(place as usize).unwrap_or(&number);
+        let end = if until == u64::MAX { "the end".into() } else { Duration::from_nanos(until).to_string() };
+        format!("{node} is down from {} to {end}", Duration::from_nanos(from))
+    }
+
+    fn places(&self) -> impl Iterator<Item = u64> {
+        self.spans.iter().map(|span| span.place).filter(|place| *place != NO_NODE)
     }
 
     /// How the file was read.
@@ -191,7 +217,7 @@ impl Trace {
     /// The number of nodes that have outages.
     #[must_use]
     pub fn nodes(&self) -> usize {
-        self.spans.iter().map(|span| span.place).collect::<OrderedSet<_>>().len()
+        self.places().collect::<OrderedSet<_>>().len()
     }
 
     /// The namesake of each host of the trace, in a cluster whose first nodes have these names. `None` if no host has one.
@@ -227,8 +253,7 @@ impl Trace {
                 Time::ZERO + Duration::from_nanos(u64::try_from(scaled).unwrap_or(u64::MAX))
             }
         };
-        let places = || self.spans.iter().map(|span| span.place);
-        let counts_from_1 = places().min() > Some(0) && places().max() == Some(nodes.len() as u64);
+        let counts_from_1 = self.places().min() > Some(0) && self.places().max() == Some(nodes.len() as u64);
         let outage = |span: &TraceOutage| {
             let place = span.place - u64::from(counts_from_1);
             let node = *nodes.get(usize::try_from(place).ok()?)?;
@@ -280,7 +305,8 @@ impl Columns {
     /// cells must be numbers.
     fn hosts<'t>(&self, table: &'t Table<'_>, body: &Body) -> Hosts<'t> {
         let Self::Plain([node, ..]) = *self else { return Hosts::default() };
-        let cells = (body.first..table.rows()).map(|row| table.text(row, node));
+        let cells =
+            (body.first..table.rows()).map(|row| table.text(row, node)).filter(|name| !name.is_empty());
         match body.position(&HOST_TITLES) == Some(node) || cells.clone().all(is_name) {
             true => Hosts::new(cells),
             false => Hosts::default(),
@@ -319,6 +345,7 @@ impl Columns {
         row: usize,
         dates: Dates,
         hosts: &Hosts<'_>,
+        is_sum: bool,
     ) -> Result<Option<TraceRecord>, TraceError> {
         let field = |column: usize| table.text(row, column);
         let wrong = |column: usize, what: &str| {
@@ -353,6 +380,7 @@ impl Columns {
                 let stays_down = ["", "NA"].contains(&field(up));
                 let until = if stays_down { i64::MAX } else { time(up)? };
                 let node = match hosts.is_empty() {
+                    _ if is_sum && field(node).is_empty() => NO_NODE,
                     true => {
                         own_number(field(node)).map_or_else(|| number(node, "the number of a node"), Ok)?
                     }
@@ -429,7 +457,7 @@ mod tests {
             "\"Node\"\t\"Down_ms\"\t\"Up_ms\"\n0\t0\t1800000\n1\t3600000\t9000000\n",
             "node,down,up\n1,1700003600,1700009000\n0,1700000000,1700001800\n",
             "Failures (times in minutes)\nnode,down,up\n0,0,30\n1,60,150\n",
-            "node,down,up\n0,45351.97916667,45352\n1,45352.02083333,45352.08333333\n",
+            "node,down_date,up_date\n0,45351.97916667,45352\n1,45352.02083333,45352.08333333\n",
             "node,down,up\n0,199602292330,199603010000\n1,199603010030,199603010200\n",
             "node,down_date,down_time,up_date,up_time\n0,240229,233000,240301,000000\n1,240301,003000,240301,020000\n",
             "node,down_min,up_min\n0,0,30\n1,60,150\n",

@@ -57,8 +57,10 @@ impl GraphFile {
     /// How the file was read.
     #[must_use]
     pub fn reading(&self) -> Reading {
+        let id = |place: usize| self.places.iter().find(|(_, own)| **own == place).map_or("", |(id, _)| id);
         let mut reading = Reading::new(self.form, self.links.len(), "edge")
             .with_columns(self.columns.clone())
+            .with_first_rows(self.links.iter().map(|ends| ends.map(id).join(" to ")))
             .with_remark(format!("{} nodes", self.nodes()));
         reading.doubts.clone_from(&self.doubts);
         reading

@@ -55,6 +55,7 @@ pub(super) fn read(source: &str, keys: &MapKeys) -> Result<Latencies, TopologyEr
     if keys.detours {
         take_detours(&mut latencies);
     }
+    latencies.reading = latencies.reading.with_first_rows(&latencies.names);
     Ok(latencies)
 }
 
@@ -216,6 +217,7 @@ fn pairs(table: &Table<'_>, keys: &MapKeys) -> Result<Latencies, TopologyError> 
     }
     let reading = Reading::new("list of pairs", names.len(), "region")
         .with_columns([ends[0], ends[1], column].map(|column| body.name(column)))
+        .with_unused_columns(table.width(), &[ends[0], ends[1], column], |column| body.name(column))
         .with_remark(format!("from {} rows", table.rows() - body.first))
         .with_remark(scale.remark());
     Ok(Latencies { names, ways: matrix, reading, ..Latencies::default() })

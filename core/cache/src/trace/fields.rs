@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_contract::distribution::Reading;
 use seedbed_contract::import::json_fields;
 use seedbed_contract::table::{ColumnName, excerpt};
 
@@ -145,12 +146,24 @@ impl Fields {
         Ok(Self::around(key, titles, keys))
     }
 
-    /// The fields of the key, as users can write them.
-    pub(super) fn names(&self, titles: &[&str]) -> Vec<String> {
+    /// Names the fields of the key, as users can write them, and those of `width` fields that do not count.
+    pub(super) fn describe(
+        &self,
+        reading: Reading,
+        titles: &[&str],
+        width: usize,
+        size: Option<usize>,
+    ) -> Reading {
         let name = |field: usize| {
             titles.get(field).map_or_else(|| (field + 1).to_string(), |title| format!("{:?}", excerpt(title)))
         };
-        std::iter::once(self.key).chain(self.query).map(name).collect()
+        let used: Vec<usize> = [Some(self.key), self.query, self.method, self.site, self.possible_site, size]
+            .into_iter()
+            .flatten()
+            .collect();
+        reading
+            .with_columns(std::iter::once(self.key).chain(self.query).map(name))
+            .with_unused_columns(width, &used, name)
     }
 
     /// Adds the request of a row, which must have a cell for the key.
@@ -174,16 +187,8 @@ impl Fields {
         let time = [self.date, self.time].into_iter().filter_map(cell).collect::<Vec<_>>().join(" ");
         let is_absolute = target.starts_with("http://") || target.starts_with("https://");
         let site = if is_absolute { None } else { site };
-        requests.add(
-            Request {
-                operation,
-                site,
-                key: with_query.as_deref().unwrap_or(target),
-                time: &time,
-                client: "",
-            },
-            keys,
-        );
+        let key = with_query.as_deref().unwrap_or(target);
+        requests.add(Request { operation, site, key, time: &time, client: "" }, keys);
     }
 
     fn add_or_skip(&self, cells: &[&str], requests: &mut Requests, keys: &TraceKeys) {
@@ -201,7 +206,11 @@ pub(super) fn read(text: &str, lines: &[Line<'_>], keys: &TraceKeys) -> Option<R
     if is_other || keys.separator.is_some() || matches!(keys.column, Some(ColumnName::Position(_))) {
         return None;
     }
-    if text.lines().take(lines[0].number).any(|line| line.starts_with(DIRECTIVE) && !line.contains(',')) {
+    if text
+        .lines()
+        .take(lines[0].number as usize)
+        .any(|line| line.starts_with(DIRECTIVE) && !line.contains(','))
+    {
         return Some(extended(text, keys));
     }
     let first = lines[0].text.trim();
@@ -242,7 +251,9 @@ fn extended(text: &str, keys: &TraceKeys) -> Result<Trace, String> {
             fields.add_or_skip(&cells, &mut requests, keys);
         }
     }
-    requests.finish("W3C extended log", fields.map_or_else(Vec::new, |fields| fields.names(&titles)), keys)
+    let trace = requests.finish("W3C extended log", keys)?;
+    let Some(fields) = fields else { return Ok(trace) };
+    Ok(Trace { reading: fields.describe(trace.reading, &titles, titles.len(), None), ..trace })
 }
 
 /// Servers write other events between their requests. Those lack the key, and are skipped.
@@ -278,5 +289,6 @@ fn json(lines: &[Line<'_>], sample: &[BTreeMap<String, String>], keys: &TraceKey
             titles.iter().map(|title| object.get(*title).map_or("", String::as_str)).collect();
         fields.add_or_skip(&cells, &mut requests, keys);
     }
-    requests.finish("JSON lines", fields.names(&titles), keys)
+    let trace = requests.finish("JSON lines", keys)?;
+    Ok(Trace { reading: fields.describe(trace.reading, &titles, titles.len(), None), ..trace })
 }

@@ -46,7 +46,7 @@ impl Log {
             Self::Access => "access log with the target as the key",
             Self::Twitter => "trace of Twitter",
         };
-        requests.finish(form, Vec::new(), keys)
+        requests.finish(form, keys)
     }
 
     /// Whether a line is of this form.

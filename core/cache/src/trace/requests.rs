@@ -40,6 +40,7 @@ pub(super) fn is_address(word: &str) -> bool {
 pub(super) struct Requests {
     keys: Vec<u64>,
     keys_with_sites: Vec<u64>,
+    first_keys: [String; 3],
     /// The first two different sites.
     sites: Vec<String>,
     /// The requests with a site of each kind.
@@ -74,6 +75,9 @@ impl Requests {
         }
         if self.doubt_of_key.is_none() {
             self.doubt_of_key = doubt_of_key(request.key);
+        }
+        if let Some(first) = self.first_keys.get_mut(self.keys.len()) {
+            *first = excerpt(request.key).into();
         }
         let plain = key_in_cell(request.key);
         self.keys.push(plain);
@@ -112,7 +116,7 @@ impl Requests {
         !self.has_ports && self.certain > 0 && self.pairs.len() > 1 && is_unique(0) && is_unique(1)
     }
 
-    pub(super) fn finish(self, form: &str, columns: Vec<String>, keys: &TraceKeys) -> Result<Trace, String> {
+    pub(super) fn finish(self, form: &str, keys: &TraceKeys) -> Result<Trace, String> {
         if self.keys.is_empty() && !keys.operations.is_empty() {
             return Err("no request has one of the `operations`".into());
         }
@@ -133,7 +137,7 @@ impl Requests {
             (None, sites) => self.certain > 0 && (sites.len() > 1 || self.has_ports),
         };
         let mut trace = Trace::new(form, if has_sites { self.keys_with_sites } else { self.keys });
-        trace.reading.columns = columns;
+        trace.reading = trace.reading.with_first_rows(self.first_keys.iter().take(trace.keys.len()));
         trace.reading.span = self.times.map(|[first, last]| Duration::from_nanos(last.abs_diff(first)));
         if has_sites {
             trace.reading.remarks.push("the site is part of the key".into());

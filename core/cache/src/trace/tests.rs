@@ -308,10 +308,10 @@ fn what_spreadsheets_add_is_skipped_and_counted() {
         ("key;size\n===;===\n", "{K};512", ";\n\"\";\"\"\n", "separator lines skipped: 3"),
         ("url,size\n", "/{K},512", "Total,5120\n", "summary rows skipped: 1"),
         ("time,key,size\n", "{T},{K},512", "Sum,,5120\n", "summary rows skipped: 1"),
-        ("time,key,size\ns,-,bytes\n", "{T},{K},512", "", "lines skipped: 1"),
+        ("time,key,size\ns,-,bytes\n", "{T},{K},512", "", "10 requests"),
         ("```\n\"key\"\n", "\"{K}\"", "```\n", "separator lines skipped: 2"),
         ("Requests of May\n,time,key\n", "{T},{T},{K}", "", "title rows skipped: 1"),
-        ("", "/{K}", "# the end\n", "comments: 1"),
+        ("", "/{K}", "# the end\n", "10 requests"),
     ] {
         let text = format!("{above}{}{below}", trace(line));
         assert_read(&text, &TraceKeys::default());
@@ -339,7 +339,7 @@ fn whole_numbers_may_have_decimals() {
 fn sizes_in_kilobytes_do_not_pass_for_bytes() {
     let keys = TraceKeys { size_column: Some(ColumnName::Position(3)), ..TraceKeys::default() };
     assert!(read("time,key,size\ns,-,bytes\n1,a,12", &keys).is_ok());
-    assert!(read("time,key,size\ns,-,KB\n1,a,12", &keys).unwrap_err().contains("sizes in KB"));
+    assert_eq!(super::read("time,key,size\ns,-,KB\n1,a,12", &keys).unwrap().sizes, [12_000]);
 }
 
 #[test]
@@ -348,7 +348,9 @@ fn joined_tables_repeat_their_header_and_may_have_subtotals() {
     let joined = super::read(&part.repeat(2), &TraceKeys::default()).unwrap();
     assert_eq!((joined.keys.len(), joined.reading.doubts.len()), (6, 0), "{}", joined.reading);
     let summed = super::read(&format!("{part}Total,40\nb,20\n"), &TraceKeys::default()).unwrap();
-    assert!(summed.reading.doubts[0].contains("\"Total\" in line 5"), "{:?}", summed.reading.doubts);
+    assert_eq!(summed.keys.len(), 4);
+    let words = format!("{part}total,40\nb,20\nmax,10\ntotal,40\n");
+    assert_eq!(read(&words, &TraceKeys::default()).map(|keys| keys.len()), Ok(7));
 }
 
 #[test]
@@ -358,7 +360,7 @@ fn what_may_be_no_request_gets_a_warning() {
         ("key\n1.23457E+14\n1.23457E+14", "\"1.23457E+14\" counts as one key"),
         ("time;key\n1;1,23457E+14\n2;7", "\"1,23457E+14\" counts as one key"),
         ("Trace of March\n/a\n/b\n/a", "\"Trace of March\" in line 1"),
-        ("time,key,size\n1,7,10\n2,8,10\n,2,20", "line 4 lacks its first cell"),
+        ("time,key,size\n1,7,10\n2,8,10\n,2,20", "line 4 has no name"),
     ] {
         let doubts = super::read(text, &TraceKeys::default()).expect(text).reading.doubts;
         assert!(matches!(&doubts[..], [only] if only.contains(doubt)), "{text:?}: {doubts:?}");

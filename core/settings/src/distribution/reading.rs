@@ -25,6 +25,8 @@ pub struct Reading {
     pub doubts: Vec<String>,
     /// Which rows a run uses.
     pub used: RowsUsed,
+    /// Lines that only `seedbed check` shows: units, the first rows, unused columns and skipped lines.
+    pub details: Vec<String>,
 }
 
 /// Which rows of a file a run uses.
@@ -68,6 +70,33 @@ impl Reading {
     pub fn with_remark(mut self, remark: impl Into<String>) -> Self {
         self.remarks.push(remark.into());
         self
+    }
+
+    /// Adds a line for `seedbed check`.
+    #[must_use]
+    pub fn with_detail(mut self, detail: impl Into<String>) -> Self {
+        self.details.push(detail.into());
+        self
+    }
+
+    /// Shows what the reader has made of the first rows. It takes only three.
+    #[must_use]
+    pub fn with_first_rows(mut self, rows: impl IntoIterator<Item = impl fmt::Display>) -> Self {
+        const SHOWN: usize = 3;
+        let noun = self.noun;
+        self.details.extend((1..=SHOWN).zip(rows).map(|(nth, row)| format!("{noun} {nth}: {row}")));
+        self
+    }
+
+    /// Names those of `width` columns that are not `used`.
+    #[must_use]
+    pub fn with_unused_columns(self, width: usize, used: &[usize], name: impl Fn(usize) -> String) -> Self {
+        let unused: Vec<String> = (0..width).filter(|column| !used.contains(column)).map(name).collect();
+        if unused.is_empty() {
+            self
+        } else {
+            self.with_detail(format!("columns not used: {}", unused.join(", ")))
+        }
     }
 
     /// Says which rows a run uses.

@@ -2,6 +2,8 @@
 
 use super::{LONGEST, Reading};
 use crate::Duration;
+use crate::table::margins::read_rows;
+use crate::table::notes::Notes;
 use crate::table::{Cell, Columns, Table, TableError, Unit, Wanted};
 
 /// The largest number of samples in a file.
@@ -35,29 +37,21 @@ pub(super) fn samples(
         let problem = "these are the hops of a route: save what `ping` prints instead".into();
         return Err(TableError { line, column: 1, problem });
     }
-    let (lines, clear);
     let pings = pings(text);
     let is_ping = pings.is_some();
-    let (text, keys) = match pings {
-        Some(times) => {
-            // What `ping` prints leaves nothing open.
-            (lines, clear) = (times, Columns::default());
-            (lines.as_str(), &clear)
-        }
-        None => (text, keys),
-    };
-    let table = Table::read(text, keys, false)?;
-    let body = table.body();
+    // What `ping` prints leaves nothing open.
+    let keys = if is_ping { &Columns::default() } else { keys };
+    let mut notes = Notes::default();
+    let (table, body) = read_rows(pings.as_deref().unwrap_or(text), keys, false, &mut notes)?;
     let wanted = Wanted { what: "the measurement", words: &LATENCY, is_moment: false, besides: &[] };
     let column = table.find(&body, &wanted, keys)?;
     let unit = unit(&table, body.first, keys.unit, body.unit(column), column)?;
     let longest = LONGEST.as_nanos() as f64;
 
     let mut samples = Vec::with_capacity((table.rows() - body.first).min(SAMPLES_MAX));
-    for row in body.first..table.rows() {
+    // A lost packet has no latency.
+    for row in table.rows_with_value(&body, column, &mut notes) {
         let nanos = match table.cell(row, column) {
-            // A lost packet has no latency.
-            Cell::Missing => continue,
             Cell::Number(value, own) => value * own.unwrap_or(unit).nanos() * share,
             _ => f64::NAN,
         };
@@ -75,13 +69,15 @@ pub(super) fn samples(
     };
     let mut reading = Reading::new(if is_ping { "output of ping" } else { "table" }, samples.len(), "sample")
         .with_columns((!is_ping).then(|| body.name(column)))
-        .with_remark(format!("from {least} to {most}"));
+        .with_remark(format!("from {least} to {most}"))
+        .with_detail(format!("unit: {unit}"))
+        .with_first_rows(&samples)
+        .with_unused_columns(table.width(), &[column], |column| body.name(column));
     let missing = table.rows() - body.first - samples.len();
     if missing > 0 {
         reading.remarks.push(format!("rows without a value: {missing}"));
     }
-    reading.doubts.extend(table.doubt_of_summaries(&body, column));
-    reading.doubts.extend(table.doubt_of_comments());
+    notes.add_to(&mut reading);
     Ok((samples, reading))
 }
 

@@ -80,7 +80,9 @@ pub fn swf(text: &str) -> Result<Vec<Arrival>, ImportError> {
 /// Describes the jobs that [`swf`] has read.
 #[must_use]
 pub fn swf_reading(jobs: &[Arrival]) -> Reading {
-    Reading::new("Standard Workload Format", jobs.len(), "job").with_span(jobs.last().map(|job| job.submit))
+    Reading::new("Standard Workload Format", jobs.len(), "job")
+        .with_span(jobs.last().map(|job| job.submit))
+        .with_detail("unit: s")
 }
 
 /// Reads a line. Returns none if it is a part of a job.

@@ -4,6 +4,7 @@ mod rivals;
 
 use super::date::{is_clock, is_day, is_moment};
 use super::doubt::is_no_time;
+use super::margins::are_units;
 use super::separator::Separator;
 use super::unit::has_any;
 use super::{Cell, ColumnName, Columns, Table, TableError, Unit, excerpt, is_round_trip, words};
@@ -13,7 +14,7 @@ use super::{Cell, ColumnName, Columns, Table, TableError, Unit, excerpt, is_roun
 pub struct Body {
     /// The first row with data.
     pub first: usize,
-    header: Option<usize>,
+    pub(super) header: Option<usize>,
     titles: Vec<String>,
     /// The units that stand in a row of their own, or in a sentence above the table.
     units: Vec<Option<Unit>>,
@@ -47,7 +48,7 @@ const COUNTERS: [&str; 12] =
     ["index", "idx", "id", "no", "nr", "num", "number", "row", "seq", "sequence", "icmp_seq", "n"];
 
 /// What the cells of a column have in common.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Facts {
     column: usize,
     numbers: usize,
@@ -96,9 +97,11 @@ impl Table<'_> {
             !is_lone_title && Unit::named(text.trim_matches(['(', ')', '[', ']'])).is_some()
         };
         let says_more = |row: &usize| {
-            columns
-                .clone()
-                .any(|column| self.cell(*row, column) != Cell::Missing && !is_unit(self.text(*row, column)))
+            // `seconds,cores` are units below titles, and titles below a sentence.
+            let is_below_titles = *row > 0 && self.len(row - 1) >= self.len(*row).max(2);
+            let has_word =
+                |column| self.cell(*row, column) != Cell::Missing && !is_unit(self.text(*row, column));
+            columns.clone().any(has_word) && !(is_below_titles && are_units(self.row(*row)))
         };
         // Titles stand above all columns. A sentence above many is not a title of the first.
         let longest = (0..first).map(|row| self.len(row)).max().filter(|longest| longest + 1 >= self.width());
@@ -124,7 +127,9 @@ impl Table<'_> {
         let above =
             sentences().filter_map(Unit::of_sentence).last().or(unit_column.and_then(|(_, unit)| unit));
         let below = header.map_or(0, |row| row + 1)..first;
-        let own = |column: usize| below.clone().find_map(|row| Unit::of_title(self.text(row, column)));
+        let own = |column: usize| {
+            below.clone().find_map(|row| Unit::of_title(&format!("({})", self.text(row, column))))
+        };
         let units = columns.map(|column| own(column).or(above)).collect();
         let above =
             (0..header.unwrap_or(first)).flat_map(|row| (0..self.len(row)).map(move |column| (row, column)));
@@ -282,10 +287,8 @@ impl Table<'_> {
         let position = match name {
             ColumnName::Position(position) => *position as usize,
             ColumnName::Title(title) => {
-                let is_it = |known: &&String| known.trim() == title.trim();
-                let alike = |known: &&String| known.trim().eq_ignore_ascii_case(title.trim());
-                let found = body.titles.iter().position(|known| is_it(&known));
-                match found.or_else(|| body.titles.iter().position(|known| alike(&known))) {
+                let exact = body.titles.iter().position(|known| known == title.trim());
+                match exact.or_else(|| body.position(&[title.trim()])) {
                     Some(column) => return Ok(column),
                     None => title.parse().unwrap_or(0),
                 }
@@ -324,6 +327,11 @@ impl Table<'_> {
     }
 }
 
+/// What the row of units says of a column. It is empty if there is no such row.
+pub fn unit_below_title<'t>(table: &'t Table<'_>, body: &Body, column: usize) -> &'t str {
+    body.header.filter(|row| row + 1 < body.first).map_or("", |row| table.text(row + 1, column))
+}
+
 /// Those of which this is true, or all if it is true of none.
 fn narrowed<'f>(all: Vec<&'f Facts>, is_right: impl Fn(&&&'f Facts) -> bool) -> Vec<&'f Facts> {
     let right: Vec<&Facts> = all.iter().filter(is_right).copied().collect();
@@ -338,21 +346,13 @@ impl Facts {
     fn new(column: usize) -> Self {
         Self {
             column,
-            numbers: 0,
-            moments: 0,
-            days: 0,
-            clocks: 0,
-            strange: 0,
-            texts: 0,
             last: f64::NEG_INFINITY,
             counts: true,
             ascends: true,
             climbs: true,
-            varies: false,
-            up: 0.0,
-            down: 0.0,
             is_epoch: true,
             is_whole: true,
+            ..Self::default()
         }
     }
 

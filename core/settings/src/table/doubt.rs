@@ -139,24 +139,20 @@ impl Table<'_> {
         !((first == 0.0 || first == 1.0) && numbers.all(goes_on))
     }
 
-    /// Refuses rows such as `Total` and `mean` among others.
+    /// Refuses a table of statistics, such as `min`, `mean` and `p99`. Summaries below all other rows are left to `margins`.
     fn check_names(&self, body: &Body, column: usize, key: &str) -> Result<(), TableError> {
         let name = |row: usize| self.text(row, 0).trim_end_matches(':');
-        let mut rows = body.first..self.rows();
-        let sums_up =
-            |row: &usize| is_summary(name(*row)) && (row + 1 == self.rows() || !has_other_words(name(*row)));
-        let Some(row) = rows.clone().find(sums_up).filter(|_| column > 0) else {
-            return Ok(());
-        };
-        match rows.any(|other| name(other) != name(row)) {
-            true => {
+        let rows = body.first..self.rows();
+        let end = rows.clone().rfind(|row| !is_summary(name(*row))).unwrap_or(rows.end);
+        match (body.first..end).find(|row| is_summary(name(*row)) && !has_other_words(name(*row))) {
+            Some(row) if column > 0 && rows.clone().any(|other| name(other) != name(row)) => {
                 let problem = format!(
                     "this row sums up others ({:?}): remove it, or say `column = {key}` if it counts as the others do",
                     excerpt(name(row))
                 );
                 Err(self.wrong(row, 0, problem))
             }
-            false => Ok(()),
+            _ => Ok(()),
         }
     }
 

@@ -3,19 +3,22 @@
 //!
 //! `Table` finds the separator and the decimal sign, takes off quotes, and leaves out comments, empty rows and
 //! empty last columns. `columns` finds the titles, and the column that a user means. What is ambiguous is an error
-//! that names the key of [`Columns`] that settles it.
+//! that names the key of [`Columns`] that settles it. `margins` removes the rows that hold no data.
 
-mod columns;
+mod aligned;
+pub(crate) mod columns;
 mod date;
 mod doubt;
+pub(crate) mod margins;
 pub(crate) mod notes;
-mod number;
+pub(crate) mod number;
 pub(crate) mod numeric_dates;
 pub(crate) mod separator;
 pub(crate) mod summary;
 mod time;
-mod unit;
+pub(crate) mod unit;
 
+use seedbed_sort::ordered::OrderedSet;
 use thiserror::Error;
 
 use crate::settings;
@@ -128,7 +131,10 @@ impl<'a> Table<'a> {
                 problem: "this is JSON: write a table, such as CSV".into(),
             });
         }
-        let separator = Separator::find(text, keys, has_columns).map_err(|open| {
+        let starts = aligned::column_starts(text);
+        let found =
+            if starts.is_some() { Ok(Separator::Blanks) } else { Separator::find(text, keys, has_columns) };
+        let separator = found.map_err(|open| {
             let line = text.lines().position(|line| line == open).map_or(1, |line| line as u32 + 1);
             let problem = format!(
                 "`{}` may be one cell or two: say `decimal = \"comma\"` if a fraction follows the comma, or else which \
@@ -138,10 +144,9 @@ impl<'a> Table<'a> {
             TableError { line, column: 1, problem }
         })?;
         let decimal = keys.decimal;
-        let (cells, ends, rows) = (String::with_capacity(text.len()), Vec::new(), Vec::new());
-        let mut table = Self { text, separator, decimal, cells, ends, rows, width: 0 };
+        let mut table = Self::empty(text, separator, decimal);
         match separator {
-            Separator::Blanks => table.split_at_blanks()?,
+            Separator::Blanks => table.split_at_blanks(starts.as_deref())?,
             Separator::Sign(sign) => table.split_at(sign)?,
             // A sign that no text has.
             Separator::Nothing => table.split_at(0x1F)?,
@@ -159,11 +164,18 @@ impl<'a> Table<'a> {
         Ok(table)
     }
 
+    fn empty(text: &'a str, separator: Separator, decimal: Option<Decimal>) -> Self {
+        let cells = String::with_capacity(text.len());
+        Self { text, separator, decimal, cells, ends: Vec::new(), rows: Vec::new(), width: 0 }
+    }
+
     fn split_at(&mut self, sign: u8) -> Result<(), TableError> {
         let mut builder = csv::ReaderBuilder::new();
         builder.delimiter(sign).flexible(true).comment(Some(b'#')).has_headers(false);
         let mut reader = builder.from_reader(self.text.as_bytes());
         let mut record = csv::StringRecord::new();
+        // Below `User|Elapsed`, a row that begins with a bar and is as long has an empty first cell, and no border.
+        let mut length_without_border = None;
         loop {
             let is_row = reader.read_record(&mut record).map_err(|error| {
                 let line = error.position().map_or(1, csv::Position::line) as u32;
@@ -173,7 +185,12 @@ impl<'a> Table<'a> {
                 break;
             }
             let (line, start) = place(self.text, record.position());
-            let has_border = sign == b'|' && start.trim_start().starts_with('|');
+            let has_border = sign == b'|'
+                && start.trim_start().starts_with('|')
+                && length_without_border != Some(record.len());
+            if !has_border {
+                length_without_border = Some(record.len());
+            }
             self.push(line, record.iter().skip(usize::from(has_border)))?;
         }
         let last = self.rows.len().wrapping_sub(1);
@@ -186,9 +203,14 @@ impl<'a> Table<'a> {
         }
     }
 
-    fn split_at_blanks(&mut self) -> Result<(), TableError> {
+    /// `starts` are those of the columns of an aligned table.
+    fn split_at_blanks(&mut self, starts: Option<&[usize]>) -> Result<(), TableError> {
         let text = self.text;
         for (line, text) in (1..).zip(text.lines()).filter(|(_, text)| !text.starts_with('#')) {
+            if let Some(starts) = starts {
+                self.push(line, aligned::cells(text, starts))?;
+                continue;
+            }
             let text = text.trim();
             // Where each cell begins and ends.
             let mut cells: Vec<(usize, usize)> = Vec::new();
@@ -257,8 +279,29 @@ impl<'a> Table<'a> {
         }
     }
 
-    /// Keeps some rows, and replaces each cell for which `replacement` has a text.
+    fn drop_rows(&mut self, rows: &OrderedSet<usize>) {
+        if !rows.is_empty() {
+            self.rebuild(|row| !rows.contains(&row), |_, _, _| None);
+            self.width = (0..self.rows()).map(|row| self.len(row)).max().unwrap_or(0);
+        }
+    }
+
+    /// Replaces each cell of these columns, below the titles, for which `replacement` has a text.
     fn rewrite(
+        &mut self,
+        body: &Body,
+        columns: &[usize],
+        replacement: impl Fn(&Self, usize, usize) -> Option<String>,
+    ) {
+        let is_meant = |row, column| row >= body.first && columns.contains(&column);
+        self.rebuild(
+            |_| true,
+            |table, row, at| if is_meant(row, at) { replacement(table, row, at) } else { None },
+        );
+    }
+
+    /// Keeps some rows, and replaces each cell for which `replacement` has a text.
+    fn rebuild(
         &mut self,
         keeps: impl Fn(usize) -> bool,
         replacement: impl Fn(&Self, usize, usize) -> Option<String>,
@@ -284,6 +327,10 @@ impl<'a> Table<'a> {
 
     fn nth(&self, nth: usize) -> &str {
         &self.cells[self.start(nth)..self.ends[nth] as usize]
+    }
+
+    fn row(&self, row: usize) -> impl Iterator<Item = &str> {
+        (0..self.len(row)).map(move |column| self.text(row, column))
     }
 
     /// The number of rows.
@@ -334,27 +381,6 @@ impl<'a> Table<'a> {
         const READ_MAX: usize = 100;
         let lines = self.text.lines().take((self.line(0) as usize - 1).min(READ_MAX));
         lines.filter_map(|line| Some(line.strip_prefix('#')?.trim()))
-    }
-
-    /// A warning if skipped lines below the first row look like rows, as those with the `#N/A` of a spreadsheet do.
-    pub(crate) fn doubt_of_comments(&self) -> Option<String> {
-        let above: Vec<&str> = self.comments().collect();
-        let is_row = |comment: &str| {
-            let has_cells = match self.separator {
-                Separator::Sign(sign) if self.width > 1 => comment.contains(char::from(sign)),
-                _ => comment.split_whitespace().count() == self.width,
-            };
-            // Files that were joined repeat their first comments.
-            comment.starts_with(char::is_alphanumeric) && has_cells && !above.contains(&comment.trim())
-        };
-        let below = (1_u32..).zip(self.text.lines()).skip(self.line(0) as usize);
-        let mut lines = below.filter(|(_, text)| text.strip_prefix('#').is_some_and(is_row));
-        let (first, _) = lines.next()?;
-        Some(format!(
-            "rows that begin with `#` were skipped: {}, from line {first} on. Put a cell that begins so in quotes, and a blank \
-             after the `#` of a comment",
-            1 + lines.count()
-        ))
     }
 
     /// A problem at a cell.

@@ -1,4 +1,4 @@
-//! Numbers as people and spreadsheets write them: `80.9`, `80,9`, `1'250`, `12 ms`.
+//! Numbers as people and spreadsheets write them: `80.9`, `80,9`, `1'250`, `12 ms`, `1m 19s`.
 
 use super::separator::Separator;
 use super::unit::Unit;
@@ -43,6 +43,12 @@ pub fn cell(text: &str, decimal: Option<Decimal>) -> Cell {
     {
         return Cell::Number(value, None);
     }
+    // A number with `m` alone may also be metres or thousandths of a core.
+    if let Some(seconds) = compound_seconds(text)
+        && text.trim_end_matches(char::is_alphabetic).contains(char::is_alphabetic)
+    {
+        return Cell::Number(seconds, Some(Unit::S));
+    }
     let Some((number, unit)) = split(text) else { return Cell::Text };
     let sign = match (decimal, Says::of(number)) {
         (None, Says::Either) => return Cell::Ambiguous,
@@ -50,6 +56,27 @@ pub fn cell(text: &str, decimal: Option<Decimal>) -> Cell {
         _ => '.',
     };
     value(number, sign).map_or(Cell::Text, |value| Cell::Number(value, unit))
+}
+
+/// The seconds of a duration such as `1m 19s` or `2h30m`, whose units get ever smaller. Here, `m` is a minute.
+pub fn compound_seconds(text: &str) -> Option<f64> {
+    let mut rest = text;
+    let mut nanos = 0.0;
+    let mut last_unit = None;
+    while !rest.is_empty() {
+        let (number, after) =
+            rest.split_at(rest.find(|sign: char| !sign.is_ascii_digit() && !". ".contains(sign))?);
+        let (name, after) =
+            after.split_at(after.find(|sign: char| !sign.is_alphabetic()).unwrap_or(after.len()));
+        let number: f64 = number.trim().parse().ok()?;
+        let unit = if name == "m" { Unit::Min } else { Unit::named(name)? };
+        if last_unit.replace(unit).is_some_and(|last| last <= unit) {
+            return None;
+        }
+        nanos += number * unit.nanos();
+        rest = after.trim_start_matches(", ");
+    }
+    last_unit.map(|_| nanos / Unit::S.nanos())
 }
 
 /// A number, and the unit of time after it.

@@ -1,7 +1,7 @@
 //! Dates that look like numbers: `20240131`, `240131` beside `105400`, and the day numbers of spreadsheets, such as `45322.45`.
 //!
 //! One cell does not tell them from seconds, but a column and its title mostly do. Such a column is rewritten as ordinary dates,
-//! so that the readers need to know only those.
+//! so that the readers need to know only those. Day numbers have the size of seconds since midnight, so they need a title or a unit.
 
 mod forms;
 #[cfg(test)]
@@ -120,18 +120,16 @@ impl Table<'_> {
         notes.has_day_numbers |= date == Some(DateForm::Serial);
         notes.doubts.extend(date.and_then(|form| form.doubt_of_order(self.numbers(body, &[day]))));
         notes.doubts.extend(clock.and_then(|form| form.doubt(self.numbers(body, &[day + 1]))));
-        self.rewrite(
-            |_| true,
-            |table, row, at| {
-                if row < body.first || at != column || table.cell(row, at) == Cell::Missing {
-                    return None;
-                }
-                let date = date.and_then(|form| form.spell(table.number(row, day)?));
-                let clock = clock.and_then(|form| form.spell(table.number(row, day + 1)?));
-                let date = date.as_deref().unwrap_or(table.text(row, day));
-                Some(format!("{date} {}", clock.as_deref().unwrap_or(table.text(row, day + 1))))
-            },
-        );
+        notes.joined_columns.extend([day, day + 1]);
+        self.rewrite(body, &[column], |table, row, _| {
+            if table.cell(row, column) == Cell::Missing {
+                return None;
+            }
+            let date = date.and_then(|form| form.spell(table.number(row, day)?));
+            let clock = clock.and_then(|form| form.spell(table.number(row, day + 1)?));
+            let date = date.as_deref().unwrap_or(table.text(row, day));
+            Some(format!("{date} {}", clock.as_deref().unwrap_or(table.text(row, day + 1))))
+        });
     }
 
     /// Logs write 0 for the start or the end of a job that has none yet. No form of dates would fit such a column.
@@ -145,22 +143,15 @@ impl Table<'_> {
         let is_titled = unit.is_some() || names_dates(body.title(columns[0]));
         // In the first column, a 0 rather speaks for seconds, unless the other numbers leave no doubt.
         let others = || first().filter(|number| number.value != 0.0);
-        let are_day_numbers = || {
-            DateForm::of(others(), is_titled) == Some(DateForm::Serial)
-                && (is_titled || DateForm::Serial.is_certain(others()))
-        };
+        let are_day_numbers = || DateForm::of(others(), is_titled) == Some(DateForm::Serial);
         let has_dates = DateForm::evident(others()).is_some()
             || unit.is_none_or(|unit| unit == Unit::D)
                 && (DateForm::of(first(), is_titled).is_some() || are_day_numbers());
         if has_dates {
             notes.remarks.push(format!("times of 0 read as missing: {zeros}"));
-            self.rewrite(
-                |_| true,
-                |table, row, column| {
-                    let is_zero = table.number(row, column).is_some_and(|number| number.value == 0.0);
-                    (row >= body.first && columns.contains(&column) && is_zero).then(String::new)
-                },
-            );
+            self.rewrite(body, columns, |table, row, column| {
+                (table.number(row, column)?.value == 0.0).then(String::new)
+            });
         }
     }
 
@@ -171,42 +162,40 @@ impl Table<'_> {
         let is_titled = unit.is_some() || names_dates(body.title(columns[0]));
         let numbers = || self.numbers(body, columns);
         if let Some(form) = DateForm::of(numbers(), is_titled) {
-            if !is_titled && !form.is_certain(numbers()) {
-                let confirm =
-                    if form == DateForm::Serial { "name the unit `d`" } else { "put `date` in the title" };
+            if !is_titled && !form.has_whole_year() {
                 notes.doubts.push(format!(
-                    "the column {name} names no unit, and was read as {}: {advice} if it holds seconds, or else {confirm}",
+                    "the column {name} names no unit, and was read as {}: {advice} if it holds seconds, or else put `date` in the title",
                     form.name()
                 ));
             }
             notes.doubts.extend(form.doubt_of_order(numbers()));
             self.spell(body, columns, form, notes);
-        } else if unit.is_none()
-            && let Some(odd) = forms::odd_among_dates(numbers())
-        {
-            notes.doubts.push(format!(
-                "the column {name} was not read as dates, only because `{}` is no date: correct that, or {advice}",
-                odd.text
-            ));
-        } else if unit.is_none()
-            && let Some(pattern) = forms::unread_pattern(numbers())
-        {
-            notes.doubts.push(format!(
-                "the column {name} was not read as dates, but its digits look like {pattern}: write dates as \
-                 `2024-01-31 10:54:00`, or {advice}"
-            ));
-        } else if unit.is_none() && numbers().any(|number| number.value < EPOCH) {
-            let sign = if is_titled {
-                Some("dates or days, by its title")
-            } else {
-                forms::resemblance(self.numbers(body, &columns[..1]))
-                    .or_else(|| forms::resemblance(numbers()))
-            };
-            notes.doubts.extend(sign.map(|sign| {
-                format!(
-                    "the column {name} counts as seconds, but it may hold {sign}: write dates as `2024-01-31 10:54:00`, or {advice}"
-                )
-            }));
+        } else if unit.is_none() {
+            notes.doubts.extend(
+                self.doubt_of_seconds(body, columns)
+                    .map(|doubt| format!("the column {name} {doubt}, or {advice}")),
+            );
+        }
+    }
+
+    /// Why numbers that count as seconds may be dates.
+    fn doubt_of_seconds(&self, body: &Body, columns: &[usize]) -> Option<String> {
+        const ADVICE: &str = "write dates as `2024-01-31 10:54:00`";
+        let numbers = || self.numbers(body, columns);
+        let first = || self.numbers(body, &columns[..1]);
+        if let Some(odd) = forms::odd_among_dates(numbers()) {
+            Some(format!("was not read as dates, only because `{}` is no date: correct that", odd.text))
+        } else if let Some(pattern) = forms::unread_pattern(numbers()) {
+            Some(format!("was not read as dates, but its digits look like {pattern}: {ADVICE}"))
+        } else if numbers().all(|number| number.value >= EPOCH) {
+            None
+        } else if names_dates(body.title(columns[0])) {
+            Some(format!("counts as seconds, but it may hold dates or days, by its title: {ADVICE}"))
+        } else if forms::may_be_day_numbers(first()) || forms::may_be_day_numbers(numbers()) {
+            Some("counts as seconds, but it may hold day numbers of a spreadsheet: name the unit `d` if it does".into())
+        } else {
+            let form = forms::resemblance(first()).or_else(|| forms::resemblance(numbers()))?;
+            Some(format!("counts as seconds, but it may hold {form}: {ADVICE}"))
         }
     }
 
@@ -216,16 +205,7 @@ impl Table<'_> {
         if !notes.remarks.contains(&remark) {
             notes.remarks.push(remark);
         }
-        self.rewrite(
-            |_| true,
-            |table, row, column| {
-                if row >= body.first && columns.contains(&column) {
-                    form.spell(table.number(row, column)?)
-                } else {
-                    None
-                }
-            },
-        );
+        self.rewrite(body, columns, |table, row, column| form.spell(table.number(row, column)?));
     }
 
     fn doubt_of_lost_digits(&self, body: &Body, column: usize) -> Option<String> {

@@ -1,6 +1,7 @@
 //! What stands between the cells of a table: found in its first lines.
 
 use super::date::is_moment;
+use super::margins::is_margin;
 use super::{Cell, Columns, Decimal, cell};
 
 /// What stands between cells.
@@ -92,17 +93,18 @@ pub(super) fn directive(line: &str) -> Option<u8> {
     }
 }
 
-/// The first lines that are neither empty nor comments. Line ends in quotes do not count.
+/// The first lines that are neither empty, nor margins, nor repeated titles. Line ends in quotes do not count.
 fn first_lines(text: &str) -> Vec<&str> {
     let (mut lines, mut start, mut is_quoted) = (Vec::new(), 0, false);
     for (at, byte) in text.bytes().enumerate().take(BYTES).chain([(text.len(), b'\n')]) {
         match byte {
             b'"' => is_quoted = !is_quoted,
             b'\n' if !is_quoted => {
-                let line = text.get(start..at).unwrap_or_default();
+                let line = text.get(start..at).unwrap_or_default().trim_end_matches('\r');
                 let says_something = line.chars().any(char::is_alphanumeric);
-                if says_something && !line.starts_with('#') && !line.starts_with("```") {
-                    lines.push(line.trim_end_matches('\r'));
+                let is_repeated = lines.first() == Some(&line) && !line.contains(char::is_numeric);
+                if says_something && !is_margin(line) && !is_repeated {
+                    lines.push(line);
                 }
                 start = at + 1;
             }

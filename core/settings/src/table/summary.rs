@@ -1,11 +1,13 @@
 //! Rows that sum up others, such as `Total` and `mean`. A host may be called `max` and a job `sum`, so few names are proof enough.
 
+use std::ops::Range;
+
 use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 
 use super::date::is_moment;
 use super::notes::Notes;
 use super::unit::has_any;
-use super::{Body, Cell, Table, excerpt};
+use super::{Cell, Table, excerpt};
 
 /// Words that hardly name anything but a sum.
 const TOTALS: [&str; 10] = [
@@ -61,6 +63,10 @@ pub fn is_total(label: &str) -> bool {
 
 /// Whether a cell may be the label of a sum or of another statistic.
 pub fn is_summary(label: &str) -> bool {
+    // This spares the millions of numbers in a trace all comparisons.
+    if label.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
+        return false;
+    }
     is_total(label) || has_any(&[bare(label)], &SUMMARIES)
 }
 
@@ -71,45 +77,20 @@ pub(super) fn has_other_words(label: &str) -> bool {
     !before_remark.split_whitespace().all(is_of_summary)
 }
 
-/// Removes the rows that surely sum up others, and warns of rows that may. Also warns of rows that passed for comments.
-pub fn drop_summaries(table: &mut Table<'_>, body: &Body) -> Notes {
-    let Summaries { certain, possible } = table.summaries(body);
-    let mut notes = Notes::default();
-    notes.doubts.extend(possible.map(|row| table.counted_summary(row)));
-    notes.doubts.extend(table.doubt_of_comments());
-    if let Some(first) = certain.first() {
-        notes.remarks.push(format!("summary rows skipped: {} ({})", certain.len(), table.labelled(*first)));
-        table.rewrite(|row| !certain.contains(&row), |_, _, _| None);
-    }
-    notes
-}
-
-struct Summaries {
-    certain: OrderedSet<usize>,
-    possible: Option<usize>,
-}
-
 impl Table<'_> {
-    /// A warning for a reader that takes all rows, if one seems to sum up others.
-    pub(crate) fn doubt_of_summaries(&self, body: &Body, column: usize) -> Option<String> {
-        let Summaries { certain, possible } = self.summaries(body);
-        let row = certain.into_iter().chain(possible).find(|row| self.cell(*row, column) != Cell::Missing)?;
-        Some(self.counted_summary(row))
-    }
-
-    fn summaries(&self, body: &Body) -> Summaries {
-        let rows = body.first..self.rows();
+    /// Removes the rows from `first` on that surely sum up others, and warns of one that may.
+    pub(super) fn drop_summaries(&mut self, first: usize, is_name: &dyn Fn(&str) -> bool, notes: &mut Notes) {
+        let rows = first..self.rows();
         let mut by_label: OrderedMap<&str, Vec<usize>> = OrderedMap::new();
-        for row in rows.clone().filter(|row| is_summary(self.label(*row))) {
+        for row in rows.clone().filter(|row| is_summary(self.label(*row)) && !is_name(self.label(*row))) {
             by_label.entry(self.label(row)).or_default().push(row);
         }
+        let labelled: OrderedSet<usize> = by_label.values().flatten().copied().collect();
         by_label.retain(|label, own| {
             own.len() == 1 || is_total(label) && own.len() * ROWS_PER_SUBTOTAL_MIN <= rows.len()
         });
         let named: OrderedSet<usize> = by_label.into_values().flatten().collect();
-        let Some(last) = rows.clone().rfind(|row| !named.contains(row)) else {
-            return Summaries { certain: OrderedSet::new(), possible: None };
-        };
+        let Some(last) = rows.clone().rfind(|row| !named.contains(row)) else { return };
         // After other cells, the word rather describes an outage or a job, as in `total power loss`.
         let begins_with_total = |row: usize| {
             is_total(self.label(row))
@@ -122,7 +103,11 @@ impl Table<'_> {
             let lacks_cell = (0..self.len(last))
                 .any(|at| self.cell(*row, at) == Cell::Missing && self.cell(last, at) != Cell::Missing);
             let is_evident = begins_with_total(*row) && (lacks_cell || !has_other_words(self.label(*row)));
-            is_evident || is_among_values || *row > last && self.adds_up(body, last, *row)
+            let is_below_digits = self.text(last, column).starts_with(char::is_numeric);
+            let has_proof = lacks_cell || (0..self.len(*row)).any(|at| self.amount(*row, at).is_some());
+            is_evident
+                || is_among_values
+                || *row > last && (is_below_digits || has_proof && self.adds_up(first..last + 1, *row))
         };
         let mut certain: OrderedSet<usize> = named.iter().copied().filter(is_certain).collect();
         // What follows a summary at the end is one, too.
@@ -130,41 +115,64 @@ impl Table<'_> {
         certain.extend(footer.clone().find(|row| certain.contains(row)).unwrap_or(footer.end)..footer.end);
         let possible =
             named.difference(&certain).copied().find(|row| footer.contains(row) || begins_with_total(*row));
-        // A total that is too frequent to be skipped, or a last row that lacks its name, may still be a sum.
-        let is_frequent_total = |row: &usize| {
-            !named.contains(row) && begins_with_total(*row) && !has_other_words(self.label(*row))
-        };
-        let is_nameless_sum = |row: &usize| {
-            *row > body.first
-                && self.cell(*row, 0) == Cell::Missing
-                && self.cell(row - 1, 0) != Cell::Missing
-                && self.adds_up(body, row - 1, *row)
-        };
-        // If all rows are called so, there are no others that they could sum up.
-        let are_all_totals = rows.clone().all(|row| is_frequent_total(&row));
-        let frequent_total = if are_all_totals { None } else { rows.clone().find(is_frequent_total) };
-        let nameless_sum = is_nameless_sum(&last).then_some(last);
-        let named_sum = self.is_named_sum(body, last).then_some(last);
-        let possible = possible.or(frequent_total).or(nameless_sum).or(named_sum);
-        Summaries { certain, possible }
+        // A total that is too frequent to be skipped may still be a sum, unless there are no other rows.
+        let frequent_total = labelled.difference(&named).copied().find(|row| {
+            labelled.len() < rows.len() && begins_with_total(*row) && !has_other_words(self.label(*row))
+        });
+        if self.is_nameless_sum(first, last) {
+            let line = self.line(last);
+            notes.nameless_sum = Some(line);
+            notes.doubts.push(format!("the row in line {line} has no name, and counts as the others do: remove it if it sums them up"));
+        }
+        if let Some(row) = possible.or(frequent_total).or(self.is_named_sum(first, last).then_some(last))
+            && !is_name(self.label(row))
+        {
+            let row = format!("{:?} in line {}", excerpt(self.label(row)), self.line(row));
+            notes.doubts.push(format!("the row {row} counts as the others do: remove it if it sums them up"));
+        }
+        for &row in &certain {
+            notes.skip("summary rows", self.line(row), Some(self.label(row)));
+        }
+        self.drop_rows(&certain);
     }
 
-    /// Whether each number of a row is the sum or the mean of its column, down to the row `last`.
-    fn adds_up(&self, body: &Body, last: usize, row: usize) -> bool {
-        let fits = |column: usize| {
-            let Some(own) = self.amount(row, column) else { return !is_moment(self.text(row, column)) };
-            let above = (body.first..=last).filter_map(|row| self.amount(row, column));
-            let sum: f64 = above.clone().sum();
-            is_about(sum, own) || is_about(sum / above.count() as f64, own)
+    /// Whether each number of a row is the sum or the mean of its column in the rows `above`.
+    fn adds_up(&self, above: Range<usize>, row: usize) -> bool {
+        let fits = |column: usize| match self.amount(row, column) {
+            Some(_) => self.is_sum_or_mean(above.clone(), row, column),
+            None => !is_moment(self.text(row, column)),
         };
-        last > body.first && (0..self.len(row)).all(fits)
+        above.len() > 1 && (0..self.len(row)).all(fits)
+    }
+
+    fn is_sum_or_mean(&self, above: Range<usize>, row: usize, column: usize) -> bool {
+        let Some(own) = self.amount(row, column) else { return false };
+        let amounts = above.filter_map(|row| self.amount(row, column));
+        let sum: f64 = amounts.clone().sum();
+        let mean = sum / amounts.count() as f64;
+        // People round a mean to one or two decimals.
+        let is_rounded = [10.0, 100.0].iter().any(|scale| libm::round(mean * scale) / scale == own);
+        is_about(sum, own) || is_about(mean, own) || is_rounded
+    }
+
+    /// Whether a row lacks the first cell or the label that the one above has, and holds sums or means.
+    fn is_nameless_sum(&self, first: usize, row: usize) -> bool {
+        let lacks =
+            |column| self.cell(row, column) == Cell::Missing && self.cell(row - 1, column) != Cell::Missing;
+        let has_sum = || (0..self.len(row)).any(|column| self.is_sum_or_mean(first..row, row, column));
+        let has_text = (0..self.len(row)).any(|column| self.cell(row, column) == Cell::Text);
+        // Among mere numbers, one sum is enough: the others may be counts.
+        row > first + 1
+            && (lacks(0) || lacks(self.label_column(row - 1)))
+            && has_sum()
+            && (lacks(0) && !has_text || self.adds_up(first..row, row))
     }
 
     /// Whether a row has a name, in any language, and each of its numbers is the sum of those above.
-    fn is_named_sum(&self, body: &Body, row: usize) -> bool {
+    fn is_named_sum(&self, first: usize, row: usize) -> bool {
         let amounts = || (0..self.len(row)).filter_map(|column| Some((column, self.amount(row, column)?)));
-        let sum = |column: usize| (body.first..row).filter_map(|row| self.amount(row, column)).sum();
-        row >= body.first + SUMMANDS_MIN
+        let sum = |column: usize| (first..row).filter_map(|row| self.amount(row, column)).sum();
+        row >= first + SUMMANDS_MIN
             && bare(self.label(row)).starts_with(char::is_alphabetic)
             && amounts().filter(|(_, own)| *own != 0.0).count() >= SUMS_MIN
             && amounts().all(|(column, own)| is_about(sum(column), own))
@@ -187,14 +195,6 @@ impl Table<'_> {
     fn label(&self, row: usize) -> &str {
         self.text(row, self.label_column(row))
     }
-
-    fn labelled(&self, row: usize) -> String {
-        format!("{:?} in line {}", excerpt(self.label(row)), self.line(row))
-    }
-
-    fn counted_summary(&self, row: usize) -> String {
-        format!("the row {} counts as the others do: remove it if it sums them up", self.labelled(row))
-    }
 }
 
 fn is_about(exact: f64, rounded: f64) -> bool {
@@ -210,6 +210,7 @@ fn bare(label: &str) -> &str {
 mod tests {
     use super::*;
     use crate::table::Columns;
+    use crate::table::margins::read_rows;
 
     #[test]
     fn doubtful_rows_get_a_warning_with_their_line() {
@@ -225,9 +226,9 @@ mod tests {
             ("a,0,5 #\tb,10,7 c,20,8", None),
         ] {
             let text = format!("node,down,up\n{}", rows.replace(' ', "\n"));
-            let mut table = Table::read(&text, &Columns::default(), false).unwrap();
-            let body = table.body();
-            let doubts = drop_summaries(&mut table, &body).doubts;
+            let mut notes = Notes::default();
+            read_rows(&text, &Columns::default(), false, &mut notes).unwrap();
+            let doubts = notes.doubts;
             assert_eq!(doubts.len(), usize::from(line.is_some()), "{rows}: {doubts:?}");
             assert!(line.is_none_or(|line| doubts[0].contains(&format!("line {line} "))), "{doubts:?}");
         }
@@ -243,9 +244,8 @@ mod tests {
             ("Total (1 host),100,200,fan", 3, 0),
         ] {
             let text = format!("node,down,up,cause\nweb1,10,20,fan\n{middle}\nweb2,300,400,disk");
-            let mut table = Table::read(&text, &Columns::default(), false).unwrap();
-            let body = table.body();
-            let notes = drop_summaries(&mut table, &body);
+            let mut notes = Notes::default();
+            let (table, _) = read_rows(&text, &Columns::default(), false, &mut notes).unwrap();
             assert_eq!((table.rows(), notes.doubts.len()), (rows, doubts), "{middle}");
         }
     }

@@ -6,6 +6,7 @@ use seedbed_sort::ColdSort;
 
 use super::columns::EPOCH;
 use super::date::{Dates, SECOND, Stamp, is_day, is_moment};
+use super::margins::read_rows;
 use super::notes::Notes;
 use super::numeric_dates::{MomentColumns, spell_dates};
 use super::unit::has_any;
@@ -58,22 +59,25 @@ pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration
         "datum",
         "ankunft",
     ];
-    let mut table = Table::read(text, keys, false)?;
-    let body = table.body();
+    let mut margins = Notes::default();
+    let (mut table, body) = read_rows(text, keys, false, &mut margins)?;
     let wanted = Wanted { what: "the times", words: &WORDS, is_moment: true, besides: &[] };
     let (column, notes) = column_of_times(&mut table, &body, &wanted, keys)?;
     if table.rows() - body.first > ARRIVALS_MAX {
         return Err(table.wrong(body.first + ARRIVALS_MAX, column, "too many arrivals"));
     }
-    let rows = (body.first..table.rows()).filter(|row| table.cell(*row, column) != Cell::Missing);
-    let rows: Vec<usize> = rows.collect();
+    let rows = table.rows_with_value(&body, column, &mut margins);
     let halves = table.halves(&body, column);
     let is_date = rows.first().is_some_and(|row| is_moment(table.text(*row, column)));
-    let mut nanos = if is_date || halves.is_some() {
-        dates(&table, column, &rows, halves)?
-    } else {
-        numbers(&table, column, &rows, keys.unit.or(body.moment_unit(column)))?
-    };
+    let has_dates = is_date || halves.is_some();
+    let unit = keys.unit.or(body.moment_unit(column)).unwrap_or(
+        match rows.first().map(|row| table.cell(*row, column)) {
+            Some(Cell::Number(value, None)) => Unit::of_size(value),
+            _ => Unit::S,
+        },
+    );
+    let mut nanos =
+        if has_dates { dates(&table, column, &rows, halves)? } else { numbers(&table, column, &rows, unit)? };
     let steps_back = nanos.windows(2).filter(|pair| pair[1] < pair[0]).count();
     nanos.cold_sort();
     let times: Vec<Duration> =
@@ -81,9 +85,15 @@ pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration
     let Some((first, last)) = times.first().zip(times.last()) else {
         return Err(table.wrong(0, column, "the column holds no time"));
     };
+    let used = halves.map_or(vec![column], Vec::from);
     let mut reading = Reading::new("table", times.len(), "arrival")
-        .with_columns(halves.map_or(vec![column], Vec::from).into_iter().map(|column| body.name(column)))
-        .with_span(Some(*last - *first));
+        .with_columns(used.iter().map(|column| body.name(*column)))
+        .with_span(Some(*last - *first))
+        .with_detail(if has_dates { "unit: dates".into() } else { format!("unit: {unit}") })
+        .with_first_rows(&times)
+        .with_unused_columns(table.width(), &[&used[..], &notes.joined_columns].concat(), |column| {
+            body.name(column)
+        });
     let missing = table.rows() - body.first - times.len();
     if missing > 0 {
         reading.remarks.push(format!("rows without a time: {missing}"));
@@ -96,8 +106,7 @@ pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration
         ));
     }
     notes.add_to(&mut reading);
-    reading.doubts.extend(table.doubt_of_summaries(&body, column));
-    reading.doubts.extend(table.doubt_of_comments());
+    margins.add_to(&mut reading);
     Ok((times, reading))
 }
 
@@ -170,17 +179,7 @@ pub fn unclear(date: &str) -> String {
 }
 
 /// Times as numbers; those since 1970 from the first of them on.
-fn numbers(
-    table: &Table<'_>,
-    column: usize,
-    rows: &[usize],
-    said: Option<Unit>,
-) -> Result<Vec<i64>, TableError> {
-    let first = rows.first().map(|row| table.cell(*row, column));
-    let unit = said.unwrap_or(match first {
-        Some(Cell::Number(value, None)) => Unit::of_size(value),
-        _ => Unit::S,
-    });
+fn numbers(table: &Table<'_>, column: usize, rows: &[usize], unit: Unit) -> Result<Vec<i64>, TableError> {
     let (mut times, mut nanos) = (Vec::with_capacity(rows.len()), Vec::with_capacity(rows.len()));
     for row in rows {
         let Cell::Number(value, own) = table.cell(*row, column) else {

@@ -1,6 +1,7 @@
-//! Units of time, in cells, titles and sentences.
+//! Units of time and of size, in cells, titles and sentences.
 
 use crate::choice;
+use crate::settings::Bytes;
 
 choice! {
     /// A unit of time.
@@ -106,12 +107,27 @@ impl Unit {
     }
 }
 
+/// The size that a unit stands for. `MB` is decimal, as everywhere in Seedbed. `M`, as Slurm writes it, and `Mi` are binary.
+pub fn size_unit(name: &str) -> Option<Bytes> {
+    let name = name.to_ascii_lowercase();
+    if ["b", "byte", "bytes"].contains(&name.as_str()) {
+        return Some(Bytes(1));
+    }
+    let (prefix, rest) = name.split_at_checked(1)?;
+    let power = ["k", "m", "g", "t"].iter().position(|known| *known == prefix)? as u32 + 1;
+    match rest {
+        "b" => Some(Bytes(1000_u64.pow(power))),
+        "" | "i" | "ib" => Some(Bytes(1024_u64.pow(power))),
+        _ => None,
+    }
+}
+
 /// Words for durations between machines, which nobody measures in minutes.
 const LATENCIES: [&str; 9] =
     ["latency", "latencies", "rtt", "rtts", "ping", "pings", "delay", "lag", "roundtrip"];
 
 /// Whether one of the words is known, in any case.
-pub(super) fn has_any(words: &[&str], known: &[&str]) -> bool {
+pub fn has_any(words: &[&str], known: &[&str]) -> bool {
     words.iter().any(|word| known.iter().any(|known| known.eq_ignore_ascii_case(word)))
 }
 

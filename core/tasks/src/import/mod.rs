@@ -3,11 +3,13 @@
 //! The texts come from outside, so every mistake in them is an error that states its place and the expected
 //! form. Reading takes memory and time in proportion to the text; the caller must limit its length.
 
+mod braun;
 mod dax;
 mod dot;
 mod early;
 mod files;
 pub(crate) mod jobs;
+mod sheet;
 mod stg;
 mod table;
 mod wfcommons;
@@ -22,11 +24,12 @@ use seedbed_contract::settings::Bytes;
 
 use crate::dag::TaskGraph;
 
+pub(crate) use braun::MatrixKeys;
 pub use files::COMPARISONS_MAX;
 pub use seedbed_contract::import::{ARRIVALS_MAX, Arrival, ImportError, swf};
 pub use stg::stg;
-pub(crate) use table::independent_tasks;
 pub use table::times;
+pub(crate) use table::{independent_tasks, times_with_reading};
 pub use wfcommons::{SCHEMA_VERSIONS, wfcommons};
 
 /// A published workflow.
@@ -95,7 +98,8 @@ pub(crate) fn workflow_with_reading(text: &str, unit: Duration) -> Result<(Workf
         (stg(text, unit)?.into(), "Standard Task Graph Set")
     };
     let mut reading = Reading::new(form, workflow.graph.len(), "task")
-        .with_remark(format!("{} dependencies", workflow.graph.edges().count()));
+        .with_remark(format!("{} dependencies", workflow.graph.edges().count()))
+        .with_first_rows(workflow.graph.tasks().map(|task| format!("{:?} takes {}", task.name, task.work)));
     reading.doubts = doubts;
     Ok((workflow, reading))
 }

@@ -381,6 +381,19 @@ fn dependencies_and_run_times_are_read_from_tables() {
     );
 }
 
+#[test]
+fn a_task_may_be_called_like_a_summary_and_its_times_may_count_up() {
+    let graph = workflow("T,a,index,total\na,0,1,0\nindex,0,0,1\ntotal,0,0,0", UNIT).unwrap().graph;
+    let expected = [[1, 5], [2, 6], [3, 11]].map(|row| row.map(Duration::from_secs));
+    for text in [
+        "task,p,q\na,1,5\nindex,2,6\ntotal,3,11",
+        "worker,a,index,total\np,1,2,3\nq,5,6,11",
+        "m1,m2\n1,5\n2,6\n3,11",
+    ] {
+        assert_eq!(times(text, &graph, UNIT).unwrap(), expected, "{text}");
+    }
+}
+
 /// What a text becomes, what it says of that.
 fn told<T: std::fmt::Debug>(result: Result<T, ImportError>) -> String {
     result.expect_err("an error").to_string()

@@ -35,11 +35,8 @@ const OTHER_NUMBERINGS: [DayNumbering; 2] = [
     DayNumbering { name: "day numbers of MATLAB", days: 726_834.0..748_749.0 },
     DayNumbering { name: "Julian days", days: 2_447_892.5..2_469_807.5 },
 ];
-const DAYS_PER_YEAR: f64 = 366.0;
-/// Few recordings are longer.
-const YEARS_MAX: f64 = 10.0;
-/// With so many decimals, few days are a whole number of seconds by chance.
-const DECIMALS_MIN: usize = 7;
+/// Few recordings are longer than ten years.
+const DAYS_MAX: f64 = 3_660.0;
 const MILLIS_PER_DAY: i64 = 86_400_000;
 
 struct DayNumbering {
@@ -125,15 +122,7 @@ impl DateForm {
             return Some(form);
         }
         if !is_titled {
-            // Seconds since midnight have the same size as day numbers. Fine fractions of no whole seconds speak for them.
-            let are_fine_seconds = numbers.clone().any(|number| number.fraction().len() >= DECIMALS_MIN)
-                && numbers.span() > DAYS_PER_YEAR
-                && !Self::Serial.is_certain(numbers.clone());
-            let is_likely = may_be_serial(&numbers)
-                && !are_fine_seconds
-                && !numbers.are(Number::is_whole)
-                && numbers.span() < YEARS_MAX * DAYS_PER_YEAR;
-            return is_likely.then_some(Self::Serial);
+            return None;
         }
         if Self::Serial.fits(&numbers) {
             return Some(Self::Serial);
@@ -154,18 +143,9 @@ impl DateForm {
         Self::of(numbers.clone(), true).filter(is_day)
     }
 
-    /// Whether the numbers alone leave no doubt that they have this form.
-    pub(super) fn is_certain<'t>(self, numbers: impl Numbers<'t>) -> bool {
-        /// What rounding to `DECIMALS_MIN` decimals can change.
-        const ERROR_MILLIS: i64 = 5;
-        match self {
-            Self::Compact(pattern) => pattern.starts_with("YYYY"),
-            Self::Serial => {
-                // The first remainder keeps the sum from overflowing, since any number may be tested.
-                numbers.are(|number| (number.millis() % 1000 + ERROR_MILLIS) % 1000 <= 2 * ERROR_MILLIS)
-                    && !numbers.are(|number| number.fraction().len() < DECIMALS_MIN)
-            }
-        }
+    /// Other numbers hardly fit such a form by chance.
+    pub(super) fn has_whole_year(self) -> bool {
+        matches!(self, Self::Compact(pattern) if pattern.starts_with("YYYY"))
     }
 
     /// A warning if another form gives other distances. Compact dates mostly begin with the year, so those need none.
@@ -319,22 +299,18 @@ impl ClockForm {
 
 /// What numbers may also be, if there is too little evidence to read them so. Round numbers are rather seconds.
 pub(super) fn resemblance<'t>(numbers: impl Numbers<'t>) -> Option<&'static str> {
-    let is_brief = numbers.span() < YEARS_MAX * DAYS_PER_YEAR;
-    let are_multiples =
-        |step: f64| numbers.are(|number| number.value % step == 0.0 && !number.text.starts_with('0'));
+    let are_round = numbers.are(|number| number.value % 1000.0 == 0.0 && !number.text.starts_with('0'));
     let is_long = numbers.are(|number| number.digits().len() >= "YYMMDD".len());
-    let may_be_days = !are_multiples(10.0) && (is_brief || !numbers.are(Number::is_whole));
+    let may_be_days = !numbers.are(Number::is_whole);
     let fits = |numbering: &DayNumbering| numbers.are(|number| numbering.days.contains(&number.value));
     // A time of day may follow the decimal point.
     let days = numbers.clone().map(Number::without_fraction);
-    if may_be_days && may_be_serial(&numbers) {
-        Some(DateForm::Serial.name())
-    } else if is_long && let Some(form) = DateForm::short(&days).next() {
+    if is_long && let Some(form) = DateForm::short(&days).next() {
         Some(form.name())
     } else if may_be_days && let Some(numbering) = OTHER_NUMBERINGS.into_iter().find(fits) {
         Some(numbering.name)
     } else {
-        (is_long && !are_multiples(1000.0) && ClockForm::WithSeconds.fits(&numbers))
+        (is_long && !are_round && ClockForm::WithSeconds.fits(&numbers))
             .then_some(ClockForm::WithSeconds.name())
     }
 }
@@ -368,26 +344,21 @@ pub(super) fn unread_pattern<'t>(numbers: impl Numbers<'t>) -> Option<&'static s
     std::iter::once(hidden_by_unix_times).chain(YEAR_LAST).find(fits)
 }
 
-/// The first number that is no date, if most are dates.
-pub(super) fn odd_among_dates<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t>> {
-    odd_among_compact_dates(numbers.clone()).or_else(|| odd_among_day_numbers(numbers))
-}
-
-fn odd_among_day_numbers<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t>> {
+/// Whether nearly all numbers have the size of a spreadsheet's day numbers, and some a fraction for the time of day.
+pub(super) fn may_be_day_numbers<'t>(numbers: impl Numbers<'t>) -> bool {
     /// A count and a sum below each of two columns. With more, the numbers are rather seconds since midnight.
     const ODD_MAX: usize = 4;
     let is_day = |number: &Number<'_>| LIKELY_SERIAL_DAYS.contains(&number.value);
-    let days = numbers.clone().filter(is_day);
-    let odd: Vec<Number<'t>> = numbers.filter(|number| !is_day(number)).take(ODD_MAX + 1).collect();
-    if odd.len() > ODD_MAX || odd.len() >= days.clone().count() {
-        return None;
-    }
-    let would_be_dates = DateForm::of(days, false) == Some(DateForm::Serial);
-    if would_be_dates { odd.first().copied() } else { None }
+    let mut days = numbers.clone().filter(is_day);
+    let odd = numbers.filter(|number| !is_day(number));
+    // Any number of rows may have a 0 for a missing time.
+    let are_few = odd.clone().count() < days.clone().count()
+        && odd.clone().filter(|number| number.value != 0.0).count() <= ODD_MAX;
+    (odd.count() == 0 || are_few && days.span() < DAYS_MAX) && days.any(|number| !number.is_whole())
 }
 
-/// Only dates with their whole year are distinct enough for this.
-fn odd_among_compact_dates<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t>> {
+/// The first number that is no date, if most are dates. Only those with their whole year are distinct enough for this.
+pub(super) fn odd_among_dates<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t>> {
     /// So many numbers show whether most are dates.
     const SAMPLE: usize = 100;
     let sample = numbers.clone().take(SAMPLE);
@@ -397,10 +368,6 @@ fn odd_among_compact_dates<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t>> 
     let patterns = LONG.into_iter().chain(MEDIUM).filter(|pattern| pattern.starts_with("YYYY"));
     let form = patterns.map(DateForm::Compact).find(mostly_fits)?;
     numbers.clone().find(|number| form.nanos(*number).is_none())
-}
-
-fn may_be_serial<'t>(numbers: &impl Numbers<'t>) -> bool {
-    numbers.are(|number| LIKELY_SERIAL_DAYS.contains(&number.value) && !number.text.starts_with('0'))
 }
 
 fn written_clock(millis: i64) -> String {

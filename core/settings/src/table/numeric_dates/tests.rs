@@ -30,7 +30,7 @@ fn dates_and_times_of_day_may_be_numbers() {
         "datetime\n240228090000\n240301120000",
         "Datum;Nutzer\n45350,375;a\n45352,5;b",
         "date,time\n45350,0.375\n45352,0.5",
-        "time\n45350.375\n45350.41666667\n45352.5",
+        "date\n45350.375\n45350.41666667\n45352.5",
     ] {
         expect(text, None, 2.0 * DAY + 3.0 * HOUR, 0);
     }
@@ -42,13 +42,11 @@ fn dates_and_times_of_day_may_be_numbers() {
 #[test]
 fn a_guess_is_a_warning_until_a_unit_settles_it() {
     let days = "time\n45350.25\n45352.25";
-    expect(days, None, 2.0 * DAY, 1);
+    expect(days, None, 45_352.25, 1);
     expect(days, Some(Unit::D), 2.0 * DAY, 0);
     expect(days, Some(Unit::S), 45_352.25, 0);
     expect("date\n01022024\n01032024", None, DAY, 1);
-    for (text, last) in
-        [("date\n1\n5", 5.0), ("time\n240228\n240301", 240_301.0), ("time\n45350\n45352", 45_352.0)]
-    {
+    for (text, last) in [("date\n1\n5", 5.0), ("time\n240228\n240301", 240_301.0)] {
         expect(text, None, last, 1);
         expect(text, Some(Unit::S), last, 0);
     }
@@ -73,6 +71,7 @@ fn deadlines_are_no_arrivals() {
 fn seconds_stay_seconds() {
     expect("time\n0\n45352.25", None, 45_352.25, 0);
     expect("time\n34200.017459617\n37799.5", None, 37_799.5, 1);
+    expect("time\n45351\n45352", None, 45_352.0, 0);
     expect("time\n43200\n46800", None, 46_800.0, 0);
     expect("time_s\n45350.25\n45352.25", None, 45_352.25, 0);
     expect("date\n1701011010\n1701011020", None, 10.0, 0);
@@ -122,16 +121,13 @@ fn unix_times_may_have_an_exponent() {
 
 #[test]
 fn a_stray_number_does_not_turn_day_numbers_into_seconds_in_silence() {
-    expect("timestamp\n45353.427083333\n45355.427083333\n0", None, 2.0 * DAY, 0);
+    expect("timestamp\n45353.427083333\n45355.5\n0", None, 45_355.5, 1);
     expect("date\n0\n45353.25\n45355.25", None, 2.0 * DAY, 0);
     for stray in ["0", "2", "90708.5"] {
         let text = format!("timestamp\n45353.25\n45355.25\n{stray}");
         let keys = Columns { column: Some(ColumnName::Position(1)), ..Columns::default() };
         let doubts = arrivals_with_reading(&text, &keys).unwrap().1.doubts;
-        assert!(
-            matches!(&doubts[..], [only] if only.contains(&format!("`{stray}` is no date"))),
-            "{doubts:?}"
-        );
+        assert!(matches!(&doubts[..], [only] if only.contains("day numbers")), "{doubts:?}");
     }
 }
 

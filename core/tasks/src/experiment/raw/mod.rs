@@ -11,6 +11,7 @@ use seedbed_contract::{NodeId, NodeTariff, Observation, RunEvent, View};
 
 use crate::cluster::hub_node::node;
 use crate::cluster::{Cluster, Config, Message, Notice};
+use crate::experiment::workload::load::Load;
 use registrations::Registrations;
 use tasks::Tasks;
 use workers::Workers;
@@ -84,6 +85,11 @@ impl RawWriter<Cluster> for ClusterWriter {
 impl ClusterWriter {
     pub(crate) fn new(config: &Config) -> Self {
         Self { tariffs: config.tariffs.clone(), ..Self::default() }
+    }
+
+    pub(crate) fn with_users_of(mut self, loads: &[Load]) -> Self {
+        self.tasks.user_names = loads.iter().flat_map(Load::user_names).collect();
+        self
     }
 
     /// Every hub repeats what the leader has reported, so only the leader is heard.

@@ -27,6 +27,7 @@ const TASKS: RawTable = RawTable::new(
         "ended_ns",
         "outcome",
         "answer",
+        "user_name",
     ],
 );
 const DEPENDENCIES: RawTable = RawTable::new("dependencies", &["task", "needs", "bytes"]);
@@ -42,6 +43,8 @@ pub(super) struct Tasks {
     next: u64,
     /// How many numbers hubs have forgotten, and use again. The tables count on instead.
     forgotten: u64,
+    /// The hub knows users only by their numbers.
+    pub(super) user_names: OrderedMap<UserId, String>,
 }
 
 struct Row {
@@ -49,6 +52,7 @@ struct Row {
     name: String,
     workflow: Option<u64>,
     user: UserId,
+    user_name: String,
     cores: u32,
     work: Duration,
     deadline: Option<Time>,
@@ -88,6 +92,11 @@ impl Tasks {
                 name: task.spec.name.clone(),
                 workflow,
                 user: task.user,
+                user_name: self
+                    .user_names
+                    .get(&task.user)
+                    .cloned()
+                    .unwrap_or_else(|| task.user.0.to_string()),
                 cores: task.spec.needs.cores,
                 work: task.spec.work,
                 deadline: task.spec.deadline.map(|deadline| now + deadline),
@@ -192,6 +201,7 @@ impl Row {
             ended.into(),
             outcome.into(),
             answer.into(),
+            self.user_name.as_str().into(),
         ];
         rows.write(&TASKS, &row);
     }

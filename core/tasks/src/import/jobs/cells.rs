@@ -1,11 +1,14 @@
 //! The values in the cells of a table of jobs: points in time, durations, cores and sizes.
 
+use seedbed_contract::__private::{compound_seconds, has_any, size_unit};
 use seedbed_contract::Duration;
 use seedbed_contract::settings::{Bytes, DURATION_MAX};
 use seedbed_contract::table::{Cell, Table, Unit, cell};
 
 use super::layout::{Clock, Measure, Moments};
-use crate::hub::{CORES_MAX, UserId};
+use super::sacct::Sacct;
+use super::{Ram, RamScope};
+use crate::hub::CORES_MAX;
 
 /// A point in time, in nanoseconds on the clock of its table.
 pub(super) type Moment = i128;
@@ -47,11 +50,13 @@ impl<'t> Row<'t> {
     pub(super) fn cell(self, column: usize) -> Cell {
         match self.table.cell(self.index, column) {
             Cell::Number(UNKNOWN, None) => Cell::Missing,
-            Cell::Text if MISSING.iter().any(|word| word.eq_ignore_ascii_case(self.text(column))) => {
-                Cell::Missing
-            }
+            Cell::Text if has_any(&[self.text(column)], &MISSING) => Cell::Missing,
             cell => cell,
         }
+    }
+
+    pub(super) fn is_missing(self, column: usize) -> bool {
+        self.cell(column) == Cell::Missing
     }
 
     pub(super) fn moment(self, moments: &Moments) -> Result<Option<Moment>, BadCell> {
@@ -73,19 +78,22 @@ impl<'t> Row<'t> {
         }
     }
 
-    pub(super) fn duration(self, times: &Measure<Unit>) -> Result<Option<Duration>, BadCell> {
+    pub(super) fn duration(self, times: &Measure<Unit>, is_sacct: bool) -> Result<Option<Duration>, BadCell> {
+        let text = self.text(times.column);
         let nanos = match self.cell(times.column) {
             Cell::Missing => return Ok(None),
             Cell::Number(value, own) => nanos(value, own.unwrap_or(times.unit)),
-            Cell::Text | Cell::Ambiguous => elapsed(self.text(times.column)),
+            // Only Slurm says that `03:04` has minutes and seconds.
+            _ if is_sacct && text.matches(':').count() == 1 => elapsed(&format!("0:{text}")),
+            _ => elapsed(text).or_else(|| nanos(compound_seconds(text)?, Unit::S)),
         };
-        let expected = "a duration from 0 to 100 years, such as `90`, `1.5 min` or `00:01:30`";
+        let expected = "a duration from 0 to 100 years, such as `90`, `1.5 min`, `1m 30s` or `00:01:30`";
         nanos.and_then(span).map(Some).ok_or(BadCell { column: times.column, expected })
     }
 
     /// `factor` is the cores that 1 stands for. A job takes whole cores, and at least one.
     pub(super) fn cores(self, column: usize, factor: f64) -> Result<Option<Cores>, BadCell> {
-        if self.cell(column) == Cell::Missing {
+        if self.is_missing(column) {
             return Ok(None);
         }
         let cores = self.number_and_suffix(column).and_then(|(number, suffix)| match suffix {
@@ -101,16 +109,26 @@ impl<'t> Row<'t> {
         Ok(Some(Cores { count: whole as u32, is_rounded: whole - cores > ROUNDING_ERROR }))
     }
 
-    pub(super) fn size(self, sizes: &Measure<Bytes>) -> Result<Option<Bytes>, BadCell> {
-        if self.cell(sizes.column) == Cell::Missing {
+    pub(super) fn ram(self, sizes: &Measure<Bytes>, sacct: Option<Sacct>) -> Result<Option<Ram>, BadCell> {
+        if self.is_missing(sizes.column) {
             return Ok(None);
         }
-        let bytes = self.number_and_suffix(sizes.column).and_then(|(number, suffix)| {
-            let unit = if suffix.is_empty() { sizes.unit } else { size_unit(suffix)? };
-            Some((number * unit.0 as f64).ceil()).filter(|bytes| *bytes < u64::MAX as f64)
-        });
-        let expected = "a size of at least 0, such as `1024` or `4GiB`";
-        bytes.map(|bytes| Some(Bytes(bytes as u64))).ok_or(BadCell { column: sizes.column, expected })
+        let bad =
+            BadCell { column: sizes.column, expected: "a size of at least 0, such as `1024` or `4GiB`" };
+        let (number, suffix) = self.number_and_suffix(sizes.column).ok_or(bad)?;
+        // Before 21.08, Slurm wrote `c` for each core and `n` for each node. Since then, it writes the total.
+        let scope = match suffix.chars().last() {
+            Some('c') => RamScope::Core,
+            Some('n') => RamScope::Worker,
+            _ if sacct.is_some() => RamScope::Job,
+            _ => RamScope::Worker,
+        };
+        let suffix = suffix.strip_suffix(['c', 'n', '?']).unwrap_or(suffix);
+        let unit = if suffix.is_empty() { sizes.unit } else { size_unit(suffix).ok_or(bad)? };
+        let bytes =
+            Some((number * unit.0 as f64).ceil()).filter(|bytes| *bytes < u64::MAX as f64).ok_or(bad)?;
+        let nodes = sacct.map_or(Ok(None), |sacct| sacct.nodes(self))?;
+        Ok(Some(Ram { size: Bytes(bytes as u64), scope, nodes }))
     }
 
     /// A whole number up to `most`.
@@ -130,9 +148,9 @@ impl<'t> Row<'t> {
     }
 
     /// The user whom a cell names. Spreadsheets and web pages have several kinds of spaces.
-    pub(super) fn user(self, column: usize) -> Option<UserId> {
+    pub(super) fn user(self, column: usize) -> Option<String> {
         let name = self.text(column).replace(char::is_whitespace, " ");
-        (!name.is_empty() && !self.is_unknown(column)).then(|| UserId::named(&name))
+        (!name.is_empty() && !self.is_unknown(column)).then_some(name)
     }
 
     /// Whether a cell has the mark of logs for a value that was not recorded.
@@ -146,7 +164,7 @@ impl<'t> Row<'t> {
     }
 
     /// A number of at least 0, and what follows it.
-    fn number_and_suffix(self, column: usize) -> Option<(f64, &'t str)> {
+    pub(super) fn number_and_suffix(self, column: usize) -> Option<(f64, &'t str)> {
         let text = self.text(column).trim_start_matches(['>', ' ']);
         let (number, suffix) = text.split_at(text.rfind(|letter: char| letter.is_ascii_digit())? + 1);
         match cell(number, self.table.decimal()) {
@@ -180,19 +198,4 @@ fn elapsed(text: &str) -> Option<Moment> {
     };
     let long = part(days, Unit::D, f64::MAX)? + part(hours, Unit::H, f64::MAX)?;
     Some(long + part(minutes, Unit::Min, 60.0)? + part(seconds, Unit::S, 60.0)?)
-}
-
-/// The size that a unit stands for. `MB` is decimal, as everywhere in Seedbed. `M`, as Slurm writes it, and `Mi` are binary.
-pub(super) fn size_unit(name: &str) -> Option<Bytes> {
-    let name = name.to_ascii_lowercase();
-    if ["b", "byte", "bytes"].contains(&name.as_str()) {
-        return Some(Bytes(1));
-    }
-    let (prefix, rest) = name.split_at_checked(1)?;
-    let power = ["k", "m", "g", "t"].iter().position(|known| *known == prefix)? as u32 + 1;
-    match rest {
-        "b" => Some(Bytes(1000_u64.pow(power))),
-        "" | "i" | "ib" => Some(Bytes(1024_u64.pow(power))),
-        _ => None,
-    }
 }

@@ -2,8 +2,9 @@
 
 use seedbed_contract::Duration;
 use seedbed_contract::settings::Bytes;
-use seedbed_contract::table::{Body, Cell, Table, Unit, words};
+use seedbed_contract::table::{Body, Cell, Table, Unit};
 
+use super::cells::Row;
 use super::keys::JobColumns;
 use super::layout::{Clock, Layout};
 use super::{Job, titles};
@@ -41,41 +42,14 @@ impl Review<'_> {
             self.zero_start(),
             self.deadlines(),
             self.events(),
-            self.steps(),
+            self.slurm(),
         ];
         all.into_iter().flatten().collect()
     }
 
-    /// A remark on the columns that do not count, although their titles speak of a quantity that the jobs lack.
-    pub(super) fn unused(&self) -> Option<String> {
-        const NAMED_MAX: usize = 5;
-        let (layout, keys) = (self.layout, self.keys);
-        let lacking: [(bool, &[&str]); 3] = [
-            (
-                layout.cores.is_empty() && keys.cores.is_none(),
-                &["cpu", "cpus", "core", "cores", "processors", "nodes"],
-            ),
-            (layout.ram.is_none() && keys.ram.is_none() && !layout.is_gwf, &["ram", "mem", "memory"]),
-            (keys.tasks.is_none(), &["instances", "instance", "tasks"]),
-        ];
-        let is_wanted = |word: &&str| {
-            lacking
-                .iter()
-                .any(|(lacks, known)| *lacks && known.iter().any(|known| known.eq_ignore_ascii_case(word)))
-        };
-        let columns = (0..self.table.width()).filter(|column| {
-            let is_number = matches!(self.table.cell(self.body.first, *column), Cell::Number(..));
-            let is_used = layout.ram.is_some_and(|ram| ram.column == *column)
-                || layout.cores.iter().any(|cores| cores.column == *column);
-            is_number && !is_used && words(self.body.title(*column)).iter().any(is_wanted)
-        });
-        let names: Vec<String> = columns.take(NAMED_MAX).map(|column| self.body.name(column)).collect();
-        (!names.is_empty()).then(|| format!("not used: {}", names.join(" and ")))
-    }
-
     fn ram(&self) -> Option<String> {
         let name = self.body.name(self.layout.ram.filter(|ram| ram.is_assumed)?.column);
-        let most = self.jobs.iter().filter_map(|job| job.ram).max()?;
+        let most = self.jobs.iter().filter_map(|job| Some(job.ram?.size)).max()?;
         (most > Bytes(0) && most < LITTLE_RAM).then(|| {
             format!(
                 "the column {name} names no unit, so its numbers count as bytes, and no job needs even {LITTLE_RAM}: say what 1 \
@@ -99,29 +73,27 @@ impl Review<'_> {
 
     /// A table that counts its arrivals in milliseconds seldom counts its run times in seconds.
     fn durations(&self) -> Option<String> {
-        let Layout { arrival, start, end, duration, estimate, deadline, .. } = self.layout;
+        let Layout { arrival, start, end, duration, .. } = self.layout;
         let clock = arrival.or(*start).or(*end).and_then(|moments| match moments.clock {
             Clock::Numbers(unit) => Some(unit),
             Clock::Dates(_) => None,
         });
         let mut units = clock.into_iter().chain(duration.map(|duration| duration.unit));
         let other = units.find(|unit| ![Unit::S, Unit::D].contains(unit))?;
-        let spans = [("duration", duration), ("estimate", estimate), ("deadline", deadline)];
-        let (key, times) = spans
-            .into_iter()
-            .find_map(|(key, times)| Some((key, times.filter(|times| times.is_assumed)?)))?;
-        let name = self.body.name(times.column);
-        Some(format!(
-            "the column {name} names no unit, so it counts as seconds, while other times are in {other}: write \
-             `columns.{key} = {{ column = {name}, unit = \"{other}\" }}`, or `unit = \"s\"`"
-        ))
+        let (key, times) = self.layout.spans().find(|(_, times)| times.is_assumed)?;
+        Some(self.other_unit(key, times.column, &format!("other times are in {other}"), other))
+    }
+
+    fn other_unit(&self, key: &str, column: usize, reason: &str, unit: Unit) -> String {
+        let name = self.body.name(column);
+        format!(
+            "the column {name} names no unit, so it counts as seconds, while {reason}: write \
+             `columns.{key} = {{ column = {name}, unit = \"{unit}\" }}`, or `unit = \"s\"`"
+        )
     }
 
     /// In a spreadsheet, the difference of two dates is a number of days.
     fn durations_in_days(&self) -> Option<String> {
-        let Layout { has_day_numbers: true, duration, estimate, deadline, .. } = self.layout else {
-            return None;
-        };
         let may_be_days = |column: usize| {
             let mut numbers =
                 (self.body.first..self.table.rows()).filter_map(|row| match self.table.cell(row, column) {
@@ -130,15 +102,10 @@ impl Review<'_> {
                 });
             numbers.clone().all(|value| value <= DAYS_MAX) && numbers.any(|value| value.fract() != 0.0)
         };
-        let spans = [("duration", duration), ("estimate", estimate), ("deadline", deadline)];
-        let (key, times) = spans.into_iter().find_map(|(key, times)| {
-            Some((key, times.filter(|times| times.is_assumed && may_be_days(times.column))?))
+        let (key, times) = self.layout.spans().find(|(_, times)| {
+            self.layout.has_day_numbers && times.is_assumed && may_be_days(times.column)
         })?;
-        let name = self.body.name(times.column);
-        Some(format!(
-            "the column {name} names no unit, so it counts as seconds, while the dates count days: write \
-             `columns.{key} = {{ column = {name}, unit = \"d\" }}`, or `unit = \"s\"`"
-        ))
+        Some(self.other_unit(key, times.column, "the dates count days", Unit::D))
     }
 
     /// A table whose title counts its run times in milliseconds may count its arrivals in them, too.
@@ -146,13 +113,8 @@ impl Review<'_> {
         let unit = self.layout.duration.filter(|_| self.keys.duration.is_none())?.unit;
         let column = self.layout.arrival.or(self.layout.start).filter(|moments| moments.is_assumed)?.column;
         let is_small = matches!(self.table.cell(self.body.first, column), Cell::Number(time, None) if time < UNIX_TIME_MIN);
-        let name = self.body.name(column);
-        (is_small && unit.nanos() < Unit::S.nanos()).then(|| {
-            format!(
-                "the column {name} names no unit, so it counts as seconds, while the durations are in {unit}: write \
-                 `columns.arrival = {{ column = {name}, unit = \"{unit}\" }}`, or `unit = \"s\"`"
-            )
-        })
+        (is_small && unit < Unit::S)
+            .then(|| self.other_unit("arrival", column, &format!("the durations are in {unit}"), unit))
     }
 
     /// Traces write 0 for a start that is unknown. Without arrivals, only its distance from all other starts shows that.
@@ -202,13 +164,19 @@ impl Review<'_> {
         ))
     }
 
-    fn steps(&self) -> Option<String> {
+    fn slurm(&self) -> Option<String> {
+        let mut rows = (self.body.first..self.table.rows()).map(|index| Row { table: self.table, index });
+        if let Some(sacct) = self.layout.sacct {
+            let line = self.table.line(rows.find(|row| sacct.is_cut(*row, self.layout.user))?.index);
+            return Some(format!(
+                "`sacct` has cut a name in line {line}, so users may merge, or steps count as jobs: export with `--parsable2`"
+            ));
+        }
         let column = self.body.position(&["JobID", "JobIDRaw"])?;
-        let is_step = |row: usize| {
-            [".batch", ".extern"].iter().any(|step| self.table.text(row, column).ends_with(step))
-        };
-        (self.body.first..self.table.rows()).any(is_step).then(|| {
-            "the steps of Slurm's jobs have rows of their own, and count as further jobs: export with `sacct --allocations`".into()
+        let has_steps =
+            rows.any(|row| [".batch", ".extern"].iter().any(|step| row.text(column).ends_with(step)));
+        (has_steps && self.keys.format.is_none()).then(|| {
+            "the steps of Slurm's jobs count as further jobs: write `columns.format = \"sacct\"`".into()
         })
     }
 }

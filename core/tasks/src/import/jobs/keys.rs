@@ -1,17 +1,18 @@
 //! `command.columns`: where a table of jobs has each quantity, and in which unit.
 
+use seedbed_contract::__private::size_unit;
 use seedbed_contract::settings::{
     Bytes, Field, Fields, Keys, Node, Problem, Problems, Setting, Shape, Value,
 };
 use seedbed_contract::table::{ColumnName, Decimal, Unit};
 use seedbed_contract::{choice, settings};
 
-use super::cells::size_unit;
-
 settings! {
     /// The columns of a table of jobs. Each is a title, a position from 1, or `false` to leave it out. Common titles are found
     /// without their keys.
     pub(crate) struct JobColumns {
+        /// The format of the table. Default: `sacct` if the titles are those of Slurm.
+        pub(super) format: Option<JobFormat> = None;
         /// The time of the submission. Default: `start`, or else `end` minus `duration`.
         pub(super) arrival: Option<Column<Unit>> = None;
         /// The run time on cores of speed 1. Default: `end` minus `start`, or else `end` minus `arrival`.
@@ -28,8 +29,10 @@ settings! {
         pub(super) estimate: Option<Column<Unit>> = None;
         /// The name or number of the user.
         pub(super) user: Option<Source> = None;
-        /// The priority: a whole number, of which the highest comes first.
+        /// The priority: a whole number.
         pub(super) priority: Option<Source> = None;
+        /// Which end of `priority` is the urgent one.
+        pub(super) priority_order: PriorityOrder = PriorityOrder::HighestFirst;
         /// The time after its arrival at which the job should be done.
         pub(super) deadline: Option<Column<Unit>> = None;
         /// The point in time at which the job should be done, on the clock of `arrival`.
@@ -48,6 +51,26 @@ settings! {
         pub(super) skip_bad_rows: bool = false;
     }
     verify = JobColumns::consistent;
+}
+
+choice! {
+    /// The format of a table of jobs.
+    pub(crate) enum JobFormat {
+        /// Each row is a job, which needs its memory on each of its workers.
+        Table,
+        /// Slurm's accounting: steps are no jobs, and the nodes of a job share its memory.
+        Sacct,
+    }
+}
+
+choice! {
+    /// The order of the priorities in a table.
+    pub(crate) enum PriorityOrder {
+        /// 3 comes before 1.
+        HighestFirst,
+        /// 1 comes before 3.
+        LowestFirst,
+    }
 }
 
 impl JobColumns {

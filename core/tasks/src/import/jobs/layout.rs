@@ -1,11 +1,12 @@
 //! Finds the column and the unit of each quantity in a table of jobs.
 
-use seedbed_contract::__private::{MomentColumns, Notes, spell_dates};
+use seedbed_contract::__private::{MomentColumns, Notes, spell_dates, unit_below_title};
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::table::{Body, Cell, ColumnName, Dates, Table, TableError, Unit, excerpt, unclear};
 
 use super::cells::Row;
 use super::keys::{Column, CoreShare, CoreUnit, JobColumns, Source};
+use super::sacct::Sacct;
 use super::titles::{self, Role};
 
 /// The fields of the Grid Workloads Format (Iosup et al., 2008), as far as they count. Its memory is left out, as that of SWF.
@@ -21,6 +22,7 @@ const EPOCH: f64 = 1e9;
 #[derive(Debug)]
 pub(super) struct Layout {
     pub(super) is_gwf: bool,
+    pub(super) sacct: Option<Sacct>,
     /// Whether the points in time were the day numbers of a spreadsheet.
     pub(super) has_day_numbers: bool,
     pub(super) arrival: Option<Moments>,
@@ -87,11 +89,7 @@ impl Layout {
     fn spell_dates(&self, table: &mut Table<'_>, body: &Body) -> Notes {
         let moments = || [self.arrival, self.start, self.end, self.due].into_iter().flatten();
         let columns: Vec<usize> = moments().map(|moments| moments.column).collect();
-        let besides: Vec<usize> = [self.duration, self.estimate, self.deadline]
-            .into_iter()
-            .flatten()
-            .map(|times| times.column)
-            .collect();
+        let besides: Vec<usize> = self.spans().map(|(_, times)| times.column).collect();
         let unit = moments().find_map(|moments| match moments.clock {
             Clock::Numbers(unit) if !moments.is_assumed => Some(unit),
             _ => None,
@@ -130,7 +128,10 @@ impl Layout {
         if duration.is_none() && (end.is_none() || arrival.or(start).is_none()) {
             return Err(finder.no_durations());
         }
-        let estimate = finder.column(titles::ESTIMATE, source(&keys.estimate))?;
+        let estimate = match finder.column(titles::ESTIMATE, source(&keys.estimate))? {
+            None => finder.column(titles::LIMIT_IN_MINUTES, source(&keys.estimate))?,
+            found => found,
+        };
         let (deadline, due) = finder.deadline_or_due()?;
         let [arrival, start, end, due] = finder.moments([
             (arrival, &keys.arrival),
@@ -140,6 +141,7 @@ impl Layout {
         ])?;
         Ok(Self {
             is_gwf: finder.is_gwf,
+            sacct: Sacct::find(table, body, keys),
             has_day_numbers: false,
             arrival,
             start,
@@ -191,44 +193,67 @@ impl Layout {
         Ok(())
     }
 
-    /// Each column that counts, with its key and its unit, as in `duration = "run" in ms`.
-    pub(super) fn describe(&self, body: &Body) -> Vec<String> {
-        let plain = |key: &str, column: usize| format!("{key} = {}", body.name(column));
-        let moments = |key: &str, moments: Moments| match moments.clock {
-            Clock::Numbers(unit) => format!("{} in {unit}", plain(key, moments.column)),
-            Clock::Dates(_) => format!("{} as dates", plain(key, moments.column)),
-        };
-        let times =
-            |key: &str, times: Measure<Unit>| format!("{} in {}", plain(key, times.column), times.unit);
-        let cores = self.cores.iter().map(|cores| match cores.unit {
-            CoreUnit::Named(CoreShare::Cores) => body.name(cores.column),
-            CoreUnit::Named(share) => format!("{} in {share}", body.name(cores.column)),
-            CoreUnit::Factor(factor) => format!("{} times {factor}", body.name(cores.column)),
-        });
-        let ram = |ram: Measure<Bytes>| match ram.unit {
-            Bytes(1) => format!("{} in bytes", plain("ram", ram.column)),
-            unit => format!("{} times {unit}", plain("ram", ram.column)),
-        };
-        let uses_start = self.arrival.is_none() || self.duration.is_none();
-        let described = [
-            self.arrival.map(|arrival| moments("arrival", arrival)),
-            self.start.filter(|_| uses_start).map(|start| moments("start", start)),
-            self.end.map(|end| moments("end", end)),
-            self.duration.map(|duration| times("duration", duration)),
-            cores
-                .reduce(|first, second| format!("{first} or else {second}"))
-                .map(|all| format!("cores = {all}")),
-            self.ram.map(ram),
-            self.estimate.map(|estimate| times("estimate", estimate)),
-            self.user.map(|column| plain("user", column)),
-            self.priority.map(|column| plain("priority", column)),
-            self.deadline.map(|deadline| times("deadline", deadline)),
-            self.due.map(|due| moments("due", due)),
-            self.tasks.map(|column| plain("tasks", column)),
-            self.status.map(|column| plain("status", column)),
+    /// The columns that count.
+    pub(super) fn uses(&self, keys: &JobColumns) -> Vec<ColumnUse> {
+        let mut uses = Vec::new();
+        let mut add = |key, column, unit| uses.push(ColumnUse { key, column, unit });
+        for (key, moments) in
+            [("arrival", self.arrival), ("start", self.start), ("end", self.end), ("due", self.due)]
+        {
+            match moments {
+                Some(Moments { column, clock: Clock::Numbers(unit), .. }) => {
+                    add(key, column, format!(" in {unit}"))
+                }
+                Some(Moments { column, .. }) => add(key, column, " as dates".into()),
+                None => {}
+            }
+        }
+        for (key, times) in self.spans() {
+            add(key, times.column, format!(" in {}", times.unit));
+        }
+        for (key, cores) in ["cores", "or else cores"].into_iter().zip(&self.cores) {
+            match cores.unit {
+                CoreUnit::Named(CoreShare::Cores) => add(key, cores.column, String::new()),
+                CoreUnit::Named(share) => add(key, cores.column, format!(" in {share}")),
+                CoreUnit::Factor(factor) => add(key, cores.column, format!(" times {factor}")),
+            }
+        }
+        if let Some(Measure { column, unit, .. }) = self.ram {
+            add("ram", column, if unit == Bytes(1) { " in bytes".into() } else { format!(" times {unit}") });
+        }
+        if let Some(column) = self.priority {
+            add("priority", column, format!(" ({})", keys.priority_order));
+        }
+        let nodes = self.ram.and(self.sacct).and_then(|sacct| sacct.nodes);
+        let id = self.sacct.and_then(|sacct| sacct.id);
+        let plain = [
+            ("nodes", nodes),
+            ("user", self.user),
+            ("tasks", self.tasks),
+            ("status", self.status),
+            ("id", id),
         ];
-        described.into_iter().flatten().collect()
+        uses.extend(
+            plain
+                .into_iter()
+                .filter_map(|(key, column)| Some(ColumnUse { key, column: column?, unit: String::new() })),
+        );
+        uses
     }
+
+    /// The columns with durations, by their keys.
+    pub(super) fn spans(&self) -> impl Iterator<Item = (&'static str, Measure<Unit>)> {
+        let all = [("duration", self.duration), ("estimate", self.estimate), ("deadline", self.deadline)];
+        all.into_iter().filter_map(|(key, times)| Some((key, times?)))
+    }
+}
+
+/// What a column means.
+pub(super) struct ColumnUse {
+    pub(super) key: &'static str,
+    pub(super) column: usize,
+    /// What follows its title in a description, such as ` in ms`.
+    pub(super) unit: String,
 }
 
 fn source<U>(key: &Option<Column<U>>) -> Option<&Source> {
@@ -308,6 +333,11 @@ impl<'t> Finder<'t> {
         if self.is_gwf { GWF_TITLES.get(column).unwrap_or(&"") } else { self.body.title(column) }
     }
 
+    /// What may name the unit of a column.
+    fn headings(&self, column: usize) -> impl Iterator<Item = &str> {
+        [self.title(column), unit_below_title(self.table, self.body, column)].into_iter()
+    }
+
     fn named(&self, name: &ColumnName) -> Result<usize, TableError> {
         let mut columns = 0..self.table.width();
         let (found, written) = match name {
@@ -329,7 +359,8 @@ impl<'t> Finder<'t> {
 
     /// The unit of a column's times, if a key or the file names it.
     fn time_unit(&self, column: usize, key: &Option<Column<Unit>>) -> Option<Unit> {
-        unit(key).or_else(|| self.body.moment_unit(column)).or(self.keys.unit)
+        let of_slurm = titles::LIMIT_IN_MINUTES.rank(self.title(column)).map(|_| Unit::Min);
+        unit(key).or_else(|| self.body.moment_unit(column)).or(of_slurm).or(self.keys.unit)
     }
 
     fn times(&self, column: usize, key: &Option<Column<Unit>>) -> Measure<Unit> {
@@ -401,7 +432,8 @@ impl<'t> Finder<'t> {
         let requested = if key.is_none() { self.column(titles::REQUESTED_CORES, None)? } else { None };
         let columns = requested.into_iter().chain(self.column(titles::CORES, source(key))?);
         let measure = |column| {
-            let unit = unit(key).or_else(|| titles::core_share(self.title(column)).map(CoreUnit::Named));
+            let unit =
+                unit(key).or_else(|| self.headings(column).find_map(titles::core_share).map(CoreUnit::Named));
             Measure {
                 column,
                 unit: unit.unwrap_or(CoreUnit::Named(CoreShare::Cores)),
@@ -414,7 +446,7 @@ impl<'t> Finder<'t> {
     fn ram(&mut self) -> Result<Option<Measure<Bytes>>, TableError> {
         let key = &self.keys.ram;
         Ok(self.column(titles::RAM, source(key))?.map(|column| {
-            let unit = unit(key).map(|unit| unit.0).or_else(|| titles::size(self.title(column)));
+            let unit = unit(key).map(|unit| unit.0).or_else(|| self.headings(column).find_map(titles::size));
             Measure { column, unit: unit.unwrap_or(Bytes(1)), is_assumed: unit.is_none() }
         }))
     }

@@ -7,11 +7,12 @@ mod doubts;
 mod keys;
 mod layout;
 mod rows;
+mod sacct;
 #[cfg(test)]
 mod tests;
 mod titles;
 
-use seedbed_contract::__private::drop_summaries;
+use seedbed_contract::__private::{Notes, read_rows};
 use seedbed_contract::Duration;
 use seedbed_contract::distribution::Reading;
 use seedbed_contract::import::swf_reading;
@@ -39,6 +40,7 @@ pub(crate) struct Jobs {
     pub(crate) list: Vec<Job>,
     /// Without arrivals, the jobs are in the order of their rows.
     pub(crate) has_arrivals: bool,
+    pub(crate) user_names: OrderedMap<UserId, String>,
 }
 
 /// A job. What its file lacks is `None`.
@@ -50,13 +52,50 @@ pub(crate) struct Job {
     pub(crate) run: Option<Duration>,
     pub(crate) estimate: Option<Duration>,
     pub(crate) cores: Option<u32>,
-    pub(crate) ram: Option<Bytes>,
+    pub(crate) ram: Option<Ram>,
     pub(crate) user: Option<UserId>,
     pub(crate) priority: Option<u32>,
     /// The time from its own arrival.
     pub(crate) deadline: Option<Duration>,
     /// The number of equal tasks, each with the run time, the cores and the memory.
     pub(crate) tasks: u32,
+}
+
+/// The memory of a job, as its file gives it.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) struct Ram {
+    pub(crate) size: Bytes,
+    pub(crate) scope: RamScope,
+    /// The number of machines on which the job ran.
+    pub(crate) nodes: Option<u32>,
+}
+
+/// What needs a size of memory.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum RamScope {
+    Worker,
+    Core,
+    Job,
+}
+
+impl Jobs {
+    /// What each job has got from its file.
+    fn described(&self) -> impl Iterator<Item = String> {
+        self.list.iter().map(|job| {
+            let parts = [
+                self.has_arrivals.then(|| format!("arrival {}", job.arrival)),
+                job.run.map(|run| format!("duration {run}")),
+                job.cores.map(|cores| format!("cores {cores}")),
+                job.ram
+                    .map(|ram| format!("ram {} per {}", ram.size, format!("{:?}", ram.scope).to_lowercase())),
+                job.estimate.map(|estimate| format!("estimate {estimate}")),
+                job.deadline.map(|deadline| format!("deadline after {deadline}")),
+                job.user.and_then(|user| self.user_names.get(&user)).map(|name| format!("user {name:?}")),
+                (job.tasks > 1).then(|| format!("tasks {}", job.tasks)),
+            ];
+            parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
+        })
+    }
 }
 
 /// What tells a job from the others of its file.
@@ -96,8 +135,11 @@ pub(crate) fn read(text: &str, keys: Option<&JobColumns>) -> Result<(Jobs, Readi
             Err("is in the Standard Workload Format, whose columns are fixed: remove `columns`".into())
         }
         (Form::Swf | Form::Numbers, None) => {
-            let jobs = swf(text).map_err(|error| error.to_string())?;
-            Ok((Jobs { list: jobs.iter().map(Job::from).collect(), has_arrivals: true }, swf_reading(&jobs)))
+            let log = swf(text).map_err(|error| error.to_string())?;
+            let jobs =
+                Jobs { list: log.iter().map(Job::from).collect(), has_arrivals: true, ..Jobs::default() };
+            let reading = swf_reading(&log).with_first_rows(jobs.described());
+            Ok((jobs, reading))
         }
         _ => table(text, keys.unwrap_or(&JobColumns::default())).map_err(|error| error.to_string()),
     }
@@ -124,50 +166,54 @@ fn form(text: &str) -> Form {
 }
 
 fn table(text: &str, keys: &JobColumns) -> Result<(Jobs, Reading), TableError> {
-    let mut table = Table::read(text, &Columns { decimal: keys.decimal, ..Columns::default() }, true)?;
-    let body = table.body();
-    let summaries = drop_summaries(&mut table, &body);
+    let mut tally = Tally::default();
+    let signs = Columns { decimal: keys.decimal, ..Columns::default() };
+    let (mut table, body) = read_rows(text, &signs, true, &mut tally.notes)?;
     let rows = table.rows() - body.first;
     if rows == 0 {
-        return Err(table.wrong(
-            0,
-            0,
-            "no row has a number or a date: expected a table with one job in each row",
-        ));
+        let problem = "no row has a number or a date: expected a table with one job in each row";
+        return Err(table.wrong(0, 0, problem));
     }
     if rows > ARRIVALS_MAX {
-        return Err(table.wrong(
-            body.first + ARRIVALS_MAX,
-            0,
-            format!("expected at most {ARRIVALS_MAX} jobs"),
-        ));
+        let problem = format!("expected at most {ARRIVALS_MAX} jobs");
+        return Err(table.wrong(body.first + ARRIVALS_MAX, 0, problem));
     }
     let (layout, dates) = Layout::find(&mut table, &body, keys)?;
-    let mut tally = Tally::default();
     let listed = tally.collect(&table, &body, &layout, keys)?;
     if listed.is_empty() {
         let problem = format!("no row is a job: {}", tally.skipped().join(", "));
         return Err(tally.first_bad.unwrap_or_else(|| table.wrong(body.first, 0, problem)));
     }
     let list = in_order(listed, &layout)?;
+    let jobs =
+        Jobs { list, has_arrivals: layout.has_arrivals(), user_names: std::mem::take(&mut tally.user_names) };
 
-    let form = if layout.is_gwf { "Grid Workloads Format" } else { "table" };
-    let span = list.last().map(|job| job.arrival).filter(|_| layout.has_arrivals());
-    let mut reading =
-        Reading::new(form, list.len(), "job").with_columns(layout.describe(&body)).with_span(span);
+    let form = match layout.sacct {
+        Some(_) => "output of sacct",
+        None if layout.is_gwf => "Grid Workloads Format",
+        None => "table",
+    };
+    let uses = layout.uses(keys);
+    let mut reading = Reading::new(form, jobs.list.len(), "job")
+        .with_columns(uses.iter().map(|it| format!("{} = {}{}", it.key, body.name(it.column), it.unit)))
+        .with_span(if jobs.has_arrivals { jobs.list.last().map(|job| job.arrival) } else { None })
+        .with_first_rows(jobs.described());
     reading.remarks = derivations(&layout);
     reading.remarks.extend(tally.remarks(rows));
-    let review = Review { table: &table, body: &body, keys, layout: &layout, jobs: &list };
-    reading.remarks.extend(review.unused());
-    reading.doubts = review.doubts();
-    summaries.add_to(&mut reading);
+    // Any of them may hold the size of the jobs, so each run names them.
+    let is_unused =
+        |column: &usize| uses.iter().all(|it| it.column != *column) && !dates.joined_columns.contains(column);
+    let unused: Vec<String> = (0..table.width()).filter(is_unused).map(|column| body.name(column)).collect();
+    reading.remarks.extend((!unused.is_empty()).then(|| format!("not used: {}", unused.join(", "))));
+    reading.doubts = Review { table: &table, body: &body, keys, layout: &layout, jobs: &jobs.list }.doubts();
+    tally.notes.add_to(&mut reading);
     dates.add_to(&mut reading);
     if let Some(first) = &tally.first_bad {
         reading
             .doubts
             .push(format!("bad rows are skipped: {} of {rows}. The first is at {first}", tally.bad));
     }
-    Ok((Jobs { list, has_arrivals: layout.has_arrivals() }, reading))
+    Ok((jobs, reading))
 }
 
 /// Sorts the jobs by their arrival, and counts it from the first one. Jobs of the same time keep the order of their rows.
@@ -218,6 +264,8 @@ fn derivations(layout: &Layout) -> Vec<String> {
 /// Counts the rows that are skipped, and the values that are changed.
 #[derive(Debug, Default)]
 struct Tally {
+    notes: Notes,
+    user_names: OrderedMap<UserId, String>,
     skipped: OrderedMap<Skip, usize>,
     bad: usize,
     first_bad: Option<TableError>,
@@ -254,9 +302,15 @@ impl Tally {
                     self.unknown += usize::from(listed.job.run.is_none());
                     self.rounded += usize::from(listed.has_rounded_cores);
                     self.bounds += usize::from(listed.has_bounds);
+                    if let Some((user, column)) = listed.job.user.zip(layout.user) {
+                        self.user_names.entry(user).or_insert_with(|| table.text(index, column).into());
+                    }
                     jobs.push(listed);
                 }
-                Ok(Content::Skipped(skip)) => *self.skipped.entry(skip).or_default() += 1,
+                Ok(Content::Skipped(skip)) => {
+                    *self.skipped.entry(skip).or_default() += 1;
+                    self.notes.skip(skip.about(), table.line(index), None);
+                }
                 Err(BadCell { column, expected }) => {
                     // Finding the place of a cell takes as long as reading all lines above it.
                     let error = || {
@@ -268,6 +322,7 @@ impl Tally {
                         return Err(error);
                     }
                     self.bad += 1;
+                    self.notes.skip("bad rows", table.line(index), None);
                     self.first_bad.get_or_insert_with(error);
                 }
             }

@@ -3,9 +3,10 @@
 use seedbed_contract::Duration;
 
 use super::cells::{BadCell, Moment, Row, span};
-use super::keys::JobColumns;
+use super::keys::{JobColumns, PriorityOrder};
 use super::layout::{Layout, Moments};
-use super::{Job, JobName, TASKS_MAX};
+use super::{Job, JobName, TASKS_MAX, sacct};
+use crate::hub::UserId;
 
 /// The states of jobs that had not ended when their table was written.
 const UNFINISHED: [&str; 12] = [
@@ -47,6 +48,7 @@ pub(super) enum Skip {
     NoArrival,
     NoStart,
     NoTasks,
+    Step,
 }
 
 impl Skip {
@@ -57,19 +59,35 @@ impl Skip {
             Self::NoArrival => "without an arrival",
             Self::NoStart => "without a start",
             Self::NoTasks => "without tasks",
+            Self::Step => "steps of jobs",
         }
     }
 }
 
 /// Reads a row.
 pub(super) fn read(row: Row<'_>, layout: &Layout, keys: &JobColumns) -> Result<Content, BadCell> {
-    if layout.status.is_some_and(|column| !is_finished(row.text(column), keys)) {
+    if layout.sacct.is_some_and(|sacct| sacct.is_step(row)) {
+        return Ok(Content::Skipped(Skip::Step));
+    }
+    let is_sacct = layout.sacct.is_some();
+    let state = layout.status.map_or("", |column| row.text(column));
+    if !is_finished(state, keys, is_sacct) {
         return Ok(Content::Skipped(Skip::Unfinished));
     }
     let (arrival, run) = match times(row, layout)? {
         Times::Known { arrival, run } => (arrival, run),
         Times::Lacking(skip) => return Ok(Content::Skipped(skip)),
     };
+    // A job that was withdrawn from the queue would wait for its cores here, and hold up others.
+    let has_never_started = || {
+        layout
+            .start
+            .is_some_and(|start| row.is_missing(start.column) || arrival > 0 && row.text(start.column) == "0")
+            || layout.sacct.is_some_and(|sacct| sacct.has_never_started(row, state))
+    };
+    if run == Some(Duration::ZERO) && has_never_started() {
+        return Ok(Content::Skipped(Skip::NoStart));
+    }
     let tasks = optional(layout.tasks, |column| row.count(column, TASKS_MAX, "0 to 100,000 tasks"))?;
     if tasks == Some(0) {
         return Ok(Content::Skipped(Skip::NoTasks));
@@ -80,18 +98,20 @@ pub(super) fn read(row: Row<'_>, layout: &Layout, keys: &JobColumns) -> Result<C
         let early = BadCell { column: due.column, expected: "a deadline after the job's arrival" };
         row.moment(&due)?.map(|due| span(due - arrival).ok_or(early)).transpose()
     })?;
+    let priority =
+        optional(layout.priority, |column| row.count(column, u32::MAX, "a whole number from 0 on"))?;
+    // The hub takes the highest first. A fixed mirror keeps the order among the jobs of several tables.
+    let is_reversed = keys.priority_order == PriorityOrder::LowestFirst;
     let job = Job {
         name: JobName::Line(row.table.line(row.index)),
         arrival: Duration::ZERO,
         run,
-        estimate: optional(layout.estimate, |estimate| row.duration(&estimate))?,
+        estimate: optional(layout.estimate, |estimate| row.duration(&estimate, is_sacct))?,
         cores: cores.map(|cores| cores.count),
-        ram: optional(layout.ram, |ram| row.size(&ram))?,
-        user: layout.user.and_then(|column| row.user(column)),
-        priority: optional(layout.priority, |column| {
-            row.count(column, u32::MAX, "a whole number from 0 on")
-        })?,
-        deadline: optional(layout.deadline, |deadline| row.duration(&deadline))?.or(due),
+        ram: optional(layout.ram, |ram| row.ram(&ram, layout.sacct))?,
+        user: layout.user.and_then(|column| row.user(column)).map(|name| UserId::named(&name)),
+        priority: priority.map(|number| if is_reversed { u32::MAX - number } else { number }),
+        deadline: optional(layout.deadline, |deadline| row.duration(&deadline, is_sacct))?.or(due),
         tasks: tasks.unwrap_or(1),
     };
     let mut amounts = layout.cores.iter().map(|cores| cores.column).chain(layout.ram.map(|ram| ram.column));
@@ -103,11 +123,13 @@ pub(super) fn read(row: Row<'_>, layout: &Layout, keys: &JobColumns) -> Result<C
     }))
 }
 
-fn is_finished(state: &str, keys: &JobColumns) -> bool {
+fn is_finished(state: &str, keys: &JobColumns, is_sacct: bool) -> bool {
     if keys.finished.is_empty() {
         return !UNFINISHED.iter().any(|known| known.eq_ignore_ascii_case(state));
     }
-    keys.finished.iter().any(|known| known.eq_ignore_ascii_case(state))
+    keys.finished
+        .iter()
+        .any(|known| known.eq_ignore_ascii_case(state) || is_sacct && sacct::has_state(state, known))
 }
 
 /// When a job arrived and how long it ran.
@@ -126,7 +148,7 @@ fn times(row: Row<'_>, layout: &Layout) -> Result<Times, BadCell> {
     let end = moment(layout.end)?.filter(|end| *end != 0 || beginning.or(arrival).is_none_or(|at| at <= 0));
     let run = match (layout.duration, layout.end.zip(end)) {
         (_, None) if layout.end.is_some() => None,
-        (Some(duration), _) => row.duration(&duration)?,
+        (Some(duration), _) => row.duration(&duration, layout.sacct.is_some())?,
         (None, Some((Moments { column, .. }, end))) => {
             let Some(beginning) = beginning else { return Ok(Times::Lacking(Skip::NoStart)) };
             let expected = "an end that is 0 to 100 years after the job's start";

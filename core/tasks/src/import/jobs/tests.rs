@@ -44,7 +44,7 @@ fn every_quantity_is_found_by_its_title() {
         run: Some(Duration::from_millis(2500)),
         estimate: Some(Duration::from_secs(3)),
         cores: Some(4),
-        ram: Some(Bytes(2 << 20)),
+        ram: Some(Ram { size: Bytes(2 << 20), scope: RamScope::Worker, nodes: None }),
         user: Some(UserId::named("ann")),
         priority: Some(9),
         deadline: Some(Duration::from_secs(60)),
@@ -60,9 +60,12 @@ fn times_are_read_in_the_forms_that_tables_have() {
         ("submit_time,duration\n100,90\n130,1.5", "{}"),
         ("job,submit_time,duration\na,100,90\nb,130,1.5\nTotal,230,91.5", "{}"),
         ("date,time,duration\n240229,235950,90\n240301,000020,1.5", "{}"),
-        ("submit,duration\n45322.5,90\n45322.50034722,1.5", "{}"),
+        ("submit_date,duration\n45322.5,90\n45322.50034722,1.5", "{}"),
         (";Submit Time;Run Time\n0;100;90\n1;130;1,5", "{}"),
         ("arrival_ms\truntime (min)\n0\t1.5\n30000\t0.025", "{}"),
+        ("submit,duration\n0,1m 30s\n30,1s 500ms", "{}"),
+        ("submit,duration\n0,0h1m30s\n30,0.025m", "{}"),
+        ("submit,duration\n36001,90\n36031,1.5", "{}"),
         ("created,deleted\n100,190\n130,131.5", "{}"),
         ("submitted_at,started_at,finished_at\n0,5,95\n30,95,96.5", "{}"),
         ("start_time_ms,end_time\n0,90000\n30000,31500", "{}"),
@@ -97,7 +100,7 @@ fn jobs_keep_their_times_when_rows_are_skipped_and_sorted() {
                    "ram": {"column": 9, "unit": "4GiB"}}"#;
     let (list, reading) = jobs(text, json);
     assert_eq!(times(&list), [(0.0, 10.0), (100.0, 60.0), (100.0, 1.0)]);
-    let needs: Vec<_> = list.iter().map(|job| (job.tasks, job.cores, job.ram)).collect();
+    let needs: Vec<_> = list.iter().map(|job| (job.tasks, job.cores, job.ram.map(|ram| ram.size))).collect();
     assert_eq!(
         needs,
         [(2, Some(3), Some(Bytes(1 << 30))), (3, Some(1), Some(Bytes(2 << 30))), (1, Some(3), None)]
@@ -106,7 +109,7 @@ fn jobs_keep_their_times_when_rows_are_skipped_and_sorted() {
         reading.to_string(),
         "table, columns start = 6 in s, end = 7 in s, cores = 8 in percent, ram = 9 times 4GiB, tasks = 2 and status = 5, \
          3 jobs over 100s, arrival = start, duration = end - start, tasks: 6, rows skipped: 3 of 6 (2 unfinished, \
-         1 without a start), jobs whose cores were rounded up: 2"
+         1 without a start), jobs whose cores were rounded up: 2, not used: 1, 3, 4"
     );
     let (list, _) = jobs(text, r#"{"status": 5, "finished": ["terminated"], "start": 6, "end": 7}"#);
     assert_eq!(times(&list), [(0.0, 60.0), (0.0, 1.0)]);
@@ -117,6 +120,7 @@ fn cores_and_memory_have_units() {
     for (text, json, cores, ram) in [
         ("duration,cpu_milli,memory_mib\n1,1500,512", "{}", 2, 512 << 20),
         ("duration,CPU (%),Memory (MiB)\n1,300,2", "{}", 3, 2 << 20),
+        ("duration,cpu,memory\ns,%,MiB\n1,300,2", "{}", 3, 2 << 20),
         ("duration,cpus,mem_GB\n1,0,1.5", "{}", 1, 1_500_000_000),
         ("duration,NCPUS,ReqMem\n1,2500m,4G", "{}", 3, 4 << 30),
         ("duration,NProcs,ReqNProcs,memory\n1,4,8,16Mi", "{}", 8, 16 << 20),
@@ -130,7 +134,11 @@ fn cores_and_memory_have_units() {
         ("duration,cpu,ram\n1,0.0625,0", r#"{"cores": {"column": "cpu", "unit": 64}}"#, 4, 0),
     ] {
         let (list, reading) = jobs(text, json);
-        assert_eq!((list[0].cores, list[0].ram), (Some(cores), Some(Bytes(ram))), "{text:?}");
+        assert_eq!(
+            (list[0].cores, list[0].ram.map(|ram| ram.size)),
+            (Some(cores), Some(Bytes(ram))),
+            "{text:?}"
+        );
         assert_eq!(reading.doubts, [""; 0], "{text:?}");
     }
     assert_eq!(jobs("duration,cpu_time,memory\n1,5,9", r#"{"ram": false}"#).0[0].ram, None);
@@ -197,7 +205,7 @@ fn a_guess_that_may_be_wrong_names_the_key_that_settles_it() {
         ("duration,cpu\n1,100\n1,50", "look like percent", r#"{"cores": {"column": 2, "unit": "cores"}}"#),
         ("submit,duration\n45322.5,9", "a spreadsheet", r#"{"arrival": {"column": 1, "unit": "d"}}"#),
         (
-            "submit,duration\n45353.427083333,0.0625",
+            "submit_date,duration\n45353.427083333,0.0625",
             "dates count days",
             r#"{"duration": {"column": 2, "unit": "d"}}"#,
         ),
@@ -209,7 +217,7 @@ fn a_guess_that_may_be_wrong_names_the_key_that_settles_it() {
         assert!(matches!(&doubts[..], [only] if only.contains(doubt)), "{text:?}: {doubts:?}");
         assert_eq!(jobs(text, json).1.doubts, [""; 0], "{text:?}");
     }
-    assert!(jobs("JobID|Elapsed\n1|00:00:05\n1.batch|00:00:05", "{}").1.doubts[0].contains("sacct"));
+    assert!(jobs("jobid|runtime\n1|00:00:05\n1.batch|00:00:05", "{}").1.doubts[0].contains("sacct"));
 }
 
 #[test]
@@ -276,6 +284,48 @@ fn bad_rows_are_skipped_only_on_request_and_with_a_warning() {
     assert!(
         reading.doubts[0].starts_with("bad rows are skipped: 2 of 4. The first is at line 3"),
         "{reading:?}"
+    );
+}
+
+#[test]
+fn seconds_of_the_size_of_day_numbers_stay_seconds() {
+    let (list, reading) = jobs("submit_time,duration\n36000.5,10\n36060.75,10", "{}");
+    assert_eq!((times(&list), reading.doubts.len()), (vec![(0.0, 10.0), (60.25, 10.0)], 1));
+}
+
+#[test]
+fn steps_and_jobs_that_never_started_are_skipped() {
+    let aligned = [
+        "JobID       JobName  User    Elapsed      State    AllocTRES ",
+        "-------- ---------- ----- ---------- ---------- ------------ ",
+        "1234_567 my n\u{e4}me 2    ann   00:01:30  COMPLETED cpu=4,node=1 ",
+        "1234_56+      batch         00:01:30  COMPLETED cpu=4,node=1 ",
+        "1235          other   bob   00:00:00 CANCELLED+              ",
+    ];
+    for text in [
+        &aligned.join("\n"),
+        "JobID|Elapsed|\n7_1|00:01:30|\n7_1.batch|00:01:30|\n7_1.0|00:01:00|",
+        "JobID|Elapsed|NCPUS\n7+0|01:30|1\n7+0.0|01:30|1",
+        "JobID,Elapsed\n7.0,00:01:30",
+        "User|Elapsed|NCPUS\nann|00:01:30|4\n|00:01:30|4",
+        "Submit|Start|Elapsed\n5|5|00:01:30\n6|None|00:00:00",
+        "Submit|Start|End|AllocCPUS\n5|5|95|1\n6|9|9|0",
+        "submit,start,duration\n5,5,90\n6,,0",
+    ] {
+        let (list, reading) = jobs(text, "{}");
+        assert_eq!((times(&list), reading.doubts), (vec![(0.0, 90.0)], Vec::new()), "{text}");
+    }
+    assert_eq!(jobs("JobID|Elapsed\n7|5\n7.1|5", r#"{"format": "table"}"#).0.len(), 2);
+}
+
+#[test]
+fn slurm_has_limits_in_minutes_and_states_with_remarks() {
+    let text =
+        "ElapsedRaw|TimelimitRaw|State|ReqMem\n5|2|CANCELLED by 1000|0?\n6|3|COMPLETED|1G\n7|4|CANCELLED+|0n";
+    let (list, _) = jobs(text, r#"{"finished": ["cancelled"]}"#);
+    assert_eq!(
+        list.iter().map(|job| job.estimate.unwrap().as_secs_f64()).collect::<Vec<_>>(),
+        [120.0, 240.0]
     );
 }
 

@@ -3,10 +3,10 @@
 //! Titles are compared in lower case, without signs between their words, and without their unit. In each list, an earlier name
 //! wins over a later one.
 
+use seedbed_contract::__private::size_unit;
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::table::{Unit, words};
 
-use super::cells::size_unit;
 use super::keys::CoreShare;
 
 /// A quantity of a job.
@@ -97,6 +97,9 @@ pub(super) const ESTIMATE: Role = Role {
         "wallclock",
     ],
 };
+/// Slurm's time limit in minutes. Its default layout cuts the title.
+pub(super) const LIMIT_IN_MINUTES: Role =
+    Role { key: "estimate", kind: Kind::Plain, names: &["timelimitraw", "timelimitr"] };
 pub(super) const DEADLINE: Role =
     Role { key: "deadline", kind: Kind::Moment, names: &["relativedeadline", "deadline"] };
 pub(super) const DUE: Role = Role { key: "due", kind: Kind::Moment, names: &["absolutedeadline", "due"] };

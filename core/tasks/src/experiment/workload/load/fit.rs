@@ -4,11 +4,14 @@ use seedbed_contract::distribution::Files;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::Bytes;
 
-use super::{Load, Workflow, times_reading};
+use super::{Load, Workflow};
 use crate::cluster::{Config, WorkerSpec};
 use crate::hub::Binding;
-use crate::import::jobs::{Job, JobName};
+use crate::import::jobs::{Job, JobName, Ram, RamScope};
 use crate::policy::NEVER_SPAN;
+
+/// The 512 tasks on 16 machines of Braun et al., whose original files state no dimensions.
+const BENCHMARK_VALUES: usize = 512 * 16;
 
 impl Load {
     /// Adapts the tasks to a cluster whose nodes share this configuration.
@@ -47,14 +50,33 @@ impl Load {
         u64::from(cores) <= self.cores.range(ram..).map(|(_, cores)| cores).sum()
     }
 
+    /// The hub reserves the same memory on each worker of a job. So a total is divided by the nodes that the job had, or by the
+    /// fewest workers that have its cores, if those are more.
+    pub(super) fn ram_on_each_worker(&self, ram: Ram, cores: u32) -> Bytes {
+        let total = match ram.scope {
+            RamScope::Worker => return ram.size,
+            RamScope::Core => ram.size.0.saturating_mul(cores.into()),
+            RamScope::Job => ram.size.0,
+        };
+        let fewest = self.kinds.iter().map(|(own, _)| cores.div_ceil(1.max(*own))).min().unwrap_or(1);
+        let workers = if self.additions.spans { fewest.max(ram.nodes.unwrap_or(1)) } else { 1 };
+        Bytes(total.div_ceil(workers.into()))
+    }
+
     /// Warns if the workers do not take the columns of the run times equally often.
     fn note_spare_columns(&self, workers: usize, files: &dyn Files) {
         let Some(Workflow::File { times: Some(file), .. }) = &self.submissions.workflow else { return };
         let columns = self.times.first().map_or(1, Vec::len);
+        if columns == 1 && self.times.len() == BENCHMARK_VALUES && self.additions.matrix.is_none() {
+            let mut reading = self.times_reading.clone();
+            reading.doubts.push("each number counts as a task: say `matrix.workers = 16` if this is a matrix of Braun et al., or else \
+                 `matrix.format = \"table\"`".into());
+            files.note(file, reading);
+        }
         if !workers.is_multiple_of(columns) {
             let effect =
                 if workers < columns { "the last columns are not used" } else { "the first columns repeat" };
-            let mut reading = times_reading(&self.times);
+            let mut reading = self.times_reading.clone();
             reading.doubts.push(format!(
                 "the table has {columns} columns and the cluster {workers} workers, so {effect}: check `cluster.nodes`"
             ));
@@ -74,7 +96,7 @@ impl Load {
             hub.rules.custom_policies().any(|policy| NEVER_SPAN.contains(&policy.name.as_str()));
         let is_too_large = |job: &&Job| {
             let cores = job.cores.unwrap_or(self.submissions.cores).max(1);
-            let ram = job.ram.unwrap_or(self.submissions.ram);
+            let ram = job.ram.map_or(self.submissions.ram, |ram| self.ram_on_each_worker(ram, cores));
             let fits_one =
                 kinds.iter().any(|(most_cores, most_ram)| *most_cores >= cores && *most_ram >= ram);
             !fits_one && (never_spans || !self.may_span(cores, ram))

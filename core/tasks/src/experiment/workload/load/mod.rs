@@ -2,6 +2,7 @@
 //! from files.
 
 mod fit;
+mod memory;
 
 use std::sync::Arc;
 
@@ -17,8 +18,8 @@ use crate::call::Call;
 use crate::cluster::Command;
 use crate::dag::Edge;
 use crate::hub::{CORES_MAX, Needs, Profile, RETRIES_MAX, Spec, TAGS_MAX, UserId};
-use crate::import;
 use crate::import::jobs::{self, Job, JobColumns, JobName, Jobs, TASKS_MAX};
+use crate::import::{self, MatrixKeys};
 use crate::trust::{Fixed, Validation};
 
 /// The maximum work of a task, in nanoseconds.
@@ -80,6 +81,8 @@ settings! {
         user: Option<String> = None, in 1..=200;
         /// How to read a table in `jobs`, where its titles leave it open.
         columns: Option<JobColumns> = None;
+        /// How to read `workflow.times`, where the file leaves it open.
+        matrix: Option<MatrixKeys> = None;
         /// Whether one of the `jobs` may take its cores on several workers at once.
         spans: bool = true;
     }
@@ -102,6 +105,10 @@ impl LoadKeys {
             }
             (Some(Workflow::File { file, times: None, .. }), _) if file.is_empty() => {
                 Err(("workflow", "needs a `file`, or `times` of independent tasks".into()))
+            }
+            (Some(Workflow::File { times: Some(_), .. }), _) => Ok(()),
+            _ if self.additions.matrix.is_some() => {
+                Err(("matrix", "needs a file in `workflow.times`".into()))
             }
             _ => Ok(()),
         }
@@ -166,6 +173,8 @@ pub struct Load {
     workflow: Option<Arc<import::Workflow>>,
     /// For each task of the workflow, its time on each worker.
     times: Arc<Vec<Vec<Duration>>>,
+    /// How the times were read.
+    times_reading: Reading,
     jobs: Arc<Jobs>,
     /// How the jobs were read.
     jobs_reading: Option<Reading>,
@@ -238,13 +247,14 @@ impl Load {
             self.work = Some(spec.build(files).map_err(|error| ("work", error.to_string()))?);
         }
         if let Some(Workflow::File { file, times, unit, .. }) = &self.submissions.workflow {
+            let matrix = self.additions.matrix.clone().unwrap_or_default();
             let source = format!("{:?} {unit:?}", file.value);
             let wrong = |name: &str, problem: String| ("workflow", format!("{name}: {problem}"));
             let workflow = match times {
                 Some(times) if file.is_empty() => {
-                    let tasks = || independent_tasks(&files.read(times)?, *unit);
+                    let tasks = || independent_tasks(&files.read(times)?, *unit, &matrix);
                     files
-                        .shared(&format!("tasks of {:?} {unit:?}", times.value), tasks)
+                        .shared(&format!("tasks of {:?} {unit:?} {matrix:?}", times.value), tasks)
                         .map_err(|problem| wrong(times, problem))?
                 }
                 _ => {
@@ -253,13 +263,14 @@ impl Load {
                 }
             };
             if let Some(times) = times {
-                let read = files.shared_reading(times, &format!("{source} {:?}", times.value), || {
-                    let read = import::times(&files.read(times)?, &workflow.graph, *unit);
-                    let read = read.map_err(|error| error.to_string())?;
-                    let reading = times_reading(&read);
-                    Ok((Arc::new(read), reading))
+                let read = files.shared(&format!("{source} {:?} {matrix:?}", times.value), || {
+                    let text = files.read(times)?;
+                    let read =
+                        import::times_with_reading(&text, &workflow.graph, *unit, &matrix, file.is_empty());
+                    read.map(|(times, reading)| (Arc::new(times), reading)).map_err(|error| error.to_string())
                 });
-                self.times = read.map_err(|problem| wrong(times, problem))?;
+                (self.times, self.times_reading) = read.map_err(|problem| wrong(times, problem))?;
+                files.note(times, self.times_reading.clone());
             }
             self.workflow = Some(workflow);
         }
@@ -322,11 +333,20 @@ impl Load {
     /// The user whose turn it is.
     fn user(&self, turn: Turn) -> UserId {
         let nth = turn.client % u64::from(self.submissions.users);
-        match &self.additions.user {
-            None => UserId(nth),
-            Some(name) if self.submissions.users == 1 => UserId::named(name),
-            Some(name) => UserId::named(&format!("{name}-{nth}")),
-        }
+        self.user_name(nth).map_or(UserId(nth), |name| UserId::named(&name))
+    }
+
+    fn user_name(&self, nth: u64) -> Option<String> {
+        let name = self.additions.user.as_ref()?;
+        Some(if self.submissions.users == 1 { name.clone() } else { format!("{name}-{nth}") })
+    }
+
+    /// The users that the keys or the file name.
+    pub(crate) fn user_names(&self) -> OrderedMap<UserId, String> {
+        let mut names = self.jobs.user_names.clone();
+        let of_keys = (0..self.submissions.users).map_while(|nth| self.user_name(nth.into()));
+        names.extend(of_keys.map(|name| (UserId::named(&name), name)));
+        names
     }
 
     fn workflow(&self, workflow: &Workflow, number: u64, dice: &mut Dice<'_>) -> (Vec<Spec>, Vec<Edge>) {
@@ -393,7 +413,7 @@ impl Load {
             JobName::Line(line) => self.task(line.into(), format!("line-{line}-{nth}"), dice),
         };
         let cores = job.cores.map_or(drawn.needs.cores, |cores| cores.clamp(1, CORES_MAX));
-        let ram = job.ram.unwrap_or(drawn.needs.ram);
+        let ram = job.ram.map_or(drawn.needs.ram, |ram| self.ram_on_each_worker(ram, cores));
         let spans = self.may_span(cores, ram);
         let spec = Spec {
             work: job.run.unwrap_or(drawn.work),
@@ -454,8 +474,8 @@ fn published_workflow(text: &str, unit: Duration) -> Result<(Arc<import::Workflo
 }
 
 /// The tasks of a table of run times.
-fn independent_tasks(text: &str, unit: Duration) -> Result<Arc<import::Workflow>, String> {
-    for_one_submission(import::independent_tasks(text, unit).map_err(|error| error.to_string())?)
+fn independent_tasks(text: &str, unit: Duration, keys: &MatrixKeys) -> Result<Arc<import::Workflow>, String> {
+    for_one_submission(import::independent_tasks(text, unit, keys).map_err(|error| error.to_string())?)
 }
 
 fn for_one_submission(workflow: import::Workflow) -> Result<Arc<import::Workflow>, String> {
@@ -464,11 +484,6 @@ fn for_one_submission(workflow: import::Workflow) -> Result<Arc<import::Workflow
         return Err(format!("has {count} tasks, which is more than the maximum of {TASKS_MAX}"));
     }
     Ok(Arc::new(workflow))
-}
-
-fn times_reading(times: &[Vec<Duration>]) -> Reading {
-    let workers = format!("{} columns, which the workers take in turns", times.first().map_or(0, Vec::len));
-    Reading::new("table of run times", times.len(), "task").with_remark(workers)
 }
 
 /// The edges of a fork-join workflow: one task, `width` tasks that depend on it, one that depends on those,

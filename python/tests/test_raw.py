@@ -1,5 +1,7 @@
 """`replay --raw` and `Results.raw`, with rows that are known by hand."""
 
+from pathlib import Path
+
 import pytest
 import seedbed
 from recompute import definitions, difference, reported, run_with_tables
@@ -114,3 +116,10 @@ def test_a_real_run_has_raw_tables_and_no_folder_holds_two_runs(folder):
     assert [(row["state"], row["to_ns"]) for row in folder.rows("tables/links.csv")] == [("lost", "")]
     assert {row["node"] for row in folder.rows("tables/nodes.csv")} == {"0", "1", "2"}
     assert "not empty" in folder.seedbed(*replay, code=2)
+
+
+@pytest.mark.parametrize("users", [["=1+1", "'t", "@home", "group-a"], ["007", "-5"]])
+def test_texts_come_back_as_they_were_typed(tmp_path: Path, users: list[str]) -> None:
+    workloads = [{"kind": "constant", "every": "1s", "start": "5s", "count": 1, "command": {"user": user}} for user in users]
+    scenario = {"protocol": "tasks", "run": {"duration": "20s", "seeds": 1}, "workload": workloads}
+    assert set(seedbed.run(scenario, out=tmp_path / "results").raw("tasks").user_name) == set(users)

@@ -81,7 +81,7 @@ fn every_scenario_of_ours_is_right() {
     assert!(files.len() >= 8, "{files:?}");
     let told = fixture.seedbed(["check"].into_iter().chain(files.iter().map(String::as_str)));
     assert_eq!(told.code, 0, "{told:?}");
-    assert_eq!(told.out.lines().count(), files.len());
+    assert_eq!(told.out.matches(": valid").count(), files.len());
     // The manifest that stands beside them comes along with `scenarios/*.toml`.
     let manifest = concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios/Cargo.toml");
     assert_eq!(fixture.seedbed(["check", &files[0], manifest]).code, 0);

@@ -112,3 +112,101 @@ fn the_numbers_that_pandas_writes_above_a_matrix_are_no_task() {
     assert_eq!(run.get("submitted"), "2");
     assert_about(&run, "makespan_s", 3.0);
 }
+
+const TRACE: &str =
+    "[workload]\nkind = 'trace'\nfile = 'jobs.csv'\nstart = '20s'\ncommand.jobs = 'jobs.csv'\n";
+
+/// Min-min puts the third and the first task on the first worker: 20 s and 40 s.
+#[test]
+fn a_matrix_gives_one_makespan_in_all_its_forms() {
+    let fixture = Fixture::new("job-tables-forms");
+    let keys = "cluster.nodes = 3\npolicy.batch = 'min-min'\n\
+                [workload]\nkind = 'constant'\nevery = '1s'\nstart = '20s'\ncount = 1\n\
+                command.workflow = { shape = 'file', times = 'times.csv' }\n";
+    for (name, text, more) in [
+        ("braun", "3 2 0\n40\n60\n50\n30\n20\n70", ""),
+        ("bare", "40\n60\n50\n30\n20\n70", "command.matrix.workers = 2"),
+        ("rows", "3 2\n40 60\n50 30\n20 70", "command.matrix.format = 'braun'"),
+        ("ids", "task_id,m1,m2\n3,40,60\n1,50,30\n2,20,70", ""),
+        ("last", "m1,m2,JobID\n40,60,17\n50,30,9\n20,70,4", ""),
+        ("index", ",m1,m2\n7,40,60\n1,50,30\n2,20,70", ""),
+        ("sum", "task,m1,m2\na,40,60\nb,50,30\nc,20,70\nSum,110,160", ""),
+    ] {
+        fixture.write("times.csv", text);
+        let run = run(&fixture, name, &format!("{keys}{more}"));
+        assert_eq!(run.get("submitted"), "3", "{name}");
+        assert_about(&run, "makespan_s", 60.0);
+    }
+    let told = fixture.write("times.csv", "3 2 0\n40\n60\n50\n30\n20").seedbed(["check", "braun.toml"]);
+    assert!(told.code == 2 && told.err.contains("the 5 run times below"), "{told:?}");
+}
+
+/// Two jobs of 48 cores meet on one of three workers, so they run together if each needs at most half of its memory.
+#[test]
+fn the_nodes_of_a_slurm_job_share_its_memory() {
+    let fixture = Fixture::new("job-tables-slurm");
+    let keys = format!("cluster.nodes = 4\nparams.worker = [{{ cores = 32, ram = '128GiB' }}]\n{TRACE}");
+    for (memory, nodes, makespan) in [
+        ("96G", "2", 60.0),
+        ("128G", "", 60.0),
+        ("130G", "2", 120.0),
+        ("2Gc", "2", 60.0),
+        ("3Gc", "2", 120.0),
+        ("96Gn", "2", 120.0),
+    ] {
+        let row = format!("2024-03-01T08:00:00|00:01:00|48|{nodes}|{memory}\n");
+        fixture.write("jobs.csv", format!("Submit|Elapsed|NCPUS|NNodes|ReqMem\n{row}{row}"));
+        assert_about(&run(&fixture, memory, &keys), "makespan_s", makespan);
+    }
+}
+
+#[test]
+fn raw_tables_name_users_safely_in_either_order_of_priorities() {
+    let fixture = Fixture::new("job-tables-raw");
+    fixture
+        .write("jobs.csv", "arrival,duration,priority,user\n0,5,2,group-a\n1,3,1,=1+1\n2,8,3,-5\n3,1,2,'t\n");
+    for (order, users) in [
+        ("highest-first", ["group-a", "-5", "''t", "'=1+1"]),
+        ("lowest-first", ["group-a", "'=1+1", "''t", "-5"]),
+    ] {
+        let keys = format!(
+            "cluster.nodes = 2\nparams.queue = 'priority'\n{TRACE}command.columns.priority_order = '{order}'"
+        );
+        run(&fixture, order, &keys);
+        fixture.seedbed([
+            "replay",
+            &format!("{order}.toml"),
+            "--seed",
+            "0",
+            "--raw",
+            &format!("{order}-raw"),
+        ]);
+        let ended = fixture.table(&format!("{order}-raw/tasks.csv"));
+        assert_eq!(ended.iter().map(|task| task.get("user_name")).collect::<Vec<_>>(), users);
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn tasks_that_cannot_fit_the_memory_are_refused_before_the_run() {
+    let fixture = Fixture::new("job-tables-memory");
+    fixture.write("jobs.csv", format!("arrival,duration,instances\n{}", "1,100,90000\n".repeat(40)));
+    fixture.write(
+        "many.toml",
+        format!("protocol = 'tasks'\nrun.duration = '2min'\n{TRACE}command.columns.tasks = 3"),
+    );
+    for (arguments, code) in
+        [("check", 2), ("run --jobs 1", 2), ("replay --seed 0", 2), ("check --set workload.count=1", 0)]
+    {
+        let script = format!("ulimit -v 2000000 && exec \"$0\" {arguments} many.toml");
+        let mut shell = std::process::Command::new("sh");
+        shell.args(["-c", &script, env!("CARGO_BIN_EXE_seedbed")]).current_dir(fixture.path(""));
+        let output = shell.output().expect("a shell");
+        assert_eq!(output.status.code(), Some(code), "{output:?}");
+        assert_eq!(
+            String::from_utf8_lossy(&output.stderr).contains("MiB of memory"),
+            code == 2,
+            "{output:?}"
+        );
+    }
+}

@@ -23,6 +23,7 @@ mod keys;
 mod library;
 mod no_effect;
 mod portable;
+mod readers;
 #[cfg(feature = "real")]
 mod recorded;
 mod released;

@@ -4,7 +4,7 @@ use std::io::{Write, stderr};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use seedbed_runner::format::Report;
+use seedbed_runner::__private::{check_memory, doubts_of_inputs, show_inputs};
 use seedbed_runner::run::{Experiment, Registry, Request, Source};
 
 use super::{Done, Verdict, assignment, print, scenarios, tell};
@@ -30,37 +30,57 @@ impl Check {
         let mut wrong = None;
         for file in scenarios(&self.files) {
             match self.look(file, registry) {
-                Ok(right) => print(&format!("{}: valid, {right}\n", file.display()))?,
+                Ok(right) => print(&format!("{}: valid, {right}", file.display()))?,
                 Err(report) => {
                     // All are told, the last by whoever called.
                     if let Some(before) = wrong.replace(report) {
-                        tell(&before.into());
+                        tell(&before);
                     }
                 }
             }
         }
-        wrong.map_or(Ok(Verdict::Holds), |report| Err(report.into()))
+        wrong.map_or(Ok(Verdict::Holds), Err)
     }
 
     /// Looks at the usual sizes and at the quick ones; says how many runs there are of those that were asked
-    /// for.
-    fn look(&self, file: &Path, registry: &Registry) -> Result<String, Report> {
+    /// for, and how the input files are read.
+    fn look(&self, file: &Path, registry: &Registry) -> anyhow::Result<String> {
         let source = Source::open(file)?;
         let request = |is_quick| Request { sets: self.set.clone(), is_quick, ..Request::default() };
         Experiment::read(&source, registry, request(!self.quick))?;
         let experiment = Experiment::read(&source, registry, request(self.quick))?;
-        warn(&experiment);
+        warn(&experiment)?;
         let seeds = experiment.seeds.end - experiment.seeds.start;
         let count = |number: u64, what| format!("{number} {what}{}", if number == 1 { "" } else { "s" });
-        Ok(format!("{} x {}", count(experiment.points.len() as u64, "point"), count(seeds, "seed")))
+        Ok(format!(
+            "{} x {}\n{}",
+            count(experiment.points.len() as u64, "point"),
+            count(seeds, "seed"),
+            show_inputs(&experiment)
+        ))
     }
 }
 
-/// Warns about the keys that a scenario ignores, for commands that write no report.
-pub(super) fn warn(experiment: &Experiment) {
-    for warning in experiment.warnings() {
-        let warning = format!("{}: {warning}", experiment.path.display());
-        // Nobody may be listening.
-        let _ = writeln!(stderr(), "warning: {}", warning.replace(char::is_control, " "));
+/// Warns about ignored keys, doubtful input and scarce memory, for commands that write no report.
+pub(super) fn warn(experiment: &Experiment) -> anyhow::Result<()> {
+    for warning in experiment.warnings().iter().chain(&doubts_of_inputs(experiment)) {
+        print_warning(experiment, warning);
     }
+    demand_memory(experiment, 1)
+}
+
+/// Refuses an experiment that cannot fit the memory, and warns if it may not fit on so many threads.
+pub(super) fn demand_memory(experiment: &Experiment, threads: usize) -> anyhow::Result<()> {
+    match check_memory(experiment, threads) {
+        Err(problem) => anyhow::bail!("{}: {problem}", experiment.path.display()),
+        Ok(Some(warning)) => print_warning(experiment, &warning),
+        Ok(None) => {}
+    }
+    Ok(())
+}
+
+fn print_warning(experiment: &Experiment, warning: &str) {
+    let warning = format!("{}: {warning}", experiment.path.display());
+    // Nobody may be listening.
+    let _ = writeln!(stderr(), "warning: {}", warning.replace(char::is_control, " "));
 }

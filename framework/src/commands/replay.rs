@@ -143,7 +143,7 @@ impl Replay {
         let engine = self.engine.map_or(Engine::Sim, Engine::from);
         let request = Request { sets, is_quick: self.quick, seeds, engine, program: program(), file: None };
         let experiment = Experiment::load(&self.file, registry, request)?;
-        super::check::warn(&experiment);
+        super::check::warn(&experiment)?;
         let point = self.point(&experiment)?;
         if self.raw.is_some() && point.ready.past().is_some() {
             bail!("--raw needs a run from its start, but this one continues the recordings of `[past]`");

@@ -133,6 +133,12 @@ impl Run {
         let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build()?;
         let running = Running::listening().context("cannot listen for signals")?;
         let mut verdict = Verdict::Holds;
+        // The runs of an executor take the memory of other machines.
+        if executor.is_none() {
+            for experiment in &experiments {
+                super::check::demand_memory(experiment, pool.current_num_threads())?;
+            }
+        }
         let is_one = experiments.len() == 1;
         // What came before an interruption is finished.
         let first = if is_one { 0 } else { experiments.iter().position(is_interrupted).unwrap_or(0) };

@@ -43,6 +43,7 @@ pub mod __private {
     pub use crate::batch::supervise::replay_with_tables;
     pub use crate::batch::verdicts::note_on_finding;
     pub use crate::common::event_log::SyscallLog;
+    pub use crate::common::memory_limit::memory_of_control_group;
     pub use crate::common::program_event::{BETWEEN_CHANGES, EXITED, STARTED};
     pub use crate::common::raw_folder::{RawFolder, Written};
     pub use crate::common::remarks::{note_uncounted, warn_of_overload, warn_of_results};
@@ -53,6 +54,8 @@ pub mod __private {
     pub use crate::execution::prepared_run::initial_log;
     pub use crate::experiment::copy::FOLDER as FOLDER_OF_COPIES;
     pub use crate::experiment::default_notes::default_notes;
+    pub use crate::experiment::memory::check_memory;
+    pub use crate::experiment::readings::{doubts_of_inputs, show_inputs};
     pub use crate::experiment::server_figures::{no_line_warning, series_name};
     pub use crate::hunt::search::doubtful_run;
     pub use crate::hunt::servers::crashes::note_on_crashes;

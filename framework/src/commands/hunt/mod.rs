@@ -82,7 +82,7 @@ impl Chosen {
             ..Request::default()
         };
         let experiment = Experiment::load(&self.file, registry, request)?;
-        super::check::warn(&experiment);
+        super::check::warn(&experiment)?;
         if experiment.scenario().check.iter().any(|check| check.metric.is_some()) {
             eprintln!("note: only `run` judges the file's bounds on metrics");
         }

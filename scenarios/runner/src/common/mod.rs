@@ -5,6 +5,7 @@ pub(crate) mod engine;
 pub(crate) mod event_log;
 pub(crate) mod hidden_metrics;
 pub(crate) mod leaves;
+pub(crate) mod memory_limit;
 pub(crate) mod monitor;
 pub(crate) mod panic_places;
 pub mod panics;

@@ -14,6 +14,8 @@ use crate::common::run_outcome::RunOutcome;
 
 const RUN: RawTable =
     RawTable::new("run", &["seed", "digest", "warmup_ns", "healed_ns", "end_ns", "is_complete"]);
+/// A spreadsheet takes a cell that begins with this for text.
+const GUARD: char = '\'';
 
 /// The folder with the raw tables of one run. Its clones write to the same files.
 #[derive(Clone)]
@@ -183,6 +185,7 @@ fn write_row(file: &mut csv::Writer<File>, row: &[Cell<'_>], text: &mut String) 
             Cell::Integer(number) => write!(text, "{number}"),
             Cell::Number(number) => write!(text, "{number}"),
             Cell::Boolean(value) => write!(text, "{value}"),
+            Cell::Text(value) if needs_guard(value) => write!(text, "{GUARD}{value}"),
             Cell::Text(value) => text.write_str(value),
             _ => Ok(()),
         };
@@ -191,4 +194,12 @@ fn write_row(file: &mut csv::Writer<File>, row: &[Cell<'_>], text: &mut String) 
     }
     // A record without fields ends the row.
     file.write_record(None::<&[u8]>)
+}
+
+/// Whether a spreadsheet could take a text for a formula. One that begins with the guard gets another, so that readers can always
+/// remove the first.
+fn needs_guard(text: &str) -> bool {
+    let is_formula =
+        text.trim_start().starts_with(['=', '+', '-', '@']) && !text.parse().is_ok_and(f64::is_finite);
+    is_formula || text.starts_with([GUARD, '\t', '\r'])
 }

@@ -151,6 +151,12 @@ pub trait Ready: Send + Sync {
         None
     }
 
+    /// See [`Subject::memory_needed`].
+    #[doc(hidden)]
+    fn memory_needed(&self) -> u64 {
+        0
+    }
+
     /// The protocol for [`explore`](crate::explore::explore).
     #[doc(hidden)]
     fn model<'a>(&'a self, spec: &'a ExploreSpec) -> Box<dyn Model + 'a>;
@@ -159,6 +165,17 @@ pub trait Ready: Send + Sync {
 impl<P: Subject> Ready for PreparedRun<P> {
     fn model_remarks(&self) -> ModelRemarks {
         self.model_remarks.clone()
+    }
+
+    fn memory_needed(&self) -> u64 {
+        let commands = self.plan.clients.iter().map(|clients| clients.expected_commands(self.plan.duration));
+        // Workloads share the limits of their protocol, so the sum could be too high.
+        let needs = self
+            .loads
+            .iter()
+            .zip(commands)
+            .map(|(load, commands)| P::memory_needed(load, &self.config, commands));
+        needs.max().unwrap_or(0)
     }
 
     fn is_configured_by_workload(&self) -> bool {

@@ -7,6 +7,7 @@ pub(crate) mod default_notes;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
 mod model_remarks;
+pub(crate) mod memory;
 pub(crate) mod named_check;
 mod of_servers;
 mod policies;

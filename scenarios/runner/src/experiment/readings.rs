@@ -1,8 +1,9 @@
 //! How an experiment has read its input files.
 
 use seedbed_contract::distribution::{Reading, RowsUsed};
-use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
+use super::Experiment;
 use super::copy::Remembered;
 use crate::plan::metrics::{COMMANDS_BY_WORKLOAD, Column};
 
@@ -27,6 +28,13 @@ impl Readings {
         }
     }
 
+    /// Each reading of each point, with the name of its file.
+    fn all(&self) -> impl Iterator<Item = (&String, &Reading)> {
+        self.files
+            .iter()
+            .flat_map(|(name, points)| points.values().flatten().map(move |reading| (name, reading)))
+    }
+
     /// Further readings are those of the next point.
     pub(crate) const fn end_point(&mut self) {
         self.points += 1;
@@ -38,4 +46,25 @@ impl Readings {
         all.any(|reading| matches!(reading.used, RowsUsed::Commands | RowsUsed::Arrivals))
             .then_some(Column::Word(COMMANDS_BY_WORKLOAD))
     }
+}
+
+/// For `seedbed check`: a paragraph for each way in which a file is read.
+#[must_use]
+pub fn show_inputs(experiment: &Experiment) -> String {
+    let paragraph = |(name, reading): (&String, &Reading)| -> String {
+        let details = reading.details.iter().map(|detail| format!("    {detail}"));
+        let lines = std::iter::once(format!("  {name}: {reading}")).chain(details);
+        // The cells of a file must not control the terminal.
+        lines.map(|line| line.replace(char::is_control, " ") + "\n").collect()
+    };
+    experiment.readings.all().map(paragraph).collect::<OrderedSet<_>>().into_iter().collect()
+}
+
+/// The guesses of the readers that may be wrong.
+#[must_use]
+pub fn doubts_of_inputs(experiment: &Experiment) -> OrderedSet<String> {
+    let readings = experiment.readings.all();
+    readings
+        .flat_map(|(name, reading)| reading.doubts.iter().map(move |doubt| format!("{name}: {doubt}")))
+        .collect()
 }

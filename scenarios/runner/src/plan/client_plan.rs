@@ -25,6 +25,16 @@ pub struct ClientPlan {
 }
 
 impl ClientPlan {
+    /// About how many commands a run of this length has. Of closed clients, only the first ones are known.
+    pub(crate) fn expected_commands(&self, duration: Duration) -> u64 {
+        let span = self.stop.min(duration).as_nanos().saturating_sub(self.start.as_nanos());
+        self.count.min(match &self.arrivals {
+            ArrivalPlan::Open(gap) => span / gap.mean().as_nanos().max(1),
+            ArrivalPlan::Trace(times) => times.partition_point(|time| time.as_nanos() < span) as u64,
+            ArrivalPlan::Closed(clients, _) => (*clients).into(),
+        })
+    }
+
     /// Sends each command to a random one of these nodes of a cluster.
     pub(crate) fn send_to_any_of(&mut self, serving: &[NodeId], nodes: u32) {
         let mut serving: Vec<u32> = serving.iter().map(|node| node.0).filter(|node| *node < nodes).collect();

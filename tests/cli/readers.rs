@@ -1,0 +1,120 @@
+//! All readers of tables treat a row that holds no data alike, and `seedbed check` shows what they have read.
+
+use crate::fixture::{CommandOutput, Fixture};
+
+/// A scenario that reads `in.csv`, and the titles of a name and two numbers that suit it.
+struct Reader {
+    noun: &'static str,
+    titles: &'static str,
+    scenario: &'static str,
+    /// What `check` shows of the row `a,10,21`, without and with a row that says `min` and `min`.
+    first_row: [&'static str; 2],
+}
+
+const READERS: [Reader; 6] = [
+    Reader {
+        noun: "job",
+        titles: "name,arrival,duration",
+        scenario: "protocol = 'tasks'\nworkload = { kind = 'trace', file = 'in.csv', command.jobs = 'in.csv' }",
+        first_row: ["arrival 0s, duration 21s", "arrival 0s, duration 21min"],
+    },
+    Reader {
+        noun: "arrival",
+        titles: "name,arrival,other",
+        scenario: "protocol = 'tasks'\nworkload = { kind = 'trace', file = 'in.csv' }",
+        first_row: ["10s", "10min"],
+    },
+    Reader {
+        noun: "outage",
+        titles: "host,down,up",
+        scenario: "protocol = 'raft'\nfault = [{ kind = 'churn-trace', file = 'in.csv' }]",
+        first_row: ["a is down from 10s to 21s", "a is down from 10min to 21min"],
+    },
+    Reader {
+        noun: "sample",
+        titles: "name,latency,other",
+        scenario: "protocol = 'raft'\nnetwork.latency = { distribution = 'empirical', file = 'in.csv' }",
+        first_row: ["10ms", "10min"],
+    },
+    Reader {
+        noun: "task",
+        titles: "task,m1,m2",
+        scenario: "protocol = 'tasks'\n[workload]\nkind = 'constant'\nevery = '1s'\ncommand.workflow = { shape = 'file', times = 'in.csv' }",
+        first_row: ["\"a\" takes 10s, 21s", "\"a\" takes 10min, 21min"],
+    },
+    Reader {
+        noun: "request",
+        titles: "key,time,ttl",
+        scenario: "protocol = 'cache'\nworkload = { kind = 'closed', clients = 1, command.trace = 'in.csv' }",
+        first_row: ["a", "a"],
+    },
+];
+
+impl Reader {
+    /// In `layout`, `TITLES` stands for the titles, and `AB` and `CD` for two rows each.
+    fn check(&self, fixture: &Fixture, layout: &str, separator: &str) -> CommandOutput {
+        let text = layout
+            .replace("TITLES", self.titles)
+            .replace("AB", "a,10,21\nb,20,34")
+            .replace("CD", "c,35,47\nd,48,63");
+        fixture.write("in.csv", text.replace(',', separator));
+        fixture.write("in.toml", format!("cluster.nodes = 5\nrun.duration = '2h'\n{}", self.scenario));
+        fixture.seedbed(["check", "in.toml"])
+    }
+}
+
+#[test]
+fn all_readers_treat_odd_rows_alike() {
+    let fixture = Fixture::new("readers-odd-rows");
+    for (layout, rows, warnings, note) in [
+        ("TITLES\nAB\nCD\nTotal,113,165", 4, 0, "summary rows: line 6"),
+        ("TITLES\nAB\nTotal,30,55\nCD", 4, 0, "summary rows: line 4"),
+        ("TITLES\nAB\nCD\nAverage,28.3,41.3", 4, 0, "summary rows: line 6"),
+        ("TITLES\nAB\nCD\nSum,113,165\nMax,48,63", 4, 0, "summary rows: line 6, 7"),
+        ("TITLES\nAB\nCD\nmax,70,90", 5, 1, ""),
+        ("TITLES\nAB\nCD\n\"\",113,165", 5, 1, ""),
+        ("TITLES\nAB\n#2,25,40\nCD", 4, 1, "comments: line 4"),
+        ("TITLES\nAB\n# the second day\nCD", 4, 0, "comments: line 4"),
+        ("TITLES\n---- ----\nAB\nCD", 4, 0, "separator lines: line 2"),
+        ("TITLES\n----,----,----\nAB\nCD\n=====", 4, 0, "separator lines: line 2, 7"),
+        ("TITLES\nAB\nCD\n(4 rows)", 4, 0, "footers: line 6"),
+        ("TITLES\nAB\nCD\n4 rows in set (0.01 sec)", 4, 0, "footers: line 6"),
+        ("TITLES\nAB\nTITLES\nCD", 4, 0, "repeated titles: line 4"),
+        ("TITLES\n-,-,-\nAB\nCD", 4, 0, ""),
+        ("TITLES\n-,min,min\nAB\nCD", 4, 0, ""),
+        (
+            "Export\nTITLES\n-,min,min\n---\nAB\n(2 rows)\nTITLES\n-,min,min\nCD\nTotal,113,165",
+            4,
+            0,
+            "title rows: line 1",
+        ),
+    ] {
+        for reader in &READERS {
+            for separator in [",", ";", "\t", "|", " "] {
+                let told = reader.check(&fixture, layout, separator);
+                let first_row = reader.first_row[usize::from(layout.contains("min"))];
+                let expected = [
+                    &format!(" {rows} {}s", reader.noun),
+                    &format!("{} 1: {first_row}\n", reader.noun),
+                    note,
+                ];
+                let is_right = expected.iter().all(|part| told.out.contains(part))
+                    && told.err.lines().count() == warnings;
+                assert!(is_right, "{layout:?} with {separator:?} as {}s: {told:?}", reader.noun);
+            }
+        }
+    }
+}
+
+#[test]
+fn check_names_unused_columns() {
+    let fixture = Fixture::new("readers-unused");
+    // Each column of run times is a worker.
+    for reader in READERS.iter().filter(|reader| reader.noun != "task") {
+        let told = reader.check(&fixture, "TITLES,res\na,10,21,4\nb,20,34,2", ",");
+        assert!(
+            told.out.split_once("not used: ").is_some_and(|(_, unused)| unused.contains("\"res\"")),
+            "{told:?}"
+        );
+    }
+}

@@ -30,7 +30,7 @@ fn a_built_in_scenario_runs_by_its_name_and_is_replayed_by_it() {
     let replay = "replay quickstart --seed 0 --quick --set protocol=raft";
     assert_eq!(fixture.seedbed(replay.split(' ')).code, 0);
     let told = fixture.seedbed(["check", "quickstart", "template"]);
-    assert_eq!((told.code, told.out.lines().count()), (0, 2), "{}", told.err);
+    assert_eq!((told.code, told.out.matches(": valid").count()), (0, 2), "{}", told.err);
     // A file of that name comes first.
     fixture.write("quickstart", SMALL);
     assert!(fixture.seedbed(["check", "quickstart"]).out.contains("3 points x 3 seeds"));

@@ -78,6 +78,15 @@ pub(super) fn trim(
         .header
         .unwrap_or_else(|| has_titles(&sample) || sample[0].iter().any(|cell| is_named(cell, keys)));
     let first = if has_header { 1 + usize::from(has_units(&sample)) } else { 0 };
+    // Splitting all lines once more would double the time for a long trace, and most have no line that could be dropped.
+    let is_plain = |line: &Line<'_>| {
+        line.text.starts_with(|sign: char| sign.is_ascii_digit() || sign.is_ascii_lowercase() || sign == '/')
+            && rows[..first].iter().all(|title| title.text != line.text)
+    };
+    if end > SAMPLE && end == rows.len() && rows[first..].iter().all(is_plain) {
+        lines.drain(..titles.len());
+        return Ok(());
+    }
     // Among the requests, only its capital letter tells a subtotal from the keys around it.
     let is_capital = |word: &str| word.starts_with(char::is_uppercase);
     let labels = || rows[..end].iter().skip(first).map(|line| label(line, separator));

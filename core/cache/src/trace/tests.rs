@@ -374,3 +374,16 @@ fn keys_may_have_a_decimal_comma_and_the_footer_of_a_database_is_no_key() {
         assert_eq!((trace.keys, trace.reading.doubts), (vec![1200; 2], Vec::new()), "{text:?}");
     }
 }
+
+#[test]
+fn a_long_trace_loses_the_same_rows_as_a_short_one() {
+    let rows = trace("{K},512").repeat(SAMPLE / OBJECTS.len());
+    for (middle, last) in [("", ""), ("key,size\n", ""), ("Total,512000\n", ""), ("", "sum,1024000")] {
+        let text = format!("Requests of May\nkey,size\n{rows}{middle}{rows}{last}");
+        assert_eq!(
+            read(&text, &TraceKeys::default()).map(|keys| keys.len()),
+            Ok(2 * SAMPLE),
+            "{middle}{last}"
+        );
+    }
+}

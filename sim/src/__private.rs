@@ -29,7 +29,7 @@ pub fn apply_job_limits<P: Subject>(world: &mut World<P>) {
     world.job_demands = P::declarations().job_demands;
 }
 
-/// While this is set, blobs take no bandwidth.
+/// While this is set, messages take no bandwidth.
 pub const fn set_preloading<P: Protocol>(world: &mut World<P>, is_preloading: bool) {
     world.is_preloading = is_preloading;
 }

@@ -1,8 +1,10 @@
 //! What a protocol declares through [`Subject::declarations`](crate::Subject::declarations).
 
+use std::any::Any;
 use std::fmt;
 
 use crate::hardware::{FitToHardware, JobDemands};
+use crate::raw::RawWriter;
 use crate::ready::Vote;
 use crate::ready::votes::ONE_VOTE_PER_TERM;
 use crate::request_kind::RequestKind;
@@ -11,6 +13,9 @@ use crate::{Check, Following, Protocol, Step, Subject};
 
 /// Finds the vote in a message.
 pub type VoteIn<P> = fn(&<P as Protocol>::Message) -> Option<Vote>;
+
+/// Gets the `Vec` of the `Subject::Load` of all workloads.
+type RawWriterOfLoads<P> = fn(&<P as Protocol>::Config, &dyn Any) -> Box<dyn RawWriter<P>>;
 
 /// Further facts about a protocol. Start from [`Default`], and add those that apply.
 #[non_exhaustive]
@@ -43,6 +48,12 @@ pub struct Declarations<P: Protocol> {
     /// Why a request of this kind has failed, although its reply is final and right, as for the download of an absent file.
     #[doc(hidden)]
     pub miss: fn(&str, &P::Reply) -> Option<&'static str>,
+    /// A low estimate of the bytes of memory that a run needs for so many commands of a `Subject::Load`.
+    #[doc(hidden)]
+    pub memory_needed: fn(&dyn Any, &P::Config, u64) -> u64,
+    /// Replaces `Subject::raw_writer` if the tables need what only the workloads know, such as the names of users.
+    #[doc(hidden)]
+    pub raw_writer: Option<RawWriterOfLoads<P>>,
 }
 
 impl<P: Protocol> Default for Declarations<P> {
@@ -58,6 +69,8 @@ impl<P: Protocol> Default for Declarations<P> {
             job_demands: None,
             request_kinds: &[],
             miss: |_, _| None,
+            memory_needed: |_, _, _| 0,
+            raw_writer: None,
         }
     }
 }

@@ -23,6 +23,8 @@ pub struct Hardware<'a> {
     pub disk_capacity: Option<Bytes>,
     /// Whether the network has a map.
     pub has_regions: bool,
+    /// Whether the run continues a recording, whose nodes keep the parameters that they had.
+    pub has_past: bool,
 }
 
 /// One machine. `None` means that the scenario does not say.

@@ -165,23 +165,6 @@ pub trait Subject: Protocol {
         Vec::new()
     }
 
-    /// A low estimate of the bytes of memory that a run needs for so many commands of a workload. Seedbed refuses a scenario that
-    /// cannot fit.
-    fn memory_needed(load: &Self::Load, config: &Self::Config, commands: u64) -> u64 {
-        let _ = (load, config, commands);
-        0
-    }
-
-    /// Replaces [`raw_writer`](Self::raw_writer) if the tables need what only the workloads know, such as the names of users.
-    fn raw_writer_with_loads(
-        config: &Self::Config,
-        nodes: u32,
-        loads: &[Self::Load],
-    ) -> Option<Box<dyn RawWriter<Self>>> {
-        let _ = loads;
-        Self::raw_writer(config, nodes)
-    }
-
     /// Makes the writer of the protocol's own [raw tables](super::raw), for one run of `seedbed replay --raw`.
     fn raw_writer(config: &Self::Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {
         let _ = (config, nodes);

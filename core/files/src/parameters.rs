@@ -13,6 +13,7 @@ use seedbed_core_log as replication;
 use super::chunking::Chunking;
 use super::code::Code;
 use super::{Assignment, FILE_MAX, Rules};
+use crate::experiment::workload::FileSets;
 use crate::experiment::workload::corpus::{Corpus, Generated};
 
 const TIMES: std::ops::RangeInclusive<Duration> =
@@ -143,6 +144,7 @@ pub struct Config {
     pub(super) code: Option<Code>,
     /// The contents of the files of workloads.
     pub(super) corpus: Option<Arc<Corpus>>,
+    pub(crate) file_sets: FileSets,
     pub(super) generated: Arc<Generated>,
 }
 
@@ -175,6 +177,7 @@ impl Config {
             chunking: None,
             code: None,
             corpus: None,
+            file_sets: FileSets::default(),
             generated: Arc::default(),
         })
     }

@@ -263,7 +263,7 @@ impl Subject for Files {
     }
 
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
-        workload::command(load, None, turn.number, dice)
+        workload::command(load, 0, None, turn.number, dice)
     }
 
     fn workload_keys() -> Option<WorkloadKeys<Self>> {

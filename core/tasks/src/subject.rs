@@ -79,15 +79,19 @@ impl Subject for Cluster {
             cores: |node: &Self, job| node.worker().and_then(|worker| worker.cores_of(job.copy)).unwrap_or(1),
             is_withdrawal: |notice| matches!(notice, Notice::Ended { how: How::Stopped, .. }),
         });
+        declarations.memory_needed = |load, config, commands| {
+            let load: &Load = load.downcast_ref().expect("a load of this protocol");
+            load.memory_needed(config, commands).0
+        };
+        declarations.raw_writer = Some(|config, loads| {
+            let loads: &Vec<Load> = loads.downcast_ref().expect("the loads of this protocol");
+            Box::new(ClusterWriter::new(config).with_users_of(loads))
+        });
         declarations
     }
 
     fn replaceable_metrics() -> Vec<&'static str> {
         crate::experiment::probe::replaceable_metrics().iter().map(|metric| metric.name).collect()
-    }
-
-    fn raw_writer_with_loads(config: &Config, _: u32, loads: &[Load]) -> Option<Box<dyn RawWriter<Self>>> {
-        Some(Box::new(ClusterWriter::new(config).with_users_of(loads)))
     }
 
     fn raw_writer(config: &Config, _: u32) -> Option<Box<dyn RawWriter<Self>>> {
@@ -213,10 +217,6 @@ impl Subject for Cluster {
 
     fn fit_to_nodes(load: &mut Load, configs: &[&Config], files: &dyn Files) {
         load.fit_to_nodes(configs, files);
-    }
-
-    fn memory_needed(load: &Load, config: &Config, commands: u64) -> u64 {
-        load.memory_needed(config, commands).0
     }
 
     fn arrivals(load: &Load, file: &str) -> Option<Result<Arc<[Duration]>, String>> {

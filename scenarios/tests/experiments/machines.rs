@@ -97,3 +97,94 @@ fn the_report_names_the_limits_of_the_model_that_bear_on_it() {
     assert!(told("model", BAG, &[("policy.node", "random")]).contains("Late binding"));
     assert_eq!(told("model", BAG, &[uplink, ("policy.node", "random"), ("params.binding", "push")]), "");
 }
+
+#[test]
+fn the_first_worker_to_register_does_not_take_all_shared_tasks() {
+    let sets = [
+        SHARING,
+        ("cluster.nodes", "5"),
+        ("network.latency", "5ms"),
+        ("workload.every", "1ms"),
+        ("workload.to", "'0'"),
+        ("workload.command.tasks", "8"),
+    ];
+    assert_near(findings(BAG, &sets).numbers["makespan_s"], 20.0, 2e-3);
+}
+
+#[test]
+fn time_sharing_tells_a_slow_worker_from_a_shared_one() {
+    let healthy =
+        [SHARING, ("cluster.nodes", "3"), ("params.stragglers", "2"), ("workload.command.tasks", "8")];
+    assert_near(findings(BAG, &healthy).numbers["makespan_s"], 40.0, 1e-3);
+    // The lease of 60 s ends, and the other worker needs 10 s.
+    let slow = [
+        SHARING,
+        ("cluster.nodes", "3"),
+        ("params.saboteur", "[{ kind = 'slow', nodes = [1], times = 1000 }]"),
+        ("workload.command.tasks", "2"),
+    ];
+    assert_near(findings(BAG, &slow).numbers["makespan_s"], 70.0, 1e-3);
+}
+
+#[test]
+fn an_input_has_the_rate_of_the_leading_hub() {
+    for (dead, alive, seconds) in [("1Gbit/s", "10Mbit/s", 81.0), ("10Mbit/s", "1Gbit/s", 1.8)] {
+        let classes =
+            format!("[{{ name = 'a', count = 1, uplink = '{dead}' }}, {{ name = 'b', uplink = '{alive}' }}]");
+        let sets = [
+            ("cluster.nodes", "4"),
+            ("params.replicas", "3"),
+            ("class", &classes),
+            ("fault", "[{ kind = 'crash', target = 'a', at = '1s' }]"),
+            ("workload.start", "10s"),
+            ("workload.to", "'1'"),
+            ("workload.command", "{ input = '100MB' }"),
+        ];
+        assert_near(mean(&findings(BAG, &sets), "response_s"), seconds, 1e-2);
+    }
+}
+
+#[test]
+fn the_worker_inside_a_hub_needs_no_link() {
+    let sets = [
+        ("cluster.nodes", "1"),
+        ("params.hubs_compute", "true"),
+        ("network.bandwidth", "10Mbit/s"),
+        ("workload.command", "{ input = '100MB' }"),
+    ];
+    assert_near(mean(&findings(BAG, &sets), "response_s"), 1.8, 1e-2);
+}
+
+#[test]
+fn a_parallel_job_waits_for_its_slowest_worker() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("jobs.csv");
+    std::fs::write(&file, "submit,duration,cores\n0,10,2\n").unwrap();
+    let workload = format!("{{ kind = 'trace', start = '2s', file = {file:?}, command.jobs = {file:?} }}");
+    for workers in ["[{ speed = 1.0 }, { speed = 4.0 }]", "[{ speed = 4.0 }, { speed = 1.0 }]"] {
+        let sets = [("cluster.nodes", "3"), ("params.worker", workers), ("workload", &workload)];
+        assert_near(findings(BAG, &sets).numbers["makespan_s"], 10.0, 1e-3);
+    }
+}
+
+#[test]
+fn transfers_that_would_compete_warn_unless_they_are_negligible() {
+    let warning = |command| {
+        told(
+            "warning",
+            BAG,
+            &[
+                ("cluster.nodes", "5"),
+                ("cpu.cores", "2"),
+                ("policy.workflow", "heft"),
+                ("network.downlink", "80Mbit/s"),
+                ("workload.command", command),
+            ],
+        )
+    };
+    assert_eq!(warning("{ work = '100s', workflow = { shape = 'fork-join', width = 8, data = '1kB' } }"), "");
+    assert!(
+        warning("{ work = '100s', workflow = { shape = 'fork-join', width = 8, data = '100MB' } }")
+            .contains("do not share")
+    );
+}

@@ -118,3 +118,17 @@ fn a_store_may_be_filled_in_the_warm_up() {
     };
     assert_eq!([broken("2s"), broken("7s")], [0, 1]);
 }
+
+#[test]
+fn stored_files_of_other_sizes_are_other_files() {
+    let workload = |size| {
+        format!(
+            "{{ kind = 'constant', every = '1s', count = 1, command = {{ stored = true, files = 200, sizes = ['{size}'] }} }}"
+        )
+    };
+    // Such small files are part of the catalogue, whose messages would fill this link.
+    let both = format!("[{}, {}]", workload("1kB"), workload("4kB"));
+    let findings = findings(FIFTY_FILES, &[("workload", &both), ("network.uplink", "1Mbit/s")]);
+    assert_eq!(findings.numbers["logical_bytes"], 200.0 * 5_000.0);
+    assert_eq!(findings.numbers["answered"], 2.0);
+}

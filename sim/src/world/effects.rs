@@ -271,9 +271,8 @@ impl<P: Protocol> World<P> {
     /// The size of a frame, where it matters.
     #[cold]
     fn size(&self, from: NodeId, to: NodeId, message: &P::Message, blob: Option<&Blob>) -> u64 {
-        if self.network.measures_size(from, to) {
-            let of_blob = if self.is_preloading { 0 } else { blob.map_or(0, Blob::length) };
-            message.size().saturating_add(frame::HEADER_SIZE as u64 + of_blob)
+        if !self.is_preloading && self.network.measures_size(from, to) {
+            message.size().saturating_add(frame::HEADER_SIZE as u64 + blob.map_or(0, Blob::length))
         } else {
             0
         }

@@ -149,7 +149,7 @@ pub struct World<P: Protocol> {
     /// See [`Subject::jobs_max`].
     pub(crate) jobs_max: fn(&P::Config, NodeId) -> Option<u32>,
     pub(crate) job_demands: Option<JobDemands<P>>,
-    /// While the initial data of a workload are being stored, blobs take no bandwidth.
+    /// While the initial data of a workload are being stored, messages take no bandwidth.
     pub(crate) is_preloading: bool,
     setup: Arc<Setup>,
     keys: Keys,

@@ -39,7 +39,7 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], _: &dyn Any) -> 
     }
     // A deployed node asks its disk for that.
     by_node.iter_mut().for_each(|entry| entry.capacity = entry.capacity.or(hardware.disk_capacity));
-    let is_changed = has_class_entries || hardware.disk_capacity.is_some();
+    let is_changed = !hardware.has_past && (has_class_entries || hardware.disk_capacity.is_some());
     let value = if by_node.len() <= NODES_MAX { by_node.write() } else { None };
     // The probe has the configuration of no class, so all get the whole list.
     let change: Reconfigure<Config> = Box::new(move |config| {

@@ -26,6 +26,7 @@ pub struct Reading {
     /// Which rows a run uses.
     pub used: RowsUsed,
     /// Lines that only `seedbed check` shows: units, the first rows, unused columns and skipped lines.
+    #[doc(hidden)]
     pub details: Vec<String>,
 }
 
@@ -74,6 +75,7 @@ impl Reading {
 
     /// Adds a line for `seedbed check`.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_detail(mut self, detail: impl Into<String>) -> Self {
         self.details.push(detail.into());
         self
@@ -81,6 +83,7 @@ impl Reading {
 
     /// Shows what the reader has made of the first rows. It takes only three.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_first_rows(mut self, rows: impl IntoIterator<Item = impl fmt::Display>) -> Self {
         const SHOWN: usize = 3;
         let noun = self.noun;
@@ -90,6 +93,7 @@ impl Reading {
 
     /// Names those of `width` columns that are not `used`.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_unused_columns(self, width: usize, used: &[usize], name: impl Fn(usize) -> String) -> Self {
         let unused: Vec<String> = (0..width).filter(|column| !used.contains(column)).map(name).collect();
         if unused.is_empty() {

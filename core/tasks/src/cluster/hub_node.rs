@@ -436,7 +436,7 @@ impl HubNode {
         let has: OrderedSet<CopyId> = running.into_iter().collect();
         let mut outbox = Outbox::default();
         for copy in hub.assignments(worker).filter(|copy| !has.contains(copy)) {
-            if let Some(assignment) = assignment(hub, copy) {
+            if let Some(assignment) = assignment(hub, self.me, copy) {
                 outbox.assign.entry(worker).or_default().push(assignment);
             }
         }
@@ -564,7 +564,7 @@ impl HubNode {
             _ if !leads => {}
             Output::Assign { worker, task, attempt, copy, .. } => {
                 cx.notify(Notice::Assigned { task, attempt, copy, worker });
-                outbox.assign.entry(worker).or_default().extend(assignment(self.hub(), copy));
+                outbox.assign.entry(worker).or_default().extend(assignment(self.hub(), self.me, copy));
             }
             Output::Compute { .. } => self.compute(cx),
             Output::Revoke { worker, copy } => outbox.revoke.entry(node(worker)).or_default().push(copy),
@@ -621,13 +621,13 @@ impl HubNode {
 }
 
 /// A copy as its worker gets it. Later entries may have taken it back already.
-fn assignment(hub: &Hub, copy: CopyId) -> Option<AssignedCopy> {
+fn assignment(hub: &Hub, sender: NodeId, copy: CopyId) -> Option<AssignedCopy> {
     let work = hub.work(copy).filter(|_| hub.is_current(copy))?;
     Some(AssignedCopy {
         copy,
         call: Arc::clone(work.call),
         work: work.time,
-        data: work.data,
+        data: hub.data_from(sender.into(), copy).unwrap_or(work.data),
         cores: work.needs.cores,
         ram: work.needs.ram,
     })

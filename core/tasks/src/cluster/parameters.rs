@@ -196,7 +196,11 @@ impl Config {
             seat_after_lease: parameters.flaw == Flaw::SeatAfterLease,
             ..parameters.hub.clone()
         };
-        let rules = Rules::new(&hub, &parameters.trust, comparator);
+        let mut rules = Rules::new(&hub, &parameters.trust, comparator);
+        if !parameters.any_hub {
+            rules.topology.workers =
+                nodes.saturating_sub(if parameters.hubs_compute { 0 } else { replicas }) as usize;
+        }
         let log = log_config(parameters, nodes, &rules)?;
         Ok(Self {
             rules: Arc::new(rules),
@@ -243,7 +247,7 @@ impl Config {
             return Err(format!("with `processor-sharing`, a worker may have at most {} tags", TAGS_MAX - 1));
         }
         self.offers = Arc::clone(offers);
-        Arc::make_mut(&mut self.rules).paths.clone_from(&offers.paths);
+        Arc::make_mut(&mut self.rules).topology.paths.clone_from(&offers.paths);
         self.log = Arc::new(log_config(&self.parameters, self.nodes, &self.rules)?);
         Ok(())
     }

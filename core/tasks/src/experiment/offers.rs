@@ -5,14 +5,12 @@ use std::sync::Arc;
 
 use seedbed_contract::__private::{Bandwidths, Fitting, Hardware, ModelRemarks, NodeHardware, Reconfigure};
 use seedbed_contract::NodeId;
-use seedbed_contract::settings::{Rate, Setting, Value};
+use seedbed_contract::settings::{Setting, Value};
 
-use crate::cluster::{Config, HUB, KINDS_MAX, Load, WorkerSpec, Workflow};
+use super::links::Links;
+use crate::cluster::{Config, KINDS_MAX, Load, WorkerSpec, Workflow};
 use crate::hub::Binding;
-use crate::hub::time_sharing::TIME_SHARED;
-
-/// A worker's mean rate is taken over about so many senders, so that a large cluster needs no look at all pairs.
-const SENDERS_SAMPLED: usize = 61;
+use crate::hub::time_sharing::{TIME_SHARED, slots};
 
 const SPARE_CORES: &str = "`cpu.cores` gives a worker no more tasks than the `cores` of `params.worker`, nor do those of a class: \
     remove one of the two";
@@ -24,8 +22,14 @@ const NOTHING_TO_SHARE: &str = "`cpu.discipline` has no effect on a worker that 
     remove them from `params.worker`";
 const FASTER_THAN_LINK: &str = "the `rate` of `params.worker` replaces the network's bandwidth, so the data of tasks are faster than \
     their link: remove it";
-const UNSHARED_LINKS: &str = "The data of tasks do not share links: each transfer has the whole rate, and the metrics of traffic leave it out.";
-const MEAN_RATES: &str = "Each transfer has the rate of its own path, but workflow policies plan with one mean rate for each worker.";
+const RECORDED_OFFER: &str = "workers keep the `cores`, `speed` and `rate` that they offered in the recording, although this scenario has \
+    other machines or links: run it without a past";
+const UNUSED_SPEED: &str =
+    "The table `times` gives the time of each task on each worker, so `speed` does not change it.";
+const UNSHARED_LINKS: &str = "The data of tasks do not share links: each transfer has the whole rate, also in a partition, \
+    and the metrics of traffic leave it out.";
+const MEAN_RATES: &str = "Each transfer has the rate of its own path, but workflow policies plan with one mean rate for each worker, \
+    and others with that of the slowest hub.";
 const LIMITED_SHARING: &str = "Only as many tasks share a CPU as fit into the `cores` of `params.worker`. Without that key, no task waits.";
 const UNSENT_OUTPUT: &str = "The `output` of a task stays on its worker, so it takes no time. The `data` of a workflow are transferred.";
 const LATE_BINDING: &str = "Late binding hides differences of node policies, which choose only among workers with room. \
@@ -77,10 +81,15 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
     let loads: &Vec<Load> = loads.downcast_ref().expect("the loads of this protocol");
     let hub = configs[0];
     let is_passed_on = loads.iter().any(passes_data_on);
-    let has_data = is_passed_on || loads.iter().any(|load| load.submissions.input.0 > 0);
-    let has_paths = is_passed_on && hardware.have_senders_unequal_rates;
-    // Policies weigh the transfers between workers, so a worker's one rate describes these if there are any.
-    let senders: Vec<NodeId> = if has_paths { hub.worker_nodes().collect() } else { hub.hubs().collect() };
+    let has_input = loads.iter().any(may_have_input);
+    let has_data = is_passed_on || has_input;
+    let links = hardware.bandwidths.clone().map(|bandwidths| Links {
+        bandwidths,
+        hubs: hub.hubs().collect(),
+        workers: hub.worker_nodes().collect(),
+        has_input,
+        is_passed_on,
+    });
 
     let mut remarks = ModelRemarks::default();
     let mut offers = Offers { is_time_shared: hardware.is_time_shared, ..Offers::default() };
@@ -90,18 +99,26 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
         let written = Written::of(machine, config.kind_of(node));
         let mut offer = config.worker(node).clone();
         if !hub.is_hub(node) || hub.has_pairs() {
-            take_cpu(&mut offer, written, machine, hardware, &mut remarks);
-            match hardware.bandwidths.as_ref().and_then(|links| mean_rate(links, &senders, node)) {
-                Some(rate) if !written.rate => offer.rate = rate,
-                Some(rate) if has_data && offer.rate > rate => remarks.warn(FASTER_THAN_LINK),
-                _ => {}
+            let link_rate = links.as_ref().and_then(|links| links.mean_rate(node));
+            if hardware.has_past {
+                let has_other_rate = has_data && link_rate.is_some_and(|rate| rate != offer.rate);
+                if has_other_rate || has_other_cpu(&offer, machine, hardware) {
+                    remarks.warn(RECORDED_OFFER);
+                }
+            } else {
+                take_cpu(&mut offer, written, machine, hardware, &mut remarks);
+                match link_rate {
+                    Some(rate) if !written.rate => offer.rate = rate,
+                    Some(rate) if has_data && offer.rate > rate => remarks.warn(FASTER_THAN_LINK),
+                    _ => {}
+                }
             }
         }
-        has_own_rate.push(written.rate);
+        has_own_rate.push(written.rate || hardware.has_past);
         offers.by_node.push(offer);
     }
 
-    if let Some(links) = hardware.bandwidths.clone()
+    if let Some(links) = links
         && has_data
     {
         let senders =
@@ -109,10 +126,19 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
         let has_uplink = senders.iter().any(|machine| machine.has_uplink);
         offers.shared_links = if has_uplink { SharedLinks::OfSenders } else { SharedLinks::OfReceivers };
         remarks.notes.push(UNSHARED_LINKS);
-        if has_paths && has_own_rate.contains(&false) {
-            offers.paths = Some(paths(links, has_own_rate));
+        let may_be_unequal = hardware.have_senders_unequal_rates || hub.has_pairs() && has_input;
+        if may_be_unequal && has_own_rate.contains(&false) && links.are_unequal() {
+            offers.paths = Some(links.into_paths(has_own_rate));
             remarks.notes.push(MEAN_RATES);
         }
+    } else if has_data && hardware.is_time_shared {
+        // Otherwise, time sharing would win by receiving all inputs at once.
+        offers.shared_links = SharedLinks::OfReceivers;
+    } else if has_data && has_own_rate.contains(&true) {
+        remarks.notes.push(UNSHARED_LINKS);
+    }
+    if loads.iter().any(has_times) && offers.by_node.iter().any(|offer| offer.speed != 1.0) {
+        remarks.notes.push(UNUSED_SPEED);
     }
     if loads.iter().any(|load| load.submissions.output.0 > 0) {
         remarks.notes.push(UNSENT_OUTPUT);
@@ -132,6 +158,24 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
     let offers = Arc::new(offers);
     let change: Reconfigure<Config> = Box::new(move |config| config.set_offers(&offers));
     Fitting { change: Some(change), parameter: "worker", value, remarks }
+}
+
+fn may_have_input(load: &Load) -> bool {
+    load.submissions.input.0 > 0
+        || matches!(&load.submissions.workflow, Some(Workflow::File { file, .. }) if !file.is_empty())
+}
+
+fn has_times(load: &Load) -> bool {
+    matches!(&load.submissions.workflow, Some(Workflow::File { times, .. }) if times.is_some())
+}
+
+/// Whether a worker would offer something else on this machine. More cores than it has are deliberate.
+fn has_other_cpu(offer: &WorkerSpec, machine: &NodeHardware<'_>, hardware: &Hardware<'_>) -> bool {
+    let cores = machine.cores.unwrap_or(offer.cores);
+    let can_share = slots(offer.cores, &offer.tags) > cores;
+    cores > offer.cores
+        || machine.speed.is_some_and(|speed| speed != offer.speed)
+        || hardware.is_time_shared && !can_share
 }
 
 fn passes_data_on(load: &Load) -> bool {
@@ -181,34 +225,6 @@ fn take_cpu(
     {
         offer.tags.insert(place, TIME_SHARED.into());
     }
-}
-
-/// The rate at which a transfer takes the mean time of those from these senders. `None` if no path has a limit.
-fn mean_rate(links: &Bandwidths, senders: &[NodeId], to: NodeId) -> Option<Rate> {
-    let sampled = senders.iter().step_by(senders.len().div_ceil(SENDERS_SAMPLED).max(1));
-    let rates: Vec<Option<Rate>> =
-        sampled.filter(|from| **from != to).map(|from| links.between(*from, to)).collect();
-    // The worker inside the only hub gets its data from outside, over the usual link.
-    let Some(first) = rates.first() else { return links.between(to, to) };
-    if rates.iter().all(|rate| rate == first) {
-        return *first;
-    }
-    let seconds_per_bit: f64 = rates.iter().map(|rate| 1.0 / rate.unwrap_or_else(usual_rate).0 as f64).sum();
-    Some(Rate((rates.len() as f64 / seconds_per_bit).ceil() as u64))
-}
-
-/// The rate of a path that the scenario does not limit.
-fn usual_rate() -> Rate {
-    WorkerSpec::default().rate
-}
-
-fn paths(links: Bandwidths, has_own_rate: Vec<bool>) -> Bandwidths {
-    Bandwidths::new(move |from, to| {
-        let follows_network = !*has_own_rate.get(to.0 as usize)?;
-        // The hub's own answers have an identity that is no node.
-        let from = if (from.0 as usize) < has_own_rate.len() { from } else { HUB };
-        follows_network.then(|| links.between(from, to).unwrap_or_else(usual_rate))
-    })
 }
 
 impl Offers {

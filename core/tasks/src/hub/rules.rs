@@ -125,8 +125,7 @@ pub struct Rules {
     pub(super) factories: Option<Arc<Factories>>,
     /// What custom policies will see of each node's power and price.
     pub(super) tariffs: Arc<[Tariff]>,
-    /// In a simulation with unequal links: the rates that replace a worker's own.
-    pub(crate) paths: Option<Bandwidths>,
+    pub(crate) topology: Topology,
 }
 
 /// What a worker consumes and costs in a simulation.
@@ -135,6 +134,15 @@ pub(crate) struct Tariff {
     pub(crate) idle_watts: f64,
     pub(crate) busy_watts: f64,
     pub(crate) price: f64,
+}
+
+/// What all hubs of a fixed cluster know of it without the log.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Topology {
+    /// The rates between nodes, if one rate for each worker cannot describe them.
+    pub(crate) paths: Option<Bandwidths>,
+    /// How many workers there should be.
+    pub(crate) workers: usize,
 }
 
 impl Rules {
@@ -156,7 +164,7 @@ impl Rules {
             keys: Keys::from_seed(0),
             factories: None,
             tariffs: Arc::default(),
-            paths: None,
+            topology: Topology::default(),
         }
     }
 
@@ -234,12 +242,12 @@ impl Rules {
         hub: &StoredValue,
         trust: &StoredValue,
         factories: Option<Arc<Factories>>,
-        paths: Option<Bandwidths>,
+        topology: Topology,
     ) -> Option<Self> {
         let hub = Factories::parameters_in(factories.as_deref(), hub)?;
         let (hub, trust): (Parameters, trust::Parameters) = (hub.read()?, trust.read()?);
         let comparator = Comparator::of(&trust);
-        Some(Self { decisions, is_logged: true, factories, paths, ..Self::new(&hub, &trust, comparator) })
+        Some(Self { decisions, is_logged: true, factories, topology, ..Self::new(&hub, &trust, comparator) })
     }
 
     /// The policy with this name; without a name, the hub's own.

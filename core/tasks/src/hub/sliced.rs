@@ -63,7 +63,7 @@ impl SlicedEvent {
                 parameters,
                 trust,
                 hub.rules.factories.clone(),
-                hub.rules.paths.clone(),
+                hub.rules.topology.clone(),
             ) {
                 rules.policy(None).take_over(&mut hub.state.book);
                 hub.rules = Arc::new(rules);

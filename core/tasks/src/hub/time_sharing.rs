@@ -2,12 +2,20 @@
 //!
 //! [`Capacity`] is part of the stored log, so a tag marks such a worker. Policies still see its true cores.
 
-use super::entry::Capacity;
+use seedbed_contract::{Duration, Time};
+
+use super::Transition;
+use super::entry::{Capacity, CopyId};
+use super::state::workers::Worker;
+use super::state::{Alarm, SlotState, State};
+use crate::trust::Identity;
 
 /// The tag of a worker whose copies share its cores.
 pub(crate) const TIME_SHARED: &str = "seedbed:time-shared";
 /// So many more cores than it has can the copies of such a worker need. Each heartbeat lists them all.
 pub(crate) const OVERCOMMITMENT_MAX: u32 = 10_000;
+/// The longest wait for the other workers of a cluster that is starting.
+const REGISTRATION_GRACE: Duration = Duration::from_millis(500);
 
 /// The cores that the copies of a worker with these cores and tags may need together.
 pub(crate) fn slots(cores: u32, tags: &[String]) -> u32 {
@@ -27,5 +35,69 @@ impl Capacity {
     /// How many times as long a copy may take, because later ones share its cores.
     pub(super) fn slowdown_max(&self) -> u64 {
         self.slots().div_ceil(self.cores.max(1)).into()
+    }
+}
+
+impl Worker {
+    /// How many times as long its copies take at present, rounded up.
+    fn slowdown(&self) -> u64 {
+        let needed = self.capacity.slots().saturating_sub(self.free_cores);
+        needed.div_ceil(self.capacity.cores.max(1)).max(1).into()
+    }
+}
+
+impl State {
+    /// Whether the copies of a worker need more cores than it has.
+    pub(super) fn is_overcommitted(&self, who: Identity) -> bool {
+        self.workers.worker(who).is_some_and(|worker| worker.slowdown() > 1)
+    }
+
+    /// A copy has left an overcommitted worker. The progress of the others is unknown, so their timeouts count from now.
+    pub(super) fn restart_shared_copies(&mut self, who: Identity) {
+        let Some(worker) = self.workers.worker(who) else { return };
+        // While they still share, the newest one holds the time for all.
+        let count = if worker.slowdown() > 1 { 1 } else { worker.copies.len() };
+        for copy in worker.copies.iter().rev().take(count) {
+            self.supplement.started.insert(*copy, self.now);
+        }
+    }
+}
+
+impl Transition<'_> {
+    /// The later time of a timeout that is due only because its copy has shared cores.
+    pub(super) fn postponed(&self, alarm: Alarm) -> Option<Time> {
+        let (Alarm::Lease(copy) | Alarm::Straggler(copy)) = alarm else { return None };
+        let state = &*self.state;
+        let assignment = state.copies.get(&copy).filter(|it| it.slot == SlotState::Live)?;
+        let worker = state.workers.worker(assignment.worker).filter(|it| it.capacity.is_time_shared())?;
+        let timed: &CopyId = if worker.slowdown() > 1 { worker.copies.last()? } else { &copy };
+        let expected = state.expected_time(assignment, assignment.data.0) * worker.slowdown();
+        let length = match alarm {
+            Alarm::Lease(_) => self.rules.lease(expected, &assignment.call),
+            _ => expected * u64::from(self.rules.hub.stragglers),
+        };
+        let end = *state.supplement.started.get(timed)? + length;
+        (end > state.now).then_some(end)
+    }
+
+    /// Holds the queue while workers are registering, because the first one would take all of it. Returns whether it is held.
+    pub(super) fn hold_for_registrations(&mut self) -> bool {
+        let state = &mut *self.state;
+        if !state.copies.is_empty() {
+            return false;
+        }
+        let Some((who, first)) = state.workers.iter().next() else { return false };
+        if !first.capacity.is_time_shared() || state.queue.busy().next().is_none() {
+            return false;
+        }
+        let end = first.heard + REGISTRATION_GRACE;
+        let is_held = state.workers.len() < self.rules.topology.workers && state.now < end;
+        if is_held {
+            // Only wakes the hub, since the worker's silence is due at another time.
+            state.alarms.insert((end, Alarm::Silence(who)));
+        } else {
+            self.workers_with_room.extend(state.workers.iter().map(|(who, _)| who));
+        }
+        is_held
     }
 }

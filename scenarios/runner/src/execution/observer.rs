@@ -118,7 +118,10 @@ impl<P: Subject> Observer<P> {
         let mut raw = OnlyInOriginal(None);
         if let Some(folder) = take_raw_folder() {
             raw.0 = Some(RunTables::new(&prepared.plan, folder.clone()).into());
-            let writer = P::raw_writer_with_loads(config, nodes, &prepared.loads);
+            let writer = match P::declarations().raw_writer {
+                Some(of_loads) => Some(of_loads(config, &prepared.loads)),
+                None => P::raw_writer(config, nodes),
+            };
             let has_roles = writer
                 .iter()
                 .flat_map(|writer| writer.tables())

@@ -151,7 +151,7 @@ pub trait Ready: Send + Sync {
         None
     }
 
-    /// See [`Subject::memory_needed`].
+    /// See `Declarations::memory_needed`.
     #[doc(hidden)]
     fn memory_needed(&self) -> u64 {
         0
@@ -174,7 +174,7 @@ impl<P: Subject> Ready for PreparedRun<P> {
             .loads
             .iter()
             .zip(commands)
-            .map(|(load, commands)| P::memory_needed(load, &self.config, commands));
+            .map(|(load, commands)| (P::declarations().memory_needed)(load, &self.config, commands));
         needs.max().unwrap_or(0)
     }
 
@@ -274,7 +274,7 @@ impl<P: Subject> Ready for PreparedRun<P> {
             return Err("a recording cannot hold classes, newcomers, leavers or Byzantine nodes".into());
         }
         if self.is_beyond_parameters {
-            return Err("a recording holds only parameters, which cannot describe these unequal machines or links: set `params.worker`".into());
+            return Err("a recording holds only parameters, which cannot describe these unequal machines or links: set the `cores`, `speed` and `rate` of `params.worker`".into());
         }
         self.driver.as_ref().ok_or(NO_REAL_ENGINE)?.record(self, seed, engine, folder)
     }

@@ -249,10 +249,11 @@ impl Keys<'_> {
     fn machines(&mut self) {
         let Scenario { cpu, disk, fault, .. } = self.scenario;
         self.entries_of_nodes("cpu.node", cpu.node.len());
-        let has_entries = self.document.find("cpu.node.0").is_some();
-        let why = "every entry of `cpu.node` has its own";
-        self.key("cpu.cores", has_entries && cpu.node.iter().all(|node| node.cores.is_some()), why);
-        self.key("cpu.speed", has_entries && cpu.node.iter().all(|node| node.speed.is_some()), why);
+        for key in ["cores", "speed"] {
+            let is_written = |entry| self.document.find(&format!("cpu.node.{entry}.{key}")).is_some();
+            let is_hidden = !cpu.node.is_empty() && (0..cpu.node.len()).all(is_written);
+            self.key(&format!("cpu.{key}"), is_hidden, "every entry of `cpu.node` has its own");
+        }
         let takes_time = disk.write.is_some()
             || disk.sync.is_some()
             || disk.throughput.is_some()

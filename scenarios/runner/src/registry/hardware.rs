@@ -41,6 +41,7 @@ pub(super) fn describe<'a>(
             || scenario.network.link.iter().any(|link| link.bandwidth.is_some()),
         disk_capacity: scenario.disk.capacity,
         has_regions: scenario.network.map.is_some(),
+        has_past: scenario.past.is_some(),
     }
 }
 

@@ -100,10 +100,7 @@ impl<P: Subject> Registration<P> {
         let mut parameters = settings.write();
         let mut model_remarks = ModelRemarks::default();
         let mut is_beyond_parameters = false;
-        // The nodes of a recorded past keep the parameters that they had.
-        if let Some(fit) = P::declarations().fit_to_hardware
-            && scenario.past.is_none()
-        {
+        if let Some(fit) = P::declarations().fit_to_hardware {
             let members = members(&scenario.class, nodes)?;
             let hardware = hardware::describe(scenario, params, &members, &plan.setup.network);
             let Fitting { change, parameter, value, remarks } =
@@ -124,6 +121,9 @@ impl<P: Subject> Registration<P> {
         }
         for (clients, generator) in plan.clients.iter_mut().zip(generators.iter()) {
             clients.preloading = generator.preloading(&config);
+        }
+        if plan.clients.iter().any(|clients| clients.preloading.is_some()) {
+            model_remarks.notes.push("Clients start once the data of `stored` are stored. A `workload.start` before that shortens the load.");
         }
         let configs = by_node(&config, &class_configs, classes, nodes);
         loads.iter_mut().for_each(|load| P::fit_to_nodes(load, &configs, files));

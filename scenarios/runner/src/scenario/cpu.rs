@@ -60,6 +60,10 @@ impl CpuSpec {
             cores: (written.find("cores").is_some() && self.cores == usual.cores).then_some(self.cores),
             speed: (written.find("speed").is_some() && self.speed == usual.speed).then_some(self.speed),
         };
+        for own in &mut self.node {
+            own.cores = own.cores.or(entry.cores);
+            own.speed = own.speed.or(entry.speed);
+        }
         if self.node.is_empty() && entry != CpuOf::default() {
             self.node.push(entry);
         }

@@ -229,10 +229,11 @@ impl Clients {
 
     /// Continues at this time, after the commands of a recorded past. No id comes twice.
     pub(crate) fn resume(&mut self, at: Time, earlier: &Earlier) {
-        if earlier.is_simulated {
+        // Only a command of a client shows that all data were stored.
+        if earlier.is_simulated && earlier.count > 0 {
             self.preload = None;
         }
-        self.preload.iter_mut().for_each(|preload| preload.not_before = at);
+        self.preload.iter_mut().for_each(|preload| preload.resume(at));
         for (group, number) in self.groups.iter_mut().zip(0..) {
             match earlier.is_simulated {
                 true => group.sent = earlier.used.get(&number).copied().unwrap_or_default(),

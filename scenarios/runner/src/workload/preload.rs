@@ -34,7 +34,7 @@ pub(super) struct Preload {
     /// By the IDs of their commands, which is the order of their times.
     awaited: BTreeMap<u64, Sent>,
     next_id: u64,
-    pub(super) not_before: Time,
+    not_before: Time,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -69,6 +69,12 @@ impl Preload {
             next_id: FIRST_ID,
             not_before: Time::ZERO,
         })
+    }
+
+    /// Starts after a recorded past, with IDs that this has not used.
+    pub(super) const fn resume(&mut self, at: Time) {
+        self.not_before = at;
+        self.next_id += FIRST_ID / 2;
     }
 
     pub(super) const fn has_sent(id: CommandId) -> bool {

@@ -54,6 +54,16 @@ pub(crate) struct Workload {
     corpus: Option<Arc<Corpus>>,
     /// None if all files are equally popular.
     popularity: Option<Popularity>,
+    /// See [`FileSets`].
+    set: usize,
+}
+
+/// Workloads share their files. Beside `stored` ones, those with other `sizes` get a set of their own, since they would overwrite them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct FileSets {
+    /// By the number of the set.
+    sizes: Vec<Vec<Bytes>>,
+    has_stored: bool,
 }
 
 /// A key, and what is wrong with it.
@@ -65,6 +75,7 @@ impl Default for Workload {
             keys: Keys { load: Load::default(), versions: Vec::new(), edits: None, stored: false, zipf: 0.0 },
             corpus: None,
             popularity: None,
+            set: 0,
         }
     }
 }
@@ -94,7 +105,7 @@ impl Setting for Workload {
             );
             return None;
         }
-        Some(Self { keys, corpus: None, popularity: None })
+        Some(Self { keys, corpus: None, popularity: None, set: 0 })
     }
 
     fn write(&self) -> Option<Value> {
@@ -111,12 +122,21 @@ impl CommandGenerator<Files> for Workload {
     }
 
     fn prepare(&mut self, setup: WorkloadSetup<'_, Files>) -> Result<(), KeyProblem> {
+        let FileSets { sizes, has_stored } = &setup.config.file_sets;
+        if self.keys.stored || *has_stored {
+            self.set = sizes.iter().position(|known| *known == self.keys.load.sizes).unwrap_or(sizes.len());
+        }
         self.read_files(setup)?;
         self.popularity = (self.keys.zipf > 0.0).then(|| Popularity::new(self.files(), self.keys.zipf));
         Ok(())
     }
 
     fn configure(&self, config: &mut Config) -> bool {
+        // Only later workloads read this.
+        config.file_sets.has_stored |= self.keys.stored;
+        if self.set == config.file_sets.sizes.len() {
+            config.file_sets.sizes.push(self.keys.load.sizes.clone());
+        }
         let Some(corpus) = &self.corpus else { return false };
         config.corpus = Some(Arc::clone(corpus));
         true
@@ -184,7 +204,7 @@ impl Workload {
         let popularity = self.popularity.as_ref();
         match &self.corpus {
             Some(corpus) => command_on_corpus(load, &corpus.files, popularity, number, dice),
-            None => command(load, popularity, number, dice),
+            None => command(load, self.set, popularity, number, dice),
         }
     }
 }
@@ -272,6 +292,7 @@ fn draw_ask(load: &Load, dice: &mut Dice<'_>) -> Ask {
 /// The command with this number, for `files` and `sizes`.
 pub(crate) fn command(
     load: &Load,
+    set: usize,
     popularity: Option<&Popularity>,
     number: u64,
     dice: &mut Dice<'_>,
@@ -282,6 +303,9 @@ pub(crate) fn command(
     let is_first = number < load.files;
     let mut name =
         format!("file-{}", if is_first { number } else { draw_file(load.files, popularity, dice) });
+    if set > 0 {
+        name = format!("{name}-of-set-{set}");
+    }
     if load.multipart != Probability::NEVER {
         name = format!("{BUCKET}/{name}");
     }

@@ -276,7 +276,13 @@ impl ClusterProbe {
         let Message::Assign { assignments, .. } = message else { return };
         let Some(sender) = view.state(from).and_then(Cluster::hub) else { return };
         for assignment in assignments {
-            self.model_warnings.extend(self.transfers.begin(to, assignment, &self.config, view));
+            self.model_warnings.extend(self.transfers.begin(
+                to,
+                assignment,
+                &self.config,
+                sender.hub(),
+                view.now(),
+            ));
             // A hub that stops may have assigned a task without reporting it. The next one sends the copy.
             if let Some(task) = self.machines.sent(to, assignment.copy, sender.hub())
                 && self.tasks.awaits_worker(task)

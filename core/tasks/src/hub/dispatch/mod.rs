@@ -64,6 +64,9 @@ impl Transition<'_> {
         if self.queue_policy == QueuePolicy::Districloud {
             self.turn_window();
         }
+        if self.hold_for_registrations() {
+            return true;
+        }
         if self.in_order || self.keeps_order() {
             self.dispatch_in_order();
             return true;
@@ -324,7 +327,7 @@ impl Transition<'_> {
             true if self.rules.decisions >= 2 => self.rest_of_data(id, task, who),
             _ => self.state.missing_bytes(task, who, self.rules),
         });
-        let work = self.state.work_on(id, who);
+        let work = self.work_at_slowest_part(id, who);
         let parts = mem::take(&mut self.parts);
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
@@ -391,6 +394,11 @@ impl Transition<'_> {
             custom.note_lease(copy, lease, length);
         }
         state.alarms.insert((lease, Alarm::Lease(copy)));
+        if state.slowdown_max(worker) > 1 {
+            // The usual lease applies, too, but is postponed while the copy shares its cores.
+            state.alarms.insert((state.now + self.rules.lease(expected, &call), Alarm::Lease(copy)));
+            state.supplement.started.insert(copy, state.now);
+        }
         // A second copy of a program would repeat its effects.
         if hub.stragglers > 0 && assignment.right.is_none() && !call.is_program() {
             let late = state.now + expected * u64::from(hub.stragglers);

@@ -176,8 +176,8 @@ impl Transition<'_> {
         self.state.workers.idlest().any(|(who, worker)| {
             let is_held = self.holds.keep(who);
             let has_ram = worker.free_ram >= needs.ram.0 && worker.could_share(needs, 1);
-            cores += if is_held || !has_ram { 0 } else { worker.free_cores.into() };
-            if spans { cores >= needs.cores.into() } else { !is_held && worker.has_room(needs) }
+            cores += if is_held || !has_ram { 0 } else { worker.idle_cores().into() };
+            spans && cores >= needs.cores.into() || !is_held && worker.has_room(needs)
         })
     }
 }

@@ -3,11 +3,17 @@
 //! One worker computes the copy. The others keep cores free for it until it ends. If one of them is lost, the copy ends,
 //! too, and the task needs another one.
 
+use std::cmp::Reverse;
+
+use seedbed_contract::Duration;
+
 use super::overrides::Override;
+use crate::call::Service;
 use crate::hub::Transition;
 use crate::hub::entry::{CopyId, Needs, Output, TaskId};
 use crate::hub::state::SlotState;
 use crate::hub::state::profile::Part;
+use crate::trust::Identity;
 
 /// The maximum number of workers in a row that refuse a task.
 const REFUSALS_MAX: usize = 64;
@@ -34,7 +40,7 @@ impl Transition<'_> {
         self.count(Override::CutShort, 1);
     }
 
-    /// Free cores for a task, on as few workers as possible. The first one can compute it.
+    /// Free cores for a task, on as few workers as possible. The first one is the slowest that can compute it.
     fn gather(&self, id: TaskId) -> Option<Vec<Part>> {
         let state = &*self.state;
         let task = state.tasks.get(&id).filter(|_| state.extras.spans(id))?;
@@ -60,9 +66,28 @@ impl Transition<'_> {
         if missing > 0 || reservation.is_some_and(|claim| !claim.permits(&parts, needs.ram.0, end)) {
             return None;
         }
-        let lead = parts.iter().position(|(who, _)| !self.state.is_seated(*who, id))?;
+        let candidates = (0..parts.len()).filter(|at| !state.is_seated(parts[*at].0, id));
+        let lead = candidates.min_by_key(|at| Reverse(self.time_of_part(id, parts[*at].0)))?;
         parts.swap(0, lead);
         Some(parts)
+    }
+
+    /// How long a worker needs for its part of a simulated job. Real calls have no parts, since one worker does all their work.
+    fn time_of_part(&self, id: TaskId, who: Identity) -> Option<Duration> {
+        let is_simulated = self.state.tasks.get(&id)?.spec.call.service == Service::StandIn;
+        let worker = self.state.workers.worker(who)?;
+        is_simulated.then(|| worker.takes(self.state.work_on(id, who)))
+    }
+
+    /// The work that keeps the computing worker busy until the slowest of the chosen parts is done.
+    pub(super) fn work_at_slowest_part(&self, id: TaskId, lead: Identity) -> Duration {
+        if let Some(slowest) = self.parts.iter().filter_map(|(who, _)| self.time_of_part(id, *who)).max()
+            && Some(slowest) > self.time_of_part(id, lead)
+            && let Some(worker) = self.state.workers.worker(lead)
+        {
+            return worker.capacity.does(slowest);
+        }
+        self.state.work_on(id, lead)
     }
 
     /// Frees the cores that a copy occupies on further workers.

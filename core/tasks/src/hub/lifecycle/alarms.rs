@@ -177,6 +177,10 @@ impl Transition<'_> {
     }
 
     fn ring(&mut self, at: Time, alarm: Alarm, claims: &mut OrderedMap<LaneId, bool>) -> Option<Cascade> {
+        if let Some(later) = self.postponed(alarm) {
+            self.state.alarms.insert((later, alarm));
+            return None;
+        }
         match alarm {
             Alarm::Lease(copy) => {
                 if self.state.copies.get(&copy)?.slot == SlotState::Live {

@@ -303,10 +303,14 @@ impl Transition<'_> {
         if let Some(task) = state.tasks.get_mut(&assignment.task) {
             task.copies.retain(|other| *other != copy);
         }
+        let was_sharing = state.is_overcommitted(assignment.worker);
         if assignment.slot != SlotState::Gone
             && state.workers.release(assignment.worker, copy, &assignment.needs, assignment.work)
         {
             self.workers_with_room.insert(assignment.worker);
+            if was_sharing {
+                state.restart_shared_copies(assignment.worker);
+            }
         }
         Some(assignment)
     }

@@ -27,7 +27,6 @@ use super::lifecycle::stage::TaskStage;
 use super::planning::turns::Place;
 use super::rules::Rules;
 use crate::call::Call;
-use crate::cluster::HUB;
 use crate::cluster::hub_node::node;
 use crate::trust::{Fixed, Identity, TaskAnswer, TrustBook, Votes};
 use finished::Finished;
@@ -251,7 +250,7 @@ impl State {
     }
 
     /// The amount of data that a worker must receive: the task's input, and the outputs of its dependencies
-    /// that other workers computed.
+    /// that other workers computed. It is [scaled](Self::at_own_rate) to their paths.
     pub(super) fn missing_bytes(&self, task: &Task, who: Identity, rules: &Rules) -> u64 {
         let of_dependencies = task.dependencies.iter().map(|(dependency, data)| {
             let accepted = self.tasks.get(dependency).and_then(|dependency| dependency.votes.accepted());
@@ -263,7 +262,7 @@ impl State {
         of_dependencies.fold(self.at_own_rate(task.spec.input.0, None, who, rules), u64::saturating_add)
     }
 
-    /// The bytes that take as long at a worker's rate as these do on their path. Without a source, they come from the hub.
+    /// The bytes that take as long at a worker's rate as these do on their path. Without a source, they come from the slowest hub.
     pub(super) fn at_own_rate(
         &self,
         bytes: u64,
@@ -272,7 +271,8 @@ impl State {
         rules: &Rules,
     ) -> u64 {
         let scaled = || {
-            let of_path = rules.paths.as_ref()?.between(source.map_or(HUB, node), node(who))?;
+            let of_path =
+                rules.topology.paths.as_ref()?.between(node(source.unwrap_or(Identity::HUB)), node(who))?;
             let own = self.workers.worker(who)?.capacity.rate;
             let scaled = (u128::from(bytes) * u128::from(own.0)).div_ceil(of_path.0.into());
             Some(u64::try_from(scaled).unwrap_or(u64::MAX))

@@ -5,7 +5,6 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use seedbed_contract::__private::Bandwidths;
 use seedbed_contract::ordered::{OrderedMap, SharedSet};
 use seedbed_contract::{Page, Time};
 use serde::{Deserialize, Serialize};
@@ -18,6 +17,7 @@ use super::{Alarm, Assignment, State, Task};
 use crate::hub::builtin::queue::{Key, LaneId};
 use crate::hub::custom::Factories;
 use crate::hub::entry::{CopyId, Event, TaskId};
+use crate::hub::rules::Topology;
 use crate::hub::{Hub, Rules};
 
 /// A page ends after so many bytes.
@@ -49,7 +49,7 @@ pub struct HubLoader {
     submissions: Submissions,
     rest: Vec<u8>,
     factories: Option<Arc<Factories>>,
-    paths: Option<Bandwidths>,
+    topology: Topology,
 }
 
 /// A page that this program cannot read.
@@ -157,7 +157,7 @@ impl HubLoader {
     /// A loader for a hub with the custom policies of these rules. The default one is for built-in policies.
     #[must_use]
     pub fn with_policies_of(rules: &Rules) -> Self {
-        Self { factories: rules.factories.clone(), paths: rules.paths.clone(), ..Self::default() }
+        Self { factories: rules.factories.clone(), topology: rules.topology.clone(), ..Self::default() }
     }
 
     /// Reads the next page. After the last one, returns the hub and what came with it.
@@ -193,14 +193,14 @@ impl HubLoader {
     }
 
     fn finish<T: for<'a> Deserialize<'a>>(&mut self) -> Option<(Hub, T)> {
-        let Self { tasks, copies, alarms, queue, done, submissions, rest, factories, paths } =
+        let Self { tasks, copies, alarms, queue, done, submissions, rest, factories, topology } =
             std::mem::take(self);
         self.factories.clone_from(&factories);
-        self.paths.clone_from(&paths);
+        self.topology.clone_from(&topology);
         let ((rules, more), rest): ((Event, T), _) = postcard::take_from_bytes(&rest).ok()?;
         let ((epoch, mut state), rest): ((Time, State), _) = postcard::take_from_bytes(rest).ok()?;
         let Event::Rules { decisions, hub, trust } = &rules else { return None };
-        let rules = Rules::restore(*decisions, hub, trust, factories, paths)?;
+        let rules = Rules::restore(*decisions, hub, trust, factories, topology)?;
         (state.tasks, state.alarms, state.done) = (tasks, alarms, done);
         (state.copies, state.submissions, state.epoch) = (copies, submissions, epoch);
         queue.into_iter().for_each(|(lane, key, id)| state.queue.push(lane, key, id));

@@ -12,7 +12,7 @@ use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Supplement {
-    /// When copies were assigned. Only for plans and batch policies, which need their ends.
+    /// When copies were assigned. Only for plans and batch policies, which need their ends, and for time sharing, which moves it.
     pub(in crate::hub) started: OrderedMap<CopyId, Time>,
     pub(in crate::hub) turns: Turns,
     pub(in crate::hub) overrides: Overrides,

@@ -133,6 +133,15 @@ impl Hub {
         Some(votes.seats().map(|(who, _)| who).filter(|who| *who != Identity::HUB).filter(agrees))
     }
 
+    /// The data of a copy if this hub sends its input. The log does not know the leader, so it has assumed the slowest hub.
+    pub(crate) fn data_from(&self, sender: Identity, copy: CopyId) -> Option<Bytes> {
+        self.rules.topology.paths.as_ref()?;
+        let assignment = self.state.copies.get(&copy).filter(|it| it.right.is_none())?;
+        let input = self.state.tasks.get(&assignment.task)?.spec.input.0;
+        let from = |source| self.state.at_own_rate(input, source, assignment.worker, &self.rules);
+        Some(Bytes(assignment.data.0.saturating_sub(from(None)).saturating_add(from(Some(sender)))))
+    }
+
     /// The capacity of a worker, if it is registered.
     pub(crate) fn capacity(&self, who: Identity) -> Option<&Capacity> {
         self.state.workers.worker(who).map(|worker| &worker.capacity)

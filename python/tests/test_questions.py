@@ -1,7 +1,6 @@
 """Common questions of a thesis: example placements against their formulas, workloads, and what the table of results shows."""
 
 import math
-import random
 import runpy
 import statistics
 

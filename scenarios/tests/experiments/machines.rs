@@ -157,8 +157,7 @@ fn the_worker_inside_a_hub_needs_no_link() {
 
 #[test]
 fn a_parallel_job_waits_for_its_slowest_worker() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("jobs.csv");
+    let file = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("parallel-job.csv");
     std::fs::write(&file, "submit,duration,cores\n0,10,2\n").unwrap();
     let workload = format!("{{ kind = 'trace', start = '2s', file = {file:?}, command.jobs = {file:?} }}");
     for workers in ["[{ speed = 1.0 }, { speed = 4.0 }]", "[{ speed = 4.0 }, { speed = 1.0 }]"] {

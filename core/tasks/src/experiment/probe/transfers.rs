@@ -67,5 +67,7 @@ fn rest_of_prefetches(hub: &Hub, copy: CopyId, to: NodeId) -> Option<Duration> {
     }
     by_start.sort_unstable();
     let end = by_start.iter().fold(Time::ZERO, |free, (start, length)| free.max(*start) + *length);
-    (by_start.len() > 1).then(|| end.since(hub.now()))
+    // Histories have the time of the wall clock.
+    let now = hub.epoch() + hub.now().since(Time::ZERO);
+    (by_start.len() > 1).then(|| end.since(now))
 }

@@ -33,21 +33,7 @@ const OTHER_KEY_TITLES: [&str; 7] = ["lbn", "lba", "obj", "objid", "obj-id", "ob
 /// Titles that the column with the keys may have, if its values agree.
 const VAGUE_KEY_TITLES: [&str; 7] = ["id", "keys", "item", "page", "block", "file", "name"];
 /// Further titles of columns in traces.
-const OTHER_TITLES: [&str; 13] = [
-    "keys",
-    "id",
-    "item",
-    "page",
-    "block",
-    "address",
-    "file",
-    "name",
-    "request",
-    "time",
-    "timestamp",
-    "size",
-    "op",
-];
+const OTHER_TITLES: [&str; 6] = ["address", "request", "time", "timestamp", "size", "op"];
 /// The rows from which the reader tells what a column holds.
 const SAMPLE: usize = 1_000;
 
@@ -221,7 +207,8 @@ fn bytes(text: &str) -> Option<u64> {
 }
 
 fn is_known_title(cell: &str) -> bool {
-    [&KEY_TITLES[..], &OTHER_KEY_TITLES, &OTHER_TITLES].iter().any(|titles| has_any(&[cell], titles))
+    let lists = [&KEY_TITLES[..], &OTHER_KEY_TITLES, &VAGUE_KEY_TITLES, &OTHER_TITLES];
+    lists.iter().any(|titles| has_any(&[cell], titles))
 }
 
 fn is_number(text: &str) -> bool {
@@ -431,8 +418,7 @@ fn titled(titles: &[&str], title: &str) -> Option<usize> {
 /// The only column whose title says that it has the keys.
 fn column_of_keys(titles: &[&str]) -> Option<usize> {
     let columns = |known: &[&str]| -> Vec<usize> {
-        let has_keys = |column: &usize| known.iter().any(|known| known.eq_ignore_ascii_case(titles[*column]));
-        (0..titles.len()).filter(has_keys).collect()
+        (0..titles.len()).filter(|column| has_any(&[titles[*column]], known)).collect()
     };
     match (columns(&KEY_TITLES).as_slice(), columns(&OTHER_KEY_TITLES).as_slice()) {
         ([only], _) | ([], [only]) => Some(*only),

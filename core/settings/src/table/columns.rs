@@ -42,7 +42,7 @@ pub struct Wanted<'a> {
 /// Rows that are looked at to find the titles.
 const TITLES_MAX: usize = 100;
 /// Times since 1970 in seconds begin here, in 2001.
-pub(super) const EPOCH: f64 = 1e9;
+pub const EPOCH: f64 = 1e9;
 /// Titles of columns that number the rows.
 const COUNTERS: [&str; 12] =
     ["index", "idx", "id", "no", "nr", "num", "number", "row", "seq", "sequence", "icmp_seq", "n"];

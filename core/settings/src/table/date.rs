@@ -29,7 +29,7 @@ pub(super) enum Stamp {
 }
 
 /// Whether a text is a date, with or without a time of day, or a time of day with seconds.
-pub(super) fn is_moment(text: &str) -> bool {
+pub fn is_moment(text: &str) -> bool {
     Dates::MonthFirst.stamp(text).or_else(|| Dates::DayFirst.stamp(text)).is_some()
 }
 

@@ -2,7 +2,7 @@
 
 use super::summary::{has_other_words, is_summary};
 use super::unit::has_any;
-use super::{Body, Cell, Columns, Table, TableError, Unit, Wanted, excerpt, words};
+use super::{Body, Columns, Table, TableError, Unit, Wanted, excerpt, words};
 
 /// Words of titles for what is not a time, in lower case.
 const OTHERS: [&str; 40] = [
@@ -123,10 +123,7 @@ impl Table<'_> {
         if has_any(&words(title), &SHARES) {
             return true;
         }
-        let mut numbers = (body.first..self.rows()).filter_map(|row| match self.cell(row, column) {
-            Cell::Number(number, _) => Some(number),
-            _ => None,
-        });
+        let mut numbers = (body.first..self.rows()).filter_map(|row| self.amount(row, column));
         // A count may also number the rows, or be 1 in each.
         let is_count = has_any(&[title], &COUNTS) || wanted.is_moment && has_any(&[title], &ARRIVAL_COUNTS);
         let Some(first) = numbers.next().filter(|_| is_count) else { return false };

@@ -7,7 +7,7 @@
 
 mod aligned;
 pub(crate) mod columns;
-mod date;
+pub(crate) mod date;
 mod doubt;
 pub(crate) mod margins;
 pub(crate) mod notes;
@@ -388,7 +388,7 @@ impl<'a> Table<'a> {
         let line = self.line(row);
         let text = self.text.lines().nth(line as usize - 1).unwrap_or_default();
         let column = match self.separator {
-            Separator::Sign(sign) => after(text, char::from(sign), column),
+            Separator::Sign(sign) => after(text, sign, column),
             Separator::Blanks | Separator::Nothing => {
                 text.find(self.rows.get(row).map_or("", |_| self.text(row, column))).unwrap_or(0)
             }
@@ -427,15 +427,10 @@ fn place<'a>(text: &'a str, position: Option<&csv::Position>) -> (u32, &'a str) 
 }
 
 /// Where the cell after so many separators begins in a line, in bytes.
-fn after(line: &str, separator: char, cells: usize) -> usize {
-    let mut is_quoted = false;
-    let mut ends = line.char_indices().filter(|(_, letter)| {
-        is_quoted ^= *letter == '"';
-        *letter == separator && !is_quoted
-    });
+fn after(line: &str, sign: u8, cells: usize) -> usize {
     let start = match cells {
         0 => 0,
-        _ => ends.nth(cells - 1).map_or(line.len(), |(at, _)| at + separator.len_utf8()),
+        _ => separator::places(line, sign).nth(cells - 1).map_or(line.len(), |at| at + 1),
     };
     start + (line[start..].len() - line[start..].trim_start().len())
 }

@@ -80,7 +80,7 @@ pub fn compound_seconds(text: &str) -> Option<f64> {
 }
 
 /// A number, and the unit of time after it.
-fn split(text: &str) -> Option<(&str, Option<Unit>)> {
+pub(super) fn split(text: &str) -> Option<(&str, Option<Unit>)> {
     let end = text.rfind(|letter: char| letter.is_ascii_digit())? + 1;
     let (number, rest) = text.split_at(end);
     match rest.trim() {

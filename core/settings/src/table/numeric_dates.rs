@@ -21,8 +21,8 @@ const DATE_WORDS: [&str; 9] =
 /// Words of titles for the time of day beside a date.
 const CLOCK_WORDS: [&str; 10] =
     ["time", "of", "day", "clock", "zeit", "uhrzeit", "hhmmss", "hhmm", "utc", "local"];
-/// What logs write for an unknown time.
-const UNKNOWN: f64 = -1.0;
+/// What logs write for an unknown value.
+pub const UNKNOWN: f64 = -1.0;
 
 /// The columns of a table that hold points in time on one clock.
 #[derive(Clone, Copy, Debug)]
@@ -70,6 +70,11 @@ pub fn spell_dates(table: &mut Table<'_>, body: &Body, moments: MomentColumns<'_
     notes.doubts.extend(first_single.and_then(|column| table.doubt_of_unjoined(body, column, moments)));
     notes.doubts.extend(single.iter().find_map(|column| table.doubt_of_lost_digits(body, *column)));
     notes
+}
+
+/// The numbers of a column that have no unit of their own, and are not [`UNKNOWN`].
+pub fn bare_numbers(table: &Table<'_>, body: &Body, column: usize) -> impl Iterator<Item = f64> + Clone {
+    (body.first..table.rows()).filter_map(move |row| Some(table.number(row, column)?.value))
 }
 
 /// A column of dates, followed by one with times of day. A form is `None` if its column is ordinary text.

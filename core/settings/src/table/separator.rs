@@ -2,6 +2,7 @@
 
 use super::date::is_moment;
 use super::margins::is_margin;
+use super::number::split;
 use super::{Cell, Columns, Decimal, cell};
 
 /// What stands between cells.
@@ -40,7 +41,7 @@ impl Separator {
         let mut best = (0, Self::Nothing);
         for sign in *b"\t;|," {
             let counts: Vec<usize> =
-                lines.iter().map(|line| count(line, sign)).filter(|count| *count > 0).collect();
+                lines.iter().map(|line| places(line, sign).count()).filter(|count| *count > 0).collect();
             let alike =
                 counts.iter().map(|count| counts.iter().filter(|other| *other == count).count()).max();
             if counts.len() * 2 >= lines.len() && alike.unwrap_or(0) > best.0 {
@@ -117,14 +118,13 @@ fn first_lines(text: &str) -> Vec<&str> {
     lines
 }
 
-/// How often a sign stands in a line, outside of quotes.
-fn count(line: &str, sign: u8) -> usize {
+/// Where a sign stands in a line, outside of quotes.
+pub(super) fn places(line: &str, sign: u8) -> impl Iterator<Item = usize> {
     let mut is_quoted = false;
-    let mut stands = |byte: u8| {
+    line.bytes().enumerate().filter_map(move |(at, byte)| {
         is_quoted ^= byte == b'"';
-        byte == sign && !is_quoted
-    };
-    line.bytes().filter(|byte| stands(*byte)).count()
+        (byte == sign && !is_quoted).then_some(at)
+    })
 }
 
 /// Whether each line is a single number, also with a decimal comma and a unit, or a single date.
@@ -138,7 +138,8 @@ fn is_one_column<'t>(lines: &[&'t str], keys: &Columns) -> Result<bool, &'t str>
     let titles = lines.iter().take_while(|line| !is_data(line)).count();
     let (titles, data) = lines.split_at(titles);
     // A comma in a sentence is followed by a blank.
-    let has_titles = titles.last().is_some_and(|title| count(title, b',') > 0 && !title.contains(", "));
+    let has_titles =
+        titles.last().is_some_and(|title| places(title, b',').count() > 0 && !title.contains(", "));
     // Who names a column knows of several.
     let is_named = keys.column.is_some() && titles.is_empty();
     if !data.is_empty() && data.iter().all(|line| is_moment(line.trim())) {
@@ -206,15 +207,12 @@ fn value(whole: &str) -> f64 {
 /// If the line can be one number: what stands before and after its comma, if there is one.
 fn single(line: &str) -> Option<Option<(&str, &str)>> {
     let line = line.trim();
-    let end = line.rfind(|letter: char| letter.is_ascii_digit())? + 1;
-    let (number, rest) = line.split_at(end);
-    let is_unit = rest.trim().is_empty() || super::Unit::named(rest.trim()).is_some();
+    let (number, _) = split(line).filter(|_| !line.ends_with('.'))?;
     let number = number.trim_start_matches(['+', '-']);
     let is_number = |text: &str, signs: &str| {
         text.chars().all(|letter| letter.is_ascii_digit() || signs.contains(letter))
     };
     match number.split_once(',') {
-        _ if !is_unit => None,
         None => is_number(number, ".eE+-'\u{a0}\u{202f}").then_some(None),
         Some((whole, fraction)) => (is_number(whole, "") && !whole.is_empty() && is_number(fraction, ""))
             .then_some(Some((whole, fraction))),

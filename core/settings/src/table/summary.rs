@@ -178,7 +178,7 @@ impl Table<'_> {
             && amounts().all(|(column, own)| is_about(sum(column), own))
     }
 
-    fn amount(&self, row: usize, column: usize) -> Option<f64> {
+    pub(super) fn amount(&self, row: usize, column: usize) -> Option<f64> {
         match self.cell(row, column) {
             Cell::Number(value, _) => Some(value),
             _ => None,

@@ -23,6 +23,8 @@ const ROWS_PER_STEP_BACK_MIN: usize = 3;
 /// Words of titles that name a time of arrival more surely than `date` and `time` do.
 const ARRIVAL_WORDS: [&str; 8] =
     ["submit", "submitted", "submission", "arrival", "arrived", "timestamp", "zeitstempel", "ankunft"];
+/// Further words of titles for points in time.
+const TIME_WORDS: [&str; 8] = ["arrivals", "time", "start", "date", "at", "datetime", "zeit", "datum"];
 
 /// What a point in time looks like, for messages.
 pub(super) const EXPECTED: &str = "a time in seconds or a date such as `2024-01-31 10:54:00`";
@@ -41,27 +43,10 @@ pub fn arrivals(text: &str, keys: &Columns) -> Result<Vec<Duration>, TableError>
 /// # Errors
 /// The same as for [`arrivals`].
 pub fn arrivals_with_reading(text: &str, keys: &Columns) -> Result<(Vec<Duration>, Reading), TableError> {
-    const WORDS: [&str; 16] = [
-        "submit",
-        "submitted",
-        "submission",
-        "arrival",
-        "arrivals",
-        "arrived",
-        "time",
-        "timestamp",
-        "start",
-        "date",
-        "at",
-        "datetime",
-        "zeit",
-        "zeitstempel",
-        "datum",
-        "ankunft",
-    ];
     let mut margins = Notes::default();
     let (mut table, body) = read_rows(text, keys, false, &mut margins)?;
-    let wanted = Wanted { what: "the times", words: &WORDS, is_moment: true, besides: &[] };
+    let words = [ARRIVAL_WORDS, TIME_WORDS].concat();
+    let wanted = Wanted { what: "the times", words: &words, is_moment: true, besides: &[] };
     let (column, notes) = column_of_times(&mut table, &body, &wanted, keys)?;
     if table.rows() - body.first > ARRIVALS_MAX {
         return Err(table.wrong(body.first + ARRIVALS_MAX, column, "too many arrivals"));

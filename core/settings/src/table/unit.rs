@@ -173,15 +173,12 @@ pub fn words(title: &str) -> Vec<&str> {
 /// Whether a title names times there and back, and not the half of them.
 pub fn is_round_trip(title: &str) -> bool {
     let words: Vec<String> = words(title).into_iter().map(str::to_lowercase).collect();
-    let has = |word: &str| words.iter().any(|known| known == word);
+    let has = |known: &[&str]| words.iter().any(|word| known.contains(&word.as_str()));
     let is_pair =
         |one: &str, two: &str| words.windows(2).any(|pair| pair[0] == one && pair[1].starts_with(two));
-    let is_half = has("half")
-        || has("oneway")
-        || is_pair("one", "way")
-        || title.contains("/2")
-        || title.contains("/ 2");
-    (has("rtt") || has("rtts") || has("ping") || has("roundtrip") || is_pair("round", "trip")) && !is_half
+    let is_half =
+        has(&["half", "oneway"]) || is_pair("one", "way") || title.contains("/2") || title.contains("/ 2");
+    (has(&["rtt", "rtts", "ping", "roundtrip"]) || is_pair("round", "trip")) && !is_half
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The values in the cells of a table of jobs: points in time, durations, cores and sizes.
 
-use seedbed_contract::__private::{compound_seconds, has_any, size_unit};
+use seedbed_contract::__private::{UNKNOWN, compound_seconds, has_any, size_unit};
 use seedbed_contract::Duration;
 use seedbed_contract::settings::{Bytes, DURATION_MAX};
 use seedbed_contract::table::{Cell, Table, Unit, cell};
@@ -13,8 +13,6 @@ use crate::hub::CORES_MAX;
 /// A point in time, in nanoseconds on the clock of its table.
 pub(super) type Moment = i128;
 
-/// What logs of jobs write for an unknown value.
-const UNKNOWN: f64 = -1.0;
 /// The words for a missing value that batch systems and pandas have, besides those of all tables.
 const MISSING: [&str; 6] = ["unknown", "unlimited", "partition_limit", "invalid", "nat", "<na>"];
 /// 300 % times 0.01 is a little more than 3.

@@ -1,5 +1,6 @@
 //! What may be wrong about the way in which a table of jobs was read. Each doubt names the key that settles it.
 
+use seedbed_contract::__private::bare_numbers;
 use seedbed_contract::Duration;
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::table::{Body, Cell, Table, Unit};
@@ -95,11 +96,7 @@ impl Review<'_> {
     /// In a spreadsheet, the difference of two dates is a number of days.
     fn durations_in_days(&self) -> Option<String> {
         let may_be_days = |column: usize| {
-            let mut numbers =
-                (self.body.first..self.table.rows()).filter_map(|row| match self.table.cell(row, column) {
-                    Cell::Number(value, None) => Some(value),
-                    _ => None,
-                });
+            let mut numbers = bare_numbers(self.table, self.body, column);
             numbers.clone().all(|value| value <= DAYS_MAX) && numbers.any(|value| value.fract() != 0.0)
         };
         let (key, times) = self.layout.spans().find(|(_, times)| {

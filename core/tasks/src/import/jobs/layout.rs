@@ -1,6 +1,8 @@
 //! Finds the column and the unit of each quantity in a table of jobs.
 
-use seedbed_contract::__private::{MomentColumns, Notes, spell_dates, unit_below_title};
+use seedbed_contract::__private::{
+    EPOCH, MomentColumns, Notes, bare_numbers, is_moment, spell_dates, unit_below_title,
+};
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::table::{Body, Cell, ColumnName, Dates, Table, TableError, Unit, excerpt, unclear};
 
@@ -15,8 +17,6 @@ const GWF_TITLES: [&str; 12] =
 const GWF_FIELDS: usize = 29;
 /// The most titles that a message lists.
 const LISTED_MAX: usize = 30;
-/// Times since 1970 in seconds begin here, in 2001.
-const EPOCH: f64 = 1e9;
 
 /// The columns of a table of jobs.
 #[derive(Debug)]
@@ -397,18 +397,12 @@ impl<'t> Finder<'t> {
     }
 
     fn has_dates(&self, column: usize) -> bool {
-        let is_date =
-            |text| [Dates::MonthFirst, Dates::DayFirst].iter().any(|form| form.read(text).is_some());
-        self.values(column).next().is_some_and(|row| is_date(row.text(column)))
+        self.values(column).next().is_some_and(|row| is_moment(row.text(column)))
     }
 
     /// The least number in a column.
     fn least(&self, column: usize) -> Option<f64> {
-        let numbers = self.values(column).filter_map(|row| match row.cell(column) {
-            Cell::Number(value, None) => Some(value),
-            _ => None,
-        });
-        numbers.reduce(f64::min)
+        bare_numbers(self.table, self.body, column).reduce(f64::min)
     }
 
     /// The column with deadlines, as times after the arrival or as points in time.

@@ -111,7 +111,7 @@ pub(super) fn read(text: &str, keys: &TraceKeys) -> Result<Trace, String> {
         if log == Log::Twitter {
             margins::trim(text, &mut lines, keys, &mut notes)?;
         }
-        let has_header = keys.header.unwrap_or_else(|| !log.has(lines[0]) && has_key_title(lines[0]));
+        let has_header = keys.header.unwrap_or_else(|| !log.has(lines[0].text) && has_key_title(lines[0]));
         log.read(&lines[usize::from(has_header)..], keys)?
     } else {
         if keys.format != Some(TraceFormat::Lines) {
@@ -215,9 +215,13 @@ fn is_number(text: &str) -> bool {
     text.contains(|letter: char| letter.is_ascii_digit()) && text.parse::<f64>().is_ok()
 }
 
+/// Whether something is true of most of the first lines.
+fn mostly(lines: &[Line<'_>], is_true: impl Fn(&str) -> bool) -> bool {
+    lines.iter().take(SAMPLE).filter(|line| is_true(line.text)).count() * 2 > lines.len().min(SAMPLE)
+}
+
 fn are_mostly_integers(lines: &[Line<'_>]) -> bool {
-    let requests = lines.iter().take(SAMPLE);
-    requests.clone().filter(|line| integer(line.text).is_some()).count() * 2 > requests.count()
+    mostly(lines, |line| integer(line).is_some())
 }
 
 fn key(text: &str) -> u64 {
@@ -271,10 +275,9 @@ fn refuse_unknown_log(lines: &[Line<'_>]) -> Result<(), String> {
     let is_clock = |bytes: &[u8]| {
         bytes.iter().zip(CLOCK).all(|(byte, form)| byte == form || byte.is_ascii_digit() && *form == b'0')
     };
-    let is_entry = |line: &&Line<'_>| {
-        line.text.trim().contains([' ', '\t']) && line.text.as_bytes().windows(CLOCK.len()).any(is_clock)
-    };
-    if lines.iter().take(SAMPLE).filter(is_entry).count() * 2 <= lines.len().min(SAMPLE) {
+    let is_entry =
+        |line: &str| line.trim().contains([' ', '\t']) && line.as_bytes().windows(CLOCK.len()).any(is_clock);
+    if !mostly(lines, is_entry) {
         return Ok(());
     }
     Err(format!(

@@ -3,6 +3,7 @@
 //! Keys may contain the signs that separate cells: addresses have commas, and titles have blanks. So a sign alone does not
 //! make a table.
 
+use seedbed_contract::__private::has_any;
 use seedbed_contract::ordered::OrderedMap;
 
 use super::{Line, SAMPLE, has_titles, integer, is_number};
@@ -71,14 +72,13 @@ pub(super) fn is_time_key_and_size(lines: &[Line<'_>], separator: Separator<'_>)
     }
     let (repeats, new_sizes) = (repetitions(&keys), changes(&keys, &sizes));
     // A client or an operation is not a key, even if it determines a number.
-    let is_operation = |cell: &&str| OPERATIONS.iter().any(|known| known.eq_ignore_ascii_case(cell));
     let is_client = |cell: &&str| cell.split('.').map(integer).filter(Option::is_some).count() == 4;
     times.is_sorted()
         && times.first() < times.last()
         && repeats > 0
         && new_sizes * REPEATS_PER_NEW_SIZE <= repeats
         && new_sizes <= changes(&sizes, &keys)
-        && !keys.iter().all(|cell| is_operation(cell) || is_client(cell))
+        && !keys.iter().all(|cell| has_any(&[cell], &OPERATIONS) || is_client(cell))
 }
 
 /// How often a cell comes again with another cell beside it than the last time.
@@ -208,7 +208,7 @@ impl<'a> Sample<'a> {
 fn is_data(cell: &str) -> bool {
     let is_numeric = cell.contains(|letter: char| letter.is_ascii_digit())
         && cell.chars().all(|letter| letter.is_ascii_digit() || "+-.:/TZ []".contains(letter));
-    is_numeric || OPERATIONS.iter().any(|known| known.eq_ignore_ascii_case(cell))
+    is_numeric || has_any(&[cell], &OPERATIONS)
 }
 
 /// Whether whole lines come again, and one column tells all different lines apart. Then the other columns only describe the

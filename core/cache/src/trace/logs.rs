@@ -3,7 +3,7 @@
 use seedbed_contract::table::excerpt;
 
 use super::requests::{Request, Requests, is_address};
-use super::{Line, SAMPLE, Trace, TraceKeys, integer, sites};
+use super::{Line, Trace, TraceKeys, integer, mostly, sites};
 
 /// The operations of memcached that Twitter's traces have.
 const TWITTER_OPERATIONS: [&str; 11] =
@@ -28,9 +28,7 @@ enum Entry<'a> {
 impl Log {
     /// The form that most of the first lines have.
     pub(super) fn of(lines: &[Line<'_>]) -> Option<Self> {
-        let sample = &lines[..lines.len().min(SAMPLE)];
-        let has_most = |log: &Self| sample.iter().filter(|line| log.has(**line)).count() * 2 > sample.len();
-        [Self::Access, Self::Twitter].into_iter().find(has_most)
+        [Self::Access, Self::Twitter].into_iter().find(|log| mostly(lines, |line| log.has(line)))
     }
 
     /// Reads lines of this form.
@@ -50,8 +48,8 @@ impl Log {
     }
 
     /// Whether a line is of this form.
-    pub(super) fn has(self, line: Line<'_>) -> bool {
-        self.entry(line.text).is_some()
+    pub(super) fn has(self, line: &str) -> bool {
+        self.entry(line).is_some()
     }
 
     fn entry(self, line: &str) -> Option<Entry<'_>> {

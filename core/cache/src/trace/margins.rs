@@ -7,7 +7,7 @@ use seedbed_contract::table::{ColumnName, excerpt};
 use super::columns::{Separator, has_columns};
 use super::{
     Line, REQUESTS_MAX, SAMPLE, TraceKeys, are_mostly_integers, has_titles, has_units, is_known_title,
-    is_number, too_many,
+    is_number, mostly, too_many,
 };
 
 /// The most lines above the header of a table.
@@ -41,7 +41,7 @@ fn drop_signs(lines: &mut Vec<Line<'_>>, notes: &mut Notes) {
     let sample: Vec<Line<'_>> =
         lines.iter().filter(|line| line.text.contains(char::is_alphanumeric)).take(SAMPLE).copied().collect();
     let are_numbers = are_mostly_integers(&sample);
-    let are_rows = sample.iter().filter(|line| line.text.contains(SEPARATORS)).count() * 2 > sample.len();
+    let are_rows = mostly(&sample, |line| line.contains(SEPARATORS));
     let is_sign = |line: &mut Line<'_>| {
         let text = line.text.trim();
         let is_empty = text.chars().all(|sign| "\" ".contains(sign) || SEPARATORS.contains(&sign));

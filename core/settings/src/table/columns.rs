@@ -84,12 +84,9 @@ impl Table<'_> {
         let columns = 0..self.width();
         let has_value = |row: &usize| columns.clone().any(|column| is_value(*row, column));
         let mut first = (0..self.rows().min(TITLES_MAX)).find(has_value).unwrap_or(self.rows());
+        let has_row_numbers = |first: usize| self.facts(first, &[]).first().is_some_and(|facts| facts.counts);
         // Pandas writes `,0` above a column without a name, beside the numbers of the rows.
-        if first == 0
-            && self.text(0, 0).is_empty()
-            && self.rows() > 1
-            && self.facts(1, &[]).first().is_some_and(is_counter)
-        {
+        if first == 0 && self.text(0, 0).is_empty() && self.rows() > 1 && has_row_numbers(1) {
             first = 1;
         }
         let is_unit = |text: &str| {
@@ -118,7 +115,7 @@ impl Table<'_> {
         let is_short = header.is_some_and(|row| self.len(row) + 1 == self.width()) && first < self.rows();
         let line = self.text.lines().nth(self.line(first) as usize - 1).unwrap_or_default();
         let is_named = self.separator != Separator::Sign(b',') || line.starts_with('"');
-        if is_short && is_named && self.facts(first, &[]).first().is_some_and(is_counter) {
+        if is_short && is_named && has_row_numbers(first) {
             titles.rotate_right(1);
         }
         let sentences = || (0..header.unwrap_or(first)).map(|row| self.sentence(row)).chain(self.comments());
@@ -284,13 +281,13 @@ impl Table<'_> {
     }
 
     fn named(&self, body: &Body, name: &ColumnName) -> Result<usize, TableError> {
-        let position = match name {
-            ColumnName::Position(position) => *position as usize,
+        let (position, written) = match name {
+            ColumnName::Position(position) => (*position as usize, position.to_string()),
             ColumnName::Title(title) => {
                 let exact = body.titles.iter().position(|known| known == title.trim());
                 match exact.or_else(|| body.position(&[title.trim()])) {
                     Some(column) => return Ok(column),
-                    None => title.parse().unwrap_or(0),
+                    None => (title.parse().unwrap_or(0), format!("{title:?}")),
                 }
             }
         };
@@ -298,11 +295,7 @@ impl Table<'_> {
             return Ok(position - 1);
         }
         let known: Vec<String> = (0..self.width()).map(|column| body.name(column)).take(20).collect();
-        let name = match name {
-            ColumnName::Title(title) => format!("{title:?}"),
-            ColumnName::Position(position) => position.to_string(),
-        };
-        let problem = format!("there is no column {name}: the table has {}", known.join(", "));
+        let problem = format!("there is no column {written}: the table has {}", known.join(", "));
         Err(self.wrong(body.first.saturating_sub(1), 0, problem))
     }
 
@@ -336,10 +329,6 @@ pub fn unit_below_title<'t>(table: &'t Table<'_>, body: &Body, column: usize) ->
 fn narrowed<'f>(all: Vec<&'f Facts>, is_right: impl Fn(&&&'f Facts) -> bool) -> Vec<&'f Facts> {
     let right: Vec<&Facts> = all.iter().filter(is_right).copied().collect();
     if right.is_empty() { all } else { right }
-}
-
-fn is_counter(facts: &Facts) -> bool {
-    facts.numbers > 0 && facts.counts
 }
 
 impl Facts {

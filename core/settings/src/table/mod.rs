@@ -227,21 +227,15 @@ impl<'a> Table<'a> {
                 // A unit belongs to the number before it, and a time of day to its date, unless both have titles.
                 let has_titles = || self.len(0) == text.split_whitespace().count();
                 let is_number = |cell: &str| cell.ends_with(|end: char| end.is_ascii_digit());
-                match cells.last_mut() {
-                    Some(last)
-                        if Unit::named(&text[cell.0..cell.1]).is_some()
-                            && is_number(&text[last.0..last.1]) =>
-                    {
-                        last.1 = cell.1;
-                    }
+                let belongs_to = |(start, end): (usize, usize)| {
+                    let is_unit =
+                        Unit::named(&text[cell.0..cell.1]).is_some() && is_number(&text[start..end]);
+                    let both = &text[start..cell.1];
                     // Two numbers may look like `20240131 1054` by chance.
-                    Some(last)
-                        if text[last.0..cell.1].contains([':', '-', '/'])
-                            && date::is_moment(&text[last.0..cell.1])
-                            && !has_titles() =>
-                    {
-                        last.1 = cell.1
-                    }
+                    is_unit || both.contains([':', '-', '/']) && date::is_moment(both) && !has_titles()
+                };
+                match cells.last_mut() {
+                    Some(last) if belongs_to(*last) => last.1 = cell.1,
                     _ => cells.push(cell),
                 }
                 at = next + (text[next..].len() - text[next..].trim_start().len());
@@ -389,9 +383,7 @@ impl<'a> Table<'a> {
         let text = self.text.lines().nth(line as usize - 1).unwrap_or_default();
         let column = match self.separator {
             Separator::Sign(sign) => after(text, sign, column),
-            Separator::Blanks | Separator::Nothing => {
-                text.find(self.rows.get(row).map_or("", |_| self.text(row, column))).unwrap_or(0)
-            }
+            Separator::Blanks | Separator::Nothing => text.find(self.text(row, column)).unwrap_or(0),
         };
         TableError { line, column: text[..column].chars().count() as u32 + 1, problem: problem.into() }
     }

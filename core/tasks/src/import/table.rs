@@ -32,9 +32,8 @@ pub(super) fn dependencies(text: &str, unit: Duration) -> Result<Workflow, Impor
     let names: Vec<&str> = rows.iter().filter_map(|row| row.name.as_deref()).collect();
     let titles: Vec<&str> = titles.iter().map(String::as_str).collect();
     let places = places(&titles, &names).map_err(|(_, problem)| ImportError::text(head, 1, problem))?;
-    let (mut tasks, mut edges) = (Vec::new(), Vec::new());
+    let mut edges = Vec::new();
     for (from, row) in rows.iter().enumerate() {
-        tasks.push(Task { name: row.name.clone().unwrap_or_else(|| from.to_string()), work: unit });
         for (column, seconds) in row.seconds.iter().enumerate().filter(|(_, seconds)| **seconds > 0.0) {
             if edges.len() == EDGES_MAX {
                 let problem = format!("expected at most {EDGES_MAX} dependencies");
@@ -45,7 +44,7 @@ pub(super) fn dependencies(text: &str, unit: Duration) -> Result<Workflow, Impor
             edges.push(Edge { from: from as u32, to: to as u32, data });
         }
     }
-    graph(&rows, tasks, edges)
+    graph(&rows, unit, edges)
 }
 
 /// Reads the tasks of a table of run times that has a row for each. None depends on another. Every task takes one unit, until
@@ -63,15 +62,13 @@ pub(crate) fn independent_tasks(
             "there are only titles, expected a row of run times for each task",
         ));
     }
-    let task = |(nth, row): (usize, &Row)| Task {
-        name: row.name.clone().unwrap_or_else(|| nth.to_string()),
-        work: unit,
-    };
-    graph(&rows, rows.iter().enumerate().map(task).collect(), Vec::new())
+    graph(&rows, unit, Vec::new())
 }
 
 /// The workflow of a table that has a row for each task.
-fn graph(rows: &[Row], tasks: Vec<Task>, edges: Vec<Edge>) -> Result<Workflow, ImportError> {
+fn graph(rows: &[Row], work: Duration, edges: Vec<Edge>) -> Result<Workflow, ImportError> {
+    let names = rows.iter().enumerate().map(|(nth, row)| row.name.clone().unwrap_or_else(|| nth.to_string()));
+    let tasks = names.map(|name| Task { name, work }).collect();
     TaskGraph::new(tasks, edges).map(Workflow::from).map_err(|error| {
         let line = error.task().and_then(|task| rows.get(task)).map_or(1, |row| row.line);
         ImportError::text(line, 1, error.to_string())

@@ -365,8 +365,8 @@ pub(super) fn odd_among_dates<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t
     let mostly_fits = |form: &DateForm| {
         2 * sample.clone().filter(|number| form.nanos(*number).is_some()).count() > sample.clone().count()
     };
-    let patterns = LONG.into_iter().chain(MEDIUM).filter(|pattern| pattern.starts_with("YYYY"));
-    let form = patterns.map(DateForm::Compact).find(mostly_fits)?;
+    let forms = LONG.into_iter().chain(MEDIUM).map(DateForm::Compact);
+    let form = forms.filter(|form| form.has_whole_year()).find(mostly_fits)?;
     numbers.clone().find(|number| form.nanos(*number).is_none())
 }
 

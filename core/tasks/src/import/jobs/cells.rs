@@ -60,7 +60,7 @@ impl<'t> Row<'t> {
     pub(super) fn moment(self, moments: &Moments) -> Result<Option<Moment>, BadCell> {
         let column = moments.column;
         let bad = |expected| BadCell { column, expected };
-        match (self.cell(column), moments.clock) {
+        match (self.cell(column), moments.unit) {
             (Cell::Missing, _) => Ok(None),
             (Cell::Number(value, own), Clock::Numbers(unit)) => {
                 nanos(value, own.unwrap_or(unit)).map(Some).ok_or(bad("a point in time"))

@@ -75,7 +75,7 @@ impl Review<'_> {
     /// A table that counts its arrivals in milliseconds seldom counts its run times in seconds.
     fn durations(&self) -> Option<String> {
         let Layout { arrival, start, end, duration, .. } = self.layout;
-        let clock = arrival.or(*start).or(*end).and_then(|moments| match moments.clock {
+        let clock = arrival.or(*start).or(*end).and_then(|moments| match moments.unit {
             Clock::Numbers(unit) => Some(unit),
             Clock::Dates(_) => None,
         });

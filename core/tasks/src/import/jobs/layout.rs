@@ -51,13 +51,7 @@ pub(super) struct Measure<U> {
 }
 
 /// A column with points in time.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Moments {
-    pub(super) column: usize,
-    pub(super) clock: Clock,
-    /// Whether neither a key nor the file names a unit.
-    pub(super) is_assumed: bool,
-}
+pub(super) type Moments = Measure<Clock>;
 
 /// How a column writes points in time.
 #[derive(Clone, Copy, Debug)]
@@ -87,10 +81,9 @@ impl Layout {
     }
 
     fn spell_dates(&self, table: &mut Table<'_>, body: &Body) -> Notes {
-        let moments = || [self.arrival, self.start, self.end, self.due].into_iter().flatten();
-        let columns: Vec<usize> = moments().map(|moments| moments.column).collect();
+        let columns: Vec<usize> = self.moments().map(|(_, moments)| moments.column).collect();
         let besides: Vec<usize> = self.spans().map(|(_, times)| times.column).collect();
-        let unit = moments().find_map(|moments| match moments.clock {
+        let unit = self.moments().find_map(|(_, moments)| match moments.unit {
             Clock::Numbers(unit) if !moments.is_assumed => Some(unit),
             _ => None,
         });
@@ -183,7 +176,7 @@ impl Layout {
         }
         let arrival = self.arrival.or(self.start).or(self.end);
         for (first, second) in [self.beginning().zip(self.end), arrival.zip(self.due)].into_iter().flatten() {
-            if matches!(first.clock, Clock::Dates(_)) != matches!(second.clock, Clock::Dates(_)) {
+            if matches!(first.unit, Clock::Dates(_)) != matches!(second.unit, Clock::Dates(_)) {
                 let [first_name, second_name] =
                     [first, second].map(|moments| finder.body.name(moments.column));
                 let problem = format!("of the columns {first_name} and {second_name}, only one has dates");
@@ -197,15 +190,10 @@ impl Layout {
     pub(super) fn uses(&self, keys: &JobColumns) -> Vec<ColumnUse> {
         let mut uses = Vec::new();
         let mut add = |key, column, unit| uses.push(ColumnUse { key, column, unit });
-        for (key, moments) in
-            [("arrival", self.arrival), ("start", self.start), ("end", self.end), ("due", self.due)]
-        {
-            match moments {
-                Some(Moments { column, clock: Clock::Numbers(unit), .. }) => {
-                    add(key, column, format!(" in {unit}"))
-                }
-                Some(Moments { column, .. }) => add(key, column, " as dates".into()),
-                None => {}
+        for (key, moments) in self.moments() {
+            match moments.unit {
+                Clock::Numbers(unit) => add(key, moments.column, format!(" in {unit}")),
+                Clock::Dates(_) => add(key, moments.column, " as dates".into()),
             }
         }
         for (key, times) in self.spans() {
@@ -233,19 +221,26 @@ impl Layout {
             ("status", self.status),
             ("id", id),
         ];
-        uses.extend(
-            plain
-                .into_iter()
-                .filter_map(|(key, column)| Some(ColumnUse { key, column: column?, unit: String::new() })),
-        );
+        for (key, column) in present(plain) {
+            add(key, column, String::new());
+        }
         uses
     }
 
     /// The columns with durations, by their keys.
     pub(super) fn spans(&self) -> impl Iterator<Item = (&'static str, Measure<Unit>)> {
-        let all = [("duration", self.duration), ("estimate", self.estimate), ("deadline", self.deadline)];
-        all.into_iter().filter_map(|(key, times)| Some((key, times?)))
+        present([("duration", self.duration), ("estimate", self.estimate), ("deadline", self.deadline)])
     }
+
+    /// The columns with points in time, by their keys.
+    fn moments(&self) -> impl Iterator<Item = (&'static str, Moments)> {
+        present([("arrival", self.arrival), ("start", self.start), ("end", self.end), ("due", self.due)])
+    }
+}
+
+/// The keys for which the table has a column.
+fn present<K, C>(all: impl IntoIterator<Item = (K, Option<C>)>) -> impl Iterator<Item = (K, C)> {
+    all.into_iter().filter_map(|(key, column)| Some((key, column?)))
 }
 
 /// What a column means.
@@ -392,7 +387,7 @@ impl<'t> Finder<'t> {
             let column = column?;
             let unit = self.time_unit(column, key).unwrap_or(common);
             let clock = if self.has_dates(column) { Clock::Dates(form) } else { Clock::Numbers(unit) };
-            Some(Moments { column, clock, is_assumed: said.is_none() })
+            Some(Moments { column, unit: clock, is_assumed: said.is_none() })
         }))
     }
 

@@ -224,7 +224,7 @@ fn in_order(mut listed: Vec<Listed>, layout: &Layout) -> Result<Vec<Job>, TableE
         TableError { line, column: 1, problem: problem.into() }
     };
     let has_dates =
-        layout.arrival.or(layout.start).is_some_and(|moments| matches!(moments.clock, Clock::Dates(_)));
+        layout.arrival.or(layout.start).is_some_and(|moments| matches!(moments.unit, Clock::Dates(_)));
     let passes_midnight =
         |pair: &&[Listed]| pair[0].arrival < DAY && pair[0].arrival - pair[1].arrival > DAY / 2;
     if has_dates && let Some(pair) = listed.windows(2).find(passes_midnight) {

@@ -54,7 +54,11 @@ def test_downloads_follow_zipfs_law(tmp_path):
     scenario = """
     protocol = "files"
     run.duration = "5s"
-    workload = { kind = "constant", every = "1ms", count = 2000, command = { files = 3, sizes = ["1kB"], zipf = 1.0, stored = true } }
+    [workload]
+    kind = "constant"
+    every = "1ms"
+    count = 2000
+    command = { files = 3, sizes = ["1kB"], zipf = 1.0, stored = true }
     """
     shares = run_with_tables(tmp_path, scenario)[1]["transfers"].file.value_counts(normalize=True).sort_index()
     assert list(shares) == approx([6 / 11, 3 / 11, 2 / 11], abs=0.03)

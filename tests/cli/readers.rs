@@ -118,3 +118,26 @@ fn check_names_unused_columns() {
         );
     }
 }
+
+#[test]
+fn rows_and_titles_that_only_look_special_keep_their_meaning() {
+    let fixture = Fixture::new("readers-lookalikes");
+    for (noun, text, expected) in [
+        ("arrival", "seconds_of_day\n36000\n36060", "2 arrivals over 1min"),
+        ("arrival", "time,user\n1700000000,a\n1700000100,b\n1700090000,mean", " 3 arrivals"),
+        ("task", "TITLES\ngemm,4,9\n3mm,5,2\nmedian,7,1", " 3 tasks"),
+        ("task", "task,cpu (s/task),NO\na,4,9\nb,5,2", "takes 4s, 9s"),
+        ("task", "# times in ms\n1 2 0\n4\n9", "takes 4ms, 9ms"),
+        ("job", "JobID,Submit,Duration\n1,0,5\n1.1,3,5", " 2 jobs"),
+        (
+            "job",
+            "$ sacct\nUser Submit    Elapsed\n---- ------ ----------\n ann      0 28-00:00:+\n          0   00:01:00",
+            "duration 28d",
+        ),
+        ("request", "key,size\nfoo,10\nbar,10\nmax,10", " 3 requests"),
+        ("request", "key,size\nfoo,10\nbar,20\nfoo,10\nTotal requests,3", " 3 requests"),
+    ] {
+        let told = READERS.iter().find(|reader| reader.noun == noun).unwrap().check(&fixture, text, ",");
+        assert!(told.out.contains(expected), "{text:?}: {told:?}");
+    }
+}

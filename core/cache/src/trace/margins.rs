@@ -1,6 +1,6 @@
 //! Applies the rules of all tables for comments, rulers, titles and totals to a trace, in which any word could also be a key.
 
-use seedbed_contract::__private::{Notes, drop_margins, is_summary, margin_lines, table_of};
+use seedbed_contract::__private::{Notes, drop_margins, is_summary, is_total, margin_lines, table_of};
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::table::{ColumnName, excerpt};
 
@@ -72,6 +72,12 @@ pub(super) fn trim(
         return Ok(());
     }
     titles.iter().for_each(|line| notes.skip("title rows", line.number, Some(line.text)));
+    // Keys repeat, and are alike. So a last total that has not come before, or any summary below digits, needs no further proof.
+    let is_below_digits = label(&rows[end - 1], separator).starts_with(char::is_numeric);
+    let is_new_total = |word| is_total(word) && rows[..end].iter().all(|row| label(row, separator) != word);
+    let footer = (end..rows.len()).find(|at| is_below_digits || is_new_total(label(&rows[*at], separator)));
+    let (rows, totals) = rows.split_at(footer.unwrap_or(rows.len()));
+    totals.iter().for_each(|line| notes.skip("summary rows", line.number, Some(label(line, separator))));
     let sample: Vec<Vec<&str>> =
         rows[..end].iter().take(SAMPLE).map(|line| separator.cells(line.text)).collect();
     let has_header = keys
@@ -84,7 +90,9 @@ pub(super) fn trim(
             && rows[..first].iter().all(|title| title.text != line.text)
     };
     if end > SAMPLE && end == rows.len() && rows[first..].iter().all(is_plain) {
-        lines.drain(..titles.len());
+        let kept = titles.len()..titles.len() + rows.len();
+        lines.truncate(kept.end);
+        lines.drain(..kept.start);
         return Ok(());
     }
     // Among the requests, only its capital letter tells a subtotal from the keys around it.

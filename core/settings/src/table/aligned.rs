@@ -1,12 +1,18 @@
 //! Tables whose ruler marks the width of each column, as `sacct` and `sqlite3` print them. Their cells may be empty or have blanks.
 
 use super::margins::is_margin;
+use super::summary::is_total;
 
-/// The characters at which the columns begin, if there is such a ruler below the first line, and all rows keep to it.
+/// The lines in which the ruler is sought. A prompt or a heading may stand above the titles.
+const HEAD_LINES: usize = 5;
+
+/// The characters at which the columns begin, if there is such a ruler below the titles, and all rows keep to it.
 pub(super) fn column_starts(text: &str) -> Option<Vec<usize>> {
     let mut lines = text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with('#'));
-    let titles = lines.next().filter(|line| !line.contains([',', ';', '|', '\t']))?;
-    let ruler = lines.next().filter(|line| line.chars().all(|sign| "- ".contains(sign)))?;
+    let is_ruler = |line: &str| line.contains("- ") && line.chars().all(|sign| "- ".contains(sign));
+    let above = lines.clone().take(HEAD_LINES).position(is_ruler)?.checked_sub(1)?;
+    let titles = lines.nth(above).filter(|line| !line.contains([',', ';', '|', '\t']))?;
+    let ruler = lines.next()?;
     let gaps: Vec<usize> = ruler.match_indices(" -").map(|(gap, _)| gap).collect();
     let last_gap = *gaps.last()?;
     let fits = |line: &str| {
@@ -15,7 +21,7 @@ pub(super) fn column_starts(text: &str) -> Option<Vec<usize>> {
     let mut rows = lines.filter(|line| !is_margin(line));
     let is_aligned = titles.split_whitespace().count() == gaps.len() + 1
         && fits(titles)
-        && rows.clone().all(fits)
+        && rows.clone().all(|line| fits(line) || is_total(line))
         && rows.any(|line| line.len() > last_gap);
     is_aligned.then(|| [vec![0], gaps].concat())
 }

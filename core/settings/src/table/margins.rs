@@ -25,9 +25,10 @@ pub fn read_rows<'t>(
     for row in 0..body.header.unwrap_or(0) {
         notes.skip("title rows", table.line(row), Some(table.text(row, 0)));
     }
+    let rows = table.rows();
     drop_margins(&mut table, body.first, &|_| false, notes);
     // The dropped rows may have hidden a column of units or of row numbers.
-    let body = table.body();
+    let body = if table.rows() < rows { table.body() } else { body };
     Ok((table, body))
 }
 
@@ -120,7 +121,7 @@ pub fn are_units<'c>(cells: impl Iterator<Item = &'c str>) -> bool {
     let mut names = names.filter(|name| cell(name, None) != Cell::Missing);
     let is_unit = |name| {
         Unit::named(name).is_some()
-            || size_unit(name).is_some()
+            || size_unit(name).is_some() && !["k", "m", "g", "t"].contains(&name)
             || has_any(&[name], &["unit", "units", "cores", "%"])
     };
     names.all(is_unit)

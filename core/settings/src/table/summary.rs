@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 
+use super::columns::EPOCH;
 use super::date::is_moment;
 use super::notes::Notes;
 use super::unit::has_any;
@@ -43,6 +44,8 @@ const SUMMARIES: [&str; 18] = [
     "50%",
     "75%",
 ];
+/// Those that equal a sum or a mean only by chance.
+const NO_SUMS: [&str; 3] = ["min", "max", "count"];
 /// A name that more than one in so many rows have is a category.
 const ROWS_PER_SUBTOTAL_MIN: usize = 3;
 /// A row with an unknown name is suspect only if so many of its numbers sum up so many rows. Fewer do that by chance.
@@ -103,11 +106,9 @@ impl Table<'_> {
             let lacks_cell = (0..self.len(last))
                 .any(|at| self.cell(*row, at) == Cell::Missing && self.cell(last, at) != Cell::Missing);
             let is_evident = begins_with_total(*row) && (lacks_cell || !has_other_words(self.label(*row)));
-            let is_below_digits = self.text(last, column).starts_with(char::is_numeric);
-            let has_proof = lacks_cell || (0..self.len(*row)).any(|at| self.amount(*row, at).is_some());
-            is_evident
-                || is_among_values
-                || *row > last && (is_below_digits || has_proof && self.adds_up(first..last + 1, *row))
+            let has_amount = (0..self.len(*row)).any(|at| self.amount(*row, at).is_some());
+            let has_proof = lacks_cell || has_amount && !has_any(&[self.label(*row)], &NO_SUMS);
+            is_evident || is_among_values || *row > last && has_proof && self.adds_up(first..last + 1, *row)
         };
         let mut certain: OrderedSet<usize> = named.iter().copied().filter(is_certain).collect();
         // What follows a summary at the end is one, too.
@@ -152,14 +153,20 @@ impl Table<'_> {
         let mean = sum / amounts.count() as f64;
         // People round a mean to one or two decimals.
         let is_rounded = [10.0, 100.0].iter().any(|scale| libm::round(mean * scale) / scale == own);
-        is_about(sum, own) || is_about(mean, own) || is_rounded
+        // All Unix times of a month are about equal.
+        let is_mean = if own < EPOCH { is_about(mean, own) } else { (mean - own).abs() < 1.0 };
+        is_about(sum, own) || is_mean || is_rounded
     }
 
     /// Whether a row lacks the first cell or the label that the one above has, and holds sums or means.
     fn is_nameless_sum(&self, first: usize, row: usize) -> bool {
         let lacks =
             |column| self.cell(row, column) == Cell::Missing && self.cell(row - 1, column) != Cell::Missing;
-        let has_sum = || (0..self.len(row)).any(|column| self.is_sum_or_mean(first..row, row, column));
+        let varies =
+            |column| (first..row).any(|above| self.amount(above, column) != self.amount(row, column));
+        let has_sum = || {
+            (0..self.len(row)).any(|column| varies(column) && self.is_sum_or_mean(first..row, row, column))
+        };
         let has_text = (0..self.len(row)).any(|column| self.cell(row, column) == Cell::Text);
         // Among mere numbers, one sum is enough: the others may be counts.
         row > first + 1

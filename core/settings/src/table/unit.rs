@@ -69,8 +69,11 @@ impl Unit {
 
     /// The unit that the title of points in time names. These have no least, so `down_min` is in minutes.
     pub fn of_moment(title: &str) -> Option<Self> {
-        let last =
-            || words(title).split_last().filter(|(_, before)| !before.is_empty()).map(|(last, _)| *last);
+        // A `time_of_day` does not count days.
+        let last = || match words(title)[..] {
+            [.., before, last] if !before.eq_ignore_ascii_case("of") || last.ends_with('s') => Some(last),
+            _ => None,
+        };
         let long = || last().and_then(Self::named).filter(|unit| *unit > Self::S);
         Self::of_title(title).or_else(long)
     }

@@ -47,11 +47,12 @@ pub(super) fn read(
     };
     let mut lines = values.chunk_by(|one, next| one.line == next.line);
     let Some(first) = lines.next() else { return Ok(None) };
-    let rest = &values[first.len()..];
+    // The dimensions may have a line each.
+    let (head, rest) = values.split_at(first.len().max(2).min(values.len()));
     let is_count = |value: &Value| value.number >= 1.0 && value.number.fract() == 0.0;
-    let has_dimensions = matches!(first.len(), 2 | 3)
-        && first[..2].iter().all(is_count)
-        && first[0].number * first[1].number == rest.len() as f64;
+    let has_dimensions = matches!(head.len(), 2 | 3)
+        && head[..2].iter().all(is_count)
+        && head[0].number * head[1].number == rest.len() as f64;
     let is_rectangle = lines.clone().all(|line| line.len() == first.len());
     let by_task =
         |values: &[Value], workers: usize| Ok(Some(values.chunks(workers).map(Vec::from).collect()));
@@ -62,17 +63,23 @@ pub(super) fn read(
             }));
             return Ok(None);
         }
-        workers if has_dimensions && workers.is_none_or(|workers| workers == first[1].number as usize) => {
-            return by_task(rest, first[1].number as usize);
+        workers if has_dimensions && workers.is_none_or(|workers| workers == head[1].number as usize) => {
+            return by_task(rest, head[1].number as usize);
         }
         Some(workers) if is_rectangle && values.len().is_multiple_of(workers) => {
+            if ![1, workers, values.len()].contains(&first.len()) {
+                doubts.push(format!(
+                    "each line has {} run times, but `matrix.workers` is {workers}",
+                    first.len()
+                ));
+            }
             return by_task(&values, workers);
         }
         Some(workers) => format!("the {} numbers do not fit `matrix.workers = {workers}`", values.len()),
         None if is_named || lines.all(|line| line.len() == 1) => format!(
             "expected the numbers of tasks and of workers, whose product is the {} run times below. A file without such a line needs \
              `matrix.workers`",
-            rest.len()
+            values.len() - first.len()
         ),
         None => return Ok(None),
     };

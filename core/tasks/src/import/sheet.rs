@@ -52,12 +52,15 @@ impl Sheet {
     ) -> Result<Self, ImportError> {
         let mut notes = Notes::default();
         if let Some(tasks) = braun::read(text, keys, &mut notes.doubts)? {
+            let said = text.lines().filter_map(|line| Unit::of_moments(line.strip_prefix('#')?)).next_back();
+            let unit = said.map_or(unit, length);
             let row = |values: &Vec<braun::Value>| {
                 let seconds = values.iter().map(|value| value.number * unit.as_secs_f64()).collect();
                 Row { line: values[0].line, name: None, seconds, known: values.len() }
             };
-            let reading = Reading::new("matrix of Braun et al.", tasks.len(), "task")
+            let mut reading = Reading::new("matrix of Braun et al.", tasks.len(), "task")
                 .with_detail(format!("unit: {unit}"));
+            notes.add_to(&mut reading);
             return Ok(Self { rows: tasks.iter().map(row).collect(), titles: Vec::new(), head: 1, reading });
         }
         let mut table = split_rows(text, &Columns::default(), true, &mut notes).map_err(wrong)?;
@@ -104,7 +107,6 @@ impl Sheet {
                 .find_map(|row| Unit::of_title(&format!("({})", table.text(row, column))))
         };
         let of_titles = if head.are_times { units(&titles) } else { vec![None; titles.len()] };
-        let length = |unit: Unit| Duration::from_nanos(unit.nanos() as u64);
         let units: Vec<Duration> = columns
             .iter()
             .zip(of_titles)
@@ -200,10 +202,21 @@ impl Head {
 
 /// Whether a title says that its column names the rows. The corner may also be empty, or name both sides: `task/machine`.
 fn names_rows(title: &str, column: usize) -> bool {
-    let ends_so = |text: &str| words(text).last().is_some_and(|word| has_any(&[word], &NAME_WORDS));
-    let is_corner =
-        ["", "#", "Unnamed: 0"].contains(&title) || title.split(['/', '\\', '(', '[']).any(ends_so);
-    ends_so(title) || column == 0 && is_corner
+    let is_name = |word: &&str| has_any(&[word], &NAME_WORDS);
+    let all = words(title);
+    if column > 0 {
+        // `NO` may be a worker in Norway.
+        let has_only_name_words =
+            title != "NO" && all.iter().all(is_name) && title.starts_with(char::is_alphabetic);
+        return has_only_name_words || all.last().is_some_and(|word| has_any(&[word], &["id", "name"]));
+    }
+    let is_time_per_task = all.iter().any(|word| *word == "per")
+        || title
+            .split_once('/')
+            .is_some_and(|(before, _)| words(before).last().is_some_and(|word| Unit::named(word).is_some()));
+    let ends_so = |part: &str| words(part).last().is_some_and(is_name);
+    ["", "#", "Unnamed: 0"].contains(&title)
+        || !is_time_per_task && title.split(['/', '\\', '(', '[']).any(ends_so)
 }
 
 /// Whether these names only number the rows or columns, from 0 or 1.
@@ -218,6 +231,10 @@ fn units(titles: &[String]) -> Vec<Option<Unit>> {
     let is_same = units.iter().all(|unit| *unit == units[0]);
     let is_clear = |title: &String| is_same || title.contains(['(', '[']);
     units.into_iter().zip(titles).map(|(unit, title)| unit.filter(|_| is_clear(title))).collect()
+}
+
+fn length(unit: Unit) -> Duration {
+    Duration::from_nanos(unit.nanos() as u64)
 }
 
 fn wrong(error: TableError) -> ImportError {

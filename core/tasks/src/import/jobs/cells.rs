@@ -81,6 +81,8 @@ impl<'t> Row<'t> {
         let nanos = match self.cell(times.column) {
             Cell::Missing => return Ok(None),
             Cell::Number(value, own) => nanos(value, own.unwrap_or(times.unit)),
+            // From ten days on, the default layout cuts the seconds.
+            _ if is_sacct && text.ends_with(":+") => elapsed(&text.replace('+', "00")),
             // Only Slurm says that `03:04` has minutes and seconds.
             _ if is_sacct && text.matches(':').count() == 1 => elapsed(&format!("0:{text}")),
             _ => elapsed(text).or_else(|| nanos(compound_seconds(text)?, Unit::S)),

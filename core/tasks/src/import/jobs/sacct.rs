@@ -11,7 +11,7 @@ const OWN_TITLES: [&str; 8] =
 /// Titles that count only with Slurm's capitals, and only two together.
 const USUAL_TITLES: [&str; 6] = ["JobID", "JobName", "Submit", "Elapsed", "NCPUS", "Timelimit"];
 /// The fields that a job has, and its steps lack.
-const OF_JOBS_ONLY: [&str; 3] = ["Partition", "User", "Timelimit"];
+const OF_JOBS_ONLY: [&str; 4] = ["Partition", "User", "Timelimit", "TimelimitRaw"];
 /// Without `--parsable2`, this ends a text that is too long for its column.
 const CUT: char = '+';
 
@@ -21,7 +21,7 @@ pub(super) struct Sacct {
     pub(super) id: Option<usize>,
     pub(super) nodes: Option<usize>,
     name: Option<usize>,
-    of_jobs_only: [Option<usize>; 3],
+    of_jobs_only: [Option<usize>; OF_JOBS_ONLY.len()],
     allocated: Option<usize>,
 }
 
@@ -29,9 +29,10 @@ impl Sacct {
     /// `None` if the table has another format.
     pub(super) fn find(table: &Table<'_>, body: &Body, keys: &JobColumns) -> Option<Self> {
         let has = |title: &str| (0..table.width()).any(|column| body.title(column) == title);
-        let has_titles = body.position(&OWN_TITLES).is_some()
-            && body.position(&["Elapsed", "ElapsedRaw", "End"]).is_some()
-            || USUAL_TITLES.into_iter().filter(|title| has(title)).count() > 1
+        let has_own_title = body.position(&OWN_TITLES).is_some();
+        let has_usual_titles = USUAL_TITLES.into_iter().filter(|title| has(title)).count() > 1;
+        let has_run_time = body.position(&["Elapsed", "ElapsedRaw", "End"]).is_some();
+        let has_titles = has_run_time && (has_own_title || has_usual_titles)
             || ["JobID", "Start", "End"].into_iter().all(has);
         // Pandas may write all IDs as `17.0`.
         let has_jobs = |id: &usize| (body.first..table.rows()).any(|row| !table.text(row, *id).contains('.'));
@@ -66,13 +67,15 @@ impl Sacct {
         match row.number_and_suffix(column) {
             Some((count, "")) => Ok(Some(count as u32)),
             Some((count, "K")) => Ok(Some((count * 1024.0) as u32)),
+            // A job may ask for a range, such as `1-2`.
+            _ if row.text(column).contains('-') => Ok(None),
             _ => Err(BadCell { column, expected: "a number of nodes" }),
         }
     }
 
     /// Whether the row of a job has lost what tells it from a step, or its user from others.
     pub(super) fn is_cut(self, row: Row<'_>, user: Option<usize>) -> bool {
-        let id = if self.of_jobs_only == [None; 3] { self.id } else { None };
+        let id = if self.of_jobs_only == [None; OF_JOBS_ONLY.len()] { self.id } else { None };
         id.into_iter().chain(user).any(|column| row.text(column).ends_with(CUT)) && !self.is_step(row)
     }
 }

@@ -50,16 +50,25 @@ impl Load {
         u64::from(cores) <= self.cores.range(ram..).map(|(_, cores)| cores).sum()
     }
 
-    /// The hub reserves the same memory on each worker of a job. So a total is divided by the nodes that the job had, or by the
-    /// fewest workers that have its cores, if those are more.
+    /// The hub reserves the same memory on each worker of a job. A job that would then fit nowhere gets that of one of its nodes.
     pub(super) fn ram_on_each_worker(&self, ram: Ram, cores: u32) -> Bytes {
+        let share = self.share_of_ram(ram, cores, 1);
+        if self.kinds.iter().any(|(_, own)| *own >= share) {
+            share
+        } else {
+            self.share_of_ram(ram, cores, ram.nodes.unwrap_or(1))
+        }
+    }
+
+    /// Divides a total by the fewest workers that have the job's cores, or by `workers_min`.
+    fn share_of_ram(&self, ram: Ram, cores: u32, workers_min: u32) -> Bytes {
         let total = match ram.scope {
             RamScope::Worker => return ram.size,
             RamScope::Core => ram.size.0.saturating_mul(cores.into()),
             RamScope::Job => ram.size.0,
         };
         let fewest = self.kinds.iter().map(|(own, _)| cores.div_ceil(1.max(*own))).min().unwrap_or(1);
-        let workers = if self.additions.spans { fewest.max(ram.nodes.unwrap_or(1)) } else { 1 };
+        let workers = if self.additions.spans { fewest.max(workers_min).max(1) } else { 1 };
         Bytes(total.div_ceil(workers.into()))
     }
 
@@ -101,13 +110,21 @@ impl Load {
                 kinds.iter().any(|(most_cores, most_ram)| *most_cores >= cores && *most_ram >= ram);
             !fits_one && (never_spans || !self.may_span(cores, ram))
         };
+        let reserves_too_little = |job: &&Job| {
+            let cores = job.cores.unwrap_or(self.submissions.cores).max(1);
+            job.ram.is_some_and(|ram| self.ram_on_each_worker(ram, cores) < self.share_of_ram(ram, cores, 1))
+        };
+        let mut reading = reading.clone();
+        if let count @ 1.. = self.jobs.list.iter().filter(reserves_too_little).count() {
+            reading.doubts.push(format!("jobs that may take fewer workers than `NNodes`, and then reserve only part of their memory: {count}"));
+            files.note(file, reading.clone());
+        }
         let mut too_large = self.jobs.list.iter().filter(is_too_large);
         let first = match too_large.next().map(|job| job.name) {
             Some(JobName::Line(line)) => format!("in line {line}"),
             Some(JobName::Number(number)) => format!("job {number}"),
             None => return,
         };
-        let mut reading = reading.clone();
         reading.doubts.push(format!(
             "jobs that need more cores or memory than they can get, and never start: {}, the first {first}. Their wait counts \
              into the makespan: check `params.worker`{}",

@@ -123,7 +123,7 @@ fn check_names_unused_columns() {
 fn rows_and_titles_that_only_look_special_keep_their_meaning() {
     let fixture = Fixture::new("readers-lookalikes");
     for (noun, text, expected) in [
-        ("arrival", "seconds_of_day\n36000\n36060", "2 arrivals over 1min"),
+        ("arrival", "seconds_of_day\n36000\n36060", "2 arrivals over 60s"),
         ("arrival", "time,user\n1700000000,a\n1700000100,b\n1700090000,mean", " 3 arrivals"),
         ("task", "TITLES\ngemm,4,9\n3mm,5,2\nmedian,7,1", " 3 tasks"),
         ("task", "task,cpu (s/task),NO\na,4,9\nb,5,2", "takes 4s, 9s"),

@@ -211,9 +211,9 @@ fn names_rows(title: &str, column: usize) -> bool {
         return has_only_name_words || all.last().is_some_and(|word| has_any(&[word], &["id", "name"]));
     }
     let is_time_per_task = all.iter().any(|word| *word == "per")
-        || title
-            .split_once('/')
-            .is_some_and(|(before, _)| words(before).last().is_some_and(|word| Unit::named(word).is_some()));
+        || title.split_once('/').is_some_and(|(before, _)| {
+            words(before).last().is_some_and(|word| are_units([*word].into_iter()))
+        });
     let ends_so = |part: &str| words(part).last().is_some_and(is_name);
     ["", "#", "Unnamed: 0"].contains(&title)
         || !is_time_per_task && title.split(['/', '\\', '(', '[']).any(ends_so)

@@ -129,13 +129,14 @@ fn a_constant_column_needs_a_reason() {
     };
     let check = |about: &str| Check { name: "safe".into(), about: about.into(), holds: 6, violated: 0 };
     let mut experiment = repairs(RATES);
+    experiment.charts = vec![line("repair_ms")];
     // The uploads differ between the seeds, but all rows would have the same figure.
     experiment.runs.iter_mut().for_each(|run| run.values[1] = Value::Number(32.0 + run.seed as f64));
     experiment.checks = vec![check("no share has more views than allowed")];
     assert_eq!(header(&experiment), "limit runs repair (s) moved (GB)");
     experiment.checks = vec![check("lost == 0 in every run")];
     experiment.runs.iter_mut().for_each(|run| run.values[5] = Value::Number(7.0));
-    assert_eq!(header(&experiment), "limit runs lost failed repair (s) moved (GB)");
+    assert_eq!(header(&experiment), "limit runs repair (s) lost failed moved (GB)");
     experiment.runs.truncate(1);
     assert!(header(&experiment).contains("uploads"), "in a single run, nothing can vary");
 }

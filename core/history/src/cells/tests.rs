@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use seedbed_settings::Time;
 
 use super::search::Budget;
@@ -160,8 +161,21 @@ fn compare(steps: &[Step]) -> Result<(), TestCaseError> {
     Ok(())
 }
 
+#[test]
+fn a_write_without_an_answer_happens_after_its_call() {
+    let step = |call, end, action, outcome| Step { call, end, at: call, action, outcome };
+    let steps = [
+        step(0, 4, Action::Write("2".into()), Outcome::DONE),
+        step(3, 12, Action::Read, Outcome::value("1")),
+        step(10, 11, Action::Write("1".into()), Outcome::Unknown),
+        step(14, 15, Action::Read, Outcome::value("2")),
+    ];
+    assert!(matches!(history(&steps).judge(), Verdict::Violation(_)));
+    compare(&steps).unwrap();
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(500))]
+    #![proptest_config(ProptestConfig { cases: 500, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn short_histories_are_judged_as_by_following_every_case(all in steps(10, 3, [5, 2, 1])) {

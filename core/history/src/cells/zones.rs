@@ -59,6 +59,15 @@ pub(super) fn check(key: &Key<'_>) -> Option<Result<(), u32>> {
             (_, None) => {}
         }
     }
+    // A write without an answer has happened if it was read: after its call, and before the first answer of a read.
+    for item in &key.open {
+        if let Effect::Set(state) = item.effect {
+            let zone = &mut zones[(state >> 32) as usize];
+            if zone.last_call > 0 {
+                zone.add(&Item { end: zone.first_end, ..*item });
+            }
+        }
+    }
     let known = zones.into_iter().filter(|zone| zone.last_call > 0);
     let (mut forward, rest): (Vec<Zone>, Vec<Zone>) = known.partition(Zone::is_forward);
     backward.extend(rest);

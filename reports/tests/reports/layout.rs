@@ -136,7 +136,7 @@ fn a_constant_column_needs_a_reason() {
     assert_eq!(header(&experiment), "limit runs repair (s) moved (GB)");
     experiment.checks = vec![check("lost == 0 in every run")];
     experiment.runs.iter_mut().for_each(|run| run.values[5] = Value::Number(7.0));
-    assert_eq!(header(&experiment), "limit runs repair (s) lost failed moved (GB)");
+    assert_eq!(header(&experiment), "limit runs repair (s) failed lost moved (GB)");
     experiment.runs.truncate(1);
     assert!(header(&experiment).contains("uploads"), "in a single run, nothing can vary");
 }

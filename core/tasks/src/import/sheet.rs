@@ -210,7 +210,7 @@ fn names_rows(title: &str, column: usize) -> bool {
             title != "NO" && all.iter().all(is_name) && title.starts_with(char::is_alphabetic);
         return has_only_name_words || all.last().is_some_and(|word| has_any(&[word], &["id", "name"]));
     }
-    let is_time_per_task = all.iter().any(|word| *word == "per")
+    let is_time_per_task = all.contains(&"per")
         || title.split_once('/').is_some_and(|(before, _)| {
             words(before).last().is_some_and(|word| are_units([*word].into_iter()))
         });

@@ -9,11 +9,12 @@ from seedbed.policy import Chunk, Context, PlacementPolicy, Server
 class Copysets(PlacementPolicy):
     """Each chunk stays within one of a few fixed groups, so few combinations of failures lose data. It ignores zones and weights."""
 
-    scatter_width: int = 2
-    """The number of other nodes with which a node shares chunks."""
+    class Params:
+        scatter_width: int = 2
+        """The number of other nodes with which a node shares chunks."""
 
     def place(self, cx: Context, chunk: Chunk, candidates: Sequence[Server], nodes: Sequence[Server]) -> list[int]:
-        permutations = max(1, math.ceil(self.scatter_width / max(1, chunk.copies - 1)))
+        permutations = max(1, math.ceil(self.params.scatter_width / max(1, chunk.copies - 1)))
         rest, permutation = divmod(chunk.id, permutations)
         order = sorted((node.id for node in nodes if node.weight), key=Chunk(id=permutation).distance)
         first = rest % len(order) // chunk.copies * chunk.copies

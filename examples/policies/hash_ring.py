@@ -11,14 +11,16 @@ RING = 1 << 64
 class HashRing(PlacementPolicy):
     """The copies go to the nodes that follow the chunk on a ring. It ignores zones."""
 
-    tokens: int = 1
-    """The places on the ring for each unit of a node's weight."""
-    salt: int = 0
-    """Chooses the ring, which is the same for all seeds."""
+    class Params:
+        tokens: int = 1
+        """The places on the ring for each unit of a node's weight."""
+        salt: int = 0
+        """Chooses the ring, which is the same for all seeds."""
 
     def place(self, cx: Context, chunk: Chunk, candidates: Sequence[Server], nodes: Sequence[Server]) -> list[int]:
         def clockwise(node: Server) -> int:
-            return min((position(self.salt, node.id, token) - chunk.id) % RING for token in range(self.tokens * node.weight))
+            tokens = range(self.params.tokens * node.weight)
+            return min((position(self.params.salt, node.id, token) - chunk.id) % RING for token in tokens)
 
         return [node.id for node in sorted(candidates, key=clockwise)[: chunk.copies]]
 

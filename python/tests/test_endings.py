@@ -57,7 +57,7 @@ def test_an_end_that_is_not_as_asked_gives_a_warning(tasks, change, words):
 
 
 def test_a_warm_up_that_outlasts_the_tasks_gives_a_warning(tasks):
-    assert "nothing was measured" in tasks.seedbed("run", "mine.toml", "--no-report", *sets("run.warmup=200s"), code=1)
+    assert "nothing was measured" in tasks.seedbed("run", "mine.toml", "--no-report", *sets("run.warmup=200s"))
 
 
 @pytest.mark.parametrize(

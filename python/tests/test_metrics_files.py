@@ -66,8 +66,8 @@ def transfers_are_conserved(run, row):
     """Each upload and download that the runner has sent succeeds, fails, is declined or stays open."""
     sent = run["requests"].query(f"began_ns >= {run.warmup_ns} and kind in ['upload', 'download']")
     declined = run["transfers"].query(f"began_ns >= {run.warmup_ns} and outcome in ['absent', 'forbidden']")
-    assert row["uploads"] + row["downloads"] + len(declined) == (sent["outcome"] == "succeeded").sum()
-    assert row["upload_failed"] + row["download_failed"] == sent["outcome"].isin(["failed", "timed-out"]).sum()
+    assert row["uploads"] + row["downloads"] == (sent["outcome"] == "succeeded").sum()
+    assert row["upload_failed"] + row["download_failed"] + len(declined) == sent["outcome"].isin(["failed", "timed-out"]).sum()
 
 
 def test_pandas_recomputes_each_metric(tmp_path):

@@ -407,7 +407,7 @@ def printed(folder, *arguments):
 def test_the_terminal_names_the_default_validation(tmp_path):
     (tmp_path / "default.toml").write_text(PLAIN.replace('params.validation = "none"', ""))
     command = ["run", "default.toml", "--no-report"]
-    assert 'note: the default `validation = "credibility"`' in printed(tmp_path, *command)
+    assert 'note: the default `policy.trust = "credibility"`' in printed(tmp_path, *command)
     assert "note:" not in printed(tmp_path, *command, "--set", "policy.trust=credibility")
 
 

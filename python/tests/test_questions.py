@@ -3,6 +3,7 @@
 import math
 import runpy
 import statistics
+import types
 
 import pytest
 import seedbed
@@ -18,16 +19,16 @@ POLICIES = REPOSITORY / "examples/policies"
     ("policy", "params", "copysets"),
     [
         # One for each arc of the ring.
-        ("hash_ring.py:HashRing", "salt = 3", 9),
-        # Cidon et al., section 3: S / (R - 1) permutations, each with N / R groups.
-        ("copysets.py:Copysets", "scatter_width = 2", 3),
-        ("copysets.py:Copysets", "scatter_width = 4", 6),
+        ("hash_ring.py:HashRing", "salt = 3", 12),
+        # Cidon et al., section 3: S / (R - 1) permutations, each with N / R groups. Among fewer nodes, two groups often coincide.
+        ("copysets.py:Copysets", "scatter_width = 2", 4),
+        ("copysets.py:Copysets", "scatter_width = 4", 8),
     ],
 )
 def test_the_sets_of_three_nodes_whose_loss_loses_data(tmp_path, policy, params, copysets):
     scenario = f"""
     protocol = "files"
-    cluster.nodes = 9
+    cluster.nodes = 12
     run.duration = "3s"
     policy = {{ placement = '{POLICIES / policy}', params.placement.{params} }}
     workload = {{ kind = "constant", every = "1s", command = {{ files = 100, sizes = ["10MiB"], stored = true }} }}
@@ -40,10 +41,10 @@ def test_the_sets_of_three_nodes_whose_loss_loses_data(tmp_path, policy, params,
 @pytest.mark.parametrize("tokens", [1, 8])
 def test_the_share_of_a_node_on_the_ring_has_a_beta_distribution(tokens):
     ring = runpy.run_path(str(POLICIES / "hash_ring.py"))["HashRing"]()
-    ring.tokens = tokens
+    ring.params = types.SimpleNamespace(tokens=tokens)
     nodes = [Server(id=node, weight=1) for node in range(4)]
     shares = []
-    for ring.salt in range(60):
+    for ring.params.salt in range(60):
         chunks = [Chunk(id=(step << 64) // 100, copies=1) for step in range(100)]
         first = [ring.place(None, chunk, nodes, nodes)[0] for chunk in chunks]
         shares += [first.count(node.id) / len(chunks) for node in nodes]
@@ -89,11 +90,12 @@ def test_a_scenario_can_name_the_latency_of_any_kind_or_workload(tmp_path):
     cluster.nodes = 1
     run.duration = "3s"
     disk.sync = "7ms"
+    sweep = [{ name = "n", key = "cluster.nodes", values = [1] }]
     workload = [
       { name = "far-away", kind = "constant", every = "1s", start = "50ms", access = "30ms", command.reads = 1.0 },
       { kind = "constant", every = "1s", command.reads = 0.0 },
     ]
-    chart = [{ name = "c", kind = "bars", y = "far_away_latency_ms + write_latency_ms + wirte_latency_ms" }]
+    chart = [{ name = "c", kind = "bars", x = "n", y = "far_away_latency_ms + write_latency_ms + wirte_latency_ms" }]
     """
     results, _ = run_with_tables(tmp_path, scenario)
     assert list(results.runs.iloc[0][["far_away_latency_ms.mean", "write_latency_ms.mean"]]) == approx([60, 7], abs=0.01)
@@ -106,6 +108,7 @@ cluster.nodes = 2
 run = { duration = "19500ms", seeds = 1 }
 policy.trust = "none"
 network.latency = "1us"
+sweep = [{ name = "n", key = "cluster.nodes", values = [2] }]
 workload = { kind = "constant", every = "1s", command.work = "2s" }
 """
 
@@ -120,10 +123,10 @@ workload = { kind = "constant", every = "1s", command.work = "2s" }
     ],
 )
 def test_the_table_begins_with_what_the_chart_shows(tmp_path, chart, title, cell):
-    (tmp_path / "load.toml").write_text(f'{STEADY_LOAD}chart = [{{ name = "c", kind = "bars", {chart} }}]')
+    (tmp_path / "load.toml").write_text(f'{STEADY_LOAD}chart = [{{ name = "c", kind = "bars", x = "n", {chart} }}]')
     results = seedbed.run(tmp_path / "load.toml", out=tmp_path / "out", progress=False)
     text = (results.folder / "tables.md").read_text().replace("\\", "")
-    header, _, row = (line.split("|")[2].strip() for line in text.splitlines() if line.startswith("|"))
+    header, _, row = (line.split("|")[3].strip() for line in text.splitlines() if line.startswith("|"))
     assert [header, row] == [title, cell]
     assert "To let open work finish" in text
     assert chart.split('"')[1] in {row["metric"] for row in results.rows("summary")}

@@ -77,7 +77,9 @@ def test_each_request_has_one_row_with_its_reason(tmp_path, attempts):
     values = reported(results)
     values["open_commands"] = values["open"]
     for metric, function in definitions("every_run").items():
-        assert difference(values[metric], function(run)) is None, metric
+        # A protocol has latencies only for its own kinds of requests.
+        if metric in values or not metric.endswith("_latency_ms"):
+            assert difference(values[metric], function(run)) is None, metric
 
 
 def test_results_replay_the_chosen_runs_and_refuse_another_digest(folder):

@@ -7,7 +7,7 @@ from seedbed.policy import Chunk, Context, PlacementPolicy, Server
 
 
 class Copysets(PlacementPolicy):
-    """Each chunk stays within one of a few fixed groups, so few combinations of failures lose data. It ignores zones and weights."""
+    """Each chunk stays in one of a few groups, so few combinations of failures lose data. It ignores zones and weights."""
 
     class Params:
         scatter_width: int = 2

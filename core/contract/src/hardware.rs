@@ -1,6 +1,7 @@
 //! What a scenario says of its machines and their links, for the cores whose own parameters default to that.
 
 use std::fmt;
+use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
 use crate::settings::{Bytes, Node, Rate, Value};
@@ -72,11 +73,13 @@ impl NodeHardware<'_> {
 
 /// The rate of a transfer that has its path to itself.
 #[derive(Clone)]
-pub struct Bandwidths(Arc<dyn Fn(NodeId, NodeId) -> Option<Rate> + Send + Sync>);
+pub struct Bandwidths(Arc<dyn Fn(NodeId, NodeId) -> Option<Rate> + Send + Sync + RefUnwindSafe>);
 
 impl Bandwidths {
     /// The function takes the sender and the receiver.
-    pub fn new(between: impl Fn(NodeId, NodeId) -> Option<Rate> + Send + Sync + 'static) -> Self {
+    pub fn new(
+        between: impl Fn(NodeId, NodeId) -> Option<Rate> + Send + Sync + RefUnwindSafe + 'static,
+    ) -> Self {
         Self(Arc::new(between))
     }
 

@@ -86,7 +86,7 @@ lint_python_scripts() {
     local found=$scratch/scripts
     local config=benches/peers/pyproject.toml
     local mypy=("$python_bin/mypy" --config-file "$config" --cache-dir "$scratch/mypy")
-    local others=(.ci/notices .ci/try-binary benches/backups/memory.py benches/scheduler/native.py benches/builds/compare benches/flood benches/programs benches/servers docs/pictures/renew examples/maelstrom/*.py tests/mutants.py)
+    local others=(.ci/notices .ci/try-binary benches/backups/memory.py benches/scheduler/native.py benches/builds/compare benches/flood benches/programs benches/servers docs/pictures/renew examples/maelstrom/*.py scenarios/hunts/deployed/hunt.py tests/mutants.py)
     find benches/peers -type f -exec awk 'FNR == 1 && (/^#!.*python/ || FILENAME ~ /\.py$/) { print FILENAME }' {} + >"$found"
     [ -s "$found" ] || fail "there is no script in benches/peers"
     xargs "$python_bin/ruff" check --no-cache <"$found"
@@ -216,6 +216,14 @@ step_scenarios() {
     done
     echo "$((${#debug_runs[@]} / 3)) scenarios have run, and ${#compared[@]} of them also with ${optimised#"$target"/}"
     [ "${#compared[@]}" -gt 0 ]
+}
+
+background_step deployed "hunts with the parameters of the built-in clusters"
+step_deployed() {
+    need_programs
+    local runs=2
+    ! in_full "all but the first runs of each hunt" || runs=24
+    scenarios/hunts/deployed/hunt.py "$seedbed" --runs $runs --strict --no-shrink --out "$scratch/found"
 }
 
 background_step oracles "each built-in policy of the scheduler against a plain model"

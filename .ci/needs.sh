@@ -72,7 +72,7 @@ need_python_tools() {
 need_programs() {
     [ ! -e "$scratch/has-programs" ] || return 0
     local file
-    local embedding=(--example leader --example notes)
+    local embedding=(--example enums --example leader --example notes)
     local examples=(--example kernel_harness "${embedding[@]}")
     for file in examples/*.rs; do
         examples+=(--example "$(basename "$file" .rs)")

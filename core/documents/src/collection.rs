@@ -5,15 +5,19 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::pointer::is_within;
+use super::pointer::{MARK, is_within};
 use super::{Pointer, Refusal, Stamp};
 
 /// The name of the field that holds the document's id.
 pub(super) const ID_FIELD: &str = "_id";
 const NAME_BYTES_MAX: usize = 64;
+/// In the path of an atomic field, this name stands for every name.
+const ANY_NAME: &str = "*";
+/// A write compares each of its objects with all atomic fields.
+const ATOMIC_FIELDS_MAX: usize = 256;
 
 /// The name of a collection: 1 to 64 ASCII letters, digits, `-`, `_` and `.`, without a dot at the start.
 #[derive(Clone, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
@@ -108,10 +112,11 @@ impl fmt::Display for FieldKind {
 
 /// The rules by which the documents of a collection merge.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
-#[serde(try_from = "(Deletes, Vec<(Pointer, FieldKind)>)", into = "(Deletes, Vec<(Pointer, FieldKind)>)")]
+#[serde(try_from = "StoredSchema", into = "StoredSchema")]
 pub struct Schema {
     deletes: Deletes,
     fields: OrderedMap<Pointer, FieldKind>,
+    atomic: OrderedSet<Pointer>,
 }
 
 impl Schema {
@@ -126,7 +131,7 @@ impl Schema {
         let mut kinds: OrderedMap<Pointer, FieldKind> = OrderedMap::new();
         for (path, kind) in fields {
             let is_root = path.path().is_empty();
-            let is_id = path.path().strip_prefix(super::pointer::MARK) == Some(ID_FIELD);
+            let is_id = path.path().strip_prefix(MARK) == Some(ID_FIELD);
             if is_root || is_id || kinds.insert(path.clone(), kind).is_some() {
                 return Err(Refusal::BadSchema(path));
             }
@@ -136,8 +141,55 @@ impl Schema {
             kinds.keys().zip(kinds.keys().skip(1)).find(|(above, path)| is_within(path.path(), above.path()));
         match nested {
             Some((_, path)) => Err(Refusal::BadSchema(path.clone())),
-            None => Ok(Self { deletes, fields: kinds }),
+            None => Ok(Self { deletes, fields: kinds, atomic: OrderedSet::new() }),
         }
+    }
+
+    /// Adds *atomic* fields. An object there is one value, as an array is: each write replaces it as a whole, and the last writer
+    /// wins. In these paths, the name `*` stands for every name.
+    ///
+    /// # Errors
+    /// If a path is the root or `_id`, if it is at, above or below another field of the schema, or if there are more than 256.
+    pub fn with_atomic(mut self, paths: impl IntoIterator<Item = Pointer>) -> Result<Self, Refusal> {
+        for path in paths {
+            if self.atomic.len() == ATOMIC_FIELDS_MAX {
+                return Err(Refusal::BadJson(format!(
+                    "a schema has at most {ATOMIC_FIELDS_MAX} atomic fields"
+                )));
+            }
+            let overlaps = |other: &Pointer| {
+                let mut names = path.path().split(MARK).zip(other.path().split(MARK));
+                names.all(|(one, other)| one == other || one == ANY_NAME || other == ANY_NAME)
+            };
+            let is_root_or_id = path.path().strip_prefix(MARK).is_none_or(|name| name == ID_FIELD);
+            if is_root_or_id || self.fields.keys().chain(self.atomic.iter()).any(overlaps) {
+                return Err(Refusal::BadSchema(path));
+            }
+            self.atomic.insert(path);
+        }
+        Ok(self)
+    }
+
+    /// The [atomic](Self::with_atomic) fields.
+    pub fn atomic_fields(&self) -> impl Iterator<Item = &Pointer> {
+        self.atomic.iter()
+    }
+
+    /// Whether this is the other schema with further atomic fields. Documents need no conversion for that.
+    pub(super) fn extends(&self, other: &Self) -> bool {
+        self.deletes == other.deletes
+            && self.fields == other.fields
+            && self.atomic.len() > other.atomic.len()
+            && other.atomic.iter().all(|path| self.atomic.contains(path))
+    }
+
+    /// Whether the field at a path in the form of registers is atomic.
+    pub(super) fn is_atomic(&self, path: &str) -> bool {
+        self.atomic.iter().any(|pattern| {
+            let mut names = path.split(MARK);
+            let fits = |wanted| names.next().is_some_and(|name| wanted == name || wanted == ANY_NAME);
+            pattern.path().split(MARK).all(fits) && names.next().is_none()
+        })
     }
 
     /// The rule for concurrent deletions and updates.
@@ -165,9 +217,55 @@ impl TryFrom<(Deletes, Vec<(Pointer, FieldKind)>)> for Schema {
     }
 }
 
+/// Leaves out the atomic fields, which have no [`FieldKind`].
 impl From<Schema> for (Deletes, Vec<(Pointer, FieldKind)>) {
     fn from(schema: Schema) -> Self {
         (schema.deletes, schema.fields.into_iter().collect())
+    }
+}
+
+/// A schema in records and messages.
+#[derive(Deserialize, Serialize)]
+#[serde(transparent)]
+struct StoredSchema((Deletes, Vec<(Pointer, StoredKind)>));
+
+/// The successor of the frozen [`FieldKind`], whose variants keep their bytes.
+#[derive(Deserialize, Serialize)]
+enum StoredKind {
+    MultiValue,
+    Counter,
+    Set,
+    /// Since version 4 of the protocol.
+    Atomic,
+}
+
+impl TryFrom<StoredSchema> for Schema {
+    type Error = Refusal;
+
+    fn try_from(StoredSchema((deletes, stored)): StoredSchema) -> Result<Self, Refusal> {
+        let mut fields = Vec::new();
+        let mut atomic = Vec::new();
+        for (path, kind) in stored {
+            match kind {
+                StoredKind::MultiValue => fields.push((path, FieldKind::MultiValue)),
+                StoredKind::Counter => fields.push((path, FieldKind::Counter)),
+                StoredKind::Set => fields.push((path, FieldKind::Set)),
+                StoredKind::Atomic => atomic.push(path),
+            }
+        }
+        Self::new(deletes, fields)?.with_atomic(atomic)
+    }
+}
+
+impl From<Schema> for StoredSchema {
+    fn from(schema: Schema) -> Self {
+        let fields = schema.fields.into_iter().map(|(path, kind)| match kind {
+            FieldKind::MultiValue => (path, StoredKind::MultiValue),
+            FieldKind::Counter => (path, StoredKind::Counter),
+            FieldKind::Set => (path, StoredKind::Set),
+        });
+        let atomic = schema.atomic.into_iter().map(|path| (path, StoredKind::Atomic));
+        Self((schema.deletes, fields.chain(atomic).collect()))
     }
 }
 

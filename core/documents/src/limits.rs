@@ -17,7 +17,7 @@ pub struct Limits {
     /// Maximum nesting depth of a document: 1 is an object of scalars.
     pub depth: u32,
     /// Maximum number of fields of a document: scalars, arrays, nested objects and elements of sets. Removed
-    /// fields count until the object around them is written as a whole.
+    /// fields count until every member knows of their removal, or the object around them is written as a whole.
     pub fields: u32,
     /// Maximum length of a field's name, in bytes.
     pub field_name_bytes: u32,

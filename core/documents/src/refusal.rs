@@ -22,7 +22,8 @@ pub enum Refusal {
     /// The document is not in the state that the client expected.
     #[error("the document has changed since it was read")]
     HasChanged,
-    /// The request is malformed, for this reason: its text is not JSON or nested too deeply, or it asks for an impossible quorum read.
+    /// The request is malformed, for this reason: its text is not JSON or nested too deeply, or it asks for an impossible quorum read,
+    /// for too many atomic fields, or for any before all members are upgraded.
     #[error("{0}")]
     BadJson(String),
     /// A document, or a patch of one, is not an object.
@@ -63,7 +64,11 @@ pub enum Refusal {
         depth_max: u32,
     },
     /// The document would have too many fields, including removed ones.
-    #[error("a document of {fields} fields: at most {fields_max} are allowed, including removed ones")]
+    #[error(
+        "a document of {fields} fields: at most {fields_max} are allowed, including removed ones. Those count until every \
+         member is upgraded and has synced their removal: start or revoke absent members and try again, or put the whole \
+         document, which drops them at once"
+    )]
     TooManyFields {
         /// The number of its fields.
         fields: u64,
@@ -85,7 +90,9 @@ pub enum Refusal {
     #[error("the counter `{0}` would leave its range")]
     CounterOverflow(Pointer),
     /// The schema of a collection contradicts itself.
-    #[error("the schema names `{0}` twice, or it is the root, `_id`, or below another field that it names")]
+    #[error(
+        "the schema names `{0}` twice, or it is the root, `_id`, or above or below another field that it names"
+    )]
     BadSchema(Pointer),
     /// The token is not from this store, or belongs to another query.
     #[error("the token does not fit this query")]
@@ -111,7 +118,7 @@ pub enum Refusal {
     Clock(#[from] ClockAheadError),
     /// The state of the document would be too large, although its text is not.
     #[error(
-        "a document whose state has {bytes} bytes: at most {bytes_max} are allowed; each field is kept with its whole path, so write fewer fields, shorter names, or less depth"
+        "a document whose state has {bytes} bytes: at most {bytes_max} are allowed; each field is kept with its whole path, so write fewer fields, shorter names, or less depth; removed fields count until every member has synced their removal, or you put the whole document"
     )]
     StateTooLarge {
         /// The size of the state, in bytes.

@@ -16,6 +16,7 @@ use seedbed_runtime::link::{Peers, ServiceVersions};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
 
+use super::Operations;
 use super::format::DataFormat;
 use super::log::Log;
 use super::refusals::Refusals;
@@ -110,6 +111,18 @@ pub(super) enum Revoked {
     Stay,
     StayIfVoters,
     Leave,
+}
+
+impl Revoked {
+    pub(super) fn of(operations: &dyn Operations, is_cloud: bool) -> Self {
+        if operations.forgets_revoked_members() || is_cloud && !operations.needs_revoked_voters() {
+            Self::Leave
+        } else if is_cloud {
+            Self::StayIfVoters
+        } else {
+            Self::Stay
+        }
+    }
 }
 
 /// The members, as a protocol gets them.

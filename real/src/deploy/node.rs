@@ -13,6 +13,7 @@ use seedbed_runner::run::guests::GuestName;
 use seedbed_runtime::http::axum::http::uri::Authority;
 use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Roster, RosterService, SecretKey, Validity};
 
+use super::background::Revoked;
 use super::log_hook::{LogHooks, add_cloud_flags};
 use super::policies::{self, AgreedPolicies};
 use super::programs::LocalPrograms;
@@ -277,7 +278,7 @@ impl NodePlan {
             entry.host(&params, nodes(&self.file), self).map_err(|problems| self.report(problems))?;
         for runner in &mut node.services {
             runner.flaws.clone_from(&flaws);
-            runner.needs_revoked_voters = entry.operations().needs_revoked_voters();
+            runner.revoked = Revoked::of(entry.operations(), self.is_cloud());
         }
         Ok(node)
     }

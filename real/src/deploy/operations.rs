@@ -69,6 +69,12 @@ pub trait Operations: Send + Sync {
         true
     }
 
+    /// Whether a member whose keys are all revoked ceases to be one, also outside a cloud. A protocol that counts majorities must
+    /// not say so: nodes hear of a revocation at different times, so their quorums might not overlap.
+    fn forgets_revoked_members(&self) -> bool {
+        false
+    }
+
     /// What answers at the node's port for S3, if it is this protocol.
     fn s3(&self, _site: &Site, _inside: &Inside) -> Option<Router> {
         None

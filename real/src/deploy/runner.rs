@@ -40,8 +40,7 @@ pub(super) struct Runner {
     pub(super) flaws: Option<String>,
     /// What the protocol has against its configuration.
     warning: Option<&'static str>,
-    /// See [`Operations::needs_revoked_voters`](super::Operations::needs_revoked_voters).
-    pub(super) needs_revoked_voters: bool,
+    pub(super) revoked: Revoked,
     policies: AgreedPolicies,
     /// What its programs need of the limits for jobs.
     pub(super) job_needs: JobNeeds,
@@ -114,7 +113,7 @@ impl Runner {
             about,
             flaws: None,
             warning,
-            needs_revoked_voters: true,
+            revoked: Revoked::Stay,
             policies: agreed,
             job_needs: JobNeeds::default(),
         }
@@ -212,7 +211,7 @@ impl Opened {
                     about,
                     flaws,
                     warning,
-                    needs_revoked_voters,
+                    revoked,
                     job_needs,
                     ..
                 },
@@ -238,11 +237,6 @@ impl Opened {
             log.warn(flaws::warning(&planted));
             observer = observer.with_fact(flaws::FLAW, planted);
         }
-        let revoked = match (plan.is_cloud(), needs_revoked_voters) {
-            (false, _) => Revoked::Stay,
-            (true, true) => Revoked::StayIfVoters,
-            (true, false) => Revoked::Leave,
-        };
         let foundation = Foundation {
             me,
             members: members_of(roster_service, revoked),

@@ -45,7 +45,7 @@ struct DocumentsOperations;
 
 impl Operations for DocumentsOperations {
     /// The replicas would keep all tombstones for a node that never comes back.
-    fn needs_revoked_voters(&self) -> bool {
-        false
+    fn forgets_revoked_members(&self) -> bool {
+        true
     }
 }

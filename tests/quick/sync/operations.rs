@@ -25,6 +25,9 @@ pub(crate) const QUARTERS: f64 = 4.0;
 /// `/A` sorts before `_id`, and `/o` is a prefix of `/ox` without being its parent.
 const REGISTERS: [Path; 2] = ["/A", "/ox"];
 const NESTED: [Path; 5] = ["/o", "/o/x", "/o/y", "/o/x/p", "/o/x/q"];
+const ATOMICS: [Path; 2] = ["/e", "/o/e"];
+/// An enum, as serde writes it.
+const VARIANTS: [&str; 4] = [r#""Idle""#, r#"{"Run":{"a":1}}"#, r#"{"Run":{"b":2}}"#, r#"{"Done":null}"#];
 const COUNTERS: [Path; 2] = ["/n", "/o/n"];
 const SETS: [Path; 2] = ["/s", "/o/s"];
 const MULTI_VALUES: [Path; 2] = ["/m", "/o/m"];
@@ -43,7 +46,7 @@ pub(crate) type Edits = BTreeMap<Path, Edit>;
 pub(crate) enum Edit {
     /// `null` in a patch.
     Remove,
-    /// The JSON of a scalar or an array.
+    /// The JSON of a scalar, an array or an atomic object.
     Assign(String),
     /// `{}`.
     EnsureObject,
@@ -122,7 +125,11 @@ pub(crate) fn every_field() -> Edits {
 
 fn edit(focus: Focus) -> BoxedStrategy<(Path, Edit)> {
     match focus {
-        Focus::Registers => (select(&REGISTERS[..]), register_edit()).boxed(),
+        Focus::Registers => {
+            let variant = select(&VARIANTS[..]).prop_map(|variant| Edit::Assign(variant.to_owned()));
+            prop_oneof![(select(&REGISTERS[..]), register_edit()), of_schema(&ATOMICS, variant.boxed())]
+                .boxed()
+        }
         Focus::Objects => (select(&NESTED[..]), register_edit()).boxed(),
         Focus::Counters => of_schema(&COUNTERS, counter_edit().boxed()),
         Focus::Sets => of_schema(&SETS, set_edit().boxed()),
@@ -203,7 +210,7 @@ pub(crate) fn schema(deletes: Deletes) -> Schema {
     let kinds =
         [(COUNTERS, FieldKind::Counter), (SETS, FieldKind::Set), (MULTI_VALUES, FieldKind::MultiValue)];
     let fields = kinds.into_iter().flat_map(|(paths, kind)| paths.map(|path| (path.parse().unwrap(), kind)));
-    Schema::new(deletes, fields).unwrap()
+    Schema::new(deletes, fields).unwrap().with_atomic(ATOMICS.map(|path| path.parse().unwrap())).unwrap()
 }
 
 pub(crate) fn id(key: Key) -> DocumentId {

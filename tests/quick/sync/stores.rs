@@ -246,6 +246,7 @@ impl Cluster {
         let fields = common.fields().map(|(path, kind)| (path.clone(), kind));
         let mark = (format!("/of{at}").parse().unwrap(), FieldKind::Set);
         let schema = Schema::new(self.deletes, fields.chain([mark])).unwrap();
+        let schema = schema.with_atomic(common.atomic_fields().cloned()).unwrap();
 
         let Replica { ref mut store, wall, .. } = self.replicas[at];
         let stamp = store.next_stamp(wall);

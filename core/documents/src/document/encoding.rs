@@ -5,6 +5,8 @@
 //! written together holds one stamp. The vector of seen writes is stored only as far as it does not follow
 //! from the stamps. The epoch takes one byte if it is the first stamp, as it is until the document is
 //! replaced.
+//!
+//! Since version 4 of the protocol, a leaf may be an object, and the time of the latest collected removal follows, if there is one.
 
 use std::borrow::Cow;
 
@@ -28,6 +30,8 @@ pub(super) struct Parts<'a> {
     /// If updates win: the writes that deletions have seen.
     pub(super) deleted: VersionVector,
     pub(super) registers: Vec<Register<'a>>,
+    /// The time of the latest removal whose register was dropped in this epoch; 0 if there is none.
+    pub(super) collected: u64,
 }
 
 #[derive(Deserialize, Serialize)]
@@ -141,7 +145,8 @@ pub(super) fn restamp(bytes: &[u8], stamp: Stamp) -> Option<Vec<u8>> {
 impl<'a> Parts<'a> {
     /// Decodes a state that this module has encoded.
     pub(super) fn decode(bytes: &'a [u8]) -> Option<Self> {
-        let layout: Layout<'a> = postcard::from_bytes(bytes).ok()?;
+        let (layout, rest) = postcard::take_from_bytes::<Layout<'a>>(bytes).ok()?;
+        let collected = if rest.is_empty() { 0 } else { postcard::from_bytes(rest).ok()? };
         let stamp = |(writer, time)| Stamp { time, writer };
         let epoch = layout.epoch.stamp(&layout.stamps)?;
         let mut seen = implied(epoch, &layout.deleted, layout.stamps.iter().copied().map(stamp));
@@ -160,7 +165,7 @@ impl<'a> Parts<'a> {
             };
             registers.push(Register { path: Cow::Borrowed(path), stamp, content });
         }
-        Some(Self { epoch, seen, deleted: layout.deleted, registers })
+        Some(Self { epoch, seen, deleted: layout.deleted, registers, collected })
     }
 
     /// The only valid encoding of the state.
@@ -184,7 +189,12 @@ impl<'a> Parts<'a> {
         let register = |register: &Register<'_>| 4 + register.path.len() + register.content.text().len();
         let room = 64 + self.registers.iter().map(register).sum::<usize>();
         // Writing to memory fails only if there is none left.
-        postcard::to_extend(&layout, Vec::with_capacity(room)).unwrap_or_default()
+        let bytes = postcard::to_extend(&layout, Vec::with_capacity(room)).unwrap_or_default();
+        if self.collected == 0 {
+            bytes
+        } else {
+            postcard::to_extend(&self.collected, bytes).unwrap_or_default()
+        }
     }
 
     /// The stamps of all registers, sorted.
@@ -218,6 +228,7 @@ impl<'a> Parts<'a> {
             && merge((self.registers.clone(), &self.seen), (Vec::new(), &VersionVector::default()))
                 == self.registers
             && self.seen.includes(&self.deleted)
+            && self.collected <= self.seen.latest().time
     }
 }
 
@@ -225,8 +236,8 @@ impl<'a> Parts<'a> {
 fn is_sound(register: &Register<'_>) -> bool {
     let above = register.path.matches(MARK).count();
     let (text, may_be_object) = match &register.content {
-        Content::Leaf(text) | Content::Sibling(text) => (text, false),
-        Content::Element(text) => (text, true),
+        Content::Sibling(text) => (text, false),
+        Content::Leaf(text) | Content::Element(text) => (text, true),
         // The depth of a path is limited, because readers handle it recursively.
         Content::Removed | Content::Object | Content::Set | Content::Contribution(_) => {
             return above < DEPTH_MAX;

@@ -1,6 +1,6 @@
 //! The state of a document. Two states can be merged: the join is idempotent, commutative and associative.
 //!
-//! A document is a map from paths to registers. A scalar has a register, and so has an array as a whole. An
+//! A document is a map from paths to registers. A scalar has a register, and so has an array or an atomic object as a whole. Any other
 //! object has its own register, which only says that it is an object. A value covers everything below its
 //! path that is older. So stamps decide if one replica replaces an object by a scalar, or creates it again;
 //! of a removed object, only later writes remain. Of equal stamps, the greater writer wins, then the greater
@@ -25,6 +25,7 @@ mod fixed;
 mod name;
 mod patch;
 mod register;
+mod removals;
 mod render;
 #[cfg(test)]
 mod tests;
@@ -91,11 +92,22 @@ impl DocumentState {
     /// # Errors
     /// If the document is deleted, or if the patch is not an object, exceeds a limit, or does not fit the schema.
     pub fn patch(&self, patch: &Json, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+        self.collect_and_patch(0, patch, writing)
+    }
+
+    /// The same, but first drops the fields that were removed up to the time `settled`.
+    pub(crate) fn collect_and_patch(
+        &self,
+        settled: u64,
+        patch: &Json,
+        writing: &WriteContext<'_>,
+    ) -> Result<Self, Refusal> {
         let text = check_text(patch, writing.limits)?;
         let mut parts = self.parts();
         if !parts.is_alive() {
             return Err(Refusal::NoSuchDocument);
         }
+        parts.collect_removals(settled);
         let mut write = writing.over(&parts.registers, false);
         write.members(&mut String::new(), 0..parts.registers.len(), text)?;
         let Write { writes, dropped, .. } = write;
@@ -379,8 +391,8 @@ impl<'a> Parts<'a> {
             return self.epoch > epoch;
         }
         let path = path.path();
-        // Dots and contributions may leave no register behind, so the vector of seen writes decides.
-        let is_causal = schema.kind(path).is_some();
+        // Dots, contributions and removals may leave no register behind, so the vector of seen writes decides.
+        let is_causal = schema.kind(path).is_some() || self.may_have_collected(stamp);
         let covers = |register: &Register<'_>| {
             register.is_value() && is_within(path, &register.path) && register.stamp >= stamp
         };
@@ -393,16 +405,19 @@ impl<'a> Parts<'a> {
             && !is_deleted(&self.deleted, &self.seen)
     }
 
-    fn join(one: Self, other: Self) -> Self {
+    fn join(mut one: Self, mut other: Self) -> Self {
         let mut seen = one.seen.clone();
         seen.join(&other.seen);
         if one.epoch != other.epoch {
             return Self { seen, ..if one.epoch > other.epoch { one } else { other } };
         }
+        one.follow_collection(&other);
+        other.follow_collection(&one);
+        let collected = one.collected.max(other.collected);
         let mut deleted = one.deleted;
         deleted.join(&other.deleted);
         let registers = merge((one.registers, &one.seen), (other.registers, &other.seen));
-        Self { epoch: one.epoch, seen, deleted, registers }
+        Self { epoch: one.epoch, seen, deleted, registers, collected }
     }
 
     /// Starts an empty epoch. Has no effect if the clock has not seen the current one.

@@ -1,6 +1,6 @@
 //! Converts a write to registers: a JSON merge patch (RFC 7396), or a whole object.
 //!
-//! A scalar or array becomes the value of its path. An object that replaces another value becomes an empty
+//! A scalar, an array or an atomic object becomes the value of its path. An object that replaces another value becomes an empty
 //! object there, and its members follow below. A null in a patch removes the field. Fields of the schema have
 //! their own operations.
 
@@ -78,7 +78,9 @@ impl<'a> Write<'a, '_> {
             Some(FieldKind::Counter) => return self.counter(path, at, text),
             Some(FieldKind::Set) => return self.set(path, at, text),
             Some(FieldKind::MultiValue) => return self.multi_value(path, at, text),
-            None if text.starts_with('{') => return self.object(path, at, text),
+            None if text.starts_with('{') && !self.schema.is_atomic(path) => {
+                return self.object(path, at, text);
+            }
             None => self.put(path, Content::Leaf(Cow::Borrowed(text))),
         }
         Ok(())

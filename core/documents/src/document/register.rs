@@ -26,7 +26,7 @@ pub(super) enum Content<'a> {
     Removed,
     /// An object, whose members have their own registers.
     Object,
-    /// A scalar, or an array as a whole.
+    /// A scalar, or an array or an atomic object as a whole.
     Leaf(Cow<'a, str>),
     /// Marks a set, which may be empty.
     Set,

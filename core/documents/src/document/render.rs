@@ -4,7 +4,7 @@ use seedbed_contract::Json;
 
 use super::super::collection::ID_FIELD;
 use super::super::pointer::{MARK, is_within};
-use super::super::text::{compare, push_string};
+use super::super::text::{compare, members, push_string};
 use super::super::{DocumentId, Pointer};
 use super::fixed;
 use super::register::{Content, Register};
@@ -22,7 +22,27 @@ pub(super) fn body(registers: &[Register<'_>], id: DocumentId) -> Json {
 /// The canonical text of the value at a path, if there is any.
 pub(super) fn value(registers: &[Register<'_>], path: &str) -> Option<String> {
     let mut out = String::new();
-    push_value(&mut out, &registers[within(registers, path)], path.len()).then_some(out)
+    if push_value(&mut out, &registers[within(registers, path)], path.len()) {
+        return Some(out);
+    }
+    value_in_atomic(registers, path).map(str::to_owned)
+}
+
+/// The value at a path that leads into an atomic object, whose members have no registers.
+fn value_in_atomic<'r>(registers: &'r [Register<'_>], path: &str) -> Option<&'r str> {
+    path.match_indices(MARK).skip(1).find_map(|(length, _)| {
+        let (own, later) = registers[within(registers, &path[..length])].split_first()?;
+        let Content::Leaf(text) = &own.content else { return None };
+        if own.path.len() != length || later.iter().any(Register::is_visible) {
+            return None;
+        }
+        path[length + 1..].split(MARK).try_fold(&**text, |outer, wanted| {
+            if !outer.starts_with('{') {
+                return None;
+            }
+            members(outer).find(|(name, _)| name == wanted).map(|(_, inner)| inner)
+        })
+    })
 }
 
 /// The range of the registers at a path and below it.

@@ -9,6 +9,11 @@ use crate::reconcile::Method;
 use crate::store::{self, Change, Record, WriteResult};
 use crate::{DocumentId, DocumentState, Name, Pointer, Refusal, Stamp};
 
+/// From this version of the protocol on, members read atomic fields.
+const ATOMIC_SINCE: u16 = 4;
+const NOT_UPGRADED: &str = "atomic fields need Seedbed 0.2.3 or later on all members, and this replica has not seen that yet: upgrade \
+    and start the other members, or revoke those that are gone";
+
 impl Replica {
     pub(super) fn command(&mut self, id: CommandId, command: Command, cx: &mut Context<'_, Self>) {
         if let Command::WriteCopies { command, copies } = command {
@@ -36,6 +41,9 @@ impl Replica {
         let wall = self.stamping_clock(cx);
         match command {
             Command::CreateCollection { collection, schema } => {
+                if cx.version < ATOMIC_SINCE && schema.atomic_fields().next().is_some() {
+                    return Err(Refusal::BadJson(NOT_UPGRADED.into()));
+                }
                 let record = self.store.create_collection(&collection, schema, wall)?;
                 self.commit(record, cx);
                 Ok(Reply::Done)
@@ -53,8 +61,13 @@ impl Replica {
             Command::WriteDocuments { collection, documents } => self.write_each(&collection, &documents, cx),
             Command::UpdateDocument { collection, id, patch, expected } => {
                 let expected = expected.as_ref().map(|version| &version.0);
-                let written = self.store.update(collection.as_str(), id, &patch, expected, wall)?;
-                Ok(self.written(written, cx))
+                let settled = self.settled(&collection, cx);
+                let written =
+                    self.store.collect_and_update(settled, collection.as_str(), id, &patch, expected, wall);
+                let reply = written.map(|written| self.written(written, cx));
+                // Also after a refusal, so that the next attempt finds room.
+                self.hurry_if_crowded(&collection, id, cx);
+                reply
             }
             Command::PutDocument { collection, id, document, expected } => {
                 let expected = expected.as_ref().map(|version| &version.0);

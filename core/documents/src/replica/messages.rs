@@ -168,7 +168,7 @@ pub enum Timer {
 /// A command of a client to a replica.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Command {
-    /// Creates a collection.
+    /// Creates a collection, or adds atomic fields to its schema.
     CreateCollection {
         /// The name of the collection.
         collection: Name,

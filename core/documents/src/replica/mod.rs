@@ -41,6 +41,7 @@ mod packed;
 mod parameters;
 mod quorum;
 mod readiness;
+mod settling;
 mod sorted_clocks;
 #[cfg(test)]
 mod tests;
@@ -68,6 +69,7 @@ use self::greeting::Greeting;
 use self::quorum::copies::{Part, PendingWrite};
 use self::quorum::quorum_reads::PendingRead;
 use self::readiness::FirstSync;
+use self::settling::Laps;
 use self::sorted_clocks::SortedClocks;
 use self::wire::Decoded;
 use super::reconcile::{CollectionKey, Entry, EntrySet, Method, Options};
@@ -202,12 +204,13 @@ pub(crate) struct SyncIndex {
     epoch: Stamp,
     pub(crate) key: CollectionKey,
     set: EntrySet,
-    /// The writes that are or were in the store, as their writers themselves have confirmed.
+    /// The writes that are or were in the store, as their writers themselves have confirmed. For former members, see `tombstones`.
     pub(crate) confirmed: Confirmed,
     /// The members that have sent everything that they had more, since this life began.
     met: OrderedSet<NodeId>,
     /// So many of the first other members are known to be among them.
     met_in_a_row: usize,
+    laps: Laps,
 }
 
 impl SyncIndex {
@@ -227,7 +230,8 @@ impl SyncIndex {
 }
 
 impl Protocol for Replica {
-    const VERSION: u16 = 3;
+    const VERSION: u16 = 4;
+    const OLDEST: u16 = 3;
     type Config = Config;
     type Message = Message;
     type Timer = Timer;
@@ -444,6 +448,10 @@ impl Replica {
         self.find_neighbours(cx);
         self.sort_clocks();
         self.indexes.values_mut().for_each(|index| index.met_in_a_row = 0);
+        if before != self.others {
+            // A new member has acknowledged nothing, and a former one may have left writes with any other.
+            self.indexes.values_mut().for_each(|index| index.laps = Laps::default());
+        }
         if before.iter().any(|member| self.others.binary_search(member).is_err()) {
             self.forget_former_members();
         }
@@ -604,11 +612,17 @@ impl Replica {
                 }
             }
             store::Record::Collected { collection, ids, .. } => {
-                let Some(SyncIndex { set, .. }) = self.indexes.get_mut(collection) else { return };
+                let Some(SyncIndex { set, confirmed, .. }) = self.indexes.get_mut(collection) else { return };
                 for id in ids {
                     let gone = set.origins(*id);
                     set.remove(*id);
-                    gone.into_iter().for_each(|stamp| set.truncate(stamp));
+                    for write in gone {
+                        // Nobody will ever claim the last writes of a former member, so they would rule out `delta` for good.
+                        let is_left_behind = confirmed.lists(write) && !set.versions().covers(write);
+                        if !is_left_behind {
+                            set.truncate(write);
+                        }
+                    }
                 }
             }
             store::Record::Horizon { .. }
@@ -654,6 +668,7 @@ impl Replica {
             confirmed: Confirmed::default(),
             met: OrderedSet::new(),
             met_in_a_row: 0,
+            laps: Laps::default(),
         }
     }
 

@@ -8,11 +8,16 @@
 //! Each replica decides on its own, and trusts a peer only for statements about the peer itself. A session
 //! with the peer must have proved that it has the tombstone. A session with a writer must have proved up to
 //! which time all writes of that writer are here.
+//!
+//! A former member confirms nothing any more. Its writes count as confirmed once they are [settled](super::settling) among the
+//! remaining members. It may have earlier ones that reached nobody, and bring them if it is let in again. So the replica confirms
+//! no more than a tombstone needs, and does not *claim* these writes.
 
 use seedbed_contract::{Context, NodeId, Time};
 
 use super::messages::Notice;
 use super::{Flaw, Replica, SyncIndex, Tombstones};
+use crate::reconcile::WRITERS_MAX;
 use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
 
 /// The maximum number of tombstones that a round removes from one collection.
@@ -60,6 +65,7 @@ impl Replica {
         };
         // A single replica has no members to inform.
         let by_all = by_all.unwrap_or(u64::MAX);
+        let settled = self.settled(collection, cx);
         let due: Vec<DocumentId> = self
             .store
             .tombstones(collection.as_str())
@@ -67,29 +73,49 @@ impl Replica {
             .filter(|id| {
                 self.store.arrival(collection.as_str(), *id).is_some_and(|arrival| arrival <= by_all)
             })
-            .filter(|id| self.may_go(collection, *id))
+            .filter(|id| self.may_go(collection, *id, settled))
             .take(COLLECTED_MAX)
             .collect();
         if due.len() == COLLECTED_MAX {
             self.due.insert(collection.clone());
         }
+        self.confirm_for_former_members(collection, &due, settled);
         self.take_out(collection, due, cx);
     }
 
+    /// Lets the replica recognize the writes of former members in these tombstones.
+    fn confirm_for_former_members(&mut self, collection: &Name, tombstones: &[DocumentId], settled: u64) {
+        let mut writes = Vec::new();
+        for state in tombstones.iter().filter_map(|id| self.store.state(collection.as_str(), *id)) {
+            writes.extend(state.seen().writes().filter(|write| self.is_left_behind(*write, settled)));
+        }
+        if let Some(index) = self.indexes.get_mut(collection) {
+            index.confirmed.join(&writes.into_iter().collect());
+        }
+    }
+
+    /// Whether this is a settled write of a former member.
+    fn is_left_behind(&self, write: Stamp, settled: u64) -> bool {
+        let node = write.writer.node();
+        write.time <= settled && node != self.me && self.others.binary_search(&node).is_err()
+    }
+
     /// Whether this replica would recognize the document's writes if they arrived again.
-    fn may_go(&self, collection: &Name, id: DocumentId) -> bool {
+    fn may_go(&self, collection: &Name, id: DocumentId, settled: u64) -> bool {
         let state = self.store.state(collection.as_str(), id);
-        let is_confirmed = |state: &DocumentState| self.is_confirmed(collection, state);
+        let is_confirmed = |state: &DocumentState| self.is_confirmed(collection, state, settled);
         self.config.parameters.flaw == Flaw::CollectEarly || state.is_some_and(is_confirmed)
     }
 
-    fn is_confirmed(&self, collection: &Name, state: &DocumentState) -> bool {
+    fn is_confirmed(&self, collection: &Name, state: &DocumentState, settled: u64) -> bool {
         let Some(SyncIndex { confirmed, .. }) = self.indexes.get(collection) else { return false };
         let is_confirmed = |stamp: Stamp| match stamp.writer.is_unlisted() {
             true => confirmed.latest_of(stamp.writer.node()) >= stamp.time,
             false => confirmed.covers(stamp),
         };
-        state.seen().iter().all(is_confirmed)
+        // A faulty member could invent any number of former ones.
+        let can_confirm = |stamp| self.is_left_behind(stamp, settled) && confirmed.replicas() < WRITERS_MAX;
+        state.seen().iter().all(|stamp| is_confirmed(stamp) || can_confirm(stamp))
     }
 
     /// Whether a member has sent a life of a document that was deleted everywhere, and whose tombstone was removed.
@@ -98,7 +124,7 @@ impl Replica {
         let is_earlier_tombstone =
             |mine: &DocumentState| !mine.is_alive() && state.is_alive() && mine.epoch() < state.epoch();
         self.store.state(collection.as_str(), id).is_none_or(is_earlier_tombstone)
-            && self.was_collected(collection, state)
+            && self.was_collected(collection, id, state)
     }
 
     /// Marks those writes of a state as deleted that have gone with a tombstone here. None if there are none.
@@ -112,7 +138,7 @@ impl Replica {
         state: &DocumentState,
     ) -> Option<DocumentState> {
         let mut removed = self.lacking_writes(collection, id, state);
-        removed.retain(|write| self.was_here(collection, *write));
+        removed.retain(|write| self.was_here(collection, *write) && !self.has_missed(collection, id, *write));
         (!removed.is_empty()).then(|| state.with_deleted(&removed))
     }
 
@@ -138,13 +164,19 @@ impl Replica {
         self.remembers_removals() && is_confirmed
     }
 
+    /// Whether a write has never arrived, even if it is confirmed: a later one of a former member may have overtaken it.
+    fn has_missed(&self, collection: &Name, id: DocumentId, write: Stamp) -> bool {
+        let is_claimed = self.indexes.get(collection).is_some_and(|index| index.set.versions().covers(write));
+        !is_claimed && !write.writer.is_unlisted() && !self.store.may_have_held(collection, id)
+    }
+
     fn remembers_removals(&self) -> bool {
         self.config.parameters.tombstones == Tombstones::Acknowledged
             && self.config.parameters.flaw != Flaw::CollectEarly
     }
 
     /// Whether a missing document was here, and its tombstone was removed.
-    fn was_collected(&self, collection: &Name, state: &DocumentState) -> bool {
+    fn was_collected(&self, collection: &Name, id: DocumentId, state: &DocumentState) -> bool {
         let Some(SyncIndex { confirmed, .. }) = self.indexes.get(collection) else { return false };
         // An old copy of this replica's disk may lack a second deletion that it has made. The others keep that tombstone until its
         // writer confirms it, which the writer can do only after it has taken the tombstone back.
@@ -153,13 +185,14 @@ impl Replica {
             return false;
         }
         // A new life of a replica is not listed yet. Its documents are new, even if its clock is behind.
+        let was_here = |write| confirmed.lists(write) && !self.has_missed(collection, id, write);
         let began = write_that_began(state);
         self.remembers_removals()
             && if began == Stamp::ZERO {
-                state.seen().writes().all(|stamp| confirmed.lists(stamp))
+                state.seen().writes().all(was_here)
             } else {
                 // If deletions win, no later write continues a deleted document.
-                confirmed.lists(began)
+                was_here(began)
             }
     }
 

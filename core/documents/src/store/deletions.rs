@@ -37,6 +37,11 @@ impl Deletions {
         self.since
     }
 
+    /// Whether the document is among them, or may be among the forgotten ones.
+    pub(super) fn may_include(&self, id: DocumentId) -> bool {
+        self.since > 0 || self.arrivals.contains_key(&id)
+    }
+
     /// The deletions after this change, in order.
     pub(super) fn after(&self, arrival: u64) -> impl Iterator<Item = (u64, &Deletion)> {
         self.kept.range(arrival.saturating_add(1)..).map(|(arrival, deletion)| (*arrival, deletion))

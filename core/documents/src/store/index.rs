@@ -28,6 +28,8 @@ pub(super) struct CollectionIndex {
     /// The size of all states, in bytes, and that of tombstones alone.
     bytes: u64,
     dead_bytes: u64,
+    /// The number of documents and tombstones whose id is the hash of a name.
+    named: usize,
 }
 
 /// The memory of a document besides its state: its place in the indexes of the store and of the reconcilers.
@@ -56,6 +58,10 @@ impl CollectionIndex {
     /// The part of it that tombstones take.
     pub(super) fn tombstone_memory(&self) -> u64 {
         self.dead_bytes + self.tombstones.len() as u64 * DOCUMENT_MEMORY
+    }
+
+    pub(super) const fn has_names(&self) -> bool {
+        self.named > 0
     }
 
     pub(super) const fn deletions(&self) -> &Deletions {
@@ -90,6 +96,7 @@ impl CollectionIndex {
                 self.note_writes(seen.writes().filter(|stamp| !old_seen.has(*stamp)), id);
             }
             None => {
+                self.named += usize::from(id.is_of_name());
                 self.deletions.take_back(id);
                 self.note_writes(seen.writes(), id);
             }
@@ -108,6 +115,7 @@ impl CollectionIndex {
             return false;
         }
         let Some(entry) = self.documents.remove(&id) else { return false };
+        self.named -= usize::from(id.is_of_name());
         self.bytes -= entry.state.as_bytes().len() as u64;
         let seen = entry.state.seen();
         self.arrivals.remove(&entry.arrival);
@@ -126,12 +134,14 @@ impl CollectionIndex {
             let size = state.as_bytes().len() as u64;
             let seen = state.seen();
             rebuilt.bytes += size;
+            rebuilt.named += usize::from(id.is_of_name());
             rebuilt.note_writes(seen.writes(), *id);
             if !state.is_alive() {
                 rebuilt.dead_bytes += size;
                 rebuilt.tombstones.insert((seen.latest(), *id));
             }
         }
+        debug_assert_eq!(self.named, rebuilt.named, "all names are counted");
         debug_assert_eq!(self.bytes, rebuilt.bytes, "the size is that of all states");
         debug_assert_eq!(self.dead_bytes, rebuilt.dead_bytes, "the dead size is that of all tombstones");
         debug_assert_eq!(

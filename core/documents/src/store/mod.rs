@@ -194,13 +194,15 @@ impl Store {
         &self.limits
     }
 
-    /// Creates a collection.
+    /// Creates a collection. If it exists, and its schema lacks only [atomic fields](Schema::with_atomic) of this one, adds those.
     ///
     /// # Errors
-    /// If it already exists, or there are too many.
+    /// If it exists with the same or any other schema, or there are too many.
     pub fn create_collection(&mut self, name: &Name, schema: Schema, wall: Time) -> Result<Record, Refusal> {
         let epoch = match self.collections.get(name) {
-            Some(StoredCollection { state: CollectionState { created: Some(_), .. }, .. }) => {
+            Some(StoredCollection { state: CollectionState { created: Some((_, old)), .. }, .. })
+                if !schema.extends(old) =>
+            {
                 return Err(Refusal::CollectionExists);
             }
             Some(stored) => stored.state.epoch,
@@ -300,10 +302,23 @@ impl Store {
         expected: Option<&[u8; 32]>,
         wall: Time,
     ) -> Result<WriteResult, Refusal> {
+        self.collect_and_update(0, name, id, patch, expected, wall)
+    }
+
+    /// The same, but also drops the fields of the document that were removed up to the time `settled`.
+    pub(crate) fn collect_and_update(
+        &mut self,
+        settled: u64,
+        name: &str,
+        id: DocumentId,
+        patch: &Json,
+        expected: Option<&[u8; 32]>,
+        wall: Time,
+    ) -> Result<WriteResult, Refusal> {
         self.write(name, id, wall, |old, writing| {
             let old = old.ok_or(Refusal::NoSuchDocument)?;
             check(Some(old), expected)?;
-            old.patch(patch, writing)
+            old.collect_and_patch(settled, patch, writing)
         })
     }
 
@@ -392,6 +407,13 @@ impl Store {
     #[must_use]
     pub fn state(&self, name: &str, id: DocumentId) -> Option<&DocumentState> {
         Some(&self.collections.get(name)?.index.get(id)?.state)
+    }
+
+    /// False if this store is sure that it has never held the document.
+    pub(crate) fn may_have_held(&self, name: &Name, id: DocumentId) -> bool {
+        self.collections.get(name).is_some_and(|StoredCollection { index, .. }| {
+            index.get(id).is_some() || index.deletions().may_include(id)
+        })
     }
 
     /// The memory that the documents and tombstones take, in bytes. An estimate that is rather too high.

@@ -33,13 +33,13 @@ pub struct Query {
 /// An order of documents. Documents that are equal in it are ordered by id.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Order {
-    /// By id, which is roughly the order of creation.
+    /// By id, which is roughly the order of creation. The ids of names are hashes, so to sort these, use the path `/_id`.
     #[default]
     Id,
     /// By the latest write.
     Written,
     /// By the value at a path: null and missing values, false, true, numbers, strings, arrays, objects. Only
-    /// the first 256 bytes of strings count, and longer arrays and objects count as empty. Examines all
+    /// the first 256 bytes of strings other than `_id` count, and longer arrays and objects count as empty. Examines all
     /// documents.
     Field(Pointer),
 }
@@ -71,7 +71,7 @@ pub struct Page {
     pub documents: Vec<StoredDocument>,
     /// The token of the next page, if there is one.
     ///
-    /// With the order by id, every document that exists throughout is on exactly one page. With any other
+    /// With the order by id or `/_id`, every document that exists throughout is on exactly one page. With any other
     /// order, later pages omit documents that changed since the first page, so that none is on two pages. The
     /// change feed from [`changes`](Self::changes) on reports them, or refuses the token if it no longer
     /// knows all deletions.
@@ -225,7 +225,7 @@ impl Store {
         let asked =
             if query.limit == 0 { self.limits.page } else { query.limit.min(self.limits.page) } as usize;
         let is_wanted = |id: DocumentId, entry: &IndexEntry| {
-            let is_old = query.order == Order::Id || position.is_none() || self.is_before(snapshot, entry);
+            let is_old = query.order.is_fixed() || position.is_none() || self.is_before(snapshot, entry);
             is_old
                 && entry.state.is_alive()
                 && query.filters.iter().all(|filter| filter.holds(id, &entry.state))
@@ -339,6 +339,15 @@ fn fitting(sizes: impl Iterator<Item = usize>) -> usize {
 }
 
 impl Order {
+    /// Whether no write can move a document to another place.
+    fn is_fixed(&self) -> bool {
+        match self {
+            Self::Id => true,
+            Self::Written => false,
+            Self::Field(path) => is_id(path),
+        }
+    }
+
     fn fits(&self, key: &Key) -> bool {
         matches!(
             (self, key),
@@ -373,9 +382,20 @@ impl Order {
                     index.by_version(after, descending).filter(|(_, id, entry)| is_wanted(*id, entry));
                 found.take(count).map(|(stamp, id, entry)| (Key::Written(stamp), id, entry)).collect()
             }
+            // The text of a UUID sorts as the id does, so the index saves a look at all documents.
+            Self::Field(path)
+                if is_id(path) && !index.has_names() && after.is_none_or(|(_, id)| !id.is_of_name()) =>
+            {
+                let hits = Self::Id.hits(index, after, descending, count, is_wanted).into_iter();
+                hits.map(|(_, id, entry)| (Key::Field(sort_key(path, id, &entry.state)), id, entry)).collect()
+            }
             Self::Field(path) => by_field(path, index, after, descending, count, is_wanted),
         }
     }
+}
+
+fn is_id(path: &Pointer) -> bool {
+    path.path().strip_prefix(MARK) == Some(ID_FIELD)
 }
 
 /// Examines all documents, and keeps the first ones.
@@ -432,7 +452,7 @@ fn sort_key(path: &Pointer, id: DocumentId, state: &DocumentState) -> String {
     const BYTES: usize = 256;
     let text = value(path, id, state).unwrap_or_else(|| "null".to_owned());
     match text.as_bytes() {
-        _ if text.len() <= BYTES => text,
+        _ if text.len() <= BYTES || is_id(path) => text,
         [b'[', ..] => "[]".to_owned(),
         [b'{', ..] => "{}".to_owned(),
         _ => {

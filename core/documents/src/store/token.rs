@@ -7,8 +7,8 @@ use serde::de::DeserializeOwned;
 
 use crate::Refusal;
 
-/// The maximum length of a token. The longest ones hold a sort key of a few hundred bytes.
-const BYTES_MAX: usize = 2_048;
+/// The maximum length of a token. The longest ones hold a name whose 512 bytes JSON escapes with six each.
+const BYTES_MAX: usize = 4_608;
 
 /// Encodes a token.
 pub(super) fn seal(content: &impl Serialize) -> String {

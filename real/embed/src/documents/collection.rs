@@ -80,6 +80,7 @@ impl<T> Collection<T> {
     }
 
     /// Changes the fields that a merge patch (RFC 7396) names; `null` removes one. Concurrent patches merge field by field.
+    /// An enum with data must be [atomic](crate::Schema::atomic), or its old variant stays beside the new one.
     ///
     /// # Errors
     /// [`Refusal::NoSuchDocument`] if this replica lacks the document.
@@ -125,7 +126,18 @@ impl<T> Collection<T> {
     ///
     /// A result of more than 1,000 documents or 4 MiB is read in pages, and is not a snapshot. If it is sorted, it can lack
     /// documents that change during the call.
+    ///
+    /// # Errors
+    /// [`Error::Decode`] if any of them does not fit `T`. [`find_each`](Self::find_each) returns the others, too.
     pub async fn find(&self, query: &Query) -> Result<Vec<Document<T>>, Error>
+    where
+        T: DeserializeOwned,
+    {
+        self.find_each(query).await?.into_iter().collect()
+    }
+
+    /// Like [`find`](Self::find), but returns each document or its [`Error::Decode`], which has the ID. Both count for the limit.
+    pub async fn find_each(&self, query: &Query) -> Result<Vec<Result<Document<T>, Error>>, Error>
     where
         T: DeserializeOwned,
     {
@@ -154,7 +166,7 @@ impl<T> Collection<T> {
             let value = json::decode(&id, &view.document.ok_or_else(Error::unexpected_reply)?)?;
             Ok(Document { id, value })
         };
-        views.into_iter().map(decode).collect()
+        Ok(views.into_iter().map(decode).collect())
     }
 
     /// Follows the changes of all replicas, as they arrive at this one.

@@ -24,6 +24,9 @@ use crate::{Error, Node, Refusal, System};
 /// How long a replica that has not synced yet waits before it creates a collection. The others may have it already, and the later
 /// schema would replace theirs.
 const SYNC_WAIT: Duration = Duration::from_secs(2);
+/// A new node needs a moment to learn that all members read atomic fields.
+const UPGRADE_PAUSE: Duration = Duration::from_millis(100);
+const UPGRADE_PAUSES_MAX: u32 = 100;
 
 impl Node {
     /// The collection of this name, with whatever schema it has. If this replica lacks it, it is created with the default schema.
@@ -42,15 +45,22 @@ impl Node {
         Ok(Collection::new(lives, name))
     }
 
-    /// The same for a collection with counters, sets or other rules for merging.
+    /// The same for a collection with counters, sets or other rules for merging. If the collection lacks only
+    /// [atomic](Schema::atomic) fields of the schema, it gets them.
     ///
     /// # Errors
-    /// Also if the schema is invalid, and [`Error::SchemaMismatch`] if the collection has another one.
+    /// Also if the schema is invalid, and [`Error::SchemaMismatch`] if the collection has another one. For new atomic fields,
+    /// [`Error::Unavailable`] unless the replica learns within ten seconds that all members run Seedbed 0.2.3 or later.
     pub async fn collection_with<T>(&self, name: &str, schema: &Schema) -> Result<Collection<T>, Error> {
         let lives = self.lives_of(System::Documents)?;
         let name: Name = name.parse()?;
         let schema = schema.build()?;
-        if self.ensure_collection(&lives, &name, &schema).await? != schema {
+        let mut found = self.ensure_collection(&lives, &name, &schema).await?;
+        if found.atomic_fields().count() < schema.atomic_fields().count() {
+            create(&lives, &name, &schema).await?;
+            found = self.ensure_collection(&lives, &name, &schema).await?;
+        }
+        if found != schema {
             return Err(Error::SchemaMismatch(name.to_string()));
         }
         Ok(Collection::new(lives, name))
@@ -71,13 +81,24 @@ impl Node {
                 Err(error) => return Err(error),
             }
             self.ready_or_after(SYNC_WAIT).await?;
-            match write(lives, Command::CreateCollection { collection: name.clone(), schema: schema.clone() })
-                .await
-            {
-                Ok(_) | Err(Error::Refused(Refusal::CollectionExists)) => {}
-                Err(error) => return Err(error),
-            }
+            create(lives, name, schema).await?;
         }
+    }
+}
+
+/// Creates a collection, or adds atomic fields to it. Does nothing if its schema differs in another way.
+async fn create(lives: &Lives, name: &Name, schema: &seedbed_core_documents::Schema) -> Result<(), Error> {
+    let command = Command::CreateCollection { collection: name.clone(), schema: schema.clone() };
+    let mut pauses = 0;
+    loop {
+        match write(lives, command.clone()).await {
+            Ok(_) | Err(Error::Refused(Refusal::CollectionExists)) => return Ok(()),
+            // The schema is valid, so only the versions of the members are against it.
+            Err(Error::Refused(Refusal::BadJson(_))) if pauses < UPGRADE_PAUSES_MAX => pauses += 1,
+            Err(Error::Refused(Refusal::BadJson(why))) => return Err(Error::Unavailable(why)),
+            Err(error) => return Err(error),
+        }
+        tokio::time::sleep(UPGRADE_PAUSE).await;
     }
 }
 

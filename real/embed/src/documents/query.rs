@@ -56,7 +56,7 @@ impl Query {
         self.with(path, Condition::StartsWith(prefix.into()))
     }
 
-    /// Sorts by the value at the path. Of a text, the first 256 bytes count.
+    /// Sorts by the value at the path. Of a text other than the ID, the first 256 bytes count.
     pub fn sort_by(self, path: &str) -> Self {
         Self { sort_by: Some(path.into()), ..self }
     }

@@ -12,6 +12,7 @@ use crate::Error;
 pub struct Schema {
     deletes: Deletes,
     fields: Vec<(String, FieldKind)>,
+    atomic: Vec<String>,
 }
 
 impl Schema {
@@ -35,6 +36,15 @@ impl Schema {
         self.field(path, FieldKind::MultiValue)
     }
 
+    /// An object as one value: each write replaces all of it, and the last one wins. **Declare each enum with data like this**, or
+    /// a patch or a merge can mix its variants. A patch must then hold the whole value.
+    ///
+    /// The name `*` stands for every key of a map, as in `/jobs/*/state`.
+    pub fn atomic(mut self, path: &str) -> Self {
+        self.atomic.push(path.into());
+        self
+    }
+
     /// Keeps a document that one replica updates while another one deletes it.
     pub fn updates_win(self) -> Self {
         Self { deletes: Deletes::YieldToUpdates, ..self }
@@ -50,6 +60,8 @@ impl Schema {
         for (path, kind) in &self.fields {
             fields.push((path.parse().map_err(Error::invalid)?, *kind));
         }
-        Ok(seedbed_core_documents::Schema::new(self.deletes, fields)?)
+        let atomic: Result<Vec<_>, _> = self.atomic.iter().map(|path| path.parse()).collect();
+        Ok(seedbed_core_documents::Schema::new(self.deletes, fields)?
+            .with_atomic(atomic.map_err(Error::invalid)?)?)
     }
 }

@@ -154,3 +154,59 @@ fn patches_of_one_creation_merge_but_two_creations_do_not() {
         Ok(())
     });
 }
+
+#[derive(Debug, Deserialize, PartialEq, Serialize)]
+enum State {
+    Idle,
+    Running { token: u32 },
+    Done(Option<u32>),
+}
+
+#[derive(Debug, Deserialize, PartialEq, Serialize)]
+struct Job {
+    state: Option<State>,
+}
+
+#[test]
+fn an_atomic_enum_survives_patches_and_merges() {
+    run("enums", |folder| async move {
+        let running = |token| Job { state: Some(State::Running { token }) };
+        let done = || Job { state: Some(State::Done(None)) };
+        let (a, b) = pair(&folder, System::Documents).await;
+        let jobs = a.collection::<Job>("jobs").await?;
+        jobs.put("mixed", &running(1)).await?;
+        jobs.put("sound", &running(1)).await?;
+        jobs.patch("mixed", &Job { state: Some(State::Done(Some(0))) }).await?;
+        assert_fails!(jobs.find(&Query::all()).await, Error::Decode { .. });
+        let found = jobs.find_each(&Query::all().sort_by("/_id")).await?;
+        assert!(matches!(&found[..], [Err(Error::Decode { id, .. }), Ok(_)] if id == "mixed"), "{found:?}");
+
+        let schema = Schema::new().atomic("/state");
+        let jobs = a.collection_with::<Job>("jobs", &schema).await?;
+        b.collection_with::<Job>("jobs", &schema).await?;
+        for job in [
+            done(),
+            running(2),
+            running(3),
+            Job { state: Some(State::Idle) },
+            done(),
+            Job { state: None },
+            running(4),
+        ] {
+            jobs.with_copies(2).patch("mixed", &job).await?;
+            assert_eq!(jobs.get("mixed").await?, Some(job));
+        }
+        assert_eq!(jobs.find(&Query::all().equals("/state/Running/token", 4)).await?.len(), 1);
+
+        b.stop().await?;
+        jobs.put("mixed", &done()).await?;
+        a.stop().await?;
+        let b = Node::open(folder.join("b")).await?;
+        let jobs = b.collection_with::<Job>("jobs", &schema).await?;
+        jobs.patch("mixed", &running(5)).await?;
+        let a = Node::open(folder.join("a")).await?;
+        a.ready().await?;
+        assert_eq!(jobs.with_copies(2).get("mixed").await?, Some(running(5)));
+        Ok(())
+    });
+}

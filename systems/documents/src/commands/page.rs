@@ -30,9 +30,9 @@ pub(super) struct Query {
     #[arg(long = "where", value_name = "CONDITION")]
     conditions: Vec<String>,
     /// Sort by `_id`, by `written` (the time of the last write), or by the value at a path such as /age. A
-    /// minus sign before it reverses the order.
-    #[arg(long, value_name = "ORDER", default_value = "_id", allow_hyphen_values = true)]
-    sort: String,
+    /// minus sign before it reverses the order. Default: the order of storage, which is the fastest.
+    #[arg(long, value_name = "ORDER", allow_hyphen_values = true)]
+    sort: Option<String>,
     /// Maximum number of documents to print. Default: no limit.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..))]
     limit: Option<u64>,
@@ -64,9 +64,9 @@ const PAGE: u64 = 500;
 
 impl Query {
     pub(super) fn execute(&self) -> Done {
-        let mut query = format!("sort={}", escaped(&self.sort));
+        let mut query = self.sort.as_ref().map(|sort| format!("sort={}&", escaped(sort))).unwrap_or_default();
         for condition in &self.conditions {
-            query += &format!("&where={}", escaped(condition));
+            query += &format!("where={}&", escaped(condition));
         }
         let client = self.endpoint.client()?;
         let mut out = BufWriter::new(std::io::stdout().lock());
@@ -92,7 +92,7 @@ impl Export {
         if let Some(schema) = schema(&client, &self.collection)? {
             writeln!(out, "{}", json!({ "_schema": schema })).context("cannot write the documents")?;
         }
-        let path = collection(&self.collection, "/documents?sort=_id");
+        let path = collection(&self.collection, "/documents?");
         let count = pages(&client, &path, u64::MAX, &mut |found| writeln!(out, "{}", found["document"]))?;
         if let Some(path) = &self.out {
             eprintln!("{count} documents written to {}", path.display());
@@ -110,7 +110,7 @@ pub(super) fn schema(client: &Client, name: &str) -> anyhow::Result<Option<Value
     Ok((schema != json!({ "deletes": "win", "fields": {} })).then(|| schema.take()))
 }
 
-/// Gives all documents of a query to `each`, page by page; how many.
+/// Gives all documents of a query to `each`, page by page; how many. The path ends with `?` or `&`.
 fn pages(
     client: &Client,
     path: &str,
@@ -120,7 +120,7 @@ fn pages(
     let (mut count, mut after) = (0, String::new());
     loop {
         let limit = PAGE.min(most - count);
-        let page = client.send(Method::GET, &format!("{path}&limit={limit}{after}"), &[], "")?.json()?;
+        let page = client.send(Method::GET, &format!("{path}limit={limit}{after}"), &[], "")?.json()?;
         for found in page["documents"].as_array().into_iter().flatten() {
             match each(found) {
                 // Nobody reads on.

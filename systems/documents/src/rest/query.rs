@@ -32,7 +32,8 @@ const LIMIT: u32 = 100;
 fn order(text: &str) -> Result<(Order, bool), Problem> {
     let (descending, name) = text.strip_prefix('-').map_or((false, text), |name| (true, name));
     let order = match name {
-        "_id" => Order::Id,
+        // `Order::Id` would sort names by their hashes.
+        "_id" => Order::Field(pointer("/_id")?),
         "written" => Order::Written,
         path => Order::Field(pointer(path)?),
     };

@@ -107,8 +107,8 @@ const QUERY: &[Parameter] = &[
         name: "sort",
         place: Place::Query,
         about: "Order: `_id`, `written` (the time of the last write), or a path. A minus sign before it reverses the \
-                order.",
-        schema: || json!({ "type": "string", "default": "_id" }),
+                order. The default is the order of storage, which is the fastest, and the same on all replicas.",
+        schema: || json!({ "type": "string" }),
     },
     Parameter {
         name: "limit",
@@ -177,9 +177,9 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
             COLLECTION,
             "Creates a collection. Without a schema in the body, the last write wins in each field of a document.",
             &[
-                (201, "The collection is created.", Body::Json("Collection")),
+                (201, "The collection is created, or has got the atomic fields that it lacked.", Body::Json("Collection")),
                 (409, "The collection exists already, or the limit of collections is reached.", Body::Problem),
-                (422, "The schema is invalid.", Body::Problem),
+                (422, "The schema is invalid, or has atomic fields before all members are upgraded.", Body::Problem),
                 NO_REPLY,
                 DISK_FULL,
             ],
@@ -403,8 +403,10 @@ pub(super) fn schemas() -> Schemas {
         },
         "additionalProperties": false,
     });
-    let kinds =
-        described(map(one_of(&["multi_value", "counter", "set"])), "How fields merge, by their path.");
+    let kinds = described(
+        map(one_of(&["multi_value", "counter", "set", "atomic"])),
+        "How fields merge, by their path.",
+    );
     let schema = json!({
         "type": "object",
         "properties": { "deletes": one_of(&["win", "yield_to_updates"]), "fields": kinds },

@@ -1,6 +1,7 @@
 //! What is written: collections and single documents.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
@@ -17,6 +18,10 @@ use super::condition::{self, Precondition, Write};
 use super::copies::Copies;
 use super::errors;
 use super::target::{self, InCollection, InDocument, Key};
+
+/// The members of a new cluster need a moment to learn that all of them read atomic fields.
+const UPGRADE_PAUSE: Duration = Duration::from_millis(100);
+const UPGRADE_PAUSES_MAX: u32 = 30;
 
 /// What a new collection may say of itself.
 #[derive(Default, Deserialize, Serialize)]
@@ -41,6 +46,7 @@ enum KindPlan {
     MultiValue,
     Counter,
     Set,
+    Atomic,
 }
 
 impl Plan {
@@ -49,15 +55,19 @@ impl Plan {
             DeletesPlan::Win => Deletes::Win,
             DeletesPlan::YieldToUpdates => Deletes::YieldToUpdates,
         };
-        let fields = self.fields.into_iter().map(|(path, kind)| {
-            let kind = match kind {
-                KindPlan::MultiValue => FieldKind::MultiValue,
-                KindPlan::Counter => FieldKind::Counter,
-                KindPlan::Set => FieldKind::Set,
-            };
-            (path, kind)
-        });
-        Schema::new(deletes, fields).map_err(|refusal| errors::problem(&refusal))
+        let mut fields = Vec::new();
+        let mut atomic = Vec::new();
+        for (path, kind) in self.fields {
+            match kind {
+                KindPlan::MultiValue => fields.push((path, FieldKind::MultiValue)),
+                KindPlan::Counter => fields.push((path, FieldKind::Counter)),
+                KindPlan::Set => fields.push((path, FieldKind::Set)),
+                KindPlan::Atomic => atomic.push(path),
+            }
+        }
+        Schema::new(deletes, fields)
+            .and_then(|schema| schema.with_atomic(atomic))
+            .map_err(|refusal| errors::problem(&refusal))
     }
 }
 
@@ -75,7 +85,8 @@ impl From<&Schema> for Plan {
             };
             (path.clone(), kind)
         });
-        Self { deletes, fields: fields.collect() }
+        let atomic = schema.atomic_fields().map(|path| (path.clone(), KindPlan::Atomic));
+        Self { deletes, fields: fields.chain(atomic).collect() }
     }
 }
 
@@ -100,9 +111,19 @@ pub(super) async fn create(
     };
     let schema = plan.schema()?;
     let body = format!("{{\"collection\":\"{collection}\"}}");
-    match copies.ask(&api, Command::CreateCollection { collection, schema }).await? {
-        Reply::Done => Ok((StatusCode::CREATED, json_text(body)).into_response()),
-        other => Err(errors::unexpected(other)),
+    let command = Command::CreateCollection { collection, schema };
+    let mut pauses = 0;
+    loop {
+        match copies.ask(&api, command.clone()).await? {
+            Reply::Done => return Ok((StatusCode::CREATED, json_text(body)).into_response()),
+            // The schema is valid, so only the versions of the members are against it.
+            Reply::Refused(Refusal::BadJson(_)) if pauses < UPGRADE_PAUSES_MAX => pauses += 1,
+            Reply::Refused(Refusal::BadJson(why)) => {
+                return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, why));
+            }
+            other => return Err(errors::unexpected(other)),
+        }
+        tokio::time::sleep(UPGRADE_PAUSE).await;
     }
 }
 

@@ -141,6 +141,14 @@ impl History {
             .any(|(id, write)| write.kind == Kind::Creation && Some(*id) < life && !known.contains(id))
     }
 
+    /// Whether a write wins at this path over one that it had not seen.
+    pub(crate) fn defeats_unseen(&self, winner: WriteId, path: &str) -> bool {
+        self.writes.range(..winner).any(|(id, write)| {
+            !self.writes[&winner].past.contains(id)
+                && write.effects.iter().any(|(written, _)| *written == path)
+        })
+    }
+
     /// The stamps of all writes.
     pub(crate) fn stamps(&self) -> impl Iterator<Item = Stamp> {
         self.writes.values().map(|write| write.stamp)

@@ -13,7 +13,7 @@ use seedbed_sim::network::{Link, Network, Reorder};
 use seedbed_sim::{DiskModel, Loss, Setup};
 
 use crate::ground::{at, cut, ms, setup, uniform};
-use crate::operations::{Focus, Key, Mix, Operation, deletes, every_field, key, operation};
+use crate::operations::{Focus, KEYS, Key, Mix, Operation, deletes, edits, every_field, key, operation};
 
 /// The time for the replicas to start, and to create the collection.
 pub(super) const START_MS: u64 = 200;
@@ -115,6 +115,27 @@ prop_compose! {
         // A replica with an empty disk knows no stamps. If its clock is behind, a deletion beats its later creation only
         // until the tombstone is removed, so the model could not tell the outcome.
         Case { replacements, tombstones: Tombstones::Acknowledged, skew_ms: 0, ..case }
+    }
+}
+
+prop_compose! {
+    /// One document lives throughout, and is only patched. Old disks have the fields that were removed since.
+    pub(super) fn case_with_removed_fields()(
+        mut case in case(),
+        mut replacements in prop::collection::vec(replacement(), 0..3),
+        creator in any::<Index>(),
+        patches in Union::new([Focus::Objects, Focus::Everything].map(|focus| {
+            prop::collection::vec((0..STORM_MS, any::<Index>(), edits(focus)), 20..60)
+        })),
+    ) -> Case {
+        let request = |at_ms, node, operation| Request { at_ms, node, kind: RequestKind::Write(KEYS[0], operation) };
+        let mut requests = vec![request(0, creator, Operation::Put(every_field()))];
+        requests.extend(patches.into_iter().map(|(at_ms, node, edits)| request(at_ms, node, Operation::Patch(edits))));
+        replacements.iter_mut().for_each(|replacement| replacement.requests.clear());
+        case.outages.truncate(2);
+        // With an old disk and a slow clock, a replica stamps a write before a removal that it had acknowledged.
+        let skew_ms = if replacements.is_empty() { case.skew_ms } else { 0 };
+        Case { requests, replacements, skew_ms, late_percent: case.late_percent / 3, loss_percent: case.loss_percent / 3, ..case }
     }
 }
 

@@ -9,7 +9,7 @@ use seedbed_core_documents::replica::{MergedReplicas, Record};
 use seedbed_core_documents::{DocumentState, Limits, Store};
 
 use super::witness::Witness;
-use super::{COLLECTION, OLD_DISK_MERGED};
+use super::{COLLECTION, OLD_DISK_MERGED, OLD_FIELD_MERGED};
 use crate::model::{Document, Epoch, Writes};
 use crate::operations::{KEYS, Key};
 use crate::situations::Situations;
@@ -60,6 +60,9 @@ pub(super) fn merge(witness: &Witness, order: &[Index]) -> Result<Situations, Te
             && states().any(|state| state.is_none())
         {
             situations.insert(OLD_DISK_MERGED);
+        }
+        if states().flatten().any(|state| witness.has_collected_field(epoch, key, state)) {
+            situations.insert(OLD_FIELD_MERGED);
         }
         prop_assert_eq!(Document::read(&store, COLLECTION, key), expected, "{} on the merged disks", key);
     }

@@ -5,6 +5,7 @@ mod disks;
 mod witness;
 
 use proptest::prelude::*;
+use proptest::sample::Index;
 use proptest::test_runner::TestCaseResult;
 use seedbed_contract::{CommandId, Duration, NodeId, Time, View};
 use seedbed_core_documents::Store;
@@ -13,13 +14,14 @@ use seedbed_sim::fault::{Action, Schedule};
 use seedbed_sim::{JobRunner, Loss, World};
 
 use self::case::{
-    Case, DELAY_MAX_MS, Request, RequestKind, START_MS, STORM_MS, case, case_with_replaced_disks,
+    Case, DELAY_MAX_MS, Request, RequestKind, START_MS, STORM_MS, case, case_with_removed_fields,
+    case_with_replaced_disks,
 };
 use self::witness::{Intent, Witness};
 use crate::ground::{ms, secs};
 use crate::model::CONFLICTS;
 use crate::operations::{Operation, body, id, schema};
-use crate::situations::check_cases;
+use crate::situations::{Situations, check_cases};
 
 const COLLECTION: &str = "people";
 
@@ -32,6 +34,11 @@ const COLLECTION_DELETED: &str = "a collection with documents is deleted";
 const OLD_DISK: &str = "a replica starts with a document whose tombstone was removed";
 const WRITE_ON_OLD_DISK: &str = "a client changes such a document";
 const OLD_DISK_MERGED: &str = "a merged disk has a document whose tombstone another disk has removed";
+const FIELD_COLLECTED: &str = "a patch collects a removed field";
+const OLD_FIELD: &str = "a replica starts with a field whose removal was collected";
+const PATCH_BESIDE_OLD_FIELD: &str = "a client patches a document with such a field";
+const OLD_FIELD_MERGED: &str = "a merged disk has such a field";
+const LATE_PATCH: &str = "a collected removal has defeated a concurrent patch";
 
 #[test]
 fn replicas_show_what_the_writes_mean() {
@@ -46,12 +53,7 @@ fn replicas_show_what_the_writes_mean() {
     ];
     let cases = (case(), disks::orders());
     check_cases(250, cases, &[&CONFLICTS[..], &deletions].concat(), |(case, orders)| {
-        let witness = Run::through(&case)?;
-        let mut situations = witness.situations.clone();
-        for order in &orders {
-            situations.extend(disks::merge(&witness, order)?);
-        }
-        Ok(situations)
+        Run::through_and_merge(&case, &orders)
     });
 }
 
@@ -61,12 +63,29 @@ fn old_and_empty_disks_bring_no_deleted_document_back() {
     check_cases(300, case_with_replaced_disks(), &required, |case| Ok(Run::through(&case)?.situations));
 }
 
+#[test]
+fn the_collection_of_removed_fields_changes_nothing_for_readers() {
+    let required = [FIELD_COLLECTED, OLD_FIELD, PATCH_BESIDE_OLD_FIELD, LATE_PATCH, OLD_FIELD_MERGED];
+    check_cases(200, (case_with_removed_fields(), disks::orders()), &required, |(case, orders)| {
+        Run::through_and_merge(&case, &orders)
+    });
+}
+
 struct Run {
     world: World<Replica>,
     witness: Witness,
 }
 
 impl Run {
+    fn through_and_merge(case: &Case, orders: &[Vec<Index>]) -> Result<Situations, TestCaseError> {
+        let witness = Self::through(case)?;
+        let mut situations = witness.situations.clone();
+        for order in orders {
+            situations.extend(disks::merge(&witness, order)?);
+        }
+        Ok(situations)
+    }
+
     fn through(case: &Case) -> Result<Witness, TestCaseError> {
         let witness = Witness::new(case);
         let world = World::new(witness.config.clone(), case.setup(), JobRunner::registered());

@@ -13,15 +13,16 @@ use seedbed_contract::{
 };
 use seedbed_core_documents::replica::{Config, Message, Record, Replica, Reply, Timer, Tombstones};
 use seedbed_core_documents::{
-    Change, Deletes, DocumentId, DocumentState, Record as StoreRecord, Stamp, Store, Writer,
+    Change, Deletes, DocumentId, DocumentState, Pointer, Record as StoreRecord, Stamp, Store, Writer,
 };
 use seedbed_sim::{Watch, World};
 
 use super::case::Case;
 use super::disks::Disk;
 use super::{
-    COLLECTION, COLLECTION_DELETED, CREATION_AFTER_REMOVAL, DELETION_IN_ABSENCE, LATE_DOCUMENT, OLD_DISK,
-    RESTART_AFTER_REMOVAL, TOMBSTONE_REMOVED, WRITE_ON_OLD_DISK, replica, store,
+    COLLECTION, COLLECTION_DELETED, CREATION_AFTER_REMOVAL, DELETION_IN_ABSENCE, FIELD_COLLECTED,
+    LATE_DOCUMENT, LATE_PATCH, OLD_DISK, OLD_FIELD, PATCH_BESIDE_OLD_FIELD, RESTART_AFTER_REMOVAL,
+    TOMBSTONE_REMOVED, WRITE_ON_OLD_DISK, replica, store,
 };
 use crate::model::{CollectionHistory, Document, Epoch, History, Origin, WriteId, Writes};
 use crate::operations::{KEYS, Key, Operation, id, schema};
@@ -59,6 +60,8 @@ struct Tracked {
     history: History,
     /// The writes in tombstones that any replica has removed. From then on, every replica must behave as if it had them.
     buried: Writes,
+    /// The removals of fields that any replica has collected.
+    collected: Vec<(Pointer, Stamp)>,
     /// Each state in which the document existed. A late message may hold any of them.
     states: Vec<DocumentState>,
     /// A replica may create the name just before a later tombstone reaches it. If the sender removes that tombstone before it
@@ -90,6 +93,12 @@ impl Tracked {
     /// The writes of a replica that has this state, and has kept its disk.
     fn known_with(&self, state: Option<&DocumentState>) -> Writes {
         &self.writes_in(state) | &self.buried
+    }
+
+    fn has_collected_field(&self, state: &DocumentState) -> bool {
+        self.collected.iter().any(|(path, removal)| {
+            !state.seen().covers(*removal) && state.written_at(state.written_last(path)).contains(path)
+        })
     }
 
     fn is_buried(&self, state: &DocumentState) -> bool {
@@ -196,6 +205,7 @@ impl Witness {
             let (tracked, state) = (self.tracked(epoch, key), store.state(COLLECTION, id(key)));
             match state {
                 Some(state) if tracked.is_buried(state) => self.situations.insert(OLD_DISK),
+                Some(state) if tracked.has_collected_field(state) => self.situations.insert(OLD_FIELD),
                 None if !tracked.buried.is_empty() => self.situations.insert(RESTART_AFTER_REMOVAL),
                 _ => false,
             };
@@ -278,6 +288,7 @@ impl Witness {
 
         match old {
             Some(old) if tracked.is_buried(old) => self.situations.insert(WRITE_ON_OLD_DISK),
+            Some(old) if tracked.has_collected_field(old) => self.situations.insert(PATCH_BESIDE_OLD_FIELD),
             None if !tracked.buried.is_empty() => self.situations.insert(CREATION_AFTER_REMOVAL),
             _ => false,
         };
@@ -287,6 +298,58 @@ impl Witness {
         };
         if matches!(operation, Operation::Delete) && self.logged.iter().any(misses_it) {
             self.situations.insert(DELETION_IN_ABSENCE);
+        }
+        match (operation, old) {
+            (Operation::Patch(_), Some(old)) => self.on_patch(node, key, old, state),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks the collection of removed fields, which shows as a field whose last write is earlier than before.
+    fn on_patch(
+        &mut self,
+        node: NodeId,
+        key: Key,
+        old: &DocumentState,
+        new: &DocumentState,
+    ) -> TestCaseResult {
+        let epoch = self.logged[&node].epoch;
+        let tracked = self.documents.get_mut(&(epoch_of(epoch), key)).expect("the patch is recorded");
+        let mut collected = Vec::new();
+        for stamp in tracked.history.stamps() {
+            let is_collected =
+                |path: &Pointer| old.written_last(path) == stamp && new.written_last(path) < stamp;
+            collected
+                .extend(old.written_at(stamp).into_iter().filter(is_collected).map(|path| (path, stamp)));
+        }
+        if collected.is_empty() {
+            return Ok(());
+        }
+        prop_assert_ne!(self.case.tombstones, Tombstones::Kept, "a removed field is collected");
+        self.situations.insert(FIELD_COLLECTED);
+        let members = self
+            .logged
+            .iter()
+            .filter(|(member, logged)| self.case.keeps_disk(**member) && logged.epoch == epoch);
+        for (path, removal) in &collected {
+            for (member, logged) in members.clone() {
+                let known = tracked.known_with(logged.states.get(key));
+                prop_assert!(known.contains(&(*removal).into()), "{member} lacks the removal of {path}");
+            }
+            if tracked.history.defeats_unseen((*removal).into(), &path.to_string()) {
+                self.situations.insert(LATE_PATCH);
+            }
+        }
+        tracked.collected.extend(collected);
+
+        // Any earlier state may still come, in a message or from a backup.
+        let known = tracked.writes_in(Some(new));
+        for earlier in
+            tracked.states.iter().filter(|earlier| tracked.writes_in(Some(earlier)).is_subset(&known))
+        {
+            let mut merged = earlier.clone();
+            merged.join(new);
+            prop_assert_eq!(merged.body(id(key)), new.body(id(key)), "an earlier state changes the document");
         }
         Ok(())
     }
@@ -399,6 +462,10 @@ impl Witness {
         Ok(())
     }
 
+    pub(super) fn has_collected_field(&self, epoch: Epoch, key: Key, state: &DocumentState) -> bool {
+        self.documents[&(epoch, key)].has_collected_field(state)
+    }
+
     /// None if the model cannot tell what the document is.
     pub(super) fn history(&self, epoch: Epoch, key: Key) -> Option<&History> {
         let tracked = &self.documents[&(epoch, key)];
@@ -409,6 +476,7 @@ impl Witness {
         self.documents.entry((epoch_of(epoch), key)).or_insert_with(|| Tracked {
             history: History::new(key, self.case.deletes),
             buried: Writes::new(),
+            collected: Vec::new(),
             states: Vec::new(),
             is_undecided: false,
         })

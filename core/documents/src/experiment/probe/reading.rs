@@ -43,7 +43,9 @@ impl<'a> Reading<'a> {
         match (&self.document, &lane.path) {
             (None, _) => is_deleted(),
             (Some((state, seen)), None) => seen.covers(stamp) || is_deleted() && state.put_at() > stamp,
-            (Some((state, _)), Some(path)) => state.written_last(path) >= stamp,
+            (Some((state, _)), Some(path)) => {
+                state.written_last(path) >= stamp || state.may_have_collected(stamp)
+            }
         }
     }
 }

@@ -25,6 +25,9 @@ pub(in crate::replica) struct Exchange {
     pub(in crate::replica) session: Session,
     /// Whether no answer has arrived or been sent yet.
     pub(in crate::replica) is_fresh: bool,
+    /// False once another lap has begun: see `settling`.
+    #[serde(skip)]
+    pub(in crate::replica) is_of_present_lap: bool,
     /// How often the last message was sent.
     pub(in crate::replica) attempts: u8,
     /// The end of the last message in the channel to the peer.
@@ -75,6 +78,7 @@ impl Exchange {
             epoch,
             session,
             is_fresh: true,
+            is_of_present_lap: true,
             attempts: 1,
             sent_up_to: 0,
             give: VecDeque::new(),

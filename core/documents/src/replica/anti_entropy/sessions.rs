@@ -488,7 +488,8 @@ impl Replica {
             Some(SessionOutcome::Equal | SessionOutcome::Converged | SessionOutcome::Unchecked)
         );
         // The method `overwrite` compares only versions, and learns nothing about documents.
-        if is_sure && !exchange.session.overwrites() && exchange.is_whole {
+        let has_all_of_peer = is_sure && !exchange.session.overwrites() && exchange.is_whole;
+        if has_all_of_peer {
             self.learn_durably(&exchange, cx);
             self.synced.insert(exchange.peer, cx.now);
             self.channel(exchange.peer).compared.insert(exchange.collection.clone(), cx.now);
@@ -502,6 +503,9 @@ impl Replica {
         if id.opener == self.me {
             self.notify_end(&exchange, outcome, cx);
             self.open_next(cx);
+        }
+        if has_all_of_peer && exchange.is_taken_whole && !exchange.session.is_custom() {
+            self.count_for_lap(&exchange, cx);
         }
         self.catch_up(exchange.peer, cx);
         self.compact(cx);

@@ -1,5 +1,6 @@
 //! Replicas side by side: messages are delivered by hand, and some on the way are not what was sent.
 
+mod atomic;
 mod copies;
 mod feed;
 mod hostile;
@@ -10,6 +11,7 @@ mod quorum_reads;
 mod readiness;
 mod reopened;
 mod sessions;
+mod settling;
 mod tombstones;
 
 use std::collections::VecDeque;
@@ -43,6 +45,8 @@ pub(super) struct Net {
     pub(super) notices: Vec<(usize, Notice)>,
     pub(super) replies: Vec<Reply>,
     keys: Keys,
+    /// The version of the protocol that all members read.
+    version: u16,
     steps: u64,
     now: u64,
     /// The error of each wall clock, in nanoseconds.
@@ -62,6 +66,7 @@ impl Net {
             notices: Vec::new(),
             replies: Vec::new(),
             keys: Keys::from_seed(1),
+            version: Replica::VERSION,
             steps: 0,
             now: 0,
             skews: vec![0; nodes as usize],
@@ -77,7 +82,10 @@ impl Net {
         self.now += 1_000_000;
         let dice = Dice::new(&self.keys, NodeId(node as u32), Life(0), self.steps);
         let (now, wall) = (Time(self.now), Time((TODAY + self.now).saturating_add_signed(self.skews[node])));
-        act(&mut self.nodes[node], &mut Context::new(now, wall, NodeId(node as u32), dice, &mut effects));
+        act(
+            &mut self.nodes[node],
+            &mut Context::new(now, wall, NodeId(node as u32), dice, &mut effects).speaking(self.version),
+        );
         effects.into_iter().for_each(|effect| self.carry_out(node, effect));
     }
 
@@ -137,6 +145,32 @@ impl Net {
         let id = DocumentId::numbered(id);
         let put = Command::PutDocument { collection: name(), id, document, expected: None };
         assert!(matches!(self.ask(node, put), Reply::Written { .. }));
+    }
+
+    fn try_patch(&mut self, node: usize, id: u64, text: &str) -> Reply {
+        let patch = Json::parse(text).unwrap();
+        self.ask(
+            node,
+            Command::UpdateDocument {
+                collection: name(),
+                id: DocumentId::numbered(id),
+                patch,
+                expected: None,
+            },
+        )
+    }
+
+    fn patch(&mut self, node: usize, id: u64, text: &str) {
+        let reply = self.try_patch(node, id, text);
+        assert!(matches!(reply, Reply::Written { .. }), "{reply:?}");
+    }
+
+    fn state(&self, node: usize, id: u64) -> &crate::DocumentState {
+        self.nodes[node].store().state("documents", DocumentId::numbered(id)).unwrap()
+    }
+
+    fn value(&self, node: usize, id: u64, path: &str) -> Option<String> {
+        self.state(node, id).value(&path.parse().unwrap())
     }
 
     fn delete(&mut self, node: usize, id: u64) {

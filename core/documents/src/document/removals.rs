@@ -1,0 +1,66 @@
+//! The collection of removed fields.
+//!
+//! The register of a removed field defeats all earlier writes of that field. Once the state has seen all of those, its vector of
+//! seen writes can do the same, as it does for dots: what a state has seen and does not hold is gone. So a patch drops such
+//! registers, and leaves only the time of the latest one. `replica/settling.rs` decides when.
+//!
+//! No old copy of the state can bring a field back, because the state has seen all that the copy holds. A write that the state has
+//! *not* seen is never dropped by this rule. If one is earlier than a collected removal, for example from a former member, the
+//! order of the merges decides whether it stays. Replicas still converge: once one of them has dropped it, all do.
+
+use super::name::is_name;
+use super::register::Register;
+use super::{DocumentState, Parts};
+use crate::{Limits, Stamp};
+
+/// Removed fields are many once they take one in so many of the places that the other fields leave.
+const ROOM_PER_REMOVAL: usize = 10;
+
+impl DocumentState {
+    /// Whether removed fields may soon bring the document to its limit.
+    pub(crate) fn has_many_removals(&self, limits: &Limits) -> bool {
+        let fields_max = limits.fields as usize;
+        // Each field takes more than a byte, so a short state need not be decoded.
+        if self.0.len() * ROOM_PER_REMOVAL < fields_max {
+            return false;
+        }
+        let registers = self.parts().registers;
+        let removed = registers.iter().filter(|register| !register.is_visible()).count();
+        removed * ROOM_PER_REMOVAL > fields_max.saturating_sub(registers.len() - removed)
+    }
+
+    /// Whether the state has merged this write, but may have no register left that tells so.
+    pub(crate) fn may_have_collected(&self, write: Stamp) -> bool {
+        self.parts().may_have_collected(write)
+    }
+}
+
+impl Parts<'_> {
+    /// Drops the fields that were removed up to this time.
+    pub(super) fn collect_removals(&mut self, settled: u64) {
+        let is_due = |register: &mut Register<'_>| !register.is_visible() && register.stamp.time <= settled;
+        for removal in self.registers.extract_if(.., is_due) {
+            self.collected = self.collected.max(removal.stamp.time);
+        }
+    }
+
+    /// Drops the removals that another state of the same epoch has collected, and what they had defeated.
+    pub(super) fn follow_collection(&mut self, other: &Self) {
+        if other.collected == 0 {
+            return;
+        }
+        let is_in_other = |register: &Register<'_>| {
+            let place = other.registers.binary_search_by(|theirs| theirs.place(register));
+            place.is_ok_and(|place| other.registers[place].stamp == register.stamp)
+        };
+        self.registers.retain(|register| {
+            // No patch removes these, and a document needs them, whatever a faulty replica claims to have seen.
+            let is_essential = register.path.is_empty() || is_name(register);
+            is_essential || !other.may_have_collected(register.stamp) || is_in_other(register)
+        });
+    }
+
+    pub(super) fn may_have_collected(&self, write: Stamp) -> bool {
+        write.time <= self.collected && self.seen.covers(write)
+    }
+}

@@ -1,0 +1,143 @@
+//! Removed fields, and what former members leave behind.
+
+use super::*;
+
+const C: usize = 2;
+const ALL: [usize; 3] = [A, B, C];
+
+/// Gives these replicas time for all that they can do without the others.
+fn settle(net: &mut Net, nodes: &[usize]) {
+    for _ in 0..6 {
+        for &node in nodes {
+            nodes.iter().filter(|other| **other != node).for_each(|other| net.sync(node, *other));
+            net.with(node, |replica, cx| replica.collect(cx));
+        }
+    }
+}
+
+fn tell_members(net: &mut Net, nodes: &[usize], members: &[usize]) {
+    let voters = members.iter().map(|member| NodeId(*member as u32)).collect();
+    let members = Members { epoch: 1, voters, others: Arc::new([]) };
+    nodes.iter().for_each(|node| net.step(*node, Input::Members(members.clone())));
+}
+
+/// C has changed a field, and A has removed it later, unaware of that.
+fn with_concurrent_removal() -> Net {
+    let mut net = Net::new(3, &parameters(Method::Auto));
+    net.put(A, 1, r#"{"x":1,"y":1}"#);
+    settle(&mut net, &ALL);
+    net.patch(C, 1, r#"{"x":2,"z":2}"#);
+    net.patch(A, 1, r#"{"x":null,"y":null}"#);
+    net
+}
+
+fn collects_at_next_patch(net: &mut Net) -> bool {
+    net.patch(A, 1, "{}");
+    net.state(A, 1).stamps().iter().all(|(path, _)| path.to_string() != "/y")
+}
+
+#[test]
+fn a_removed_field_waits_for_all_members_and_their_upgrade() {
+    let mut net = with_concurrent_removal();
+    let backup = net.logs[C].clone();
+    settle(&mut net, &[A, B]);
+    assert!(!collects_at_next_patch(&mut net));
+    net.version = Replica::OLDEST;
+    settle(&mut net, &ALL);
+    assert!(!collects_at_next_patch(&mut net));
+    net.version = Replica::VERSION;
+    assert!(collects_at_next_patch(&mut net));
+    settle(&mut net, &ALL);
+
+    net.logs[C] = backup;
+    net.restart(C);
+    net.patch(C, 1, r#"{"z":3}"#);
+    settle(&mut net, &ALL);
+    for node in ALL {
+        assert_eq!(net.value(node, 1, "").unwrap(), r#"{"z":3}"#);
+    }
+}
+
+#[test]
+fn a_member_that_is_let_in_again_brings_only_its_own_writes() {
+    let mut net = with_concurrent_removal();
+    tell_members(&mut net, &[A, B], &[A, B]);
+    settle(&mut net, &[A, B]);
+    assert!(collects_at_next_patch(&mut net));
+    settle(&mut net, &[A, B]);
+    tell_members(&mut net, &ALL, &ALL);
+    settle(&mut net, &ALL);
+    assert_eq!(net.value(A, 1, "").unwrap(), r#"{"x":2,"z":2}"#);
+    assert!(ALL.iter().all(|node| net.state(*node, 1) == net.state(A, 1)));
+}
+
+#[test]
+fn replicas_converge_if_only_one_still_has_the_removal_that_defeats_a_write() {
+    let mut net = with_concurrent_removal();
+    tell_members(&mut net, &[A], &[A, B]);
+    settle(&mut net, &[A, B]);
+    assert!(collects_at_next_patch(&mut net));
+    net.sync(B, C);
+    settle(&mut net, &[A, B]);
+    assert_eq!(net.value(A, 1, "").unwrap(), r#"{"z":2}"#);
+    assert_eq!(net.state(A, 1), net.state(B, 1));
+}
+
+#[test]
+fn a_fast_client_need_not_wait_for_rounds() {
+    const KEYS: usize = 500;
+    for nodes in [1, 3] {
+        let mut net = Net::new(nodes, &parameters(Method::Auto));
+        net.put(A, 1, "{}");
+        for turn in 1..25 {
+            let change = |key| format!(r#""{turn}-{key}":1,"{}-{key}":null"#, turn - 1);
+            net.patch(A, 1, &format!("{{{}}}", (0..KEYS).map(change).collect::<Vec<_>>().join(",")));
+            net.deliver(&mut |_, message| Some(message));
+            assert!(net.state(A, 1).stamps().len() < 4 * KEYS);
+        }
+    }
+}
+
+/// C has written the documents 1 and 2. Only a push of the second has arrived, and A has deleted that.
+fn with_unconfirmed_tombstone(updates_win: bool) -> Net {
+    let mut net = Net::new(3, &Parameters { updates_win, ..parameters(Method::Auto) });
+    net.put(C, 1, "{}");
+    net.put(C, 2, "{}");
+    let changes = net.nodes[C].store().changed_since(0).split_off(1);
+    net.step(A, Input::Message { from: NodeId(C as u32), message: Message::Push { changes }, blob: None });
+    net.delete(A, 2);
+    net
+}
+
+#[test]
+fn tombstones_go_without_the_word_of_a_former_member_which_loses_no_write() {
+    for updates_win in [false, true] {
+        let mut net = with_unconfirmed_tombstone(updates_win);
+        settle(&mut net, &[A, B]);
+        assert!(!is_clean(&net));
+        tell_members(&mut net, &[A, B], &[A, B]);
+        settle(&mut net, &[A, B]);
+        assert!(is_clean(&net));
+        // After a restart, all nodes of the configuration are members again.
+        [A, B].into_iter().for_each(|node| net.restart(node));
+        settle(&mut net, &ALL);
+        assert!(ALL.iter().all(|node| net.holds(*node, 1) && !net.holds(*node, 2)));
+    }
+}
+
+#[test]
+fn a_former_member_brings_nothing_back_through_one_that_still_admits_it() {
+    for updates_win in [false, true] {
+        let mut net = with_unconfirmed_tombstone(updates_win);
+        tell_members(&mut net, &[A], &[A, B]);
+        settle(&mut net, &[A, B]);
+        assert_eq!(net.nodes[A].store().count("documents"), (0, 0));
+        net.sync(C, B);
+        tell_members(&mut net, &[B], &[A, B]);
+        settle(&mut net, &[A, B]);
+        for node in [A, B] {
+            assert!(net.holds(node, 1));
+            assert_eq!(net.nodes[node].store().count("documents"), (1, 0));
+        }
+    }
+}

@@ -13,7 +13,9 @@ use seedbed_sim::network::{Link, Network, Reorder};
 use seedbed_sim::{DiskModel, Loss, Setup};
 
 use crate::ground::{at, cut, ms, setup, uniform};
-use crate::operations::{Focus, KEYS, Key, Mix, Operation, deletes, edits, every_field, key, operation};
+use crate::operations::{
+    Edit, Focus, KEYS, Key, Mix, Operation, deletes, edits, every_field, key, operation,
+};
 
 /// The time for the replicas to start, and to create the collection.
 pub(super) const START_MS: u64 = 200;
@@ -125,13 +127,27 @@ prop_compose! {
         mut replacements in prop::collection::vec(replacement(), 0..3),
         creator in any::<Index>(),
         patches in Union::new([Focus::Objects, Focus::Everything].map(|focus| {
-            prop::collection::vec((0..STORM_MS, any::<Index>(), edits(focus)), 20..60)
+            let remover = prop::option::weighted(0.3, any::<Index>());
+            prop::collection::vec((0..STORM_MS, any::<Index>(), edits(focus), remover), 10..30)
         })),
     ) -> Case {
         let request = |at_ms, node, operation| Request { at_ms, node, kind: RequestKind::Write(KEYS[0], operation) };
         let mut requests = vec![request(0, creator, Operation::Put(every_field()))];
-        requests.extend(patches.into_iter().map(|(at_ms, node, edits)| request(at_ms, node, Operation::Patch(edits))));
-        replacements.iter_mut().for_each(|replacement| replacement.requests.clear());
+        for (at_ms, node, edits, remover) in patches {
+            // Another replica removes the same fields, before it can hear of the patch.
+            let removal = Operation::Patch(edits.keys().map(|path| (*path, Edit::Remove)).collect());
+            requests.extend(remover.map(|remover| request(at_ms + 1, remover, removal)));
+            requests.push(request(at_ms, node, Operation::Patch(edits)));
+        }
+        for replacement in &mut replacements {
+            replacement.copied_ms = SPREAD_MS + replacement.copied_ms / 4;
+            replacement.replaced_ms = STORM_MS - replacement.replaced_ms / 4;
+            let patch = |path, edit| Operation::Patch([(path, edit)].into());
+            replacement.requests = vec![
+                request(replacement.copied_ms + 1, creator, patch("/A", Edit::Remove)),
+                request(replacement.replaced_ms + 2, replacement.node, patch("/o/y", Edit::Assign("1".to_owned()))),
+            ];
+        }
         case.outages.truncate(2);
         // With an old disk and a slow clock, a replica stamps a write before a removal that it had acknowledged.
         let skew_ms = if replacements.is_empty() { case.skew_ms } else { 0 };

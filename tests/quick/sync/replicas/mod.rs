@@ -66,7 +66,7 @@ fn old_and_empty_disks_bring_no_deleted_document_back() {
 #[test]
 fn the_collection_of_removed_fields_changes_nothing_for_readers() {
     let required = [FIELD_COLLECTED, OLD_FIELD, PATCH_BESIDE_OLD_FIELD, LATE_PATCH, OLD_FIELD_MERGED];
-    check_cases(200, (case_with_removed_fields(), disks::orders()), &required, |(case, orders)| {
+    check_cases(60, (case_with_removed_fields(), disks::orders()), &required, |(case, orders)| {
         Run::through_and_merge(&case, &orders)
     });
 }

@@ -15,7 +15,7 @@
 //! conditional requests, wake the change feed, and undo a concurrent deletion where updates win.
 
 use seedbed_contract::ordered::OrderedSet;
-use seedbed_contract::{Context, NodeId};
+use seedbed_contract::{Context, Duration, NodeId};
 
 use super::anti_entropy::exchange::Exchange;
 use super::{Replica, Tombstones};
@@ -25,6 +25,8 @@ use crate::{DocumentId, Name};
 const SETTLES_SINCE: u16 = 4;
 /// The laps that settle a write.
 const LAPS: usize = 3;
+/// A member counts as present for this long after a session.
+const PRESENT: Duration = Duration::from_secs(5);
 
 /// The progress of one collection, in this life and with the present members.
 #[derive(Clone, Debug, Default)]
@@ -83,7 +85,13 @@ impl Replica {
         }
         let Some(index) = self.indexes.get_mut(collection) else { return };
         // The present lap has begun before the latest removals.
-        if std::mem::replace(&mut index.laps.hurried, LAPS + 1) == 0 {
+        let is_first = std::mem::replace(&mut index.laps.hurried, LAPS + 1) == 0;
+        // A busy member may have declined its session, so each patch asks again, unless the lap waits for an absent one.
+        let is_in_reach = |member: &NodeId| {
+            index.laps.visited.contains(member)
+                || self.synced.get(member).is_some_and(|last| cx.now.since(*last) < PRESENT)
+        };
+        if is_first || self.others.iter().all(is_in_reach) {
             self.visit_the_rest(collection, cx);
         }
     }

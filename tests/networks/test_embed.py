@@ -141,3 +141,20 @@ def test_the_stored_nodes_of_e589482_keep_their_notes_and_tokens(site):
     embed(voter, "leader")
     # An empty store would begin with 3, as the stored one did.
     assert next_leader([voter], 0)[1] > 3
+
+
+def test_an_application_collects_tombstones_once_its_lost_peers_are_revoked(site):
+    desk, laptop, _ = voters(site, "documents")
+    embed(desk, "notes")
+    embed(laptop, "notes", "tea")
+    wait_for_notes(desk, "tea")
+    laptop.kill()
+
+    def has_tombstones(count: int) -> bool:
+        return bool(re.search(rf"\nseedbed_documents_tombstones\S* {count}\n", desk.ask("GET", "/metrics").body.decode()))
+
+    assert desk.ask("POST", "collections/notes/delete-matching", {"text": "tea"}).status == 200
+    wait_for("the tombstone", lambda: has_tombstones(1))
+    for peer in "n1", "n2":
+        site.seedbed("key", "revoke", peer, at=[desk], status=None)
+    wait_for("its collection", lambda: has_tombstones(0))

@@ -75,6 +75,20 @@ def test_revocations_do_not_let_one_voter_of_three_commit() -> None:
         assert first.ask("PUT", "kv/a", b"2", timeout=3).status in (0, 503, 504)
 
 
+def test_revocations_do_not_let_one_voter_of_three_lead() -> None:
+    def role(node: Node) -> str:
+        return str(node.ask("GET", "status").json()["role"])
+
+    with cluster("elections", nodes=3) as voters:
+        first, *others = voters.nodes
+        wait_for("a leader", lambda: "leader" in map(role, voters.nodes))
+        for node in others:
+            voters.seedbed("key", "revoke", node.folder.name, at=[first])
+            node.kill()
+        # A voter that is a majority by itself would lead as soon as it stands.
+        wait_for("a candidacy without votes", lambda: "candidate" in role(first))
+
+
 def test_a_map_waits_for_an_absent_member_and_then_takes_patches_again() -> None:
     with cluster("documents", settings=QUICK) as store:
         first, _, absent = store.nodes

@@ -1,4 +1,5 @@
-//! The state of a document. Two states can be merged: the join is idempotent, commutative and associative.
+//! The state of a document. Two states can be merged: the join is idempotent, commutative and associative, with the
+//! one exception that `removals.rs` describes.
 //!
 //! A document is a map from paths to registers. A scalar has a register, and so has an array or an atomic object as a whole. Any other
 //! object has its own register, which only says that it is an object. A value covers everything below its

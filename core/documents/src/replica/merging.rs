@@ -73,8 +73,10 @@ impl MergedReplicas {
         if let Some(index) = self.0.indexes.get_mut(name)
             && let Some(other_index) = other.indexes.get(name)
         {
+            // The last writes of a former member stay unclaimed, because its own disk may follow with earlier ones.
+            let news = other_index.confirmed.writes().filter(|upto| !index.confirmed.lists(*upto));
+            news.for_each(|upto| index.set.learn(upto));
             index.confirmed.join(&other_index.confirmed);
-            other_index.confirmed.writes().for_each(|upto| index.set.learn(upto));
         }
         refusals
     }

@@ -167,7 +167,7 @@ impl Replica {
     /// Whether a write has never arrived, even if it is confirmed: a later one of a former member may have overtaken it.
     fn has_missed(&self, collection: &Name, id: DocumentId, write: Stamp) -> bool {
         let is_claimed = self.indexes.get(collection).is_some_and(|index| index.set.versions().covers(write));
-        !is_claimed && !write.writer.is_unlisted() && !self.store.may_have_held(collection, id)
+        !is_claimed && !write.writer.is_unlisted() && !self.store.may_have_deleted(collection, id, write)
     }
 
     fn remembers_removals(&self) -> bool {

@@ -37,9 +37,10 @@ impl Deletions {
         self.since
     }
 
-    /// Whether the document is among them, or may be among the forgotten ones.
-    pub(super) fn may_include(&self, id: DocumentId) -> bool {
-        self.since > 0 || self.arrivals.contains_key(&id)
+    /// Whether a deletion of the document has followed this write, or one of the forgotten ones may have.
+    pub(super) fn may_follow(&self, id: DocumentId, write: Stamp) -> bool {
+        let deletion = self.arrivals.get(&id).and_then(|arrival| self.kept.get(arrival));
+        deletion.map_or(self.since > 0, |deletion| write <= deletion.stamp)
     }
 
     /// The deletions after this change, in order.

@@ -409,11 +409,15 @@ impl Store {
         Some(&self.collections.get(name)?.index.get(id)?.state)
     }
 
-    /// False if this store is sure that it has never held the document.
-    pub(crate) fn may_have_held(&self, name: &Name, id: DocumentId) -> bool {
-        self.collections.get(name).is_some_and(|StoredCollection { index, .. }| {
-            index.get(id).is_some() || index.deletions().may_include(id)
-        })
+    /// False if this store is sure that it has had no tombstone of the document with this write.
+    pub(crate) fn may_have_deleted(&self, name: &Name, id: DocumentId, write: Stamp) -> bool {
+        let Some(StoredCollection { index, .. }) = self.collections.get(name) else { return false };
+        match index.get(id).map(|entry| &entry.state) {
+            // The put that uses a name again is later than all writes of the removed tombstone.
+            Some(state) if state.is_alive() => write < state.put_at(),
+            Some(tombstone) => write <= tombstone.version(),
+            None => index.deletions().may_follow(id, write),
+        }
     }
 
     /// The memory that the documents and tombstones take, in bytes. An estimate that is rather too high.

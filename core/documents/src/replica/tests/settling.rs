@@ -141,3 +141,58 @@ fn a_former_member_brings_nothing_back_through_one_that_still_admits_it() {
         }
     }
 }
+
+/// C has made a write that reached nobody. The others have collected the tombstone of a later one without C.
+fn with_overtaken_write(updates_win: bool, synced: fn(&mut Net), overtaken: fn(&mut Net)) -> Net {
+    let mut net = Net::new(3, &Parameters { updates_win, ..parameters(Method::Auto) });
+    net.put(C, 1, r#"{"x":1}"#);
+    synced(&mut net);
+    settle(&mut net, &ALL);
+    overtaken(&mut net);
+    net.put(C, 2, "{}");
+    let changes = net.nodes[C].store().changed_since(0).pop().into_iter().collect();
+    net.step(A, Input::Message { from: NodeId(C as u32), message: Message::Push { changes }, blob: None });
+    net.delete(A, 2);
+    tell_members(&mut net, &[A, B], &[A, B]);
+    settle(&mut net, &[A, B]);
+    assert!(is_clean(&net));
+    net
+}
+
+/// Both the return of C and a merge of all disks keep its write, and the deletion.
+fn assert_write_survives(mut net: Net) {
+    let survives = |net: &Net, node| {
+        net.holds(node, 1) && net.value(node, 1, "/x").as_deref() == Some("2") && !net.holds(node, 2)
+    };
+    let disks = net.logs.clone();
+    tell_members(&mut net, &ALL, &ALL);
+    settle(&mut net, &ALL);
+    assert!(ALL.iter().all(|node| survives(&net, *node)));
+
+    let read =
+        |node: usize| MergedReplicas::of(&net.nodes[A].config, NodeId(node as u32), disks[node].clone());
+    for order in [[A, B, C], [A, C, B], [C, A, B]] {
+        let mut merged = read(order[0]);
+        assert!(order[1..].iter().all(|node| merged.merge(&read(*node)).is_empty()));
+        let mut restored = Net::new(1, &parameters(Method::Auto));
+        restored.logs[A] = merged.records().collect();
+        restored.restart(A);
+        assert!(survives(&restored, A), "{order:?}");
+    }
+}
+
+#[test]
+fn an_overtaken_patch_of_a_former_member_does_not_delete_its_document() {
+    for updates_win in [false, true] {
+        assert_write_survives(with_overtaken_write(updates_win, |_| {}, |net| net.patch(C, 1, r#"{"x":2}"#)));
+    }
+}
+
+#[test]
+fn an_overtaken_put_of_a_former_member_outlives_an_earlier_deletion() {
+    for updates_win in [false, true] {
+        let net =
+            with_overtaken_write(updates_win, |net| net.delete(C, 1), |net| net.put(C, 1, r#"{"x":2}"#));
+        assert_write_survives(net);
+    }
+}

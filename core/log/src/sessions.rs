@@ -130,7 +130,8 @@ impl<A: Clone> Sessions<A> {
             self.sweep();
         }
         if self.get(request.client).is_none() {
-            let new = Session { used: now, answered: 0, answers: VecDeque::new() };
+            // Most clients stand for one idempotency key, and a queue that grows would begin with room for four answers.
+            let new = Session { used: now, answered: 0, answers: VecDeque::with_capacity(1) };
             self.forgotten -= usize::from(self.clients.insert(request.client, new).is_some());
         }
         debug_assert!(self.forgotten < self.clients.len(), "the client of this request is not forgotten");

@@ -115,6 +115,11 @@ pub(super) const fn size(payload: usize) -> u64 {
     (HEADER + payload).next_multiple_of(ALIGNMENT) as u64
 }
 
+/// The bytes that the entry with this header takes, if it is of this segment.
+pub(super) fn announced_size(header: &[u8], salt: u64) -> Option<u64> {
+    (word(header, 8) == salt).then(|| size(half(header, 4) as usize))
+}
+
 /// Several records as one payload.
 pub(super) fn pack(records: &[Vec<u8>]) -> Vec<u8> {
     let mut packed = Vec::with_capacity(packed_length(records));

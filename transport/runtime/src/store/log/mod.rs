@@ -20,6 +20,7 @@ mod blobs;
 mod copy;
 mod entry;
 mod image;
+mod live;
 mod manifest;
 mod prefix;
 mod recover;
@@ -304,10 +305,17 @@ impl Log {
     /// Writes what counts into new segments and leaves the old ones.
     fn compact(&mut self) -> Result<(), StoreError> {
         let folder = segments(&self.dir);
-        let recovered = recover::recover(&folder, &self.manifest)?;
+        let mut next = self.writer.synced() + 1;
+        let records = match live::records(&folder, &self.manifest, next) {
+            Some(records) => records,
+            None => {
+                let recovered = recover::recover(&folder, &self.manifest)?;
+                next = recovered.next;
+                recovered.replay.into_records()
+            }
+        };
         let (id, first) = (self.manifest.id, self.manifest.last + 1);
-        let mut writer = Writer::start(&folder, id, first, recovered.next, &self.options)?;
-        let records = recovered.replay.into_records();
+        let mut writer = Writer::start(&folder, id, first, next, &self.options)?;
         let prefix = Prefix::new(records.iter().map(|(tag, _)| *tag), first);
         for (tag, records) in batches(records) {
             let payload = entry::pack(&records);

@@ -147,7 +147,7 @@ pub(super) struct Replay {
 
 impl Replay {
     /// Takes the next entry; none if it makes no sense.
-    fn take(&mut self, entry: &Entry<'_>) -> Option<()> {
+    pub(super) fn take(&mut self, entry: &Entry<'_>) -> Option<()> {
         let tag = entry.tag;
         match entry.kind {
             Kind::Mark => {}

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use proptest::test_runner::TestCaseError;
 use seedbed_contract::Tag;
 
-use super::{Log, Options, segment};
+use super::{Log, Options, live, recover, segment, segments};
 use crate::store::{OpenedStore, Store, StoreError};
 
 const SECTOR: usize = 512;
@@ -296,4 +296,29 @@ fn a_log_never_begins_within_a_checkpoint() {
         super::recover::recover(&super::segments(&log.dir), &log.manifest).unwrap();
     }
     bench.crash(&Tear::Nothing).unwrap();
+}
+
+#[test]
+fn a_compaction_reads_the_records_of_a_recovery_and_leaves_damage_to_it() {
+    let dir = std::env::temp_dir().join(format!("seedbed-live-records-{}", std::process::id()));
+    let mut log = open(&dir).store;
+    let folder = segments(&dir);
+    for round in 0..100_u8 {
+        let tag = Tag(u32::from(round % 3));
+        let record = vec![round; 100 + usize::from(round)];
+        if round % 7 == 0 {
+            log.checkpoint(tag, &vec![record; usize::from(round % 5)]).unwrap();
+        } else {
+            log.append(tag, &record).unwrap();
+        }
+        log.sync().unwrap();
+        let recovered = recover::recover(&folder, &log.manifest).unwrap().replay.into_records();
+        assert_eq!(live::records(&folder, &log.manifest, log.writer.synced() + 1), Some(recovered));
+    }
+    let path = segment::path(&folder, log.manifest.first);
+    let mut bytes = fs::read(&path).unwrap();
+    bytes[segment::START as usize] ^= 1;
+    fs::write(&path, bytes).unwrap();
+    assert_eq!(live::records(&folder, &log.manifest, log.writer.synced() + 1), None);
+    fs::remove_dir_all(dir).unwrap();
 }

@@ -24,9 +24,10 @@ pub use seedbed_runtime as transport;
 #[doc(hidden)]
 pub mod __private {
     pub use crate::commands::backoff::Backoff;
+    pub use crate::deploy::additions::{Additions, ClusterKeys, NodeKeys, set_private_reads};
     pub use crate::deploy::duplicate::duplicate_warning;
     pub use crate::deploy::embedded::{
-        Application, LogSink, NODE_FILE, create_cluster, serve_embedded, with_fixed_port,
+        Application, EmbeddedOptions, LogSink, NODE_FILE, create_cluster, serve_embedded, with_fixed_port,
     };
     pub use crate::deploy::programs::{
         JobNeeds, LocalPrograms, OfferPrograms, Program, ProgramJobs, ProgramList, write_programs,

@@ -19,6 +19,7 @@ use seedbed_runner::run::driver::{
 use seedbed_runner::run::trial::{Listener, Relay};
 use seedbed_runner::run::{Options, Past, Registry};
 use seedbed_runner::scenario::{NODES_MAX, PastSpec, Scenario};
+use seedbed_runtime::__private::complete_span;
 use seedbed_runtime::recording::{About, Recorded, RecordingError, Recordings, Step, Timeline};
 use seedbed_sim::fault::Schedule;
 use seedbed_sim::{JobRunner, RecordedLife, Replaying, Setup, Watch, World};
@@ -290,6 +291,23 @@ fn check_initial_log<P: Subject>(prepared: &PreparedRun<P>, recordings: &Recordi
         .into())
 }
 
+/// Refuses a moment at which the state of a node is unknown because of `record_max`.
+fn check_complete<P: Subject>(timeline: &Timeline<P>, at: Time) -> Result<(), String> {
+    let complete = complete_span(timeline);
+    if complete.is_empty() {
+        return Err("because of `record_max`, no moment is in the recordings of all nodes".into());
+    }
+    if at > complete.end {
+        let end = Duration::from_millis(complete.end.since(Time::ZERO).as_millis());
+        return Err(format!("a recording has reached `record_max` after {end}: choose a moment up to that"));
+    }
+    if at > Time::ZERO && at <= complete.start {
+        let start = Duration::from_millis(complete.start.since(Time::ZERO).as_millis() + 1);
+        return Err(format!("`record_max` has removed lives before {start}: choose a moment from that on"));
+    }
+    Ok(())
+}
+
 /// The world at this moment, with all that is under way, and its observer.
 fn build<P: Subject>(
     prepared: &PreparedRun<P>,
@@ -299,6 +317,7 @@ fn build<P: Subject>(
     mut outcomes: Outcomes<P>,
 ) -> Result<(Past, Built<P>), String> {
     let mut timeline = open::<P>(recordings)?;
+    check_complete(&timeline, at)?;
     if at > timeline.end || at == Time::ZERO {
         let length = Duration::from_millis(timeline.end.since(Time::ZERO).as_millis());
         return Err(format!("the recordings last {length}: choose a moment above 0s and up to that"));

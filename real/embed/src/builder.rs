@@ -4,7 +4,9 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use seedbed_real::__private::{LogSink, NODE_FILE, create_cluster, with_fixed_port};
+use seedbed_real::__private::{
+    EmbeddedOptions, LogSink, NODE_FILE, create_cluster, set_private_reads, with_fixed_port,
+};
 use seedbed_real::deploy::{Address, Joiner, Token};
 
 use crate::supervisor::read_node_file;
@@ -23,12 +25,13 @@ const CATCH_UP: Duration = Duration::from_secs(10);
 pub struct Builder {
     listen: Option<String>,
     api: Option<String>,
-    log: LogSink,
+    options: EmbeddedOptions,
 }
 
 impl Builder {
     pub(crate) fn new() -> Self {
-        Self { listen: None, api: None, log: LogSink::standard_error(LogLevel::Warn) }
+        let options = EmbeddedOptions { log: LogSink::standard_error(LogLevel::Warn), private_reads: false };
+        Self { listen: None, api: None, options }
     }
 
     /// Sets `HOST:PORT` at which the peers reach a new node. Port 0 chooses a free port, which the node keeps.
@@ -43,10 +46,17 @@ impl Builder {
         Self { api: Some(address.into()), ..self }
     }
 
+    /// Lets reads of the HTTP API need the node's token. By default, every user of this machine can read all data there.
+    ///
+    /// A new node keeps that as `private_reads` in its file. With `open`, it holds whatever the file says.
+    pub fn private_reads(self) -> Self {
+        Self { options: EmbeddedOptions { private_reads: true, ..self.options }, ..self }
+    }
+
     /// Passes the node's log to a function, up to the level `log` of its file. The function runs on the node's threads, and
     /// must not block. By default, warnings and errors go to standard error.
     pub fn log(self, write: impl Fn(LogLevel, &str) + Send + Sync + 'static) -> Self {
-        Self { log: LogSink::new(write), ..self }
+        Self { options: EmbeddedOptions { log: LogSink::new(write), ..self.options }, ..self }
     }
 
     /// Does [`Node::open`] with these options.
@@ -55,7 +65,7 @@ impl Builder {
     /// Also [`Error::InvalidArgument`] if an address differs from that in the node's file.
     pub async fn open(self, path: impl AsRef<Path>) -> Result<Node, Error> {
         let path = path.as_ref().to_owned();
-        Node::start(self.log.clone(), move || self.find_node(path)).await
+        Node::start(self.options.clone(), move || self.find_node(path)).await
     }
 
     /// Does [`Node::create`] with these options.
@@ -64,7 +74,7 @@ impl Builder {
     /// Also [`Error::InvalidArgument`] if peers could not dial the address, as with 0.0.0.0.
     pub async fn create(self, folder: impl AsRef<Path>, system: System) -> Result<Node, Error> {
         let folder = folder.as_ref().to_owned();
-        Node::start(self.log.clone(), move || self.write_first_node(&folder, system)).await
+        Node::start(self.options.clone(), move || self.write_first_node(&folder, system)).await
     }
 
     /// Does [`Node::join`] with these options.
@@ -74,7 +84,7 @@ impl Builder {
     pub async fn join(self, folder: impl AsRef<Path>, invitation: &str) -> Result<Node, Error> {
         let folder = folder.as_ref().to_owned();
         let token: Token = invitation.parse().map_err(Error::invalid)?;
-        let node = Node::start(self.log.clone(), move || self.write_joined_node(folder, &token)).await?;
+        let node = Node::start(self.options.clone(), move || self.write_joined_node(folder, &token)).await?;
         node.ready_or_after(CATCH_UP).await?;
         Ok(node)
     }
@@ -112,7 +122,7 @@ impl Builder {
         let listen = ports.reserve(listen)?;
         let api = ports.reserve(self.api.as_deref().unwrap_or(LOOPBACK))?;
         create_cluster(folder, system.protocol(), listen, api).map_err(Error::of_home)?;
-        Ok(file)
+        self.keep_options(file)
     }
 
     fn write_joined_node(&self, dir: PathBuf, token: &Token) -> Result<PathBuf, Error> {
@@ -120,7 +130,14 @@ impl Builder {
         let mut ports = Reserved::default();
         let listen = self.listen.as_deref().map(|address| ports.reserve(address)).transpose()?;
         let api = self.api.as_deref().map(|address| ports.reserve(address)).transpose()?;
-        Ok(Joiner { dir, listen, api }.join(token).map_err(Error::of_admission)?.file)
+        self.keep_options(Joiner { dir, listen, api }.join(token).map_err(Error::of_admission)?.file)
+    }
+
+    fn keep_options(&self, file: PathBuf) -> Result<PathBuf, Error> {
+        if self.options.private_reads {
+            set_private_reads(&file).map_err(Error::of_home)?;
+        }
+        Ok(file)
     }
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use seedbed_real::__private::LogSink;
+use seedbed_real::__private::EmbeddedOptions;
 
 use crate::supervisor::{self, KeepAlive, Life, Lives, Supervised};
 use crate::{Builder, Error, System};
@@ -112,10 +112,11 @@ impl Node {
     }
 
     pub(crate) async fn start(
-        log: LogSink,
+        options: EmbeddedOptions,
         prepare: impl FnOnce() -> Result<PathBuf, Error> + Send + 'static,
     ) -> Result<Self, Error> {
-        let Supervised { first_life, lives, keep_alive, thread } = supervisor::start(log, prepare).await?;
+        let Supervised { first_life, lives, keep_alive, thread } =
+            supervisor::start(options, prepare).await?;
         Ok(Self {
             #[cfg(feature = "kv")]
             leases: if first_life.system == System::Kv {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
 use seedbed_contract::Protocol;
-use seedbed_real::__private::{Application, LogSink, serve_embedded};
+use seedbed_real::__private::{Application, EmbeddedOptions, NodeKeys, serve_embedded};
 use seedbed_real::deploy::{NodeFile, NodePlan, Site};
 use seedbed_runner::format::Document;
 use seedbed_runtime::host::Handle;
@@ -33,7 +33,7 @@ pub(crate) struct Supervised {
 
 /// Starts a node on a new thread. `prepare` runs there first, and returns the node's file.
 pub(crate) async fn start(
-    log: LogSink,
+    options: EmbeddedOptions,
     prepare: impl FnOnce() -> Result<PathBuf, Error> + Send + 'static,
 ) -> Result<Supervised, Error> {
     seedbed_real::opaque::check_deployment().map_err(Error::failed)?;
@@ -42,7 +42,7 @@ pub(crate) async fn start(
     let (opener, opened) = oneshot::channel();
     let run = move || {
         let mut supervisor = Supervisor { state, opener: Some(opener) };
-        let ended = prepare().and_then(|file| supervisor.serve(&file, &log, &stop));
+        let ended = prepare().and_then(|file| supervisor.serve(&file, &options, &stop));
         supervisor.end(ended);
     };
     let thread = thread::Builder::new().name("seedbed-node".into()).spawn(run).map_err(Error::failed)?;
@@ -124,12 +124,17 @@ struct Supervisor {
 }
 
 impl Supervisor {
-    fn serve(&mut self, file: &Path, log: &LogSink, stop: &watch::Receiver<()>) -> Result<(), Error> {
+    fn serve(
+        &mut self,
+        file: &Path,
+        options: &EmbeddedOptions,
+        stop: &watch::Receiver<()>,
+    ) -> Result<(), Error> {
         // The application may change its working directory.
         let file = std::path::absolute(file).map_err(Error::failed)?;
         let protocol = read_node_file(&file)?.protocol.value;
         let system = System::of_protocol(&protocol).ok_or(Error::Unsupported(protocol))?;
-        serve_embedded(&file, &system.registry(), log, stop, self).map_err(Error::of_serve)
+        serve_embedded(&file, &system.registry(), options, stop, self).map_err(Error::of_serve)
     }
 
     fn end(self, ended: Result<(), Error>) {
@@ -166,6 +171,7 @@ impl Application for Supervisor {
 pub(crate) fn read_node_file(file: &Path) -> Result<NodeFile, Error> {
     Document::load(file)
         .and_then(|document| document.read())
+        .map(|keys: NodeKeys| keys.file)
         .map_err(|report| Error::InvalidFile(report.to_string()))
 }
 

@@ -29,7 +29,7 @@ const ANSWER_MAX: u64 = 16 << 20;
 #[derive(Args, Debug, Default)]
 pub struct Credentials {
     /// A file with the node's API token, or with the key of a user. Requests that change something need it. If the API
-    /// listens on an address other than loopback, or the cluster has users, reads need it, too.
+    /// listens on an address other than loopback, or the cluster has users or `private_reads`, reads need it, too.
     #[arg(long, value_name = "FILE", env = "SEEDBED_TOKEN_FILE", hide_env_values = true)]
     token_file: Option<PathBuf>,
     /// For HTTPS: a PEM file with the certificates to trust. Default: those of the system.

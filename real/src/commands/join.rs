@@ -9,6 +9,7 @@ use seedbed_runner::run::{Registry, quoted};
 
 use super::node::{Code, RunNode};
 use super::{Done, Verdict, print};
+use crate::deploy::additions::set_private_reads;
 use crate::deploy::{Address, Joiner, Token};
 
 /// Join a running cluster as a non-voting member, and run the node.
@@ -33,6 +34,9 @@ pub(super) struct Join {
     /// Address of the node's HTTP API. Default: a free port on 127.0.0.1, which only this machine can reach.
     #[arg(long, value_name = "HOST:PORT")]
     api: Option<Address>,
+    /// Let reads of the node's HTTP API need its token, even if the cluster does not set `private_reads`.
+    #[arg(long)]
+    private_reads: bool,
     /// Join the cluster, but do not run the node.
     #[arg(long)]
     only: bool,
@@ -50,6 +54,9 @@ impl Join {
         let dir = dir.unwrap_or_else(|| folder_of(&token.grant.cluster));
         let joiner = Joiner { dir, listen: self.listen.clone(), api: self.api.clone() };
         let joined = joiner.join(&token)?;
+        if self.private_reads {
+            set_private_reads(&joined.file)?;
+        }
         let mut command = format!("{} node {}", super::program(), quoted(&joined.file.to_string_lossy()));
         command.extend(self.code.classes.iter().map(|class| format!(" --code {}", quoted(class))));
         print(&format!("joined `{}` as {}: {command}\n", token.grant.cluster, joined.node))?;

@@ -10,8 +10,10 @@ use seedbed_framework::commands::RecordingTools;
 use seedbed_runner::explain::RecordedRun;
 use seedbed_runner::run::Registry;
 use seedbed_runner::run::guests::GuestName;
+use seedbed_runtime::__private::{has_removed_lives, is_cut_short};
 use seedbed_runtime::recording::{self, Matched, Messages, Recordings, ReplayReport};
 
+use super::up::note;
 use super::{Done, Verdict, print};
 use crate::{Entry, RecordedCluster};
 
@@ -29,8 +31,35 @@ impl RecordingTools for Tools {
 
     fn open<'a>(&self, folder: &Path, registry: &'a Registry) -> anyhow::Result<Box<dyn RecordedRun + 'a>> {
         let recordings = Recordings::find(folder, None)?;
+        note_gaps(&recordings)?;
         Ok(Box::new(RecordedCluster { protocol: protocol(&recordings.about, registry)?, recordings }))
     }
+}
+
+/// Says what `record_max` has taken from the common timeline of these recordings.
+pub(super) fn note_gaps(recordings: &Recordings) -> anyhow::Result<()> {
+    gaps(recordings)?.into_iter().for_each(note);
+    Ok(())
+}
+
+fn gaps(recordings: &Recordings) -> anyhow::Result<Vec<String>> {
+    let mut gaps = Vec::new();
+    for (node, dir) in &recordings.folders {
+        if has_removed_lives(dir, *node) {
+            gaps.push(format!(
+                "`record_max` has removed the first lives of {node}, which seems to be down in their time"
+            ));
+        }
+        if let Some(life) =
+            recording::lives(dir, *node)?.into_iter().find(|life| is_cut_short(dir, *node, *life))
+        {
+            gaps.push(format!(
+                "life {} of {node} has reached `record_max`, so the later steps and commands of all nodes are left out",
+                life.0
+            ));
+        }
+    }
+    Ok(gaps)
 }
 
 /// The protocol that a recording is of.
@@ -76,8 +105,14 @@ fn replay_node(
     let about = recording::about(dir, node)?;
     let lives = protocol(&about, registry)?.replay_with(dir, node, messages)?;
     let mut text = format!("{} node {} of {}\n", about.protocol, node.0, about.nodes);
+    if has_removed_lives(dir, node) {
+        text += "earlier lives: removed because of `record_max`\n";
+    }
     for life in &lives {
         tell(life, &mut text);
+        if is_cut_short(dir, node, life.life) {
+            text += "  the recording has reached `record_max`, and lacks the later steps of this life\n";
+        }
     }
     print(&text)?;
     Ok(lives.iter().all(ReplayReport::is_identical))
@@ -85,12 +120,16 @@ fn replay_node(
 
 fn replay_cluster(dir: &Path, service: Option<&str>, registry: &Registry) -> anyhow::Result<bool> {
     let (mut messages, mut holds) = (Messages::default(), true);
-    for (node, dir) in &crate::recorded::find_in(dir, service, registry)?.folders {
+    let recordings = crate::recorded::find_in(dir, service, registry)?;
+    for (node, dir) in &recordings.folders {
         holds &= replay_node(dir, *node, Some(&mut messages), registry)?;
     }
     let Matched { matched, lost, unrecorded, unaddressed, unexplained } = messages.pair();
     let mut text =
         format!("messages: {matched} matched, {lost} lost or under way, {unexplained} unexplained\n");
+    if lost > 0 && !gaps(&recordings)?.is_empty() {
+        text += "  a message also counts as lost if `record_max` has left out its arrival\n";
+    }
     if unrecorded > 0 {
         writeln!(
             text,

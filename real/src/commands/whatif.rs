@@ -65,6 +65,7 @@ fn quoted(text: impl ToString) -> String {
 impl Whatif {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
         let recordings = crate::recorded::find_in(&self.recordings, self.service.as_deref(), registry)?;
+        super::recorded::note_gaps(&recordings)?;
         let folder = self.recordings.canonicalize().context("cannot find the recordings")?;
         let out =
             self.out.clone().unwrap_or_else(|| free(&Path::new(RESULTS).join("whatif"), SystemTime::now()));

@@ -1,6 +1,6 @@
 //! From the table `[api]` of a node's file to the settings of its HTTP server.
 
-use std::net::SocketAddr;
+use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
@@ -33,6 +33,20 @@ impl Api {
     }
 }
 
+impl NodePlan {
+    /// Whether every user of this machine can read through the node's API.
+    pub(crate) fn has_open_reads(&self) -> bool {
+        let socket =
+            self.file.api.listen.as_ref().and_then(|api| api.to_string().to_socket_addrs().ok()?.next());
+        let is_on_loopback = socket.is_some_and(|socket| socket.ip().is_loopback());
+        is_on_loopback && !self.guards_reads_on_loopback() && !self.file.has_users()
+    }
+
+    fn guards_reads_on_loopback(&self) -> bool {
+        self.additions.private_reads || !self.file.api.hosts.is_empty() || !self.file.api.origins.is_empty()
+    }
+}
+
 pub(super) fn check_pair(
     cert: Option<&Spanned<String>>,
     key: Option<&Spanned<String>>,
@@ -55,7 +69,7 @@ pub(super) async fn settings(plan: &NodePlan, log: &Log) -> Result<Option<Settin
     let api = &plan.file.api;
     settings.names.extend(api.hosts.iter().map(|host| host.value.clone()));
     settings.origins = api.origins.iter().map(|origin| origin.value.clone()).collect();
-    settings.is_shared = !(api.hosts.is_empty() && api.origins.is_empty());
+    settings.is_shared = plan.guards_reads_on_loopback();
     if let Some(name) = &plan.file.api.token {
         settings = settings.with_token(token(&plan.path(name))?);
     }

@@ -11,6 +11,7 @@ use seedbed_runner::run::Registry;
 use seedbed_runner::scenario::PolicySpec;
 use seedbed_sort::ColdSort;
 
+use super::additions::{Additions, ClusterKeys};
 use super::node::{NAMES_MAX, check_names};
 use super::operations::operations_of;
 use super::programs::ClusterPrograms;
@@ -99,6 +100,7 @@ const EPOCH_MAX: u64 = i64::MAX as u64;
 pub struct ClusterPlan {
     /// What it says.
     pub file: ClusterFile,
+    pub(super) additions: Additions,
     /// What it is called.
     pub name: String,
     /// The folder of the file.
@@ -116,7 +118,7 @@ fn document(path: &Path, registry: &Registry) -> Result<Document, Report> {
         }
         _ => Document::load(path)?,
     };
-    let shapes = registry.entries().map(|(_, entry)| entry.params()).chain([ClusterFile::shape()]);
+    let shapes = registry.entries().map(|(_, entry)| entry.params()).chain([ClusterKeys::shape()]);
     Ok(document.with_aliases(Aliases::of(shapes)))
 }
 
@@ -146,7 +148,7 @@ impl ClusterPlan {
         super::policies::move_into_params(&mut document)?;
         let programs = ClusterPrograms::take(&mut document)?;
         let folder = std::path::absolute(path).unwrap_or_default().with_file_name("");
-        let loaded = super::code::load_for_cluster(&document.read()?, &folder, registry);
+        let loaded = super::code::load_for_cluster(&document.read::<ClusterKeys>()?.file, &folder, registry);
         loaded.map_err(|problem| document.report(problem.into()))?;
         let plan = Self { folder, programs, ..Self::read(document, &stem(path), registry)? };
         if let Some(programs) = &plan.programs {
@@ -160,11 +162,12 @@ impl ClusterPlan {
         let mut document = document(path, registry)?;
         document.remove(PolicySpec::KEY);
         document.remove(super::programs::KEY);
-        name(&document.read()?, &stem(path)).map_err(|problem| document.report(problem.into()))
+        name(&document.read::<ClusterKeys>()?.file, &stem(path))
+            .map_err(|problem| document.report(problem.into()))
     }
 
     fn read(document: Document, stem: &str, registry: &Registry) -> Result<Self, Report> {
-        let mut file: ClusterFile = document.read()?;
+        let ClusterKeys { mut file, additions } = document.read()?;
         super::aliases::resolve(&mut file.protocol, &mut file.service, &document, registry);
         let mut problems = Problems::default();
         set_replicas(&mut file, registry);
@@ -181,7 +184,7 @@ impl ClusterPlan {
         check_ports(&file, &mut problems);
         let name = name(&file, stem).map_err(|problem| problems.push(problem)).unwrap_or_default();
         match problems.is_empty() {
-            true => Ok(Self { file, name, folder: PathBuf::new(), programs: None, document }),
+            true => Ok(Self { file, additions, name, folder: PathBuf::new(), programs: None, document }),
             false => Err(document.report(problems)),
         }
     }

@@ -29,6 +29,15 @@ const WORKER_THREADS: usize = 2;
 const PORT_WAIT: Duration = Duration::from_secs(2);
 const PORT_POLL: Duration = Duration::from_millis(2);
 
+/// What an application decides for its node, beside the node's file.
+#[derive(Clone, Debug)]
+pub struct EmbeddedOptions {
+    /// Where the log goes.
+    pub log: LogSink,
+    /// Whether reads need the token, whatever the file says.
+    pub private_reads: bool,
+}
+
 /// Follows the lives of an embedded node.
 pub trait Application {
     /// A life takes commands.
@@ -44,19 +53,20 @@ pub trait Application {
 pub fn serve_embedded(
     file: &Path,
     registry: &Registry,
-    sink: &LogSink,
+    options: &EmbeddedOptions,
     stop: &watch::Receiver<()>,
     application: &mut dyn Application,
 ) -> Result<(), ServeError> {
     loop {
-        let plan = NodePlan::load(file, registry)?;
+        let mut plan = NodePlan::load(file, registry)?;
+        plan.additions.private_reads |= options.private_reads;
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(WORKER_THREADS)
             .thread_name("seedbed-worker")
             .enable_all()
             .build()
             .map_err(|error| ServeError::System(error.to_string()))?;
-        let log = Log::with_sink(plan.file.log, sink.clone());
+        let log = Log::with_sink(plan.file.log, options.log.clone());
         let mut owner = Embedded { stop: Some(stop.clone()), application, has_started: false };
         let ended = runtime.block_on(live(plan.host(registry)?, Some(registry), log.clone(), &mut owner));
         drop(runtime);

@@ -9,7 +9,7 @@
 //! n0/programs.toml  the programs that its worker may run, if there are any
 //! n0/key        its secret key, kept
 //! n0/data/      what it has promised, kept
-//! n0/log        what it has told, kept
+//! n0/log        what it has told, kept with `log.old` up to `log_max`
 //! n0/pid        its process, unless it runs inside an application
 //! ```
 
@@ -489,7 +489,7 @@ impl NodeFolder {
     /// What the node has told.
     #[must_use]
     pub fn log_path(&self) -> PathBuf {
-        self.folder.join("log")
+        self.folder.join(super::log_file::LOG_FILE)
     }
 
     /// Remembers the node's process, for whoever is to stop it.
@@ -581,7 +581,7 @@ fn write_node(
         log: plan.file.log,
     };
     let head = "# Written by `seedbed up`, which overwrites this file at each start.\n";
-    replace(&node_folder.node_path(), format!("{head}{}", file.document()).as_bytes())
+    replace(&node_folder.node_path(), format!("{head}{}", plan.additions.document(&file)).as_bytes())
 }
 
 #[cfg(test)]

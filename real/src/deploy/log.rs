@@ -1,14 +1,21 @@
 //! What a node tells whoever runs it: lines on standard error, or calls of an application's function.
 
 use std::fmt::{self, Display};
+use std::fs::File;
 use std::io::Write;
+use std::os::fd::AsFd;
 use std::panic::{AssertUnwindSafe, RefUnwindSafe, catch_unwind};
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
-use seedbed_runtime::__private::Spool;
+use seedbed_runtime::__private::{Spool, note_background_error};
 
-use super::LogLevel;
+use super::additions::Additions;
+use super::log_file::{LOG_FILE, LogFile};
+use super::{LogLevel, NodePlan};
+
+/// Standard error, if it is the log file of this process's node.
+static BOUNDED_FILE: Mutex<Option<LogFile>> = Mutex::new(None);
 
 /// Writes lines, with their time and how much they matter. Clones write to the same place.
 #[derive(Clone, Debug)]
@@ -64,8 +71,22 @@ const LINES_MAX: u32 = 200;
 const PERIOD: Duration = Duration::from_secs(1);
 
 impl Log {
-    pub(super) fn new(level: LogLevel) -> Self {
-        Self::with_sink(level, LogSink::standard_error(LogLevel::Debug))
+    /// The log of a node that has this process to itself.
+    pub(super) fn of_process(plan: &NodePlan) -> Self {
+        let log = Self::with_sink(plan.file.log, LogSink::standard_error(LogLevel::Debug));
+        let log_max = plan.additions.log_max;
+        let standard_error = std::io::stderr().as_fd().try_clone_to_owned().map(File::from).ok();
+        let mut file = standard_error.and_then(|file| LogFile::new(file, plan.path(LOG_FILE), log_max.0));
+        match &mut file {
+            // A node that fails at each start writes only its error, which does not pass through this log.
+            Some(file) => make_room(file, 0),
+            None if log_max == Additions::default().log_max => {}
+            None => log.warn(
+                "`log_max` has no effect, because standard error is not the file `log` in the node's folder",
+            ),
+        }
+        *BOUNDED_FILE.lock().unwrap_or_else(PoisonError::into_inner) = file;
+        log
     }
 
     pub(super) fn with_sink(level: LogLevel, sink: LogSink) -> Self {
@@ -127,14 +148,27 @@ impl Flood {
 fn write_to_standard_error(line: String) {
     static SPOOL: LazyLock<Option<Spool<String>>> = LazyLock::new(|| Spool::start("log", write).ok());
     fn write(lines: Vec<String>) {
-        // Nobody may be listening.
-        let _ = std::io::stderr().write_all(String::from_iter(lines).as_bytes());
+        for line in lines {
+            if let Some(file) = &mut *BOUNDED_FILE.lock().unwrap_or_else(PoisonError::into_inner) {
+                make_room(file, line.len());
+            }
+            // Nobody may be listening.
+            let _ = std::io::stderr().write_all(line.as_bytes());
+        }
     }
     let Some(spool) = &*SPOOL else { return write(vec![line]) };
     let bytes = line.len();
     if spool.push(line, bytes).is_ok() {
         // The process may end after this line.
         spool.flush();
+    }
+}
+
+fn make_room(file: &mut LogFile, bytes: usize) {
+    match file.make_room(bytes) {
+        Ok(None) => {}
+        Ok(Some(text)) => drop(std::io::stderr().write_all(line(LogLevel::Info, &text).as_bytes())),
+        Err(error) => note_background_error(format!("cannot keep the log within `log_max`: {error}")),
     }
 }
 

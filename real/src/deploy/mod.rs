@@ -1,6 +1,7 @@
 //! Nodes as processes of their own: the file that describes one node, the file that describes a cluster, and what
 //! becomes of them.
 
+pub(crate) mod additions;
 mod address;
 mod admission;
 mod aliases;
@@ -20,6 +21,7 @@ mod home;
 mod keyring;
 mod link_log;
 mod log;
+mod log_file;
 mod log_hook;
 mod memory;
 mod node;

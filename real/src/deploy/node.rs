@@ -13,6 +13,7 @@ use seedbed_runner::run::guests::GuestName;
 use seedbed_runtime::http::axum::http::uri::Authority;
 use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Roster, RosterService, SecretKey, Validity};
 
+use super::additions::{Additions, NodeKeys, PRIVATE_READS};
 use super::background::Revoked;
 use super::log_hook::{LogHooks, add_cloud_flags};
 use super::policies::{self, AgreedPolicies};
@@ -151,6 +152,7 @@ choice! {
 pub struct NodePlan {
     /// What it says.
     pub file: NodeFile,
+    pub(super) additions: Additions,
     /// The folder that its paths are named from.
     pub home: PathBuf,
     /// Whether the node should serve requests without the other members.
@@ -189,7 +191,7 @@ impl NodePlan {
     pub fn read(document: Document, home: PathBuf, registry: &Registry) -> Result<Self, Report> {
         let mut document = registry.accept_aliases(document, &[])?;
         policies::move_into_params(&mut document)?;
-        let mut file: NodeFile = document.read()?;
+        let NodeKeys { mut file, additions } = document.read()?;
         super::aliases::resolve(&mut file.protocol, &mut file.service, &document, registry);
         let data = home.join(&file.data);
         let mut problems = super::aliases::check_names(&file.service, registry, |name, protocol| {
@@ -211,6 +213,7 @@ impl NodePlan {
         match problems.is_empty() {
             true => Ok(Self {
                 file,
+                additions,
                 home,
                 alone: false,
                 record: None,
@@ -305,12 +308,13 @@ impl NodePlan {
 
     /// The node as its roster service takes it.
     pub(super) fn identity(&self, key: SecretKey) -> identity::Node {
+        let private_reads = if self.additions.private_reads { PRIVATE_READS } else { "" };
         identity::Node {
             cluster: self.file.cluster.value.clone(),
             node: NodeId(*self.file.node),
             key,
             members: self.members(),
-            settings: self.file.shared(),
+            settings: format!("{private_reads}{}", self.file.shared()),
         }
     }
 

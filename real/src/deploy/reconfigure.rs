@@ -11,6 +11,7 @@ use seedbed_runner::format::Document;
 use seedbed_runner::run::Registry;
 use seedbed_runtime::identity::{Configuration, FIRST_JOINED, RosterService};
 
+use super::additions::{Additions, PRIVATE_READS};
 use super::admission::settings_file;
 use super::home::NODE_FILE;
 use super::log::Log;
@@ -30,9 +31,16 @@ pub(super) async fn reconfigured(
     let mut configurations = roster_service.configurations();
     loop {
         let voters = plan.file.member.iter().filter(|member| member.voter).count();
-        let agreed = agreed(&configurations.borrow_and_update(), voters).cloned();
-        if let Some(file) = agreed.and_then(|agreed| adopted(&plan, &roster_service, &agreed)) {
-            match adopt(&plan, &file, registry) {
+        let mut told = configurations.borrow_and_update().clone();
+        let private_voters =
+            told.values_mut().map(take_private_reads).filter(|is_private| *is_private).count();
+        // Voters can close the reads of this node, but only its owner opens them again.
+        let private_reads = plan.additions.private_reads || 2 * private_voters > voters;
+        let additions = Additions { private_reads, ..plan.additions.clone() };
+        let file = agreed(&told, voters).and_then(|agreed| adopted(&plan, &roster_service, agreed));
+        if file.is_some() || additions != plan.additions {
+            let file = file.as_ref().unwrap_or(&plan.file);
+            match adopt(&plan, file, &additions, registry) {
                 Ok(()) => {
                     log.info(format_args!(
                         "the cluster has a new configuration of epoch {}: starting again with it",
@@ -50,13 +58,25 @@ pub(super) async fn reconfigured(
 }
 
 /// Replaces the node's file, unless its program or its data would refuse the new policies: then it could not start again.
-fn adopt(plan: &NodePlan, file: &NodeFile, registry: Option<&Registry>) -> Result<(), String> {
+fn adopt(
+    plan: &NodePlan,
+    file: &NodeFile,
+    additions: &Additions,
+    registry: Option<&Registry>,
+) -> Result<(), String> {
     if let Some(registry) = registry {
         file.check_policies(&plan.path(&file.data), registry)?;
     }
     let head = "# Written by `seedbed join`, and again after each change of the cluster's configuration.\n";
-    replace(&plan.path(NODE_FILE), format!("{head}{}", file.document()).as_bytes())
+    replace(&plan.path(NODE_FILE), format!("{head}{}", additions.document(file)).as_bytes())
         .map_err(|error| error.to_string())
+}
+
+/// Removes that setting, and returns it. Voters may differ in it, and still agree on their configuration.
+fn take_private_reads(configuration: &mut Configuration) -> bool {
+    let Some(rest) = configuration.settings.strip_prefix(PRIVATE_READS) else { return false };
+    configuration.settings = rest.into();
+    true
 }
 
 /// The configuration that more than half of the voters have.
@@ -73,6 +93,7 @@ fn adopted(
     let before = &plan.file;
     let [mine, theirs] = [roster_service.configuration(), configuration.clone()].map(|mut configuration| {
         configuration.members.retain(|member| member.node.0 != *before.node);
+        take_private_reads(&mut configuration);
         configuration
     });
     if mine == theirs || plan.is_cloud() && as_in_use(mine, roster_service) == theirs {

@@ -2,9 +2,11 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{Life, Members, NodeId, Occasion, Restore, Subject, Tag};
+use seedbed_runtime::__private::bounded_recorder;
 use seedbed_runtime::Limits;
 use seedbed_runtime::host::{self, ExitReason, JobRunner, LifeHandle, Setup};
 use seedbed_runtime::http::events::{EventLog, Observer};
@@ -12,7 +14,7 @@ use seedbed_runtime::http::{self, HostedNode, Lanes, Resources, TypedApi, typed_
 use seedbed_runtime::identity::RosterService;
 use seedbed_runtime::link::fault_injection::Cuts;
 use seedbed_runtime::link::{Counters, Link, Peers, ServiceVersions};
-use seedbed_runtime::recording::{About, Recorder};
+use seedbed_runtime::recording::{About, Meter, Recorder};
 use seedbed_runtime::store::OpenedStore;
 use seedbed_runtime::store::log::{Log as StoreLog, Options};
 use seedbed_runtime::store::pack::{self, Pack};
@@ -246,7 +248,7 @@ impl Opened {
                 ..file.limits.clone()
             },
             link,
-            recorder: recorder(plan, name.as_deref(), store.life, about)?,
+            recorder: recorder(plan, name.as_deref(), store.life, about, &log)?,
             opened: store,
             observer: observer.of_service(name.clone(), is_first),
             version: format.agreed,
@@ -314,11 +316,28 @@ fn recorder(
     service: Option<&str>,
     life: Life,
     about: About,
+    log: &Log,
 ) -> Result<Option<Recorder>, ServeError> {
     let folder = plan.record.clone().or_else(|| plan.file.record.as_ref().map(|dir| plan.path(dir)));
     let Some(mut path) = folder else { return Ok(None) };
     path.extend(service);
-    Recorder::create(&path, NodeId(*plan.file.node), life, about)
-        .map(Some)
-        .map_err(|error| ServeError::Failed { path, error })
+    let node = NodeId(*plan.file.node);
+    let services = plan.file.service.len().max(1) as u64;
+    let recorder = match plan.additions.record_max {
+        Some(bytes) => bounded_recorder(&path, node, life, about, bytes.0 / services),
+        None => Recorder::create(&path, node, life, about),
+    };
+    let recorder = recorder.map_err(|error| ServeError::Failed { path, error })?;
+    tokio::spawn(log_end_of_recording(recorder.meter(), log.clone()));
+    Ok(Some(recorder))
+}
+
+async fn log_end_of_recording(meter: Meter, log: Log) {
+    const POLL: Duration = Duration::from_millis(250);
+    loop {
+        if let Some(reason) = meter.error() {
+            return log.warn(format_args!("the recording has ended until the node starts again: {reason}"));
+        }
+        tokio::time::sleep(POLL).await;
+    }
 }

@@ -114,7 +114,7 @@ impl NodeRunner {
         let runtime = runtime.map_err(|error| ServeError::System(error.to_string()))?;
         runtime.block_on(async {
             let mut owner = OwnProcess::listen().map_err(|error| ServeError::System(error.to_string()))?;
-            let log = Log::new(self.plan.file.log);
+            let log = Log::of_process(&self.plan);
             live(self, registry, log, &mut owner).await
         })
     }

@@ -45,6 +45,8 @@ pub mod __private {
     };
     pub use crate::link::excuse::{Excuse, MemberEvents};
     pub use crate::open_files::{raise_file_limit, require_open_files};
+    pub use crate::recording::bound::{bounded_recorder, has_removed_lives, is_cut_short};
+    pub use crate::recording::timeline::complete_span;
     pub use crate::spool::Spool;
     pub use crate::store::activity::DiskActivity;
     pub use crate::store::pack::reader::read_packed;

@@ -1,6 +1,7 @@
 //! Starts, stops and restarts.
 
-use std::net::TcpListener;
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 
 use seedbed_embed::{Error, Node, System};
@@ -13,6 +14,31 @@ fn edit(node: &Path, old: &str, new: &str) {
     let text = std::fs::read_to_string(&file).unwrap();
     assert!(text.contains(old), "{text}");
     std::fs::write(file, text.replace(old, new)).unwrap();
+}
+
+fn refuses_anonymous_reads(node: &Node) -> bool {
+    let mut stream = TcpStream::connect(node.api_address().unwrap()).unwrap();
+    stream.write_all(b"GET /api/v1/collections HTTP/1.0\r\n\r\n").unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).unwrap();
+    answer.split(' ').nth(1) == Some("401")
+}
+
+#[test]
+fn private_reads_hold_for_each_way_to_start_and_new_nodes_keep_them() {
+    run("private", |folder| async move {
+        let private = || Node::builder().private_reads();
+        let open = Node::create(folder.join("open"), System::Documents).await?;
+        assert!(!refuses_anonymous_reads(&open));
+        private().join(folder.join("joined"), &open.invite(HOUR).await?).await?.stop().await?;
+        private().create(folder.join("created"), System::Documents).await?.stop().await?;
+        for name in ["joined", "created"] {
+            assert!(refuses_anonymous_reads(&Node::open(folder.join(name)).await?), "{name}");
+        }
+        open.stop().await?;
+        assert!(refuses_anonymous_reads(&private().open(folder.join("open")).await?));
+        Ok(())
+    });
 }
 
 #[test]

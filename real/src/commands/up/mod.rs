@@ -82,6 +82,11 @@ impl Up {
         for warning in nodes.first().map(|node| node.flaw_warnings(registry)).unwrap_or_default() {
             warn(&warning);
         }
+        if nodes.iter().any(|node| *node.file.node < *plan.file.nodes && node.has_open_reads()) {
+            note(
+                "reads are open to every user of this machine; with `private_reads = true`, they need the token",
+            );
+        }
         let poller = StatusPoller::of(&home, nodes.first());
         let start = SystemTime::now();
         let services = plan.file.service.keys().cloned().collect::<Vec<_>>().join(" + ");
@@ -101,9 +106,9 @@ impl Up {
             return Ok(Verdict::Holds);
         }
         let fleet = Fleet::start(folders, plan.code())?;
-        if let Some(note) = seedbed_framework::__private::note_for_nodes() {
-            // The nodes say it only in their logs. Nobody may be listening here.
-            let _ = writeln!(std::io::stderr(), "note: {note}");
+        if let Some(text) = seedbed_framework::__private::note_for_nodes() {
+            // The nodes say it only in their logs.
+            note(text);
         }
         let head = match joins {
             true => format!(
@@ -158,6 +163,11 @@ impl Up {
 /// Where the cluster of this name lives if nobody says otherwise.
 pub(super) fn usual_home(name: &str) -> PathBuf {
     Path::new(".seedbed").join(name)
+}
+
+pub(super) fn note(text: impl std::fmt::Display) {
+    // Nobody may be listening.
+    let _ = writeln!(std::io::stderr(), "note: {text}");
 }
 
 fn warn(warning: &str) {

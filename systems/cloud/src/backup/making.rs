@@ -15,6 +15,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures_util::future::{join, join3, try_join_all};
 use seedbed_core_files::{self as files, Files};
+use seedbed_real::__private::Additions;
 use seedbed_runtime::http::{ApiState, AuditRecord, Caller, FromMember, Problem, rest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -192,7 +193,8 @@ impl Plan {
     }
 
     fn write(self, archive: &mut Archive, node: &CloudNode, runtime: &Handle) -> Result<()> {
-        archive.settings(&self.about, &node.site.plan.file, &self.credentials)?;
+        let plan = &node.site.plan;
+        archive.settings(&self.about, &plan.file, Additions::of_node(plan), &self.credentials)?;
         if let Some(documents) = self.documents {
             documents.write(archive, node, runtime)?;
         }

@@ -4,6 +4,7 @@ use anyhow::{Context, Result, ensure};
 use seedbed_contract::settings::{Node, Table, Value};
 use seedbed_core_files as files;
 use seedbed_core_files::cipher::{self, Purpose};
+use seedbed_real::__private::{Additions, NodeKeys};
 use seedbed_real::commands::client::plain;
 use seedbed_real::deploy::{NodeFile, NodePlan, Service};
 use seedbed_runner::format::{Document, Report};
@@ -21,6 +22,7 @@ const CHUNKER: &str = "chunker";
 pub(crate) struct Settings {
     /// The file of the node that has made the backup, with the cluster keys.
     file: NodeFile,
+    pub(crate) additions: Additions,
     /// All known cluster keys, the newest first. None if the cloud has no files.
     pub(crate) cluster_keys: Option<String>,
     /// The key of the certificate authority, sealed with the secret in the file.
@@ -66,13 +68,14 @@ impl ClusterKeys {
 impl Settings {
     pub(super) fn parse(text: &str, keys: &ClusterKeys) -> Result<Self> {
         let hide = |report: Report| without_source(&report);
-        let mut file: NodeFile = Document::parse(NODE_FILE, text).map_err(hide)?.read().map_err(hide)?;
+        let NodeKeys { mut file, additions } =
+            Document::parse(NODE_FILE, text).map_err(hide)?.read().map_err(hide)?;
         let mut cluster_keys = None;
         if let Some(service) = service_with(&mut file.service, files::NAME) {
             set_parameter(service, files::CLUSTER_KEY, Some(Value::Text(keys.all())));
             cluster_keys = Some(keys.all());
         }
-        Ok(Self { file, cluster_keys, authority: None, token: None })
+        Ok(Self { file, additions, cluster_keys, authority: None, token: None })
     }
 
     pub(crate) fn has_secret(&self) -> bool {

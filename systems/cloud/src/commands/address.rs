@@ -8,6 +8,7 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, Verdict, print, program};
 use seedbed_real::deploy::private_files::{make_folder, replace};
 use seedbed_real::deploy::{Address, NodeFile, NodePlan};
@@ -129,7 +130,8 @@ impl NewAddress {
         let is_signed = recertify(&plan)?;
         make_folder(&data)?;
         book.save()?;
-        replace(&path, format!("# Written by `seedbed cloud`.\n{}", plan.file.document()).as_bytes())?;
+        let text = Additions::of_node(&plan).document(&plan.file);
+        replace(&path, format!("# Written by `seedbed cloud`.\n{text}").as_bytes())?;
 
         let api = &plan.file.api;
         let mut text = String::new();

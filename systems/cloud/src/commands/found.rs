@@ -7,6 +7,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use seedbed_contract::settings::Value;
 use seedbed_core_files::CLUSTER_KEY;
+use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, assignment, print};
 use seedbed_real::deploy::private_files::{kept_key, kept_secret, make_folder, replace};
 use seedbed_real::deploy::{ClusterPlan, NodePlan};
@@ -65,6 +66,7 @@ struct FirstMachine {
 /// What a first machine begins with, apart from its data.
 struct Founding {
     shared: Shared,
+    additions: Additions,
     /// The sealed key of the certificate authority, unless the cloud gets a new one.
     authority: Option<String>,
     token: FirstToken,
@@ -90,7 +92,9 @@ impl Found {
             }
         }
         let shared = Shared { name, services, limits: file.limits, faults: file.faults };
-        self.first.equip(Founding { shared, authority: None, token: FirstToken::Derived }, addresses)?;
+        let additions = Additions::of_cluster(&plan).clone();
+        let founding = Founding { shared, additions, authority: None, token: FirstToken::Derived };
+        self.first.equip(founding, addresses)?;
         print(&self.first.next_steps(registry)?)?;
         self.first.machine.run(registry)
     }
@@ -125,7 +129,9 @@ impl Restore {
             None => FirstToken::Random,
         };
         let about_token = describe_token(&token, &dir.join(TOKEN_FILE));
-        self.first.equip(Founding { shared, authority: settings.authority.clone(), token }, addresses)?;
+        let additions = settings.additions.clone();
+        let founding = Founding { shared, additions, authority: settings.authority.clone(), token };
+        self.first.equip(founding, addresses)?;
         let next_steps = self.first.next_steps(registry)?;
         target.commit()?;
         print(&format!(
@@ -176,7 +182,11 @@ impl FirstMachine {
     }
 
     /// Writes the files of the node.
-    fn equip(&self, Founding { shared, authority, token }: Founding, addresses: Addresses) -> Result<()> {
+    fn equip(
+        &self,
+        Founding { shared, additions, authority, token }: Founding,
+        addresses: Addresses,
+    ) -> Result<()> {
         let machine = &self.machine;
         let file = shared.first_node(&addresses.peers, kept_key(&machine.dir.join("key"))?.public());
         let protection = match (authority, members_secret(&file)) {
@@ -188,7 +198,7 @@ impl FirstMachine {
         };
         machine.check(&self.host, &protection)?;
         replace(&machine.dir.join(FOUNDED), b"")?;
-        machine.equip(file, addresses, &protection, token)
+        machine.equip(file, &additions, addresses, &protection, token)
     }
 
     /// Invites further machines, and returns the text for the operator.

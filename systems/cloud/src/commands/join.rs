@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
+use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, Verdict, print};
 use seedbed_real::deploy::private_files::{make_folder, replace};
 use seedbed_real::deploy::{AdmissionError, Joiner, NodePlan, Token, way_to};
@@ -112,7 +113,8 @@ impl Join {
             }
             let fetched = credentials::fetch(&plan, &token)?;
             replace(&plan.path(USED_INVITATION), receipt(&token).as_bytes())?;
-            machine.equip(plan.file, addresses, &protection, FirstToken::Fetched(fetched))?;
+            let additions = Additions::of_node(&plan).clone();
+            machine.equip(plan.file, &additions, addresses, &protection, FirstToken::Fetched(fetched))?;
         }
         print(&format!("{} has joined the cloud `{}`.\n", machine.name, token.grant.cluster.escape_debug()))?;
         machine.run(registry)

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
+use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, Verdict, print, program, run_node};
 use seedbed_real::deploy::private_files::replace;
 use seedbed_real::deploy::{Address, Api, NodeFile, NodePlan};
@@ -134,6 +135,7 @@ impl Machine {
     pub(super) fn equip(
         &self,
         mut file: NodeFile,
+        additions: &Additions,
         addresses: Addresses,
         protection: &Protection,
         token: FirstToken,
@@ -170,7 +172,7 @@ impl Machine {
             certify(&self.dir, &file, &credentials)?;
         }
         write_env(&self.dir, &file)?;
-        Ok(write(NODE_FILE, &format!("# Written by `seedbed cloud`.\n{}", file.document()))?)
+        Ok(write(NODE_FILE, &format!("# Written by `seedbed cloud`.\n{}", additions.document(&file)))?)
     }
 
     /// Prints the next steps, and runs the node unless the operator does that.

@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 use seedbed_contract::settings::Value;
 use seedbed_core_files::{self as files, CLUSTER_KEY};
+use seedbed_real::__private::Additions;
 use seedbed_real::deploy::NodeFile;
 use seedbed_runner::run::Registry;
 
@@ -56,6 +57,7 @@ enum State {
 pub(crate) struct Plan {
     about: About,
     file: NodeFile,
+    additions: Additions,
     credentials: Credentials,
     /// In the order of the services in `about`.
     states: Vec<State>,
@@ -121,7 +123,8 @@ impl Inputs {
             [about.notes, about.warnings].concat().join("\n")
         );
         let audit = AuditFiles::find(&self.folders, &mut about);
-        Ok(Plan { about, file, credentials, states, modules, audit, chunks })
+        let additions = Additions::of_node(&self.folders[0].plan).clone();
+        Ok(Plan { about, file, additions, credentials, states, modules, audit, chunks })
     }
 
     /// The file of the newest folder, with the services and cluster keys of all.
@@ -211,7 +214,7 @@ impl Plan {
     }
 
     fn write_entries(self, inputs: &Inputs, archive: &mut Writer<impl Write>) -> Result<()> {
-        archive.settings(&self.about, &self.file, &self.credentials)?;
+        archive.settings(&self.about, &self.file, &self.additions, &self.credentials)?;
         debug_assert_eq!(self.about.services.len(), self.states.len());
         for (part, state) in self.about.services.iter().zip(self.states) {
             match state {

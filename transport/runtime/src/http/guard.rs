@@ -282,6 +282,10 @@ fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<Shown, Pro
             StatusCode::UNAUTHORIZED,
             "expected the header `Authorization: Bearer TOKEN` with the API token of this node",
         ),
+        (None, _) if access == Access::Reader => (
+            StatusCode::FORBIDDEN,
+            "reads need the API token, but this node has no API token: name a token file in `[api] token` of its file",
+        ),
         (None, _) => (
             StatusCode::FORBIDDEN,
             "this node has no API token, so it refuses all changes: name a token file in `[api] token` of its file",

@@ -89,6 +89,8 @@ pub(super) enum Entry<I> {
     Speaks { version: u16 },
     /// In a simulation: the true time of the entries that follow.
     At { time: Time },
+    /// The recording has reached its bound, and ends here. The life goes on.
+    Full,
 }
 
 /// The file of a life.

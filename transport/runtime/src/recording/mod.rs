@@ -12,6 +12,7 @@
 //!
 //! A node writes to the file once for all steps of a turn. `host_harness` in `benches/` measures what that costs.
 
+pub(crate) mod bound;
 mod cluster;
 mod encode;
 mod entry;
@@ -19,7 +20,7 @@ mod matching;
 mod reader;
 mod recorder;
 mod replay;
-mod timeline;
+pub(crate) mod timeline;
 
 pub use cluster::Recordings;
 pub use entry::About;

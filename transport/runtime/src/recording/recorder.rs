@@ -12,8 +12,11 @@ use std::time::Duration;
 use seedbed_contract::{EffectOf, InputOf, Life as LifeNumber, NodeId, Protocol, Time};
 use serde::Serialize;
 
-use super::entry::{About, Entry, Life, MAGIC, append_entry, digest, path};
+use super::entry::{About, ENTRY_HEADER, Entry, Life, MAGIC, append_entry, digest, path};
 use crate::host::{Moment, Watch};
+
+/// The bytes of the entry that ends a recording.
+const LAST_ENTRY: usize = ENTRY_HEADER + 1;
 
 /// Records one life of a node. It writes each step to its file before the step's messages leave, so a process that is killed
 /// loses none that others have heard of. It does not sync the file.
@@ -28,6 +31,8 @@ pub struct Recorder {
     version: u16,
     /// The true time of the last entry, in a simulation.
     time: Option<Time>,
+    /// The greatest length of the file.
+    pub(super) bytes_max: u64,
 }
 
 /// Tells how a recording fares.
@@ -51,7 +56,15 @@ impl Recorder {
         let file = path(dir, node, life);
         let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(file)?;
         file.write_all(MAGIC)?;
-        Ok(Self { about, file, meter: Meter::default(), waiting: Vec::new(), version: 0, time: None })
+        Ok(Self {
+            about,
+            file,
+            meter: Meter::default(),
+            waiting: Vec::new(),
+            version: 0,
+            time: None,
+            bytes_max: u64::MAX,
+        })
     }
 
     /// Tells how the recording fares; it may outlive it.
@@ -68,10 +81,32 @@ impl Recorder {
     }
 
     fn record(&mut self, entry: &Entry<impl Serialize>) {
-        if let Err(error) = append_entry(entry, &mut self.waiting) {
+        if self.has_ended() {
+            return;
+        }
+        if let Err(error) = self.append(entry) {
             self.write();
             self.meter.fail(error);
+            // It may have held the whole log of the node.
+            self.waiting = Vec::new();
         }
+    }
+
+    fn has_ended(&self) -> bool {
+        self.meter.0.1.get().is_some()
+    }
+
+    fn append(&mut self, entry: &Entry<impl Serialize>) -> io::Result<()> {
+        let start = self.waiting.len();
+        append_entry(entry, &mut self.waiting)?;
+        let length = self.meter.bytes() + (MAGIC.len() + self.waiting.len() + LAST_ENTRY) as u64;
+        // No reader opens a file without its first entry, and the last one has its room.
+        if length <= self.bytes_max || matches!(entry, Entry::Life(_) | Entry::Down) {
+            return Ok(());
+        }
+        self.waiting.truncate(start);
+        append_entry(&Entry::<()>::Full, &mut self.waiting)?;
+        Err(io::Error::other("it has filled its share of `record_max`"))
     }
 
     fn write(&mut self) {
@@ -114,6 +149,9 @@ impl<P: Protocol> Watch<P> for Recorder {
     }
 
     fn stepped(&mut self, moment: Moment, _: &P, effects: &VecDeque<EffectOf<P>>) {
+        if self.has_ended() {
+            return;
+        }
         let digest = digest::<P>(effects, &mut self.waiting);
         self.record(&Entry::<()>::Effects { seq: moment.step, digest });
         if self.waiting.len() >= Self::WAITING_MAX {

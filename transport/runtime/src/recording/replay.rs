@@ -207,7 +207,7 @@ impl<P: Protocol> Replayer<P> {
                     is_torn = true;
                     break;
                 }
-                Next::Entry(Entry::Durable { .. } | Entry::Down | Entry::At { .. }) => {}
+                Next::Entry(Entry::Durable { .. } | Entry::Down | Entry::Full | Entry::At { .. }) => {}
                 Next::Entry(Entry::Speaks { version }) => self.version = version,
                 Next::Entry(
                     Entry::Step { seq, now, wall, input } | Entry::Received { seq, now, wall, input, .. },
@@ -250,7 +250,7 @@ impl<P: Protocol> Replayer<P> {
     fn recorded(&mut self, seq: u64, is_torn: &mut bool) -> Result<Option<u64>, RecordingError> {
         match self.reader.next::<InputOf<P>>() {
             Next::Entry(Entry::Effects { seq: of, digest }) if of == seq => Ok(Some(digest)),
-            Next::End | Next::Entry(Entry::Down) => Ok(None),
+            Next::End | Next::Entry(Entry::Down | Entry::Full) => Ok(None),
             Next::Torn => {
                 *is_torn = true;
                 Ok(None)

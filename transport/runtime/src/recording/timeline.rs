@@ -4,10 +4,12 @@
 //! shifted until no message arrives before it was sent.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::path::PathBuf;
 
 use seedbed_contract::{Duration, EffectOf, Input, InputOf, Life, NodeId, Protocol, Time};
 
+use super::bound::{has_removed_lives, is_cut_short};
 use super::cluster::Recordings;
 use super::entry::{About, Entry, digest};
 use super::matching::{Messages, sent};
@@ -85,7 +87,7 @@ impl Cursor {
                     break (seq, (now, wall), Some((life, ordinal)), input);
                 }
                 Entry::Down => return Recorded::Ended(self.is_timed),
-                Entry::Life(_) | Entry::Effects { .. } => return Recorded::Ended(false),
+                Entry::Life(_) | Entry::Effects { .. } | Entry::Full => return Recorded::Ended(false),
             }
         };
         let effects = match self.reader.next::<InputOf<P>>() {
@@ -193,10 +195,19 @@ pub struct Timeline<P: Protocol> {
     lives: BTreeMap<LifeId, (i128, u64)>,
     messages: Messages,
     scratch: Vec<u8>,
+    /// See [`complete_span`].
+    complete: Range<Time>,
     /// The time of the last entry. That of the first one is zero, unless the run was simulated.
     pub end: Time,
     /// The first and the third quartile of the times from the step that sent a message to the step that took it.
     pub delays: Option<(Duration, Duration)>,
+}
+
+/// The times for which a bound has taken nothing from the recordings. The timeline has no later entries, because a node whose
+/// recording is full would seem to be down.
+#[must_use]
+pub fn complete_span<P: Protocol>(timeline: &Timeline<P>) -> Range<Time> {
+    timeline.complete.clone()
 }
 
 fn time(own: u64, shift: i128) -> Time {
@@ -227,6 +238,9 @@ impl<P: Protocol> Timeline<P> {
                 if !survey.steps.is_empty() {
                     track.lives.push_back(life);
                     surveys.insert((*node, life), survey);
+                } else if is_cut_short(folder, *node, life) {
+                    let what = format!("`record_max` had no room for the first step of life {}", life.0);
+                    return Err(RecordingError::Unusable { path: folder.clone(), what });
                 }
             }
             tracks.insert(*node, track);
@@ -240,8 +254,19 @@ impl<P: Protocol> Timeline<P> {
             delays(&surveys).map(|(from, to, it)| (it + shifts[&to] - shifts[&from]).max(0) as u64).collect();
         all.sort_unstable();
         let quartile = |nth: usize| all.get(all.len() * nth / 4).copied().map(Duration::from_nanos);
+        let mut complete = Time::ZERO..Time::MAX;
+        for (id @ (node, life), survey) in &surveys {
+            let Track { folder, lives, .. } = &tracks[node];
+            if lives.front() == Some(life) && has_removed_lives(folder, *node) {
+                complete.start = complete.start.max(time(survey.steps[0], shifts[id] - first));
+            }
+            if is_cut_short(folder, *node, *life) {
+                complete.end = complete.end.min(time(survey.end, shifts[id] - first));
+            }
+        }
         let mut timeline = Self {
             tracks,
+            complete,
             messages: Messages::default(),
             scratch: Vec::new(),
             lives: surveys
@@ -255,6 +280,7 @@ impl<P: Protocol> Timeline<P> {
                 .unwrap_or_default(),
             delays: quartile(1).zip(quartile(3)),
         };
+        timeline.end = timeline.end.min(timeline.complete.end);
         recordings.folders.keys().try_for_each(|node| timeline.read(*node))?;
         Ok(timeline)
     }
@@ -304,6 +330,7 @@ impl<P: Protocol> Timeline<P> {
     /// # Errors
     /// If a file cannot be read any more.
     pub fn next(&mut self, limit: Time) -> Result<Option<(Time, NodeId, Recorded<P>)>, RecordingError> {
+        let limit = limit.min(self.complete.end);
         let heads = self.tracks.iter().filter_map(|(node, track)| Some((*node, track.head.as_ref()?)));
         // Only recordings that do not belong together can all wait for each other.
         let next = heads.map(|(node, (at, entry))| (self.is_early(node, entry), *at, node)).min();

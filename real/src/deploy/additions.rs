@@ -1,0 +1,82 @@
+//! The keys of node and cluster files for which the frozen [`NodeFile`] and [`ClusterFile`] have no fields.
+
+use std::fs;
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+use seedbed_contract::settings;
+use seedbed_contract::settings::Bytes;
+use seedbed_runner::format::Document;
+
+use super::private_files::{failed, replace};
+use super::{ClusterFile, ClusterPlan, HomeError, NodeFile, NodePlan, written};
+
+/// The first line of the settings that a node hands to joined ones, if it has this setting.
+pub(super) const PRIVATE_READS: &str = "private_reads = true\n";
+const RECORD_SIZES: RangeInclusive<Bytes> = Bytes(64 << 10)..=Bytes(1 << 40);
+const LOG_SIZES: RangeInclusive<Bytes> = Bytes(4 << 10)..=Bytes(1 << 40);
+
+settings! {
+    /// Keys that are the same in both files.
+    pub struct Additions {
+        /// If true, reads need the API token on loopback, too. Otherwise, every user of the machine can read there.
+        pub private_reads: bool = false;
+        /// Greatest size of all recordings of a node. Default: no bound.
+        pub record_max: Option<Bytes> = None, in RECORD_SIZES;
+        /// Greatest size of the files `log` and `log.old` in the folder of a node, together.
+        pub log_max: Bytes = Bytes(16 << 20), in LOG_SIZES;
+    }
+}
+
+settings! {
+    /// One node of a cluster. Paths are relative to the folder of this file.
+    pub struct NodeKeys {
+        /// The keys of the frozen type.
+        pub file: NodeFile, flat;
+        /// The others.
+        pub additions: Additions, flat;
+    }
+}
+
+settings! {
+    /// A cluster of processes on this machine.
+    pub struct ClusterKeys {
+        /// The keys of the frozen type.
+        pub file: ClusterFile, flat;
+        /// The others.
+        pub additions: Additions, flat;
+    }
+}
+
+impl Additions {
+    /// Those of a node.
+    #[must_use]
+    pub const fn of_node(plan: &NodePlan) -> &Self {
+        &plan.additions
+    }
+
+    /// Those of a cluster.
+    #[must_use]
+    pub const fn of_cluster(plan: &ClusterPlan) -> &Self {
+        &plan.additions
+    }
+
+    /// The text of a node's file with these keys. It leaves out defaults, so that earlier releases can still read it.
+    #[must_use]
+    pub fn document(&self, file: &NodeFile) -> String {
+        written::document(&written::table(self), &written::table(&Self::default())) + &file.document()
+    }
+}
+
+/// Sets `private_reads` in a node's file that this program has just written.
+///
+/// # Errors
+/// If the file cannot be read or replaced.
+pub fn set_private_reads(file: &Path) -> Result<(), HomeError> {
+    let document = Document::load(file)?;
+    if document.read::<NodeKeys>()?.additions.private_reads {
+        return Ok(());
+    }
+    let text = fs::read_to_string(file).map_err(|error| failed(file, error))?;
+    replace(file, format!("{PRIVATE_READS}{text}").as_bytes())
+}

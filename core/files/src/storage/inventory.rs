@@ -57,9 +57,6 @@ pub(crate) struct Held {
     pub(crate) length: u32,
     /// When the node last gave a receipt for it; zero if not in this life.
     pub(crate) promised: Time,
-    /// Whether a gateway has sent it again in this life, as a shared chunk.
-    #[serde(skip)]
-    is_shared: bool,
 }
 
 /// A chunk that the disk has not confirmed yet.
@@ -85,7 +82,7 @@ impl Inventory {
 
     fn insert(&mut self, id: BlobId, length: u32) {
         if !self.has(id) {
-            self.chunks.insert(id, Held { length, promised: Time::ZERO, is_shared: false });
+            self.chunks.insert(id, Held { length, promised: Time::ZERO });
             self.holdings.add(id, length);
         }
     }
@@ -199,9 +196,6 @@ impl Files {
             }
             inventory.storing_bytes += blob.length();
         }
-        if let Some(held) = inventory.chunks.get_mut(&id) {
-            held.is_shared = true;
-        }
         let offered = inventory.offered.entry(id).or_insert(Offered { blob, gateways: Nodes::new() });
         if !offered.gateways.contains(&gateway) {
             offered.gateways.push(gateway);
@@ -279,8 +273,10 @@ impl Files {
                 }
                 let held = self.inventory.chunks.get(&id).copied();
                 if self.inventory.is_complete && self.inventory.delete(id, cx) {
-                    // A later upload of a shared chunk may still hold a receipt, and would list this node again.
-                    if let Some(held) = held.filter(|held| held.is_shared || self.config.chunking.is_some()) {
+                    // An upload may still hold a receipt, and would list this node after it has reported the loss.
+                    if let Some(held) = held
+                        && self.config.parameters.flaw != Flaw::NoFence
+                    {
                         self.reporting.void_receipts(held.promised);
                     }
                     self.inventory.damaged += 1;

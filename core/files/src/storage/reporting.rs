@@ -29,9 +29,9 @@ pub(crate) struct Reporting {
     /// Whether a comparison with the catalogue has ended in this incarnation.
     pub(crate) is_compared: bool,
     is_waiting: bool,
-    sent: Option<Report>,
+    pub(crate) sent: Option<Report>,
     number: u64,
-    /// The next fence is at least this. It is zero unless a shared chunk was found damaged, so digests leave it out.
+    /// The next fence is at least this. It is zero unless a chunk was found damaged, so digests leave it out.
     #[serde(skip)]
     least_fence: Time,
     /// It only keeps the node from deleting, and only after the log has lost entries. So digests leave it out.

@@ -3,6 +3,8 @@
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{BlobId, BlobState, NodeId, View};
 
+use super::sees_disks;
+use super::write_offs::WriteOffs;
 use crate::{Catalogue, Files};
 
 /// The catalogue and the copies, as far as the probe has seen them.
@@ -15,6 +17,7 @@ pub(crate) struct Ledger {
     made: OrderedSet<(BlobId, NodeId)>,
     /// Those that their nodes can know to be destroyed.
     destroyed: OrderedMap<(BlobId, NodeId), Loss>,
+    write_offs: WriteOffs,
     /// Each catalogue whose furthest replica has lost its disk, by its identity.
     abandoned: OrderedMap<u64, Catalogue>,
 }
@@ -65,10 +68,18 @@ impl Ledger {
     /// Takes the catalogue of a node, if it is later than all before. Returns whether it is.
     pub(crate) fn look(&mut self, node: NodeId, view: &dyn View<Files>) -> bool {
         let Some(state) = view.state(node) else { return false };
+        // Only the simulator shows reports and notices in their true order.
+        if !state.reporting.lost.is_empty()
+            && let Some(report) = &state.reporting.sent
+            && sees_disks(view)
+        {
+            self.write_offs.on_report(report);
+        }
         let (applied, catalogue) = (state.log.applied(), state.log.machine());
         if self.latest.as_ref().is_some_and(|latest| latest.applied >= applied) {
             return false;
         }
+        self.write_offs.follow(catalogue);
         self.destroyed.retain(|(id, holder), loss| {
             let Some(chunk) = catalogue.chunks.all.get(id) else { return false };
             if chunk.holders.contains(holder) {
@@ -112,6 +123,7 @@ impl Ledger {
     /// The disk of a node has a good copy.
     pub(crate) fn on_stored(&mut self, id: BlobId, node: NodeId) {
         self.made.insert((id, node));
+        self.write_offs.on_stored(id, node);
         self.destroyed.remove(&(id, node));
     }
 
@@ -135,6 +147,11 @@ impl Ledger {
         let is_written_off =
             |copy| matches!(self.destroyed.get(copy), Some(Loss::UnlistedSince(since)) if *since <= index);
         self.copies(id).filter(|copy| !is_written_off(*copy)).count()
+    }
+
+    /// The number of copies that an upload may count: see [`WriteOffs`].
+    pub(crate) fn acknowledgeable(&self, id: BlobId) -> usize {
+        self.copies(id).filter(|(_, node)| !self.write_offs.contains(id, *node)).count()
     }
 
     fn copies(&self, id: BlobId) -> impl Iterator<Item = &(BlobId, NodeId)> {

@@ -9,6 +9,7 @@ mod needed;
 mod outage;
 mod rebuilding;
 mod space;
+mod write_offs;
 
 use std::sync::Arc;
 
@@ -574,7 +575,7 @@ impl FilesProbe {
         let Some((name, file)) = found.filter(|(_, file)| file.version == version) else { return };
         let chunks: Vec<BlobId> = catalogue.chunks_of(file.object).map(|(_, chunk)| chunk.id).collect();
         // A real node may be killed between a write and its notice.
-        let copies = |id: &BlobId| match self.ledger.made(*id) {
+        let copies = |id: &BlobId| match self.ledger.acknowledgeable(*id) {
             made if made >= self.rules.write_quorum.into() => made,
             made => made.max(intact(view, *id).count()),
         };

@@ -3,6 +3,7 @@
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
+use seedbed_contract::__private::Footprint;
 use seedbed_contract::{NodeId, Protocol, Subject};
 use serde::Serialize;
 
@@ -80,4 +81,10 @@ pub struct MeasuredDigest {
 #[must_use]
 pub fn measured_digest<P: Protocol>(world: &World<P>, state_bytes_max: u64) -> MeasuredDigest {
     world.measured_digest(state_bytes_max)
+}
+
+/// All that a node holds. `None` if its state has no encoding.
+#[must_use]
+pub fn footprint<P: Protocol>(world: &World<P>, node: NodeId) -> Option<Footprint> {
+    world.footprint(node)
 }

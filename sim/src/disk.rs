@@ -10,6 +10,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use seedbed_contract::__private::Footprint;
 use seedbed_contract::{
     Blob, BlobId, BlobInput, BlobState, CommandId, Data, LAZY_DELAY, NodeId, Protocol, Restore, Store, Tag,
 };
@@ -407,6 +408,16 @@ impl<R: Data> Disk<R> {
         }
         log.extend(self.lazy[..self.cached].iter().map(|(tag, record)| (tag, record)));
         log.into_iter().map(|(_, record)| record.clone()).collect()
+    }
+
+    /// Its synced records, and its blobs.
+    pub(crate) fn footprint(&self) -> Footprint {
+        Footprint {
+            log_bytes: self.synced.iter().map(|(_, record)| record_size(record)).sum(),
+            log_records: self.synced.len() as u64,
+            blob_bytes: self.blobs.values().map(|stored| stored.blob.length()).sum(),
+            ..Footprint::default()
+        }
     }
 
     /// Gives a disk without a log these records, which are durable at once.

@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::fmt;
 
+use crate::footprint::AdjustFootprint;
 use crate::hardware::{FitToHardware, JobDemands};
 use crate::raw::RawWriter;
 use crate::ready::Vote;
@@ -54,6 +55,9 @@ pub struct Declarations<P: Protocol> {
     /// Replaces `Subject::raw_writer` if the tables need what only the workloads know, such as the names of users.
     #[doc(hidden)]
     pub raw_writer: Option<RawWriterOfLoads<P>>,
+    /// Tells the check `bounded-state` what a node is meant to keep.
+    #[doc(hidden)]
+    pub footprint: AdjustFootprint<P>,
 }
 
 impl<P: Protocol> Default for Declarations<P> {
@@ -71,6 +75,7 @@ impl<P: Protocol> Default for Declarations<P> {
             miss: |_, _| None,
             memory_needed: |_, _, _| 0,
             raw_writer: None,
+            footprint: |_, whole| Some(whole),
         }
     }
 }

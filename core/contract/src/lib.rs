@@ -29,6 +29,7 @@ mod declared;
 mod dice;
 mod effect;
 mod faults;
+mod footprint;
 pub mod frame;
 mod gantt;
 mod hardware;
@@ -118,6 +119,7 @@ pub mod __private {
 
     pub use crate::cached_condition::{CachedCondition, Scan, Summary};
     pub use crate::declarations::{VoteIn, all_checks};
+    pub use crate::footprint::{AdjustFootprint, Footprint};
     pub use crate::hardware::{
         Bandwidths, FitToHardware, Fitting, Hardware, JobDemands, ModelRemarks, NodeClass, NodeHardware,
         Reconfigure,

@@ -132,6 +132,7 @@ impl Subject for Replica {
         let mut declarations =
             Declarations::default().with_directions(crate::experiment::metrics::directions());
         declarations.request_kinds = REQUEST_KINDS;
+        declarations.footprint = |replica: &Self, whole| Some(replica.adjust_footprint(whole));
         declarations
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::RequestKind;
+use seedbed_contract::__private::{Footprint, RequestKind};
 use seedbed_contract::history::{Action, Operation, Outcome, Value};
 use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
@@ -131,6 +131,10 @@ impl Subject for Files {
             .with_following(|node: &Self| replication::__private::following(&node.log));
         declarations.fit_to_hardware = Some(zones::fit);
         declarations.request_kinds = REQUEST_KINDS;
+        declarations.footprint = |node, whole| {
+            let needed = node.log.machine().needed_items();
+            Some(Footprint { needed, ..replication::__private::without_kept_entries(&node.log, whole) })
+        };
         declarations.miss = |kind, reply| match reply {
             Reply::Refused(FileError::NoFile) if kind == "download" => Some("the file is absent"),
             Reply::Forbidden => Some("the user may not read the file"),

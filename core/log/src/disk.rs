@@ -8,6 +8,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use seedbed_contract::__private::Footprint;
 use seedbed_contract::refusal::Refusal;
 use seedbed_contract::{Duration, Input, Machine, Protocol, Tag, Time};
 use seedbed_core_elections::raft::{self, Position, Raft};
@@ -32,6 +33,23 @@ const RECORD_BYTES: usize = 1 << 20;
 const KEPT_BYTES: usize = 1 << 20;
 /// The log grows to this size before a checkpoint, however large the state is.
 const LOG_MAX: usize = 64 << 20;
+/// With their headers and notes, the records of a generation are at most so many times as long as its entries and pages.
+const DISK_TIMES: usize = 4;
+
+/// Takes the entries and the keys of requests that a replica is meant to keep out of the footprint of its node.
+#[must_use]
+pub fn without_kept_entries<M: Machine>(group: &Group<M>, whole: Footprint) -> Footprint {
+    let limit = group.log_limit();
+    let in_memory = group.log.bytes_after(group.log.base().index).min(limit + KEPT_BYTES);
+    let on_disk = DISK_TIMES * (limit + group.disk.checkpoint.bytes);
+    Footprint {
+        state_bytes: whole
+            .state_bytes
+            .saturating_sub((in_memory + group.state.sessions.bytes_of_keys()) as u64),
+        log_bytes: whole.log_bytes.saturating_sub(on_disk as u64),
+        ..whole
+    }
+}
 
 /// What a node has asked its disk to keep.
 #[derive(Clone, Debug, Serialize)]
@@ -231,11 +249,16 @@ impl<M: Machine> Group<M> {
         }
     }
 
+    /// The bytes of new entries after which a checkpoint is due.
+    fn log_limit(&self) -> usize {
+        (self.config.parameters.checkpoint.0 as usize).max((2 * self.disk.checkpoint.bytes).min(LOG_MAX))
+    }
+
     /// The leader asks for a checkpoint, if the log has become long enough.
     pub(super) fn ask_for_checkpoint(&mut self, cx: &mut Cx<'_, M>) {
         let checkpoint = self.disk.checkpoint;
+        let limit = self.log_limit();
         let Some(leading) = &mut self.leading else { return };
-        let limit = (self.config.parameters.checkpoint.0 as usize).max((2 * checkpoint.bytes).min(LOG_MAX));
         let is_free = self.disk.saving.is_none() && leading.checkpoint <= self.state.at.index;
         if is_free && self.log.bytes_after(checkpoint.index) > limit {
             leading.checkpoint = self.log.last().index + 1;
@@ -249,6 +272,7 @@ impl<M: Machine> Group<M> {
             self.disk.checkpoint = Checkpoint { index: self.state.at.index, bytes: 0 };
             return self.forget_entries(0, cx.now);
         }
+        self.drop_overtaken_state();
         if self.disk.saving.is_some() || self.installing.is_some() {
             return;
         }

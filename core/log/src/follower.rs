@@ -230,6 +230,16 @@ impl<M: Machine> Group<M> {
         self.fetch(cx);
     }
 
+    /// Gives up an incomplete state whose entries have come from another leader. Nobody sends its other pages, so it would keep
+    /// the node from all further checkpoints.
+    pub(super) fn drop_overtaken_state(&mut self) {
+        let applied = self.state.at.index;
+        let overtaken = self
+            .installing
+            .take_if(|installing| installing.place.is_some() && installing.at.index <= applied);
+        self.retired.add(overtaken.map(|installing| installing.state));
+    }
+
     fn fetch(&self, cx: &mut Cx<'_, M>) {
         if let Some(installing) = &self.installing
             && let Some(place) = installing.place.clone()

@@ -97,6 +97,7 @@ pub use subject::MachineSubject;
 /// Plumbing between the crates of Seedbed. It may change in any version.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::disk::without_kept_entries;
     pub use crate::follower::received_bytes;
     pub use crate::group::{commit_index, following, has_entries};
     pub use crate::signals::SIGNAL;

@@ -82,6 +82,15 @@ impl<A: Clone> Sessions<A> {
         self.clients.get(&client).filter(|session| session.used >= self.horizon)
     }
 
+    /// The encoded length of the requests with a key, up to their limit. Each is a client that never confirms its answer.
+    pub(super) fn bytes_of_keys(&self) -> usize
+    where
+        A: Serialize,
+    {
+        let keyed = self.clients.iter().filter(|(_, session)| session.answered == 0).take(CLIENTS_MAX);
+        keyed.flat_map(|client| postcard::experimental::serialized_size(&client)).sum()
+    }
+
     fn has_room(&self) -> bool {
         self.clients.len() - self.forgotten < CLIENTS_MAX
     }

@@ -24,7 +24,7 @@ pub(super) struct State<M: Machine> {
     /// What the machine adds to the index of an entry: see [`Payload::Raise`].
     offset: u64,
     pub(super) machine: M,
-    sessions: Sessions<M::Answer>,
+    pub(super) sessions: Sessions<M::Answer>,
     /// The next entry with its index, if the machine has applied a part of it.
     #[serde(skip)]
     pub(super) unfinished: Option<(u64, Shared<M::Entry>)>,

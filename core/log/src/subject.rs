@@ -137,7 +137,10 @@ impl<M: MachineSubject> Subject for Group<M> {
             "checkpoints",
             "installed",
         ]);
-        Declarations::default().with_directions(directions).with_following(crate::group::following)
+        let mut declarations =
+            Declarations::default().with_directions(directions).with_following(crate::group::following);
+        declarations.footprint = |group, whole| Some(crate::disk::without_kept_entries(group, whole));
+        declarations
     }
 
     fn checks() -> Vec<Check> {

@@ -79,6 +79,7 @@ impl Subject for Cluster {
             cores: |node: &Self, job| node.worker().and_then(|worker| worker.cores_of(job.copy)).unwrap_or(1),
             is_withdrawal: |notice| matches!(notice, Notice::Ended { how: How::Stopped, .. }),
         });
+        declarations.footprint = |node, whole| Some(crate::experiment::footprint::adjust(node, whole));
         declarations.memory_needed = |load, config, commands| {
             let load: &Load = load.downcast_ref().expect("a load of this protocol");
             load.memory_needed(config, commands).0

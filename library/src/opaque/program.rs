@@ -146,10 +146,13 @@ impl run::Description<Opaque> for Registered {
         self.definition.directions()
     }
     fn declarations(&self) -> Declarations<Opaque> {
-        match self.definition.description().reports_following {
+        let mut declarations = match self.definition.description().reports_following {
             true => Declarations::default().with_following(|node: &Opaque| node.shown().following),
             false => Declarations::default(),
-        }
+        };
+        // The encoding of a node is only a fingerprint.
+        declarations.footprint = |_, _| None;
+        declarations
     }
 
     fn program_event(&self, notice: &Notice) -> Option<ProgramEvent> {

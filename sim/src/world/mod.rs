@@ -27,6 +27,7 @@ use std::collections::VecDeque;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
+use seedbed_contract::__private::Footprint;
 use seedbed_contract::__private::JobDemands;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{
@@ -416,6 +417,14 @@ impl<P: Protocol> World<P> {
             }
         }
         MeasuredDigest { digest: digest.value(), state_bytes }
+    }
+
+    pub(crate) fn footprint(&self, node: NodeId) -> Option<Footprint> {
+        // The encoder of digests is compiled for each protocol anyway.
+        let state_bytes = Digest::new(0).encode_and_count(&self.slots[node.0 as usize].state);
+        let disk = self.rare_of(node).and_then(|rare| rare.disk.as_ref());
+        let on_disk = disk.map(|disk| disk.footprint()).unwrap_or_default();
+        (state_bytes > 0).then_some(Footprint { state_bytes, ..on_disk })
     }
 
     /// The digest of all events so far, without the states of nodes.

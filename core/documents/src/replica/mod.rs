@@ -34,6 +34,7 @@ mod commands;
 mod coverage;
 mod failures;
 mod flow;
+mod footprint;
 mod greeting;
 mod merging;
 mod messages;
@@ -567,11 +568,16 @@ impl Replica {
         }
     }
 
-    /// Writes a checkpoint if the log is several times as long.
-    fn compact(&mut self, cx: &mut Context<'_, Self>) {
+    /// With more records in the log, a checkpoint is due.
+    fn records_max(&self) -> u64 {
         let live: usize = self.indexes.values().map(|index| index.set.len()).sum();
         let least = if self.config.parameters.flaw == Flaw::CompactsInPlace { 0 } else { CHECKPOINT_MIN };
-        if self.logged > least.max(4 * live as u64) || self.is_log_large() {
+        least.max(4 * live as u64)
+    }
+
+    /// Writes a checkpoint if the log is several times as long.
+    fn compact(&mut self, cx: &mut Context<'_, Self>) {
+        if self.logged > self.records_max() || self.is_log_large() {
             self.checkpoint(cx);
         }
     }

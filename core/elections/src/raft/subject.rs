@@ -43,6 +43,7 @@ impl Subject for Raft {
 
     fn declarations() -> Declarations<Self> {
         let mut declarations = Declarations::default().with_directions(directions_of::<Self>());
+        declarations.footprint = |_, whole| Some(whole.without_short_log(super::RECORDS_MAX.into()));
         declarations.warning_for_operator = |config: &Config| {
             (config.parameters.pre_vote && !config.parameters.check_quorum).then_some(LACKS_CHECK_QUORUM)
         };

@@ -39,6 +39,14 @@ impl Catalogue {
         parts_of(self, object).map(|(index, part)| (index, part.chunk))
     }
 
+    /// How much it must keep: its shares, its files with their bytes, and the uploads and deleted files whose time is not over.
+    pub(crate) fn needed_items(&self) -> u64 {
+        let files: u64 = self.all_files().map(|(_, file)| 1 + file.metadata.size).sum();
+        let waiting = self.expiring.iter().filter(|expiry| expiry.at > self.now);
+        let waiting: usize = waiting.map(|expiry| 1 + self.stored_parts(expiry.object).count()).sum();
+        files + (waiting + self.shares.len()) as u64
+    }
+
     /// Whether the chunk of each part of a file is listed. Only a wrong reference count frees one too early.
     pub(crate) fn lists_all_chunks(&self, file: &File) -> bool {
         self.stored_parts(file.object).all(|(_, part)| self.chunks.all.get(&part.chunk).is_some())

@@ -478,3 +478,33 @@ fn a_node_that_alone_knows_of_the_loss_of_its_vote_helps_to_elect_another() {
     network.campaign(0);
     assert!(network.node(0).leads());
 }
+
+/// Found by the check `bounded-state`: a leader fails while it sends its state, and the next one sends entries instead.
+#[test]
+fn an_abandoned_snapshot_does_not_end_the_checkpoints() {
+    let mut network = Network::with(3, Parameters { checkpoint: Bytes(1 << 10), ..at_once() });
+    network.campaign(0);
+    network.cut = vec![NodeId(2)];
+    network.write(0, 7);
+    network.run();
+    let leader = network.node(0);
+    let offer =
+        Message::Offer { term: leader.term(), at: leader.log.last(), members: leader.members().clone() };
+    network.step(2, Input::Message { from: NodeId(0), message: offer, blob: None });
+    network.run();
+    assert!(network.node(2).installing.is_some());
+
+    network.stop(0);
+    network.cut.clear();
+    network.campaign(1);
+    for number in 0..100 {
+        network.write(1, number);
+        network.run();
+    }
+    network.beat(1, 2);
+    assert!(network.node(1).last_checkpoint() > 0);
+    assert_eq!(network.node(2).last_checkpoint(), network.node(1).last_checkpoint());
+    network.start(2);
+    network.beat(1, 8);
+    assert_eq!(network.list(2), network.list(1));
+}

@@ -136,6 +136,12 @@ impl Worker {
         self.occupied.contains_key(&copy)
     }
 
+    /// The encoded length of the finished copies that it is meant to remember.
+    pub(crate) fn history_bytes(&self) -> u64 {
+        let lengths = self.done.iter().take(DONE_MAX).flat_map(postcard::experimental::serialized_size);
+        lengths.sum::<usize>() as u64
+    }
+
     /// The cores that a started copy needs.
     pub(crate) fn cores_of(&self, copy: CopyId) -> Option<u32> {
         self.occupied.get(&copy).map(|(cores, _)| *cores)

@@ -6,6 +6,7 @@ use seedbed_contract::{Findings, Probe, Subject, View};
 
 use super::probes::Probes;
 use crate::common::remarks::{Gap, note_gaps};
+use crate::plan::checks::BOUNDED_STATE;
 
 /// The reason for a check without cases whose probe gives none.
 const NO_CASE: &str = "nothing happened that could have violated it";
@@ -32,6 +33,10 @@ impl<P: Subject> Probes<P> {
         // The recorder of the history counts these cases.
         if name == LINEARIZABLE.name && declared.contains(&LINEARIZABLE) {
             return None;
+        }
+        // The whole run is its case.
+        if self.growth.is_some() && name == BOUNDED_STATE.name {
+            return Some(1);
         }
         if let Some(elections) = self.elections.as_ref().filter(|it| it.has_condition(name)) {
             return Some(elections.cases(name));

@@ -10,6 +10,7 @@ pub(crate) mod driver;
 mod early_end;
 pub(crate) mod elections;
 pub(crate) mod event_loop;
+mod growth;
 mod idle_timers;
 pub(crate) mod no_effect;
 pub(crate) mod observer;

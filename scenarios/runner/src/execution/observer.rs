@@ -16,6 +16,7 @@ use seedbed_sim::fault::Action;
 use seedbed_sim::network::Traffic;
 use seedbed_sim::{Digest, Down, Tally, Watch, World};
 
+use super::growth::Growth;
 use super::idle_timers::IdleTimers;
 use super::policy_meters::PolicyMeters;
 use super::prepared_run::PreparedRun;
@@ -28,6 +29,7 @@ use crate::common::monitor::{Monitor, RequestDetail};
 use crate::common::remarks::{add_warning, warn_of_results};
 use crate::common::run_context::take_raw_folder;
 use crate::common::run_failure::RunFailure;
+use crate::plan::checks::BOUNDED_STATE;
 use crate::plan::metrics::{EVERY_RUN, open_commands};
 use crate::workload::agenda::FIRST_ID;
 use crate::workload::client_target::ClientTarget;
@@ -107,7 +109,7 @@ impl<P: Subject> Observer<P> {
     /// Before the first moment of a run with this configuration.
     pub fn of_run(prepared: &PreparedRun<P>, config: &P::Config, keys: &Keys) -> Self {
         let description = &*prepared.description;
-        let checks = prepared.plan.workload.spec().checks(description.checks());
+        let mut checks = prepared.plan.workload.spec().checks(description.checks());
         let conditions = [description.conditions(), prepared.election_offer.conditions.clone()].concat();
         let nodes = prepared.plan.setup.nodes;
         let mut probe = Probes::new(config, nodes, description, &prepared.election_offer);
@@ -115,6 +117,10 @@ impl<P: Subject> Observer<P> {
             .elections
             .iter_mut()
             .for_each(|elections| elections.has_clients = !prepared.plan.clients.is_empty());
+        if prepared.plan.measures_growth(&checks) {
+            checks.push(BOUNDED_STATE);
+            probe.growth = Some(Growth::new(!prepared.plan.clients.is_empty()).into());
+        }
         let mut raw = OnlyInOriginal(None);
         if let Some(folder) = take_raw_folder() {
             raw.0 = Some(RunTables::new(&prepared.plan, folder.clone()).into());

@@ -7,17 +7,19 @@ use std::sync::Arc;
 use seedbed_contract::__private::ready_holds_again;
 use seedbed_contract::ready::Judge;
 use seedbed_contract::{
-    Declared, EffectOf, Findings, InputOf, NodeId, Observation, Probe, RunEvent, Subject, View,
+    Answer, Declared, EffectOf, Findings, InputOf, NodeId, Observation, Probe, RunEvent, Subject, View,
 };
 use seedbed_sim::World;
 
 use super::changes::Changes;
 use super::elections::offer::ElectionOffer;
 use super::elections::{Elections, who_leads};
+use super::growth::Growth;
 use super::raw::{OnlyInOriginal, ProtocolTables};
 use super::rules::Rules;
 use crate::common::description::Description;
 use crate::plan::byzantine::WithoutLiars;
+use crate::plan::checks::BOUNDED_STATE;
 
 /// Up to this size, a debug build compares each cached verdict with the scan that it replaces.
 const COMPARED_NODES_MAX: u32 = 128;
@@ -29,6 +31,7 @@ pub struct Probes<P: Subject> {
     pub(crate) ready: Judge,
     pub(super) elections: Option<Box<Elections<P>>>,
     pub(super) rules: Option<Box<Rules<P>>>,
+    pub(super) growth: Option<Box<Growth>>,
     /// They get the same events as `own`.
     pub(super) raw: OnlyInOriginal<ProtocolTables<P>>,
     has_liars: bool,
@@ -50,6 +53,7 @@ impl<P: Subject> Probes<P> {
             ready: Judge::new(&description.conditions()),
             elections: Elections::of(offer, declarations.following).map(Box::new),
             rules: Rules::of(declarations, &description.checks()).map(Box::new),
+            growth: None,
             raw: OnlyInOriginal(None),
             has_liars: false,
             changes: Changes::default(),
@@ -204,11 +208,22 @@ impl<P: Subject> Probes<P> {
                 self.ready.command(node, id, view.now());
             }
             Observation::Command { node, id, .. } => self.ready.minor_command(node, id, view.now()),
-            Observation::Reply { id, reply, .. } => self.ready.reply(id, P::answer(reply)),
+            Observation::Reply { id, reply, .. } => {
+                let answer = P::answer(reply);
+                if let Some(growth) = &mut self.growth {
+                    growth.successes += u64::from(answer == Answer::Done);
+                }
+                self.ready.reply(id, answer);
+            }
             Observation::Down { node } => self.ready.down(node),
             Observation::Healed => self.ready.heal(),
             Observation::Sent { .. } | Observation::Up { .. } | Observation::Links => {}
-            Observation::End => self.declared.clone_from(&findings.declared),
+            Observation::End => {
+                self.declared.clone_from(&findings.declared);
+                if let Some(growth) = &mut self.growth {
+                    growth.finish(view.now(), findings);
+                }
+            }
         }
     }
 
@@ -246,6 +261,11 @@ impl<P: Subject> Probes<P> {
     pub(crate) fn not_judged(&self, check: &str, view: &dyn View<P>) -> Option<String> {
         if self.elections.as_ref().is_some_and(|elections| elections.has_condition(check)) {
             return None;
+        }
+        if let Some(growth) = &self.growth
+            && check == BOUNDED_STATE.name
+        {
+            return growth.not_judged.clone();
         }
         if let Some(why) = self.rules.as_ref().and_then(|rules| rules.not_judged(check)) {
             return Some(why.into());

@@ -113,10 +113,10 @@ impl<P: Subject> Run<'_, P> {
             self.conditions.heal(healing);
             self.look();
             for &from in after.iter().filter(|from| (healing..healing + heal).contains(from)) {
-                self.until(from + Duration::from_nanos(1), log);
+                self.until_with_samples(from + Duration::from_nanos(1), heal, log);
                 self.look();
             }
-            self.until(healing + heal, log);
+            self.until_with_samples(healing + heal, heal, log);
         }
         self.play_overtime(log);
         if !self.is_cut_short {

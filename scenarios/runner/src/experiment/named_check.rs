@@ -3,7 +3,7 @@
 use seedbed_reports::CheckRole;
 
 use crate::execution::ready::Ready;
-use crate::plan::checks::{safety_checks, written};
+use crate::plan::checks::{BOUNDED_STATE, safety_checks, written};
 use crate::plan::declarations::Declarations;
 use crate::scenario::{Expect, Rule, Scenario};
 
@@ -32,7 +32,8 @@ pub(crate) fn named(
     ready: &dyn Ready,
     labels: &[(String, String)],
 ) -> Vec<NamedCheck> {
-    let known = [safety_checks(scenario, declared), declared.conditions.clone()].concat();
+    let known =
+        [safety_checks(scenario, declared), declared.conditions.clone(), vec![BOUNDED_STATE]].concat();
     let about = |rule: &Rule| match rule {
         Rule::Metric(threshold) => format!("{threshold} in every run"),
         Rule::Promise(name) | Rule::Always(name, _) | Rule::Eventually(name, _) => {

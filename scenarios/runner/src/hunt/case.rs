@@ -32,6 +32,7 @@ use crate::execution::ready::Ready;
 use crate::execution::trial::{BranchEnd, Branches, Examined, Listener, Trial};
 use crate::experiment::{Experiment, Point};
 use crate::format::Document;
+use crate::plan::checks::BOUNDED_STATE;
 use crate::registry::{Registry, summaries};
 use crate::scenario::{Check, CrashSpec, Expect, Fault, NodeDice, Rule, Scenario};
 
@@ -365,7 +366,9 @@ impl Case {
 
     /// Whether its scenario is invalid without a healing.
     pub(super) fn must_heal(&self) -> bool {
-        self.scenario.check.iter().any(|check| check.eventually.is_some())
+        let is_of_growth =
+            |check: &Check| check.check.as_ref().is_some_and(|name| name.value == BOUNDED_STATE.name);
+        self.scenario.check.iter().any(|check| check.eventually.is_some() || is_of_growth(check))
             || self.scenario.workload_spec().needs_healing()
     }
 

@@ -9,6 +9,17 @@ use super::declarations::Declarations;
 use crate::scenario::additions::FinalConditions;
 use crate::scenario::{self, Additions, Expect, Rule, Scenario, Unchecked};
 
+/// Any protocol has this check, but only in a scenario that names it.
+pub(crate) const BOUNDED_STATE: Check = Check {
+    name: "bounded-state",
+    about: "with constant live data and all nodes up, the state of each node stops growing",
+};
+
+/// Whether this name means [`BOUNDED_STATE`]. A protocol's own check keeps its name.
+pub(crate) fn is_bounded_state(name: &str, own: &[Check]) -> bool {
+    name == BOUNDED_STATE.name && own.iter().all(|check| check.name != name)
+}
+
 /// Where a rule of a plan comes from.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Origin {
@@ -73,6 +84,11 @@ impl Plan {
                 self.origins.push(Origin::Unnamed);
             }
         }
+    }
+
+    /// Whether it asks for [`BOUNDED_STATE`] beside these checks of its protocol.
+    pub(crate) fn measures_growth(&self, own: &[Check]) -> bool {
+        self.rules.iter().any(|rule| matches!(rule, Rule::Promise(name) if is_bounded_state(name, own)))
     }
 
     /// Removes the rules that are left out.

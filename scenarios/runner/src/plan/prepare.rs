@@ -17,6 +17,7 @@ use seedbed_sim::topology::{Map, TopologyError};
 use seedbed_sim::{Class, Classes, DiskModel, Setup, table};
 
 use super::WorkloadPlan;
+use super::checks::is_bounded_state;
 use super::client_plan::{ArrivalPlan, ClientPlan, Persistence};
 use super::declarations::Declarations;
 use super::layout::Layout;
@@ -381,7 +382,11 @@ impl Builder<'_> {
                     problems.push(Problem::unknown(name.span, what, name, all));
                 }
             };
-            if let Some(name) = check.check.as_ref().filter(|name| !is_ready(name)) {
+            let of_growth = check.check.as_ref().filter(|name| is_bounded_state(name, &checks));
+            if let Some(name) = &check.check
+                && !is_ready(name)
+                && of_growth.is_none()
+            {
                 let all = checks.iter().map(|check| check.name).collect();
                 known(&mut self.problems, name, "check of this protocol", all);
             }
@@ -389,7 +394,9 @@ impl Builder<'_> {
                 let all = declared.conditions.iter().map(|condition| condition.name).collect();
                 known(&mut self.problems, name, "condition of this protocol", all);
             }
-            if let (Some(name), true) = (&check.eventually, scenario.run.heal.is_zero()) {
+            if let Some(name) = check.eventually.as_ref().or(of_growth)
+                && scenario.run.heal.is_zero()
+            {
                 let message = "the run ends without healing: `run.heal` is zero";
                 self.problems
                     .push(Problem::new(name.span, message).help("set `run.heal`, such as `heal = \"10s\"`"));

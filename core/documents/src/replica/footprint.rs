@@ -1,0 +1,25 @@
+//! What a replica is meant to keep, for the check `bounded-state`.
+
+use seedbed_contract::__private::Footprint;
+
+use super::{Replica, Tombstones};
+
+impl Replica {
+    /// It needs the bytes that clients can read, and the tombstones that its parameters keep.
+    pub(crate) fn adjust_footprint(&self, whole: Footprint) -> Footprint {
+        let keeps_tombstones =
+            self.config.parameters.tombstones != Tombstones::Acknowledged || self.has_overlay();
+        let mut needed = 0;
+        for (name, _) in self.store.collections() {
+            needed += name.as_str().len();
+            for (id, state) in self.store.entries(name.as_str()) {
+                needed += match state.body(id) {
+                    Some(body) => body.as_str().len(),
+                    None if keeps_tombstones => state.as_bytes().len(),
+                    None => 0,
+                };
+            }
+        }
+        Footprint { needed: needed as u64, ..whole.without_short_log(self.records_max()) }
+    }
+}

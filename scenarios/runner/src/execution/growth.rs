@@ -1,0 +1,270 @@
+//! The check `bounded-state`: with constant live data and all nodes up, the state of each node stops growing.
+//!
+//! The time after the healing has four quarters. The first one is for recovery, and the sizes in the others are compared.
+
+use std::fmt;
+
+use seedbed_contract::__private::{AdjustFootprint, Footprint};
+use seedbed_contract::{Duration, Findings, NodeId, Subject, Time, View};
+use seedbed_sim::__private::footprint;
+use seedbed_sim::{Watch, World};
+use seedbed_sort::ColdSort;
+
+use super::run::Run;
+use crate::plan::checks::BOUNDED_STATE;
+
+const SAMPLES_PER_QUARTER: usize = 16;
+const SAMPLES: usize = 3 * SAMPLES_PER_QUARTER;
+/// The encodings of counters and times get longer, and short lists fill. So a size must rise by one part in so many, and by so many bytes.
+const TOLERANCE_PARTS: u64 = 20;
+const TOLERANCE_BYTES: u64 = 64;
+
+const NOT_MEASURED: &str = "only a simulated run that lasts for all of `run.heal` measures the state";
+const NODE_IS_MISSING: &str = "a node is down or Byzantine after the healing";
+const HIDDEN: &str = "the simulator cannot see the state of these nodes";
+const NO_LOAD: &str =
+    "no command has succeeded in a quarter of `run.heal`: let the workload continue to the end";
+const MORE_DATA: &str = "the state has grown, but so have the live data, or a history that a parameter limits: \
+    raise `run.duration`, or lower that limit";
+
+/// A size that is judged by itself, so that the fluctuations of another one cannot hide its growth.
+struct Part {
+    name: &'static str,
+    bytes: fn(&Footprint) -> u64,
+}
+
+const PARTS: [Part; 3] = [
+    Part { name: "memory", bytes: |footprint| footprint.state_bytes },
+    Part { name: "log", bytes: |footprint| footprint.log_bytes },
+    Part { name: "blob store", bytes: |footprint| footprint.blob_bytes },
+];
+
+/// The sizes of all nodes in one run.
+#[derive(Clone, Default)]
+pub(super) struct Growth {
+    has_clients: bool,
+    /// The commands that have succeeded since the last sample.
+    pub(super) successes: u64,
+    samples: Vec<Sample>,
+    pub(super) not_judged: Option<String>,
+}
+
+#[derive(Clone)]
+struct Sample {
+    successes: u64,
+    nodes: Vec<Footprint>,
+}
+
+impl<P: Subject> Run<'_, P> {
+    /// Like [`until`](Self::until), in a run that has healed for a time of `heal`. It stops for each sample on the way.
+    pub(super) fn until_with_samples(
+        &mut self,
+        limit: Time,
+        heal: Duration,
+        log: &mut Option<&mut dyn Watch<P>>,
+    ) {
+        let healed = self.healed.expect("the run has healed");
+        while let Some(due) = self.observer.probe.growth.as_ref().and_then(|growth| growth.next_sample(heal))
+            && healed + due <= limit
+        {
+            self.until(healed + due, log);
+            if self.world.now() < healed + due {
+                // The run has ended early.
+                return;
+            }
+            let nodes = measure(&self.world, self.prepared.description.declarations().footprint);
+            self.observer.probe.growth.as_mut().expect("it has asked for the sample").add(nodes);
+        }
+        self.until(limit, log);
+    }
+}
+
+fn measure<P: Subject>(world: &World<P>, adjust: AdjustFootprint<P>) -> Result<Vec<Footprint>, &'static str> {
+    let of_node = |node| match world.state(node) {
+        Some(state) if !world.is_byzantine(node) => {
+            footprint(world, node).and_then(|whole| adjust(state, whole)).ok_or(HIDDEN)
+        }
+        _ => Err(NODE_IS_MISSING),
+    };
+    (0..world.nodes()).map(NodeId).map(of_node).collect()
+}
+
+impl Growth {
+    pub(super) fn new(has_clients: bool) -> Self {
+        Self { has_clients, ..Self::default() }
+    }
+
+    /// The time from the healing to the next sample. The last one is at the end of the run.
+    fn next_sample(&self, heal: Duration) -> Option<Duration> {
+        let later = SAMPLES.checked_sub(self.samples.len() + 1)? as u64;
+        let interval = heal.as_nanos() / (4 * SAMPLES_PER_QUARTER as u64);
+        self.not_judged.is_none().then(|| Duration::from_nanos(heal.as_nanos() - later * interval))
+    }
+
+    fn add(&mut self, nodes: Result<Vec<Footprint>, &'static str>) {
+        let successes = std::mem::take(&mut self.successes);
+        match nodes {
+            Ok(nodes) => self.samples.push(Sample { successes, nodes }),
+            Err(reason) => self.not_judged = Some(reason.into()),
+        }
+    }
+
+    /// Judges the run at its end.
+    pub(super) fn finish(&mut self, now: Time, findings: &mut Findings) {
+        match self.violation() {
+            Ok(Some(message)) => findings.violation(BOUNDED_STATE.name, now, || message),
+            Ok(None) => {}
+            Err(reason) => self.not_judged = Some(reason),
+        }
+    }
+
+    /// The first size that keeps growing, or why the run cannot tell.
+    fn violation(&self) -> Result<Option<String>, String> {
+        if self.samples.len() < SAMPLES {
+            return Err(self.not_judged.as_deref().unwrap_or(NOT_MEASURED).into());
+        }
+        // The first sample also counts the commands of the time before.
+        let mut quarters = self.samples[1..].rchunks(SAMPLES_PER_QUARTER);
+        if self.has_clients && quarters.any(|quarter| quarter.iter().all(|sample| sample.successes == 0)) {
+            return Err(NO_LOAD.into());
+        }
+        // A node may hold data that only another one lists, so the needs of all count.
+        let needed = self.series(&|sample| sample.nodes.iter().map(|node| node.needed).sum());
+        let needs_more = needed.rise() > 0;
+        let mut verdict = Ok(None);
+        for Part { name, bytes } in PARTS {
+            let total = self.series(&|sample| sample.nodes.iter().map(bytes).sum());
+            for node in 0..self.samples[0].nodes.len() {
+                let sizes = self.series(&|sample| bytes(&sample.nodes[node]));
+                match sizes.trend_within(&total) {
+                    Trend::Bounded => {}
+                    _ if needs_more => return Err(MORE_DATA.into()),
+                    Trend::Unclear => {
+                        verdict = Err(format!(
+                            "the {name} of n{node} may grow or fluctuate: {sizes}. Raise that time"
+                        ))
+                    }
+                    Trend::Growing => {
+                        return Ok(Some(format!("the {name} of n{node} keeps growing: {sizes}")));
+                    }
+                }
+            }
+        }
+        verdict
+    }
+
+    fn series(&self, size: &dyn Fn(&Sample) -> u64) -> Series {
+        Series::of(self.samples.iter().map(size).collect())
+    }
+}
+
+/// One size in the three quarters that count.
+struct Series {
+    first: Quarter,
+    middle: Quarter,
+    last: Quarter,
+}
+
+struct Quarter {
+    least: u64,
+    lower_quartile: u64,
+    median: u64,
+    upper_quartile: u64,
+    greatest: u64,
+}
+
+#[derive(Debug, Eq, PartialEq)]
+enum Trend {
+    Bounded,
+    Unclear,
+    Growing,
+}
+
+impl Series {
+    fn of(mut sizes: Vec<u64>) -> Self {
+        assert_eq!(sizes.len(), SAMPLES);
+        let mut quarter = |number: usize| {
+            let sizes = &mut sizes[number * SAMPLES_PER_QUARTER..][..SAMPLES_PER_QUARTER];
+            sizes.cold_sort();
+            Quarter {
+                least: sizes[0],
+                lower_quartile: sizes[SAMPLES_PER_QUARTER / 4 - 1],
+                median: sizes[SAMPLES_PER_QUARTER / 2],
+                upper_quartile: sizes[3 * SAMPLES_PER_QUARTER / 4],
+                greatest: sizes[SAMPLES_PER_QUARTER - 1],
+            }
+        };
+        Self { first: quarter(0), middle: quarter(1), last: quarter(2) }
+    }
+
+    const fn rise(&self) -> u64 {
+        self.last.median.saturating_sub(self.first.median)
+    }
+
+    /// Roles and randomly placed data move between nodes. So a rise means less if the total of all nodes lacks most of it.
+    fn trend_within(&self, total: &Self) -> Trend {
+        let may_have_moved = 2 * total.rise() < self.rise();
+        match self.trend() {
+            Trend::Growing if may_have_moved => Trend::Unclear,
+            Trend::Unclear if may_have_moved => Trend::Bounded,
+            trend => trend,
+        }
+    }
+
+    fn trend(&self) -> Trend {
+        let Self { first, middle, last } = self;
+        let rises = |from: &Quarter, to: &Quarter| {
+            to.median > from.median + TOLERANCE_BYTES.max(from.median / TOLERANCE_PARTS)
+        };
+        if !rises(middle, last) || last.lower_quartile <= first.upper_quartile {
+            return Trend::Bounded;
+        }
+        // A single rise may be a change of role, and a size that returns to an earlier one may be compacted now and then.
+        if rises(first, middle) && last.least > first.greatest { Trend::Growing } else { Trend::Unclear }
+    }
+}
+
+impl fmt::Display for Series {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { first, middle, last } = self;
+        write!(
+            f,
+            "{}, {} and {} bytes in the last three quarters of `run.heal`",
+            first.median, middle.median, last.median
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn trend(size: fn(u64) -> u64) -> Trend {
+        Series::of((0..SAMPLES as u64).map(size).collect()).trend()
+    }
+
+    #[test]
+    fn a_leak_shows_also_below_a_sawtooth() {
+        assert_eq!(trend(|time| 1000 + 5 * time), Trend::Growing);
+        assert_eq!(trend(|time| 100 * (time % 7) + 50 * time), Trend::Growing);
+    }
+
+    #[test]
+    fn compaction_full_histories_and_longer_counters_are_bounded() {
+        assert_eq!(trend(|time| 1000 * (time % 21)), Trend::Bounded);
+        assert_eq!(trend(|time| 1000 * time.min(20)), Trend::Bounded);
+        assert_eq!(trend(|time| 50 + time / 8), Trend::Bounded);
+    }
+
+    #[test]
+    fn what_other_nodes_lose_is_no_proof_of_a_leak() {
+        let node = Series::of((0..SAMPLES as u64).map(|time| 100 * time).collect());
+        assert_eq!(node.trend_within(&node), Trend::Growing);
+        assert_eq!(node.trend_within(&Series::of(vec![10_000; SAMPLES])), Trend::Unclear);
+    }
+
+    #[test]
+    fn a_late_rise_is_unclear() {
+        assert_eq!(trend(|time| 1000 * time.max(30)), Trend::Unclear);
+    }
+}

@@ -5,7 +5,7 @@ use seedbed_contract::__private::Footprint;
 use super::{Replica, Tombstones};
 
 impl Replica {
-    /// It needs the bytes that clients can read, and the tombstones that its parameters keep.
+    /// It needs the bytes that clients can read, and the tombstones and removed fields that its parameters keep.
     pub(crate) fn adjust_footprint(&self, whole: Footprint) -> Footprint {
         let keeps_tombstones =
             self.config.parameters.tombstones != Tombstones::Acknowledged || self.has_overlay();
@@ -13,10 +13,9 @@ impl Replica {
         for (name, _) in self.store.collections() {
             needed += name.as_str().len();
             for (id, state) in self.store.entries(name.as_str()) {
-                needed += match state.body(id) {
-                    Some(body) => body.as_str().len(),
-                    None if keeps_tombstones => state.as_bytes().len(),
-                    None => 0,
+                needed += match keeps_tombstones {
+                    true => state.as_bytes().len(),
+                    false => state.body(id).map_or(0, |body| body.as_str().len()),
                 };
             }
         }

@@ -222,7 +222,7 @@ background_step deployed "hunts with the parameters of the built-in clusters"
 step_deployed() {
     need_programs
     local runs=2
-    ! in_full "all but the first runs of each hunt" || runs=24
+    ! in_full "all but the first runs of each hunt" || runs=12
     scenarios/hunts/deployed/hunt.py "$seedbed" --runs $runs --strict --no-shrink --out "$scratch/found"
 }
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Hunts the scenarios of this folder with the parameters of the built-in clusters.
 
-A scenario is named PROTOCOL-TOPIC.toml. It is hunted once for each file of scenarios/clusters that runs this protocol, alone or as a
-service. That file gives the protocol, the number of nodes and the parameters. Further options go to `seedbed hunt`.
+A scenario is named PROTOCOL-TOPIC.toml. It is hunted once for each file of scenarios/clusters that runs this protocol, alone
+or as a service. That file gives the protocol, the number of nodes and the parameters. Further options go to `seedbed hunt`.
 """
 
 import argparse

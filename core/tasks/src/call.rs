@@ -14,6 +14,8 @@ use crate::trust::ANSWER_BYTES_MAX;
 pub const ARGUMENT_BYTES_MAX: usize = 65_536;
 /// The maximum length of a module, in bytes.
 pub const MODULE_BYTES_MAX: usize = 4 << 20;
+/// The highest limit on the time of a computation.
+pub(crate) const TIME_MAX: Duration = Duration::from_secs(86_400);
 /// The refusal of a call of `wasm` without a module.
 pub(crate) const NO_MODULE: &str = "`wasm` needs a module";
 
@@ -100,7 +102,7 @@ impl Limits {
         if self.output.0 > ANSWER_BYTES_MAX as u64 {
             return Some("its answer must not be longer than 65,536 bytes");
         }
-        (self.time > Duration::from_secs(86_400) || self.memory.0 > 4 << 30)
+        (self.time > TIME_MAX || self.memory.0 > 4 << 30)
             .then_some("it must not run for longer than a day, nor have more than 4 GiB")
     }
 }

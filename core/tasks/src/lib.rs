@@ -54,6 +54,7 @@ pub mod trust;
 pub mod __private {
     pub use crate::hub::state::export::{TaskRecord, takes_programs, task_record};
     pub use crate::program::{
-        NAME_FORM, ProgramCall, TAG_PREFIX, VALUE_FORM, VALUES_MAX, failure, is_name, is_value, tag,
+        NAME_FORM, ProgramCall, TAG_PREFIX, VALUE_FORM, VALUES_MAX, failed_start, failure, is_name, is_value,
+        refusal, tag,
     };
 }

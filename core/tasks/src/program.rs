@@ -21,6 +21,10 @@ const MARK: &[u8] = b"\0program\x01";
 pub const TAG_PREFIX: &str = "program:";
 /// Separates the two parts of the reason why a program has failed.
 const BEFORE_STDERR: char = '\u{1e}';
+/// Ends the reason of a [`FailureKind::NotStarted`].
+const NOT_STARTED: char = '\u{1f}';
+/// Ends the reason of a [`FailureKind::Refused`].
+const REFUSED: char = '\u{1d}';
 /// The maximum length of the name of a program or of a value, so that the tag fits.
 const NAME_MAX: usize = TAG_BYTES_MAX - TAG_PREFIX.len();
 /// The maximum number of values of a call.
@@ -121,8 +125,38 @@ pub fn failure(summary: &str, stderr: &[u8]) -> String {
     format!("{summary}{BEFORE_STDERR}{tail}")
 }
 
+/// The reason why a program has not started.
+#[must_use]
+pub fn failed_start(summary: &str) -> String {
+    without_run(summary, NOT_STARTED)
+}
+
+/// The reason why a call does not fit the list of a worker.
+#[must_use]
+pub fn refusal(summary: &str) -> String {
+    without_run(summary, REFUSED)
+}
+
+/// The mark stands in place of the standard error, which has no control characters. So no program can forge it.
+fn without_run(summary: &str, mark: char) -> String {
+    let room = REASON_BYTES_MAX - BEFORE_STDERR.len_utf8() - mark.len_utf8();
+    format!("{}{BEFORE_STDERR}{mark}", &summary[..summary.floor_char_boundary(room)])
+}
+
+/// How far a failed copy has come. Snapshots hold it. A later kind says less about the task, and more about the worker.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+pub(crate) enum FailureKind {
+    /// It has run, and may have had effects.
+    Ran,
+    /// The call does not fit the worker's list.
+    Refused,
+    /// The machine could not start it.
+    NotStarted,
+}
+
 /// The parts of a [`failure`].
 pub(crate) struct Failure<'a> {
+    pub(crate) kind: FailureKind,
     pub(crate) summary: &'a str,
     /// Only the task's user may see it.
     pub(crate) stderr: &'a str,
@@ -131,7 +165,12 @@ pub(crate) struct Failure<'a> {
 impl<'a> Failure<'a> {
     /// None if the reason is not that of a program.
     pub(crate) fn of(reason: &'a str) -> Option<Self> {
-        reason.split_once(BEFORE_STDERR).map(|(summary, stderr)| Self { summary, stderr })
+        let (summary, stderr) = reason.split_once(BEFORE_STDERR)?;
+        Some(match stderr.chars().next() {
+            Some(NOT_STARTED) => Self { kind: FailureKind::NotStarted, summary, stderr: "" },
+            Some(REFUSED) => Self { kind: FailureKind::Refused, summary, stderr: "" },
+            _ => Self { kind: FailureKind::Ran, summary, stderr },
+        })
     }
 }
 

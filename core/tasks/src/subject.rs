@@ -107,6 +107,11 @@ impl Subject for Cluster {
         let own = [
             Check { name: "all-done", about: "every accepted task has ended" },
             Check { name: "all-validated", about: "every accepted task is validated" },
+            Check {
+                name: crate::experiment::probe::NO_NEEDLESS_FAILURE,
+                about: "while a sound worker could run it, no task has failed for lack of a worker, by a failed start, or by \
+                        spending its retries on one worker",
+            },
         ];
         [own.as_slice(), replication::CONDITIONS].concat()
     }

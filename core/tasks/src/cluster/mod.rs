@@ -24,6 +24,7 @@
 //! that the hub considers lost may arrive late. While its disk is full, the hub refuses everything.
 
 mod clients;
+pub(crate) mod defect;
 pub(crate) mod hub_node;
 mod hubs;
 mod in_flight;

@@ -8,6 +8,7 @@ use seedbed_contract::settings::Bytes;
 use seedbed_contract::{Blob, BlobId, BlobInput, Dice, Duration, Input, InputOf, NodeId};
 use serde::Serialize;
 
+use super::defect::Defect;
 use super::in_flight::InFlight;
 use super::messages::{AssignedCopy, How, Job, JobOutcome, Message, Notice, Refusal, Reply, Timer};
 use super::parameters::{Config, WorkerSpec};
@@ -373,6 +374,9 @@ impl Worker {
     /// Starts a computation. One that takes no time is answered at once.
     fn run(&mut self, assignment: AssignedCopy, cx: &mut Cx<'_>) -> Option<(CopyId, JobOutcome)> {
         let AssignedCopy { copy, call, work, .. } = assignment;
+        if let Some(defect) = Defect::of(&self.capacity) {
+            return self.end(copy, defect.outcome(), cx);
+        }
         if self.is_hasty && work.is_zero() && call.service == Service::StandIn {
             let answer = stand_in(&call.argument);
             return self.end(copy, JobOutcome::Answered(answer.into()), cx);

@@ -30,6 +30,10 @@ pub(crate) fn keys(parameters: &Parameters) -> Vec<UnusedKey> {
             "no figure depends on the wall clock. `clocks.drift_ppm` changes the timers",
         ),
         UnusedKey::on_real_engine(
+            "workload.command.program",
+            "its workers list no programs, so these tasks fail",
+        ),
+        UnusedKey::on_real_engine(
             "params.worker.speed",
             "real workers all compute at the speed of this machine",
         ),

@@ -425,6 +425,13 @@ impl Spec {
 }
 
 impl Capacity {
+    /// Whether it is enough for so many cores of a task with these needs.
+    pub(crate) fn fits(&self, needs: &Needs, cores: u32) -> bool {
+        self.cores >= cores
+            && self.ram >= needs.ram
+            && needs.tags.iter().all(|tag| self.tags.binary_search(tag).is_ok())
+    }
+
     /// The time that one core of this worker needs for `work`.
     #[must_use]
     pub fn takes(&self, work: Duration) -> Duration {

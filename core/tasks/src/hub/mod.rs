@@ -77,6 +77,7 @@ pub use entry::{
 };
 pub use lifecycle::health::Health;
 pub use lifecycle::stage::{TaskFailure, TaskStage};
+pub(crate) use lifecycle::stranded::LOST_MAX;
 pub use lifecycle::watch::Watch;
 pub use planning::plan::{DagPolicy, PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MAX};
 pub(crate) use rules::Tariff;

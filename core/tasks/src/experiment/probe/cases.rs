@@ -2,7 +2,7 @@
 
 use seedbed_contract::Time;
 
-use super::ClusterProbe;
+use super::{ClusterProbe, NO_NEEDLESS_FAILURE};
 
 /// The cases of a check.
 pub(super) struct Cases {
@@ -17,7 +17,9 @@ impl ClusterProbe {
         let submitted = self.tasks.submitted;
         let ended = self.tasks.ended;
         let (count, if_none) = match check {
-            "accepted-once" => (ended.validated + ended.failed + ended.cancelled, "no task has ended"),
+            "accepted-once" | NO_NEEDLESS_FAILURE => {
+                (ended.validated + ended.failed + ended.cancelled, "no task has ended")
+            }
             "nothing-acknowledged-is-lost" => {
                 (self.acknowledged + self.told.len() as u64, "no task was acknowledged")
             }

@@ -3,6 +3,7 @@
 mod bills;
 mod cases;
 mod expected;
+mod failures;
 mod machines;
 mod overrides;
 mod policies;
@@ -28,6 +29,7 @@ use crate::cluster::{Cluster, Config, How, HubNode, Message, Notice, ReplicatedH
 use crate::hub::{Hub, TaskId, TaskStage};
 use crate::trust::Identity;
 use bills::Bills;
+use failures::{Failures, Scene};
 use machines::Machines;
 use policies::PolicyProbe;
 use roster::Roster;
@@ -36,6 +38,7 @@ use transfers::Transfers;
 use workflows::Workflows;
 
 pub(crate) use bills::Watts;
+pub(crate) use failures::NO_NEEDLESS_FAILURE;
 pub(crate) use tables::{checks, directions, metrics, replaceable_metrics};
 
 /// Measures and checks a hub and its workers.
@@ -63,6 +66,7 @@ pub struct ClusterProbe {
     /// The assignments of tasks that depend on others.
     dependent_assignments: u64,
     roster: Roster,
+    failures: Failures,
     transfers: Transfers,
     model_warnings: OrderedSet<&'static str>,
     /// The checks that could not be judged, each with the reason.
@@ -106,6 +110,7 @@ impl Probe<Cluster> for ClusterProbe {
             roster: Roster::new(
                 config.worker_nodes().filter(|node| config.saboteur(*node).is_some()).collect(),
             ),
+            failures: Failures::default(),
             transfers: Transfers::default(),
             model_warnings: OrderedSet::new(),
             unjudged: OrderedMap::new(),
@@ -195,6 +200,10 @@ impl Probe<Cluster> for ClusterProbe {
         warnings.extend(self.machines.warnings.iter().cloned());
         warnings.extend(self.machines.utilisation.bills.warnings().map(String::from));
         warnings.extend(warnings::of_users(&self.config, &self.tasks).map(String::from));
+        if self.failures.is_asked {
+            // A condition has no message of its own.
+            warnings.extend(self.failures.found.clone());
+        }
         warnings.extend(warnings::of_saboteurs(&self.config));
         warnings
     }
@@ -211,6 +220,7 @@ impl Probe<Cluster> for ClusterProbe {
             "all-validated" => {
                 hub(&self.config, view).is_some_and(|hub| hub.ended().validated == hub.submitted())
             }
+            NO_NEEDLESS_FAILURE => self.failures.found.is_none(),
             other => self.log.holds(other, view),
         }
     }
@@ -224,6 +234,10 @@ impl Probe<Cluster> for ClusterProbe {
         let is_met: fn(&Hub) -> bool = match condition {
             "all-done" => |hub| hub.open() == 0,
             "all-validated" => |hub| hub.ended().validated == hub.submitted(),
+            NO_NEEDLESS_FAILURE => {
+                self.failures.is_asked = true;
+                return Some(self.holds(condition, view));
+            }
             other => return Some(self.log.holds_again(other, stepped, view)),
         };
         let cached = if condition == "all-done" { &mut self.all_done } else { &mut self.all_validated };
@@ -273,6 +287,9 @@ impl ClusterProbe {
     ) {
         // What a hub sends itself tells it what its disk has.
         self.messages += u64::from(from != to);
+        if let Message::Unknown { worker } = message {
+            self.failures.told_unknown(*worker, view);
+        }
         let Message::Assign { assignments, .. } = message else { return };
         let Some(sender) = view.state(from).and_then(Cluster::hub) else { return };
         for assignment in assignments {
@@ -309,6 +326,7 @@ impl ClusterProbe {
         }
         let (hub, now) = (hub_node.hub(), view.now());
         self.tasks.arrive(hub, now, findings);
+        self.failures.noticed(notice, Scene { hub, roster: &self.roster, view });
         match notice {
             Notice::Log(replication::Notice::Election(election::Notice::Leading { term })) => {
                 self.elected.insert(node_id, *term);

@@ -40,6 +40,10 @@ impl Roster {
         }
     }
 
+    pub(super) fn registered(&self) -> impl Iterator<Item = Identity> {
+        self.registered.iter().copied()
+    }
+
     /// The workers that were registered at any time since then.
     pub(super) fn since(&self, then: Time) -> impl Iterator<Item = (Identity, NodeCpu)> {
         let present = self.latest.values().filter(move |it| it.until.is_none_or(|until| until >= then));

@@ -14,7 +14,7 @@ use crate::trust::{Identity, Seat};
 
 /// A task whose workers were lost gets so many attempts beyond its `retries`. One that makes every worker crash must not get
 /// more and more.
-pub(in crate::hub) const LOST_MAX: u32 = 3;
+pub(crate) const LOST_MAX: u32 = 3;
 /// The longest pause before the next attempt. Workers that have restarted together register within it, so that the attempt is not
 /// spent on their earlier lives.
 const PAUSE_MAX: Duration = Duration::from_secs(1);

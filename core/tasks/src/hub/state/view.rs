@@ -98,6 +98,11 @@ impl Hub {
         self.state.seats.get(&who).is_some_and(|tasks| tasks.contains(&id))
     }
 
+    /// Whether the worker has answered in the latest attempt of this task.
+    pub(crate) fn has_answered(&self, who: Identity, id: TaskId) -> bool {
+        self.state.tasks.get(&id).is_some_and(|task| task.votes.answer(who).is_some())
+    }
+
     /// Tasks that can run, but that no worker has and that wait for none. A correct hub has no such tasks.
     pub fn stuck(&self) -> impl Iterator<Item = TaskId> {
         let is_stuck = |task: &super::Task| task.stage.is_ready() && task.live == 0 && task.wanted == 0;

@@ -64,11 +64,7 @@ impl Worker {
 
     /// Whether the worker could give a task with these needs so many cores if it were idle.
     pub(in crate::hub) fn could_share(&self, needs: &Needs, cores: u32) -> bool {
-        let has = |tag| self.capacity.tags.binary_search(tag).is_ok();
-        !self.is_barred
-            && self.capacity.cores >= cores
-            && self.capacity.ram >= needs.ram
-            && needs.tags.iter().all(has)
+        !self.is_barred && self.capacity.fits(needs, cores)
     }
 
     /// Whether the worker can take a task with these needs now.

@@ -14,12 +14,13 @@ use seedbed_contract::variants;
 use seedbed_contract::{Dice, Duration, Turn};
 
 use super::work::WorkDistribution;
-use crate::call::Call;
+use crate::call::{Call, Limits, TIME_MAX};
 use crate::cluster::Command;
 use crate::dag::Edge;
 use crate::hub::{CORES_MAX, Needs, Profile, RETRIES_MAX, Spec, TAGS_MAX, UserId};
 use crate::import::jobs::{self, Job, JobColumns, JobName, Jobs, TASKS_MAX};
 use crate::import::{self, MatrixKeys};
+use crate::program::{NAME_FORM, ProgramCall, is_name};
 use crate::trust::{Fixed, Validation};
 
 /// The maximum work of a task, in nanoseconds.
@@ -85,6 +86,9 @@ settings! {
         matrix: Option<MatrixKeys> = None;
         /// Whether one of the `jobs` may take its cores on several workers at once.
         spans: bool = true;
+        /// The hub treats the tasks as runs of the native program of this name: only workers with the tag `program:NAME` get them,
+        /// and a failure ends the attempt. They still only take their `work` in time.
+        program: Option<String> = None;
     }
 }
 
@@ -99,6 +103,9 @@ settings! {
 
 impl LoadKeys {
     fn consistent(&self) -> Result<(), (&'static str, String)> {
+        if self.additions.program.as_ref().is_some_and(|name| !is_name(name)) {
+            return Err(("program", format!("must have {NAME_FORM}")));
+        }
         match (&self.submissions.workflow, &self.submissions.jobs) {
             (_, None) if self.additions.columns.is_some() => {
                 Err(("columns", "needs a table in `jobs`".into()))
@@ -385,7 +392,7 @@ impl Load {
         let submissions = &self.submissions;
         let cores_to = submissions.cores_to.unwrap_or(submissions.cores).max(submissions.cores);
         let steps = submissions.ram_to.map_or(1, |to| to.0 / submissions.ram.0.max(1)).max(1);
-        Spec {
+        let spec = Spec {
             call: Call::stand_in(format!("{number}/{name}")),
             name,
             needs: Needs {
@@ -402,6 +409,10 @@ impl Load {
             priority: dice.below(u64::from(submissions.priority) + 1) as u32,
             deadline: submissions.deadline,
             retries: submissions.retries,
+        };
+        match &self.additions.program {
+            Some(name) => as_program(spec, name),
+            None => spec,
         }
     }
 
@@ -465,6 +476,17 @@ impl Load {
             _ => told,
         }
     }
+}
+
+/// A task as `task submit` would give it to a native program.
+fn as_program(mut spec: Spec, name: &str) -> Spec {
+    let is_compared = *spec.validation.get_or_insert(Validation::None) != Validation::None;
+    let input = spec.call.argument.clone();
+    let program = ProgramCall { name: name.into(), input, is_compared, ..ProgramCall::default() };
+    if let Err(place) = spec.needs.tags.binary_search(&program.tag()) {
+        spec.needs.tags.insert(place, program.tag());
+    }
+    Spec { call: Arc::new(program.into_call(Limits { time: TIME_MAX, ..Limits::default() })), ..spec }
 }
 
 /// The workflow of a text.

@@ -30,7 +30,7 @@ pub mod __private {
         Application, EmbeddedOptions, LogSink, NODE_FILE, create_cluster, serve_embedded, with_fixed_port,
     };
     pub use crate::deploy::programs::{
-        JobNeeds, LocalPrograms, OfferPrograms, Program, ProgramJobs, ProgramList, write_programs,
+        JobNeeds, LocalPrograms, OfferPrograms, Program, ProgramJobs, ProgramList, ValueKind, write_programs,
     };
     pub use crate::registration::with_programs;
 }

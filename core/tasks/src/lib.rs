@@ -52,9 +52,15 @@ pub mod trust;
 /// Plumbing between the crates of Seedbed. It may change in any version.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::hub::state::export::{TaskRecord, takes_programs, task_record};
+    pub use crate::hub::rerun::{Rerun, RerunError, rerun};
+    pub use crate::hub::state::export::{
+        TaskDetails, TaskRecord, WorkerDetails, knows_tag, manages_batches, takes_programs, task_details,
+        task_record, worker_details,
+    };
+    pub use crate::hub::state::trail::Run;
+    pub use crate::hub::state::waiting::Wait;
     pub use crate::program::{
-        NAME_FORM, ProgramCall, TAG_PREFIX, VALUE_FORM, VALUES_MAX, failed_start, failure, is_name, is_value,
-        refusal, tag,
+        LACKS_PREFIX, NAME_FORM, ProgramCall, TAG_PREFIX, TEXT_FORM, VALUE_FORM, VALUES_MAX, failed_start,
+        failure, is_name, is_text, is_value, refusal, tag, values_tag,
     };
 }

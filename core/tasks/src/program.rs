@@ -1,8 +1,8 @@
 //! The call of a native program: one that a worker lists in its `programs.toml`.
 //!
 //! [`Service`] is frozen, and a successor would duplicate every type up to the protocol. So a program's call is a [`Call`] of
-//! `wasm` without a module, whose argument is [`MARK`] and then a [`ProgramCall`]. Earlier releases refuse that. This is the
-//! one exception to the rule against magic values, and only this file knows the encoding.
+//! `wasm` without a module, whose argument is [`MARK`] and then a [`ProgramCall`]. Earlier releases refuse that. This is an
+//! exception to the rule against magic values, and only this file knows the encoding.
 //!
 //! No user's input may take that form except through [`ProgramCall::into_call`]: [`Call::flaw`] refuses it, and so does every
 //! reader of a `Call` from text.
@@ -19,6 +19,10 @@ use crate::hub::{REASON_BYTES_MAX, TAG_BYTES_MAX};
 const MARK: &[u8] = b"\0program\x01";
 /// The start of a tag by which a worker offers a program, and of the prefix of a grant for it.
 pub const TAG_PREFIX: &str = "program:";
+/// The start of the second tag of a program that declares kinds of values. Workers of earlier releases never have it.
+const VALUES_PREFIX: &str = "values:";
+/// The start of a tag by which a worker says that it lists a program, but cannot start it.
+pub const LACKS_PREFIX: &str = "lacks:";
 /// Separates the two parts of the reason why a program has failed.
 const BEFORE_STDERR: char = '\u{1e}';
 /// Ends the reason of a [`FailureKind::NotStarted`].
@@ -31,8 +35,12 @@ const NAME_MAX: usize = TAG_BYTES_MAX - TAG_PREFIX.len();
 pub const VALUES_MAX: usize = 16;
 /// The maximum length of a value: that of a file name.
 const VALUE_MAX: usize = 255;
+/// The maximum length of a value of a declared kind: that of a path.
+const TEXT_MAX: usize = 4_096;
 /// What [`is_name`] accepts.
 pub const NAME_FORM: &str = "1 to 56 ASCII letters, digits, `_`, `.` and `-`, with neither `.` nor `-` first";
+/// What [`is_text`] accepts.
+pub const TEXT_FORM: &str = "at most 4,096 bytes, without control characters other than the tab";
 /// What [`is_value`] accepts.
 pub const VALUE_FORM: &str =
     "1 to 255 ASCII letters, digits, `_`, `.` and `-`, with neither `.` nor `-` first";
@@ -74,19 +82,27 @@ impl ProgramCall {
         tag(&self.name)
     }
 
-    /// Checks name, values and input. Returns the reason if one is invalid.
+    /// The further tag that its worker needs, if a value lacks the strict form.
+    #[must_use]
+    pub fn values_tag(&self) -> Option<String> {
+        self.values.values().any(|value| !is_value(value)).then(|| values_tag(&self.name))
+    }
+
+    /// Checks name, values and input. Returns the reason if one is invalid. Only a worker knows the kinds of the values.
     #[must_use]
     pub fn flaw(&self) -> Option<&'static str> {
+        self.flaw_with(is_text, "a value must not be longer than 4,096 bytes, nor have control characters")
+    }
+
+    fn flaw_with(&self, is_allowed: fn(&str) -> bool, if_not: &'static str) -> Option<&'static str> {
         if !is_name(&self.name) || !self.values.keys().all(|name| is_name(name)) {
             return Some("the names of a program and of its values must be short and plain");
         }
         if self.values.len() > VALUES_MAX {
             return Some("a program must not get more than 16 values");
         }
-        if !self.values.values().all(|value| is_value(value)) {
-            return Some(
-                "a value may have only letters, digits, `_`, `.` and `-`, and neither `.` nor `-` first",
-            );
+        if !self.values.values().all(|value| is_allowed(value)) {
+            return Some(if_not);
         }
         (self.input.len() > ARGUMENT_BYTES_MAX)
             .then_some("the standard input of a program must not be longer than 65,536 bytes")
@@ -97,6 +113,18 @@ impl ProgramCall {
 #[must_use]
 pub fn tag(name: &str) -> String {
     format!("{TAG_PREFIX}{name}")
+}
+
+/// The tag of the workers that declare kinds of values for the program of this name.
+#[must_use]
+pub fn values_tag(name: &str) -> String {
+    format!("{VALUES_PREFIX}{name}")
+}
+
+/// Whether a value of any kind can have this text.
+#[must_use]
+pub fn is_text(text: &str) -> bool {
+    text.len() <= TEXT_MAX && text.chars().all(|letter| letter == '\t' || !letter.is_control())
 }
 
 /// Whether a program or a value can have this name.
@@ -196,12 +224,19 @@ impl Call {
     }
 
     /// Checks the call of a program, whose task needs these tags. Returns the reason if it is invalid.
-    pub(crate) fn program_flaw(&self, tags: &[String]) -> Option<&'static str> {
+    pub(crate) fn program_flaw(&self, tags: &[String], knows_kinds: bool) -> Option<&'static str> {
         let Some(program) = ProgramCall::of(self) else { return Some(crate::call::NO_MODULE) };
         if !tags.contains(&program.tag()) {
             return Some("the task of a program must need the tag of that program");
         }
-        program.flaw().or_else(|| self.limits.flaw())
+        let flaw = if knows_kinds && tags.contains(&values_tag(&program.name)) {
+            program.flaw()
+        } else {
+            let rule =
+                "a value may have only letters, digits, `_`, `.` and `-`, and neither `.` nor `-` first";
+            program.flaw_with(is_value, rule)
+        };
+        flaw.or_else(|| self.limits.flaw())
     }
 }
 
@@ -223,8 +258,8 @@ mod tests {
     fn a_call_is_read_back_but_never_from_text() {
         let call = zip("a.txt").into_call(Limits::default());
         assert_eq!(ProgramCall::of(&call), Some(zip("a.txt")));
-        assert_eq!(call.program_flaw(&["program:zip".into()]), None);
-        assert!(call.program_flaw(&["program:zi".into()]).is_some());
+        assert_eq!(call.program_flaw(&["program:zip".into()], true), None);
+        assert!(call.program_flaw(&["program:zi".into()], true).is_some());
         assert!(call.flaw().is_some());
         assert_eq!(postcard::from_bytes(&postcard::to_allocvec(&call).unwrap()), Ok(call.clone()));
         let refusal = serde_json::from_value::<Call>(serde_json::to_value(&call).unwrap()).unwrap_err();
@@ -243,14 +278,14 @@ mod tests {
             Call { argument: longer, ..call },
         ] {
             assert_eq!(ProgramCall::of(&other), None);
-            assert!(other.program_flaw(&["program:zip".into()]).is_some());
+            assert!(other.program_flaw(&["program:zip".into()], true).is_some());
         }
     }
 
     #[test]
     fn a_value_is_no_option_no_path_and_no_shell_word() {
         for good in ["a", "_", "007", "Report-2.tar.gz", &"x".repeat(255)] {
-            assert_eq!(zip(good).flaw(), None, "{good}");
+            assert_eq!(zip(good).values_tag(), None, "{good}");
         }
         for bad in [
             "",
@@ -267,7 +302,11 @@ mod tests {
             "é",
             &"x".repeat(256),
         ] {
-            assert!(zip(bad).flaw().is_some(), "{bad}");
+            let call = zip(bad).into_call(Limits::default());
+            let both = [tag("zip"), values_tag("zip")];
+            assert!(call.program_flaw(&both[..1], true).is_some(), "{bad}");
+            assert!(call.program_flaw(&both, false).is_some(), "{bad}");
+            assert_eq!(call.program_flaw(&both, true).is_some(), bad.contains(['\n', '\0']), "{bad}");
         }
     }
 }

@@ -135,7 +135,9 @@ impl Subject for Cluster {
                 ("tasks failed", hub.ended().failed.to_string()),
                 ("decisions", hub.rules().decisions().to_string()),
             ];
-            return log.into_iter().chain(facts).collect();
+            let trouble = hub.trouble().map(|text| ("trouble", text));
+            let warning = hub.warning().map(|text| ("warning", text));
+            return log.into_iter().chain(facts).chain(trouble).chain(warning).collect();
         }
         let Some(worker) = self.worker() else { return Vec::new() };
         vec![
@@ -169,6 +171,11 @@ impl Subject for Cluster {
             Gauge::number("seedbed_tasks_failed_total", "Failed tasks.", ended.failed),
             Gauge::number("seedbed_tasks_cancelled_total", "Cancelled tasks.", ended.cancelled),
             Gauge::number("seedbed_workers", "Registered workers.", hub.worker_count() as u64),
+            Gauge::number(
+                "seedbed_workers_rested",
+                "Workers whose failed tasks succeed elsewhere.",
+                hub.rested_workers().count() as u64,
+            ),
         ];
         gauges.extend(hub_node.log().group_gauges());
         gauges

@@ -23,7 +23,7 @@ use crate::deploy::duplicate::duplicate_warning;
 
 Exit codes:
   0  all nodes that --api names are ready
-  1  one of them is not ready, the disk of any member hangs, or replication has stalled
+  1  one of them is not ready, the disk of any member hangs, replication has stalled, or a worker is rested
   2  one of them cannot be reached")]
 pub(super) struct Status {
     #[command(flatten)]
@@ -35,6 +35,10 @@ pub(super) struct Status {
 
 /// How many of a node's last events are shown, if it is the only one.
 const EVENTS_SHOWN: usize = 5;
+
+/// The names of the facts that are sentences, and get a line instead of a column. Only a trouble changes the exit code.
+const TROUBLE: &str = "trouble";
+const WARNING: &str = "warning";
 
 /// A table of these fields of each item.
 pub fn listed(items: &Value, fields: &[&str]) -> String {
@@ -131,14 +135,22 @@ fn troubles_of(status: &Value, members: &[Value]) -> Vec<String> {
             troubles.push(format!("{node} is not ready: {}", reason.unwrap_or("the disk hangs")));
         }
         troubles.extend(health.stalls.iter().map(|stall| stall.describe(node, |node| node.to_string())));
+        troubles.extend(sentences(member, TROUBLE).map(str::to_owned));
     }
     troubles
+}
+
+/// The facts of this name, of a node and of its services.
+fn sentences<'a>(status: &'a Value, name: &'a str) -> impl Iterator<Item = &'a str> {
+    let services = status["services"].as_array().into_iter().flatten();
+    services.chain([status]).filter_map(move |part| part["facts"][name].as_str())
 }
 
 /// A line for each node, a column for each thing that any of them tells.
 fn table(statuses: &[Value]) -> String {
     let mut names: Vec<&String> =
         statuses.iter().filter_map(|s| s["facts"].as_object()).flat_map(|f| f.keys()).collect();
+    names.retain(|name| ![TROUBLE, WARNING].contains(&name.as_str()));
     names.cold_sort();
     names.dedup();
     let head = ["node", "role"].into_iter().chain(names.iter().map(|name| name.as_str()));
@@ -150,7 +162,9 @@ fn table(statuses: &[Value]) -> String {
     let reasons = reasons
         .map(|status| plain(&format!("n{} is not ready: {}", status["node"], text(&status["unready"]))));
     let reasons: String = reasons.map(|reason| format!("{reason}\n")).collect();
-    let warnings: String = statuses.iter().map(flaw_warnings).collect();
+    let mut warnings: String = statuses.iter().map(flaw_warnings).collect();
+    let told: OrderedSet<&str> = statuses.iter().flat_map(|status| sentences(status, WARNING)).collect();
+    warnings.extend(told.iter().map(|warning| format!("warning: {}\n", plain(warning))));
     aligned(&std::iter::once(head).chain(rows).collect::<Vec<Vec<String>>>()) + &reasons + &warnings
 }
 

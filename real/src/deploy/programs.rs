@@ -10,7 +10,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::settings::{Bytes, Node, Problem, Problems, Span, Spanned};
-use seedbed_contract::{Duration, NodeId, Subject, settings};
+use seedbed_contract::{Duration, NodeId, Subject, settings, variants};
 use seedbed_runner::format::{Document, Report};
 use seedbed_runner::run::Registry;
 use seedbed_runtime::host::JobRunner;
@@ -47,6 +47,8 @@ settings! {
     pub struct Program {
         /// The absolute path of the executable, and its arguments. `{NAME}` in an argument stands for a value of the task.
         pub command: Spanned<Vec<Spanned<String>>>;
+        /// The kinds of the values that need not have the strict form, by name.
+        pub values: BTreeMap<String, Spanned<ValueKind>> = BTreeMap::new();
         /// Maximum running time. A task may only lower it.
         pub time: Duration = Duration::from_secs(3_600), in Duration::from_millis(1)..=DAY;
         /// If true, the standard output is the task's answer. If false, it goes to the log, and the answer is empty.
@@ -61,6 +63,21 @@ settings! {
         pub grace: Duration = Duration::from_secs(5), in Duration::from_millis(1)..=Duration::from_secs(600);
         /// A command that runs after each run, however that ends.
         pub cleanup: Vec<Spanned<String>> = Vec::new(), in 0..=WORDS_MAX;
+    }
+}
+
+variants! {
+    /// What a value of a program may be.
+    pub enum ValueKind by "kind" {
+        /// A decimal number, such as `-0.5` or `1e+5`.
+        Number {}
+        /// Any text that does not begin with `-`. It can name any file or URL.
+        Text {}
+        /// A path in a folder. It need not exist yet.
+        Path {
+            /// The absolute path of the folder.
+            below: String;
+        }
     }
 }
 

@@ -94,6 +94,8 @@ function workersFinding({ open }, workers) {
     return open ? finding("bad", `No worker is connected, so ${counted(open, "task")} cannot run. Start a worker.`)
       : finding("warning", "No worker is connected, so new tasks cannot run. Start a worker.");
   }
+  const rested = workers.filter((worker) => worker.is_there && worker.rested?.length).map((worker) => worker.worker);
+  if (rested.length) return finding("warning", `Tasks fail on ${nodeNames(rested)}, and succeed elsewhere. Check the machine, and restart it.`);
   return banned.length > 0 && finding("warning", `${nodeNames(banned)} gave wrong answers, and no longer gets tasks. Check or replace it.`);
 }
 
@@ -107,6 +109,7 @@ function tasksTable(tasks, ifEmpty) {
     submitted: (task) => timeCell(task.submitted),
     ...(tasks.some((task) => task.attempts) && { "failed attempts": (task) => task.attempts || "" }),
     ...(tasks.some((task) => task.reason) && { reason: (task) => task.reason }),
+    ...(tasks.some((task) => task.is_blocked) && { "waits for": (task) => task.waits_for }),
   }, ifEmpty);
 }
 
@@ -114,6 +117,7 @@ function workersTable(workers) {
   return table(workers, {
     worker: (worker) => nodeName(worker.worker),
     state: (worker) => worker.is_blacklisted ? marked("bad", "banned for wrong answers")
+      : worker.is_there && worker.rested?.length ? marked("bad", `rested from ${worker.rested.join(", ")}`)
       : worker.is_there ? marked("good", "connected") : marked("bad", "gone"),
     "free cores": (worker) => worker.cores && `${worker.free_cores} of ${worker.cores}`,
     memory: (worker) => worker.ram_bytes && size(worker.ram_bytes),

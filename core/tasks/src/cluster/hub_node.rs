@@ -422,7 +422,7 @@ impl HubNode {
     fn beat(&mut self, worker: Identity, running: Vec<CopyId>, cx: &mut Cx<'_>) {
         let hub = self.log.machine().hub();
         if !hub.has_worker(worker) {
-            // It registers again only when it is idle, and no revocation has reached it since it was given up.
+            // No revocation has reached it since it was given up. In earlier versions, it registers again only when it is idle.
             let copies: Vec<CopyId> = running.into_iter().filter(|copy| hub.is_useless(*copy)).collect();
             if !copies.is_empty() {
                 cx.send_now(node(worker), Message::Revoke { copies });
@@ -446,7 +446,9 @@ impl HubNode {
             cx.now,
         );
         let copies = hub.dropped(worker, &has);
-        let unwanted = has.into_iter().filter(|copy| !hub.is_wanted(*copy));
+        // A lost copy that has not returned with its worker would use cores that the hub takes for free.
+        let is_wanted = if hub.rules().tracks_incidents() { Hub::is_current } else { Hub::is_wanted };
+        let unwanted = has.into_iter().filter(|copy| !is_wanted(hub, *copy));
         outbox.revoke.insert(node(worker), unwanted.collect());
         self.send(outbox, cx);
         if !copies.is_empty() {

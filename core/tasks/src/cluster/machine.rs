@@ -102,7 +102,7 @@ impl ReplicatedHub {
         let is_done = progress.event.advance(&mut self.hub, when, event, outputs, budget);
         for output in &outputs[before..] {
             match output {
-                Output::Lost { worker } => _ = self.begun.remove(worker),
+                Output::Lost { worker } => self.hub.note_lost_life(*worker, self.begun.remove(worker)),
                 Output::Reply { reply, .. } => progress.reply = Some(answer(reply)),
                 _ => {}
             }
@@ -211,6 +211,7 @@ impl Machine for ReplicatedHub {
             Change::Join { worker, begun, .. } if machine.begun(*worker) == Some(*begun) => true,
             Change::Join { worker, begun, capacity } => {
                 let event = Event::Registered { worker: *worker, capacity: capacity.clone() };
+                progress.event.is_return = machine.hub.lost_life(*worker) == Some(*begun);
                 // In one step, because the node welcomes the worker with its number.
                 while !machine.decide(
                     (moment.now, moment.draw),

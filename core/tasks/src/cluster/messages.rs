@@ -21,7 +21,7 @@ use crate::trust::{Fixed, Identity, Judgement, Reason};
 /// A message between the hub and a worker.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Message {
-    /// To the hub: a worker registers, without any copies.
+    /// To the hub: a worker registers. It keeps the copies that it got since it started.
     Join {
         /// The identity of the worker.
         worker: Identity,

@@ -19,9 +19,8 @@
 //! With `hubs_compute`, a hub has a worker inside. With `any_hub`, every node is such a pair, and the members of the log decide
 //! which half of it works (`hubs`).
 //!
-//! A worker that the hub gave up finishes its copies before it joins again, because the hub assumes that a
-//! joining worker is idle. It starts no more copies than fit into its cores and memory, because assignments
-//! that the hub considers lost may arrive late. While its disk is full, the hub refuses everything.
+//! A worker that the hub gave up joins again at once, and keeps its copies. It starts no more copies than fit into its cores
+//! and memory, because assignments that the hub considers lost may arrive late. While its disk is full, the hub refuses everything.
 
 mod clients;
 pub(crate) mod defect;
@@ -96,7 +95,7 @@ impl Cluster {
 }
 
 impl Protocol for Cluster {
-    const VERSION: u16 = 5;
+    const VERSION: u16 = 6;
     const OLDEST: u16 = 3;
     type Config = Config;
     type Message = Message;

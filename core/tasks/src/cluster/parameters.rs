@@ -13,7 +13,7 @@ use crate::experiment::offers::Offers;
 use crate::experiment::probe::Watts;
 use crate::experiment::saboteurs::Saboteurs;
 use crate::experiment::workload::recorded::RecordedJobs;
-use crate::hub::{self, CORES_MAX, Rules, TAGS_MAX};
+use crate::hub::{self, CORES_MAX, Rules, WORKER_TAGS_MAX};
 use crate::trust::{self, Comparator, Saboteur};
 
 /// The maximum number of hubs.
@@ -82,7 +82,7 @@ settings! {
         /// Maximum amount of memory. The amount is a uniformly random multiple of `ram`.
         pub ram_to: Option<Bytes> = None;
         /// Tags of the worker, which tasks can require. In ascending order, without duplicates.
-        pub tags: Vec<String> = Vec::new(), in 0..=TAGS_MAX;
+        pub tags: Vec<String> = Vec::new(), in 0..=WORKER_TAGS_MAX;
         /// Speed of a core: the work in seconds that it does per second.
         pub speed: f64 = 1.0, in 0.000_001..=1_000_000.0;
         /// Rate at which the worker receives data.
@@ -243,8 +243,11 @@ impl Config {
     }
 
     pub(crate) fn set_offers(&mut self, offers: &Arc<Offers>) -> Result<(), String> {
-        if offers.by_node.iter().any(|offer| offer.tags.len() > TAGS_MAX) {
-            return Err(format!("with `processor-sharing`, a worker may have at most {} tags", TAGS_MAX - 1));
+        if offers.by_node.iter().any(|offer| offer.tags.len() > WORKER_TAGS_MAX) {
+            return Err(format!(
+                "with `processor-sharing`, a worker may have at most {} tags",
+                WORKER_TAGS_MAX - 1
+            ));
         }
         self.offers = Arc::clone(offers);
         Arc::make_mut(&mut self.rules).topology.paths.clone_from(&offers.paths);

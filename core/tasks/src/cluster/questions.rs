@@ -68,7 +68,7 @@ fn told(hub: &Hub, id: TaskId, task: TaskView<'_>) -> TaskStatus {
 
 fn workers(hub: &Hub) -> Vec<WorkerStatus> {
     let there: seedbed_contract::ordered::OrderedMap<_, _> = hub.workers().collect();
-    let known = hub.book().standings().map(|(who, _)| who);
+    let known = hub.book().standings().map(|(who, _)| who).chain(hub.absent_workers());
     let names: seedbed_contract::ordered::OrderedSet<_> = known.chain(there.keys().copied()).collect();
     let of = |worker| {
         let (view, standing) = (there.get(&worker), hub.book().standing(worker));

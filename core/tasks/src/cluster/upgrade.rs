@@ -1,38 +1,41 @@
 //! The leading hub switches to the latest [rules](crate::hub::Rules) only when all hubs can apply them.
 //!
-//! Each term opens with rules that all supported releases know. Once all members speak version 5, the leader logs the latest
-//! decisions, which then stay. Those of version 4 differ only after a copy is lost, so while an older member is left, the leader
+//! Each term opens with rules that all supported releases know. Once all members speak version 5 or a later one, the leader
+//! logs its decisions, which then stay. Those of version 4 differ only after a copy is lost, so while an older member is left, the leader
 //! logs them before the first loss, or when it succeeds a leader that may have seen one.
 
 use std::sync::Arc;
 
-use super::Cx;
+use seedbed_contract::Protocol;
+
 use super::hub_node::{HubNode, node};
 use super::machine::Change;
-use crate::hub::{Event, Rules};
+use super::{Cluster, Cx};
+use crate::hub::Event;
 
 /// The version of the protocol from which hubs retry stranded tasks.
 const RETRIES_STRANDED: u16 = 4;
-/// The version of the protocol from which hubs know the latest decisions.
-const LATEST_DECISIONS: u16 = 5;
+/// The version of the protocol from which decisions outlast their term.
+const LASTING_DECISIONS: u16 = 5;
+/// The version of the protocol from which a worker may register while it runs copies.
+pub(super) const BUSY_WORKERS_RETURN: u16 = 6;
 
 impl HubNode {
     /// Logs the rules that must not wait for a loss.
     pub(super) fn upgrade_rules_if_due(&mut self, cx: &mut Cx<'_>) {
-        if cx.version >= LATEST_DECISIONS || self.log.term() > 1 {
+        if cx.version >= LASTING_DECISIONS || self.log.term() > 1 {
             self.upgrade_rules(cx);
         }
     }
 
     /// Logs the latest rules that all hubs can apply, once in a term.
     pub(super) fn upgrade_rules(&mut self, cx: &mut Cx<'_>) {
-        let version = cx.version.min(LATEST_DECISIONS);
+        let version = cx.version.min(Cluster::VERSION);
         if !self.leads() || version < RETRIES_STRANDED || version <= self.upgraded_to {
             return;
         }
         self.upgraded_to = version;
-        let latest = &*self.config.rules;
-        let rules = if version == LATEST_DECISIONS { Rules::clone(latest) } else { latest.of_version_4() };
+        let rules = self.config.rules.of_version(version);
         if self.hub().rules().decisions() < rules.decisions() {
             let change = Arc::new(Change::Events(vec![rules.event()]));
             self.with_log(|log, cx| log.change(change, cx), cx);

@@ -12,6 +12,7 @@ use super::defect::Defect;
 use super::in_flight::InFlight;
 use super::messages::{AssignedCopy, How, Job, JobOutcome, Message, Notice, Refusal, Reply, Timer};
 use super::parameters::{Config, WorkerSpec};
+use super::upgrade::BUSY_WORKERS_RETURN;
 use super::{Cluster, Cx, HUB};
 use crate::call::{Service, stand_in};
 use crate::hub::{Capacity, CopyId};
@@ -205,7 +206,7 @@ impl Worker {
             Input::Link { peer, up: true } if self.config.may_be_hub(peer) => {
                 self.results_in_flight.lose(peer);
                 if !self.is_welcome {
-                    self.join_when_idle(cx);
+                    self.rejoin(cx);
                 }
             }
             _ => {}
@@ -229,10 +230,9 @@ impl Worker {
         cx.set_within(Timer::Heartbeat, Duration::ZERO..beat);
     }
 
-    /// Registers, unless copies are still running. The hub assumes that a newly registered worker is idle. So
-    /// the worker first finishes its copies, and the hub still compares their results.
-    fn join_when_idle(&self, cx: &mut Cx<'_>) {
-        if self.running.is_empty() {
+    /// Registers again. A hub of an earlier version would take the worker for idle, so there it first finishes its copies.
+    fn rejoin(&self, cx: &mut Cx<'_>) {
+        if self.running.is_empty() || cx.version >= BUSY_WORKERS_RETURN {
             self.join(cx);
         }
     }
@@ -286,7 +286,7 @@ impl Worker {
             }
             Message::Unknown { worker } if worker == self.me => {
                 self.is_welcome = false;
-                self.join_when_idle(cx);
+                self.rejoin(cx);
             }
             Message::Refused { worker, .. } if worker == self.me => self.is_welcome = false,
             // Others are for an earlier life, which may have had another capacity.
@@ -294,7 +294,7 @@ impl Worker {
             // A late registration of an earlier life may have replaced this one. If not, the hub only repeats its welcome.
             Message::Welcome { .. } | Message::Assign { .. } if self.is_welcome => {
                 self.is_welcome = false;
-                self.join_when_idle(cx);
+                self.rejoin(cx);
             }
             Message::Revoke { copies } => copies.into_iter().for_each(|copy| self.stop(copy, cx)),
             Message::Taken { copies } => {

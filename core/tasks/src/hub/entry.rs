@@ -10,10 +10,13 @@ use super::lifecycle::stage::TaskStage;
 use super::state::profile::Profile;
 use crate::call::Call;
 use crate::dag::{Edge, GraphError};
+use crate::program::TAG_PREFIX;
 use crate::trust::{Fixed, Identity, Judgement, TaskAnswer, Validation};
 
 /// The maximum number of tags of a task or a worker.
 pub const TAGS_MAX: usize = 16;
+/// The same for a worker from decisions 7 on, because a program with declared values has a second tag.
+pub(crate) const WORKER_TAGS_MAX: usize = 2 * TAGS_MAX;
 /// The maximum length of a tag, in bytes.
 pub const TAG_BYTES_MAX: usize = 64;
 /// The maximum number of cores of a task or a worker.
@@ -403,6 +406,13 @@ pub enum RequestError {
     KeyReused,
 }
 
+impl Needs {
+    /// The name of the native program that they ask for. It is empty for all built-in ones.
+    pub(super) fn program(&self) -> &str {
+        self.tags.iter().find_map(|tag| tag.strip_prefix(TAG_PREFIX)).unwrap_or_default()
+    }
+}
+
 impl Spec {
     /// The cost that counts towards the user's share, in core-nanoseconds.
     pub(super) fn cost(&self) -> u128 {
@@ -414,7 +424,7 @@ impl Spec {
         if self.needs.cores == 0 || self.needs.cores > CORES_MAX {
             return Some("it must need between 1 and 1,000,000 cores");
         }
-        if !are_tags(&self.needs.tags) {
+        if !are_tags(&self.needs.tags, TAGS_MAX) {
             return Some("tags must be few, short, in ascending order, and each there once");
         }
         if let Some(flaw) = self.call.flaw() {
@@ -461,8 +471,8 @@ impl Capacity {
 }
 
 /// Whether this is a valid list of tags.
-pub(super) fn are_tags(tags: &[String]) -> bool {
-    tags.len() <= TAGS_MAX
+pub(super) fn are_tags(tags: &[String], count_max: usize) -> bool {
+    tags.len() <= count_max
         && tags.iter().all(|tag| tag.len() <= TAG_BYTES_MAX)
         && tags.windows(2).all(|pair| pair[0] < pair[1])
 }

@@ -20,6 +20,8 @@
 //! this attempt, and its late answer is still compared. A copy occupies its worker until it is known to have
 //! stopped: by its result, by a heartbeat, or because the worker is lost. When an attempt fails, the task
 //! rests and starts again with new votes. Answers to the old attempt do not count in the new one.
+//! In `lifecycle`, `absence` handles workers that return, `failures` and `rests` those that fail, and `review` the tasks that all
+//! workers have had.
 //!
 //! # The choice of a worker
 //!
@@ -71,11 +73,13 @@ pub use builtin::queue::{Key, QueuePolicy, Shares};
 pub(crate) use custom::Usage;
 pub use dispatch::line::Binding;
 pub(crate) use dispatch::overrides::Override;
+pub(crate) use entry::WORKER_TAGS_MAX;
 pub use entry::{
     CORES_MAX, Capacity, CopyId, CopyOutcome, Entry, Event, NEEDS_MAX, Needs, Output, RETRIES_MAX, Reply,
     RequestError, Spec, TAG_BYTES_MAX, TAGS_MAX, TaskId, UserId,
 };
 pub use lifecycle::health::Health;
+pub(crate) use lifecycle::rerun;
 pub use lifecycle::stage::{TaskFailure, TaskStage};
 pub(crate) use lifecycle::stranded::LOST_MAX;
 pub use lifecycle::watch::Watch;

@@ -64,7 +64,8 @@ settings! {
         pub deviation: Duration = Duration::from_millis(100);
         /// Additional delay of a heartbeat that the hub accepts without suspicion (`phi-accrual`).
         pub pause: Duration = Duration::ZERO;
-        /// If no worker could take a task, even an idle one, its attempt fails after this time.
+        /// If no worker could take a task, even an idle one, its attempt fails after this time. The time begins anew when a
+        /// suitable worker is lost.
         pub patience: Duration = Duration::from_secs(600), in Duration::from_millis(1)..=Duration::from_secs(31_536_000);
         /// Pause after the first failed attempt of a task. It doubles with each further one.
         pub backoff: Duration = Duration::from_secs(1);
@@ -99,7 +100,11 @@ settings! {
 /// - 5: a task that has lost copies, and has no worker left, gets its next attempt without waiting for `patience`.
 /// - 6: policies choose among all workers. Plans use all cores, and know wide tasks and other work. Tasks may be programs.
 ///   Obsolete timeouts cause no entries.
-const DECISIONS: u32 = 6;
+/// - 7: a worker returns with its copies, and `patience` counts from its loss. Tasks avoid workers that have failed them, and such
+///   workers rest. Failed tasks can be run again. Other finished tasks lose their input.
+const DECISIONS: u32 = 7;
+/// The decisions of hubs that speak version 5 of the protocol.
+const PROGRAM_DECISIONS: u32 = 6;
 /// The decisions of hubs that speak version 4 of the protocol.
 const STRANDED_DECISIONS: u32 = 5;
 /// The latest decisions that all supported releases know. They would apply later ones like these, and diverge.
@@ -179,9 +184,15 @@ impl Rules {
         Self { decisions: COMPATIBLE_DECISIONS, ..self.clone() }
     }
 
-    /// These parameters, with the decisions of version 4 of the protocol.
-    pub(crate) fn of_version_4(&self) -> Self {
-        Self { decisions: STRANDED_DECISIONS, ..self.clone() }
+    /// These parameters, with the decisions of a version of the protocol.
+    pub(crate) fn of_version(&self, version: u16) -> Self {
+        let decisions = match version {
+            ..=3 => COMPATIBLE_DECISIONS,
+            4 => STRANDED_DECISIONS,
+            5 => PROGRAM_DECISIONS,
+            _ => DECISIONS,
+        };
+        Self { decisions, ..self.clone() }
     }
 
     /// The version of the decisions.
@@ -205,6 +216,11 @@ impl Rules {
 
     pub(super) const fn runs_programs(&self) -> bool {
         self.decisions >= 6
+    }
+
+    /// Whether the state has [`Incidents`](super::state::incidents::Incidents), and the trails of tasks.
+    pub(crate) const fn tracks_incidents(&self) -> bool {
+        self.decisions >= 7
     }
 
     /// The decisions that follow when the log names these. Each term opens with compatible ones, but a state that has a supplement

@@ -18,6 +18,8 @@ pub(crate) const BUDGET: usize = 2 * SLICE;
 /// How far an event has come, and what its [`Transition`] has noted.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SlicedEvent {
+    /// Whether it is the registration of a lost worker that has not restarted. The frozen [`Event`] cannot say so.
+    pub(crate) is_return: bool,
     next: Next,
     workers_with_room: OrderedSet<Identity>,
     unassigned: OrderedSet<(Key, TaskId)>,
@@ -66,6 +68,9 @@ impl SlicedEvent {
                 hub.rules.topology.clone(),
             ) {
                 rules.policy(None).take_over(&mut hub.state.book);
+                if rules.tracks_incidents() && !hub.rules.tracks_incidents() {
+                    hub.state.drop_earlier_inputs();
+                }
                 hub.rules = Arc::new(rules);
                 if let Some(custom) = &mut hub.custom {
                     custom.index_alarms(&hub.rules, &hub.state);
@@ -77,7 +82,7 @@ impl SlicedEvent {
         self.exchange(&mut step);
         let mut next = std::mem::take(&mut self.next);
         let is_done = loop {
-            next = step.go_on(next, event, budget);
+            next = step.go_on(next, event, self.is_return, budget);
             let is_done = matches!(next, Next::Done);
             if is_done || *budget == 0 {
                 break is_done;
@@ -105,7 +110,7 @@ impl SlicedEvent {
 
 impl Transition<'_> {
     /// Does the next part of an event. A part that is enough for a step uses up the budget.
-    fn go_on(&mut self, next: Next, event: &Event, budget: &mut usize) -> Next {
+    fn go_on(&mut self, next: Next, event: &Event, is_return: bool, budget: &mut usize) -> Next {
         match next {
             Next::Begin => {
                 // Under new rules, tasks may start that waited under the old ones.
@@ -115,7 +120,7 @@ impl Transition<'_> {
                 let is_large = Batch::of(event).is_some_and(Batch::is_large);
                 *budget = if is_large { 0 } else { budget.saturating_sub(1) };
                 self.outdate_keys();
-                self.take(event)
+                self.take(event, is_return)
             }
             Next::Submit(mut phase) => {
                 let Some(batch) = Batch::of(event) else { return Next::Dispatch };
@@ -153,10 +158,11 @@ impl Transition<'_> {
             return Next::Dispatch;
         }
         self.prune_alarms();
+        self.sweep_alarms();
         Next::Done
     }
 
-    fn take(&mut self, event: &Event) -> Next {
+    fn take(&mut self, event: &Event, is_return: bool) -> Next {
         match event {
             Event::Submit { .. } | Event::SubmitProfiled { .. } | Event::SubmitOnce { .. } => {
                 return Next::Submit(Box::new(Phase::Admit));
@@ -180,6 +186,7 @@ impl Transition<'_> {
             Event::Resumed { next_copy } => self.state.next_copy = self.state.next_copy.max(next_copy.0),
             Event::Clock { epoch } => self.state.epoch = *epoch,
             Event::Rules { .. } => self.review_queue(),
+            Event::Registered { worker, capacity } if is_return => self.take_back(*worker, capacity),
             Event::Registered { worker, capacity } => self.register(*worker, capacity),
             Event::Dropped { worker, copies } => self.drop_copies(*worker, copies),
             Event::Led => self.begin_watch(),

@@ -140,6 +140,15 @@ impl Votes {
         self.seats.insert(Identity::HUB, Seat::Answered { answer, judged: true });
     }
 
+    /// Records that a worker whose seat has lapsed still has the task.
+    pub(crate) fn resume(&mut self, who: Identity) {
+        self.seats.insert(who, Seat::Asked);
+    }
+
+    pub(crate) fn seat(&self, who: Identity) -> Option<&Seat> {
+        self.seats.get(who)
+    }
+
     /// Removes the seat of a worker. Only the deliberate bug `seat-after-lease` does this.
     pub(crate) fn vacate(&mut self, who: Identity) {
         self.seats.remove(who);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, bail, ensure};
-use seedbed_core_tasks::__private::{VALUE_FORM, is_value};
+use seedbed_core_tasks::__private::{TEXT_FORM, is_text, is_value};
 use seedbed_real::commands::client::plain;
 use seedbed_runtime::http::rest::excerpt;
 
@@ -41,7 +41,8 @@ pub(super) fn of_ranges(text: &str) -> anyhow::Result<Vec<Element>> {
     Ok(indexes.into_iter().map(|index| Element { index, line: None }).collect())
 }
 
-fn numbers(range: &str) -> Option<impl Iterator<Item = u64>> {
+/// The numbers of one range.
+pub(super) fn numbers(range: &str) -> Option<impl Iterator<Item = u64>> {
     let (bounds, step) = range.split_once(':').unwrap_or((range, "1"));
     let (first, last) = bounds.split_once('-').unwrap_or((bounds, bounds));
     let (first, last, step): (u64, u64, usize) =
@@ -49,17 +50,16 @@ fn numbers(range: &str) -> Option<impl Iterator<Item = u64>> {
     (first <= last && step > 0).then(|| (first..=last).step_by(step))
 }
 
-/// An element for each line that is not blank.
-pub(super) fn of_lines(bytes: &[u8]) -> anyhow::Result<Vec<Element>> {
+/// An element for each line that is not blank. Spaces at its ends are dropped, unless they may belong to a text or a path.
+pub(super) fn of_lines(bytes: &[u8], has_kinds: bool) -> anyhow::Result<Vec<Element>> {
     ensure!(!bytes.contains(&0), "it has null bytes, as UTF-16 does: save it as UTF-8");
-    let text = String::from_utf8_lossy(bytes);
+    let text = std::str::from_utf8(bytes).context("save it as UTF-8")?;
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
     let mut elements = Vec::new();
-    for (index, line) in
-        (1..).zip(text.split(['\n', '\r']).map(str::trim)).filter(|(_, line)| !line.is_empty())
-    {
-        if !is_value(line) {
-            bail!("line {index} is `{}`: expected {VALUE_FORM}", plain(excerpt(line)));
+    for (index, line) in (1..).zip(text.split(['\n', '\r'])).filter(|(_, line)| !line.trim().is_empty()) {
+        let line = if !has_kinds && is_value(line.trim()) { line.trim() } else { line };
+        if !is_text(line) {
+            bail!("line {index} is `{}`: expected {TEXT_FORM}", plain(excerpt(line)));
         }
         ensure!(elements.len() < SUBMITTED_MAX, "it has more than {SUBMITTED_MAX} lines: split it");
         elements.push(Element { index, line: Some(line.into()) });
@@ -88,12 +88,16 @@ mod tests {
         let expected =
             [(1, "a.txt"), (3, "b")].map(|(index, line)| Element { index, line: Some(line.into()) });
         for text in ["a.txt\n\nb", "\u{feff}a.txt\r\n\r\nb \r\n", "a.txt\r\rb\r"] {
-            assert_eq!(of_lines(text.as_bytes()).unwrap(), expected);
+            assert_eq!(of_lines(text.as_bytes(), false).unwrap(), expected);
         }
-        for (bytes, told) in
-            [(&b"a\nin/b\n"[..], "line 2 is `in/b`"), (b"\xff\xfea\0", "UTF-16"), (b"\n", "no lines")]
-        {
-            assert!(of_lines(bytes).unwrap_err().to_string().contains(told), "{told}");
+        assert_eq!(of_lines(b" a \r\n", true).unwrap()[0].line.as_deref(), Some(" a "));
+        for (bytes, told) in [
+            (&b"a\nb\x1b\n"[..], "line 2 is `b"),
+            (b"caf\xe9", "UTF-8"),
+            (b"\xff\xfea\0", "UTF-16"),
+            (b"\n", "no lines"),
+        ] {
+            assert!(of_lines(bytes, true).unwrap_err().to_string().contains(told), "{told}");
         }
     }
 }

@@ -1,14 +1,16 @@
 //! `seedbed task`: tasks for the workers of a hub, over the hub's HTTP API.
 
 mod array;
+mod batch;
 mod export;
 mod progress;
+mod ranges;
 mod show;
 mod submit;
+mod wait;
 mod workflow;
 
 use std::fs;
-use std::io::Write;
 use std::path::PathBuf;
 
 use anyhow::Context;
@@ -16,7 +18,7 @@ use clap::{Args, Subcommand};
 use seedbed_core_tasks::call::MODULE_BYTES_MAX;
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::settle;
-use seedbed_real::commands::client::{Endpoints, plain};
+use seedbed_real::commands::client::{ClientError, Endpoints, plain};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};
 use serde_json::Value;
@@ -38,7 +40,8 @@ const EXAMPLES: &str = "Examples, with the hub and workers that `seedbed up comp
   seedbed task submit --workflow montage.json --scale 0.01 --wait
   seedbed task module program.wasm
   seedbed task list --stage running
-  seedbed task result 17
+  seedbed task retry 0-99 --wait
+  seedbed task result 0-99
   seedbed events --follow
 
 With several hubs, as in --api http://127.0.0.1:7300 --api http://127.0.0.1:7301, the next one is asked if one is
@@ -62,10 +65,12 @@ enum Verb {
     Progress(progress::Progress),
     /// Write the tasks as a table of jobs, which a scenario can replay under other policies.
     Export(export::Export),
-    /// Cancel a task and all tasks that depend on it.
-    Cancel(Cancel),
-    /// Print the accepted answer of a task, byte for byte.
-    Result(Answer),
+    /// Cancel tasks, and all tasks that depend on them.
+    Cancel(batch::Cancel),
+    /// Run the failed ones of these tasks again, and print their new numbers.
+    Retry(batch::Retry),
+    /// Print the accepted answers of tasks, byte for byte and in order. Fails unless all have one.
+    Result(batch::Collect),
     /// Print the workers, one per line, with their trust and free cores.
     Workers(show::Workers),
     /// Store a WebAssembly module at the hub, and print its ID for --module.
@@ -106,7 +111,7 @@ impl Selection {
     }
 
     /// Reads the pages of a route, and passes on each selected task.
-    fn visit(&self, hubs: &mut Nodes, route: &str, mut visit: impl FnMut(&Value)) -> anyhow::Result<()> {
+    fn visit(&self, hubs: &mut Nodes, route: &str, mut visit: impl FnMut(&Value)) -> Result<(), ClientError> {
         let user = self.user.map_or_else(String::new, |user| format!("&user={user}"));
         let is_selected = |task: &u64| self.to.is_none_or(|to| *task <= to);
         let mut next = Some(self.from);
@@ -118,28 +123,6 @@ impl Selection {
         }
         Ok(())
     }
-}
-
-#[derive(Args, Debug)]
-struct Cancel {
-    #[command(flatten)]
-    hubs: Endpoints,
-    /// Number of the task.
-    task: u64,
-    /// Number of the user who submitted the task.
-    #[arg(long, value_name = "NUMBER", default_value_t = 0)]
-    user: u64,
-}
-
-#[derive(Args, Debug)]
-struct Answer {
-    #[command(flatten)]
-    hubs: Endpoints,
-    /// Number of the task.
-    task: u64,
-    /// The file to write. Default: standard output.
-    #[arg(long, value_name = "FILE")]
-    out: Option<PathBuf>,
 }
 
 #[derive(Args, Debug)]
@@ -159,6 +142,7 @@ impl Tasks {
             Verb::Progress(progress) => progress.execute(),
             Verb::Export(export) => export.execute(),
             Verb::Cancel(cancel) => cancel.execute(),
+            Verb::Retry(retry) => retry.execute(),
             Verb::Result(answer) => answer.execute(),
             Verb::Workers(workers) => workers.execute(),
             Verb::Module(module) => module.execute(),
@@ -169,47 +153,13 @@ impl Tasks {
 impl TaskTarget {
     fn execute(&self) -> Done {
         let mut hubs = Nodes::new(&self.hubs)?;
-        let task = match self.wait {
-            true => ended(&mut hubs, self.task)?,
-            false => hubs.get(&format!("/api/v1/tasks/{}", self.task))?,
-        };
+        let mut task = hubs.get(&format!("/api/v1/tasks/{}", self.task))?;
+        if self.wait {
+            task = wait::Waiter::new(&mut hubs).ended(self.task)?;
+        }
         match self.json {
             true => print(&format!("{task}\n"))?,
             false => print(&show::lines(&task))?,
-        }
-        Ok(Verdict::Holds)
-    }
-}
-
-impl Cancel {
-    fn execute(&self) -> Done {
-        let path = format!("/api/v1/tasks/{}?user={}", self.task, self.user);
-        let mut hubs = Nodes::new(&self.hubs)?;
-        let answer = hubs.ask(|hub| hub.send(Method::DELETE, &path, &[], ""));
-        if hubs.has_repeated() && answer.as_ref().is_err_and(|error| error.status == Some(409)) {
-            // The first request may have cancelled it, and its answer got lost with the hub.
-            let task = hubs.get(&format!("/api/v1/tasks/{}", self.task))?;
-            if task["stage"] == "cancelled" && (self.user == 0 || task["user"] == self.user) {
-                return Ok(Verdict::Holds);
-            }
-        }
-        answer?;
-        Ok(Verdict::Holds)
-    }
-}
-
-impl Answer {
-    fn execute(&self) -> Done {
-        let path = format!("/api/v1/tasks/{}/result", self.task);
-        let answer = Nodes::new(&self.hubs)?.ask(|hub| hub.download(&path))?;
-        match &self.out {
-            Some(file) => {
-                fs::write(file, answer).with_context(|| format!("cannot write {}", file.display()))?
-            }
-            None => std::io::stdout()
-                .lock()
-                .write_all(&answer)
-                .context("cannot write the answer to standard output")?,
         }
         Ok(Verdict::Holds)
     }
@@ -233,18 +183,3 @@ impl Module {
 
 /// The stages in which a task's life is over.
 const FINAL: [&str; 3] = ["validated", "failed", "cancelled"];
-
-/// Waits for the end of a task.
-fn ended(hubs: &mut Nodes, task: u64) -> anyhow::Result<Value> {
-    loop {
-        let status = hubs.get(&format!("/api/v1/tasks/{task}?wait=true"))?;
-        match status["stage"].as_str() {
-            Some(stage) if FINAL.contains(&stage) => return Ok(status),
-            Some(_) => {}
-            None => anyhow::bail!(
-                "the answer of {} has no stage for task {task}: check that the address is that of a hub",
-                hubs.base()
-            ),
-        }
-    }
-}

@@ -6,9 +6,11 @@ use std::time::Duration;
 use anyhow::ensure;
 use clap::Args;
 use seedbed_core_tasks::hub::TaskStage;
+use seedbed_real::commands::client::ClientError;
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};
 
+use super::wait::Waiter;
 use super::{Endpoints, FINAL, Selection, show};
 
 /// Between two looks at the tasks.
@@ -38,24 +40,47 @@ struct Tally {
     counts: BTreeMap<String, usize>,
     /// The lines of the first failed tasks.
     failures: Vec<String>,
+    /// The line of the first task that no connected worker will take.
+    blocked: String,
+}
+
+/// What one pass over the tasks has seen.
+#[derive(Default)]
+struct Look {
+    all: Tally,
+    /// The tasks before the first open one. They cannot change, so the next pass starts after them, at `from`.
+    settled: Tally,
+    from: u64,
+    is_open: bool,
+}
+
+impl Look {
+    fn next(&self, tasks: &Selection, hubs: &mut Nodes) -> Result<Self, ClientError> {
+        let mut next = Self {
+            all: self.settled.clone(),
+            settled: self.settled.clone(),
+            from: self.from,
+            is_open: false,
+        };
+        Selection { from: self.from, ..*tasks }.visit(hubs, "/api/v1/tasks", |task| {
+            next.all.add(task);
+            next.is_open |= !FINAL.iter().any(|stage| task["stage"] == *stage);
+            if !next.is_open {
+                next.settled.add(task);
+                next.from = task["task"].as_u64().map_or(next.from, |number| number + 1);
+            }
+        })?;
+        Ok(next)
+    }
 }
 
 impl Progress {
     pub(super) fn execute(&self) -> Done {
         let mut hubs = Nodes::new(&self.hubs)?;
-        // The tasks before the first open one cannot change, so each look starts after them.
-        let (mut settled, mut rest) = (Tally::default(), self.tasks.clone());
+        let mut look = Look { from: self.tasks.from, ..Look::default() }.next(&self.tasks, &mut hubs)?;
         let mut shown = String::new();
         let tally = loop {
-            let (mut tally, mut is_open) = (settled.clone(), false);
-            rest.clone().visit(&mut hubs, "/api/v1/tasks", |task| {
-                tally.add(task);
-                is_open |= !FINAL.iter().any(|stage| task["stage"] == *stage);
-                if !is_open {
-                    settled.add(task);
-                    rest.from = task["task"].as_u64().map_or(rest.from, |number| number + 1);
-                }
-            })?;
+            let tally = &look.all;
             // A script would take the success of an empty selection for that of its tasks.
             ensure!(
                 self.tasks.is_all() || !tally.counts.is_empty(),
@@ -65,10 +90,11 @@ impl Progress {
                 shown = tally.line();
                 print(&shown)?;
             }
-            if !(self.wait && is_open) {
-                break tally;
+            if !(self.wait && look.is_open) {
+                break look.all;
             }
             std::thread::sleep(LOOK);
+            look = Waiter::new(&mut hubs).read(|hubs| look.next(&self.tasks, hubs))?;
         };
         print(&tally.failures.concat())?;
         let hidden = tally.count("failed") - tally.failures.len();
@@ -86,6 +112,9 @@ impl Progress {
 impl Tally {
     fn add(&mut self, task: &serde_json::Value) {
         *self.counts.entry(task["stage"].as_str().unwrap_or_default().into()).or_default() += 1;
+        if task["is_blocked"] == true && self.blocked.is_empty() {
+            self.blocked = show::line(task);
+        }
         if task["stage"] == "failed" && self.failures.len() < FAILURES_SHOWN {
             self.failures.push(show::line(task));
         }
@@ -101,6 +130,6 @@ impl Tally {
         let stages = TaskStage::NAMES.iter().filter(|stage| self.count(stage) > 0);
         let stages: Vec<String> = stages.map(|stage| format!("{} {stage}", self.count(stage))).collect();
         let colon = if stages.is_empty() { "" } else { ": " };
-        format!("{ended} of {all} tasks have ended{colon}{}\n", stages.join(", "))
+        format!("{ended} of {all} tasks have ended{colon}{}\n{}", stages.join(", "), self.blocked)
     }
 }

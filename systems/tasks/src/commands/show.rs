@@ -1,7 +1,7 @@
 //! `seedbed task list` and `workers`: what there is, a line for each.
 
 use clap::Args;
-use seedbed_core_tasks::__private::TAG_PREFIX;
+use seedbed_core_tasks::__private::{LACKS_PREFIX, TAG_PREFIX};
 use seedbed_real::commands::client::{plain, words};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};
@@ -15,7 +15,7 @@ use super::Endpoints;
   seedbed task list --stage failed --user 3 --api http://127.0.0.1:7300
   seedbed task list --json --api http://127.0.0.1:7300 | jq .stage
 
-Each line shows the task's number, its stage, its name, and the reason if it failed.")]
+Each line shows the task's number, its stage, its name, and the reason if it failed or finds no worker.")]
 pub(super) struct List {
     #[command(flatten)]
     hubs: Endpoints,
@@ -81,19 +81,37 @@ impl Workers {
 /// A task in a line.
 pub(super) fn line(task: &Value) -> String {
     let word = |name: &str| plain(&words(&task[name]));
-    let reason = task["reason"].as_str().map_or_else(String::new, |reason| format!(": {}", plain(reason)));
-    format!("{} {} {}{reason}\n", word("task"), word("stage"), word("name"))
+    let reason = match task["reason"].as_str() {
+        Some(reason) => format!(": {}", plain(reason)),
+        None if task["is_blocked"] == true => format!(": waits for {}", word("waits_for")),
+        None => String::new(),
+    };
+    let rerun =
+        task["rerun_as"].as_u64().map_or_else(String::new, |rerun| format!(" (run again as task {rerun})"));
+    format!("{} {} {}{reason}{rerun}\n", word("task"), word("stage"), word("name"))
 }
 
 /// All that is known of a task, or of anything else, a line for each key.
 pub(super) fn lines(value: &Value) -> String {
     let pairs = value.as_object().into_iter().flatten();
-    pairs.map(|(name, value)| format!("{} {}\n", plain(name), plain(&words(value)))).collect()
+    // The values of a program may have spaces, so they keep their quotes.
+    let text = |value: &Value| if value.is_object() { value.to_string() } else { words(value) };
+    pairs.map(|(name, value)| format!("{} {}\n", plain(name), plain(&text(value)))).collect()
 }
 
-/// The programs that a worker lists.
-pub(super) fn programs(worker: &Value) -> impl Iterator<Item = &str> {
-    worker["tags"].as_array().into_iter().flatten().filter_map(|tag| tag.as_str()?.strip_prefix(TAG_PREFIX))
+/// The tags of a worker that have this prefix, without it.
+pub(super) fn tags<'a>(worker: &'a Value, prefix: &'a str) -> impl Iterator<Item = &'a str> {
+    texts(&worker["tags"]).filter_map(move |tag| tag.strip_prefix(prefix))
+}
+
+fn texts(list: &Value) -> impl Iterator<Item = &str> {
+    list.as_array().into_iter().flatten().filter_map(Value::as_str)
+}
+
+/// `, runs a b`, or nothing without programs.
+fn clause<'a>(verb: &str, programs: impl Iterator<Item = &'a str>) -> String {
+    let programs: Vec<&str> = programs.collect();
+    if programs.is_empty() { String::new() } else { format!(", {verb} {}", plain(&programs.join(" "))) }
 }
 
 fn about(worker: &Value) -> String {
@@ -104,9 +122,14 @@ fn about(worker: &Value) -> String {
         _ => format!("{} of {} cores free", word("free_cores"), word("cores")),
     };
     let (valid, invalid) = (word("valid"), word("invalid"));
-    let programs: Vec<&str> = programs(worker).collect();
-    let runs =
-        if programs.is_empty() { String::new() } else { format!(", runs {}", plain(&programs.join(" "))) };
+    let failures = worker["failures"].as_u64().filter(|count| *count > 0);
+    let runs = [
+        failures.map_or_else(String::new, |count| format!(", {count} failed")),
+        clause("runs", tags(worker, TAG_PREFIX)),
+        clause("cannot start", tags(worker, LACKS_PREFIX)),
+        clause("rested from", texts(&worker["rested"])),
+    ]
+    .concat();
     format!(
         "{} {state}, trust {}, {valid} valid and {invalid} invalid answers{runs}\n",
         word("worker"),

@@ -8,6 +8,7 @@ use anyhow::{Context, ensure};
 use clap::{ArgGroup, Args};
 use data_encoding::BASE64;
 use seedbed_contract::settings::nearest;
+use seedbed_core_tasks::__private::{LACKS_PREFIX, TAG_PREFIX, values_tag};
 use seedbed_core_tasks::call::{ARGUMENT_BYTES_MAX, Service};
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::plain;
@@ -16,11 +17,14 @@ use seedbed_real::commands::{Done, Verdict, print};
 use serde_json::{Map, Value, json};
 
 use super::array::{self, Element, LINE};
-use super::{Endpoints, ended, show, workflow};
+use super::wait::{Accepted, Waiter};
+use super::{Endpoints, show, workflow};
 use crate::programs::INDEX;
 
 /// The longest file of `--each-line`, in bytes.
 const LINES_BYTES_MAX: usize = 8 << 20;
+/// The name of a task has at most so many bytes of its line.
+const LINE_IN_NAME_MAX: usize = 255;
 
 #[derive(Args, Debug)]
 #[command(
@@ -63,7 +67,7 @@ pub(super) struct Submit {
     /// key: the hub accepts them only once.
     #[arg(long, value_name = "TEXT")]
     key: Option<String>,
-    /// Wait until all tasks have ended. Print the answer of a single task, or one line for each of several.
+    /// Wait until all tasks have ended, even if the hub restarts. Print the answer of a single task, or one line for each of several.
     #[arg(long)]
     wait: bool,
 }
@@ -140,8 +144,8 @@ impl One {
         self.service.as_deref().filter(|name| Service::ALL.iter().all(|service| service.name() != *name))
     }
 
-    /// The task, or those of an array.
-    fn tasks(&self) -> anyhow::Result<Value> {
+    /// The task, or those of an array. `has_kinds` says whether a worker declares kinds of values for the program.
+    fn tasks(&self, has_kinds: bool) -> anyhow::Result<Value> {
         let mut task = self.json();
         let is_standard_input = |file: &Option<PathBuf>| file.as_deref() == Some(Path::new("-"));
         ensure!(
@@ -165,7 +169,7 @@ impl One {
         }
         let elements = match (&self.array, &self.each_line) {
             (Some(ranges), _) => array::of_ranges(ranges)?,
-            (None, Some(file)) => array::of_lines(&bytes(file, LINES_BYTES_MAX)?)
+            (None, Some(file)) => array::of_lines(&bytes(file, LINES_BYTES_MAX)?, has_kinds)
                 .with_context(|| format!("cannot make tasks of {}", file.display()))?,
             (None, None) => return Ok(task),
         };
@@ -210,7 +214,8 @@ fn element_task(mut task: Value, name: &str, element: &Element) -> anyhow::Resul
     task["name"] = format!("{name}[{index}]").into();
     if let Some(line) = &element.line {
         set_value(&mut task, LINE, line)?;
-        task["name"] = format!("{name}[{index}]:{line}").into();
+        task["name"] =
+            format!("{name}[{index}]:{}", &line[..line.floor_char_boundary(LINE_IN_NAME_MAX)]).into();
     }
     Ok(task)
 }
@@ -223,16 +228,19 @@ fn set_value(task: &mut Value, name: &str, text: &str) -> anyhow::Result<()> {
 }
 
 /// Refuses a program that no worker lists, which is most likely misspelt. While a worker is away, nobody can tell.
-fn check_listed(hubs: &mut Nodes, program: &str) -> anyhow::Result<()> {
-    let answer = hubs.get("/api/v1/workers")?;
-    let workers = answer["workers"].as_array().map_or(&[][..], Vec::as_slice);
-    let mut known: BTreeSet<&str> = workers.iter().flat_map(show::programs).collect();
+fn check_listed(workers: &[Value], program: &str) -> anyhow::Result<()> {
+    let mut known: BTreeSet<&str> =
+        workers.iter().flat_map(|worker| show::tags(worker, TAG_PREFIX)).collect();
     if known.contains(program)
         || workers.is_empty()
         || workers.iter().any(|worker| worker["is_there"] == false)
     {
         return Ok(());
     }
+    ensure!(
+        !has_tag(workers, &format!("{LACKS_PREFIX}{program}")),
+        "no worker can start the program `{program}`: the logs of their nodes say why"
+    );
     known.extend(Service::ALL.iter().map(|service| service.name()));
     let meant = nearest(program, known.iter().copied());
     let meant = meant.map_or_else(String::new, |meant| format!("; did you mean `{meant}`?"));
@@ -242,6 +250,10 @@ fn check_listed(hubs: &mut Nodes, program: &str) -> anyhow::Result<()> {
     )))
 }
 
+fn has_tag(workers: &[Value], tag: &str) -> bool {
+    workers.iter().flat_map(|worker| show::tags(worker, "")).any(|own| own == tag)
+}
+
 /// The keys that have a value.
 fn said<const N: usize>(keys: [(&str, Option<Value>); N]) -> Map<String, Value> {
     keys.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect()
@@ -249,33 +261,30 @@ fn said<const N: usize>(keys: [(&str, Option<Value>); N]) -> Map<String, Value> 
 
 impl Submit {
     pub(super) fn execute(&self) -> Done {
+        let mut hubs = Nodes::new(&self.hubs)?;
+        let mut has_kinds = false;
+        if let Some(program) = self.one.listed() {
+            let answer = hubs.get("/api/v1/workers")?;
+            let workers = answer["workers"].as_array().map_or(&[][..], Vec::as_slice);
+            check_listed(workers, program)?;
+            has_kinds = has_tag(workers, &values_tag(program));
+        }
         let body = match (&self.file, &self.workflow) {
             (Some(file), _) => text(file)?,
             (None, Some(file)) => workflow::tasks(&text(file)?, self.scale)
                 .with_context(|| format!("cannot convert the workflow {} to tasks", file.display()))?
                 .to_string(),
-            (None, None) => self.one.tasks()?.to_string(),
+            (None, None) => self.one.tasks(has_kinds)?.to_string(),
         };
-        let mut hubs = Nodes::new(&self.hubs)?;
-        if let Some(program) = self.one.listed() {
-            check_listed(&mut hubs, program)?;
-        }
         let path = format!("/api/v1/tasks?user={}", self.user);
         let (key, headers) =
             (self.key.clone().unwrap_or_else(random), [("Content-Type", "application/json")]);
         let answer = hubs.change_once(&key, Method::POST, &path, &headers, body.as_bytes())?.json()?;
-        let (Some(first), Some(count)) = (answer["first"].as_u64(), answer["count"].as_u64()) else {
-            anyhow::bail!(
-                "the answer of {} has no task numbers: check that the address is that of a hub",
-                hubs.base()
-            );
-        };
-        let last = first.saturating_add(count.saturating_sub(1));
-        match (self.wait, count) {
-            (true, 1) => wait_for_one(&mut hubs, first, self.one.listed().is_some()),
-            (true, _) => wait_for_all(&mut hubs, first, last),
-            (false, 1) => print(&format!("{first}\n")).map(|()| Verdict::Holds),
-            (false, _) => print(&format!("{first} to {last}\n")).map(|()| Verdict::Holds),
+        let accepted = Accepted::of(answer, &hubs)?;
+        match (self.wait, accepted.count) {
+            (true, 1) => wait_for_one(Waiter::new(&mut hubs), accepted.first, self.one.listed().is_some()),
+            (true, _) => Waiter::new(&mut hubs).print_ends(accepted),
+            (false, _) => print(&format!("{accepted}\n")).map(|()| Verdict::Holds),
         }
     }
 }
@@ -306,11 +315,13 @@ fn bytes(file: &Path, most: usize) -> anyhow::Result<Vec<u8>> {
 }
 
 /// Prints the answer. That of a listed program keeps its lines on a terminal, and all its bytes elsewhere.
-fn wait_for_one(hubs: &mut Nodes, task: u64, has_lines: bool) -> Done {
-    let status = ended(hubs, task)?;
+fn wait_for_one(mut waiter: Waiter<'_>, task: u64, has_lines: bool) -> Done {
+    waiter.announce(task);
+    let status = waiter.ended(task)?;
     if has_lines && status["stage"] == "validated" {
         if !std::io::stdout().is_terminal() {
-            let answer = hubs.ask(|hub| hub.download(&format!("/api/v1/tasks/{task}/result")))?;
+            let answer =
+                waiter.read(|hubs| hubs.ask(|hub| hub.download(&format!("/api/v1/tasks/{task}/result"))))?;
             std::io::stdout()
                 .lock()
                 .write_all(&answer)
@@ -337,16 +348,4 @@ fn wait_for_one(hubs: &mut Nodes, task: u64, has_lines: bool) -> Done {
             Ok(if status["stage"] == "validated" { Verdict::Holds } else { Verdict::Violated })
         }
     }
-}
-
-fn wait_for_all(hubs: &mut Nodes, first: u64, last: u64) -> Done {
-    let mut verdict = Verdict::Holds;
-    for task in first..=last {
-        let status = ended(hubs, task)?;
-        print(&show::line(&status))?;
-        if status["stage"] != "validated" {
-            verdict = Verdict::Violated;
-        }
-    }
-    Ok(verdict)
 }

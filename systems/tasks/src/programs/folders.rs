@@ -1,94 +1,132 @@
 //! The working folders and the logs of a worker's runs.
 //!
 //! ```text
-//! work/RUN/            while the program runs
-//! logs/PROGRAM-RUN.log the latest runs that have failed or written something
+//! work/COPY-RANDOM/     while the program runs
+//! /tmp/seedbed-RANDOM/  its `TMPDIR`
+//! logs/PROGRAM-COPY.log the latest runs
 //! ```
 
 use std::collections::VecDeque;
 use std::fs::{self, DirBuilder};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
+use rustix::process::geteuid;
+use seedbed_core_tasks::hub::CopyId;
+use seedbed_real::commands::nodes::random;
 use seedbed_runtime::__private::note_background_error;
 
-use super::process::{Ending, Launch, Ran};
-
-/// The number of logs that a worker keeps.
+/// A worker keeps so many logs, and as many empty ones. So quiet runs do not push out the log of a failure.
 pub(super) const LOGS_MAX: usize = 1_000;
 const WORK: &str = "work";
 const LOGS: &str = "logs";
 const FOR_OWNER: u32 = 0o700;
+/// The path of a Unix socket has at most 103 bytes on some systems, and programs add about 50 to their `TMPDIR`.
+const TEMPORARY_ROOT_MAX: usize = 24;
+/// The length of the random part of a run's name.
+const RANDOM_DIGITS: usize = 12;
 
 pub(super) struct Folders {
     root: PathBuf,
-    /// The logs, oldest first. They are read at the first run, when the node is sure to own its data.
-    logs: OnceLock<Mutex<VecDeque<PathBuf>>>,
+    temporary_root: PathBuf,
+    /// They are read at the first run, when the node is sure to own its data.
+    logs: OnceLock<Mutex<Logs>>,
 }
 
-/// An empty folder for one run, which is removed with this.
-pub(super) struct WorkFolder(PathBuf);
+/// The files, oldest first.
+struct Logs {
+    written: VecDeque<PathBuf>,
+    empty: VecDeque<PathBuf>,
+}
+
+/// The empty folders of one run, which are removed with this.
+pub(super) struct RunFolders {
+    /// A name that no other run has.
+    pub(super) run: String,
+    pub(super) work: PathBuf,
+    pub(super) temporary: PathBuf,
+}
+
+/// The path of a run's log in the folder of a worker's programs.
+pub(crate) fn log_path(program: &str, copy: CopyId) -> String {
+    format!("{LOGS}/{program}-{}.log", copy.0)
+}
 
 impl Folders {
-    pub(super) const fn at(root: PathBuf) -> Self {
-        Self { root, logs: OnceLock::new() }
+    pub(super) fn at(root: PathBuf) -> Self {
+        let own = std::env::temp_dir();
+        let is_usable = own.is_absolute() && own.as_os_str().len() <= TEMPORARY_ROOT_MAX;
+        Self { root, temporary_root: if is_usable { own } else { "/tmp".into() }, logs: OnceLock::new() }
     }
 
-    pub(super) fn make(&self, run: &str) -> io::Result<WorkFolder> {
+    pub(super) fn make(&self, copy: CopyId) -> io::Result<RunFolders> {
         // Before the first folder of this life exists.
         self.logs();
-        let path = self.root.join(WORK).join(run);
-        make_private(&path).map(|()| WorkFolder(path))
+        // The number of a copy may come again, after a hub has lost its log.
+        let run = format!("{}-{}", copy.0, &random()[..RANDOM_DIGITS]);
+        let work = self.root.join(WORK).join(&run);
+        make_private(&work)?;
+        let mut temporary = self.temporary_of(&run);
+        // Not recursive, because that would accept a folder of another user.
+        if let Err(error) = DirBuilder::new().mode(FOR_OWNER).create(&temporary) {
+            let root = self.temporary_root.display();
+            note_background_error(format!(
+                "the TMPDIR of programs is their working folder, because {root} takes none: {error}"
+            ));
+            temporary.clone_from(&work);
+        }
+        Ok(RunFolders { run, work, temporary })
     }
 
-    /// Writes the log of a run, unless it has nothing to tell. A full disk must not fail the task, so errors are ignored.
-    pub(super) fn keep_log(&self, program: &str, launch: &Launch<'_>, ran: &Ran) {
-        let is_success = matches!(ran.ending, Ending::Exited(status) if status.success());
-        let stdout = if is_success && launch.output_max.is_some() { &[][..] } else { &ran.stdout };
-        if is_success && stdout.is_empty() && ran.stderr.is_empty() && ran.failed_cleanup.is_none() {
-            return;
-        }
-        let command = &launch.command;
-        let mut head = format!("{:?} {:?} {}\n", command.executable, command.arguments, ran.ending);
-        head.extend(ran.failed_cleanup.map(|ending| format!("its cleanup command {ending}\n")));
-        let text = [head.as_bytes(), b"--- stdout\n", stdout, b"\n--- stderr\n", &ran.stderr].concat();
+    fn temporary_of(&self, run: &str) -> PathBuf {
+        self.temporary_root.join(format!("seedbed-{}", run.rsplit('-').next().unwrap_or(run)))
+    }
+
+    /// Writes the log of a run. A full disk must not fail the task, so errors are only noted.
+    pub(super) fn keep_log(&self, program: &str, copy: CopyId, text: &[u8]) {
+        let logs = self.logs();
         let folder = self.root.join(LOGS);
-        let path = folder.join(format!("{program}-{}.log", launch.run));
+        let path = self.root.join(log_path(program, copy));
         if let Err(error) = make_private(&folder).and_then(|()| fs::write(&path, text)) {
             note_background_error(format!(
                 "cannot keep the output of a program in {}: {error}",
                 folder.display()
             ));
         }
-        let mut logs = self.logs().lock().unwrap_or_else(PoisonError::into_inner);
-        logs.push_back(path);
-        let excess = logs.len().saturating_sub(LOGS_MAX);
-        logs.drain(..excess).for_each(|old| drop(fs::remove_file(old)));
+        let mut logs = logs.lock().unwrap_or_else(PoisonError::into_inner);
+        let alike = if text.is_empty() { &mut logs.empty } else { &mut logs.written };
+        alike.push_back(path);
+        let excess = alike.len().saturating_sub(LOGS_MAX);
+        alike.drain(..excess).for_each(|old| drop(fs::remove_file(old)));
     }
 
-    /// The first call also removes the working folders of an earlier life.
-    fn logs(&self) -> &Mutex<VecDeque<PathBuf>> {
+    /// The first call also removes the folders of an earlier life.
+    fn logs(&self) -> &Mutex<Logs> {
         self.logs.get_or_init(|| {
+            let entries = |folder| fs::read_dir(self.root.join(folder)).into_iter().flatten().flatten();
+            for run in entries(WORK) {
+                let temporary = self.temporary_of(&run.file_name().to_string_lossy());
+                if temporary.symlink_metadata().is_ok_and(|found| found.uid() == geteuid().as_raw()) {
+                    remove(&temporary);
+                }
+            }
             remove(&self.root.join(WORK));
-            let entries = fs::read_dir(self.root.join(LOGS)).into_iter().flatten().flatten();
-            let mut logs: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
+            let mut logs: Vec<PathBuf> = entries(LOGS).map(|entry| entry.path()).collect();
             logs.sort_by_cached_key(|log| log.metadata().and_then(|found| found.modified()).ok());
-            Mutex::new(logs.into())
+            let (empty, written) =
+                logs.into_iter().partition(|log| log.metadata().is_ok_and(|found| found.len() == 0));
+            Mutex::new(Logs { written, empty })
         })
     }
 }
 
-impl WorkFolder {
-    pub(super) fn path(&self) -> &Path {
-        &self.0
-    }
-}
-
-impl Drop for WorkFolder {
+impl Drop for RunFolders {
     fn drop(&mut self) {
-        remove(&self.0);
+        // After a crash in between, only the working folder would lead to the other.
+        remove(&self.temporary);
+        remove(&self.work);
     }
 }
 

@@ -6,23 +6,30 @@
 mod folders;
 mod guardian;
 mod process;
+mod scripts;
+mod startable;
 mod template;
 #[cfg(test)]
 mod tests;
+mod values;
 
 use std::collections::BTreeMap;
 
 use seedbed_contract::settings::{Problem, Problems, Span};
 use seedbed_contract::{Duration, NodeId, Store};
-use seedbed_core_tasks::__private::{NAME_FORM, ProgramCall, TAG_PREFIX, VALUES_MAX, failure, is_name, tag};
+use seedbed_core_tasks::__private::{
+    LACKS_PREFIX, NAME_FORM, ProgramCall, TAG_PREFIX, VALUES_MAX, failed_start, failure, is_name, refusal,
+    tag, values_tag,
+};
 use seedbed_core_tasks::call::Service;
 use seedbed_core_tasks::cluster::{Cluster, Job, JobOutcome, Parameters};
 use seedbed_core_tasks::hub::TAGS_MAX;
-use seedbed_real::__private::{JobNeeds, LocalPrograms, Program, ProgramJobs, ProgramList};
-use seedbed_real::commands::nodes::random;
+use seedbed_real::__private::{JobNeeds, LocalPrograms, Program, ProgramJobs, ProgramList, ValueKind};
+use seedbed_runtime::__private::note_background_error;
 use seedbed_runtime::host::JobRunner;
 
 use folders::Folders;
+pub(crate) use folders::log_path;
 use process::{Ending, Launch};
 use template::{Blanks, Template};
 
@@ -44,14 +51,16 @@ pub(crate) fn offer(
             Problem::new(span, "with `any_hub`, every machine that joins could start these programs");
         return Err(problem.help("remove `any_hub`, or use a cloud, which trusts all its members").into());
     }
+    let tags = tags(list);
     for worker in &mut parameters.worker {
         worker.tags.retain(|tag| !tag.starts_with(TAG_PREFIX));
-        worker.tags.extend(list.program.keys().map(|name| tag(name)));
-        worker.tags.sort();
-        if worker.tags.len() > TAGS_MAX {
+        if worker.tags.len() + list.program.len() > TAGS_MAX {
             let message = format!("a worker has at most {TAGS_MAX} programs and tags together");
             return Err(Problem::new(span, message).into());
         }
+        worker.tags.extend_from_slice(&tags);
+        worker.tags.sort();
+        worker.tags.dedup();
         if let Some(cores) = list.cores {
             (worker.cores, worker.cores_to) = (cores, None);
         }
@@ -66,6 +75,24 @@ pub(crate) fn offer(
             None => others.perform(config, job, store),
         });
     Ok(ProgramJobs { jobs, needs: job_needs(parameters, list) })
+}
+
+/// The tags that offer the programs that can start, and name the others.
+fn tags(list: &ProgramList) -> Vec<String> {
+    let mut tags = Vec::new();
+    for (name, program) in &list.program {
+        match startable::check(program) {
+            Ok(()) if program.values.is_empty() => tags.push(tag(name)),
+            Ok(()) => tags.extend([tag(name), values_tag(name)]),
+            Err(cause) => {
+                note_background_error(format!(
+                    "the program `{name}` is not offered: {cause}; correct that, and restart the node"
+                ));
+                tags.push(format!("{LACKS_PREFIX}{name}"));
+            }
+        }
+    }
+    tags
 }
 
 fn job_needs(parameters: &Parameters, list: &ProgramList) -> JobNeeds {
@@ -93,17 +120,14 @@ struct Listed {
     cleanup: Option<Template>,
 }
 
-/// Why a run has no answer.
-struct Failure {
-    /// Completes a sentence that begins with the program's name. All who may read events see it.
-    what: String,
-    stderr: Vec<u8>,
-}
-
-impl From<String> for Failure {
-    fn from(what: String) -> Self {
-        Self { what, stderr: Vec::new() }
-    }
+/// Why a run has no answer. All who may read events see the texts.
+enum Failure {
+    /// The call does not fit the list. The text completes a sentence that begins with the program's name.
+    Refused(String),
+    /// The cause lies in this machine.
+    NotStarted(String),
+    /// `what` completes such a sentence, too.
+    Ran { what: String, stderr: Vec<u8> },
 }
 
 impl Programs {
@@ -124,43 +148,53 @@ impl Programs {
 
     fn run(&self, job: &Job, call: &ProgramCall, store: &dyn Store) -> JobOutcome {
         if let Some(flaw) = call.flaw() {
-            return JobOutcome::Failed(failure(&format!("{} refuses the call: {flaw}", self.node), b""));
+            return JobOutcome::Failed(refusal(&format!("{} refuses the call: {flaw}", self.node)));
         }
-        match self.answer(job, call, store) {
-            Ok(answer) => JobOutcome::Answered(answer.into()),
-            Err(Failure { what, stderr }) => {
-                JobOutcome::Failed(failure(&format!("`{}` on {} {what}", call.name, self.node), &stderr))
-            }
-        }
+        let sentence = |what: &str| format!("`{}` on {} {what}", call.name, self.node);
+        let logged = |what: &str| {
+            self.folders.keep_log(&call.name, job.copy, format!("{}\n", sentence(what)).as_bytes());
+            sentence(what)
+        };
+        JobOutcome::Failed(match self.answer(job, call, store) {
+            Ok(answer) => return JobOutcome::Answered(answer.into()),
+            Err(Failure::Refused(what)) => refusal(&logged(&what)),
+            Err(Failure::NotStarted(cause)) => failed_start(&logged(&format!("could not start: {cause}"))),
+            Err(Failure::Ran { what, stderr }) => failure(&sentence(&what), &stderr),
+        })
     }
 
     fn answer(&self, job: &Job, call: &ProgramCall, store: &dyn Store) -> Result<Vec<u8>, Failure> {
-        let listed = self.listed.get(&call.name).ok_or_else(|| "is not in `programs.toml`".to_owned())?;
-        listed.check(call)?;
+        let listed = self
+            .listed
+            .get(&call.name)
+            .ok_or_else(|| Failure::Refused("is not in `programs.toml`".into()))?;
+        listed.check(call).map_err(Failure::Refused)?;
         let program = &listed.program;
-        // The number of a copy may come again, after a hub has lost its log.
-        let run = format!("{}-{}", job.copy.0, &random()[..12]);
-        let folder = self.folders.make(&run).map_err(|error| format!("got no working folder: {error}"))?;
-        let blanks = Blanks { values: &call.values, run: &run, folder: folder.path() };
+        startable::check(program).map_err(Failure::NotStarted)?;
+        let folders = self
+            .folders
+            .make(job.copy)
+            .map_err(|error| Failure::NotStarted(format!("it got no working folder: {error}")))?;
+        let blanks = Blanks { values: &call.values, run: &folders.run, folder: &folders.work };
         let output_max = program.output.min(job.call.limits.output).0 as usize;
         let launch = Launch {
-            command: listed.command.fill(&blanks),
-            cleanup: listed.cleanup.as_ref().map(|cleanup| cleanup.fill(&blanks)),
+            command: listed.command.fill(&blanks)?,
+            cleanup: listed.cleanup.as_ref().map(|cleanup| cleanup.fill(&blanks)).transpose()?,
             env: &program.env,
-            run: &run,
-            folder: folder.path(),
+            run: &folders.run,
+            folder: &folders.work,
+            temporary: &folders.temporary,
             input: call.input.clone(),
             output_max: program.answer.then_some(output_max),
             time: program.time.min(job.call.limits.time),
             grace: program.grace,
         };
-        let ran =
-            launch.run(&|| store.is_cancelled()).map_err(|error| format!("could not start: {error}"))?;
-        self.folders.keep_log(&call.name, &launch, &ran);
+        let ran = launch.run(&|| store.is_cancelled())?;
+        self.folders.keep_log(&call.name, job.copy, &launch.log(&ran));
         match ran.ending {
             Ending::Exited(status) if status.success() && program.answer => Ok(ran.stdout),
             Ending::Exited(status) if status.success() => Ok(Vec::new()),
-            ending => Err(Failure { what: ending.to_string(), stderr: ran.stderr }),
+            ending => Err(Failure::Ran { what: ending.to_string(), stderr: ran.stderr }),
         }
     }
 }
@@ -185,14 +219,22 @@ impl Listed {
             return Err(Problem::new(span, "`env` has an empty name, a name with `=`, or a null character"));
         }
         let listed = Self {
-            command: Template::parse(&program.command, span)?,
+            command: Template::parse(&program.command, &program.values, span)?,
             cleanup: (!program.cleanup.is_empty())
-                .then(|| Template::parse(&program.cleanup, span))
+                .then(|| Template::parse(&program.cleanup, &program.values, span))
                 .transpose()?,
             program: program.clone(),
         };
         if listed.names().collect::<std::collections::BTreeSet<_>>().len() > VALUES_MAX {
             return Err(Problem::new(span, format!("a program takes at most {VALUES_MAX} values")));
+        }
+        for (name, kind) in &program.values {
+            if listed.names().all(|used| used != name) {
+                return Err(Problem::new(kind.span, format!("the command has no `{{{name}}}`")));
+            }
+            if matches!(&kind.value, ValueKind::Path { below } if !below.starts_with('/')) {
+                return Err(Problem::new(kind.span, "`below` needs an absolute path"));
+            }
         }
         Ok(listed)
     }
@@ -211,6 +253,9 @@ impl Listed {
         let is_unused = |given: &&String| *given != INDEX && !self.names().any(|name| name == *given);
         if let Some(unused) = call.values.keys().find(is_unused) {
             return Err(format!("takes no value `{unused}`"));
+        }
+        for (name, text) in &call.values {
+            values::check(name, text, self.program.values.get(name).map(|kind| &kind.value))?;
         }
         if call.is_compared && !self.program.deterministic {
             return Err("is not listed as `deterministic`, so its `validation` must be `none`".into());

@@ -17,6 +17,7 @@ use rustix::process::{
     Pid, Signal, WaitId, WaitIdOptions, getpgid, kill_process, kill_process_group, waitid,
 };
 
+use super::Failure;
 use super::guardian::{CleanupGuardian, GroupGuardian, PATH, RUN_VARIABLE};
 use super::template::CommandLine;
 
@@ -37,6 +38,8 @@ pub(super) struct Launch<'a> {
     /// The name of the run.
     pub(super) run: &'a str,
     pub(super) folder: &'a Path,
+    /// Its `TMPDIR`.
+    pub(super) temporary: &'a Path,
     pub(super) input: Bytes,
     /// The limit of the standard output, if that is the answer.
     pub(super) output_max: Option<usize>,
@@ -83,12 +86,12 @@ impl fmt::Display for Ending {
 
 impl Launch<'_> {
     /// Runs the program, and then its cleanup command.
-    pub(super) fn run(&self, is_cancelled: &dyn Fn() -> bool) -> io::Result<Ran> {
+    pub(super) fn run(&self, is_cancelled: &dyn Fn() -> bool) -> Result<Ran, Failure> {
         let cleanup = self
             .cleanup
             .as_ref()
             .map(|line| CleanupGuardian::start(line, self.grace.into(), |it| self.prepare(it)));
-        let cleanup = cleanup.transpose()?;
+        let cleanup = cleanup.transpose().map_err(not_started)?;
         let ran = self.run_program(is_cancelled);
         let failed_cleanup = cleanup.and_then(|cleanup| match cleanup.run(self.grace.into()) {
             Some(status) if status.success() => None,
@@ -98,21 +101,33 @@ impl Launch<'_> {
         Ok(Ran { failed_cleanup, ..ran? })
     }
 
+    /// The log of a run: empty, if it has nothing to tell.
+    pub(super) fn log(&self, ran: &Ran) -> Vec<u8> {
+        let is_success = matches!(ran.ending, Ending::Exited(status) if status.success());
+        let stdout = if is_success && self.output_max.is_some() { &[][..] } else { &ran.stdout };
+        if is_success && stdout.is_empty() && ran.stderr.is_empty() && ran.failed_cleanup.is_none() {
+            return Vec::new();
+        }
+        let mut head = format!("{:?} {:?} {}\n", self.command.executable, self.command.arguments, ran.ending);
+        head.extend(ran.failed_cleanup.map(|ending| format!("its cleanup command {ending}\n")));
+        [head.as_bytes(), b"--- stdout\n", stdout, b"\n--- stderr\n", &ran.stderr].concat()
+    }
+
     /// Nothing of the node's environment reaches a program: it may hold the API token.
     fn prepare(&self, command: &mut Command) {
         command.current_dir(self.folder).env_clear();
-        command.env("PATH", PATH).env("HOME", self.folder).env("TMPDIR", self.folder).envs(self.env);
+        command.env("PATH", PATH).env("HOME", self.folder).env("TMPDIR", self.temporary).envs(self.env);
     }
 
-    fn run_program(&self, is_cancelled: &dyn Fn() -> bool) -> io::Result<Ran> {
-        let guardian = GroupGuardian::start(self.run)?;
+    fn run_program(&self, is_cancelled: &dyn Fn() -> bool) -> Result<Ran, Failure> {
+        let guardian = GroupGuardian::start(self.run).map_err(not_started)?;
         let mut command = Command::new(&self.command.executable);
         self.prepare(command.args(&self.command.arguments));
         command.env(RUN_VARIABLE, self.run).stdout(Stdio::piped()).stderr(Stdio::piped());
         command.stdin(if self.input.is_empty() { Stdio::null() } else { Stdio::piped() });
         guardian.adopt(&mut command);
-        let mut program = Program(command.spawn()?);
-        let mut watch = Watch::start(&mut program.0, self)?;
+        let mut program = Program(command.spawn().map_err(not_started)?);
+        let mut watch = Watch::start(&mut program.0, self).map_err(not_watched)?;
 
         let interruption = self.supervise(&mut watch, is_cancelled);
         if interruption.is_some() {
@@ -125,7 +140,7 @@ impl Launch<'_> {
             }
             watch.wait(PIPES_LINGER, Watch::are_pipes_closed);
         }
-        let status = program.end(&mut watch)?;
+        let status = program.end(&mut watch).map_err(not_watched)?;
         // The search costs more than a short program does, so it is left out after an orderly success.
         if interruption.is_none() && status.success() && watch.are_pipes_closed() {
             drop(guardian);
@@ -159,6 +174,15 @@ impl Launch<'_> {
             }
         }
     }
+}
+
+fn not_started(error: io::Error) -> Failure {
+    Failure::NotStarted(error.to_string())
+}
+
+/// The program has started, so it may have had effects.
+fn not_watched(error: io::Error) -> Failure {
+    Failure::Ran { what: format!("could not be watched: {error}"), stderr: Vec::new() }
 }
 
 /// The first process of a run. Only this reaps it, so a signal cannot hit a later process of the same number.

@@ -1,11 +1,19 @@
 //! A command with placeholders.
 
 use std::collections::BTreeMap;
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsString;
 use std::path::Path;
 
 use seedbed_contract::settings::{Problem, Span, Spanned};
-use seedbed_core_tasks::__private::is_name;
+use seedbed_core_tasks::__private::{is_name, is_value};
+use seedbed_real::__private::ValueKind;
+
+use super::Failure;
+use super::scripts::code_words;
+use super::values::resolve;
+
+/// The declared kinds of values, by name.
+type Kinds = BTreeMap<String, Spanned<ValueKind>>;
 
 /// An executable, and its arguments in parts.
 #[derive(Debug)]
@@ -19,6 +27,12 @@ enum Part {
     Text(String),
     /// `{NAME}`: a value of the task.
     Value(String),
+    /// `{NAME}` of a path, with the rest of its argument. They are resolved together, so neither can leave the folder.
+    Path {
+        name: String,
+        ending: String,
+        below: String,
+    },
     /// `{@run}`: a name that no other run has.
     Run,
     /// `{@folder}`: the working folder.
@@ -41,7 +55,7 @@ pub(super) struct CommandLine {
 
 impl Template {
     /// Reads the words of a command. `span` is where a missing executable is reported.
-    pub(super) fn parse(words: &[Spanned<String>], span: Span) -> Result<Self, Problem> {
+    pub(super) fn parse(words: &[Spanned<String>], kinds: &Kinds, span: Span) -> Result<Self, Problem> {
         let Some((executable, arguments)) = words.split_first() else {
             return Err(
                 Problem::new(span, "the command is empty").expected(r#"a list such as ["/bin/sleep", "1"]"#)
@@ -57,36 +71,79 @@ impl Template {
             let problem = Problem::new(executable.span, "the executable needs an absolute path");
             return Err(problem.help("`command -v NAME` prints it; each argument is a text of its own"));
         }
-        let arguments = arguments.iter().map(parts).collect::<Result<_, _>>()?;
+        let code = code_words(&words.iter().map(|word| word.as_str()).collect::<Vec<_>>());
+        let arguments = arguments.iter().zip(1..).map(|(word, at)| argument(word, kinds, code.contains(&at)));
+        let arguments = arguments.collect::<Result<_, _>>()?;
         Ok(Self { executable: executable.value.clone(), arguments })
     }
 
     /// The names of the values that it needs.
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
         self.arguments.iter().flatten().filter_map(|part| match part {
-            Part::Value(name) => Some(name.as_str()),
+            Part::Value(name) | Part::Path { name, .. } => Some(name.as_str()),
             _ => None,
         })
     }
 
     /// Replaces each placeholder once. The values must include all [`names`](Self::names).
-    pub(super) fn fill(&self, blanks: &Blanks<'_>) -> CommandLine {
-        let argument = |parts: &Vec<Part>| parts.iter().map(|part| part.text(blanks)).collect();
-        CommandLine {
-            executable: self.executable.clone().into(),
-            arguments: self.arguments.iter().map(argument).collect(),
-        }
+    pub(super) fn fill(&self, blanks: &Blanks<'_>) -> Result<CommandLine, Failure> {
+        let argument =
+            |parts: &Vec<Part>| parts.iter().map(|part| part.text(blanks)).collect::<Result<OsString, _>>();
+        let arguments = self.arguments.iter().map(argument).collect::<Result<_, _>>()?;
+        Ok(CommandLine { executable: self.executable.clone().into(), arguments })
     }
 }
 
 impl Part {
-    fn text<'a>(&'a self, blanks: &Blanks<'a>) -> &'a OsStr {
-        match self {
-            Self::Text(text) => text.as_ref(),
-            Self::Value(name) => blanks.values[name].as_ref(),
-            Self::Run => blanks.run.as_ref(),
-            Self::Folder => blanks.folder.as_ref(),
+    fn text(&self, blanks: &Blanks<'_>) -> Result<OsString, Failure> {
+        Ok(match self {
+            Self::Text(text) => text.into(),
+            Self::Value(name) => blanks.values[name].as_str().into(),
+            Self::Path { name, ending, below } => {
+                resolve(name, &format!("{}{ending}", blanks.values[name]), below)?.into()
+            }
+            Self::Run => blanks.run.into(),
+            Self::Folder => blanks.folder.into(),
+        })
+    }
+}
+
+/// Reads an argument. A text or a path must stand where it can be nothing but data.
+fn argument(word: &Spanned<String>, kinds: &Kinds, is_code: bool) -> Result<Vec<Part>, Problem> {
+    let parts = parts(word)?;
+    let free = parts.iter().find_map(|part| match part {
+        Part::Value(name) => {
+            kinds.get_key_value(name).filter(|(_, kind)| !matches!(kind.value, ValueKind::Number {}))
         }
+        _ => None,
+    });
+    let Some((name, kind)) = free else { return Ok(parts) };
+    let subject = format!("the {} `{{{name}}}`", kind.value.name());
+    if is_code {
+        let problem = Problem::new(
+            word.span,
+            format!("{subject} stands where a shell or an interpreter expects its script"),
+        );
+        return Err(problem.help(format!(
+            r#"pass it as an argument, as in ["/bin/sh", "-c", 'gzip "$1"', "sh", "{{{name}}}"]"#
+        )));
+    }
+    let misplaced =
+        || Problem::new(word.span, format!("{subject} must fill a whole argument, or follow `--option=`"));
+    let [Part::Text(before), Part::Value(_), Part::Text(after)] = &parts[..] else { return Err(misplaced()) };
+    let is_option = before.strip_prefix("--").and_then(|rest| rest.strip_suffix('=')).is_some_and(is_value);
+    if !(before.is_empty() || is_option) {
+        return Err(misplaced());
+    }
+    match &kind.value {
+        ValueKind::Path { below }
+            if after.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-/".contains(letter)) =>
+        {
+            let path = Part::Path { name: name.clone(), ending: after.clone(), below: below.clone() };
+            Ok(vec![Part::Text(before.clone()), path])
+        }
+        _ if after.is_empty() => Ok(parts),
+        _ => Err(misplaced()),
     }
 }
 

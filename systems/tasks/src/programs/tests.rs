@@ -102,8 +102,8 @@ fn values_become_arguments_and_nothing_else_does() {
     for (call, reason) in [
         (call(&[("a", "1")]), "`it` on n1 needs the value `b`"),
         (call(&[("a", "1"), ("b", "2"), ("c", "3")]), "takes no value `c`"),
-        (call(&[("a", "1"), ("b", "../x")]), "n1 refuses the call"),
-        (call(&[("a", "1"), ("b", "-n")]), "n1 refuses the call"),
+        (call(&[("a", "1"), ("b", "../x")]), "n1 refuses the value `b`"),
+        (call(&[("a", "1"), ("b", "-n")]), "n1 refuses the value `b`"),
         (ProgramCall { name: "i".into(), ..call(&[]) }, "`i` on n1 is not in `programs.toml`"),
         (voted, "not listed as `deterministic`"),
     ] {
@@ -124,7 +124,8 @@ fn a_run_has_its_input_a_cleared_environment_and_a_fresh_folder() {
     for _ in 0..2 {
         assert!(bench.run(&ProgramCall { input: input.clone().into(), ..call(&[]) }).unwrap() == input);
     }
-    assert_eq!((bench.files("work"), bench.files("logs")), (vec![], vec![]));
+    assert!(bench.files("work").is_empty());
+    assert_eq!(fs::read(&bench.files("logs")[0]).unwrap(), b"");
 }
 
 #[test]
@@ -139,7 +140,7 @@ fn a_failure_tells_the_code_or_signal_and_the_end_of_stderr() {
         (Bench::of_script("kill -9 $$", ""), "was killed by signal 9"),
         (Bench::of_script("yes", ""), "exceeded its `output` limit of 65536 bytes"),
         (Bench::of_script("echo 1234", "output = '4B'"), "exceeded its `output` limit of 4 bytes"),
-        (Bench::new("command = ['/no/such/program']"), "could not start: No such file"),
+        (Bench::new("command = ['/no/such/program']"), "could not start: /no/such/program: No such file"),
     ] {
         let error = bench.run(&call(&[])).unwrap_err();
         assert!(error.contains(reason), "{error}");
@@ -193,7 +194,7 @@ fn only_the_latest_logs_stay() {
     let bench = Bench::of_script("echo newest >&2", "");
     fs::create_dir(bench.scratch.path().join("logs")).unwrap();
     for old in 0..folders::LOGS_MAX {
-        fs::write(bench.scratch.path().join(format!("logs/{old}.log")), "").unwrap();
+        fs::write(bench.scratch.path().join(format!("logs/{old}.log")), "old").unwrap();
     }
     bench.run(&call(&[])).unwrap();
     let logs = bench.files("logs");
@@ -222,4 +223,142 @@ fn a_wrong_list_is_refused() {
     }
     let open = Parameters { any_hub: true, ..Parameters::default() };
     assert!(refusal("program.a.command = ['/bin/true']", open).contains("every machine that joins"));
+}
+
+#[test]
+fn tmpdir_is_short_private_and_removed_even_after_a_crash() {
+    let bench = Bench::of_script("touch $TMPDIR/a; ls -ld $TMPDIR", "");
+    let crashed =
+        std::mem::ManuallyDrop::new(Folders::at(bench.scratch.path().into()).make(CopyId(1)).unwrap());
+    assert!(crashed.temporary.exists());
+    let line = bench.run(&call(&[])).unwrap();
+    let path = line.split_whitespace().last().unwrap();
+    assert!(line.starts_with("drwx------") && path.len() <= 45, "{line}");
+    assert!(!fs::exists(path).unwrap() && !crashed.temporary.exists());
+}
+
+#[test]
+fn numbers_and_texts_arrive_as_they_are() {
+    for (kind, good, bad) in [
+        ("number", &["-0.5", "1e+5", "+3", ".5"][..], &["", "-inf", "-e5", "--1", "1,2", "1 "][..]),
+        ("text", &["", "My café (1).jpg", "s3://b/k", "$(id) {v}", "a\tb"], &["-n", "--help", "a\nb", "a\0"]),
+    ] {
+        let command = r#"['/bin/sh', '-c', 'printf %s "$1"', 'sh', '{v}']"#;
+        let bench = Bench::new(&format!("command = {command}\nvalues.v.kind = '{kind}'"));
+        for text in good {
+            assert_eq!(bench.run(&call(&[("v", text)])).as_deref(), Ok(*text));
+        }
+        for text in bad {
+            assert!(bench.run(&call(&[("v", text)])).unwrap_err().contains("refuses the"), "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_path_arrives_absolute_and_stays_in_its_folder() {
+    let scratch = Scratch::new().unwrap();
+    let top = scratch.path().canonicalize().unwrap().display().to_string();
+    fs::create_dir_all(format!("{top}/data/in")).unwrap();
+    for (link, target) in [
+        ("alias", "data"),
+        ("data/near", "in"),
+        ("data/up", ".."),
+        ("data/broken", "../new"),
+        ("data/x.gz", ".."),
+    ] {
+        std::os::unix::fs::symlink(target, format!("{top}/{link}")).unwrap();
+    }
+    let bench = Bench::new(&format!(
+        "command = ['/bin/echo', '{{p}}', '--to={{p}}.gz']\nvalues.p = {{ kind = 'path', below = '{top}/alias' }}"
+    ));
+    for (text, path) in
+        [("./in/a b", "in/a b"), ("near/new/a", "in/new/a"), (&format!("{top}/alias/-a"), "-a")]
+    {
+        assert_eq!(
+            bench.run(&call(&[("p", text)])).unwrap(),
+            format!("{top}/data/{path} --to={top}/data/{path}.gz\n")
+        );
+    }
+    for text in [
+        "",
+        "-a",
+        "../a",
+        "new/../../a",
+        "up/a",
+        "broken",
+        "broken/",
+        "x",
+        &format!("{top}/data"),
+        &format!("{top}/data2/a"),
+    ] {
+        assert!(bench.run(&call(&[("p", text)])).unwrap_err().contains("refuses the value `p`"), "{text}");
+    }
+}
+
+#[test]
+fn texts_and_paths_stand_only_where_they_are_data() {
+    for kind in ["kind = 'text'", "kind = 'path', below = '/srv'"] {
+        let is_taken = |command: &str| {
+            let words: Vec<&str> = command.split(' ').collect();
+            Programs::new(&local(
+                &format!("[program.a]\ncommand = {words:?}\nvalues.v = {{ {kind} }}"),
+                "unused".as_ref(),
+            ))
+            .is_ok()
+        };
+        for good in [
+            "/a {v}",
+            "/a --to={v}",
+            "/bin/sh -c x sh {v}",
+            "/bin/bash /x.sh -c {v}",
+            "/a sh {v}",
+            "/bin/python3 -c x {v}",
+        ] {
+            assert!(is_taken(good), "{good}");
+        }
+        for bad in [
+            "/a",
+            "/a x{v}",
+            "/a -{v}",
+            "/a --{v}",
+            "/a {v};x",
+            "/a {v}{v}",
+            "/a --{w}={v}",
+            "/bin/sh -c {v}",
+            "/bin/sh -c -- {v}",
+            "/bin/sh {v}",
+            "/bin/bash -euo pipefail -c {v}",
+            "/usr/bin/env A=b bash -lc --x={v}",
+            "/a run image sh -c {v}",
+            "/bin/ssh host ls {v}",
+            "/bin/flock /x -c {v}",
+            "/bin/python3.12 -c {v}",
+        ] {
+            assert!(!is_taken(bad), "{bad}");
+        }
+    }
+}
+
+#[test]
+fn a_worker_offers_only_what_it_can_start() {
+    let scratch = Scratch::new().unwrap();
+    let mut text =
+        String::from("program.good = { command = ['/bin/echo', '{v}'], values.v.kind = 'text' }\n");
+    text += "program.data = { command = ['/bin/echo', '{v}'], values.v = { kind = 'path', below = '/no/such/folder' } }\n";
+    text += "program.folder.command = ['/bin']\nprogram.missing.command = ['/no/such/program']\n";
+    for (name, line, mode) in [
+        ("crlf", "#!/bin/sh\r\n", 0o755),
+        ("env", "#!/usr/bin/env no-such\n", 0o755),
+        ("mode", "#!/bin/sh\n", 0o644),
+    ] {
+        let file = scratch.path().join(name);
+        fs::write(&file, line).unwrap();
+        fs::set_permissions(&file, std::os::unix::fs::PermissionsExt::from_mode(mode)).unwrap();
+        text += &format!("program.{name}.command = [{file:?}]\n");
+    }
+    let mut parameters = Parameters::default();
+    offer(&mut parameters, local(&text, scratch.path())).unwrap();
+    let expected =
+        "lacks:crlf lacks:data lacks:env lacks:folder lacks:missing lacks:mode program:good values:good";
+    assert_eq!(parameters.worker[0].tags.join(" "), expected);
 }

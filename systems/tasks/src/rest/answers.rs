@@ -4,11 +4,13 @@ use std::time::{Duration, SystemTime};
 
 use data_encoding::{BASE64, HEXLOWER};
 use seedbed_contract::{BlobId, Time};
-use seedbed_core_tasks::__private::TaskRecord;
+use seedbed_core_tasks::__private::{ProgramCall, TaskDetails, TaskRecord, WorkerDetails};
 use seedbed_core_tasks::cluster::{Summary, TaskStatus, WorkerStatus};
 use seedbed_core_tasks::hub::{TaskFailure, TaskHistory, TaskStage};
 use seedbed_core_tasks::trust::Identity;
 use serde_json::{Value, json};
+
+use crate::programs::log_path;
 
 /// A task without its answer, as lists have it.
 pub(super) fn task(status: &TaskStatus) -> Value {
@@ -52,6 +54,27 @@ pub(super) fn task_with_answer(status: &TaskStatus) -> Value {
     told
 }
 
+/// Adds the details to a task in this stage. They may be a moment older or newer.
+pub(super) fn add_details(told: &mut Value, stage: TaskStage, details: TaskDetails) {
+    if let Some(program) = ProgramCall::of(&details.call) {
+        if let Some(run) = details.run {
+            told["log"] = format!("programs/{}", log_path(&program.name, run.copy)).into();
+            told["log_worker"] = run.worker.0.into();
+        }
+        told["program"] = program.name.into();
+        told["values"] = json!(program.values);
+    }
+    if let Some(rerun) = details.rerun {
+        told["rerun_as"] = rerun.0.into();
+    }
+    if let Some(wait) = details.wait
+        && stage != TaskStage::Running
+    {
+        told["waits_for"] = wait.what.into();
+        told["is_blocked"] = wait.is_blocked.into();
+    }
+}
+
 /// A task as a row of a job table.
 pub(super) fn job(status: &TaskStatus, record: &TaskRecord) -> Value {
     let TaskHistory { started, ended, .. } = status.history;
@@ -76,7 +99,7 @@ pub(super) fn job(status: &TaskStatus, record: &TaskRecord) -> Value {
     })
 }
 
-pub(super) fn worker(status: &WorkerStatus) -> Value {
+pub(super) fn worker(status: &WorkerStatus, details: &WorkerDetails) -> Value {
     let mut told = json!({
         "worker": status.worker.0,
         "is_there": status.capacity.is_some(),
@@ -87,6 +110,8 @@ pub(super) fn worker(status: &WorkerStatus) -> Value {
         "valid": status.valid,
         "invalid": status.invalid,
         "is_blacklisted": status.is_blacklisted,
+        "failures": details.failures,
+        "rested": details.rested,
     });
     if let Some(capacity) = &status.capacity {
         told["cores"] = capacity.cores.into();

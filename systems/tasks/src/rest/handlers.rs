@@ -1,13 +1,16 @@
 //! Handlers of the operations on tasks, modules and workers.
 
-use std::time::{Duration, Instant};
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
 use axum::http::{StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use seedbed_contract::users::{Grant, Level};
-use seedbed_core_tasks::__private::{ProgramCall, takes_programs, task_record};
+use seedbed_core_tasks::__private::{
+    ProgramCall, VALUE_FORM, is_value, knows_tag, manages_batches, takes_programs, task_record, values_tag,
+};
 use seedbed_core_tasks::call::MODULE_BYTES_MAX;
 use seedbed_core_tasks::cluster::{Cluster, Command, Refusal, Reply, TaskStatus};
 use seedbed_core_tasks::hub::{Spec, TaskId, TaskStage, UserId};
@@ -15,15 +18,14 @@ use seedbed_runtime::http::{ApiState, Caller, NodeError, Problem, rest};
 use seedbed_system_log::__private::ask_log;
 use serde_json::{Value, json};
 
-use super::{answers, errors, routes, submission};
+use super::{answers, details, errors, routes, submission};
 use crate::compute;
 
 /// How long a request waits for tasks to end at most: less than a node may take for one command.
 pub const WAIT_MAX: Duration = Duration::from_secs(8);
 
-/// How long a submission of programs waits until the hub takes them, and how often it looks.
+/// How long a submission of programs waits until the hub takes them.
 const UPGRADE_WAIT: Duration = Duration::from_secs(5);
-const UPGRADE_LOOK: Duration = Duration::from_millis(20);
 /// Tasks of a page where nothing else is asked.
 const LIMIT: u32 = 100;
 /// Another thread reads longer submissions, because this one may carry heartbeats.
@@ -72,6 +74,11 @@ fn acting_for(caller: &Caller, named: Option<UserId>) -> Result<UserId, Problem>
     }
 }
 
+/// The same for a request whose only parameter is `user`.
+pub(super) fn owner(caller: &Caller, uri: &Uri) -> Result<UserId, Problem> {
+    acting_for(caller, Query::read(uri.query(), &["user"])?.user)
+}
+
 /// To a user, the tasks of others do not exist.
 fn visible(caller: &Caller, status: TaskStatus) -> Result<TaskStatus, Problem> {
     match caller.may(Level::Admin, "") || acting_for(caller, None)? == status.user {
@@ -81,7 +88,7 @@ fn visible(caller: &Caller, status: TaskStatus) -> Result<TaskStatus, Problem> {
 }
 
 /// A user needs a grant that names each program exactly. A prefix would let the grants from before programs cover them.
-fn require_programs(caller: &Caller, service: &str, tasks: &[Spec]) -> Result<(), Problem> {
+pub(super) fn require_programs(caller: &Caller, service: &str, tasks: &[Spec]) -> Result<(), Problem> {
     let Some(user) = caller.user() else { return Ok(()) };
     for program in tasks.iter().filter_map(|task| ProgramCall::of(&task.call)) {
         let needed = Grant { service: service.into(), level: Level::Write, prefix: program.tag() };
@@ -96,13 +103,37 @@ fn require_programs(caller: &Caller, service: &str, tasks: &[Spec]) -> Result<()
     Ok(())
 }
 
-/// A new cluster takes programs only when its nodes have met, a moment after it is ready. Waits for that, but not for long: then
-/// the hub's own refusal tells the cause.
-async fn await_upgrade(api: &ApiState<Cluster>) -> Result<(), Problem> {
-    let is_pending = |node: &Cluster| node.hub().is_some_and(|node| !takes_programs(node.hub()));
-    let end = Instant::now() + UPGRADE_WAIT;
-    while api.inspect(is_pending).await? && Instant::now() < end {
-        tokio::time::sleep(UPGRADE_LOOK).await;
+/// A new cluster uses its release only when its nodes have met, a moment after it is ready. Waits for that, but not for long.
+pub(super) async fn require_upgrade(api: &ApiState<Cluster>, feature: &str) -> Result<(), Problem> {
+    if details::await_hub(api, UPGRADE_WAIT, manages_batches).await? {
+        return Ok(());
+    }
+    Err(Problem::bad_request(format!(
+        "the hub takes {feature} once all nodes have started with this release"
+    )))
+}
+
+/// Refuses a value without the strict form if no worker of its program declares kinds. The task would only wait.
+async fn check_strict_values(api: &ApiState<Cluster>, tasks: &[Spec]) -> Result<(), Problem> {
+    let mut checked = BTreeSet::new();
+    for (at, task) in tasks.iter().enumerate() {
+        let Some(program) = ProgramCall::of(&task.call) else { continue };
+        let Some((name, value)) = program.values.iter().find(|(_, value)| !is_value(value)) else { continue };
+        if !checked.insert(program.name.clone()) {
+            continue;
+        }
+        let listed = program.tag();
+        let declared = values_tag(&program.name);
+        let is_strict = move |node: &Cluster| {
+            node.hub().is_some_and(|node| knows_tag(node.hub(), &listed) && !knows_tag(node.hub(), &declared))
+        };
+        if api.inspect(is_strict).await? {
+            return Err(Problem::bad_request(format!(
+                "task {at}: the value `{name}` is `{}`: expected {VALUE_FORM}; for others, declare `values.{name}` in `programs.toml`",
+                rest::excerpt(value)
+            )));
+        }
+        require_upgrade(api, "numbers, texts and paths as values").await?;
     }
     Ok(())
 }
@@ -120,7 +151,9 @@ pub(super) async fn submit(State(api): State<ApiState<Cluster>>, caller: Caller,
         false => read()?,
     };
     if tasks.iter().any(|task| ProgramCall::of(&task.call).is_some()) {
-        await_upgrade(&api).await?;
+        // If the wait is in vain, the hub's own refusal tells the cause.
+        details::await_hub(&api, UPGRADE_WAIT, takes_programs).await?;
+        check_strict_values(&api, &tasks).await?;
     }
     let caller = caller.confirmed().await?;
     require_programs(&caller, api.service_of(routes::TASKS), &tasks)?;
@@ -148,7 +181,8 @@ async fn outcome(api: &ApiState<Cluster>, user: UserId, first: TaskId, count: u3
     let last = ended(api, (first.0..).take(count as usize).map(TaskId)).await?;
     let status = if count == 0 || last.is_some() { StatusCode::OK } else { StatusCode::ACCEPTED };
     if count == 1 {
-        let tasks = [answers::task_with_answer(&found(api, last, first).await?)];
+        let tasks =
+            details::tasks(api, vec![found(api, last, first).await?], answers::task_with_answer).await?;
         return Ok((status, rest::json(&json!({ "tasks": tasks, "next": null }))).into_response());
     }
     page(api, status, Command::List { from: first, limit: count, user: Some(user), stage: None }).await
@@ -196,7 +230,7 @@ async fn find(api: &ApiState<Cluster>, task: TaskId) -> Result<TaskStatus, Probl
 async fn page(api: &ApiState<Cluster>, status: StatusCode, command: Command) -> Answer {
     match api.ask(command).await? {
         Reply::Tasks { tasks, next } => {
-            let tasks: Vec<Value> = tasks.iter().map(answers::task).collect();
+            let tasks = details::tasks(api, tasks, answers::task).await?;
             Ok((status, rest::json(&json!({ "tasks": tasks, "next": next.map(|next| next.0) })))
                 .into_response())
         }
@@ -251,7 +285,7 @@ pub(super) async fn status(
         false => None,
     };
     let status = visible(&caller, found(&api, has_ended, task).await?)?;
-    Ok(rest::json(&answers::task_with_answer(&status)))
+    Ok(rest::json(&details::tasks(&api, vec![status], answers::task_with_answer).await?[0]))
 }
 
 pub(super) async fn result(State(api): State<ApiState<Cluster>>, caller: Caller, path: TaskPath) -> Answer {
@@ -281,7 +315,7 @@ pub(super) async fn cancel(
     uri: Uri,
 ) -> Answer {
     let task = named(path)?;
-    let user = acting_for(&caller, Query::read(uri.query(), &["user"])?.user)?;
+    let user = owner(&caller, &uri)?;
     match api.ask(Command::Cancel { user, task }).await? {
         Reply::Cancelled => Ok(StatusCode::NO_CONTENT.into_response()),
         other => Err(errors::unexpected(other)),
@@ -291,7 +325,7 @@ pub(super) async fn cancel(
 pub(super) async fn workers(State(api): State<ApiState<Cluster>>) -> Answer {
     match api.ask(Command::Workers).await? {
         Reply::Workers(workers) => {
-            let workers: Vec<Value> = workers.iter().map(answers::worker).collect();
+            let workers = details::workers(&api, &workers).await?;
             Ok(rest::json(&json!({ "workers": workers })))
         }
         other => Err(errors::unexpected(other)),

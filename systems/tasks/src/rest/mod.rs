@@ -4,8 +4,10 @@
 //! [`WAIT_MAX`] at most, and then again; or reads the hub's events, where each change of a task is a notice.
 
 mod answers;
+mod details;
 mod errors;
 mod handlers;
+mod reruns;
 mod routes;
 mod submission;
 #[cfg(test)]

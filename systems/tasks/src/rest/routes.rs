@@ -13,13 +13,14 @@ use seedbed_runtime::http::{Answer, ApiState, Body, Operation, Parameter, Place,
 use seedbed_system_log::voters;
 use serde_json::{Value, json};
 
-use super::{handlers, submission};
+use super::{handlers, reruns, submission};
 use crate::VOTERS;
 
 pub(super) const TASKS: &str = "/api/v1/tasks";
 const JOBS: &str = "/api/v1/jobs";
 const TASK: &str = "/api/v1/tasks/{task}";
 const RESULT: &str = "/api/v1/tasks/{task}/result";
+const RERUNS: &str = "/api/v1/reruns";
 const MODULES: &str = "/api/v1/modules";
 const WORKERS: &str = "/api/v1/workers";
 const SUMMARY: &str = "/api/v1/summary";
@@ -179,6 +180,24 @@ pub(super) const ROUTES: &[Route<ApiState<Cluster>>] = &[
     Route {
         operation: Operation::write(
             "post",
+            RERUNS,
+            "Runs failed tasks again, as new tasks with the same dependencies. A repeated request gets the same answer.",
+            &[
+                (201, "The numbers of the new tasks, in the order of the old numbers.", Body::Json("Submitted")),
+                NO_TASK,
+                (409, "A task has not failed, or depends on one that is neither validated nor named.", Body::Problem),
+                NO_REPLY,
+                DISK_FULL,
+            ],
+        )
+        .with(&[USER])
+        .taking(Body::Json("Rerun"))
+        .of_bytes(reruns::BODY_MAX),
+        handler: || post(reruns::create),
+    },
+    Route {
+        operation: Operation::write(
+            "post",
             MODULES,
             "Stores a WebAssembly module for tasks of the service `wasm`, unless it is invalid, has imports, or lacks an export.",
             &[
@@ -238,6 +257,13 @@ pub(super) fn schemas() -> Schemas {
         ("reason", text()),
         ("answer", text()),
         ("answer_base64", text()),
+        ("program", described(text(), "The name of its native program.")),
+        ("values", schema::map(text())),
+        ("log", described(text(), "The log of its latest run, in the data folder of `log_worker`.")),
+        ("log_worker", natural()),
+        ("rerun_as", described(natural(), "The latest task that runs this failed one again.")),
+        ("waits_for", text()),
+        ("is_blocked", described(boolean(), "Whether no connected worker will take it as things are.")),
     ];
     let worker = [
         ("worker", natural()),
@@ -249,6 +275,8 @@ pub(super) fn schemas() -> Schemas {
         ("valid", natural()),
         ("invalid", natural()),
         ("is_blacklisted", boolean()),
+        ("failures", natural()),
+        ("rested", described(list(text()), "The programs whose tasks fail there, and succeed elsewhere.")),
     ];
     let capacity =
         [("cores", natural()), ("ram_bytes", natural()), ("tags", list(text())), ("speed", number())];
@@ -257,6 +285,7 @@ pub(super) fn schemas() -> Schemas {
     schema::named([
         ("Submission", json!({ "anyOf": [wanted(), list(wanted())] })),
         ("WantedTask", task_request()),
+        ("Rerun", object([("tasks", list(natural()))], [])),
         ("Submitted", object([("first", natural()), ("count", natural())], [])),
         ("Task", object(task, ended)),
         ("Tasks", object([("tasks", list(reference("Task"))), ("next", nullable("integer"))], [])),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use seedbed_contract::settings::{self, nearest};
 use seedbed_contract::{BlobId, Duration};
-use seedbed_core_tasks::__private::{NAME_FORM, ProgramCall, VALUE_FORM, is_name, is_value};
+use seedbed_core_tasks::__private::{NAME_FORM, ProgramCall, TEXT_FORM, is_name, is_text};
 use seedbed_core_tasks::call::{Call, Limits, Service};
 use seedbed_core_tasks::dag::Edge;
 use seedbed_core_tasks::hub::{Needs, Spec};
@@ -197,6 +197,7 @@ fn spec(at: usize, wanted: &TaskRequest) -> Result<Spec, String> {
         Some(name) => {
             let program = program(name, wanted, *validation.get_or_insert(Validation::None))?;
             tags.push(program.tag());
+            tags.extend(program.values_tag());
             program.into_call(program_limits(&wanted.limits)?)
         }
         None => built_in_call(wanted)?,
@@ -255,8 +256,8 @@ fn program(name: &str, wanted: &TaskRequest, validation: Validation) -> Result<P
     if let Some(name) = wanted.values.keys().map(String::as_str).chain([name]).find(|name| !is_name(name)) {
         return Err(format!("invalid name `{}`: expected {NAME_FORM}", excerpt(name)));
     }
-    if let Some((name, value)) = wanted.values.iter().find(|(_, value)| !is_value(value)) {
-        return Err(format!("the value `{name}` is `{}`: expected {VALUE_FORM}", excerpt(value)));
+    if let Some((name, value)) = wanted.values.iter().find(|(_, value)| !is_text(value)) {
+        return Err(format!("the value `{name}` is `{}`: expected {TEXT_FORM}", excerpt(value)));
     }
     if validation == Validation::Credibility {
         return Err(

@@ -5,7 +5,7 @@ use seedbed_contract::{Duration, Findings, Stopwatch, Time};
 use smallvec::SmallVec;
 
 use super::machines::CpuTime;
-use crate::call::{Service, stand_in};
+use crate::call::Service;
 use crate::cluster::hub_node::node;
 use crate::hub::{EndedTasks, Hub, TaskId, TaskStage, UserId};
 
@@ -222,8 +222,7 @@ impl Tasks {
         self.wait.cancel(&id, findings);
         if let Some(it) = hub.task(id) {
             let task = &mut self.all[id.0 as usize];
-            let expected = stand_in(&it.spec.call.argument);
-            let differs = hub.answer(id).map(Hub::text).is_none_or(|answer| answer[..] != expected[..]);
+            let differs = !hub.has_stand_in_answer(id);
             // The simulator answers for every service as the stand-in does. Real workers and recordings do not.
             task.is_wrong = differs && it.spec.call.service == Service::StandIn;
             self.wrong += u64::from(task.is_wrong);

@@ -6,7 +6,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::raw::{RawTable, Rows};
 use seedbed_contract::{Duration, NodeId, Time};
 
-use crate::call::{Service, stand_in};
+use crate::call::Service;
 use crate::cluster::hub_node;
 use crate::hub::{CopyId, Hub, TaskId, TaskStage, UserId};
 
@@ -210,7 +210,8 @@ impl Row {
 /// Whether the accepted answer is right. Nobody knows the right answer of a real service.
 fn answer(id: TaskId, hub: &Hub) -> Option<&'static str> {
     let call = &hub.task(id)?.spec.call;
-    if Hub::text(hub.answer(id)?)[..] == stand_in(&call.argument)[..] {
+    hub.answer(id)?;
+    if hub.has_stand_in_answer(id) {
         return Some("right");
     }
     (call.service == Service::StandIn).then_some("wrong")

@@ -214,8 +214,10 @@ impl Source for View<'_> {
     fn is_indifferent(&self, task: usize) -> bool {
         let has_times =
             self.state.extras.profiles.get(&self.tasks[task]).is_some_and(|it| !it.times.is_empty());
+        let has_failed = !self.state.setbacks(self.tasks[task]).is_empty();
         let task = self.waiting(task);
         !has_times
+            && !has_failed
             && task.spec.trust == Fixed::ZERO
             && task.dependencies.is_empty()
             && task.votes.seats().next().is_none()
@@ -243,7 +245,11 @@ impl Source for View<'_> {
         self.workers.iter().all(|(_, worker)| {
             let first = &self.workers[0].1.capacity;
             let own = &worker.capacity;
-            !worker.is_barred && own.speed == first.speed && own.rate == first.rate && own.tags == first.tags
+            !worker.is_barred
+                && worker.rests.is_empty()
+                && own.speed == first.speed
+                && own.rate == first.rate
+                && own.tags == first.tags
         })
     }
 
@@ -279,7 +285,7 @@ impl Source for View<'_> {
     fn has_had(&self, task: usize, worker: usize) -> bool {
         let id = self.tasks[task];
         let who = self.worker_id(worker);
-        self.state.is_seated(who, id)
+        self.state.is_excluded(who, id)
             || self.waiting(task).is_promised(who)
             || self.refused.contains(&(id, who))
     }

@@ -88,7 +88,9 @@ impl Transition<'_> {
         let has_batch = self.has_batch();
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return false };
-        if task.bound.len() >= task.wanted as usize || task.is_bound(who) {
+        // A batch policy has decided before a trial began the worker's next rest.
+        let rests = state.workers.worker(who).is_some_and(|worker| worker.rests_from(&task.spec.needs));
+        if task.bound.len() >= task.wanted as usize || task.is_bound(who) || rests {
             return false;
         }
         let place = match self.rules.hub.binding {
@@ -145,7 +147,7 @@ impl Transition<'_> {
     /// Starts the first task in a worker's line, or removes it from the line if the worker may not take it.
     pub(in crate::hub) fn advance(&mut self, id: TaskId, who: Identity) {
         let Some(task) = self.state.tasks.get(&id) else { return };
-        let may = self.state.is_trusted(who, task.spec.trust) && !self.state.is_seated(who, id);
+        let may = self.state.is_trusted(who, task.spec.trust) && !self.state.is_excluded(who, id);
         if may && self.give(id, who) {
             return;
         }

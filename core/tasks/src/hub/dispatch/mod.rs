@@ -10,6 +10,7 @@ pub(super) mod span;
 use std::mem;
 use std::sync::Arc;
 
+use seedbed_contract::Time;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::Bytes;
 
@@ -296,7 +297,13 @@ impl Transition<'_> {
         for _ in 0..DRAWS_MAX {
             let Some(draw) = self.draw(id, who) else { return false };
             match draw {
-                Draw::Refused(_) => return false,
+                Draw::Refused(_) => {
+                    // A quota is renewed each day, so the next offer cannot wait for a longer `patience`.
+                    if self.rules.hub.patience.as_nanos() > DAY {
+                        self.plan_review(id);
+                    }
+                    return false;
+                }
                 Draw::SpotCheck => {
                     self.compute_reference(id);
                     if self.spot_check(who) {
@@ -368,25 +375,16 @@ impl Transition<'_> {
         if planned {
             self.unplan(id);
         }
+        self.note_trial(who, id);
     }
 
-    /// Starts a copy at a worker that has room for it. If it spans several, `parts` are the cores on all of them.
-    pub(super) fn start(&mut self, assignment: Assignment, bytes: u64, parts: Vec<Part>) -> CopyId {
-        if self.queue_policy == QueuePolicy::Easy {
-            self.expect_end(&assignment, &parts);
-        }
-        let needs_start = self.rules.has_supplement() && (self.has_batch() || self.makes_plans());
-        let (hub, state) = (&self.rules.hub, &mut *self.state);
-        let copy = CopyId(state.next_copy);
-        if needs_start {
-            state.supplement.started.insert(copy, state.now);
-        }
-        state.next_copy += 1;
-        let (worker, task) = (assignment.worker, assignment.task);
-        let attempt = assignment.right.is_none().then_some(assignment.attempt);
-        let (call, work, data) = (Arc::clone(&assignment.call), assignment.work, assignment.data);
-        let expected = state.expected_time(&assignment, bytes);
-        let length = self.rules.lease(expected * state.slowdown_max(worker), &call);
+    /// Sets the timeouts of a copy that transfers so many bytes. Returns the end of its lease.
+    pub(super) fn grant_lease(&mut self, copy: CopyId, assignment: &Assignment, bytes: u64) -> Time {
+        let Assignment { worker, ref call, .. } = *assignment;
+        let hub = &self.rules.hub;
+        let state = &mut *self.state;
+        let expected = state.expected_time(assignment, bytes);
+        let length = self.rules.lease(expected * state.slowdown_max(worker), call);
         let lease = state.now + length;
         if let Some(custom) = &mut self.custom
             && assignment.right.is_none()
@@ -396,7 +394,7 @@ impl Transition<'_> {
         state.alarms.insert((lease, Alarm::Lease(copy)));
         if state.slowdown_max(worker) > 1 {
             // The usual lease applies, too, but is postponed while the copy shares its cores.
-            state.alarms.insert((state.now + self.rules.lease(expected, &call), Alarm::Lease(copy)));
+            state.alarms.insert((state.now + self.rules.lease(expected, call), Alarm::Lease(copy)));
             state.supplement.started.insert(copy, state.now);
         }
         // A second copy of a program would repeat its effects.
@@ -404,6 +402,26 @@ impl Transition<'_> {
             let late = state.now + expected * u64::from(hub.stragglers);
             state.alarms.insert((late, Alarm::Straggler(copy)));
         }
+        lease
+    }
+
+    /// Starts a copy at a worker that has room for it. If it spans several, `parts` are the cores on all of them.
+    pub(super) fn start(&mut self, assignment: Assignment, bytes: u64, parts: Vec<Part>) -> CopyId {
+        if self.queue_policy == QueuePolicy::Easy {
+            self.expect_end(&assignment, &parts);
+        }
+        let needs_start = self.rules.has_supplement() && (self.has_batch() || self.makes_plans());
+        let state = &mut *self.state;
+        let copy = CopyId(state.next_copy);
+        if needs_start {
+            state.supplement.started.insert(copy, state.now);
+        }
+        state.next_copy += 1;
+        let (worker, task) = (assignment.worker, assignment.task);
+        let attempt = assignment.right.is_none().then_some(assignment.attempt);
+        let (call, work, data) = (Arc::clone(&assignment.call), assignment.work, assignment.data);
+        let lease = self.grant_lease(copy, &assignment, bytes);
+        let state = &mut *self.state;
         let has_room = state.workers.reserve(worker, copy, &assignment.needs, assignment.work);
         debug_assert!(has_room, "{worker:?} was chosen without room");
         let others: Vec<Part> = parts.into_iter().skip(1).collect();

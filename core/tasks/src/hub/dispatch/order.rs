@@ -154,7 +154,7 @@ impl Transition<'_> {
         let cores = if spans { 1 } else { task.spec.needs.cores };
         worker.could_share(&task.spec.needs, cores)
             && self.state.is_trusted(who, task.spec.trust)
-            && (spans || !self.state.is_seated(who, id) && !task.is_promised(who))
+            && (spans || !self.state.is_excluded(who, id) && !task.is_promised(who))
             && !self.refused.contains(&(id, who))
     }
 

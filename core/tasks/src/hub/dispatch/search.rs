@@ -189,7 +189,7 @@ impl Transition<'_> {
 
     /// Whether nothing in the history of the task, and no earlier task, keeps it from this worker.
     fn is_available(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
-        !self.state.is_seated(who, id)
+        !self.state.is_excluded(who, id)
             && !task.is_promised(who)
             && !self.refused.contains(&(id, who))
             && self.is_open(id, task, who, worker)

@@ -66,7 +66,7 @@ impl Transition<'_> {
         if missing > 0 || reservation.is_some_and(|claim| !claim.permits(&parts, needs.ram.0, end)) {
             return None;
         }
-        let candidates = (0..parts.len()).filter(|at| !state.is_seated(parts[*at].0, id));
+        let candidates = (0..parts.len()).filter(|at| !state.is_excluded(parts[*at].0, id));
         let lead = candidates.min_by_key(|at| Reverse(self.time_of_part(id, parts[*at].0)))?;
         parts.swap(0, lead);
         Some(parts)

@@ -5,17 +5,23 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use super::cascade::Cascade;
 use super::stage::{TaskFailure, TaskStage};
-use super::stranded::LOST_MAX;
 use crate::hub::Transition;
 use crate::hub::builtin::queue::{LaneId, QueuePolicy};
 use crate::hub::builtin::window::STALE_MAX;
-use crate::hub::entry::{CORES_MAX, Capacity, CopyId, CopyOutcome, Output, TaskId, are_tags};
+use crate::hub::entry::{
+    CORES_MAX, Capacity, CopyId, CopyOutcome, Output, TAGS_MAX, TaskId, WORKER_TAGS_MAX, are_tags,
+};
+use crate::hub::state::incidents::Absence;
 use crate::hub::state::workers::Worker;
 use crate::hub::state::{Alarm, SlotState, State};
 use crate::trust::Identity;
 
 /// The most obsolete timeouts that one event removes, so that its step stays short.
 const PRUNED_MAX: usize = 4_096;
+/// A task or a copy has at most about so many timeouts with a purpose.
+const ALARMS_EACH: usize = 4;
+/// The timeouts that one event examines if most are obsolete: more than it adds on average.
+const SWEPT: usize = 32;
 
 /// How far the hub has come with the timeouts that are due.
 #[derive(Clone, Debug, Default)]
@@ -37,7 +43,9 @@ impl State {
                 self.tasks.get(&id).is_none_or(|task| task.stage.is_final() || task.attempt != attempt)
             }
             Alarm::Plan(id) => self.tasks.get(&id).is_none_or(|task| task.place.is_none()),
+            Alarm::Review(id) => self.tasks.get(&id).is_none_or(|task| task.stage.is_final()),
             Alarm::Silence(_)
+            | Alarm::Trial(_)
             | Alarm::Rest(_)
             | Alarm::ReferenceRun(_)
             | Alarm::Reconsider(_)
@@ -68,12 +76,24 @@ impl Transition<'_> {
 
     /// Registers a worker, without any copies.
     pub(in crate::hub) fn register(&mut self, who: Identity, capacity: &Capacity) {
+        self.enrol(who, capacity);
+        // Its operator may have repaired it.
+        if let Some(failures) = self.state.incidents.failures.get_mut(&who) {
+            failures.streaks.clear();
+        }
+    }
+
+    /// Adds an idle worker. Returns the absence that this ends.
+    pub(super) fn enrol(&mut self, who: Identity, capacity: &Capacity) -> Option<Absence> {
         self.lose(who);
         let state = &mut *self.state;
-        let is_sound =
-            (1..=CORES_MAX).contains(&capacity.cores) && capacity.speed.0 > 0 && are_tags(&capacity.tags);
+        let tags_max = if self.rules.tracks_incidents() { WORKER_TAGS_MAX } else { TAGS_MAX };
+        let is_sound = (1..=CORES_MAX).contains(&capacity.cores)
+            && capacity.speed.0 > 0
+            && are_tags(&capacity.tags, tags_max);
         if !is_sound || state.workers.len() >= self.rules.hub.workers as usize {
-            return self.outputs.push(Output::Unwelcome { worker: who });
+            self.outputs.push(Output::Unwelcome { worker: who });
+            return None;
         }
         let is_barred = state.book.standing(who).blacklisted;
         state.workers.insert(who, Worker::new(capacity.clone(), state.now, is_barred));
@@ -81,12 +101,19 @@ impl Transition<'_> {
         self.review_tasks_of(who);
         self.outputs.push(Output::Joined { worker: who });
         self.tell_joined(who);
+        let absence = self.state.incidents.end_absence(who);
+        if absence.as_ref().is_some_and(|absence| absence.capacity.tags != capacity.tags) {
+            // Tasks may have waited for a program that it no longer offers.
+            self.review_queue();
+        }
+        absence
     }
 
     /// Removes a worker and its copies.
     pub(in crate::hub) fn lose(&mut self, who: Identity) {
         let Some(worker) = self.state.workers.remove(who) else { return };
         self.outputs.push(Output::Lost { worker: who });
+        self.begin_absence(who, &worker);
         self.clear_line(who, &worker.line);
         for copy in worker.copies {
             self.note_lost_copy(copy);
@@ -176,6 +203,27 @@ impl Transition<'_> {
         }
     }
 
+    /// Removes obsolete timeouts from behind one with a purpose. With a long `patience`, they would pile up for weeks.
+    pub(in crate::hub) fn sweep_alarms(&mut self) {
+        let state = &mut *self.state;
+        let expected_max =
+            ALARMS_EACH * (state.open as usize + state.copies.len()) + state.workers.len() + SWEPT;
+        if state.alarms.len() <= expected_max
+            || !self.rules.tracks_incidents()
+            || self.queue_policy == QueuePolicy::Districloud
+        {
+            return;
+        }
+        let from = state.incidents.swept_to.unwrap_or((Time::ZERO, Alarm::FIRST));
+        let examined: Vec<(Time, Alarm)> = state.alarms.range(from..).take(SWEPT).copied().collect();
+        state.incidents.swept_to = examined.get(SWEPT - 1).copied();
+        for (at, alarm) in examined {
+            if state.is_obsolete(alarm) {
+                state.alarms.remove(&(at, alarm));
+            }
+        }
+    }
+
     fn ring(&mut self, at: Time, alarm: Alarm, claims: &mut OrderedMap<LaneId, bool>) -> Option<Cascade> {
         if let Some(later) = self.postponed(alarm) {
             self.state.alarms.insert((later, alarm));
@@ -191,6 +239,8 @@ impl Transition<'_> {
             Alarm::Silence(who) => self.listen(who, at),
             Alarm::Reconsider(id) => self.reconsider(id),
             Alarm::Wake => self.wake(),
+            Alarm::Review(id) => return self.review(id),
+            Alarm::Trial(who) => self.end_rests(who),
             Alarm::Plan(id) => self.abandon_plan(id),
             Alarm::Rest(id) => {
                 if self.state.tasks.get(&id)?.stage == TaskStage::Resting {
@@ -233,7 +283,7 @@ impl Transition<'_> {
             let shared = if spans { 1 } else { needs.cores };
             if worker.could_share(needs, shared) && self.state.is_trusted(who, task.spec.trust) {
                 cores += u64::from(worker.capacity.cores);
-                is_open |= !self.state.is_seated(who, id);
+                is_open |= !self.state.is_excluded(who, id);
             }
             is_open && (!spans || cores >= u64::from(needs.cores))
         });
@@ -252,14 +302,19 @@ impl Transition<'_> {
         let task = self.state.tasks.get(&id);
         let task = task.filter(|task| task.stage.is_ready() && task.attempt == attempt)?;
         // All workers that could take it have had it. If some were lost, they may have started again since.
-        let more = if task.has_lost && self.rules.decisions >= 3 { LOST_MAX } else { 0 };
+        let is_lost = task.has_lost && self.rules.decisions >= 3;
         if task.wanted == 0 || task.live > 0 || self.is_claimable(id, claims) || self.check_voters(id) {
             self.be_patient(id);
             // Workers that were refused this task, for example by their quota, may get it on another day.
             self.offer_again(id);
             None
+        } else if let Some(until) = self.extended_patience(id) {
+            self.state.alarms.insert((until, Alarm::Patience(id, attempt)));
+            None
+        } else if is_lost {
+            self.end_lost_attempt(id, TaskFailure::Unclaimed)
         } else {
-            self.end_attempt(id, TaskFailure::Unclaimed, more)
+            self.fail_attempt(id, TaskFailure::Unclaimed)
         }
     }
 

@@ -67,7 +67,7 @@ impl Transition<'_> {
     }
 
     /// The same, without what follows for other tasks if this one ends.
-    fn apply_verdict(&mut self, id: TaskId) -> Option<Cascade> {
+    pub(super) fn apply_verdict(&mut self, id: TaskId) -> Option<Cascade> {
         let task = self.state.tasks.get(&id).filter(|task| task.stage.is_ready())?;
         if task.has_lost {
             self.maybe_stranded.insert(id);
@@ -87,15 +87,25 @@ impl Transition<'_> {
             Verdict::Ask(more) => {
                 let wanted = more.saturating_add(task.extra);
                 self.want(id, wanted);
+                if wanted > 0 {
+                    self.offer_to_avoided(id);
+                }
             }
             Verdict::Accept(accepted) => return self.accept(id, accepted),
+            Verdict::Fail(Reason::Exhausted) if self.deserves_new_seats(id, task) => {
+                self.repeat_start(id);
+                return None;
+            }
             // Lost copies have used up seats.
             Verdict::Fail(Reason::Exhausted) if task.has_lost && self.rules.retries_stranded() => {
-                return self.end_attempt(id, TaskFailure::Invalid(Reason::Exhausted), LOST_MAX);
+                return self.end_lost_attempt(id, TaskFailure::Invalid(Reason::Exhausted));
             }
             Verdict::Fail(reason) => return self.fail_attempt(id, TaskFailure::Invalid(reason)),
         }
         let task = self.state.tasks.get(&id)?;
+        if task.awaits_further_worker() {
+            self.maybe_stranded.insert(id);
+        }
         self.state.queue.window.progress(id, task.live > 0);
         match (task.stage, task.live) {
             (TaskStage::Queued, 1..) => self.enter(id, TaskStage::Running),
@@ -129,22 +139,33 @@ impl Transition<'_> {
         }
         self.judge(id, accepted);
         self.finish(id, TaskStage::Validated(accepted));
+        self.blame_workers(id);
         let dependents = self.state.tasks.get(&id)?.dependents.clone();
         Some(Cascade::Release(id, accepted.answer, dependents.into_iter()))
     }
 
     /// Ends an attempt without an answer: the task rests, or fails.
     pub(in crate::hub) fn fail_attempt(&mut self, id: TaskId, failure: TaskFailure) -> Option<Cascade> {
-        self.end_attempt(id, failure, 0)
+        self.end_attempt(id, failure, self.state.free_attempts(id))
     }
 
-    /// The same for a task that may have so many more attempts than its `retries` allow.
-    pub(in crate::hub) fn end_attempt(
-        &mut self,
-        id: TaskId,
-        failure: TaskFailure,
-        more: u32,
-    ) -> Option<Cascade> {
+    /// The same if workers have lost the task. That costs no retry.
+    pub(super) fn end_lost_attempt(&mut self, id: TaskId, failure: TaskFailure) -> Option<Cascade> {
+        let cascade = self.end_attempt(id, failure, LOST_MAX + self.state.unstarted_attempts(id));
+        if cascade.is_none() {
+            self.note_free_attempt(id);
+        }
+        cascade
+    }
+
+    pub(super) fn note_free_attempt(&mut self, id: TaskId) {
+        if self.rules.tracks_incidents() {
+            self.state.trail_mut(id).free_attempts += 1;
+        }
+    }
+
+    /// Ends an attempt of a task that may have so many more attempts than its `retries` allow.
+    fn end_attempt(&mut self, id: TaskId, failure: TaskFailure, more: u32) -> Option<Cascade> {
         let task = self.state.tasks.get(&id)?;
         if task.attempt >= task.spec.retries.saturating_add(more) {
             return Some(Cascade::give_up(id, TaskStage::Failed(failure)));
@@ -173,6 +194,9 @@ impl Transition<'_> {
         self.stop(id);
         self.enter(id, stage);
         self.tell_finished(id, stage);
+        if self.rules.tracks_incidents() {
+            self.state.drop_input(id);
+        }
         let state = &mut *self.state;
         if !matches!(stage, TaskStage::Validated(_)) {
             // The answer is no longer needed.
@@ -231,6 +255,7 @@ impl Transition<'_> {
             *budget = rest;
             let Some(id) = state.done.pop_front() else { continue };
             state.extras.profiles.remove(&id);
+            state.trails.remove(&id);
             let Some(task) = state.tasks.remove(id) else { continue };
             for copy in task.copies {
                 if state.copies.get(&copy).is_some_and(|assignment| assignment.slot == SlotState::Gone) {
@@ -263,6 +288,7 @@ impl Transition<'_> {
             self.checked(worker, right, outcome);
             return None;
         }
+        self.note_result(copy, &assignment, outcome);
         let state = &mut *self.state;
         let task = state.tasks.get_mut(&assignment.task);
         let task = task.filter(|task| task.attempt == assignment.attempt)?;
@@ -275,6 +301,7 @@ impl Transition<'_> {
             }
             // The worker stopped the copy as requested.
             _ if assignment.slot == SlotState::Revoked => return None,
+            _ if self.rules.tracks_incidents() => return self.copy_failed(&assignment, outcome),
             CopyOutcome::Failed | CopyOutcome::Stopped | CopyOutcome::FailedWith(_) => {
                 if let CopyOutcome::FailedWith(reason) = outcome {
                     task.history.fail(reason);

@@ -1,10 +1,15 @@
 //! The lives of tasks and workers, from submission or registration to their end.
 
+mod absence;
 pub(super) mod alarms;
 pub(super) mod cascade;
 pub(super) mod checks;
+mod failures;
 pub(super) mod health;
 pub(super) mod life;
+pub(crate) mod rerun;
+mod rests;
+mod review;
 pub(super) mod stage;
 pub(super) mod stranded;
 pub(super) mod submit;

@@ -9,8 +9,8 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use crate::hub::Transition;
 use crate::hub::entry::{CopyId, TaskId};
-use crate::hub::state::{SlotState, Task};
-use crate::trust::{Identity, Seat};
+use crate::hub::state::{SlotState, State, Task};
+use crate::trust::Identity;
 
 /// A task whose workers were lost gets so many attempts beyond its `retries`. One that makes every worker crash must not get
 /// more and more.
@@ -38,7 +38,9 @@ impl Transition<'_> {
     pub(in crate::hub) fn review_tasks_of(&mut self, who: Identity) {
         let state = &*self.state;
         let seats = state.seats.get(&who).into_iter().flatten().copied();
-        self.maybe_stranded.extend(seats.filter(|id| state.tasks.get(id).is_some_and(|task| task.has_lost)));
+        self.maybe_stranded.extend(
+            seats.filter(|id| state.tasks.get(id).is_some_and(|task| task.has_lost || task.live == 0)),
+        );
     }
 
     /// Notes the queued tasks that may be stranded. Each suitable worker has had such a task, so one worker for each lane is
@@ -47,12 +49,23 @@ impl Transition<'_> {
         if !self.rules.retries_stranded() {
             return;
         }
-        let suitable = self.state.queue.busy().filter_map(|(_, lane)| {
-            let (_, id) = lane.queue.first()?;
-            let task = self.state.tasks.get(id)?;
-            self.state.workers.iter().map(|(who, _)| who).find(|who| self.is_suitable(*who, *id, task))
-        });
-        for who in suitable.collect::<OrderedSet<_>>() {
+        let state = &*self.state;
+        let mut reviewed = OrderedSet::new();
+        for (_, id) in state.queue.busy().filter_map(|(_, lane)| lane.queue.first()) {
+            let Some(task) = state.tasks.get(id) else { continue };
+            for who in
+                state.workers.iter().map(|(who, _)| who).filter(|who| state.is_suitable(*who, *id, task))
+            {
+                reviewed.insert(who);
+                // A stranded task may have avoided a worker that has failures.
+                if !state.incidents.failures.contains_key(&who) {
+                    break;
+                }
+            }
+        }
+        // With fewer workers, tasks may accept those that they have avoided.
+        self.workers_with_room.extend(state.incidents.failures.keys().copied());
+        for who in reviewed {
             self.review_tasks_of(who);
         }
     }
@@ -63,7 +76,10 @@ impl Transition<'_> {
         while let Some(id) = self.maybe_stranded.pop_first() {
             if self.rules.retries_stranded() && self.is_stranded(id) {
                 self.rest(id, self.rules.hub.backoff.min(PAUSE_MAX));
+                self.note_free_attempt(id);
                 has_retried = true;
+            } else {
+                self.review_if_spent(id);
             }
         }
         has_retried
@@ -72,25 +88,36 @@ impl Transition<'_> {
     fn is_stranded(&self, id: TaskId) -> bool {
         let state = &*self.state;
         let Some(task) = state.tasks.get(&id) else { return false };
-        // In its last attempt, a task waits for a new worker until `patience` is over.
-        let has_attempt_left = task.attempt < task.spec.retries.saturating_add(LOST_MAX);
+        // In its last attempt, a task waits for a new worker until its review, or until `patience` is over.
+        let has_attempt_left =
+            task.attempt - state.unstarted_attempts(id) < task.spec.retries.saturating_add(LOST_MAX);
         if !task.stage.is_ready() || !task.has_lost || task.wanted == 0 || !has_attempt_left {
             return false;
         }
-        let has_returned =
-            |(who, seat): (Identity, &Seat)| *seat == Seat::Lapsed && self.is_suitable(who, id, task);
-        task.votes.seats().any(has_returned)
+        self.has_returned_worker(id, task)
             && !self.awaits_computation(id, task)
             && !self.is_claimable(id, &mut OrderedMap::new())
+    }
+
+    /// Whether a worker that has lost the task could compute it in a new attempt.
+    pub(super) fn has_returned_worker(&self, id: TaskId, task: &Task) -> bool {
+        task.votes
+            .seats()
+            .any(|(who, _)| self.state.may_still_run(who, id, task) && self.state.is_suitable(who, id, task))
+    }
+
+    pub(super) fn has_late_copy(&self, task: &Task) -> bool {
+        task.copies
+            .iter()
+            .any(|copy| self.state.copies.get(copy).is_some_and(|it| it.slot == SlotState::Lapsed))
     }
 
     /// Whether the attempt should continue because somebody still computes the task.
     fn awaits_computation(&self, id: TaskId, task: &Task) -> bool {
         let state = &*self.state;
-        let is_late = |copy: &CopyId| state.copies.get(copy).is_some_and(|it| it.slot == SlotState::Lapsed);
         let has_reference_run =
             state.reference_run.as_ref().is_some_and(|run| run.task == id && run.attempt == task.attempt);
-        if has_reference_run || task.copies.iter().any(is_late) {
+        if has_reference_run || self.has_late_copy(task) {
             return true;
         }
         // Copies that cannot decide the task are revoked, but only while attempts are plenty. Otherwise, a rolling restart would
@@ -110,12 +137,14 @@ impl Transition<'_> {
             &self.rules.comparator,
         )
     }
+}
 
+impl State {
     /// Whether a worker is registered, and could compute the task in a new attempt.
-    fn is_suitable(&self, who: Identity, id: TaskId, task: &Task) -> bool {
+    pub(in crate::hub) fn is_suitable(&self, who: Identity, id: TaskId, task: &Task) -> bool {
         let needs = &task.spec.needs;
-        let cores = if self.state.extras.spans(id) { 1 } else { needs.cores };
-        self.state.workers.worker(who).is_some_and(|worker| worker.could_share(needs, cores))
-            && self.state.is_trusted(who, task.spec.trust)
+        let cores = if self.extras.spans(id) { 1 } else { needs.cores };
+        self.workers.worker(who).is_some_and(|worker| worker.could_share(needs, cores))
+            && self.is_trusted(who, task.spec.trust)
     }
 }

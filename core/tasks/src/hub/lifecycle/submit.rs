@@ -82,6 +82,12 @@ impl Transition<'_> {
         let (first, count) = (TaskId(self.state.next_task), tasks.len() as u32);
         match phase {
             Phase::Admit => {
+                if let Some(failed) = self.predecessors(key, tasks.len())
+                    && let Some(reply) = self.reply_without_rerun(user, &failed)
+                {
+                    self.outputs.push(Output::Reply { command, reply });
+                    return Phase::Done;
+                }
                 let reply = match key
                     .map_or(Ok(None), |key| self.state.submissions.find(user, key, (tasks, edges)))
                 {
@@ -106,7 +112,9 @@ impl Transition<'_> {
                 self.state.next_task += u64::from(count);
                 self.state.open += count;
                 *self.state.users.entry(user).or_default() += count;
-                if let Some(key) = key {
+                if let Some(failed) = self.predecessors(key, tasks.len()) {
+                    self.link_successors(&failed, first);
+                } else if let Some(key) = key {
                     self.state.submissions.note(user, key, first, (tasks, edges));
                 }
                 self.outputs.push(Output::Reply { command, reply: Reply::Submitted { first, count } });
@@ -160,7 +168,7 @@ impl Transition<'_> {
             return Some("a program needs a `validation` without spot-checks");
         }
         let rest = || Spec { call: Arc::default(), ..spec.clone() }.flaw();
-        spec.call.program_flaw(&spec.needs.tags).or_else(rest)
+        spec.call.program_flaw(&spec.needs.tags, self.rules.tracks_incidents()).or_else(rest)
     }
 
     fn create(&mut self, Batch { user, tasks, profiles, .. }: Batch<'_>, graph: &TaskGraph, from: usize) {

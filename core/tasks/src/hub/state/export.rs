@@ -1,10 +1,16 @@
 //! What the HTTP API reads from a hub beyond its replies.
 
+use std::sync::Arc;
+
 use seedbed_contract::Time;
 
+use super::trail::Run;
+use super::waiting::{Wait, listed};
+use crate::call::Call;
+use crate::cluster::hub_node::node;
 use crate::hub::Hub;
 use crate::hub::entry::{Needs, TaskId};
-use crate::program::ProgramCall;
+use crate::program::{LACKS_PREFIX, ProgramCall};
 use crate::trust::{Identity, Seat};
 
 /// What a job table needs beyond the status of a task.
@@ -46,4 +52,94 @@ pub fn task_record(hub: &Hub, id: TaskId) -> Option<TaskRecord> {
         is_retried: task.attempt > 0 || (lapsed > 0 && seats().count() > 1),
         is_replicated: seats().count() - lapsed > 1,
     })
+}
+
+/// Whether the hub takes declared values and reruns. It does once all members have said that their release knows them.
+#[must_use]
+pub fn manages_batches(hub: &Hub) -> bool {
+    hub.rules.tracks_incidents()
+}
+
+/// Whether a registered or an absent worker has this tag.
+#[must_use]
+pub fn knows_tag(hub: &Hub, tag: &str) -> bool {
+    hub.state.known_capacities().any(|capacity| capacity.tags.iter().any(|own| own == tag))
+}
+
+/// What the frozen status of a task lacks.
+#[derive(Clone, Debug)]
+pub struct TaskDetails {
+    /// Its call, perhaps without the input.
+    pub call: Arc<Call>,
+    /// The run of its program that has decided it, or else the latest one that has ended.
+    pub run: Option<Run>,
+    /// Its latest successor, if it has failed and was run again.
+    pub rerun: Option<TaskId>,
+    /// Why it does not run.
+    pub wait: Option<Wait>,
+}
+
+/// The details of a task, if the hub remembers it.
+#[must_use]
+pub fn task_details(hub: &Hub, id: TaskId) -> Option<TaskDetails> {
+    let state = &hub.state;
+    let task = state.tasks.get(&id)?;
+    Some(TaskDetails {
+        call: Arc::clone(&task.spec.call),
+        run: state.trails.get(&id).and_then(|trail| trail.last_run),
+        rerun: state.runs_of(id).skip(1).last(),
+        wait: state.wait_of(id, task),
+    })
+}
+
+/// What the frozen status of a worker lacks.
+#[derive(Clone, Debug, Default)]
+pub struct WorkerDetails {
+    /// The number of its copies that have failed.
+    pub failures: u64,
+    /// The programs from which it rests, or for which it is on trial.
+    pub rested: Vec<String>,
+}
+
+/// The details of a worker.
+#[must_use]
+pub fn worker_details(hub: &Hub, who: Identity) -> WorkerDetails {
+    let Some(failures) = hub.state.incidents.failures.get(&who) else { return WorkerDetails::default() };
+    let rested = failures.streaks.iter().filter(|(_, streak)| streak.rests > 0);
+    let rested = rested
+        .map(|(program, _)| if program.is_empty() { "built-in programs".into() } else { program.clone() });
+    WorkerDetails { failures: failures.count, rested: rested.collect() }
+}
+
+impl Hub {
+    pub(crate) fn absent_workers(&self) -> impl Iterator<Item = Identity> {
+        self.state.incidents.absences.keys().copied()
+    }
+
+    /// The registered workers that rest, each in the form `n3 (encode)`.
+    pub(crate) fn rested_workers(&self) -> impl Iterator<Item = String> {
+        let failing = self.state.incidents.failures.keys().filter(|who| self.has_worker(**who));
+        failing.filter_map(|who| with_programs(*who, &worker_details(self, *who).rested.join(", ")))
+    }
+
+    /// A sentence for the operator, if workers rest.
+    pub(crate) fn trouble(&self) -> Option<String> {
+        listed(self.rested_workers())
+            .map(|workers| format!("rested, because tasks fail there and succeed elsewhere: {workers}"))
+    }
+
+    /// A sentence for the operator, if workers list programs that they cannot start.
+    pub(crate) fn warning(&self) -> Option<String> {
+        let lacking = self.state.workers.iter().filter_map(|(who, worker)| {
+            let programs: Vec<&str> =
+                worker.capacity.tags.iter().filter_map(|tag| tag.strip_prefix(LACKS_PREFIX)).collect();
+            with_programs(who, &programs.join(", "))
+        });
+        listed(lacking)
+            .map(|workers| format!("listed programs cannot start on {workers}: see the log of each node"))
+    }
+}
+
+fn with_programs(who: Identity, programs: &str) -> Option<String> {
+    (!programs.is_empty()).then(|| format!("{} ({programs})", node(who)))
 }

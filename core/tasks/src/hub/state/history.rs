@@ -10,6 +10,7 @@ use seedbed_contract::ordered::SharedMap;
 use serde::{Deserialize, Serialize};
 
 use super::State;
+use super::incidents::Incidents;
 use super::profile::Extras;
 use super::supplement::Supplement;
 use crate::dag::Edge;
@@ -149,7 +150,10 @@ impl State {
         };
         let bytes =
             postcard::to_extend(&self.extras, postcard::to_extend(&annex, postcard::to_allocvec(self)?)?)?;
-        if self.supplement == Supplement::default() {
+        if self.incidents != Incidents::default() || !self.trails.is_empty() {
+            let trails: Vec<_> = self.trails.iter().collect();
+            postcard::to_extend(&(&self.supplement, &self.incidents, trails), bytes)
+        } else if self.supplement == Supplement::default() {
             Ok(bytes)
         } else {
             postcard::to_extend(&self.supplement, bytes)
@@ -167,8 +171,15 @@ impl State {
         let (extras, rest): (Extras, _) =
             if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
         state.restore(extras);
+        let (supplement, rest): (Supplement, _) =
+            if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
+        state.supplement = supplement;
         if !rest.is_empty() {
-            state.supplement = postcard::from_bytes(rest)?;
+            let (incidents, trails): (_, Vec<_>) = postcard::from_bytes(rest)?;
+            state.restore_incidents(incidents);
+            for (id, trail) in trails {
+                state.trails.insert(id, trail);
+            }
         }
         state.epoch = annex.epoch;
         for (id, history) in annex.tasks {

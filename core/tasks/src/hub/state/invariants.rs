@@ -67,7 +67,7 @@ impl Hub {
         debug_assert!(task.stage.is_final() || lane.is_some(), "{id:?} is open without a lane");
         debug_assert!(task.stage.is_ready() || task.wanted == 0, "{id:?} cannot run, and wants workers");
         debug_assert!(
-            task.attempt <= task.spec.retries.saturating_add(LOST_MAX),
+            task.attempt - self.state.free_attempts(id) <= task.spec.retries.saturating_add(LOST_MAX),
             "{id:?} has too many attempts"
         );
         match task.stage {

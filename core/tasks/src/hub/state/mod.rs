@@ -4,18 +4,21 @@ pub(super) mod audit;
 pub(crate) mod export;
 pub(super) mod finished;
 pub(super) mod history;
+pub(super) mod incidents;
 pub(super) mod invariants;
 pub(super) mod pages;
 pub(super) mod profile;
 pub(super) mod supplement;
 pub(super) mod tasks;
+pub(crate) mod trail;
 pub(super) mod view;
+pub(crate) mod waiting;
 pub(super) mod workers;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use seedbed_contract::ordered::{OrderedMap, OrderedSet, SharedSet};
+use seedbed_contract::ordered::{OrderedMap, OrderedSet, SharedMap, SharedSet};
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::{Duration, Time};
 use serde::{Deserialize, Serialize};
@@ -31,9 +34,11 @@ use crate::cluster::hub_node::node;
 use crate::trust::{Fixed, Identity, TaskAnswer, TrustBook, Votes};
 use finished::Finished;
 use history::{Submissions, TaskHistory};
+use incidents::Incidents;
 use profile::Extras;
 use supplement::Supplement;
 use tasks::Tasks;
+use trail::Trail;
 use workers::Workers;
 
 /// The whole state of a hub: a value that can be stored, and restored with
@@ -77,6 +82,10 @@ pub struct State {
     pub(super) extras: Extras,
     #[serde(skip)]
     pub(super) supplement: Supplement,
+    #[serde(skip)]
+    pub(super) incidents: Incidents,
+    #[serde(skip)]
+    pub(super) trails: SharedMap<TaskId, Trail>,
 }
 
 /// A task and its progress.
@@ -195,6 +204,10 @@ pub(super) enum Alarm {
     Reconsider(TaskId),
     /// The batch policy has asked for a call.
     Wake,
+    /// Look at a task that is unlikely to get a worker, long before `patience` is over.
+    Review(TaskId),
+    /// A rest of a worker ends.
+    Trial(Identity),
 }
 
 impl Alarm {
@@ -227,6 +240,8 @@ impl State {
             submissions: Submissions::default(),
             extras: Extras::default(),
             supplement: Supplement::default(),
+            incidents: Incidents::default(),
+            trails: SharedMap::default(),
         }
     }
 

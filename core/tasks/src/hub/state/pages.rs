@@ -5,14 +5,16 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use seedbed_contract::ordered::{OrderedMap, SharedSet};
+use seedbed_contract::ordered::{OrderedMap, SharedMap, SharedSet};
 use seedbed_contract::{Page, Time};
 use serde::{Deserialize, Serialize};
 
 use super::finished::Finished;
 use super::history::{Submissions, TaskHistory};
+use super::incidents::Incidents;
 use super::supplement::Supplement;
 use super::tasks::Tasks;
+use super::trail::Trail;
 use super::{Alarm, Assignment, State, Task};
 use crate::hub::builtin::queue::{Key, LaneId};
 use crate::hub::custom::Factories;
@@ -36,6 +38,7 @@ enum Place {
     Keys(usize),
     /// The number of earlier bytes.
     Rest(usize),
+    Trails(TaskId),
 }
 
 /// What has been loaded of a hub.
@@ -47,6 +50,7 @@ pub struct HubLoader {
     queue: Vec<(LaneId, Key, TaskId)>,
     done: Finished,
     submissions: Submissions,
+    trails: SharedMap<TaskId, Trail>,
     rest: Vec<u8>,
     factories: Option<Arc<Factories>>,
     topology: Topology,
@@ -114,7 +118,13 @@ impl Hub {
             }
             Place::Keys(from) => {
                 let (bytes, next) = fill(4, (from..).zip(state.submissions.from(from)));
-                (bytes, Some(next.map_or(Place::Rest(0), Place::Keys)))
+                // Earlier releases cannot read a page of trails, and their decisions leave none.
+                let after = state.trails.first_key().copied().map_or(Place::Rest(0), Place::Trails);
+                (bytes, Some(next.map_or(after, Place::Keys)))
+            }
+            Place::Trails(from) => {
+                let (bytes, next) = fill(8, state.trails.range(&from).map(|(id, trail)| (*id, (id, trail))));
+                (bytes, Some(next.map_or(Place::Rest(0), Place::Trails)))
             }
             Place::Rest(from) => {
                 let rest = rest();
@@ -130,7 +140,7 @@ impl Hub {
 
     /// Frees some tasks of a hub that nobody needs any more. Returns whether none is left.
     pub(crate) fn shed(&mut self) -> bool {
-        self.state.tasks.shed()
+        self.state.tasks.shed() && self.state.trails.shed()
     }
 
     /// The rules, something more, the part of the state that has no pages of its own, and the state of custom policies.
@@ -141,7 +151,9 @@ impl Hub {
             let bytes = postcard::to_allocvec(&(self.rules.event(), more))?;
             let bytes =
                 postcard::to_extend(&small.extras, postcard::to_extend(&(small.epoch, &small), bytes)?)?;
-            if self.rules.has_supplement() {
+            if self.rules.tracks_incidents() {
+                postcard::to_extend(&(&self.state.supplement, &self.state.incidents), bytes)
+            } else if self.rules.has_supplement() {
                 postcard::to_extend(&self.state.supplement, bytes)
             } else {
                 Ok(bytes)
@@ -182,6 +194,9 @@ impl HubLoader {
             7 => each(items, |(id, copy)| {
                 self.copies.insert(id, copy);
             }),
+            8 => each(items, |(id, trail)| {
+                self.trails.insert(id, trail);
+            }),
             5 | 6 => {
                 self.rest.extend_from_slice(items);
                 Some(())
@@ -193,7 +208,7 @@ impl HubLoader {
     }
 
     fn finish<T: for<'a> Deserialize<'a>>(&mut self) -> Option<(Hub, T)> {
-        let Self { tasks, copies, alarms, queue, done, submissions, rest, factories, topology } =
+        let Self { tasks, copies, alarms, queue, done, submissions, trails, rest, factories, topology } =
             std::mem::take(self);
         self.factories.clone_from(&factories);
         self.topology.clone_from(&topology);
@@ -208,6 +223,12 @@ impl HubLoader {
         state.restore(extras);
         if rules.has_supplement() {
             (state.supplement, policies) = postcard::take_from_bytes(policies).ok()?;
+        }
+        if rules.tracks_incidents() {
+            let (incidents, after) = postcard::take_from_bytes(policies).ok()?;
+            policies = after;
+            state.restore_incidents(incidents);
+            state.trails = trails;
         }
         let mut hub = Hub::resume(rules.into(), state);
         hub.load_policies(policies)?;
@@ -241,6 +262,8 @@ impl State {
             submissions: Submissions::default(),
             extras: self.extras.clone(),
             supplement: Supplement::default(),
+            incidents: Incidents::default(),
+            trails: SharedMap::default(),
         }
     }
 }

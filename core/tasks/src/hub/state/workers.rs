@@ -35,6 +35,9 @@ pub(in crate::hub) struct Worker {
     pub(in crate::hub) line_cores: u64,
     pub(in crate::hub) line_ram: u64,
     pub(in crate::hub) line_work: Duration,
+    /// The [programs](Needs::program) from which it rests. They follow from the hub's incidents.
+    #[serde(skip)]
+    pub(in crate::hub) rests: Vec<String>,
 }
 
 impl Worker {
@@ -54,6 +57,7 @@ impl Worker {
             line_cores: 0,
             line_ram: 0,
             line_work: Duration::ZERO,
+            rests: Vec::new(),
         }
     }
 
@@ -64,7 +68,11 @@ impl Worker {
 
     /// Whether the worker could give a task with these needs so many cores if it were idle.
     pub(in crate::hub) fn could_share(&self, needs: &Needs, cores: u32) -> bool {
-        !self.is_barred && self.capacity.fits(needs, cores)
+        !self.is_barred && self.capacity.fits(needs, cores) && !self.rests_from(needs)
+    }
+
+    pub(in crate::hub) fn rests_from(&self, needs: &Needs) -> bool {
+        self.rests.iter().any(|program| program == needs.program())
     }
 
     /// Whether the worker can take a task with these needs now.
@@ -199,6 +207,12 @@ impl Workers {
     pub(in crate::hub) fn listen(&mut self, who: Identity, at: Time) {
         if let Some(worker) = self.all.get_mut(&who) {
             worker.listen_at = at;
+        }
+    }
+
+    pub(super) fn set_rests(&mut self, who: Identity, programs: Vec<String>) {
+        if let Some(worker) = self.all.get_mut(&who) {
+            worker.rests = programs;
         }
     }
 

@@ -1,5 +1,6 @@
 //! The hub, driven by a bench that plays its node and its workers.
 
+mod batches;
 mod bindings;
 mod cases;
 mod crowded;
@@ -111,6 +112,7 @@ impl Bench {
             state.book.standing(who).trust >= task.spec.trust
                 && task.votes.seats().all(|(seated, _)| seated != who)
                 && !task.is_promised(who)
+                && !state.avoids(who, *id)
                 && state.workers.worker(who).is_some_and(|worker| match self.hub.rules.hub.binding {
                     Binding::Late => worker.has_room(&task.spec.needs),
                     Binding::Push => worker.could_take(&task.spec.needs),

@@ -65,7 +65,7 @@ fn a_task_that_an_answer_releases_is_offered_to_all_workers() {
 }
 
 #[test]
-fn logged_decisions_6_stay_when_a_term_opens_with_earlier_ones() {
+fn logged_decisions_from_6_on_stay_when_a_term_opens_with_earlier_ones() {
     let latest = rules(&Parameters::default(), Validation::None);
     let mut bench = Bench::with(Arc::clone(&latest));
     let mut decisions_after = |rules: &Rules| {
@@ -73,8 +73,8 @@ fn logged_decisions_6_stay_when_a_term_opens_with_earlier_ones() {
         bench.hub.rules().decisions()
     };
     let logged =
-        [&latest.compatible(), &latest.of_version_4(), &latest.compatible(), &latest, &latest.compatible()];
-    assert_eq!(logged.map(&mut decisions_after), [4, 5, 4, 6, 6]);
+        [&latest.compatible(), &latest.of_version(4), &latest.compatible(), &latest, &latest.compatible()];
+    assert_eq!(logged.map(&mut decisions_after), [4, 5, 4, 7, 7]);
 }
 
 #[test]

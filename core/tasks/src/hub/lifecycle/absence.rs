@@ -1,0 +1,115 @@
+//! Workers that are lost, and may return. One that has not restarted brings its copies back.
+
+use seedbed_contract::{Duration, Time};
+
+use crate::call::TIME_MAX;
+use crate::hub::state::incidents::Absence;
+use crate::hub::state::workers::Worker;
+use crate::hub::state::{SlotState, State, Task};
+use crate::hub::{Capacity, CopyId, Hub, Output, TaskId, Transition};
+use crate::trust::Identity;
+
+impl Hub {
+    /// Notes the random number that a lost worker drew when it started.
+    pub(crate) fn note_lost_life(&mut self, who: Identity, begun: Option<u64>) {
+        if let Some(absence) = self.state.incidents.absences.get_mut(&who) {
+            absence.begun = begun;
+        }
+    }
+
+    pub(crate) fn lost_life(&self, who: Identity) -> Option<u64> {
+        self.state.incidents.absences.get(&who)?.begun
+    }
+}
+
+impl State {
+    /// The absent workers whose return would help a task, the latest loss first.
+    pub(in crate::hub) fn awaited_workers<'a>(
+        &'a self,
+        id: TaskId,
+        task: &'a Task,
+    ) -> impl Iterator<Item = (Identity, &'a Absence)> {
+        let needs = &task.spec.needs;
+        let may_span = self.extras.spans(id) && {
+            let known = self.known_capacities().filter(|capacity| capacity.fits(needs, 1));
+            known.map(|capacity| u64::from(capacity.cores)).sum::<u64>() >= needs.cores.into()
+        };
+        let cores = if may_span { 1 } else { needs.cores };
+        self.incidents.absent().filter(move |(who, absence)| {
+            absence.capacity.fits(needs, cores)
+                && self.may_still_run(*who, id, task)
+                && self.is_trusted(*who, task.spec.trust)
+                && !self.book.standing(*who).blacklisted
+        })
+    }
+
+    /// Until when a task waits for absent workers, if it gives each one this time.
+    pub(super) fn awaited_until(&self, id: TaskId, task: &Task, time: Duration) -> Option<Time> {
+        let (_, latest) = self.awaited_workers(id, task).next()?;
+        Some(latest.since + time).filter(|until| *until > self.now)
+    }
+
+    /// Those of the registered and of the absent workers.
+    pub(in crate::hub) fn known_capacities(&self) -> impl Iterator<Item = &Capacity> {
+        let registered = self.workers.iter().map(|(_, worker)| &worker.capacity);
+        registered.chain(self.incidents.absences.values().map(|absence| &absence.capacity))
+    }
+}
+
+impl Transition<'_> {
+    /// Remembers a lost worker, and forgets those for which nothing waits any more.
+    pub(super) fn begin_absence(&mut self, who: Identity, worker: &Worker) {
+        if !self.rules.tracks_incidents() {
+            return;
+        }
+        let now = self.state.now;
+        let incidents = &mut self.state.incidents;
+        let kept = self.rules.hub.patience.max(TIME_MAX);
+        while let Some(&(since, earliest)) = incidents.losses.first()
+            && (since + kept < now || incidents.losses.len() >= self.rules.hub.workers as usize)
+        {
+            incidents.end_absence(earliest);
+            incidents.failures.remove(&earliest);
+        }
+        let copies = worker.copies.iter().copied().collect();
+        let absence = Absence { since: now, capacity: worker.capacity.clone(), begun: None, copies };
+        let earlier = incidents.absences.insert(who, absence);
+        debug_assert!(earlier.is_none(), "{who:?} was both registered and absent");
+        incidents.losses.insert((now, who));
+    }
+
+    /// Registers a lost worker that has not restarted, with its copies. Its heartbeats show any that it has never received.
+    pub(in crate::hub) fn take_back(&mut self, who: Identity, capacity: &Capacity) {
+        if let Some(absence) = self.enrol(who, capacity) {
+            absence.copies.into_iter().for_each(|copy| self.revive(who, copy));
+        }
+        // Only now, because a worker has no room for a program from which it rests.
+        self.state.index_rests(who);
+    }
+
+    fn revive(&mut self, who: Identity, copy: CopyId) {
+        let state = &mut *self.state;
+        let Some(assignment) = state.copies.get_mut(&copy) else { return };
+        let id = assignment.task;
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        let is_lost = assignment.worker == who && assignment.slot == SlotState::Gone;
+        if !is_lost || !state.workers.reserve(who, copy, &assignment.needs, assignment.work) {
+            return;
+        }
+        // A copy that spanned workers has given up their cores.
+        let is_whole = assignment.needs.cores == task.spec.needs.cores;
+        if !(is_whole && task.stage.is_ready() && task.attempt == assignment.attempt) {
+            assignment.slot = SlotState::Revoked;
+            return self.outputs.push(Output::Revoke { worker: who, copy });
+        }
+        // Even if another copy has replaced it: this one is probably ahead.
+        assignment.slot = SlotState::Live;
+        task.votes.resume(who);
+        task.live += 1;
+        let bytes = assignment.data.0.saturating_add(task.spec.output.0);
+        let assignment = assignment.clone();
+        self.grant_lease(copy, &assignment, bytes);
+        self.tell_assigned(id, who);
+        self.weigh(id);
+    }
+}

@@ -1,0 +1,136 @@
+//! Copies that fail. A broken worker fails at once, so it is always the free one. A task therefore avoids the workers that have
+//! failed it, even if it must wait for a busy one.
+
+use seedbed_contract::Duration;
+
+use super::cascade::Cascade;
+use super::stage::TaskFailure;
+use crate::hub::state::trail::{Run, Setback};
+use crate::hub::state::{Assignment, SlotState, State, Task};
+use crate::hub::{CopyId, CopyOutcome, TaskId, Transition};
+use crate::program::{Failure, FailureKind};
+use crate::trust::{Identity, Reason, Seat, Validation};
+
+/// How the task of a program fails if the worker's reason says it all.
+pub(super) const PROGRAM_FAILED: TaskFailure = TaskFailure::Invalid(Reason::Silent);
+
+impl State {
+    /// Whether the past of a task keeps it from a worker.
+    pub(in crate::hub) fn is_excluded(&self, who: Identity, id: TaskId) -> bool {
+        self.is_seated(who, id) || !self.trails.is_empty() && self.avoids(who, id)
+    }
+
+    /// Whether a suitable, registered worker has failed the task less often than this one.
+    pub(in crate::hub) fn avoids(&self, who: Identity, id: TaskId) -> bool {
+        let setbacks = self.setbacks(id);
+        let count =
+            |who| setbacks.iter().find(|setback| setback.worker == who).map_or(0, |setback| setback.count);
+        let own = count(who);
+        let Some(task) = self.tasks.get(&id) else { return false };
+        own > 0
+            && self.workers.iter().any(|(other, _)| {
+                count(other) < own && self.is_suitable(other, id, task) && self.may_still_run(other, id, task)
+            })
+    }
+
+    /// Whether a worker has not had a task in this attempt, or has only lost it.
+    pub(super) fn may_still_run(&self, who: Identity, id: TaskId, task: &Task) -> bool {
+        match task.votes.seat(who) {
+            None => true,
+            Some(Seat::Lapsed) => {
+                task.has_lost && self.current_setbacks(id, task).all(|setback| setback.worker != who)
+            }
+            Some(Seat::Asked | Seat::Answered { .. }) => false,
+        }
+    }
+
+    /// The failures in the present attempt of a task.
+    pub(super) fn current_setbacks(&self, id: TaskId, task: &Task) -> impl Iterator<Item = &Setback> {
+        self.setbacks(id).iter().filter(|setback| setback.attempt == Some(task.attempt))
+    }
+}
+
+impl Transition<'_> {
+    /// Notes what the result of a copy tells of its worker, and where its log is.
+    pub(super) fn note_result(&mut self, copy: CopyId, assignment: &Assignment, outcome: &CopyOutcome) {
+        if !self.rules.tracks_incidents() {
+            return;
+        }
+        if matches!(outcome, CopyOutcome::Answered(_)) {
+            self.end_streak(assignment.worker, assignment.needs.program());
+        }
+        if assignment.call.is_program()
+            && let Some(task) = self.state.tasks.get(&assignment.task)
+        {
+            let is_current = task.stage.is_ready() && task.attempt == assignment.attempt;
+            let last_run = &mut self.state.trail_mut(assignment.task).last_run;
+            if is_current || last_run.is_none() {
+                *last_run = Some(Run { worker: assignment.worker, copy });
+            }
+        }
+    }
+
+    /// Handles a copy of the present attempt that has ended without an answer, and was not revoked.
+    pub(super) fn copy_failed(&mut self, assignment: &Assignment, outcome: &CopyOutcome) -> Option<Cascade> {
+        let id = assignment.task;
+        let state = &mut *self.state;
+        let task = state.tasks.get_mut(&id).filter(|task| task.stage.is_ready())?;
+        self.rules.policy(task.spec.validation).lapse(&mut state.book, &mut task.votes, assignment.worker);
+        if *outcome == CopyOutcome::Stopped {
+            return self.apply_verdict(id);
+        }
+        let is_program = task.spec.call.is_program();
+        let mut kind = FailureKind::Ran;
+        if let CopyOutcome::FailedWith(reason) = outcome {
+            task.history.fail(reason);
+            if is_program && let Some(failure) = Failure::of(reason) {
+                kind = failure.kind;
+            }
+        }
+        // Without a vote, a second copy runs only because one seemed lost. That one may still succeed.
+        let is_vote = task.spec.validation != Some(Validation::None) && assignment.slot == SlotState::Live;
+        let is_decisive = task.live == 0 || is_vote;
+        self.note_setback(assignment, kind);
+        self.note_failure(assignment.worker, assignment.needs.program());
+        // Another run would repeat the program's effects, so it takes a retry.
+        if is_program && kind == FailureKind::Ran && is_decisive {
+            return self.fail_attempt(id, PROGRAM_FAILED);
+        }
+        self.apply_verdict(id)
+    }
+
+    fn note_setback(&mut self, assignment: &Assignment, kind: FailureKind) {
+        let worker = assignment.worker;
+        let first = Setback { worker, count: 1, kind, at: self.state.now, attempt: Some(assignment.attempt) };
+        let setbacks = &mut self.state.trail_mut(assignment.task).setbacks;
+        match setbacks.iter_mut().find(|setback| setback.worker == worker) {
+            Some(earlier) => *earlier = Setback { count: earlier.count.saturating_add(1), ..first },
+            None => setbacks.push(first),
+        }
+    }
+
+    /// Whether failed starts have used up the seats of an attempt, while a worker is left that has never failed the task.
+    pub(super) fn deserves_new_seats(&self, id: TaskId, task: &Task) -> bool {
+        let state = &*self.state;
+        let is_untried = |who| state.setbacks(id).iter().all(|setback| setback.worker != who);
+        // Each such attempt adds a worker to the setbacks, so they end.
+        state
+            .current_setbacks(id, task)
+            .any(|setback| setback.kind == FailureKind::NotStarted && setback.count == 1)
+            && state.workers.iter().any(|(who, _)| is_untried(who) && state.is_suitable(who, id, task))
+    }
+
+    /// Ends an attempt in which no worker could start the task.
+    pub(super) fn repeat_start(&mut self, id: TaskId) {
+        self.note_free_attempt(id);
+        self.state.trail_mut(id).unstarted_attempts += 1;
+        self.rest(id, Duration::ZERO);
+    }
+
+    /// The better workers of a task may have become fewer, so it may accept those that it has avoided.
+    pub(super) fn offer_to_avoided(&mut self, id: TaskId) {
+        if !self.state.trails.is_empty() {
+            self.workers_with_room.extend(self.state.setbacks(id).iter().map(|setback| setback.worker));
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Runs failed tasks again. An end is final, so each gets a successor, which inherits the workers to avoid.
+//!
+//! [`Event`](crate::hub::Event) is frozen. So a rerun is a submission whose key names the failed tasks, and only this file knows
+//! that encoding. No HTTP header can hold such a key.
+
+use std::fmt::Write;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+
+use super::stage::{TaskFailure, TaskStage};
+use crate::dag::{Edge, NAME_MAX};
+use crate::hub::state::State;
+use crate::hub::state::trail::Setback;
+use crate::hub::{Hub, Reply, RequestError, Spec, TaskId, Transition, UserId};
+
+/// Each task follows after a space.
+const KEY_START: &str = "\0rerun";
+
+/// A submission that runs failed tasks again.
+#[derive(Clone, Debug)]
+pub struct Rerun {
+    /// Its key.
+    pub key: String,
+    /// The successors, in the order of the failed tasks.
+    pub tasks: Vec<Spec>,
+    /// Their dependencies.
+    pub edges: Vec<Edge>,
+}
+
+/// Why tasks cannot run again.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
+pub enum RerunError {
+    /// The task is forgotten, or another user's.
+    #[error("this user has no task {}; it may have been forgotten long after it ended", .0.0)]
+    NoTask(TaskId),
+    /// The task is open, validated or cancelled.
+    #[error("task {} has not failed", .0.0)]
+    NotFailed(TaskId),
+    /// The first task would run without the second.
+    #[error("task {} depends on task {}, which is neither validated nor run again with it", .0.0, .1.0)]
+    Dependency(TaskId, TaskId),
+}
+
+/// The submission that runs these failed tasks of a user again.
+///
+/// # Errors
+/// The first task that cannot run again.
+pub fn rerun(hub: &Hub, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rerun, RerunError> {
+    let state = &hub.state;
+    let places: OrderedMap<TaskId, u32> = failed.iter().copied().zip(0..).collect();
+    let mut names = OrderedSet::new();
+    let mut rerun = Rerun { key: KEY_START.into(), tasks: Vec::new(), edges: Vec::new() };
+    for (&id, &to) in &places {
+        let task = state.tasks.get(&id).filter(|task| task.user == user).ok_or(RerunError::NoTask(id))?;
+        let TaskStage::Failed(failure) = task.stage else { return Err(RerunError::NotFailed(id)) };
+        // Any other failure comes after all dependencies were validated.
+        let open_dependencies =
+            if matches!(failure, TaskFailure::Dependency(_)) { &task.dependencies[..] } else { &[] };
+        for &(dependency, data) in open_dependencies {
+            let latest = state.runs_of(dependency).last().unwrap_or(dependency);
+            if let Some(&from) = state.runs_of(dependency).find_map(|run| places.get(&run)) {
+                rerun.edges.push(Edge { from, to, data });
+            } else if !matches!(hub.stage(latest), Some(TaskStage::Validated(_))) {
+                return Err(RerunError::Dependency(id, latest));
+            }
+        }
+        let mut spec = task.spec.clone();
+        // The tasks may come from several submissions.
+        if !names.insert(&task.spec.name) {
+            let suffix = format!("#{}", id.0);
+            spec.name.truncate(spec.name.floor_char_boundary(NAME_MAX - suffix.len()));
+            spec.name += &suffix;
+        }
+        rerun.tasks.push(spec);
+        let _ = write!(rerun.key, " {}", id.0);
+    }
+    Ok(rerun)
+}
+
+impl State {
+    /// A task and its successors.
+    pub(in crate::hub) fn runs_of(&self, id: TaskId) -> impl Iterator<Item = TaskId> {
+        std::iter::successors(Some(id), |id| self.trails.get(id)?.rerun)
+    }
+}
+
+impl Transition<'_> {
+    /// The failed tasks that a submission of so many runs again, if it does.
+    pub(super) fn predecessors(&self, key: Option<&str>, count: usize) -> Option<Vec<TaskId>> {
+        let numbers = key?.strip_prefix(KEY_START)?.split_whitespace();
+        let failed: Vec<TaskId> =
+            numbers.map(|number| number.parse().ok().map(TaskId)).collect::<Option<_>>()?;
+        (self.rules.tracks_incidents() && failed.len() == count).then_some(failed)
+    }
+
+    /// The reply to a rerun that must create no tasks. A repeated one gets its earlier reply.
+    pub(super) fn reply_without_rerun(&self, user: UserId, failed: &[TaskId]) -> Option<Reply> {
+        let successor = |id: &TaskId| self.state.trails.get(id)?.rerun;
+        let has_failed = |id: &TaskId| {
+            self.state
+                .tasks
+                .get(id)
+                .is_some_and(|task| task.user == user && matches!(task.stage, TaskStage::Failed(_)))
+        };
+        let refusal = |task, what| Some(Reply::Refused(RequestError::Spec { task, what }));
+        if let Some(place) = failed.iter().position(|id| !has_failed(id)) {
+            return refusal(place, "it is no failed task of this user");
+        }
+        let place = failed.iter().position(|id| successor(id).is_some())?;
+        let first = successor(&failed[place])?;
+        if failed.iter().zip(first.0..).all(|(id, expected)| successor(id) == Some(TaskId(expected))) {
+            return Some(Reply::Submitted { first, count: failed.len() as u32 });
+        }
+        refusal(place, "it has been run again already")
+    }
+
+    pub(super) fn link_successors(&mut self, failed: &[TaskId], first: TaskId) {
+        for (id, successor) in failed.iter().zip((first.0..).map(TaskId)) {
+            let trail = self.state.trail_mut(*id);
+            trail.rerun = Some(successor);
+            let setbacks = std::mem::take(&mut trail.setbacks).into_iter();
+            self.state.trail_mut(successor).setbacks =
+                setbacks.map(|setback| Setback { attempt: None, ..setback }).collect();
+        }
+    }
+}

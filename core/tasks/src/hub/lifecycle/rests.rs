@@ -1,0 +1,106 @@
+//! A worker rests from a program whose tasks fail there, and then succeed elsewhere.
+//!
+//! Only that success shows that the worker is to blame. After its rest, the worker gets one task as a trial, and a longer rest
+//! begins at once. Any success of the program at the worker ends all this, and so does a restart.
+
+use seedbed_contract::Duration;
+
+use crate::hub::state::incidents::Streak;
+use crate::hub::state::{Alarm, State, Task};
+use crate::hub::{TaskId, Transition};
+use crate::program::FailureKind;
+use crate::trust::Identity;
+
+/// Fewer strikes in a row may be chance.
+const STRIKES_MAX: u32 = 3;
+/// Each further rest is twice as long, because a trial can cost a task its only attempt.
+const FIRST_REST: Duration = Duration::from_secs(60);
+const REST_MAX: Duration = Duration::from_secs(3_600);
+
+impl State {
+    /// The registered workers that could take a task after their rest.
+    pub(in crate::hub) fn resting_workers<'a>(
+        &'a self,
+        id: TaskId,
+        task: &'a Task,
+    ) -> impl Iterator<Item = Identity> {
+        let needs = &task.spec.needs;
+        self.incidents.failures.keys().copied().filter(move |who| {
+            let worker = self.workers.worker(*who);
+            worker.is_some_and(|worker| worker.rests_from(needs) && worker.capacity.fits(needs, needs.cores))
+                && !self.is_seated(*who, id)
+        })
+    }
+}
+
+impl Transition<'_> {
+    pub(super) fn note_failure(&mut self, who: Identity, program: &str) {
+        let since = self.state.now;
+        let failures = self.state.incidents.failures.entry(who).or_default();
+        failures.count += 1;
+        failures.streaks.entry(program.into()).or_insert(Streak { since, ..Streak::default() });
+    }
+
+    pub(super) fn end_streak(&mut self, who: Identity, program: &str) {
+        let failures = self.state.incidents.failures.get_mut(&who);
+        if failures.and_then(|failures| failures.streaks.remove(program)).is_some() {
+            self.state.index_rests(who);
+            self.workers_with_room.insert(who);
+        }
+    }
+
+    /// A task is validated, so its failures count against their workers.
+    pub(super) fn blame_workers(&mut self, id: TaskId) {
+        if self.state.setbacks(id).is_empty() {
+            return;
+        }
+        let program = self.state.tasks[&id].spec.needs.program().to_owned();
+        for setback in std::mem::take(&mut self.state.trail_mut(id).setbacks) {
+            // A worker that refuses some values may be the only one that takes others.
+            if setback.kind != FailureKind::Refused
+                && let Some(streak) = self.state.incidents.streak_mut(setback.worker, &program)
+                && setback.at >= streak.since
+                && streak.rests == 0
+            {
+                streak.strikes += 1;
+                if streak.strikes == STRIKES_MAX {
+                    self.begin_rest(setback.worker, &program);
+                }
+            }
+        }
+    }
+
+    /// A worker has got a task. If that is its trial, it gets no second one.
+    pub(in crate::hub) fn note_trial(&mut self, who: Identity, id: TaskId) {
+        let Some(failures) = self.state.incidents.failures.get(&who) else { return };
+        let Some(program) = self.state.tasks.get(&id).map(|task| task.spec.needs.program().to_owned()) else {
+            return;
+        };
+        if failures.streaks.get(&program).is_some_and(|streak| streak.rests > 0) {
+            self.begin_rest(who, &program);
+        }
+    }
+
+    fn begin_rest(&mut self, who: Identity, program: &str) {
+        let state = &mut *self.state;
+        let Some(streak) = state.incidents.streak_mut(who, program) else { return };
+        let until = state.now + (FIRST_REST * 2_u64.saturating_pow(streak.rests)).min(REST_MAX);
+        streak.rests += 1;
+        streak.until = Some(until);
+        state.alarms.insert((until, Alarm::Trial(who)));
+        state.index_rests(who);
+        let line = state.workers.worker(who).map(|worker| worker.line.clone());
+        self.clear_line(who, &line.unwrap_or_default());
+        self.review_queue();
+    }
+
+    pub(super) fn end_rests(&mut self, who: Identity) {
+        let now = self.state.now;
+        let Some(failures) = self.state.incidents.failures.get_mut(&who) else { return };
+        for streak in failures.streaks.values_mut() {
+            streak.until.take_if(|until| *until <= now);
+        }
+        self.state.index_rests(who);
+        self.workers_with_room.insert(who);
+    }
+}

@@ -1,0 +1,149 @@
+//! Tasks that all suitable workers have had.
+//!
+//! A deployed hub has a `patience` of weeks, so that tasks outlast any outage. One that has failed everywhere must not wait as
+//! long, and neither must one that spot-checks could decide. So the hub reviews these earlier.
+
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Duration, Time};
+
+use super::cascade::Cascade;
+use super::failures::PROGRAM_FAILED;
+use super::stage::{TaskFailure, TaskStage};
+use crate::hub::state::{Alarm, Task};
+use crate::hub::{TaskId, Transition};
+use crate::program::FailureKind;
+use crate::trust::Identity;
+
+/// A review waits this many times `silence` for new workers. With the default parameters, that is `patience`.
+const SILENCES: u64 = 5;
+/// So long does a task wait for a lost worker, if it has failed by itself at all others. The worker may be gone for good.
+const FAILED_TASK_WAITS: Duration = Duration::from_secs(60);
+/// A task that no worker can start gets so many further attempts, because the cause may pass, as a lack of memory does.
+const START_REPEATS: u32 = 3;
+/// While such a task waits for an absent worker, it tries the others again after pauses that double up to this.
+const START_PAUSE_MAX: Duration = Duration::from_secs(3_600);
+
+impl Transition<'_> {
+    /// Plans a review if all suitable workers have had the task.
+    pub(super) fn review_if_spent(&mut self, id: TaskId) {
+        let Some(task) = self.spent_task(id) else { return };
+        if task.spec.call.is_program() {
+            self.state.alarms.insert((self.state.now, Alarm::Review(id)));
+        } else {
+            self.plan_review(id);
+        }
+    }
+
+    pub(in crate::hub) fn plan_review(&mut self, id: TaskId) {
+        let period = self.rules.hub.silence * SILENCES;
+        if self.rules.tracks_incidents()
+            && period < self.rules.hub.patience
+            // At a multiple of the period, so that repeated calls share one timeout.
+            && let Some(at) = (self.state.now + period).0.checked_next_multiple_of(period.as_nanos())
+        {
+            self.state.alarms.insert((Time(at), Alarm::Review(id)));
+        }
+    }
+
+    /// The task, if nobody computes it, and no registered worker may.
+    fn spent_task(&self, id: TaskId) -> Option<&Task> {
+        let task = self.state.tasks.get(&id)?;
+        let is_spent = self.rules.tracks_incidents()
+            && task.awaits_further_worker()
+            && !self.has_late_copy(task)
+            && !self.is_claimable(id, &mut OrderedMap::new());
+        is_spent.then_some(task)
+    }
+
+    pub(super) fn review(&mut self, id: TaskId) -> Option<Cascade> {
+        if self.spent_task(id).is_none() {
+            self.offer_again(id);
+            return None;
+        }
+        if self.check_voters(id) {
+            self.plan_review(id);
+            return None;
+        }
+        let task = self.state.tasks.get(&id)?;
+        let failure = self.state.current_setbacks(id, task).map(|setback| setback.kind).max();
+        let is_stranded = task.has_lost && self.has_returned_worker(id, task);
+        if failure == Some(FailureKind::NotStarted) && !is_stranded {
+            return self.review_failed_starts(id);
+        }
+        let patience = self.rules.hub.patience;
+        let time = match failure {
+            Some(FailureKind::Ran | FailureKind::Refused) if !task.has_lost => {
+                patience.min(FAILED_TASK_WAITS)
+            }
+            _ => patience,
+        };
+        if let Some(until) = self.state.awaited_until(id, task, time) {
+            self.state.alarms.insert((until, Alarm::Review(id)));
+            return None;
+        }
+        match failure {
+            // This is its last attempt, or the next one would have begun.
+            _ if is_stranded => self.end_lost_attempt(id, TaskFailure::Unclaimed),
+            Some(FailureKind::Refused) => Some(Cascade::give_up(id, TaskStage::Failed(PROGRAM_FAILED))),
+            Some(_) => self.fail_attempt(id, TaskFailure::Unclaimed),
+            None if self.is_disputed(task) => self.fail_attempt(id, TaskFailure::Unclaimed),
+            // It only lacks votes, which a new worker could give.
+            None => None,
+        }
+    }
+
+    fn review_failed_starts(&mut self, id: TaskId) -> Option<Cascade> {
+        let state = &*self.state;
+        let task = state.tasks.get(&id)?;
+        let repeats = state.unstarted_attempts(id);
+        if repeats >= START_REPEATS && state.awaited_until(id, task, self.rules.hub.patience).is_none() {
+            return Some(Cascade::give_up(id, TaskStage::Failed(PROGRAM_FAILED)));
+        }
+        // A new attempt would discard the copy that an absent worker may still run.
+        let has_absent_copy = state.awaited_workers(id, task).any(|(who, _)| state.is_seated(who, id));
+        let pause = if has_absent_copy {
+            START_PAUSE_MAX
+        } else {
+            Duration::from_secs(1) * 2_u64.saturating_pow(repeats)
+        };
+        // The task stays in the queue meanwhile, so a worker that returns gets it at once.
+        let due =
+            state.current_setbacks(id, task).map(|setback| setback.at).max()? + pause.min(START_PAUSE_MAX);
+        if due > state.now {
+            self.state.alarms.insert((due, Alarm::Review(id)));
+        } else {
+            self.repeat_start(id);
+        }
+        None
+    }
+
+    fn is_disputed(&self, task: &Task) -> bool {
+        let is_counted = |who: &Identity| !self.state.book.standing(*who).blacklisted;
+        let voters = task.votes.seats().map(|(who, _)| who).filter(is_counted);
+        let mut answers = voters.filter_map(|who| task.votes.answer(who));
+        answers.next().is_some_and(|first| answers.any(|other| !self.rules.comparator.agree(first, other)))
+    }
+
+    /// The later end of `patience` for a task that no registered worker can take, if there is a reason to wait.
+    pub(super) fn extended_patience(&self, id: TaskId) -> Option<Time> {
+        if !self.rules.tracks_incidents() {
+            return None;
+        }
+        let state = &*self.state;
+        let task = state.tasks.get(&id)?;
+        let patience = self.rules.hub.patience;
+        if state.resting_workers(id, task).next().is_some() {
+            return Some(state.now + patience);
+        }
+        // The operator may have raised `patience` since the submission.
+        let from_submission = Some(task.submitted + patience).filter(|end| *end > state.now);
+        state.awaited_until(id, task, patience).max(from_submission)
+    }
+}
+
+impl Task {
+    /// Whether workers have had it in this attempt, none has it now, and it needs another one.
+    pub(super) fn awaits_further_worker(&self) -> bool {
+        self.stage.is_ready() && self.live == 0 && self.wanted > 0 && self.votes.seats().next().is_some()
+    }
+}

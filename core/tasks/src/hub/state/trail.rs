@@ -1,0 +1,119 @@
+//! What a hub notes of a task beyond its stored record, from decisions 7 on. Most simulated tasks have no trail.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use seedbed_contract::Time;
+use serde::{Deserialize, Serialize};
+
+use super::{State, Task};
+use crate::call::{Call, stand_in};
+use crate::hub::{CopyId, Hub, TaskId, TaskStage};
+use crate::program::{FailureKind, ProgramCall};
+use crate::trust::Identity;
+
+/// Dropping an input of up to so many bytes would free about as much as the trail takes.
+const KEPT_INPUT_MAX: usize = 256;
+
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(in crate::hub) struct Trail {
+    /// At most one for each worker.
+    pub(in crate::hub) setbacks: Vec<Setback>,
+    /// The attempts that have cost no retry.
+    pub(in crate::hub) free_attempts: u32,
+    /// Those among them that have ended by failed starts.
+    pub(in crate::hub) unstarted_attempts: u32,
+    /// The run of a program whose log tells most.
+    pub(in crate::hub) last_run: Option<Run>,
+    /// The task that runs this failed one again.
+    pub(in crate::hub) rerun: Option<TaskId>,
+    /// Takes the place of a dropped input: the answer of a stand-in to it.
+    fingerprint: Option<Box<[u8]>>,
+}
+
+/// The failures of a task at one worker. All but `count` describe the latest.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(in crate::hub) struct Setback {
+    pub(in crate::hub) worker: Identity,
+    pub(in crate::hub) count: u32,
+    pub(in crate::hub) kind: FailureKind,
+    pub(in crate::hub) at: Time,
+    /// None if it belongs to the task that this one runs again.
+    pub(in crate::hub) attempt: Option<u32>,
+}
+
+/// A run of a program.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Run {
+    /// The worker that has its log.
+    pub worker: Identity,
+    /// The number in the name of the log.
+    pub copy: CopyId,
+}
+
+impl Task {
+    /// Only a failed task can run again, and no route returns an input.
+    fn has_needless_input(&self) -> bool {
+        matches!(self.stage, TaskStage::Validated(_) | TaskStage::Cancelled)
+            && self.spec.call.argument.len() > KEPT_INPUT_MAX
+    }
+}
+
+impl State {
+    pub(in crate::hub) fn trail_mut(&mut self, id: TaskId) -> &mut Trail {
+        debug_assert!(self.tasks.get(&id).is_some(), "the trail of {id:?} would stay for ever");
+        if self.trails.get(&id).is_none() {
+            self.trails.insert(id, Trail::default());
+        }
+        self.trails.get_mut(&id).expect("it was just inserted")
+    }
+
+    pub(in crate::hub) fn setbacks(&self, id: TaskId) -> &[Setback] {
+        self.trails.get(&id).map_or(&[], |trail| &trail.setbacks)
+    }
+
+    pub(in crate::hub) fn free_attempts(&self, id: TaskId) -> u32 {
+        self.trails.get(&id).map_or(0, |trail| trail.free_attempts)
+    }
+
+    pub(in crate::hub) fn unstarted_attempts(&self, id: TaskId) -> u32 {
+        self.trails.get(&id).map_or(0, |trail| trail.unstarted_attempts)
+    }
+
+    /// Frees the input of a task that has ended, unless it is short or still needed. The values of a program stay.
+    pub(in crate::hub) fn drop_input(&mut self, id: TaskId) {
+        let Some(task) = self.tasks.get_mut(&id).filter(|task| task.has_needless_input()) else { return };
+        let call = &*task.spec.call;
+        let fingerprint = stand_in(&call.argument);
+        task.spec.call = Arc::new(match ProgramCall::of(call) {
+            Some(program) => ProgramCall { input: Bytes::new(), ..program }.into_call(call.limits),
+            None => Call { argument: Bytes::new(), ..*call },
+        });
+        // These are lost or revoked, so they are never sent again.
+        for copy in &task.copies {
+            if let Some(assignment) = self.copies.get_mut(copy) {
+                assignment.call = Arc::clone(&task.spec.call);
+            }
+        }
+        self.trail_mut(id).fingerprint = Some(fingerprint.into());
+    }
+
+    /// The same for the tasks that have ended under earlier decisions.
+    pub(in crate::hub) fn drop_earlier_inputs(&mut self) {
+        let ended = self.tasks.iter().filter(|(_, task)| task.has_needless_input()).map(|(id, _)| id);
+        for id in ended.collect::<Vec<_>>() {
+            self.drop_input(id);
+        }
+    }
+}
+
+impl Hub {
+    /// Whether the accepted answer of a task is the one that a stand-in gives.
+    pub(crate) fn has_stand_in_answer(&self, id: TaskId) -> bool {
+        let Some(answer) = self.answer(id).map(Self::text) else { return false };
+        match self.state.trails.get(&id).and_then(|trail| trail.fingerprint.as_deref()) {
+            Some(fingerprint) => answer == fingerprint,
+            None => answer == stand_in(&self.state.tasks[&id].spec.call.argument),
+        }
+    }
+}

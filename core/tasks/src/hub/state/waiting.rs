@@ -1,0 +1,112 @@
+//! Why a task waits, in words for its user.
+
+use super::{State, Task};
+use crate::cluster::hub_node::node;
+use crate::hub::{Capacity, Needs, TaskId, TaskStage};
+use crate::program::{Failure, TAG_PREFIX, values_tag};
+use crate::trust::Identity;
+
+/// A sentence names at most so many workers.
+const NAMED_MAX: usize = 5;
+
+/// What an open task waits for.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Wait {
+    /// Follows the words "it waits for".
+    pub what: String,
+    /// Whether no registered worker will take it as things are.
+    pub is_blocked: bool,
+}
+
+impl State {
+    /// None if the task runs, or has ended.
+    pub(super) fn wait_of(&self, id: TaskId, task: &Task) -> Option<Wait> {
+        let passing = |what: String| Some(Wait { what, is_blocked: false });
+        match task.stage {
+            TaskStage::Waiting => {
+                let is_open = |id: &TaskId| self.tasks.get(id).is_some_and(|task| !task.stage.is_final());
+                let first = task.dependencies.iter().map(|(id, _)| *id).find(is_open)?;
+                passing(format!("task {}, which it depends on", first.0))
+            }
+            TaskStage::Resting => {
+                passing(format!("the end of the pause before its next attempt{}", last_error(task)))
+            }
+            TaskStage::Queued => {
+                let mut suitable =
+                    self.workers.iter().map(|(who, _)| who).filter(|who| self.is_suitable(*who, id, task));
+                if suitable.all(|who| self.is_excluded(who, id)) {
+                    Some(Wait { what: self.missing_worker(id, task) + &last_error(task), is_blocked: true })
+                } else if self.setbacks(id).iter().any(|setback| self.avoids(setback.worker, id)) {
+                    passing(format!("room at a worker that has not failed it{}", last_error(task)))
+                } else {
+                    passing("its turn, and free cores and memory at a worker".into())
+                }
+            }
+            _ => None,
+        }
+    }
+
+    fn missing_worker(&self, id: TaskId, task: &Task) -> String {
+        let needs = &task.spec.needs;
+        if let Some(absent) = names(self.awaited_workers(id, task).map(|(who, _)| who)) {
+            return format!("a worker that is away: {absent}");
+        }
+        if let Some(resting) = names(self.resting_workers(id, task)) {
+            return format!("a worker that is rested: {resting}");
+        }
+        if task.votes.seats().next().is_some() {
+            return "a further worker, because all suitable ones have had it".into();
+        }
+        let known: Vec<&Capacity> = self.known_capacities().collect();
+        if known.is_empty() {
+            return "a worker, because none has registered".into();
+        }
+        lacking_capacity(needs, known).unwrap_or_else(|| "a worker that is trusted enough".into())
+    }
+}
+
+/// The first need that none of these capacities meets, together with the needs before it.
+fn lacking_capacity(needs: &Needs, mut capacities: Vec<&Capacity>) -> Option<String> {
+    for tag in &needs.tags {
+        capacities.retain(|capacity| capacity.tags.contains(tag));
+        if capacities.is_empty() {
+            return Some(match tag.strip_prefix(TAG_PREFIX) {
+                Some(program) => format!("a suitable worker that can start `{program}`"),
+                None if *tag == values_tag(needs.program()) => {
+                    "a suitable worker that declares the kinds of its values".into()
+                }
+                None => format!("a suitable worker with the tag `{tag}`"),
+            });
+        }
+    }
+    let cores = capacities.iter().map(|capacity| capacity.cores).max()?;
+    if cores < needs.cores {
+        return Some(format!("a worker with {} cores: the largest suitable one has {cores}", needs.cores));
+    }
+    let ram = capacities
+        .iter()
+        .filter(|capacity| capacity.cores >= needs.cores)
+        .map(|capacity| capacity.ram)
+        .max()?;
+    (ram < needs.ram)
+        .then(|| format!("a worker with {} of memory: the largest suitable one has {ram}", needs.ram))
+}
+
+fn last_error(task: &Task) -> String {
+    let Some(error) = task.history.error.as_deref() else { return String::new() };
+    match Failure::of(error) {
+        Some(failure) => format!("; earlier, {failure}"),
+        None => format!("; earlier, a worker reported: {error}"),
+    }
+}
+
+fn names(workers: impl Iterator<Item = Identity>) -> Option<String> {
+    listed(workers.map(|who| node(who).to_string()))
+}
+
+/// The first few of these, if there are any.
+pub(super) fn listed(mut items: impl Iterator<Item = String>) -> Option<String> {
+    let first: Vec<String> = items.by_ref().take(NAMED_MAX).collect();
+    let more = if items.next().is_some() { " and more" } else { "" };
+    (!first.is_empty()).then(|| first.join(", ") + more)
+}

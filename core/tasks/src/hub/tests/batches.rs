@@ -1,0 +1,271 @@
+//! Batches of programs on workers that are away, return, or fail.
+
+use super::*;
+use crate::__private::{
+    ProgramCall, RerunError, failed_start, failure, refusal, rerun, task_details, worker_details,
+};
+use crate::call::{Call, Limits, TIME_MAX};
+
+const MINUTE: Duration = Duration::from_secs(60);
+
+fn deployed() -> Parameters {
+    Parameters { patience: TIME_MAX * 30, silence: SECOND, ..Parameters::default() }
+}
+
+fn offer() -> Capacity {
+    Capacity { tags: vec!["program:p".into()], ..capacity(1) }
+}
+
+fn program(name: usize, retries: u32) -> Spec {
+    let values = [("index".into(), name.to_string())].into();
+    let call = ProgramCall { name: "p".into(), values, input: vec![7; 1_000].into(), is_compared: false };
+    let call = Arc::new(call.into_call(Limits { time: TIME_MAX, ..Limits::default() }));
+    let needs = Needs { tags: offer().tags, ..spec(name).needs };
+    Spec { call, needs, retries, validation: Some(Validation::None), ..spec(name) }
+}
+
+fn exit_code() -> CopyOutcome {
+    CopyOutcome::FailedWith(failure("exited with code 1", b"\x1f"))
+}
+
+fn no_start() -> CopyOutcome {
+    CopyOutcome::FailedWith(failed_start("could not start"))
+}
+
+impl Bench {
+    /// Workers from 1 on, with one core each.
+    fn farm(parameters: &Parameters, workers: u64) -> Self {
+        let mut bench = Self::new(parameters, Validation::None);
+        (1..=workers).for_each(|worker| bench.boot(worker));
+        bench
+    }
+
+    fn boot(&mut self, worker: u64) {
+        self.jobs.retain(|_, job| job.worker != Identity(worker));
+        self.apply(Event::Registered { worker: Identity(worker), capacity: offer() });
+    }
+
+    fn array(&mut self, count: usize, retries: u32) {
+        self.submit((0..count).map(|name| program(name, retries)).collect(), vec![]);
+    }
+
+    fn cut_off(&mut self, worker: u64) {
+        self.apply(Event::WorkerLeft { worker: Identity(worker) });
+    }
+
+    /// Runs until no task is open. Failures take no time, and answers a second. Returns the worker and task of each run.
+    fn drain(&mut self, fails: impl Fn(u64) -> Option<CopyOutcome>) -> Vec<(u64, u64)> {
+        let mut runs = Vec::new();
+        for _ in 0..50 {
+            while let Some((copy, outcome)) = self
+                .jobs
+                .iter()
+                .filter_map(|(copy, job)| Some((*copy, fails(job.worker.0)?)))
+                .min_by_key(|it| it.0)
+            {
+                runs.push((self.jobs[&copy].worker.0, self.jobs[&copy].task.0));
+                self.outcome(copy, outcome);
+            }
+            self.pass(SECOND);
+            for (worker, task) in self.running().into_iter().filter(|(worker, _)| fails(*worker).is_none()) {
+                runs.push((worker, task));
+                self.answer(worker, task, "done");
+            }
+            assert_eq!(self.reloaded().state(), self.hub.state());
+            if self.hub.open() == 0 {
+                return runs;
+            }
+        }
+        panic!("{} tasks do not end", self.hub.open());
+    }
+
+    fn reloaded(&self) -> Hub {
+        let mut loader = HubLoader::default();
+        let mut place = bytes::Bytes::new();
+        loop {
+            let page = self.hub.page(&place, || self.hub.rest(&()));
+            if let Some((hub, ())) = loader.load(&page.bytes).unwrap() {
+                return hub;
+            }
+            place = page.next.unwrap();
+        }
+    }
+
+    fn rested(&self) -> Vec<String> {
+        self.hub.rested_workers().collect()
+    }
+
+    fn wait(&self, task: u64) -> String {
+        task_details(&self.hub, TaskId(task)).unwrap().wait.unwrap().what
+    }
+
+    fn run_again(&mut self, tasks: impl IntoIterator<Item = u64>) -> Result<Output, RerunError> {
+        let it = rerun(&self.hub, UserId(0), &tasks.into_iter().map(TaskId).collect())?;
+        let event = Event::SubmitOnce {
+            command: CommandId(1),
+            user: UserId(0),
+            key: it.key,
+            tasks: it.tasks,
+            edges: it.edges,
+        };
+        Ok(self.apply(event).remove(0))
+    }
+}
+
+#[test]
+fn a_returning_worker_keeps_its_copy_and_gets_no_second_one() {
+    let mut bench = Bench::farm(&deployed(), 1);
+    bench.array(2, 0);
+    bench.cut_off(1);
+    bench.pass(MINUTE * 600);
+    assert_eq!(bench.wait(1), "a worker that is away: n1");
+    let mut sliced = SlicedEvent::default();
+    sliced.is_return = true;
+    let event = Event::Registered { worker: Identity(1), capacity: offer() };
+    assert!(sliced.advance(&mut bench.hub, (bench.at, 0), &event, &mut Vec::new(), &mut { usize::MAX }));
+    assert_eq!([bench.stage(0), bench.stage(1)], [TaskStage::Running, TaskStage::Queued]);
+    assert_eq!(bench.drain(|_| None), [(1, 0), (1, 1)]);
+}
+
+#[test]
+fn patience_counts_from_the_loss_of_the_last_suitable_worker() {
+    let mut bench = Bench::farm(&Parameters::default(), 1);
+    bench.array(2, 0);
+    bench.pass(MINUTE * 9);
+    bench.cut_off(1);
+    bench.pass(MINUTE * 9);
+    assert_eq!(bench.stage(1), TaskStage::Queued);
+    bench.pass(MINUTE);
+    assert_eq!(bench.stage(1), TaskStage::Failed(TaskFailure::Unclaimed));
+}
+
+#[test]
+fn one_broken_worker_fails_no_task_under_any_policy_and_rests() {
+    for binding in [Binding::Late, Binding::Push] {
+        for (&queue, &node) in QueuePolicy::ALL.iter().cycle().zip(NodePolicy::ALL) {
+            for (outcome, retries) in [(no_start(), 0), (exit_code(), 1)] {
+                let mut bench = Bench::farm(&Parameters { binding, queue, node, ..deployed() }, 3);
+                bench.array(24, retries);
+                bench.drain(|worker| (worker == 1).then(|| outcome.clone()));
+                assert_eq!(bench.hub.ended().validated, 24, "{binding:?} {queue:?} {node:?}");
+                assert_eq!(bench.rested(), ["n1 (p)"], "{binding:?} {queue:?} {node:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_rested_worker_runs_other_programs_and_returns_by_a_trial() {
+    let mut bench = Bench::farm(&deployed(), 2);
+    bench.array(6, 0);
+    bench.drain(|worker| (worker == 1).then(no_start));
+    bench.cut_off(2);
+    bench.submit(vec![program(0, 0), program(1, 0), spec(2)], vec![]);
+    bench.answer(1, 8, "built in");
+    assert_eq!(bench.running(), []);
+    bench.pass(MINUTE);
+    bench.outcome(bench.copy(1, 6).unwrap(), no_start());
+    bench.pass(MINUTE);
+    assert_eq!(bench.running(), []);
+    bench.pass(MINUTE);
+    bench.answer(1, 7, "repaired");
+    assert_eq!(bench.rested(), [""; 0]);
+    assert_eq!(worker_details(&bench.hub, Identity(1)).failures, 6);
+}
+
+#[test]
+fn tasks_that_fail_everywhere_end_soon_and_rest_nobody() {
+    let refused = CopyOutcome::FailedWith(refusal("needs a value"));
+    for (outcome, retries, runs_each) in
+        [(exit_code(), 0, 1), (exit_code(), 4, 5), (refused, 4, 3), (no_start(), 0, 12)]
+    {
+        let mut bench = Bench::farm(&deployed(), 3);
+        bench.array(10, retries);
+        assert_eq!(bench.drain(|_| Some(outcome.clone())).len(), 10 * runs_each, "{outcome:?}");
+        assert_eq!(bench.rested(), [""; 0]);
+    }
+    let mut bench = Bench::farm(&deployed(), 3);
+    bench.submit(vec![spec(0)], vec![]);
+    assert_eq!(bench.drain(|_| Some(CopyOutcome::Failed)).len(), 3);
+}
+
+#[test]
+fn a_failed_start_finds_the_one_sound_worker_of_many() {
+    let mut bench = Bench::farm(&deployed(), 70);
+    bench.array(1, 0);
+    assert_eq!(bench.drain(|worker| (worker < 70).then(no_start)).len(), 70);
+    assert!(bench.is_valid(0));
+}
+
+#[test]
+fn a_retry_waits_for_a_busy_worker_while_that_is_connected() {
+    let mut bench = Bench::farm(&deployed(), 2);
+    bench.array(2, 1);
+    bench.outcome(bench.copy(1, 0).unwrap(), exit_code());
+    bench.pass(MINUTE);
+    assert_eq!(bench.running(), [(2, 1)]);
+    assert!(bench.wait(0).starts_with("room at a worker that has not failed it"));
+    bench.leave(2);
+    assert_eq!(bench.running(), [(1, 0)]);
+}
+
+#[test]
+fn a_restart_costs_no_retry_and_a_failure_during_a_cut_does() {
+    let mut bench = Bench::farm(&deployed(), 1);
+    bench.array(1, 1);
+    bench.boot(1);
+    assert_eq!(bench.drain(|_| Some(exit_code())).len(), 2);
+    bench.array(1, 0);
+    bench.cut_off(1);
+    bench.outcome(bench.copy(1, 1).unwrap(), exit_code());
+    assert_eq!(bench.hub.ended().failed, 2);
+}
+
+#[test]
+fn a_rerun_keeps_dependencies_avoids_the_failed_worker_and_happens_once() {
+    let mut bench = Bench::farm(&deployed(), 2);
+    bench.submit(vec![program(0, 0), program(1, 0)], vec![edge(0, 1)]);
+    bench.drain(|worker| (worker == 1).then(exit_code));
+    assert_eq!(bench.run_again([1]), Err(RerunError::Dependency(TaskId(1), TaskId(0))));
+    let reply = bench.run_again([0, 1]);
+    assert_eq!(bench.run_again([0, 1]), reply);
+    assert_eq!(bench.running(), [(2, 2)]);
+    assert_eq!(bench.wait(3), "task 2, which it depends on");
+    assert_eq!(bench.hub.task(TaskId(2)).unwrap().spec, &program(0, 0));
+    assert_eq!(bench.drain(|_| None).len(), 2);
+    assert_eq!(bench.run_again([2]), Err(RerunError::NotFailed(TaskId(2))));
+    assert_eq!(
+        rerun(&bench.hub, UserId(1), &[TaskId(0)].into_iter().collect()).err(),
+        Some(RerunError::NoTask(TaskId(0)))
+    );
+}
+
+#[test]
+fn validated_tasks_lose_their_input_from_the_upgrade_on() {
+    let latest = rules(&deployed(), Validation::None);
+    let mut bench = Bench::with(Arc::new(latest.of_version(5)));
+    let call = |bench: &Bench, task| Arc::clone(&bench.hub.task(TaskId(task)).unwrap().spec.call);
+    bench.boot(1);
+    bench.submit(vec![program(0, 0), Spec { call: Call::stand_in(vec![1; 1_000]), ..spec(1) }], vec![]);
+    bench.answer(1, 0, "done");
+    assert_eq!(call(&bench, 0), program(0, 0).call);
+    bench.apply(latest.event());
+    let kept = ProgramCall::of(&call(&bench, 0)).unwrap();
+    assert!(kept.input.is_empty() && kept.values["index"] == "0");
+    let right = Comparator::Exact.read(&crate::call::stand_in(&[1; 1_000]));
+    bench.outcome(bench.copy(1, 1).unwrap(), CopyOutcome::Answered(right));
+    assert!(call(&bench, 1).argument.is_empty() && bench.hub.has_stand_in_answer(TaskId(1)));
+}
+
+#[test]
+fn nothing_piles_up_behind_a_task_that_waits() {
+    let mut bench = Bench::farm(&Parameters { remembered: 5, ..deployed() }, 1);
+    bench.submit(vec![Spec { needs: Needs { cores: 8, ..spec(0).needs }, ..spec(0) }], vec![]);
+    for task in 1..=1_000 {
+        bench.array(1, 0);
+        bench.pass(SECOND);
+        bench.answer(1, task, "done");
+    }
+    assert_eq!(bench.wait(0), "a worker with 8 cores: the largest suitable one has 1");
+    assert!(bench.hub.state().encode().unwrap().len() < 2_000);
+}

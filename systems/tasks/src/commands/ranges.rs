@@ -1,0 +1,139 @@
+//! The tasks that `cancel`, `retry` and `result` name. A task that was run again stands for its latest run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Context, ensure};
+use clap::Args;
+use seedbed_real::commands::client::plain;
+use seedbed_real::commands::nodes::Nodes;
+use seedbed_runtime::http::rest::excerpt;
+use serde::Deserialize;
+
+use super::{FINAL, array, show};
+
+const NAMED_MAX: usize = 1_000_000;
+/// A message lists at most so many ranges.
+const LISTED_MAX: usize = 100;
+
+#[derive(Args, Debug)]
+pub(super) struct Ranges {
+    /// Numbers of tasks, such as 7, 0-99 or 1,4,7-9; or `0 to 99`, as `submit` prints them.
+    #[arg(required = true)]
+    tasks: Vec<String>,
+}
+
+/// The latest run of a task.
+#[derive(Clone, Deserialize)]
+pub(super) struct Run {
+    pub(super) task: u64,
+    pub(super) stage: String,
+    pub(super) program: Option<String>,
+    rerun_as: Option<u64>,
+}
+
+/// What the hub knows of some tasks.
+pub(super) struct Found {
+    /// By the numbers that the user has given.
+    pub(super) runs: BTreeMap<u64, Run>,
+    missing: Vec<u64>,
+}
+
+#[derive(Deserialize)]
+struct Page {
+    tasks: Vec<Run>,
+    next: Option<u64>,
+}
+
+impl Ranges {
+    /// The task, if the argument is a plain number. Its errors are then those of the hub.
+    pub(super) fn single(&self) -> Option<u64> {
+        self.tasks.join(" ").parse().ok()
+    }
+
+    pub(super) fn find(&self, hubs: &mut Nodes) -> anyhow::Result<Found> {
+        let numbers = self.numbers()?;
+        let mut runs = read(hubs, &numbers)?;
+        let reruns = read(hubs, &runs.values().filter_map(|run| run.rerun_as).collect())?;
+        for run in runs.values_mut() {
+            if let Some(latest) = run.rerun_as.and_then(|task| reruns.get(&task)) {
+                run.clone_from(latest);
+            }
+        }
+        let missing = numbers.into_iter().filter(|task| !runs.contains_key(task)).collect();
+        Ok(Found { runs, missing })
+    }
+
+    fn numbers(&self) -> anyhow::Result<BTreeSet<u64>> {
+        let mut numbers = BTreeSet::new();
+        for range in self.tasks.join(" ").replace(" to ", "-").replace(',', " ").split_whitespace() {
+            let more = array::numbers(range).with_context(|| {
+                format!(
+                    "invalid tasks `{}`: expected numbers such as 7, 0-99 or 1,4,7-9",
+                    plain(excerpt(range))
+                )
+            })?;
+            numbers.extend(more.take(NAMED_MAX + 1));
+            ensure!(numbers.len() <= NAMED_MAX, "a command takes at most {NAMED_MAX} tasks");
+        }
+        ensure!(!numbers.is_empty(), "no task is named");
+        Ok(numbers)
+    }
+}
+
+/// Those of these tasks that the hub shows.
+fn read(hubs: &mut Nodes, numbers: &BTreeSet<u64>) -> anyhow::Result<BTreeMap<u64, Run>> {
+    let mut runs = BTreeMap::new();
+    let mut next = numbers.first();
+    let limit = show::PAGE.min(numbers.len() as u64);
+    while let Some(from) = next {
+        let page: Page =
+            serde_json::from_value(hubs.get(&format!("/api/v1/tasks?from={from}&limit={limit}"))?)
+                .with_context(|| {
+                    format!(
+                        "the answer of {} has no tasks: check that the address is that of a hub",
+                        hubs.base()
+                    )
+                })?;
+        runs.extend(
+            page.tasks.into_iter().filter(|run| numbers.contains(&run.task)).map(|run| (run.task, run)),
+        );
+        next = page.next.and_then(|next| numbers.range(next..).next());
+    }
+    Ok(runs)
+}
+
+impl Run {
+    pub(super) fn is_open(&self) -> bool {
+        !FINAL.contains(&self.stage.as_str())
+    }
+}
+
+impl Found {
+    /// The latest run of a task, or the task itself if the hub does not show it.
+    pub(super) fn latest(&self, task: u64) -> u64 {
+        self.runs.get(&task).map_or(task, |run| run.task)
+    }
+
+    /// A sentence that names the tasks that the hub does not show.
+    pub(super) fn gaps(&self) -> Option<String> {
+        let tasks = as_ranges(&self.missing)?;
+        Some(format!(
+            "the hub has forgotten these tasks (see its parameter `remembered`), or you never had them: {tasks}"
+        ))
+    }
+}
+
+/// Ascending numbers in the form `1,4,7-9`, if there are any.
+pub(super) fn as_ranges(numbers: &[u64]) -> Option<String> {
+    let mut runs = numbers.chunk_by(|one, next| one + 1 == *next);
+    let range = |run: &[u64]| match run {
+        [first, .., last] => format!("{first}-{last}"),
+        _ => run[0].to_string(),
+    };
+    let listed: Vec<String> = runs.by_ref().take(LISTED_MAX).map(range).collect();
+    let more = match runs.flatten().count() {
+        0 => String::new(),
+        count => format!(" and {count} more"),
+    };
+    (!listed.is_empty()).then(|| listed.join(",") + &more)
+}

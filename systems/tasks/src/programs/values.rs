@@ -1,0 +1,66 @@
+//! Checks the values of a task against their kinds. The messages leave out the values, because events show them to other users.
+
+use std::io::ErrorKind;
+use std::path::{Component, Path, PathBuf};
+
+use seedbed_core_tasks::__private::{VALUE_FORM, is_value};
+use seedbed_real::__private::ValueKind;
+
+use super::Failure;
+
+/// Checks the form of a value. Without a kind, that is the strict one.
+pub(super) fn check(name: &str, text: &str, kind: Option<&ValueKind>) -> Result<(), String> {
+    let expected = match kind {
+        None if !is_value(text) => VALUE_FORM,
+        Some(ValueKind::Number {}) if !is_number(text) => "a decimal number",
+        Some(ValueKind::Text {}) if text.starts_with('-') => "a text that does not begin with `-`",
+        Some(ValueKind::Path { .. }) if text.is_empty() || text.starts_with('-') => {
+            "a path that does not begin with `-`"
+        }
+        _ => return Ok(()),
+    };
+    Err(format!("refuses the value `{name}`: expected {expected}"))
+}
+
+fn is_number(text: &str) -> bool {
+    // That excludes `-inf` and `-nan`, which are options to most programs.
+    text.parse().is_ok_and(f64::is_finite)
+}
+
+/// The absolute path, without links, of a value in a folder. Only the folder must exist.
+pub(super) fn resolve(name: &str, text: &str, below: &str) -> Result<PathBuf, Failure> {
+    let refusal = |why: &str| Failure::Refused(format!("refuses the value `{name}`: {why}"));
+    let folder = Path::new(below)
+        .canonicalize()
+        .map_err(|error| Failure::NotStarted(format!("cannot open {below}: {error}")))?;
+    // One message for all cases, so that it tells nothing of the files outside.
+    let outside = || refusal(&format!("expected a path below {below}, without a broken link"));
+    if Path::new(text).components().any(|part| part == Component::ParentDir) {
+        return Err(refusal("a path cannot have `..`"));
+    }
+    let mut resolved = folder.clone();
+    for part in Path::new(text).components().filter(|part| *part != Component::CurDir) {
+        // The root of an absolute path replaces the folder.
+        resolved.push(part);
+        match resolved.symlink_metadata() {
+            // A program could create the target of a broken link.
+            Ok(found) if found.is_symlink() => resolved = resolved.canonicalize().map_err(|_| outside())?,
+            Err(error) if error.kind() != ErrorKind::NotFound => {
+                return Err(if resolved.starts_with(&folder) {
+                    refusal(&error.to_string())
+                } else {
+                    outside()
+                });
+            }
+            _ => {}
+        }
+    }
+    if !resolved.starts_with(&folder) {
+        return Err(outside());
+    }
+    if text.ends_with('/') {
+        // It has a meaning to `cp` and `rsync`.
+        resolved.push("");
+    }
+    Ok(resolved)
+}

@@ -69,16 +69,21 @@ class Cluster:
             sys.exit(f"{' '.join(arguments)}: {done.stdout}{done.stderr}")
         return done.stdout
 
+    def api(self) -> str:
+        return "http://" + (self.folder / "farm/n0/NODE.toml").read_text().split("[api]")[1].split('"')[1]
+
+    def pid(self, node: int) -> int:
+        return int((self.folder / f"farm/n{node}/pid").read_text().split()[0])
+
     def task(self, *arguments: str, is_checked: bool = True) -> str:
-        api = (self.folder / "farm/n0/NODE.toml").read_text().split("[api]")[1].split('"')[1]
-        return self.run("task", *arguments, "--api", f"http://{api}", "--token-file", "farm/token", is_checked=is_checked)
+        return self.run("task", *arguments, "--api", self.api(), "--token-file", "farm/token", is_checked=is_checked)
 
     def up(self) -> None:
         self.run("up", "farm.toml", "--dir", "farm", "--detach")
         wait_until(lambda: self.task("workers").count("cores free") == WORKERS)
 
     def kill(self, node: int) -> None:
-        pid = int((self.folder / f"farm/n{node}/pid").read_text().split()[0])
+        pid = self.pid(node)
         os.kill(pid, signal.SIGKILL)
         wait_until(lambda: not command_line(Path(f"/proc/{pid}")))
 

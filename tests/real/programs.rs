@@ -28,6 +28,10 @@ const PROGRAMS: &str = r#"
 command = ["/bin/echo", "{word}"]
 deterministic = true
 
+[program.show]
+command = ["/bin/cat", "{line}"]
+values.line = { kind = "path", below = "FOLDER/held" }
+
 [program.fail]
 command = ["/bin/sh", "-c", "echo confidential >&2; exit 7"]
 
@@ -87,7 +91,10 @@ fn await_alive(fixture: &Fixture, start: &str, count: usize) {
 fn programs_answer_fail_and_are_exported() {
     let fixture = up("programs", "farm", &format!("policy.batch = \"min-min\"{FARM}"));
     let hub = Client::of(&fixture, 0, TOKEN);
-    assert_eq!(workers(&hub, 2)[0]["tags"], json!(["program:fail", "program:hold", "program:say"]));
+    assert_eq!(
+        workers(&hub, 2)[0]["tags"],
+        json!(["program:fail", "program:hold", "program:say", "program:show", "values:show"])
+    );
     // The cluster compares numbers, but this answer is not compared.
     assert_eq!(hub.done("task submit --program say --value word=hello --wait"), "hello");
     assert_eq!(hub.done("task submit --program say --value word=12 --validation m-first --wait"), "12");
@@ -181,6 +188,92 @@ fn a_cancellation_reaches_a_worker_that_the_hub_has_given_up() {
     await_workers(2);
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "it finds processes in /proc")]
+#[test]
+fn a_batch_and_its_waiting_client_outlast_a_cut_and_a_restart_of_the_hub() {
+    let mut fixture = up("programs-cut", "farm", &format!("faults = true{FARM}"));
+    workers(&Client::of(&fixture, 0, TOKEN), 2);
+    let line = format!(
+        "task submit --program hold --array 40-47 --wait --token-file {TOKEN} --api {}",
+        fixture.api(0).expect("an HTTP API")
+    );
+    let waiting = fixture.spawn(line.split(' '), "waiting");
+    await_alive(&fixture, "4", 12);
+    for (peers, count) in [(&[1, 2][..], 0), (&[], 2)] {
+        fixture.cut(0, peers);
+        within("the workers", || fixture.ask(0, "/api/v1/summary").filter(|it| it["workers"] == count));
+    }
+    assert!(Client::of(&fixture, 0, TOKEN).done("task progress").ends_with("2 queued, 6 running"));
+    assert_eq!(files(&fixture, "held", "4").len(), 6);
+
+    fixture.kill(0);
+    within("the note", || fixture.read("waiting").contains("still waiting").then_some(()));
+    fixture.restart(0);
+    fixture.write("open", "");
+    fixture.end(waiting);
+    let printed = fixture.read("waiting");
+    assert!(
+        printed.starts_with("waiting for tasks 0 to 7\n") && printed.matches(" validated ").count() == 8,
+        "{printed}"
+    );
+}
+
+#[test]
+fn an_array_is_run_again_collected_and_cancelled() {
+    let fixture = up("programs-array", "farm", &format!("{FARM}remembered = 60\n"));
+    let hub = Client::of(&fixture, 0, TOKEN);
+    workers(&hub, 2);
+    fixture.write("lines", "./a 1\ncafé\nc\n");
+    fixture.write("held/a 1", "one,");
+    fixture.write("held/c", "three");
+    assert_eq!(hub.run("task submit --program show --each-line lines --wait").code, Some(1));
+    let (_, task) = hub.send("GET /api/v1/tasks/1", "");
+    assert_eq!(task["values"], json!({ "index": "2", "line": "café" }));
+    let log =
+        fixture.read(&format!("farm/n{}/data/{}", task["log_worker"], task["log"].as_str().expect("a log")));
+    assert!(log.contains("No such file"), "{log}");
+    let assert_lacks = |told: &str| {
+        let output = hub.run("task result 0-2");
+        assert!(output.code == Some(1) && output.out.is_empty() && output.err.contains(told), "{output:?}");
+    };
+    assert_lacks("failed tasks have no answer: 1");
+    fixture.write("held/café", "two,");
+    assert_eq!(hub.done("task retry 0 to 2 --wait"), "3 validated show[2]:café");
+    assert_eq!(hub.done("task retry 0-2"), "");
+    assert_eq!(hub.done("task result 0-2"), "one,two,three");
+    assert!(
+        hub.run("task submit --program show --value line=../lines --wait").out.contains("cannot have `..`")
+    );
+
+    assert_eq!(hub.done("task submit --program hold --array 1-60 --cores 8"), "5 to 64");
+    assert!(
+        hub.done("task status 5").contains("waits_for a worker with 8 cores: the largest suitable one has 3")
+    );
+    assert_eq!(hub.run("task cancel 5-64 --user 9").code, Some(1));
+    assert_eq!(hub.done("task cancel 5-64"), "60 of 60 tasks are cancelled");
+    assert_lacks("or you never had them: 0-2");
+}
+
+#[test]
+fn the_status_names_a_broken_worker_and_no_task_fails() {
+    let mut fixture = up("programs-broken", "farm", FARM);
+    fixture.kill(2);
+    fixture.write(
+        "farm/n2/programs.toml",
+        "program.say.command = ['/usr/bin/false', '{word}']\nprogram.fail.command = ['/no/such']",
+    );
+    fixture.restart(2);
+    let hub = Client::of(&fixture, 0, TOKEN);
+    within("its list", || {
+        (workers(&hub, 2)[1]["tags"] == json!(["lacks:fail", "program:say"])).then_some(())
+    });
+    assert!(hub.done("status").contains("warning: listed programs cannot start on n2 (fail)"));
+    hub.done("task submit --program say --value word=a --array 1-20 --retries 1 --wait");
+    let status = hub.run("status");
+    assert!(status.code == Some(1) && status.out.contains("succeed elsewhere: n2 (say)"), "{status:?}");
+    assert!(hub.done("task workers").ends_with("failed, runs say, cannot start fail, rested from say"));
+}
+
 #[test]
 fn a_cancelled_computation_frees_its_core() {
     let file = FARM.replace("cores = 3", "cores = 1").replace("nodes = 3", "nodes = 2")
@@ -254,6 +347,15 @@ fn neither_a_module_less_task_nor_an_old_grant_starts_a_program() {
     assert_eq!(ada.run("task submit --program fail").code, Some(2));
     admin.done("task submit --program say --value word=y --wait");
     assert_eq!(ada.done("task export").lines().count(), 2);
+
+    // A rerun needs the grant of its program, and ranges reach no tasks of others.
+    let number = ada.send("GET /api/v1/tasks/0", "").1["user"].clone();
+    assert_eq!(admin.run(&format!("task submit --program fail --user {number} --wait")).code, Some(1));
+    assert_eq!(admin.run("task submit --program fail --wait").code, Some(1));
+    assert!(ada.run("task retry 2").err.contains("lacks the grant `tasks:write:program:fail`"));
+    assert_eq!(ada.send("POST /api/v1/reruns", r#"{"tasks": [3]}"#).0, 404);
+    let collected = ada.run("task result 0-1");
+    assert!(collected.code == Some(1) && collected.out.is_empty(), "{collected:?}");
 }
 
 #[test]

@@ -135,9 +135,7 @@ impl Subject for Cluster {
                 ("tasks failed", hub.ended().failed.to_string()),
                 ("decisions", hub.rules().decisions().to_string()),
             ];
-            let trouble = hub.trouble().map(|text| ("trouble", text));
-            let warning = hub.warning().map(|text| ("warning", text));
-            return log.into_iter().chain(facts).chain(trouble).chain(warning).collect();
+            return log.into_iter().chain(facts).chain(hub.concerns()).collect();
         }
         let Some(worker) = self.worker() else { return Vec::new() };
         vec![

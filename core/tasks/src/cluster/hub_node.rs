@@ -435,8 +435,11 @@ impl HubNode {
         }
         let has: OrderedSet<CopyId> = running.into_iter().collect();
         let mut outbox = Outbox::default();
+        let mut events = Vec::new();
         for copy in hub.assignments(worker).filter(|copy| !has.contains(copy)) {
-            if let Some(assignment) = assignment(hub, self.me, copy) {
+            if hub.is_replaced(copy) {
+                events.push(Event::Result { worker, copy, outcome: hub::CopyOutcome::Stopped });
+            } else if let Some(assignment) = assignment(hub, self.me, copy) {
                 outbox.assign.entry(worker).or_default().push(assignment);
             }
         }
@@ -452,7 +455,10 @@ impl HubNode {
         outbox.revoke.insert(node(worker), unwanted.collect());
         self.send(outbox, cx);
         if !copies.is_empty() {
-            self.change(vec![Event::Dropped { worker, copies }], cx);
+            events.push(Event::Dropped { worker, copies });
+        }
+        if !events.is_empty() {
+            self.change(events, cx);
         }
     }
 

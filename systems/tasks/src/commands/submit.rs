@@ -17,7 +17,7 @@ use seedbed_real::commands::{Done, Verdict, print};
 use serde_json::{Map, Value, json};
 
 use super::array::{self, Element, LINE};
-use super::wait::{Accepted, Waiter};
+use super::wait::{Accepted, Waiter, note};
 use super::{Endpoints, show, workflow};
 use crate::programs::INDEX;
 
@@ -231,10 +231,11 @@ fn set_value(task: &mut Value, name: &str, text: &str) -> anyhow::Result<()> {
 fn check_listed(workers: &[Value], program: &str) -> anyhow::Result<()> {
     let mut known: BTreeSet<&str> =
         workers.iter().flat_map(|worker| show::tags(worker, TAG_PREFIX)).collect();
-    if known.contains(program)
-        || workers.is_empty()
-        || workers.iter().any(|worker| worker["is_there"] == false)
-    {
+    if known.contains(program) || workers.is_empty() {
+        return Ok(());
+    }
+    if workers.iter().any(|worker| worker["is_there"] == false) {
+        note(&format!("no connected worker offers the program `{program}`, so its tasks wait"));
         return Ok(());
     }
     ensure!(

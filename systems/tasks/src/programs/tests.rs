@@ -312,6 +312,10 @@ fn texts_and_paths_stand_only_where_they_are_data() {
             "/bin/sh -c x sh {v}",
             "/bin/bash /x.sh -c {v}",
             "/a sh {v}",
+            "/bin/python3 -O /x.py {v}",
+            "/a --mode parallel {v}",
+            "/bin/nice gzip -c {v}",
+            "/bin/sed -e x {v}",
             "/bin/python3 -c x {v}",
         ] {
             assert!(is_taken(good), "{good}");
@@ -332,6 +336,11 @@ fn texts_and_paths_stand_only_where_they_are_data() {
             "/a run image sh -c {v}",
             "/bin/ssh host ls {v}",
             "/bin/flock /x -c {v}",
+            "/bin/env -S {v}",
+            "/bin/env bash {v}",
+            "/bin/python3 -W ignore -c {v}",
+            "/bin/perl -e x -e {v}",
+            "/bin/awk {v}",
             "/bin/python3.12 -c {v}",
         ] {
             assert!(!is_taken(bad), "{bad}");

@@ -58,8 +58,8 @@ pub(super) fn resolve(name: &str, text: &str, below: &str) -> Result<PathBuf, Fa
     if !resolved.starts_with(&folder) {
         return Err(outside());
     }
-    if text.ends_with('/') {
-        // It has a meaning to `cp` and `rsync`.
+    // A final slash has a meaning to `cp` and `rsync`. After the folder itself, it keeps an ending that a script adds inside.
+    if text.ends_with('/') || resolved == folder {
         resolved.push("");
     }
     Ok(resolved)

@@ -5,9 +5,13 @@ use seedbed_contract::{Duration, Time};
 use crate::call::TIME_MAX;
 use crate::hub::state::incidents::Absence;
 use crate::hub::state::workers::Worker;
-use crate::hub::state::{SlotState, State, Task};
+use crate::hub::state::{Alarm, SlotState, State, Task};
 use crate::hub::{Capacity, CopyId, Hub, Output, TaskId, Transition};
-use crate::trust::Identity;
+use crate::trust::{Identity, Validation};
+
+/// A cut that is shorter than this must not send all retries to the broken worker that stays connected. After it, the lost worker
+/// may be gone for good.
+pub(super) const GRACE: Duration = Duration::from_secs(45);
 
 impl Hub {
     /// Notes the random number that a lost worker drew when it started.
@@ -15,6 +19,17 @@ impl Hub {
         if let Some(absence) = self.state.incidents.absences.get_mut(&who) {
             absence.begun = begun;
         }
+    }
+
+    /// Whether a later copy runs the same program in place of this one. If its worker has never got it, it must not begin now.
+    pub(crate) fn is_replaced(&self, copy: CopyId) -> bool {
+        let Some(task) = self.state.copies.get(&copy).and_then(|it| self.state.tasks.get(&it.task)) else {
+            return false;
+        };
+        self.rules.tracks_incidents()
+            && task.spec.call.is_program()
+            && task.spec.validation == Some(Validation::None)
+            && task.copies.iter().any(|other| *other > copy && self.is_current(*other))
     }
 
     pub(crate) fn lost_life(&self, who: Identity) -> Option<u64> {
@@ -72,7 +87,12 @@ impl Transition<'_> {
             incidents.failures.remove(&earliest);
         }
         let copies = worker.copies.iter().copied().collect();
-        let absence = Absence { since: now, capacity: worker.capacity.clone(), begun: None, copies };
+        let grace_until = now + GRACE.min(self.rules.hub.patience);
+        if !incidents.failures.is_empty() {
+            self.state.alarms.insert((grace_until, Alarm::Grace));
+        }
+        let absence =
+            Absence { since: now, grace_until, capacity: worker.capacity.clone(), begun: None, copies };
         let earlier = incidents.absences.insert(who, absence);
         debug_assert!(earlier.is_none(), "{who:?} was both registered and absent");
         incidents.losses.insert((now, who));

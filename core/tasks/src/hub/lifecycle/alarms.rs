@@ -5,6 +5,7 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use super::cascade::Cascade;
 use super::stage::{TaskFailure, TaskStage};
+use crate::call::TIME_MAX;
 use crate::hub::Transition;
 use crate::hub::builtin::queue::{LaneId, QueuePolicy};
 use crate::hub::builtin::window::STALE_MAX;
@@ -46,6 +47,7 @@ impl State {
             Alarm::Review(id) => self.tasks.get(&id).is_none_or(|task| task.stage.is_final()),
             Alarm::Silence(_)
             | Alarm::Trial(_)
+            | Alarm::Grace
             | Alarm::Rest(_)
             | Alarm::ReferenceRun(_)
             | Alarm::Reconsider(_)
@@ -208,10 +210,9 @@ impl Transition<'_> {
         let state = &mut *self.state;
         let expected_max =
             ALARMS_EACH * (state.open as usize + state.copies.len()) + state.workers.len() + SWEPT;
-        if state.alarms.len() <= expected_max
-            || !self.rules.tracks_incidents()
-            || self.queue_policy == QueuePolicy::Districloud
-        {
+        // DistriCloud makes a pass at each timeout, unless that is too far ahead to matter.
+        let needs_all = self.queue_policy == QueuePolicy::Districloud && self.rules.hub.patience <= TIME_MAX;
+        if state.alarms.len() <= expected_max || !self.rules.tracks_incidents() || needs_all {
             return;
         }
         let from = state.incidents.swept_to.unwrap_or((Time::ZERO, Alarm::FIRST));
@@ -240,6 +241,7 @@ impl Transition<'_> {
             Alarm::Reconsider(id) => self.reconsider(id),
             Alarm::Wake => self.wake(),
             Alarm::Review(id) => return self.review(id),
+            Alarm::Grace => self.review_queue(),
             Alarm::Trial(who) => self.end_rests(who),
             Alarm::Plan(id) => self.abandon_plan(id),
             Alarm::Rest(id) => {
@@ -272,7 +274,7 @@ impl Transition<'_> {
     pub(in crate::hub) fn is_claimable(&self, id: TaskId, claims: &mut OrderedMap<LaneId, bool>) -> bool {
         let state = &*self.state;
         let Some(task) = state.tasks.get(&id) else { return false };
-        let is_new = task.votes.seats().next().is_none();
+        let is_new = task.votes.seats().next().is_none() && state.setbacks(id).is_empty();
         if let Some(known) = claims.get(&task.lane).filter(|_| is_new) {
             return *known;
         }

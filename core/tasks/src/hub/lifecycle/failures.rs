@@ -20,17 +20,22 @@ impl State {
         self.is_seated(who, id) || !self.trails.is_empty() && self.avoids(who, id)
     }
 
-    /// Whether a suitable, registered worker has failed the task less often than this one.
+    /// Whether a suitable worker has failed the task less often than this one, and is registered or only just lost.
     pub(in crate::hub) fn avoids(&self, who: Identity, id: TaskId) -> bool {
         let setbacks = self.setbacks(id);
         let count =
             |who| setbacks.iter().find(|setback| setback.worker == who).map_or(0, |setback| setback.count);
         let own = count(who);
         let Some(task) = self.tasks.get(&id) else { return false };
-        own > 0
-            && self.workers.iter().any(|(other, _)| {
-                count(other) < own && self.is_suitable(other, id, task) && self.may_still_run(other, id, task)
-            })
+        if own == 0 {
+            return false;
+        }
+        let registered = self.workers.iter().map(|(other, _)| other);
+        let registered = registered
+            .filter(|other| self.is_suitable(*other, id, task) && self.may_still_run(*other, id, task));
+        let just_lost =
+            self.awaited_workers(id, task).take_while(|(_, absence)| absence.grace_until > self.now);
+        registered.chain(just_lost.map(|(other, _)| other)).any(|other| count(other) < own)
     }
 
     /// Whether a worker has not had a task in this attempt, or has only lost it.
@@ -89,11 +94,9 @@ impl Transition<'_> {
         }
         // Without a vote, a second copy runs only because one seemed lost. That one may still succeed.
         let is_vote = task.spec.validation != Some(Validation::None) && assignment.slot == SlotState::Live;
-        let is_decisive = task.live == 0 || is_vote;
         self.note_setback(assignment, kind);
         self.note_failure(assignment.worker, assignment.needs.program());
-        // Another run would repeat the program's effects, so it takes a retry.
-        if is_program && kind == FailureKind::Ran && is_decisive {
+        if is_program && kind == FailureKind::Ran && is_vote {
             return self.fail_attempt(id, PROGRAM_FAILED);
         }
         self.apply_verdict(id)
@@ -107,6 +110,13 @@ impl Transition<'_> {
             Some(earlier) => *earlier = Setback { count: earlier.count.saturating_add(1), ..first },
             None => setbacks.push(first),
         }
+    }
+
+    /// Whether a program has failed by itself, and no copy is left. Another run would repeat its effects, so it takes a retry.
+    pub(super) fn has_program_failed(&self, id: TaskId, task: &Task) -> bool {
+        task.live == 0
+            && task.spec.call.is_program()
+            && self.state.current_setbacks(id, task).any(|setback| setback.kind == FailureKind::Ran)
     }
 
     /// Whether failed starts have used up the seats of an attempt, while a worker is left that has never failed the task.

@@ -3,6 +3,7 @@
 use seedbed_contract::Duration;
 
 use super::cascade::Cascade;
+use super::failures::PROGRAM_FAILED;
 use super::stage::{TaskFailure, TaskStage};
 use super::stranded::LOST_MAX;
 use crate::hub::Transition;
@@ -83,6 +84,9 @@ impl Transition<'_> {
         match custom_verdict
             .unwrap_or_else(|| policy.verdict(&self.state.book, &task.votes, &self.rules.comparator))
         {
+            Verdict::Ask(_) | Verdict::Fail(_) if self.has_program_failed(id, task) => {
+                return self.fail_attempt(id, PROGRAM_FAILED);
+            }
             Verdict::Ask(_) if is_forgotten => self.want(id, 0),
             Verdict::Ask(more) => {
                 let wanted = more.saturating_add(task.extra);

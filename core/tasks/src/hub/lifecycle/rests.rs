@@ -36,6 +36,14 @@ impl State {
 impl Transition<'_> {
     pub(super) fn note_failure(&mut self, who: Identity, program: &str) {
         let since = self.state.now;
+        if self.state.incidents.failures.is_empty() {
+            // Without failures, no task waits out a grace period, so the losses have set no timeouts.
+            for (_, absence) in
+                self.state.incidents.absent().take_while(|(_, absence)| absence.grace_until > since)
+            {
+                self.state.alarms.insert((absence.grace_until, Alarm::Grace));
+            }
+        }
         let failures = self.state.incidents.failures.entry(who).or_default();
         failures.count += 1;
         failures.streaks.entry(program.into()).or_insert(Streak { since, ..Streak::default() });
@@ -55,7 +63,12 @@ impl Transition<'_> {
             return;
         }
         let program = self.state.tasks[&id].spec.needs.program().to_owned();
-        for setback in std::mem::take(&mut self.state.trail_mut(id).setbacks) {
+        let setbacks = std::mem::take(&mut self.state.trail_mut(id).setbacks);
+        // If it has failed even where it now succeeds, something else has changed.
+        if setbacks.iter().any(|setback| self.state.tasks[&id].votes.answer(setback.worker).is_some()) {
+            return;
+        }
+        for setback in setbacks {
             // A worker that refuses some values may be the only one that takes others.
             if setback.kind != FailureKind::Refused
                 && let Some(streak) = self.state.incidents.streak_mut(setback.worker, &program)

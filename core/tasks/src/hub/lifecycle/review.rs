@@ -6,6 +6,7 @@
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Time};
 
+use super::absence::GRACE;
 use super::cascade::Cascade;
 use super::failures::PROGRAM_FAILED;
 use super::stage::{TaskFailure, TaskStage};
@@ -16,8 +17,6 @@ use crate::trust::Identity;
 
 /// A review waits this many times `silence` for new workers. With the default parameters, that is `patience`.
 const SILENCES: u64 = 5;
-/// So long does a task wait for a lost worker, if it has failed by itself at all others. The worker may be gone for good.
-const FAILED_TASK_WAITS: Duration = Duration::from_secs(60);
 /// A task that no worker can start gets so many further attempts, because the cause may pass, as a lack of memory does.
 const START_REPEATS: u32 = 3;
 /// While such a task waits for an absent worker, it tries the others again after pauses that double up to this.
@@ -71,12 +70,9 @@ impl Transition<'_> {
             return self.review_failed_starts(id);
         }
         let patience = self.rules.hub.patience;
-        let time = match failure {
-            Some(FailureKind::Ran | FailureKind::Refused) if !task.has_lost => {
-                patience.min(FAILED_TASK_WAITS)
-            }
-            _ => patience,
-        };
+        // Such a task would most likely fare no better at an absent worker.
+        let is_hopeless = !task.has_lost && failure.is_some();
+        let time = if is_hopeless { patience.min(GRACE) } else { patience };
         if let Some(until) = self.state.awaited_until(id, task, time) {
             self.state.alarms.insert((until, Alarm::Review(id)));
             return None;

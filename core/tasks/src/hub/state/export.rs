@@ -122,14 +122,26 @@ impl Hub {
         failing.filter_map(|who| with_programs(*who, &worker_details(self, *who).rested.join(", ")))
     }
 
-    /// A sentence for the operator, if workers rest.
-    pub(crate) fn trouble(&self) -> Option<String> {
-        listed(self.rested_workers())
-            .map(|workers| format!("rested, because tasks fail there and succeed elsewhere: {workers}"))
+    /// The facts `trouble` and `warning`: sentences for the operator. A worker that awaits its trial may be sound, so it is no trouble.
+    pub(crate) fn concerns(&self) -> Vec<(&'static str, String)> {
+        let is_resting = self.state.workers.iter().any(|(_, worker)| !worker.rests.is_empty());
+        let mut facts = Vec::new();
+        let mut warnings = Vec::from_iter(self.lacking_programs());
+        match listed(self.rested_workers()) {
+            Some(workers) if is_resting => facts.push((
+                "trouble",
+                format!("rested, because tasks fail there and succeed elsewhere: {workers}"),
+            )),
+            Some(workers) => warnings.push(format!("rested, and now on trial with the next task: {workers}")),
+            None => {}
+        }
+        if !warnings.is_empty() {
+            facts.push(("warning", warnings.join("; ")));
+        }
+        facts
     }
 
-    /// A sentence for the operator, if workers list programs that they cannot start.
-    pub(crate) fn warning(&self) -> Option<String> {
+    fn lacking_programs(&self) -> Option<String> {
         let lacking = self.state.workers.iter().filter_map(|(who, worker)| {
             let programs: Vec<&str> =
                 worker.capacity.tags.iter().filter_map(|tag| tag.strip_prefix(LACKS_PREFIX)).collect();

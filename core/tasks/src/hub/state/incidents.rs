@@ -23,6 +23,8 @@ pub(in crate::hub) struct Incidents {
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Absence {
     pub(in crate::hub) since: Time,
+    /// Until then, even tasks that other workers have failed wait for it.
+    pub(in crate::hub) grace_until: Time,
     pub(in crate::hub) capacity: Capacity,
     /// The random number that it drew when it started.
     pub(in crate::hub) begun: Option<u64>,

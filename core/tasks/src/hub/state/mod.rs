@@ -208,6 +208,8 @@ pub(super) enum Alarm {
     Review(TaskId),
     /// A rest of a worker ends.
     Trial(Identity),
+    /// The grace period of a lost worker ends.
+    Grace,
 }
 
 impl Alarm {

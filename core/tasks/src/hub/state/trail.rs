@@ -82,9 +82,15 @@ impl State {
 
     /// Frees the input of a task that has ended, unless it is short or still needed. The values of a program stay.
     pub(in crate::hub) fn drop_input(&mut self, id: TaskId) {
-        let Some(task) = self.tasks.get_mut(&id).filter(|task| task.has_needless_input()) else { return };
+        if let Some(task) = self.tasks.get(&id).filter(|task| task.has_needless_input()) {
+            self.trail_mut(id).fingerprint = Some(stand_in(&task.spec.call.argument).into());
+            self.clear_input(id);
+        }
+    }
+
+    fn clear_input(&mut self, id: TaskId) {
+        let Some(task) = self.tasks.get_mut(&id) else { return };
         let call = &*task.spec.call;
-        let fingerprint = stand_in(&call.argument);
         task.spec.call = Arc::new(match ProgramCall::of(call) {
             Some(program) => ProgramCall { input: Bytes::new(), ..program }.into_call(call.limits),
             None => Call { argument: Bytes::new(), ..*call },
@@ -95,14 +101,13 @@ impl State {
                 assignment.call = Arc::clone(&task.spec.call);
             }
         }
-        self.trail_mut(id).fingerprint = Some(fingerprint.into());
     }
 
-    /// The same for the tasks that have ended under earlier decisions.
+    /// Frees the inputs of the tasks that have ended under earlier decisions. Fingerprints would make this step too long.
     pub(in crate::hub) fn drop_earlier_inputs(&mut self) {
         let ended = self.tasks.iter().filter(|(_, task)| task.has_needless_input()).map(|(id, _)| id);
         for id in ended.collect::<Vec<_>>() {
-            self.drop_input(id);
+            self.clear_input(id);
         }
     }
 }

@@ -53,6 +53,13 @@ impl Bench {
         self.apply(Event::WorkerLeft { worker: Identity(worker) });
     }
 
+    fn reconnect(&mut self, worker: u64) {
+        let mut sliced = SlicedEvent::default();
+        sliced.is_return = true;
+        let event = Event::Registered { worker: Identity(worker), capacity: offer() };
+        assert!(sliced.advance(&mut self.hub, (self.at, 0), &event, &mut Vec::new(), &mut { usize::MAX }));
+    }
+
     /// Runs until no task is open. Failures take no time, and answers a second. Returns the worker and task of each run.
     fn drain(&mut self, fails: impl Fn(u64) -> Option<CopyOutcome>) -> Vec<(u64, u64)> {
         let mut runs = Vec::new();
@@ -119,10 +126,7 @@ fn a_returning_worker_keeps_its_copy_and_gets_no_second_one() {
     bench.cut_off(1);
     bench.pass(MINUTE * 600);
     assert_eq!(bench.wait(1), "a worker that is away: n1");
-    let mut sliced = SlicedEvent::default();
-    sliced.is_return = true;
-    let event = Event::Registered { worker: Identity(1), capacity: offer() };
-    assert!(sliced.advance(&mut bench.hub, (bench.at, 0), &event, &mut Vec::new(), &mut { usize::MAX }));
+    bench.reconnect(1);
     assert_eq!([bench.stage(0), bench.stage(1)], [TaskStage::Running, TaskStage::Queued]);
     assert_eq!(bench.drain(|_| None), [(1, 0), (1, 1)]);
 }
@@ -198,7 +202,7 @@ fn a_failed_start_finds_the_one_sound_worker_of_many() {
 }
 
 #[test]
-fn a_retry_waits_for_a_busy_worker_while_that_is_connected() {
+fn a_retry_waits_for_a_busy_worker_and_briefly_for_a_lost_one() {
     let mut bench = Bench::farm(&deployed(), 2);
     bench.array(2, 1);
     bench.outcome(bench.copy(1, 0).unwrap(), exit_code());
@@ -206,6 +210,11 @@ fn a_retry_waits_for_a_busy_worker_while_that_is_connected() {
     assert_eq!(bench.running(), [(2, 1)]);
     assert!(bench.wait(0).starts_with("room at a worker that has not failed it"));
     bench.leave(2);
+    bench.pass(SECOND * 44);
+    assert_eq!(bench.running(), [(1, 1)]);
+    bench.answer(1, 1, "done");
+    assert_eq!(bench.running(), []);
+    bench.pass(SECOND);
     assert_eq!(bench.running(), [(1, 0)]);
 }
 
@@ -268,4 +277,29 @@ fn nothing_piles_up_behind_a_task_that_waits() {
     }
     assert_eq!(bench.wait(0), "a worker with 8 cores: the largest suitable one has 1");
     assert!(bench.hub.state().encode().unwrap().len() < 2_000);
+}
+
+#[test]
+fn a_program_that_fails_beside_its_replacement_gets_no_third_run() {
+    let mut bench = Bench::farm(&deployed(), 3);
+    bench.array(1, 0);
+    bench.cut_off(1);
+    bench.reconnect(1);
+    assert_eq!([1, 2].map(|worker| bench.hub.is_replaced(bench.copy(worker, 0).unwrap())), [true, false]);
+    bench.outcome(bench.copy(1, 0).unwrap(), exit_code());
+    assert_eq!(bench.stage(0), TaskStage::Running);
+    bench.leave(2);
+    assert_eq!(bench.hub.ended().failed, 1);
+}
+
+#[test]
+fn tasks_that_succeed_after_a_repair_of_their_input_rest_nobody() {
+    let mut bench = Bench::farm(&deployed(), 2);
+    bench.array(3, 1);
+    bench.drain(|_| Some(exit_code()));
+    for task in 0..3 {
+        bench.run_again([task]).unwrap();
+        assert_eq!(bench.drain(|_| None), [(1, task + 3)]);
+    }
+    assert_eq!(bench.rested(), [""; 0]);
 }

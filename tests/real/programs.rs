@@ -252,6 +252,7 @@ fn an_array_is_run_again_collected_and_cancelled() {
     assert_eq!(hub.run("task cancel 5-64 --user 9").code, Some(1));
     assert_eq!(hub.done("task cancel 5-64"), "60 of 60 tasks are cancelled");
     assert_lacks("or you never had them: 0-2");
+    assert!(hub.run("task progress --to 64").err.starts_with("5 tasks of this range are not counted"));
 }
 
 #[test]

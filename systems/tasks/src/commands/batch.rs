@@ -14,7 +14,7 @@ use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print, tell};
 use serde_json::json;
 
-use super::ranges::{Found, Ranges, as_ranges};
+use super::ranges::{Found, Ranges, Run, as_ranges};
 use super::wait::{Accepted, Waiter, note};
 use crate::rest::SUBMITTED_MAX;
 
@@ -41,7 +41,7 @@ pub(super) struct Retry {
     /// Number of the user who submitted the tasks.
     #[arg(long, value_name = "NUMBER", default_value_t = 0)]
     user: u64,
-    /// Wait until the new tasks have ended, and print one line for each.
+    /// Wait until all the named tasks have ended, and print one line for each that had no answer.
     #[arg(long)]
     wait: bool,
 }
@@ -149,10 +149,25 @@ impl Retry {
         }
         let failed: BTreeSet<u64> =
             found.runs.values().filter(|run| run.stage == "failed").map(|run| run.task).collect();
+        let lacks_answer = |run: &&Run| !["validated", "failed"].contains(&run.stage.as_str());
+        // They include the reruns of an earlier call that was interrupted.
+        let mut awaited: BTreeSet<u64> =
+            found.runs.values().filter(lacks_answer).map(|run| run.task).collect();
         if failed.is_empty() {
             note("none of these tasks has failed in its latest run");
-            return Ok(Verdict::Holds);
+        } else {
+            let accepted = self.submit(&mut hubs, &failed)?;
+            awaited.extend(accepted.numbers());
+            if self.wait {
+                accepted.announce();
+            } else {
+                print(&format!("{accepted}\n"))?;
+            }
         }
+        if self.wait { Waiter::new(&mut hubs).print_ends(awaited) } else { Ok(Verdict::Holds) }
+    }
+
+    fn submit(&self, hubs: &mut Nodes, failed: &BTreeSet<u64>) -> anyhow::Result<Accepted> {
         ensure!(
             failed.len() <= SUBMITTED_MAX,
             "more than {SUBMITTED_MAX} of these tasks have failed: name fewer at once"
@@ -161,11 +176,7 @@ impl Retry {
         let body = json!({ "tasks": failed }).to_string();
         let answer =
             hubs.ask(|hub| hub.send(Method::POST, &path, &[("Content-Type", "application/json")], &body))?;
-        let accepted = Accepted::of(answer.json()?, &hubs)?;
-        if self.wait {
-            return Waiter::new(&mut hubs).print_ends(accepted);
-        }
-        print(&format!("{accepted}\n")).map(|()| Verdict::Holds)
+        Accepted::of(answer.json()?, hubs)
     }
 }
 
@@ -203,7 +214,7 @@ impl Collect {
         for run in found.runs.values() {
             sink.write_all(&download(run.task)?).with_context(failed)?;
             // The answers of built-in programs have no end of their own.
-            if single.is_none() && run.program.is_none() {
+            if single.is_none() && run.service.is_some() {
                 sink.write_all(b"\n").with_context(failed)?;
             }
         }

@@ -69,7 +69,7 @@ enum Verb {
     Cancel(batch::Cancel),
     /// Run the failed ones of these tasks again, and print their new numbers.
     Retry(batch::Retry),
-    /// Print the accepted answers of tasks, byte for byte and in order. Fails unless all have one.
+    /// Print the accepted answers of tasks, byte for byte, in the order of their numbers. Fails unless all have one.
     Result(batch::Collect),
     /// Print the workers, one per line, with their trust and free cores.
     Workers(show::Workers),

@@ -27,7 +27,8 @@ pub(super) struct Ranges {
 pub(super) struct Run {
     pub(super) task: u64,
     pub(super) stage: String,
-    pub(super) program: Option<String>,
+    /// The name of its built-in program.
+    pub(super) service: Option<String>,
     rerun_as: Option<u64>,
 }
 
@@ -72,8 +73,9 @@ impl Ranges {
                     plain(excerpt(range))
                 )
             })?;
-            numbers.extend(more.take(NAMED_MAX + 1));
-            ensure!(numbers.len() <= NAMED_MAX, "a command takes at most {NAMED_MAX} tasks");
+            let (count, _) = more.size_hint();
+            ensure!(count <= NAMED_MAX - numbers.len(), "a command takes at most {NAMED_MAX} tasks");
+            numbers.extend(more);
         }
         ensure!(!numbers.is_empty(), "no task is named");
         Ok(numbers)

@@ -284,7 +284,10 @@ impl Submit {
         let accepted = Accepted::of(answer, &hubs)?;
         match (self.wait, accepted.count) {
             (true, 1) => wait_for_one(Waiter::new(&mut hubs), accepted.first, self.one.listed().is_some()),
-            (true, _) => Waiter::new(&mut hubs).print_ends(accepted),
+            (true, _) => {
+                accepted.announce();
+                Waiter::new(&mut hubs).print_ends(accepted.numbers())
+            }
             (false, _) => print(&format!("{accepted}\n")).map(|()| Verdict::Holds),
         }
     }

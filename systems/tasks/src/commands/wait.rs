@@ -1,6 +1,7 @@
 //! Waits for tasks, also while their hub is away.
 
 use std::io::{IsTerminal, Write, stderr, stdout};
+use std::ops::RangeInclusive;
 
 use rustix::fs::fstat;
 use seedbed_real::__private::Backoff;
@@ -88,11 +89,10 @@ impl<'a> Waiter<'a> {
         }
     }
 
-    /// Prints the numbers of tasks, and then a line for each as it ends.
-    pub(super) fn print_ends(&mut self, tasks: Accepted) -> Done {
-        note(&format!("waiting for task{} {tasks}", if tasks.count == 1 { "" } else { "s" }));
+    /// Prints a line for each task, once it has ended.
+    pub(super) fn print_ends(&mut self, tasks: impl IntoIterator<Item = u64>) -> Done {
         let mut verdict = Verdict::Holds;
-        for task in tasks.first..=tasks.last() {
+        for task in tasks {
             let status = self.ended(task)?;
             print(&show::line(&status))?;
             if status["stage"] != "validated" {
@@ -118,6 +118,14 @@ impl Accepted {
                 hubs.base()
             )
         })
+    }
+
+    pub(super) fn announce(self) {
+        note(&format!("waiting for task{} {self}", if self.count == 1 { "" } else { "s" }));
+    }
+
+    pub(super) const fn numbers(self) -> RangeInclusive<u64> {
+        self.first..=self.last()
     }
 
     const fn last(self) -> u64 {

@@ -129,7 +129,7 @@ impl Launch<'_> {
         let mut program = Program(command.spawn().map_err(not_started)?);
         let mut watch = Watch::start(&mut program.0, self).map_err(not_watched)?;
 
-        let interruption = self.supervise(&mut watch, is_cancelled);
+        let interruption = self.supervise(Pid::from_child(&program.0), &mut watch, is_cancelled);
         if interruption.is_some() {
             program.ask_to_end(guardian.group());
             watch.wait(self.grace.into(), |watch| watch.has_exited && watch.are_pipes_closed());
@@ -158,7 +158,7 @@ impl Launch<'_> {
     }
 
     /// Waits until the program exits, or must be ended. Returns the reason for the latter.
-    fn supervise(&self, watch: &mut Watch, is_cancelled: &dyn Fn() -> bool) -> Option<Ending> {
+    fn supervise(&self, program: Pid, watch: &mut Watch, is_cancelled: &dyn Fn() -> bool) -> Option<Ending> {
         let end = Instant::now() + self.time.into();
         loop {
             let left = end.saturating_duration_since(Instant::now());
@@ -170,7 +170,8 @@ impl Launch<'_> {
             } else if is_cancelled() {
                 return Some(Ending::Cancelled);
             } else if left.is_zero() {
-                return Some(Ending::OutOfTime(self.time));
+                // If the node was paused, the news of an exit in time may not have arrived yet.
+                return if has_exited(program) { None } else { Some(Ending::OutOfTime(self.time)) };
             }
         }
     }

@@ -63,6 +63,8 @@ pub(super) fn add_details(told: &mut Value, stage: TaskStage, details: TaskDetai
         }
         told["program"] = program.name.into();
         told["values"] = json!(program.values);
+    } else {
+        told["service"] = details.call.service.name().into();
     }
     if let Some(rerun) = details.rerun {
         told["rerun_as"] = rerun.0.into();

@@ -334,7 +334,16 @@ pub(super) async fn workers(State(api): State<ApiState<Cluster>>) -> Answer {
 
 pub(super) async fn summary(State(api): State<ApiState<Cluster>>) -> Answer {
     match api.ask(Command::Summary).await? {
-        Reply::Summary(summary) => Ok(rest::json(&answers::summary(&summary))),
+        Reply::Summary(summary) => {
+            let mut told = answers::summary(&summary);
+            let forgotten = api.inspect(|node| {
+                node.hub().map(|node| node.hub().submitted().saturating_sub(node.hub().remembered()))
+            });
+            if let Some(count @ 1..) = forgotten.await? {
+                told["forgotten"] = count.into();
+            }
+            Ok(rest::json(&told))
+        }
         other => Err(errors::unexpected(other)),
     }
 }

@@ -258,6 +258,7 @@ pub(super) fn schemas() -> Schemas {
         ("answer", text()),
         ("answer_base64", text()),
         ("program", described(text(), "The name of its native program.")),
+        ("service", described(text(), "The name of its built-in program.")),
         ("values", schema::map(text())),
         ("log", described(text(), "The log of its latest run, in the data folder of `log_worker`.")),
         ("log_worker", natural()),
@@ -294,7 +295,13 @@ pub(super) fn schemas() -> Schemas {
         ("Module", object([("module", text())], [])),
         ("Worker", object(worker, capacity)),
         ("Workers", object([("workers", list(reference("Worker")))], [])),
-        ("Summary", object(counts.map(|name| (name, natural())), [])),
+        (
+            "Summary",
+            object(
+                counts.map(|name| (name, natural())),
+                [("forgotten", described(natural(), "The finished tasks beyond `remembered`, if any."))],
+            ),
+        ),
     ])
 }
 

@@ -31,7 +31,7 @@ pub struct Rerun {
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum RerunError {
     /// The task is forgotten, or another user's.
-    #[error("this user has no task {}; it may have been forgotten long after it ended", .0.0)]
+    #[error("task {} is forgotten, or belongs to another user, whom `user` must name", .0.0)]
     NoTask(TaskId),
     /// The task is open, validated or cancelled.
     #[error("task {} has not failed", .0.0)]

@@ -48,11 +48,11 @@ impl State {
 
     fn missing_worker(&self, id: TaskId, task: &Task) -> String {
         let needs = &task.spec.needs;
-        if let Some(absent) = names(self.awaited_workers(id, task).map(|(who, _)| who)) {
-            return format!("a worker that is away: {absent}");
-        }
         if let Some(resting) = names(self.resting_workers(id, task)) {
             return format!("a worker that is rested: {resting}");
+        }
+        if let Some(absent) = names(self.awaited_workers(id, task).map(|(who, _)| who)) {
+            return format!("a worker that is away: {absent}");
         }
         if task.votes.seats().next().is_some() {
             return "a further worker, because all suitable ones have had it".into();

@@ -404,7 +404,10 @@ mod tests {
             (r#"{"service": "wasm", "module": "abc"}"#, "64 hexadecimal digits"),
             (r#"{"program": "a", "service": "wasm"}"#, "neither `service` nor `module`"),
             (r#"{"program": "/bin/sh"}"#, "invalid name `/bin/sh`"),
-            (r#"{"program": "a", "values": {"file": "../key"}}"#, "the value `file` is `../key`"),
+            (
+                r#"{"program": "a", "values": {"file": "../key\n"}}"#,
+                "the value `file` is `../key\n`: expected at most",
+            ),
             (r#"{"program": "a", "validation": "credibility"}"#, "spot-checks"),
             (r#"{"program": "a", "overlap": 3}"#, "names a `validation`"),
             (r#"{"program": "a", "limits": {"memory": "1GiB"}}"#, "limit only modules"),

@@ -172,7 +172,7 @@ fn a_rested_worker_runs_other_programs_and_returns_by_a_trial() {
     bench.pass(MINUTE);
     assert_eq!(bench.running(), []);
     bench.pass(MINUTE);
-    bench.answer(1, 7, "repaired");
+    bench.answer(1, 6, "repaired");
     assert_eq!(bench.rested(), [""; 0]);
     assert_eq!(worker_details(&bench.hub, Identity(1)).failures, 6);
 }

@@ -13,6 +13,7 @@ pub(crate) fn adjust(node: &Cluster, mut footprint: Footprint) -> Footprint {
     let Cluster::Hub(hub_node) = node else { return footprint };
     let log = node.embedded_log().expect("a hub has a log");
     let hub = hub_node.hub();
+    footprint.state_bytes += hub.incident_bytes();
     let remembered = hub.remembered().min(hub_node.config.parameters.hub.remembered.into());
     Footprint { needed: u64::from(hub.open()) + remembered, ..without_kept_entries(log, footprint) }
 }

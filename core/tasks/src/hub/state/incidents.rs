@@ -5,6 +5,7 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use serde::{Deserialize, Serialize};
 
 use super::{Alarm, State};
+use crate::hub::Hub;
 use crate::hub::entry::{Capacity, CopyId};
 use crate::trust::Identity;
 
@@ -79,5 +80,13 @@ impl State {
         let Some(failures) = self.incidents.failures.get(&who) else { return };
         let resting = failures.streaks.iter().filter(|(_, streak)| streak.until.is_some());
         self.workers.set_rests(who, resting.map(|(program, _)| program.clone()).collect());
+    }
+}
+
+impl Hub {
+    /// The encoded size of the incidents and trails, which the serialised state leaves out.
+    pub(crate) fn incident_bytes(&self) -> u64 {
+        let trails: Vec<_> = self.state.trails.iter().collect();
+        postcard::to_allocvec(&(&self.state.incidents, trails)).map_or(0, |bytes| bytes.len() as u64)
     }
 }

@@ -49,6 +49,7 @@ impl Builder {
     /// Lets reads of the HTTP API need the node's token. By default, every user of this machine can read all data there.
     ///
     /// A new node keeps that as `private_reads` in its file. With `open`, it holds whatever the file says.
+    /// If most voters have it, joined nodes restart with it, and keep it.
     pub fn private_reads(self) -> Self {
         Self { options: EmbeddedOptions { private_reads: true, ..self.options }, ..self }
     }

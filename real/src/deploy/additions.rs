@@ -11,7 +11,8 @@ use seedbed_runner::format::Document;
 use super::private_files::{failed, replace};
 use super::{ClusterFile, ClusterPlan, HomeError, NodeFile, NodePlan, written};
 
-/// The first line of the settings that a node hands to joined ones, if it has this setting.
+/// The first line of the settings that a node hands to joined ones, if it has this setting. Earlier releases would refuse the key.
+pub(super) const PRIVATE_READS_MARK: &str = "# private_reads = true\n";
 pub(super) const PRIVATE_READS: &str = "private_reads = true\n";
 const RECORD_SIZES: RangeInclusive<Bytes> = Bytes(64 << 10)..=Bytes(1 << 40);
 const LOG_SIZES: RangeInclusive<Bytes> = Bytes(4 << 10)..=Bytes(1 << 40);

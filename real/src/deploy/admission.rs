@@ -13,6 +13,7 @@ use seedbed_runtime::identity::{
     self, Configuration, JoinError, KeyFileError, LIFETIME_MAX, SecretKey, Token, TokenParseError, Welcome,
 };
 
+use super::additions::{PRIVATE_READS, PRIVATE_READS_MARK};
 use super::home::{HomeError, NODE_FILE};
 use super::private_files::{kept_key, kept_secret, make_folder, replace};
 use super::{Address, AddressError, NodePlan, ports};
@@ -212,7 +213,11 @@ pub(super) fn settings_file(
     configuration: &Configuration,
 ) -> Result<String, AddressError> {
     let mut file = format!("cluster = {}\nnode = {node}\n", text(&cluster));
-    let _ = writeln!(file, "listen = {}\n{}", text(listen), configuration.settings.trim_end());
+    let settings = match configuration.settings.strip_prefix(PRIVATE_READS_MARK) {
+        Some(rest) => format!("{PRIVATE_READS}{rest}"),
+        None => configuration.settings.clone(),
+    };
+    let _ = writeln!(file, "listen = {}\n{}", text(listen), settings.trim_end());
     for member in &configuration.members {
         let address: Address = member.address.parse()?;
         let keys: Vec<Value> = member.keys.iter().map(|validity| text(&validity.key)).collect();

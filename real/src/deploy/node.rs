@@ -13,7 +13,7 @@ use seedbed_runner::run::guests::GuestName;
 use seedbed_runtime::http::axum::http::uri::Authority;
 use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Roster, RosterService, SecretKey, Validity};
 
-use super::additions::{Additions, NodeKeys, PRIVATE_READS};
+use super::additions::{Additions, NodeKeys, PRIVATE_READS_MARK};
 use super::background::Revoked;
 use super::log_hook::{LogHooks, add_cloud_flags};
 use super::policies::{self, AgreedPolicies};
@@ -308,7 +308,7 @@ impl NodePlan {
 
     /// The node as its roster service takes it.
     pub(super) fn identity(&self, key: SecretKey) -> identity::Node {
-        let private_reads = if self.additions.private_reads { PRIVATE_READS } else { "" };
+        let private_reads = if self.additions.private_reads { PRIVATE_READS_MARK } else { "" };
         identity::Node {
             cluster: self.file.cluster.value.clone(),
             node: NodeId(*self.file.node),

@@ -11,7 +11,7 @@ use seedbed_runner::format::Document;
 use seedbed_runner::run::Registry;
 use seedbed_runtime::identity::{Configuration, FIRST_JOINED, RosterService};
 
-use super::additions::{Additions, PRIVATE_READS};
+use super::additions::{Additions, PRIVATE_READS_MARK};
 use super::admission::settings_file;
 use super::home::NODE_FILE;
 use super::log::Log;
@@ -42,6 +42,9 @@ pub(super) async fn reconfigured(
             let file = file.as_ref().unwrap_or(&plan.file);
             match adopt(&plan, file, &additions, registry) {
                 Ok(()) => {
+                    if additions != plan.additions {
+                        log.info("the voters have `private_reads`, so reads of this node need its token from now on");
+                    }
                     log.info(format_args!(
                         "the cluster has a new configuration of epoch {}: starting again with it",
                         file.epoch
@@ -74,7 +77,7 @@ fn adopt(
 
 /// Removes that setting, and returns it. Voters may differ in it, and still agree on their configuration.
 fn take_private_reads(configuration: &mut Configuration) -> bool {
-    let Some(rest) = configuration.settings.strip_prefix(PRIVATE_READS) else { return false };
+    let Some(rest) = configuration.settings.strip_prefix(PRIVATE_READS_MARK) else { return false };
     configuration.settings = rest.into();
     true
 }

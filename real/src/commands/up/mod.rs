@@ -16,6 +16,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_runner::run::Registry;
 
 use super::{Done, Verdict, assignment, print};
+use crate::deploy::additions::Additions;
 use crate::deploy::{ClusterPlan, Home, HomeError, NodeFolder, Signals, require_files_for_members};
 pub(super) use fleet::STOP;
 use fleet::{Fleet, ending};
@@ -72,6 +73,8 @@ impl Up {
         // Nodes of a detached cluster that have ended join those that still run.
         let stopped = if self.detach { home.stopped(&plan, registry).map_err(told)? } else { Vec::new() };
         let joins = !stopped.is_empty() && !home.live_nodes()?.is_empty();
+        let earlier = home.nodes(registry).unwrap_or_default();
+        let was_private = earlier.first().is_some_and(|node| Additions::of_node(node).private_reads);
         let folders = if joins {
             stopped
         } else {
@@ -83,6 +86,9 @@ impl Up {
             warn(&warning);
         }
         if nodes.iter().any(|node| *node.file.node < *plan.file.nodes && node.has_open_reads()) {
+            if was_private {
+                warn("this start lacks `private_reads`, which the last one had");
+            }
             note(
                 "reads are open to every user of this machine; with `private_reads = true`, they need the token",
             );

@@ -11,6 +11,7 @@ use seedbed_sort::ColdSort;
 
 use super::entry::{About, Entry, append_entry, parse, path};
 use super::recorder::Recorder;
+use crate::background_errors::note_background_error;
 
 /// As [`Recorder::create`], and the recordings of the node in this folder take at most `bytes_max`.
 ///
@@ -77,6 +78,12 @@ fn remove_oldest(dir: &Path, node: NodeId, bytes_max: u64) -> io::Result<()> {
         // The mark comes first, so that a kill leaves no gap without it.
         File::create(removal_mark(dir, node))?;
         fs::remove_file(path(dir, node, life))?;
+        if length > bytes_max {
+            note_background_error(format!(
+                "the recording of life {} is removed, because it alone exceeds its share of `record_max`",
+                life.0
+            ));
+        }
         bytes -= length;
     }
     Ok(())

@@ -238,7 +238,7 @@ impl<P: Protocol> Timeline<P> {
                 if !survey.steps.is_empty() {
                     track.lives.push_back(life);
                     surveys.insert((*node, life), survey);
-                } else if is_cut_short(folder, *node, life) {
+                } else if is_cut_short(folder, *node, life) && track.lives.is_empty() {
                     let what = format!("`record_max` had no room for the first step of life {}", life.0);
                     return Err(RecordingError::Unusable { path: folder.clone(), what });
                 }
@@ -260,7 +260,9 @@ impl<P: Protocol> Timeline<P> {
             if lives.front() == Some(life) && has_removed_lives(folder, *node) {
                 complete.start = complete.start.max(time(survey.steps[0], shifts[id] - first));
             }
-            if is_cut_short(folder, *node, *life) {
+            let next = Life(life.0 + 1);
+            let is_next_unrecorded = !lives.contains(&next) && is_cut_short(folder, *node, next);
+            if is_cut_short(folder, *node, *life) || is_next_unrecorded {
                 complete.end = complete.end.min(time(survey.end, shifts[id] - first));
             }
         }

@@ -13,7 +13,9 @@ use crate::deploy::{NodeFolder, Process};
 
 /// The allocator reads these variables when a process begins. A node is small: pages of 2 MiB, each hardly used, would be
 /// most of its memory. And it returns free memory after 100 ms, not after a second, in which many chunks pass through it.
-const ALLOCATOR: [(&str, &str); 2] = [("MIMALLOC_ALLOW_THP", "0"), ("MIMALLOC_PURGE_DELAY", "100")];
+/// It also looks for free memory ten times as often, because an idle node would keep that of its last large request for long.
+const ALLOCATOR: [(&str, &str); 3] =
+    [("MIMALLOC_ALLOW_THP", "0"), ("MIMALLOC_PURGE_DELAY", "100"), ("MIMALLOC_GENERIC_COLLECT", "1000")];
 
 /// The nodes of a cluster, each a process. Those that still run are killed when this is dropped, unless they
 /// were let go.

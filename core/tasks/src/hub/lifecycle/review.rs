@@ -71,7 +71,7 @@ impl Transition<'_> {
         }
         let patience = self.rules.hub.patience;
         // Such a task would most likely fare no better at an absent worker.
-        let is_hopeless = !task.has_lost && failure.is_some();
+        let is_hopeless = is_stranded || !task.has_lost && failure.is_some();
         let time = if is_hopeless { patience.min(GRACE) } else { patience };
         if let Some(until) = self.state.awaited_until(id, task, time) {
             self.state.alarms.insert((until, Alarm::Review(id)));

@@ -303,3 +303,17 @@ fn tasks_that_succeed_after_a_repair_of_their_input_rest_nobody() {
     }
     assert_eq!(bench.rested(), [""; 0]);
 }
+
+/// Found by the hunt of `compute`.
+#[test]
+fn a_task_that_crashes_its_workers_does_not_wait_for_a_removed_one() {
+    let mut bench = Bench::farm(&deployed(), 2);
+    bench.leave(2);
+    bench.array(1, 0);
+    for _ in 0..=LOST_MAX {
+        bench.boot(1);
+        bench.pass(SECOND);
+    }
+    bench.pass(MINUTE);
+    assert_eq!(bench.stage(0), TaskStage::Failed(TaskFailure::Unclaimed));
+}

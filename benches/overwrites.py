@@ -9,6 +9,7 @@ Events and the audit log take much longer to fill, so they have a column of thei
 
 import argparse
 import contextlib
+import io
 import json
 import random
 import re
@@ -24,7 +25,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/cloud"))
-import s3_wire
+import s3_wire  # type: ignore[import-not-found]
 
 RATIO_MAX = 1.2
 # Each client has its own names, so that its requests for them are in order.
@@ -74,7 +75,7 @@ class Cluster:
         self.token = (folder / "token").read_text().strip()
         self.caches = re.findall(r"the cache is at http://(\S+)", (self.nodes[0] / "log").read_text())
         if "s3" in self.api:
-            command = [program, "files", "s3-key", "--token-file", folder / "token"]
+            command = [str(program), "files", "s3-key", "--token-file", str(folder / "token")]
             keys = dict(re.findall(r"(\w+)=(\S+)", subprocess.check_output(command, text=True)))
             self.signer = SimpleNamespace(
                 address=self.api["s3"].split(":"), key_id=keys["AWS_ACCESS_KEY_ID"], secret=keys["AWS_SECRET_ACCESS_KEY"])
@@ -94,7 +95,7 @@ class Client:
     """Sends and receives in two steps, so that one thread keeps many requests in flight."""
 
     def __init__(self) -> None:
-        self.streams = {}
+        self.streams: dict[str, io.BufferedRWPair] = {}
 
     def send(self, request: Request) -> None:
         self.request = request
@@ -194,7 +195,7 @@ LOADS = {
 @contextlib.contextmanager
 def running(program: Path, arguments: list[str]) -> Iterator[Cluster]:
     with tempfile.TemporaryDirectory() as folder:
-        up = [program, "up", *arguments, "--detach", "--dir", "c", "--set", "api_port=0"]
+        up = [str(program), "up", *arguments, "--detach", "--dir", "c", "--set", "api_port=0"]
         subprocess.run(up, cwd=folder, check=True, stdout=subprocess.DEVNULL)
         try:
             yield Cluster(program, Path(folder, "c"))

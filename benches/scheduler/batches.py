@@ -1,4 +1,4 @@
-"""Measures batches on the built-in cluster `compute`, on Linux: failures under faults, the cost of a broken worker, and the hub's heap.
+"""Measures batches on the built-in cluster `compute`, on Linux: failures, the cost of a broken worker, and the hub's heap.
 
     python3 benches/scheduler/batches.py target/release/seedbed
 
@@ -31,7 +31,8 @@ class Compute(Cluster):
         self.run("up", "compute", "--dir", "farm", "--detach", "--set", "api_port=0", "--set", "faults=true")
 
     def ask(self, route: str, body: object = None) -> Any:
-        headers = {"Authorization": f"Bearer {(self.folder / 'farm/token').read_text().strip()}", "Content-Type": "application/json"}
+        token = (self.folder / "farm/token").read_text().strip()
+        headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
         request = urllib.request.Request(f"{self.api()}/api/v1/{route}", json.dumps(body).encode() if body else None, headers)
         with urllib.request.urlopen(request) as response:
             return json.loads(response.read() or "null")
@@ -109,7 +110,12 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=0, help="draws the faults")
     options = parser.parse_args()
     program = options.program.resolve()
-    met = [heap(program), slowdown(program, "/not/installed", 0), slowdown(program, "/bin/false", 1), failures(program, options.seed)]
+    met = [
+        heap(program),
+        slowdown(program, "/not/installed", retries=0),
+        slowdown(program, "/bin/false", retries=1),
+        failures(program, options.seed),
+    ]
     return 0 if all(met) else 1
 
 

@@ -256,6 +256,23 @@ fn an_array_is_run_again_collected_and_cancelled() {
 }
 
 #[test]
+fn a_failed_task_runs_again_after_its_rerun_was_cancelled() {
+    let fixture = up("programs-again", "farm", FARM);
+    let hub = Client::of(&fixture, 0, TOKEN);
+    workers(&hub, 2);
+    assert_eq!(hub.run("task submit --program show --value line=pipe --wait").code, Some(1));
+    // Reading it blocks until the task is cancelled.
+    let pipe = fixture.path("held/pipe");
+    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().expect("mkfifo runs").success());
+    assert_eq!(hub.done("task retry 0"), "1");
+    hub.done("task cancel 0");
+    fs::remove_file(pipe).expect("it is there");
+    fixture.write("held/pipe", "mended");
+    assert!(hub.done("task retry 0-1 --wait").starts_with("2 validated"));
+    assert_eq!(hub.done("task result 0"), "mended");
+}
+
+#[test]
 fn the_status_names_a_broken_worker_and_no_task_fails() {
     let mut fixture = up("programs-broken", "farm", FARM);
     fixture.kill(2);

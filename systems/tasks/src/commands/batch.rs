@@ -147,9 +147,19 @@ impl Retry {
         if let Some(gaps) = found.gaps() {
             return Ok(verdict([gaps]));
         }
-        let failed: BTreeSet<u64> =
+        let mut failed: BTreeSet<u64> =
             found.runs.values().filter(|run| run.stage == "failed").map(|run| run.task).collect();
-        let lacks_answer = |run: &&Run| !["validated", "failed"].contains(&run.stage.as_str());
+        // A cancelled rerun leaves its task failed.
+        let mut replaced = BTreeSet::new();
+        for (task, run) in
+            found.runs.iter().filter(|(task, run)| run.stage == "cancelled" && run.task != **task)
+        {
+            failed.insert(*task);
+            replaced.insert(run.task);
+        }
+        let lacks_answer = |run: &&Run| {
+            !["validated", "failed"].contains(&run.stage.as_str()) && !replaced.contains(&run.task)
+        };
         // They include the reruns of an earlier call that was interrupted.
         let mut awaited: BTreeSet<u64> =
             found.runs.values().filter(lacks_answer).map(|run| run.task).collect();
@@ -203,6 +213,11 @@ impl Collect {
             }
             return Ok(Verdict::Holds);
         }
+        ensure!(
+            single.is_some() || found.runs.values().all(|run| run.service.is_some() || run.program.is_some()),
+            "the hub does not say what these tasks have run, so their answers could run together: use --dir, or ask an \
+             upgraded hub that is up to date"
+        );
         let failed = || match &self.out {
             Some(file) => format!("cannot write {}", file.display()),
             None => "cannot write the answer to standard output".into(),

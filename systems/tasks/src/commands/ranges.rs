@@ -29,6 +29,8 @@ pub(super) struct Run {
     pub(super) stage: String,
     /// The name of its built-in program.
     pub(super) service: Option<String>,
+    /// The name of its native program.
+    pub(super) program: Option<String>,
     rerun_as: Option<u64>,
 }
 

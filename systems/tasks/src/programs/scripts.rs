@@ -87,7 +87,7 @@ pub(super) fn code_words(words: &[&str]) -> BTreeSet<usize> {
 }
 
 /// Ignores a version, as in `python3.12`.
-fn has_name(path: &Path, names: &[&str]) -> bool {
+pub(super) fn has_name(path: &Path, names: &[&str]) -> bool {
     let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     names.contains(
         &name.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '.' || letter == '-'),

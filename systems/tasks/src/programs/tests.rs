@@ -293,6 +293,8 @@ fn a_path_arrives_absolute_and_stays_in_its_folder() {
     ] {
         assert!(bench.run(&call(&[("p", text)])).unwrap_err().contains("refuses the value `p`"), "{text}");
     }
+    fs::write(format!("{top}/data/file"), "").unwrap();
+    assert!(bench.run(&call(&[("p", "file/a")])).unwrap_err().contains("refuses the value `p`"));
 }
 
 #[test]
@@ -355,6 +357,9 @@ fn a_worker_offers_only_what_it_can_start() {
         String::from("program.good = { command = ['/bin/echo', '{v}'], values.v.kind = 'text' }\n");
     text += "program.data = { command = ['/bin/echo', '{v}'], values.v = { kind = 'path', below = '/no/such/folder' } }\n";
     text += "program.folder.command = ['/bin']\nprogram.missing.command = ['/no/such/program']\n";
+    text += "program.nice.command = ['/usr/bin/nice', '-n', '5', '/usr/bin/timeout', '10s', '/no/such/program']\n";
+    text += "program.script.command = ['/usr/bin/env', 'A=1', 'sh', '/no/such/script']\n";
+    text += "program.writes.command = ['/usr/bin/nice', '/bin/sh', '-c', 'date >$0', '/no/such/output']\n";
     for (name, line, mode) in [
         ("crlf", "#!/bin/sh\r\n", 0o755),
         ("env", "#!/usr/bin/env no-such\n", 0o755),
@@ -367,7 +372,7 @@ fn a_worker_offers_only_what_it_can_start() {
     }
     let mut parameters = Parameters::default();
     offer(&mut parameters, local(&text, scratch.path())).unwrap();
-    let expected =
-        "lacks:crlf lacks:data lacks:env lacks:folder lacks:missing lacks:mode program:good values:good";
+    let expected = "lacks:crlf lacks:data lacks:env lacks:folder lacks:missing lacks:mode lacks:nice lacks:script \
+         program:good program:writes values:good";
     assert_eq!(parameters.worker[0].tags.join(" "), expected);
 }

@@ -46,10 +46,11 @@ pub(super) fn resolve(name: &str, text: &str, below: &str) -> Result<PathBuf, Fa
             // A program could create the target of a broken link.
             Ok(found) if found.is_symlink() => resolved = resolved.canonicalize().map_err(|_| outside())?,
             Err(error) if error.kind() != ErrorKind::NotFound => {
-                return Err(if resolved.starts_with(&folder) {
-                    refusal(&error.to_string())
-                } else {
-                    outside()
+                return Err(match error.kind() {
+                    _ if !resolved.starts_with(&folder) => outside(),
+                    ErrorKind::NotADirectory | ErrorKind::InvalidFilename => refusal(&error.to_string()),
+                    // A stale mount or a missing permission is the fault of this machine.
+                    _ => Failure::NotStarted(format!("cannot look up the value `{name}`: {error}")),
                 });
             }
             _ => {}

@@ -58,6 +58,16 @@ impl State {
         })
     }
 
+    /// The workers that were only just lost, and may still run the present attempt of a task.
+    pub(in crate::hub) fn cut_off_runs(&self, task: &Task) -> impl Iterator<Item = (Identity, &Absence)> {
+        task.copies.iter().filter_map(|copy| {
+            let assignment = self.copies.get(copy).filter(|it| it.attempt == task.attempt)?;
+            let absence = self.incidents.absences.get(&assignment.worker)?;
+            (absence.grace_until > self.now && absence.copies.contains(copy))
+                .then_some((assignment.worker, absence))
+        })
+    }
+
     /// Until when a task waits for absent workers, if it gives each one this time.
     pub(super) fn awaited_until(&self, id: TaskId, task: &Task, time: Duration) -> Option<Time> {
         let (_, latest) = self.awaited_workers(id, task).next()?;

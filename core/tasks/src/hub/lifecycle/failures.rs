@@ -49,6 +49,13 @@ impl State {
         }
     }
 
+    /// Whether a program has failed by itself, and no copy is left. Another run would repeat its effects, so it takes a retry.
+    pub(in crate::hub) fn has_program_failed(&self, id: TaskId, task: &Task) -> bool {
+        task.live == 0
+            && task.spec.call.is_program()
+            && self.current_setbacks(id, task).any(|setback| setback.kind == FailureKind::Ran)
+    }
+
     /// The failures in the present attempt of a task.
     pub(super) fn current_setbacks(&self, id: TaskId, task: &Task) -> impl Iterator<Item = &Setback> {
         self.setbacks(id).iter().filter(|setback| setback.attempt == Some(task.attempt))
@@ -110,13 +117,6 @@ impl Transition<'_> {
             Some(earlier) => *earlier = Setback { count: earlier.count.saturating_add(1), ..first },
             None => setbacks.push(first),
         }
-    }
-
-    /// Whether a program has failed by itself, and no copy is left. Another run would repeat its effects, so it takes a retry.
-    pub(super) fn has_program_failed(&self, id: TaskId, task: &Task) -> bool {
-        task.live == 0
-            && task.spec.call.is_program()
-            && self.state.current_setbacks(id, task).any(|setback| setback.kind == FailureKind::Ran)
     }
 
     /// Whether failed starts have used up the seats of an attempt, while a worker is left that has never failed the task.

@@ -84,8 +84,13 @@ impl Transition<'_> {
         match custom_verdict
             .unwrap_or_else(|| policy.verdict(&self.state.book, &task.votes, &self.rules.comparator))
         {
-            Verdict::Ask(_) | Verdict::Fail(_) if self.has_program_failed(id, task) => {
-                return self.fail_attempt(id, PROGRAM_FAILED);
+            Verdict::Ask(_) | Verdict::Fail(_) if self.state.has_program_failed(id, task) => {
+                // A replacement often fails only because the first run holds a lock or a file. That run may return and succeed.
+                let Some((_, absence)) = self.state.cut_off_runs(task).next() else {
+                    return self.fail_attempt(id, PROGRAM_FAILED);
+                };
+                self.state.alarms.insert((absence.grace_until, Alarm::Review(id)));
+                self.want(id, 0);
             }
             Verdict::Ask(_) if is_forgotten => self.want(id, 0),
             Verdict::Ask(more) => {

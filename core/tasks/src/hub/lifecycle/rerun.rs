@@ -15,6 +15,8 @@ use crate::hub::{Hub, Reply, RequestError, Spec, TaskId, Transition, UserId};
 
 /// Each task follows after a space.
 const KEY_START: &str = "\0rerun";
+/// After a task, this introduces its cancelled successor. Without that, the key would be that of the earlier rerun.
+const REPLACES: char = '/';
 
 /// A submission that runs failed tasks again.
 #[derive(Clone, Debug)]
@@ -47,7 +49,8 @@ pub enum RerunError {
 /// The first task that cannot run again.
 pub fn rerun(hub: &Hub, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rerun, RerunError> {
     let state = &hub.state;
-    let places: OrderedMap<TaskId, u32> = failed.iter().copied().zip(0..).collect();
+    let failed: OrderedSet<TaskId> = failed.iter().map(|id| state.run_to_repeat(*id)).collect();
+    let places: OrderedMap<TaskId, u32> = failed.into_iter().zip(0..).collect();
     let mut names = OrderedSet::new();
     let mut rerun = Rerun { key: KEY_START.into(), tasks: Vec::new(), edges: Vec::new() };
     for (&id, &to) in &places {
@@ -73,6 +76,9 @@ pub fn rerun(hub: &Hub, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rer
         }
         rerun.tasks.push(spec);
         let _ = write!(rerun.key, " {}", id.0);
+        if let Some(cancelled) = state.runs_of(id).nth(1).filter(|run| state.is_cancelled(*run)) {
+            let _ = write!(rerun.key, "{REPLACES}{}", cancelled.0);
+        }
     }
     Ok(rerun)
 }
@@ -82,20 +88,37 @@ impl State {
     pub(in crate::hub) fn runs_of(&self, id: TaskId) -> impl Iterator<Item = TaskId> {
         std::iter::successors(Some(id), |id| self.trails.get(id)?.rerun)
     }
+
+    /// The run that a rerun of this task repeats. A cancelled successor has lost its input, so that is the failed run before it.
+    fn run_to_repeat(&self, id: TaskId) -> TaskId {
+        let has_failed =
+            |run: &TaskId| self.tasks.get(run).is_some_and(|task| matches!(task.stage, TaskStage::Failed(_)));
+        // If the latest run has failed too, the request may be a repeated one, which must not run the task a third time.
+        if self.runs_of(id).all(|run| has_failed(&run)) {
+            return id;
+        }
+        self.runs_of(id).take_while(has_failed).last().unwrap_or(id)
+    }
+
+    fn is_cancelled(&self, id: TaskId) -> bool {
+        self.tasks.get(&id).is_some_and(|task| task.stage == TaskStage::Cancelled)
+    }
 }
 
 impl Transition<'_> {
     /// The failed tasks that a submission of so many runs again, if it does.
     pub(super) fn predecessors(&self, key: Option<&str>, count: usize) -> Option<Vec<TaskId>> {
         let numbers = key?.strip_prefix(KEY_START)?.split_whitespace();
-        let failed: Vec<TaskId> =
-            numbers.map(|number| number.parse().ok().map(TaskId)).collect::<Option<_>>()?;
+        let failed: Vec<TaskId> = numbers
+            .map(|word| word.split(REPLACES).next()?.parse().ok().map(TaskId))
+            .collect::<Option<_>>()?;
         (self.rules.tracks_incidents() && failed.len() == count).then_some(failed)
     }
 
     /// The reply to a rerun that must create no tasks. A repeated one gets its earlier reply.
     pub(super) fn reply_without_rerun(&self, user: UserId, failed: &[TaskId]) -> Option<Reply> {
-        let successor = |id: &TaskId| self.state.trails.get(id)?.rerun;
+        let successor =
+            |id: &TaskId| self.state.trails.get(id)?.rerun.filter(|run| !self.state.is_cancelled(*run));
         let has_failed = |id: &TaskId| {
             self.state
                 .tasks
@@ -116,9 +139,9 @@ impl Transition<'_> {
 
     pub(super) fn link_successors(&mut self, failed: &[TaskId], first: TaskId) {
         for (id, successor) in failed.iter().zip((first.0..).map(TaskId)) {
-            let trail = self.state.trail_mut(*id);
-            trail.rerun = Some(successor);
-            let setbacks = std::mem::take(&mut trail.setbacks).into_iter();
+            // A cancelled successor has taken the setbacks along.
+            let latest = self.state.trail_mut(*id).rerun.replace(successor).unwrap_or(*id);
+            let setbacks = std::mem::take(&mut self.state.trail_mut(latest).setbacks).into_iter();
             self.state.trail_mut(successor).setbacks =
                 setbacks.map(|setback| Setback { attempt: None, ..setback }).collect();
         }

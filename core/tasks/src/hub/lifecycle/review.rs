@@ -55,6 +55,10 @@ impl Transition<'_> {
     }
 
     pub(super) fn review(&mut self, id: TaskId) -> Option<Cascade> {
+        if self.state.tasks.get(&id).is_some_and(|task| self.state.has_program_failed(id, task)) {
+            // It has waited for a run that was cut off.
+            return self.apply_verdict(id);
+        }
         if self.spent_task(id).is_none() {
             self.offer_again(id);
             return None;
@@ -70,8 +74,8 @@ impl Transition<'_> {
             return self.review_failed_starts(id);
         }
         let patience = self.rules.hub.patience;
-        // Such a task would most likely fare no better at an absent worker.
-        let is_hopeless = is_stranded || !task.has_lost && failure.is_some();
+        // Such a task would most likely fare no better at an absent worker. A refused one may, because each worker has its own list.
+        let is_hopeless = is_stranded || !task.has_lost && failure == Some(FailureKind::Ran);
         let time = if is_hopeless { patience.min(GRACE) } else { patience };
         if let Some(until) = self.state.awaited_until(id, task, time) {
             self.state.alarms.insert((until, Alarm::Review(id)));

@@ -105,8 +105,16 @@ impl Hub {
 
     /// Tasks that can run, but that no worker has and that wait for none. A correct hub has no such tasks.
     pub fn stuck(&self) -> impl Iterator<Item = TaskId> {
-        let is_stuck = |task: &super::Task| task.stage.is_ready() && task.live == 0 && task.wanted == 0;
-        self.state.tasks.iter().filter(move |(_, task)| is_stuck(task)).map(|(id, _)| id)
+        let is_idle = |task: &super::Task| task.stage.is_ready() && task.live == 0 && task.wanted == 0;
+        let awaits_run = |id, task| {
+            self.state.has_program_failed(id, task)
+                && self.state.alarms.iter().any(|(_, alarm)| *alarm == super::Alarm::Review(id))
+        };
+        self.state
+            .tasks
+            .iter()
+            .filter(move |(id, task)| is_idle(task) && !awaits_run(*id, task))
+            .map(|(id, _)| id)
     }
 
     /// The number of tasks ever accepted from users.

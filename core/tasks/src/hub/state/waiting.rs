@@ -31,6 +31,10 @@ impl State {
             TaskStage::Resting => {
                 passing(format!("the end of the pause before its next attempt{}", last_error(task)))
             }
+            TaskStage::Queued if self.has_program_failed(id, task) => {
+                let workers = names(self.cut_off_runs(task).map(|(who, _)| who))?;
+                passing(format!("its run at a worker that is away: {workers}{}", last_error(task)))
+            }
             TaskStage::Queued => {
                 let mut suitable =
                     self.workers.iter().map(|(who, _)| who).filter(|who| self.is_suitable(*who, id, task));

@@ -289,7 +289,56 @@ fn a_program_that_fails_beside_its_replacement_gets_no_third_run() {
     bench.outcome(bench.copy(1, 0).unwrap(), exit_code());
     assert_eq!(bench.stage(0), TaskStage::Running);
     bench.leave(2);
+    bench.pass(SECOND * 44);
+    assert_eq!((bench.stage(0), bench.running()), (TaskStage::Queued, vec![]));
+    bench.pass(SECOND);
     assert_eq!(bench.hub.ended().failed, 1);
+}
+
+#[test]
+fn a_run_that_is_cut_off_outlasts_the_failure_of_its_replacement() {
+    let mut bench = Bench::farm(&deployed(), 3);
+    bench.array(1, 0);
+    bench.cut_off(1);
+    bench.outcome(bench.copy(2, 0).unwrap(), exit_code());
+    for _ in 0..2 {
+        bench.pass(SECOND * 30);
+        assert!(bench.wait(0).starts_with("its run at a worker that is away: n1"));
+        assert_eq!(bench.hub.stuck().count(), 0);
+        bench.reconnect(1);
+        bench.cut_off(1);
+    }
+    bench.reconnect(1);
+    assert_eq!(bench.drain(|_| None), [(1, 0)]);
+    assert!(bench.is_valid(0));
+}
+
+#[test]
+fn a_refused_task_waits_for_an_absent_worker_with_another_list() {
+    let mut bench = Bench::farm(&deployed(), 2);
+    bench.leave(2);
+    bench.array(1, 0);
+    bench.outcome(bench.copy(1, 0).unwrap(), CopyOutcome::FailedWith(refusal("needs a value")));
+    bench.pass(MINUTE * 600);
+    assert!(bench.wait(0).starts_with("a worker that is away: n2"));
+    bench.boot(2);
+    assert_eq!(bench.drain(|_| None), [(2, 0)]);
+}
+
+#[test]
+fn a_task_runs_again_after_its_rerun_was_cancelled() {
+    let mut bench = Bench::farm(&deployed(), 2);
+    bench.array(1, 0);
+    bench.drain(|_| Some(exit_code()));
+    bench.run_again([0]).unwrap();
+    bench.drain(|_| Some(exit_code()));
+    bench.run_again([1]).unwrap();
+    bench.apply(Event::Cancel { command: CommandId(2), user: UserId(0), task: TaskId(2) });
+    let reply = bench.run_again([0]);
+    assert_eq!(bench.run_again([0]), reply);
+    assert_eq!(bench.hub.submitted(), 4);
+    assert_eq!(task_details(&bench.hub, TaskId(0)).unwrap().rerun, Some(TaskId(3)));
+    assert_eq!(bench.hub.task(TaskId(3)).unwrap().spec, &program(0, 0));
 }
 
 #[test]

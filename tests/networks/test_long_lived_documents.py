@@ -97,6 +97,7 @@ def test_a_map_waits_for_an_absent_member_and_then_takes_patches_again() -> None
         def patch(turn: int) -> dict[str, object]:
             return {f"{turn - age}-{key}": None if age else True for key in range(3000) for age in (0, 1)}
 
+        assert first.ask("PUT", NOTES, {"fields": {"/jobs/*/state": "atomic", "/jobs/*/runs": "counter"}}).status == 422
         assert first.ask("PUT", f"{NOTES}?copies=3", {"fields": {"/state": "atomic"}}).status == 201
         assert first.ask("PUT", f"{lobby}?copies=3", {"0-0": True}).status == 201
         absent.kill()

@@ -2,11 +2,13 @@
 
 use std::fs;
 
+use rustix::process::Signal;
 use seedbed::scenarios::deploy::NodePlan;
 use seedbed::scenarios::run::Registry;
 use serde_json::{Value, json};
 
 use crate::cloud::{ADMIN, Client};
+use crate::command::signal;
 use crate::fixture::{Fixture, within};
 
 const FARM: &str = r#"
@@ -253,6 +255,29 @@ fn an_array_is_run_again_collected_and_cancelled() {
     assert_eq!(hub.done("task cancel 5-64"), "60 of 60 tasks are cancelled");
     assert_lacks("or you never had them: 0-2");
     assert!(hub.run("task progress --to 64").err.starts_with("5 tasks of this range are not counted"));
+    assert!(hub.run("task export").err.contains("5 tasks of this range are not counted"));
+}
+
+#[test]
+fn a_wait_refuses_the_task_of_a_hub_that_was_restored() {
+    let mut fixture = up("programs-reused", "farm", FARM);
+    workers(&Client::of(&fixture, 0, TOKEN), 2);
+    fixture.back_up();
+    // These are too large to start.
+    let submit = "task submit --program hold --array 1-2 --cores 8";
+    let line = format!("{submit} --wait --token-file {TOKEN} --api {}", fixture.api(0).expect("an HTTP API"));
+    let waiting = fixture.spawn(line.split(' '), "waiting");
+    within("the numbers", || fixture.read("waiting").contains("0 to 1").then_some(()));
+    Client::of(&fixture, 0, TOKEN).done("task cancel 0");
+    within("the first line", || fixture.read("waiting").contains("0 cancelled").then_some(()));
+    signal(&fixture, waiting, Signal::STOP);
+    fixture.restore();
+    let hub = Client::of(&fixture, 0, TOKEN);
+    assert_eq!(hub.done(submit), "0 to 1");
+    hub.done("task cancel 0-1");
+    signal(&fixture, waiting, Signal::CONT);
+    assert_eq!(fixture.end(waiting), Some(2));
+    assert!(fixture.read("waiting").contains("the hub has lost task 1"), "{}", fixture.read("waiting"));
 }
 
 #[test]

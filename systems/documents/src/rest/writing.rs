@@ -65,6 +65,16 @@ impl Plan {
                 KindPlan::Atomic => atomic.push(path),
             }
         }
+        // Elsewhere, `*` is an ordinary name, which earlier schemas may have.
+        let has_star = |path: &Pointer| path.to_string().split('/').any(|name| name == "*");
+        if atomic.iter().any(has_star)
+            && let Some((path, _)) = fields.iter().find(|(path, _)| has_star(path))
+        {
+            let detail = format!(
+                "`{path}` is not atomic: only in the path of an atomic field, `*` stands for every key"
+            );
+            return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, detail));
+        }
         Schema::new(deletes, fields)
             .and_then(|schema| schema.with_atomic(atomic))
             .map_err(|refusal| errors::problem(&refusal))

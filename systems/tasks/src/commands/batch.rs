@@ -174,7 +174,7 @@ impl Retry {
                 print(&format!("{accepted}\n"))?;
             }
         }
-        if self.wait { Waiter::new(&mut hubs).print_ends(awaited) } else { Ok(Verdict::Holds) }
+        if self.wait { Waiter::new(&mut hubs).print_ends(&awaited) } else { Ok(Verdict::Holds) }
     }
 
     fn submit(&self, hubs: &mut Nodes, failed: &BTreeSet<u64>) -> anyhow::Result<Accepted> {

@@ -52,8 +52,8 @@ struct Row {
 impl Export {
     pub(super) fn execute(&self) -> Done {
         let mut rows = Vec::new();
-        self.tasks
-            .visit(&mut Nodes::new(&self.hubs)?, "/api/v1/jobs", |task| rows.push(Row::deserialize(task)))?;
+        let mut hubs = Nodes::new(&self.hubs)?;
+        self.tasks.visit(&mut hubs, "/api/v1/jobs", |task| rows.push(Row::deserialize(task)))?;
         let mut rows: Vec<Row> =
             rows.into_iter().collect::<Result<_, _>>().context("cannot read the hub's answer")?;
         let table = table(&mut rows);
@@ -65,6 +65,7 @@ impl Export {
         }
         // Nobody may be listening.
         let _ = std::io::stderr().write_all(summary(&rows).as_bytes());
+        self.tasks.note_unseen(&mut hubs, rows.len())?;
         Ok(Verdict::Holds)
     }
 }

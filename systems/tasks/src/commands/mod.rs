@@ -110,6 +110,23 @@ impl Selection {
         self.from == 0 && self.to.is_none() && self.user.is_none()
     }
 
+    /// Says how many tasks of the range are not among those that were seen, if the hub has forgotten any. Returns that number.
+    fn note_unseen(&self, hubs: &mut Nodes, seen: usize) -> Result<u64, ClientError> {
+        let summary = wait::Waiter::new(hubs).read(|hubs| hubs.get("/api/v1/summary"))?;
+        if summary["forgotten"].is_null() {
+            return Ok(0);
+        }
+        let submitted = summary["submitted"].as_u64().unwrap_or_default();
+        let end = self.to.map_or(submitted, |to| submitted.min(to.saturating_add(1)));
+        let unseen = end.saturating_sub(self.from).saturating_sub(seen as u64);
+        if unseen > 0 {
+            wait::note(&format!(
+                "{unseen} tasks of this range are not counted: the hub has forgotten them, or they are another user's"
+            ));
+        }
+        Ok(unseen)
+    }
+
     /// Reads the pages of a route, and passes on each selected task.
     fn visit(&self, hubs: &mut Nodes, route: &str, mut visit: impl FnMut(&Value)) -> Result<(), ClientError> {
         let user = self.user.map_or_else(String::new, |user| format!("&user={user}"));

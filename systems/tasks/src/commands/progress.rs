@@ -10,7 +10,7 @@ use seedbed_real::commands::client::ClientError;
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};
 
-use super::wait::{Waiter, note};
+use super::wait::Waiter;
 use super::{Endpoints, FINAL, Selection, show};
 
 /// Between two looks at the tasks.
@@ -84,7 +84,7 @@ impl Progress {
             // A script would take the success of an empty selection for that of its tasks.
             ensure!(
                 self.tasks.is_all() || !tally.counts.is_empty(),
-                "the hub has no task that matches `--from`, `--to` and `--user`: see `task list`"
+                "the hub has no task that matches `--from`, `--to` and `--user`, or has forgotten them: see `task list`"
             );
             if shown != tally.line() {
                 shown = tally.line();
@@ -101,30 +101,14 @@ impl Progress {
         if hidden > 0 {
             print(&format!("and {hidden} more: see `task list --stage failed`\n"))?;
         }
-        let summary = Waiter::new(&mut hubs).read(|hubs| hubs.get("/api/v1/summary"))?;
-        let unseen = self.unseen(&summary, &tally);
-        if unseen > 0 {
-            note(&format!(
-                "{unseen} tasks of this range are not counted: the hub has forgotten them, or they are another user's"
-            ));
-        }
-        // Only a closed range names certain tasks.
-        let is_incomplete = unseen > 0 && self.tasks.to.is_some() && self.tasks.user.is_none();
+        let unseen = self.tasks.note_unseen(&mut hubs, tally.counts.values().sum())?;
+        // Only a range names certain tasks.
+        let is_incomplete = unseen > 0 && !self.tasks.is_all() && self.tasks.user.is_none();
         Ok(if tally.count("failed") + tally.count("cancelled") == 0 && !is_incomplete {
             Verdict::Holds
         } else {
             Verdict::Violated
         })
-    }
-
-    /// The number of tasks in the range that were not counted, if the hub has forgotten any.
-    fn unseen(&self, summary: &serde_json::Value, tally: &Tally) -> u64 {
-        if summary["forgotten"].is_null() {
-            return 0;
-        }
-        let submitted = summary["submitted"].as_u64().unwrap_or_default();
-        let end = self.tasks.to.map_or(submitted, |to| submitted.min(to.saturating_add(1)));
-        end.saturating_sub(self.tasks.from).saturating_sub(tally.counts.values().sum::<usize>() as u64)
     }
 }
 

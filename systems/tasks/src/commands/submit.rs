@@ -286,7 +286,7 @@ impl Submit {
             (true, 1) => wait_for_one(Waiter::new(&mut hubs), accepted.first, self.one.listed().is_some()),
             (true, _) => {
                 accepted.announce();
-                Waiter::new(&mut hubs).print_ends(accepted.numbers())
+                Waiter::new(&mut hubs).print_ends(&accepted.numbers().collect())
             }
             (false, _) => print(&format!("{accepted}\n")).map(|()| Verdict::Holds),
         }

@@ -1,5 +1,6 @@
 //! Waits for tasks, also while their hub is away.
 
+use std::collections::BTreeSet;
 use std::io::{IsTerminal, Write, stderr, stdout};
 use std::ops::RangeInclusive;
 
@@ -19,6 +20,8 @@ pub(super) struct Waiter<'a> {
     deferred: Option<String>,
     /// What a blocked task has last waited for.
     obstacle: Value,
+    /// The awaited task with the highest number, as it was when the wait began.
+    newest: Option<Value>,
 }
 
 /// Writes a line to standard error, because standard output is for results.
@@ -28,7 +31,7 @@ pub(super) fn note(text: &str) {
 
 impl<'a> Waiter<'a> {
     pub(super) const fn new(hubs: &'a mut Nodes) -> Self {
-        Self { hubs, deferred: None, obstacle: Value::Null }
+        Self { hubs, deferred: None, obstacle: Value::Null, newest: None }
     }
 
     /// Names a task whose answer will be the whole output. A script that captures both streams still gets a quick answer alone.
@@ -70,10 +73,31 @@ impl<'a> Waiter<'a> {
         }
     }
 
+    fn status(&mut self, task: &impl std::fmt::Display) -> Result<Value, ClientError> {
+        self.read(|hubs| hubs.get(&format!("/api/v1/tasks/{task}")))
+    }
+
+    /// A hub that was restored from a backup gives the numbers of lost tasks to others. If it still has the newest awaited task, it
+    /// has all earlier ones.
+    fn ensure_awaited(&mut self, status: &Value) -> anyhow::Result<()> {
+        let Some(newest) = self.newest.clone() else { return Ok(()) };
+        let is_same = |other: &Value| other["submitted"] == newest["submitted"];
+        anyhow::ensure!(
+            is_same(status) || is_same(&self.status(&newest["task"])?),
+            "the hub has lost task {}, and has given its number to another task: was it restored from a backup?",
+            newest["task"]
+        );
+        Ok(())
+    }
+
     /// Waits for the end of a task.
     pub(super) fn ended(&mut self, task: u64) -> anyhow::Result<Value> {
+        if self.newest.is_none() {
+            self.newest = Some(self.status(&task)?);
+        }
         loop {
             let status = self.read(|hubs| hubs.get(&format!("/api/v1/tasks/{task}?wait=true")))?;
+            self.ensure_awaited(&status)?;
             match status["stage"].as_str() {
                 Some(stage) if FINAL.contains(&stage) => return Ok(status),
                 Some(_) => self.note_deferred(),
@@ -90,10 +114,11 @@ impl<'a> Waiter<'a> {
     }
 
     /// Prints a line for each task, once it has ended.
-    pub(super) fn print_ends(&mut self, tasks: impl IntoIterator<Item = u64>) -> Done {
+    pub(super) fn print_ends(&mut self, tasks: &BTreeSet<u64>) -> Done {
+        self.newest = tasks.last().map(|task| self.status(task)).transpose()?;
         let mut verdict = Verdict::Holds;
         for task in tasks {
-            let status = self.ended(task)?;
+            let status = self.ended(*task)?;
             print(&show::line(&status))?;
             if status["stage"] != "validated" {
                 verdict = Verdict::Violated;

@@ -126,7 +126,7 @@ class Seedbed(System):
     def start(self, node: int) -> Process:
         file = self.home / f"n{node}/NODE.toml"
         # As `up` starts it: with its settings for the allocator.
-        environment = {**os.environ, "MIMALLOC_ALLOW_THP": "0", "MIMALLOC_PURGE_DELAY": "100", "MIMALLOC_GENERIC_COLLECT": "1000"}
+        environment = {**os.environ, "MIMALLOC_ALLOW_THP": "0", "MIMALLOC_PURGE_DELAY": "10", "MIMALLOC_GENERIC_COLLECT": "50"}
         return self.place.processes.start(self.program, "node", file, log=self.log, env=environment)
 
     def leader(self) -> int | None:

@@ -12,10 +12,11 @@ use seedbed_framework::embedding::this_command;
 use crate::deploy::{NodeFolder, Process};
 
 /// The allocator reads these variables when a process begins. A node is small: pages of 2 MiB, each hardly used, would be
-/// most of its memory. And it returns free memory after 100 ms, not after a second, in which many chunks pass through it.
-/// It also looks for free memory ten times as often, because an idle node would keep that of its last large request for long.
+/// most of its memory. And it returns free memory after 10 ms, not after a second, in which many chunks pass through it.
+/// Without any delay, large uploads take a tenth more CPU time. It also looks for free memory far more often, because an idle node
+/// would keep that of its last large request for long.
 const ALLOCATOR: [(&str, &str); 3] =
-    [("MIMALLOC_ALLOW_THP", "0"), ("MIMALLOC_PURGE_DELAY", "100"), ("MIMALLOC_GENERIC_COLLECT", "1000")];
+    [("MIMALLOC_ALLOW_THP", "0"), ("MIMALLOC_PURGE_DELAY", "10"), ("MIMALLOC_GENERIC_COLLECT", "50")];
 
 /// The nodes of a cluster, each a process. Those that still run are killed when this is dropped, unless they
 /// were let go.

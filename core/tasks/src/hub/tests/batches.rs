@@ -57,7 +57,13 @@ impl Bench {
         let mut sliced = SlicedEvent::default();
         sliced.is_return = true;
         let event = Event::Registered { worker: Identity(worker), capacity: offer() };
-        assert!(sliced.advance(&mut self.hub, (self.at, 0), &event, &mut Vec::new(), &mut { usize::MAX }));
+        let mut outputs = Vec::new();
+        assert!(sliced.advance(&mut self.hub, (self.at, 0), &event, &mut outputs, &mut { usize::MAX }));
+        for output in outputs {
+            if let Output::Notice { task, stage } = output {
+                self.stages.insert(task, stage);
+            }
+        }
     }
 
     /// Runs until no task is open. Failures take no time, and answers a second. Returns the worker and task of each run.

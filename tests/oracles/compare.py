@@ -4,6 +4,31 @@
     python tests/oracles/compare.py target/debug/seedbed --dax Inspiral_1000.xml
 
 Jobs last about a day, so that neither messages nor the rounding of estimates to seconds decide anything.
+Their starts may differ by 30 s. Workers have 1 to 4 cores and speeds from 0.5 to 4, and jobs have four sizes.
+`.ci/run oracles` runs the comparison with 10 and 70 workers. The models share no code with Seedbed.
+
+What must agree:
+
+- The worker and start of each job, under both bindings: `least-loaded`, `shortest-queue`, `locality`, `best-fit`,
+  `spread`, `districloud`, `round-robin`; `fifo`, `first-fit`, `sjf`, `edf`, `priority`, `fair`, `easy`.
+- The worker and start of each job: `min-min`, `max-min`, `sufferage`, `conservative`.
+- The start of each parallel job, in a model with one pool of cores: `fifo`, `easy`, `conservative`.
+- The load, identity and cores of the chosen workers, within four standard deviations of the probability of each
+  worker at each choice, under both bindings: `random`, `power-of-d`.
+- The makespan, to one part in 10,000, under both bindings: `heft`, `cpop`, `peft`, `dynamic-list`. Each core is a
+  processor of the model. A worker starts its planned tasks on whichever core is free, which can beat the plan, so
+  the model follows its plan in the same way.
+
+With `--dax FILE`, it plans a workflow of Pegasus with HEFT on 64, 128 and 256 cores, and compares the makespan with
+that of the plan itself.
+
+Other tests cover the rest:
+
+- `core/tasks/src/dag/tests` has the published schedules of HEFT, CPOP and PEFT.
+- `systems/tasks/tests/statistics` compares waiting times with the M/M/c queue.
+- `core/tasks/src/trust/tests` compares the trust policies with their formulas, as `jobs_formula` and
+  `error_formula` do in each run.
+- The queue policy `districloud` has only example cases, in `core/tasks/src/hub/builtin/window.rs`.
 """
 
 import argparse

@@ -1,7 +1,16 @@
-//! The start of a replica in a large cluster. If each one asked all others for their [clocks](super::clocks), that would be most of
-//! all messages. So it asks a random sample, and takes the other clocks to be like those. It asks all as soon as it has a doubt.
+//! The start of a replica in a large cluster. If each one asked all others for their [clocks](super::clocks), that would be most
+//! of all messages. So it asks a random sample, and takes the other clocks to be like those. It asks all as soon as it has a
+//! doubt.
 //!
-//! `docs/cores/sync.md` gives the probability that a sample misleads.
+//! With more than 64 members, a replica asks 32 random ones. Once 24 of them agree with it, within `ahead`, it takes writes. It
+//! asks all members if one of the 32 disagrees, if too few answer within 0.5 s, or if its stamps are ahead of its clock.
+//!
+//! A sample misleads if 24 agreeing answers come first, although at most half of the members agree with the replica. The
+//! probability is at most 2^-24 (6 in 100 million) for each start. If the members with the wrong clock always answer first, it
+//! is at most 0.35 %. The replica then stamps writes by its own clock until an answer disagrees.
+//!
+//! In each round, a replica also asks one member whose clock was ahead, so that it learns of a correction. A connection that
+//! comes up always exchanges clocks. So on real sockets, and with `network.hints`, a start still costs messages for each pair.
 
 use seedbed_contract::{Context, Dice, Duration, NodeId};
 use serde::Serialize;

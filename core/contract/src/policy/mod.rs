@@ -9,6 +9,17 @@
 //!
 //! A program registers a [`Definition`]. With the parameters of a scenario, that becomes a [`Factory`] in the protocol's
 //! configuration, which makes an [`Instance`] for the state of each node. This module knows no kind of policy.
+//!
+//! To offer a decision in your own protocol:
+//!
+//! 1. Declare a trait whose methods take a `policy::Context`, and name its key with `policy_kind!`.
+//! 2. List a `Decision` in `Subject::decisions`, and keep its `Factory` in `Subject::set_policies`. The options `local()`,
+//!    `closed()` and `simulated_only(reason)` say where it applies.
+//! 3. Make an `Instance` in `boot`, and ask it through `Instance::call`. Reject wrong answers with `Instance::illegal`. For a
+//!    method that decides nothing, use `Call::of_hook`.
+//! 4. Show its meter in `Subject::visit_meters`, and pass it to its end hook in `Subject::end_policies`.
+//!
+//! Policies of such a kind are written in Rust. `real/tests/own_code/policies.rs` has a complete example.
 
 mod context;
 mod decision;

@@ -1,4 +1,8 @@
 //! Custom node policies.
+//!
+//! To copy `random` or `power-of-d` exactly, draw with `cx.dice.below(len(workers))`, as both do for up to `params.candidates`
+//! workers. Above that, a copy has other draws. A search that finds no worker skips one draw under `Search::Random`, and
+//! `params.choices` draws under `Search::Sample`.
 
 use seedbed_contract::policy::Context;
 use seedbed_contract::{Duration, policy_kind};

@@ -1,4 +1,14 @@
 //! What a replica is meant to keep, for the check `bounded-state`.
+//!
+//! Besides its live data and the deletions of the feed, a replica keeps these for good:
+//!
+//! - For each document: the markers of fields that were removed shortly before its last patch, and up to 17 timestamps for each
+//!   replica that has ever written it.
+//! - For each counter: a sum for each replica that has ever changed it. A replica that changed it after a start, before it had
+//!   met all members, adds another sum until its next change.
+//! - For each collection: its name, even after its deletion, and up to 274 timestamps for each replica that has ever written to
+//!   it.
+//! - For each replica: the numbers of its last 1,000 starts.
 
 use seedbed_contract::__private::Footprint;
 

@@ -1,4 +1,12 @@
 //! An event in several steps, so that the hub's node can send heartbeats in between. The result does not depend on the pauses.
+//!
+//! The hub slices large submissions, the planning of workflows, and the release or cancellation of dependent tasks. It still
+//! takes a single step, however long, for each of these:
+//!
+//! - checking the dependencies of a submission,
+//! - a pass over its queue under the policy `easy`,
+//! - handling the loss of a worker,
+//! - reading its log at the start, when it has no role yet.
 
 use std::mem::swap;
 use std::sync::Arc;

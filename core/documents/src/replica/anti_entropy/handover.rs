@@ -1,4 +1,7 @@
 //! Transfers the documents that a session found: in batches, one at a time, so that memory stays limited.
+//!
+//! So anti-entropy moves one batch per round trip, for each collection and member. It would send fresh writes a second time, so
+//! it waits while they fill the link, for at most `POSTPONED_MAX`.
 
 use seedbed_contract::{Context, NodeId};
 

@@ -8,6 +8,10 @@
 //!   then that chunk is lost, or the peer's disk hangs.
 //!
 //! If only the pings are answered, the link is busy, and the node waits.
+//!
+//! The node then sends nothing twice, and acknowledges a chunk once all its copies have arrived. A peer *lags* if a chunk takes
+//! over a second, and `LAG_FACTOR` times as long as with another peer. Downloads then prefer other peers. Uploads go on with
+//! their quorum, and repair adds the missing copies.
 
 mod channel;
 mod pace;

@@ -1,4 +1,8 @@
 //! Appends blobs to the newest segment, through the page cache or past it.
+//!
+//! The node that receives an upload keeps its own copy in the page cache. The other nodes write theirs with direct I/O. That
+//! saves CPU time, and leaves the page cache to the data that clients read. On a file system without direct I/O or
+//! preallocation, all copies go through the page cache.
 
 use std::fs::File;
 use std::io;

@@ -1,4 +1,4 @@
-//! The manual is true: its links lead somewhere, and the commands of the page on debugging print what it shows.
+//! The manual is true: its links lead somewhere, and the commands of the pages on finding bugs print what they show.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -86,10 +86,11 @@ fn typed(fixture: &Fixture, commands: &str) -> String {
 
 #[test]
 fn the_page_on_debugging_leads_to_the_cause() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/simulate/debugging.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/simulate/explaining.md");
     let page = fs::read_to_string(page).expect("the page is there");
-    // Then come clusters, on ports that others may have.
-    let (simulated, _) = page.split_once("\n## A recorded cluster").expect("the last section");
+    // The sections before it need a shrunk scenario. Then come clusters, on ports that others may have.
+    let (_, lesson) = page.split_once("\n## The event log").expect("a section");
+    let (simulated, _) = lesson.split_once("\n## A recorded cluster").expect("a section");
     assert!(followed(simulated, "lost.toml").has("gantt.svg"));
 }
 

@@ -5,6 +5,9 @@
 //!
 //! A [`Library`](crate::Library) is one kind of program. A *guest*, such as a Python class, implements [`Definition`] itself. It gets
 //! all inputs that a protocol can get, and may let Seedbed look at its state.
+//!
+//! `Program::of` runs a library on the threads of the engine. `Program::hosted` puts each life inside an `Instance` of your own,
+//! as `seedbed-isolate` does with its threads. `Cli::program` registers either.
 
 mod definition;
 mod instance;

@@ -1,4 +1,6 @@
 //! Locks on files. Linux keeps them, but no thread may wait for one in the kernel.
+//!
+//! So a wait for a lock tries again every 1 to 20 ms.
 
 use syscalls::Sysno;
 

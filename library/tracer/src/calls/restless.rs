@@ -2,6 +2,8 @@
 //!
 //! Each long stretch of calls is therefore judged by its last ones. If those move data, or visit many different files, the thread
 //! works, and only takes a very short break. Otherwise it polls, and is held back after each few calls of the next stretch.
+//!
+//! The pauses of a polling loop last 1 to 20 ms.
 
 use std::collections::BTreeSet;
 use std::io::{self, Seek};

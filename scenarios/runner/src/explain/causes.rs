@@ -2,6 +2,17 @@
 //!
 //! Nearly every event of a run happens before its violation in Lamport's sense, because nodes talk all the time. So that order
 //! only says which events may count. Among them, this file takes those that a person looks for first.
+//!
+//! The page opens at the last of the events in which the violation shows:
+//!
+//! - For `linearizable`, those are the commands and replies of the operations that contradict each other.
+//! - For `eventually` and other checks at the end of the run, it is the oldest command without a reply. If there is none, they
+//!   are the last notable steps of the nodes that the message names, or else of all nodes.
+//! - Otherwise they are the last event of the run, and the last notice or reply of each node that the message names.
+//!
+//! The causes are the messages that lead to those events, for two hops, the faults before them, and each node's last write before
+//! a crash. Each node's last change of role counts, too, and the last two other commands with their replies, if they happened
+//! before those events.
 
 use seedbed_contract::CommandId;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};

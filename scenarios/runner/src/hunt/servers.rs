@@ -2,6 +2,17 @@
 //!
 //! Servers take seconds to start and to fail over, and a hunt has only tens of runs. So a run gets few faults, which last long
 //! enough for a failover. They come while the servers work and the scripts run, or at a place that the [`Guide`] has chosen.
+//!
+//! The first run is the scenario itself, and shows when the servers are ready and when the scripts run. Then, of 20 runs:
+//!
+//! - 6 get up to three faults at random times, which last up to 10 s;
+//! - 5 get a kill or a power failure between two calls that change files (`crash-in-step`), rare places first;
+//! - 4 get a crash during the first start;
+//! - 3 get a power failure of all servers or of a majority, just after a write has been acknowledged;
+//! - 2 get a fault at a rare change of roles, at a write, or at a message that has left before a sync.
+//!
+//! Half of the aimed crashes are followed by random faults. Shrinking has a budget, and saves the best file so far. It tries the
+//! end of the run first, then the faults, then the requests.
 
 pub(crate) mod crashes;
 mod earlier;

@@ -1,4 +1,8 @@
 //! Which refusals say nothing, and which of them are the same in different lives.
+//!
+//! Files that runtimes look for at each start, such as those of cgroups, excuse no failure. Nor does a refusal that an earlier
+//! life has survived. For that, writes count as the same by their directory, addresses by their IP, and `/proc/PID` as
+//! `/proc/self`.
 
 use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,12 @@
 //! The check `served` for the HTTP load. Figures of a run in which requests never succeed say nothing of the servers.
+//!
+//! The check is violated if a method with its path never succeeds, never after the last fault, or no longer: its last requests,
+//! at least three over 5 s, all fail. Failures count from 1 s after the start. After a fault, they count once the calm has lasted
+//! as long as the fault (at most 120 s) and 5 s more, because TCP backs off. With less time, the check is not judged.
+//!
+//! If successes stop when latencies have reached half of `timeout`, that is overload, and a warning gives the time of the last
+//! success instead. Other warnings name a host and port to which no request succeeds, or say that a quarter of the requests still
+//! wait at the end.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,7 @@
 //! Warnings of what spoils the figures or the checks of servers, if neither a fault nor their start explains it.
+//!
+//! A warning names the most common exception if 5 % of the requests fail. A recovery explains no failures that last through all
+//! of it although other requests succeed, unless they are much rarer at calm times.
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Findings, Time};

@@ -3,14 +3,14 @@
 pub use seedbed_runner::library::{Builtin, Library, find};
 
 macro_rules! texts {
-    ($folder:literal: $($name:literal)*) => {
-        &[$(Builtin { name: $name, text: include_str!(concat!($folder, $name, ".toml")) }),*]
+    ($($folder:literal as $prefix:literal: [$($name:literal)*])*) => {
+        &[$($(Builtin { name: concat!($prefix, $name), text: include_str!(concat!($folder, $name, ".toml")) },)*)*]
     };
 }
 
-/// Every built-in scenario, in the order of their names.
+/// Every built-in scenario in the order of their names, and then the recipes of the manual.
 pub const SCENARIOS: &[Builtin] = texts![
-    "../":
+    "../" as "": [
     "batch-heuristics"
     "cache-faults"
     "cache-policies"
@@ -63,11 +63,34 @@ pub const SCENARIOS: &[Builtin] = texts![
     "template"
     "trust-saboteurs"
     "trust-whitewash"
+    ]
+    "../recipes/" as "recipe-": [
+    "chunk-size"
+    "election-loss"
+    "election-partition"
+    "election-timeouts"
+    "failover-by-size"
+    "file-availability"
+    "leader-availability"
+    "load-balancing"
+    "placement"
+    "queue-order"
+    "quorum-latency"
+    "repair-time"
+    "scalability"
+    "stale-reads"
+    "sync-loss"
+    "sync-traffic"
+    "topology"
+    "unequal-machines"
+    "upload-latency"
+    "worker-crashes"
+    ]
 ];
 
 /// Every built-in cluster, in the order of their names.
 pub const CLUSTERS: &[Builtin] =
-    texts!["../clusters/": "cloud" "compute" "documents" "elections" "files" "kv"];
+    texts!["../clusters/" as "": ["cloud" "compute" "documents" "elections" "files" "kv"]];
 
 /// All of it, for a registry.
 pub const LIBRARY: Library =
@@ -101,7 +124,8 @@ mod tests {
 
     #[test]
     fn the_program_holds_every_scenario_and_cluster_of_the_folder() {
-        assert_eq!(names(SCENARIOS), there("."));
+        let recipes = there("recipes").into_iter().map(|name| format!("recipe-{name}"));
+        assert_eq!(names(SCENARIOS), there(".").into_iter().chain(recipes).collect::<Vec<_>>());
         assert_eq!(names(CLUSTERS), there("clusters"));
     }
 

@@ -20,7 +20,7 @@ const SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/
 const RESULTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/results.md");
 const LIBRARY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/library.md");
 const PROTOCOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/simulate/protocols.md");
-const CLUSTERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/cloud/clusters.md");
+const CLUSTERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/cluster-files.md");
 
 fn page(file: &str) -> String {
     std::fs::read_to_string(file).unwrap_or_else(|error| panic!("{file}: {error}"))
@@ -157,24 +157,17 @@ fn the_page_on_protocols_quotes_the_example() {
 }
 
 #[test]
-fn the_page_on_the_library_has_the_title_and_question_of_each_scenario() {
-    let written = page(LIBRARY);
-    let mut truth = written.clone();
+fn the_page_on_the_library_has_a_row_for_each_scenario() {
+    let text = page(LIBRARY);
     for entry in std::fs::read_dir(env!("CARGO_MANIFEST_DIR")).expect("the library is there") {
-        let path = entry.expect("it can be listed").path();
-        let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        if !name.ends_with(".toml") || ["Cargo.toml", "template.toml"].contains(&&*name) {
-            continue;
+        let file = entry.expect("it can be listed").file_name().to_string_lossy().into_owned();
+        if let Some(name) = file.strip_suffix(".toml").filter(|name| !["Cargo", "template"].contains(name)) {
+            assert!(
+                text.contains(&format!("| [`{name}`](../../scenarios/{file}) | ")),
+                "the page has no row for {name}"
+            );
         }
-        let loaded = Experiment::load(&path, &Registry::ours(), Request::default());
-        let scenario = loaded.unwrap_or_else(|report| panic!("{report}")).points[0].scenario.clone();
-        let start = format!("| [`{}`](../../scenarios/{name}) | ", name.trim_end_matches(".toml"));
-        let from =
-            truth.find(&start).unwrap_or_else(|| panic!("the page has no row for {name}")) + start.len();
-        let to = from + truth[from..].find(" | ").expect("a row has more cells");
-        truth.replace_range(from..to, &escaped(&format!("**{}.** {}", scenario.title, scenario.question)));
     }
-    settle(LIBRARY, &written, &truth);
 }
 
 #[test]

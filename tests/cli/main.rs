@@ -1,5 +1,6 @@
 //! The command as a user meets it, from its arguments to the files it leaves.
 
+mod budgets;
 mod cases;
 mod catalogue;
 mod claims;
@@ -24,6 +25,7 @@ mod library;
 mod no_effect;
 mod portable;
 mod readers;
+mod recipes;
 #[cfg(feature = "real")]
 mod recorded;
 mod released;

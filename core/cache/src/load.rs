@@ -19,7 +19,7 @@ seedbed_contract::settings! {
         pub keys: u64 = 1000, in 1..=REQUESTS_MAX;
         /// The exponent of Zipf's law. With 0, all objects are equally popular.
         pub zipf: f64 = 0.9, in 0.0..=10.0;
-        /// The clients stop after so many requests, unless they follow a trace.
+        /// The clients stop after this many requests, unless they follow a trace.
         pub requests: u64 = 100_000, in 1..=REQUESTS_MAX;
         /// Another number draws other requests.
         pub sample: u64 = 0;

@@ -112,7 +112,7 @@ settings! {
         pub layouts: Probability = Probability::NEVER;
         /// The nodes that such changes choose from.
         pub nodes: Vec<u32> = vec![0], in 1..=1024;
-        /// Instead of all that, clients share files for so many views, and ask for three times as many, with retries.
+        /// Instead of all that, clients share files for this many views, and ask for three times as many, with retries.
         pub views: Option<u32> = None, in 1..=super::VIEWS_MAX;
     }
     verify = Load::consistent;

@@ -36,7 +36,7 @@ settings! {
         pub input: Bytes = Bytes(1000), in Bytes(0)..=Bytes(BYTES_MAX as u64);
         /// Whether the function is repeatable.
         pub repeatable: bool = false;
-        /// Each client stops after so many calls.
+        /// Each client stops after this many calls.
         pub calls: Option<u64> = None;
     }
 }

@@ -26,7 +26,7 @@ settings! {
         /// A follower that is slower than the quorum gets its entries in batches, at most this much later. That saves it most
         /// syncs. If a faster one stalls, a write takes this much longer, once. With 0, all get each entry at once.
         pub linger: Duration = Duration::from_millis(3), in Duration::ZERO..=Duration::from_secs(1);
-        /// After so many bytes of new entries, the replicas save their state and forget the entries. If the state is large, they
+        /// After this many bytes of new entries, the replicas save their state and forget the entries. If the state is large, they
         /// wait for twice as many bytes as it has, up to 64 MiB.
         pub checkpoint: Bytes = Bytes(4 << 20), in Bytes(1 << 10)..=Bytes(1 << 30);
         /// Time without progress after which a client learns that there is no answer.

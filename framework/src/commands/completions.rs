@@ -21,7 +21,7 @@ pub(super) struct Completions {
     shell: Shell,
 }
 
-/// Print the manual page of `seedbed`, or write the pages of all subcommands to a folder.
+/// Print the man page, or write all man pages to a folder.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed man | man -l -

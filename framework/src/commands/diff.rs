@@ -10,7 +10,7 @@ use super::folder::{self, Folder};
 use super::results::check_whole;
 use super::{Done, Verdict, print};
 
-/// Compare result folders: each metric side by side, and each folder with the first.
+/// Compare result folders with the first one, metric by metric.
 ///
 /// If all folders have swept the same values, the command compares them point by point. Otherwise it takes
 /// all runs of each folder together. Runs with the same seed are compared in pairs. The exit code is 0 whatever the

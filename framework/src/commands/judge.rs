@@ -17,8 +17,9 @@ use serde_json::json;
 
 use super::{Done, Verdict, print};
 
-/// Check whether a history of operations is linearizable, or satisfies the consistency model of a set, a counter, a log or transactions.
+/// Check the consistency of a history of operations.
 ///
+/// The models are linearizability, and those of sets, counters, logs and transactions.
 /// Seedbed reads histories of Jepsen (EDN, or the lines of a log) and Porcupine, and JSON. docs/simulate/linearizability.md
 /// describes the formats, and docs/simulate/consistency.md the other models.
 #[derive(Args, Debug)]

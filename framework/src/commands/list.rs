@@ -1,5 +1,6 @@
 //! `seedbed list`: the built-in scenarios and clusters, and what scenarios can name.
 
+use std::io::IsTerminal;
 use std::path::Path;
 
 use anyhow::{anyhow, bail};
@@ -18,8 +19,7 @@ use seedbed_sim::distribution::DistributionSpec;
 use super::columns::aligned;
 use super::{Done, Verdict, print};
 
-/// List the built-in scenarios and clusters, and everything that scenarios can use: protocols with their
-/// parameters, commands, metrics and checks; fault kinds; distributions; workloads.
+/// List protocols, their parameters, and built-in scenarios.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed list
@@ -28,7 +28,7 @@ use super::{Done, Verdict, print};
   seedbed list faults")]
 pub(super) struct List {
     /// What to list: the name of a protocol, a Python class such as `gossip.py:Gossip`, or `faults`, `distributions`, `workloads`, `policies`, `clusters` or
-    /// `scenarios`. Default: an index, and then everything.
+    /// `scenarios`. Default: an index. Unless the output is a terminal, all sections follow.
     name: Option<String>,
 }
 
@@ -81,8 +81,14 @@ impl List {
             None => {
                 let topics: Vec<&str> =
                     sections.iter().skip(registry.names().count()).map(|(name, _)| *name).collect();
-                let texts: Vec<&str> = sections.iter().map(|(_, text)| text.as_str()).collect();
-                format!("{}\n{}", index(registry, &topics), texts.join("\n"))
+                let index = index(registry, &topics);
+                // All sections would scroll the index away. Scripts search them, and get them.
+                if std::io::stdout().is_terminal() {
+                    index
+                } else {
+                    let texts: Vec<&str> = sections.iter().map(|(_, text)| text.as_str()).collect();
+                    format!("{index}\n{}", texts.join("\n"))
+                }
             }
             Some(name) => match sections.iter().find(|(known, _)| *known == registry.stored_name(name)) {
                 Some((_, text)) => text.clone(),

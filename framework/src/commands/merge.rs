@@ -12,8 +12,9 @@ use super::folder;
 use super::results::{Filling, check_whole};
 use super::{Done, program};
 
-/// Merge result folders of one scenario into one, as if a single `seedbed run` had done all runs.
+/// Merge the result folders of one scenario.
 ///
+/// The result is the same as if a single `seedbed run` had done all runs.
 /// The folders can hold parts from `run --shard`, different seeds, or different values of an axis (`--set`). Together they
 /// must have every point of the sweep with the same seeds.
 #[derive(Args, Debug)]

@@ -17,7 +17,7 @@ use seedbed_sim::fault::Timed;
 use super::repeated::earlier;
 use super::{Done, Verdict, assignment, marked, print, program};
 
-/// Repeat one run of a scenario event by event, or replay the recorded inputs of real nodes.
+/// Repeat one run event by event, or replay a recording.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed replay quickstart --seed 3 --set protocol=raft --log - | less

@@ -7,7 +7,7 @@ use clap::Args;
 use super::results::check_whole;
 use super::{Done, Verdict, folder, print};
 
-/// Make the charts, tables and report page of a result folder again from its CSV files.
+/// Redraw the report of a result folder from its CSV files.
 #[derive(Args, Debug)]
 #[command(after_help = "Example:
   seedbed report results/quickstart/latest")]

@@ -19,7 +19,7 @@ use super::results::{Filling, is_interrupted};
 use super::shard::Part;
 use super::{Done, Verdict, assignment, print, program, scenarios, unoptimised};
 
-/// Run scenarios: all points of their sweeps with all seeds, in parallel on all cores.
+/// Run scenarios: each point of their sweeps, with each seed.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed run quickstart

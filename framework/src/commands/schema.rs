@@ -8,7 +8,7 @@ use seedbed_runner::scenario::{PolicySpec, ScenarioFile};
 
 use super::{Done, Verdict, print};
 
-/// Print the JSON Schema of scenario files, with the parameters of all protocols, for use in editors.
+/// Print the JSON Schema of scenario files, for editors.
 #[derive(Args, Debug)]
 #[command(after_help = "Example:
   seedbed schema > scenario.schema.json")]

@@ -1,6 +1,9 @@
 //! Policies in Python. The manual is `docs/policies/python.md`, and the other half of the code is in `seedbed/policy/`.
 //!
 //! One type, [`object::PythonPolicy`], implements the traits of all kinds. Each impl is beside the records of its kind.
+//!
+//! It converts a field of a record when the class reads it, and calls only the hooks that the class overrides. Its state is an
+//! object or bytes, each made from the other on demand.
 
 mod batch;
 mod call;

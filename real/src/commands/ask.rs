@@ -9,11 +9,10 @@ use serde_json::Value;
 use super::client::Endpoint;
 use super::{Done, Verdict, print, service_names};
 
-/// Send a node a command of its protocol, as JSON, and print the reply.
+/// Send a node a command as JSON, and print the reply.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
-  seedbed ask --api http://127.0.0.1:7200 --token-file token '\"WhoLeads\"'
-  seedbed ask --api http://127.0.0.1:7200 --token-file token '{ \"Stat\": { \"name\": \"a-file\" } }'
+  seedbed ask --api http://127.0.0.1:7100 --token-file .seedbed/elections/token '\"WhoLeads\"'
 
 Exit codes:
   0  the node replied

@@ -11,7 +11,7 @@ use super::{Done, Verdict, print};
 use crate::deploy::CLUSTER_KEY_PARAMETER;
 use crate::deploy::{BackupError, backup, node_backup, restore_above};
 
-/// Back up a cluster on this machine, or one node, while it runs.
+/// Back up a running local cluster, or one node.
 ///
 /// The backup holds all documents, tasks and other records that the nodes had acknowledged when the command began. Events,
 /// logs and recordings are left out.

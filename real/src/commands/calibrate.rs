@@ -10,8 +10,9 @@ use serde_json::{Map, Value, json};
 use super::{Done, Verdict, print};
 use crate::engine::{Measurements, Scratch, calibrate};
 
-/// Measure the time that this machine adds to messages, timers and disk syncs, and print it as scenario keys.
+/// Measure this machine's delays, and print them as scenario keys.
 ///
+/// It measures the time that the machine adds to messages, timers and disk syncs.
 /// With these keys, the simulator models this machine, so you can compare its results with those of the real
 /// engine. The measurement runs no protocol, so the keys do not depend on the results of an experiment.
 #[derive(Args, Debug)]

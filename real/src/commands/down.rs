@@ -11,7 +11,7 @@ use super::up::{STOP, StatusPoller, home_of, told};
 use super::{Done, Verdict, print};
 use crate::deploy::{Home, NodePlan, Process};
 
-/// Stop the nodes of a cluster that runs on this machine. Their keys, data and logs stay.
+/// Stop a local cluster, and keep its keys, data and logs.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed down elections

@@ -12,7 +12,7 @@ use super::client::{Endpoint, plain, words};
 use super::sse::{self, Message};
 use super::{Done, Verdict};
 
-/// Print the events of a node, one per line, and, with --follow, new events as they happen.
+/// Print or follow the events of a node.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed events --api http://127.0.0.1:7200

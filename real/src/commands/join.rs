@@ -12,7 +12,7 @@ use super::{Done, Verdict, print};
 use crate::deploy::additions::set_private_reads;
 use crate::deploy::{Address, Joiner, Token};
 
-/// Join a running cluster as a non-voting member, and run the node.
+/// Join a running cluster as a non-voter, and run the node.
 ///
 /// The token comes from `seedbed token new` on a member. That member must be running. The command makes a
 /// key, registers it with the member, writes NODE.toml, and then does the same as `seedbed node NODE.toml`.

@@ -11,7 +11,7 @@ use super::client::{Endpoint, plain, words};
 use super::{Done, Verdict, print};
 use crate::deploy::SecretKey;
 
-/// Create the secret key of a node; list, replace and revoke the keys of a running cluster.
+/// Create, list, rotate and revoke the keys of nodes.
 #[derive(Args, Debug)]
 pub(super) struct Key {
     #[command(subcommand)]

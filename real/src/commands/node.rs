@@ -10,7 +10,7 @@ use seedbed_runner::run::guests::GuestName;
 use super::{Done, Verdict};
 use crate::deploy::{NodePlan, ServeError};
 
-/// Run one node of a cluster in the foreground, as a service or in a container.
+/// Run one node in the foreground, for a service or container.
 ///
 /// The node logs to standard error. SIGINT or SIGTERM shuts it down gracefully, a second signal at once.
 #[derive(Args, Debug)]

@@ -14,9 +14,11 @@ use super::client::{Client, Endpoints, plain, words};
 use super::{Done, Verdict, print};
 use crate::deploy::duplicate::duplicate_warning;
 
-/// Show the state of nodes: role, life, links and latest events. One node reports on the whole cluster.
+/// Show the roles, links and latest events of a cluster's nodes.
 #[derive(Args, Debug)]
-#[command(after_help = "Examples:
+#[command(after_help = "One node reports on the whole cluster.
+
+Examples:
   seedbed status --api http://127.0.0.1:7200
   seedbed status --api 127.0.0.1:7200 --api 127.0.0.1:7201 --json | jq .facts.leader
   seedbed status --api http://10.0.0.5:7200 --token-file token

@@ -17,7 +17,7 @@ use seedbed_runtime::recording::Recordings;
 
 use super::{Done, assignment, program};
 
-/// Continue from a moment of a recorded cluster in the simulator, with other seeds, faults or parameters.
+/// Simulate other futures from a moment of a recorded cluster.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed whatif .seedbed/elections --at 12s --seeds 100

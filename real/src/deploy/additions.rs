@@ -22,9 +22,9 @@ settings! {
     pub struct Additions {
         /// If true, reads need the API token on loopback, too. Otherwise, every user of the machine can read there.
         pub private_reads: bool = false;
-        /// Greatest size of all recordings of a node. Default: no bound.
+        /// Maximum size of all recordings of a node. Default: no bound.
         pub record_max: Option<Bytes> = None, in RECORD_SIZES;
-        /// Greatest size of the files `log` and `log.old` in the folder of a node, together.
+        /// Maximum size of the files `log` and `log.old` in the folder of a node, together.
         pub log_max: Bytes = Bytes(16 << 20), in LOG_SIZES;
     }
 }

@@ -35,7 +35,7 @@ settings! {
         pub protocol: Spanned<String> = service::cloud();
         /// Parameters of the protocol.
         pub params: Option<Node> = None;
-        /// The services of a cloud by name, in the place of `protocol` and `params`.
+        /// The services of a cloud by name, instead of `protocol` and `params`.
         pub service: ServiceTable = ServiceTable::default();
         /// Number of nodes.
         pub nodes: Spanned<u32>, in 1..=NODES_MAX;

@@ -41,7 +41,7 @@ settings! {
         pub protocol: Spanned<String> = service::cloud();
         /// Parameters of the protocol.
         pub params: Option<Node> = None;
-        /// The services of a cloud by name, in the place of `protocol` and `params`.
+        /// The services of a cloud by name, instead of `protocol` and `params`.
         pub service: ServiceTable = ServiceTable::default();
         /// File with the secret key of the node. Only its owner may have access to it.
         pub key: String = "key".into(), in 1..=4096;

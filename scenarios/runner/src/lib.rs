@@ -1,6 +1,8 @@
 //! Reads scenario files, runs them, and hunts for bugs with them. Nothing here knows a protocol.
 //!
 //! Each module imports only earlier ones, which `module_order.rs` tests. The private ones have their public paths in [`run`].
+//!
+//! A file is named after its main type, and the type that gives a folder its name is in `mod.rs`. `run.rs` only re-exports.
 
 #![allow(missing_debug_implementations, reason = "the parts of a run hold protocols, which have none")]
 

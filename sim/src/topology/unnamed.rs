@@ -2,6 +2,9 @@
 //!
 //! Only their order can tell which row belongs to which column. So the numbers must show that the order is the same: see
 //! [`Square`].
+//!
+//! They do if the diagonal is empty or zero, if it has the lowest latency of each row, or if the matrix is symmetric. The regions
+//! then get the names of the rows. Otherwise, a square of four rows with two columns of integers needs names or `column = 3`.
 
 use std::ops::Range;
 

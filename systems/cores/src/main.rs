@@ -38,12 +38,18 @@ fn main() -> ExitCode {
 }
 
 macro_rules! scenarios {
-    ($($name:literal)*) => {
-        &[$(Builtin { name: $name, text: include_str!(concat!("../../../scenarios/", $name, ".toml")) }),*]
+    ($($name:literal)*; recipes: $($recipe:literal)*) => {
+        &[
+            $(Builtin { name: $name, text: include_str!(concat!("../../../scenarios/", $name, ".toml")) },)*
+            $(Builtin {
+                name: concat!("recipe-", $recipe),
+                text: include_str!(concat!("../../../scenarios/recipes/", $recipe, ".toml")),
+            },)*
+        ]
     };
 }
 
-/// The built-in scenarios that need no other protocol, in the order of their names.
+/// The built-in scenarios that need no other protocol, in the order of their names, and then the recipes.
 const SCENARIOS: &[Builtin] = scenarios![
     "batch-heuristics"
     "dag-churn-trust"
@@ -78,5 +84,26 @@ const SCENARIOS: &[Builtin] = scenarios![
     "sync-tombstones"
     "template"
     "trust-saboteurs"
-    "trust-whitewash"
+    "trust-whitewash";
+    recipes:
+    "chunk-size"
+    "election-loss"
+    "election-partition"
+    "election-timeouts"
+    "failover-by-size"
+    "file-availability"
+    "leader-availability"
+    "load-balancing"
+    "placement"
+    "queue-order"
+    "quorum-latency"
+    "repair-time"
+    "scalability"
+    "stale-reads"
+    "sync-loss"
+    "sync-traffic"
+    "topology"
+    "unequal-machines"
+    "upload-latency"
+    "worker-crashes"
 ];

@@ -33,6 +33,10 @@ fn exactly_the_scenarios_that_it_can_run_are_built_in() {
             assert_eq!(listed.contains(&format!(" {name} ")), can_run, "{name}");
         }
     }
+    for entry in fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios/recipes")).unwrap() {
+        let file = entry.unwrap().path();
+        assert!(listed.contains(&format!(" recipe-{} ", file.file_stem().unwrap().display())), "{file:?}");
+    }
 }
 
 #[test]

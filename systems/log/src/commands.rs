@@ -13,7 +13,7 @@ use crate::voters::path_of;
 
 const DEFAULT_SERVICE: &str = "kv";
 
-/// List, add and remove the members of a replicated log, while the cluster runs.
+/// List, add and remove the members of a running replicated log.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples, with the nodes that `seedbed up kv --detach` starts:
   export SEEDBED_API=http://127.0.0.1:7400 SEEDBED_TOKEN_FILE=.seedbed/kv/token

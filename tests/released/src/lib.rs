@@ -1,5 +1,6 @@
 //! A program that uses every public item of the last release. If it does not compile, a change has broken the programs of
-//! users. Nothing here ever runs. `CONTRIBUTING.md` says how to grow without a break, and how to renew the guard.
+//! users. Nothing here ever runs. `docs/internals/compatibility.md` says how to grow without a break, and how to
+//! renew the guard.
 
 // Some packages are empty on other platforms.
 #![cfg(all(feature = "guard", target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]

@@ -7,20 +7,20 @@ use seedbed_contract::settings::Bytes;
 settings! {
     /// Limits and timeouts of a node. The defaults rarely need a change.
     pub struct Limits {
-        /// Greatest size of a frame on the control lane. A node closes a connection that announces a longer
+        /// Maximum size of a frame on the control lane. A node closes a connection that announces a longer
         /// frame.
         pub control_frame_max: Bytes = Bytes(256 << 10), in Bytes(64)..=Bytes(16 << 20);
-        /// Greatest size of a frame on the bulk lane, including its blob.
+        /// Maximum size of a frame on the bulk lane, including its blob.
         pub bulk_frame_max: Bytes = Bytes(16 << 20), in Bytes(64)..=Bytes(16 << 20);
         /// Memory for received bulk frames of one service and peer, in multiples of `bulk_frame_max`, within
-        /// 4 to 32 MiB. With peers up to release 0.2.1, the greatest number of bulk frames in flight.
+        /// 4 to 32 MiB. With peers up to release 0.2.1, the maximum number of bulk frames in flight.
         pub bulk_credits: u32 = 2, in 1..=1_024;
         /// Greatest number of bytes in the queue for one service, lane and peer, but at least the longest
         /// frame of the lane. The node drops and counts further frames.
         pub outbox_max: Bytes = Bytes(4 << 20), in Bytes(4 << 10)..=Bytes(1 << 30);
         /// Timeout for the TLS handshake of a connection.
         pub handshake: Duration = Duration::from_secs(5), in MILLISECOND..=HOUR;
-        /// Greatest number of concurrent handshakes of incoming connections. The node refuses further
+        /// Maximum number of concurrent handshakes of incoming connections. The node refuses further
         /// connections.
         pub handshakes_max: usize = 64, in 1..=65_536;
         /// Timeout for the first frame of a connection.
@@ -33,24 +33,24 @@ settings! {
         pub dead: Duration = Duration::from_secs(3), in MILLISECOND..=HOUR;
         /// Delay before the first attempt to reconnect to a peer.
         pub reconnect_min: Duration = Duration::from_millis(50), in MILLISECOND..=HOUR;
-        /// Greatest delay between attempts to reconnect. Each delay is 1.6 times the previous one, plus or
+        /// Maximum delay between attempts to reconnect. Each delay is 1.6 times the previous one, plus or
         /// minus 20 %.
         pub reconnect_max: Duration = Duration::from_secs(5), in MILLISECOND..=HOUR;
         /// After a connection of at least this duration, the delays start again at `reconnect_min`.
         pub reconnect_reset: Duration = Duration::from_secs(5), in MILLISECOND..=HOUR;
-        /// Greatest number of inputs in the queue of a node. While it is full, the node reads no messages, so
+        /// Maximum number of inputs in the queue of a node. While it is full, the node reads no messages, so
         /// its peers wait.
         pub inbox_max: usize = 65_536, in 1..=16_777_216;
-        /// Greatest number of bytes of records and blobs that wait for the disk. Beyond it, the node takes no
+        /// Maximum number of bytes of records and blobs that wait for the disk. Beyond it, the node takes no
         /// inputs.
         pub unsynced_max: Bytes = Bytes(64 << 20), in Bytes(4 << 10)..=Bytes(1 << 40);
         /// Timeout for the reply to a command. The node may still carry out the command later.
         pub command: Duration = Duration::from_secs(10), in MILLISECOND..=DAY;
-        /// Greatest time that a stopping node takes to send the frames in its queues.
+        /// Maximum time that a stopping node takes to send the frames in its queues.
         pub stop: Duration = Duration::from_secs(5), in MILLISECOND..=HOUR;
-        /// Greatest number of concurrent jobs.
+        /// Maximum number of concurrent jobs.
         pub jobs_max: usize = 2, in 1..=1_024;
-        /// Greatest number of jobs in the queue. Further jobs have no outcome.
+        /// Maximum number of jobs in the queue. Further jobs have no outcome.
         pub jobs_waiting_max: usize = 1_024, in 0..=1_048_576;
         /// Timeout for a job. A job that takes longer has no outcome.
         pub job: Duration = Duration::from_secs(60), in MILLISECOND..=DAY;

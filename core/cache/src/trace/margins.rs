@@ -1,4 +1,8 @@
 //! Applies the rules of all tables for comments, rulers, titles and totals to a trace, in which any word could also be a key.
+//!
+//! Up to ten title rows are skipped, and so are rows of separators such as `;;`. A key such as `total` between other requests
+//! stays. A first key that looks like a title gives a warning, and so do keys that a spreadsheet has damaged: `#N/A`,
+//! `1.23457E+14`.
 
 use seedbed_contract::__private::{Notes, drop_margins, is_summary, is_total, margin_lines, table_of};
 use seedbed_contract::ordered::OrderedSet;

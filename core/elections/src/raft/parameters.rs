@@ -31,7 +31,7 @@ settings! {
         /// If true, answers from a majority give the leader a lease, in which no other node can become leader
         /// (thesis 6.4.1). Needs `stickiness`.
         pub lease: bool = false;
-        /// Greatest number of entries that a follower's log lacks at its end. Each follower draws the number anew for
+        /// Maximum number of entries that a follower's log lacks at its end. Each follower draws the number anew for
         /// each leader, so that some cannot win the next election. With 0, all logs are equal.
         pub log_lag: u32 = 0, in 0..=1_000_000;
         /// Maximum error of a clock's rate, in parts per million. Leases are shorter by this margin.

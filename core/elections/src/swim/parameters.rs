@@ -19,7 +19,7 @@ settings! {
         pub gossip: Duration = Duration::from_millis(200), in Duration::from_millis(1)..=Duration::from_secs(86_400);
         /// Number of nodes that get such a message. With 0, news travel only with probes, as in the paper.
         pub fanout: u32 = 3, in 0..=100;
-        /// Greatest number of news in a message.
+        /// Maximum number of updates in a message.
         pub piggyback: u32 = 10, in 1..=1_000;
         /// Each node sends each piece of news this number of times, multiplied by log10(N + 1), rounded up.
         pub retransmit: u32 = 4, in 1..=100;

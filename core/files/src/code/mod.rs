@@ -45,7 +45,7 @@ settings! {
     pub struct CodeParameters {
         /// Number of shards that give a chunk back.
         pub data: u8 = 4, in 1..=64;
-        /// Number of further shards. So many may be lost.
+        /// Number of further shards. This many may be lost.
         pub parity: u8 = 2, in 1..=64;
     }
 }

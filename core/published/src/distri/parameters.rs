@@ -37,7 +37,7 @@ settings! {
         pub image: Bytes = Bytes(79_922), in Bytes(1)..=Bytes(1 << 30);
         /// Length of the image that it gets back.
         pub encrypted: Bytes = Bytes(733_226), in Bytes(1)..=Bytes(1 << 30);
-        /// With so many open requests, the machine of the clients needs twice the time for a datagram. The extra time grows
+        /// With this many open requests, the machine of the clients needs twice the time for a datagram. The extra time grows
         /// with the square of their number. Default: no extra time. Not published.
         pub thrashing: Option<u32> = None, in 10..=1_000_000;
         /// The rule that decides which servers answer a request.

@@ -104,7 +104,7 @@ settings! {
     pub struct Adjust {
         /// A duration to add to every draw.
         pub shift: Duration = Duration::ZERO;
-        /// The least duration: shorter draws are raised to it.
+        /// The minimum duration: shorter draws are raised to it.
         pub min: Duration = Duration::ZERO;
     }
 }

@@ -24,13 +24,17 @@ pub struct Problem {
     pub help: Option<String>,
 }
 
+/// Comparing takes quadratic time, so longer names are similar to nothing.
+const COMPARED_MAX: usize = 64;
+
 impl Problem {
     /// Makes a problem with a message only.
     pub fn new(span: Span, message: impl Into<String>) -> Self {
         Self { span, message: message.into(), ..Self::default() }
     }
 
-    /// Makes the problem ``unknown <what> `<found>` ``, with the valid names and the most similar one.
+    /// Makes the problem ``unknown <what> `<found>` ``, with the valid names and the most similar one. Of many names, it
+    /// lists only the nearest few.
     pub fn unknown<'a>(
         span: Span,
         what: &str,
@@ -47,7 +51,7 @@ impl Problem {
         Self {
             span,
             message: format!("unknown {what} `{}`", shortened(found)),
-            expected: Some(one_of(valid.iter().copied())),
+            expected: Some(suggestions(what, found, valid)),
             nearest: nearest_among(found, valid).map(Into::into),
             help: None,
         }
@@ -175,6 +179,35 @@ pub(super) fn one_of<'a>(valid: impl IntoIterator<Item = &'a str>) -> String {
     }
 }
 
+/// Lists the valid names if they are few, and otherwise those that are nearest to `found`.
+fn suggestions(what: &str, found: &str, valid: &[&str]) -> String {
+    const KEYS_LISTED_MAX: usize = 8;
+    /// Protocols and other choices are listed longer, because a user picks among them.
+    const CHOICES_LISTED_MAX: usize = 24;
+    const SUGGESTED: usize = 4;
+    if valid.len() <= if what == "key" { KEYS_LISTED_MAX } else { CHOICES_LISTED_MAX } || found.is_empty() {
+        return one_of(valid.iter().copied());
+    }
+    let written = found.chars().take(COMPARED_MAX).collect::<String>().to_lowercase();
+    // `timeout` is nearer to `timeout_min` than to any short name.
+    let distance = |name: &str| {
+        let is_related =
+            name.contains(&written) || written.split('_').any(|word| name.split('_').any(|own| own == word));
+        (!is_related, strsim::osa_distance(&written, name))
+    };
+    let mut ranked: Vec<_> = valid.iter().map(|name| (distance(&name.to_lowercase()), *name)).collect();
+    let mut nearest = Vec::from_iter(nearest_among(found, valid));
+    while nearest.len() < SUGGESTED
+        && let Some(&(_, name)) = ranked.iter().min_by_key(|(distance, _)| *distance)
+    {
+        ranked.retain(|(_, other)| *other != name);
+        if !nearest.contains(&name) {
+            nearest.push(name);
+        }
+    }
+    format!("{}, or of {} others", one_of(nearest.iter().copied()), valid.len() - nearest.len())
+}
+
 /// Returns the valid name that is most similar to `found`. Returns `None` if more than a third of the letters
 /// differ.
 pub fn nearest<'a>(found: &str, valid: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
@@ -184,8 +217,7 @@ pub fn nearest<'a>(found: &str, valid: impl IntoIterator<Item = &'a str>) -> Opt
 /// Not inlined, for the same reason as [`Problem::unknown_among`].
 #[inline(never)]
 fn nearest_among<'a>(found: &str, valid: &[&'a str]) -> Option<&'a str> {
-    const LONGEST: usize = 64;
-    if found.len() > LONGEST {
+    if found.len() > COMPARED_MAX {
         return None;
     }
     let written = found.to_lowercase();
@@ -209,6 +241,25 @@ mod tests {
         assert_eq!(nearest("cluster", valid), None);
         assert_eq!(nearest("", valid), None);
         assert_eq!(nearest(&"x".repeat(1 << 20), valid), None);
+    }
+
+    #[test]
+    fn of_many_keys_only_the_nearest_are_listed() {
+        let valid = [
+            "heartbeat",
+            "lease",
+            "timeout_min",
+            "timeout_max",
+            "time",
+            "pre_vote",
+            "drift",
+            "linger",
+            "timer",
+        ];
+        assert_eq!(
+            Problem::unknown(Span::default(), "key", "timeout", valid).label(),
+            "expected one of `timeout_min`, `timeout_max`, `time`, `timer`, or of 5 others"
+        );
     }
 
     #[test]

@@ -228,8 +228,8 @@ fn every_problem_is_found_at_once() {
          wrong type: found integer 5: expected a duration such as \"150ms\" or a table with `distribution` (write a unit, e.g. \"150ms\")\n\
          wrong type: found text \"here\": expected a list of length 0 to 2\n\
          text \"11s\" is out of range: expected a duration between 1ns and 10s\n\
-         unknown key `nods`: expected one of `nodes`, `type`, `loss`, `voters`, `think`, `places`, `at`, `every`, \
-         `distribution`, `from`, `to`; did you mean `nodes`?\n"
+         unknown key `nods`: expected one of `nodes`, `loss`, `to`, `type`, or of 7 others; \
+         did you mean `nodes`?\n"
     );
 }
 

@@ -2,6 +2,21 @@
 //!
 //! One cell does not tell them from seconds, but a column and its title mostly do. Such a column is rewritten as ordinary dates,
 //! so that the readers need to know only those. Day numbers have the size of seconds since midnight, so they need a title or a unit.
+//!
+//! A column holds dates if all its numbers fit one form. A *date title* has a word such as `date` or `day`.
+//!
+//! | numbers | under a date title | under another title |
+//! | :-- | :-- | :-- |
+//! | `20240131`, `2024013110`, up to `20240131105400250` | dates | dates |
+//! | `2401311054`, `240131105400` | dates | dates, with a warning |
+//! | `45322.4542` | dates | seconds, with a warning |
+//! | `45322` | dates | seconds |
+//! | `240131`, `31012024` | dates, in the order of fields that gives the shortest span | seconds, with a warning |
+//! | any others but Unix times | seconds, with a warning | seconds |
+//!
+//! A column `time` right after the dates may hold `105400` or `1054`. These only give a warning: a Unix time that also fits a
+//! compact date, forms such as `DDMMYYhhmm`, rounded times such as `1.70937E+12`, and fractional day numbers
+//! of MATLAB or Julian days.
 
 mod forms;
 #[cfg(test)]

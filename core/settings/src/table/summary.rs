@@ -1,4 +1,9 @@
 //! Rows that sum up others, such as `Total` and `mean`. A host may be called `max` and a job `sum`, so few names are proof enough.
+//!
+//! `Total`, `Subtotal` and `Grand total` are always skipped. A last `Sum`, `Average` or `Max` is skipped if its numbers are the
+//! sums or means of their columns, if it follows such a row, or if the word stands below numbers. Otherwise it stays with a
+//! warning, as do a last sum under another name and a complete row such as `Compute Total`. A task of a workflow is never a
+//! summary.
 
 use std::ops::Range;
 

@@ -22,7 +22,7 @@ use super::{Done, assignment, program};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Search for runs that violate a check, and shrink each to a short scenario
+    /// Search for runs that violate a check, and shrink them.
     Hunt(search::Hunt),
     /// Shrink one failing run to a short scenario
     Shrink(search::Shrink),

@@ -21,7 +21,7 @@ use self::own_crate::Example;
 use self::textbook::Chapter;
 use super::{Done, Verdict, print, program};
 
-/// Write a starting point: a scenario, a policy, an election, a CRDT, another protocol, or a test of a library or an unmodified server.
+/// Start a scenario, a policy, an algorithm or a test.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed new first.toml

@@ -30,7 +30,7 @@ const DOES_NOT_REPEAT: &str = "warning: this run does not repeat: the same seed 
 /// The subcommand of this crate.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Test an unmodified program for Jepsen's Maelstrom, in virtual time.
+    /// Test an unmodified Maelstrom program in virtual time.
     #[command(subcommand)]
     Maelstrom(Maelstrom),
 }

@@ -45,7 +45,7 @@ seedbed_contract::settings! {
         pub never: Vec<Spanned<String>> = Vec::new(), in 0..=100;
         /// For each metric, the patterns of its lines. `{value}` stands for the number to measure. Without it, the lines are counted.
         pub metrics: BTreeMap<String, Several<Spanned<String>>> = BTreeMap::new();
-        /// It starts so long after the run.
+        /// Its delay from the start of the run.
         pub start: Duration = Duration::ZERO, in Duration::ZERO..=DAY;
         /// If it fails, it starts again after this time. Default: its failure violates `no-panic`.
         pub restart: Option<Duration> = None, in Duration::from_millis(10)..=DAY;

@@ -23,9 +23,11 @@ use fleet::{Fleet, ending};
 pub(super) use poller::StatusPoller;
 use view::{Row, View};
 
-/// Run a cluster on this machine, with one process per node. Creates the keys and addresses of the nodes.
+/// Run a cluster on this machine, with one process per node.
 #[derive(Args, Debug)]
-#[command(after_help = "Examples:
+#[command(after_help = "It creates the keys and addresses of the nodes.
+
+Examples:
   seedbed up elections
   seedbed up elections --detach
   seedbed down elections")]

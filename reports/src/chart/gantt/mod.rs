@@ -1,5 +1,8 @@
 //! What ran on every node and each of its lanes, such as cores, when: one run, coloured by the group of each
 //! bar.
+//!
+//! If all jobs are of one user, each kind of job has its colour: `mProject_1` and `mProject_2` are of one kind. Rows shrink until
+//! the PDF is at most 200 mm high.
 
 mod bars;
 mod ending;

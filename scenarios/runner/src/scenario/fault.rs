@@ -32,7 +32,7 @@ settings! {
         pub first: Option<Duration> = None;
         /// With `every`: the time after which the fault no longer occurs.
         pub until: Option<Duration> = None;
-        /// With `every`: the greatest number of occurrences.
+        /// With `every`: the maximum number of occurrences.
         pub count: u64 = u64::MAX >> 1, in 1..=u64::MAX >> 1;
         /// Gives every node of the target its own, independent process.
         pub each: bool = false;

@@ -41,7 +41,7 @@ settings! {
         pub nemesis: Vec<Nemesis> = Vec::new(), in 0..=3;
         /// The mean length of such a fault, and of the time between two.
         pub nemesis_interval: Duration = Duration::from_secs(10), in Duration::from_millis(1)..=DAY;
-        /// The first of these faults comes so much later, which gives programs the time to start.
+        /// The first of these faults comes this much later, which gives programs the time to start.
         pub nemesis_delay: Option<Duration> = None, in Duration::ZERO..=DAY;
     }
     verify = MaelstromSpec::consistent;

@@ -93,7 +93,7 @@ settings! {
         /// The clients and their commands. `[[workload]]` makes several groups of clients, such as one that writes first
         /// and one that reads later.
         pub workload: Workloads = Workloads::default();
-        /// A workload of Maelstrom with its checks, in the place of `[workload]`.
+        /// A workload of Maelstrom with its checks, instead of `[workload]`.
         pub maelstrom: Option<MaelstromSpec> = None;
         /// The faults.
         pub fault: Vec<Fault> = Vec::new(), in 0..=1000;
@@ -179,7 +179,7 @@ settings! {
         pub ties: Ties = Ties::Insertion;
         /// Whether the draws of nodes follow the seed.
         pub dice: NodeDice = NodeDice::Seeded;
-        /// The greatest number of events and faults in a run. A run with more ends, and violates
+        /// The maximum number of events and faults in a run. A run with more ends, and violates
         /// `bounded-run`.
         pub events_max: u64 = 1_000_000_000, in 1..=u64::MAX >> 1;
     }
@@ -302,7 +302,7 @@ settings! {
     pub struct ClockSpec {
         /// The error of the wall clocks, ahead or behind at random.
         pub skew: Option<Spanned<DistributionSpec>> = None;
-        /// The greatest deviation of a clock's rate, faster or slower, in parts per million.
+        /// The maximum deviation of a clock's rate, faster or slower, in parts per million.
         pub drift_ppm: u32 = 0, in 0..=100_000;
         /// How late timers fire. `seedbed calibrate` measures it.
         pub slack: Option<Spanned<DistributionSpec>> = None;

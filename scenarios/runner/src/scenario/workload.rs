@@ -35,7 +35,7 @@ settings! {
         pub start: Duration = Duration::ZERO;
         /// The time at which the clients stop. Default: the end of the run.
         pub stop: Option<Duration> = None;
-        /// The greatest number of commands in a run.
+        /// The maximum number of commands in a run.
         pub count: u64 = u64::MAX >> 1, in 1..=u64::MAX >> 1;
         /// The commands that the clients send. `seedbed list NAME` shows the protocol's keys.
         pub command: Option<Node> = None;

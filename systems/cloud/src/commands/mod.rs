@@ -18,7 +18,7 @@ use seedbed_runner::run::Registry;
 
 use crate::node::members::Change;
 
-/// Run a cloud on several machines: found it, change its members, and back it up.
+/// Create, change and back up a cloud on several machines.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed cloud found --name alpha --host 10.0.0.1    # prints what to run on the other machines

@@ -3,6 +3,8 @@
 //! They are in no replicated log, because the token must work without a majority, and a log must hold no secret. Instead, each
 //! node keeps a `Record` beside its token file, and adopts any record of a later generation from another member. The files
 //! `token`, `secret` and `authority` are copies of it. `NODE.toml` keeps the first secret: a change there would restart the nodes.
+//!
+//! A node adopts a later generation at its start, over each new link, and by gossip.
 
 mod authority;
 mod current;

@@ -77,7 +77,7 @@ struct AnyReplica {
 
 #[derive(Args, Debug)]
 struct Copies {
-    /// Answer only when so many replicas have the write on disk, the asked one included. If too few do, the write still stays.
+    /// Wait until N replicas, including this one, have the write on disk. If too few do, the write still stays.
     #[arg(long, value_name = "N")]
     copies: Option<NonZeroU32>,
 }
@@ -137,7 +137,7 @@ struct Get {
     /// Also print the version, and all values of the fields that keep several concurrent writes.
     #[arg(long)]
     siblings: bool,
-    /// Merge the states of so many replicas, the asked one included. If too few answer, the read fails.
+    /// Merge the states of N replicas, including this one. If too few answer, the read fails.
     #[arg(long, value_name = "N")]
     copies: Option<NonZeroU32>,
 }

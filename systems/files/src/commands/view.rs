@@ -19,9 +19,11 @@ const ATTEMPTS: usize = 6;
 /// The most bytes of one read.
 const BUFFER_BYTES: usize = 64 << 10;
 
-/// Use one view of a share, and save the file. An interrupted transfer continues as the same view.
+/// Use one view of a share, and save the file.
 #[derive(Args, Debug)]
-#[command(after_help = "Examples:
+#[command(after_help = "An interrupted transfer continues as the same view.
+
+Examples:
   seedbed view 'http://127.0.0.1:7500/#share=seedbed-share-secret-...' beach.png
   seedbed view 5c1f09a7d2e4b860 --api http://127.0.0.1:7500 --token-file shop.key > beach.png
 

@@ -14,7 +14,7 @@ use seedbed_runtime::http::rest::escaped;
 
 use crate::rest::{pictures, sealed};
 
-/// Run a function of the cloud on standard input, and print its output.
+/// Run a function on standard input, and print its output.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples, with the nodes that `seedbed up cloud --detach` starts:
   export SEEDBED_API=http://127.0.0.1:7500 SEEDBED_TOKEN_FILE=.seedbed/cloud/token

@@ -23,7 +23,7 @@ use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};
 use serde_json::Value;
 
-/// Submit tasks to a hub, which lets workers compute them, and read the results.
+/// Submit tasks to the scheduler, and read their results.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct Tasks {

@@ -104,9 +104,9 @@ pub struct HttpLimits {
     pub head_max: usize,
     /// Greatest number of header fields of a request.
     pub headers_max: usize,
-    /// Greatest number of concurrent connections. A further one replaces one that has shown no key, or else is refused.
+    /// Maximum number of concurrent connections. A further one replaces one that has shown no key, or else is refused.
     pub connections_max: usize,
-    /// Greatest number of concurrent event streams. The server refuses further ones.
+    /// Maximum number of concurrent event streams. The server refuses further ones.
     pub streams_max: usize,
     /// Timeout for the head of a request, and for an idle connection.
     pub head: Duration,
@@ -119,7 +119,7 @@ pub struct HttpLimits {
     pub write: Duration,
     /// Time between keep-alive comments in an idle event stream.
     pub heartbeat: Duration,
-    /// Greatest time that a stopping server waits for requests to end.
+    /// Maximum time that a stopping server waits for requests to end.
     pub grace: Duration,
 }
 

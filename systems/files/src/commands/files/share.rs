@@ -16,7 +16,7 @@ use serde_json::json;
 use super::remote::{Remote, path};
 use crate::rest::CHECKSUM;
 
-/// Let somebody view a file a number of times, and print the link.
+/// Share a file for a number of views, and print the link.
 ///
 /// The cloud counts views, and cannot stop copies: whoever has seen a picture can keep it.
 #[derive(Args, Debug)]
@@ -48,7 +48,7 @@ pub struct Share {
     until: Duration,
 }
 
-/// List who shares what with whom: your shares and those for you, or all for an administrator.
+/// List the shares from and for you; all, for an administrator.
 #[derive(Args, Debug)]
 pub struct Shares {
     #[command(flatten)]

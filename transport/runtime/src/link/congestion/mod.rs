@@ -10,6 +10,10 @@
 //!   remains then is not its own, and it stops yielding to it.
 //!
 //! This module reads no clock and no socket. Times are seconds, and sizes are bytes.
+//!
+//! The least recent delay is that of the last 2 to 4 s. A connection starts at about 1 Mbit/s, and at most triples that in each
+//! round trip. An unused window halves every 2 s. Every 2 s, busy connections pause together. If the remaining delay keeps
+//! changing, other traffic fills the queue. The target then rises by up to 200 ms, so that the link keeps a share.
 
 #[cfg(test)]
 mod tests;

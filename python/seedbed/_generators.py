@@ -1,5 +1,7 @@
 """The random generators that the user's code makes, and those of NumPy: they follow the run's seed, or give a warning."""
 
+# To tell a drawn seed from a constant one, `run` does one more run at each point whose first run seeds a generator.
+
 import os
 import random
 import sys

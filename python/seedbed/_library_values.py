@@ -4,6 +4,10 @@ Each travels as a name from a fixed table, with fields that are plain values. Re
 fields may come from the network: a builder never imports or calls anything that they name.
 """
 
+# An array arrives as a writable copy in C order, with its dtype and shape. Its bytes count for bandwidths, and logs show its
+# first eight numbers. An array of `object` may hold any value that a message can. A single `timedelta64` in years, in months,
+# or in a unit below microseconds arrives as a Python number.
+
 import sys
 from collections import Counter, deque
 from collections.abc import Callable, Mapping

@@ -1,4 +1,6 @@
 //! A test bench for one node: a test feeds it inputs by hand, and looks at the effects.
+//!
+//! `write`, `sync`, `set_after_sync` and `halt` have no variant in `Effect`, so match on `effect.decode()`.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -2,6 +2,25 @@
 //!
 //! The protocol has a field of the type [`Embedded`], and implements [`EmbedsLog`] to say how its own messages, timers, records
 //! and notices wrap those of the log. Its probe has a field of the type [`LogProbe`](super::LogProbe).
+//!
+//! # Steps
+//!
+//! `cache`, `services`, `files` and `tasks` embed a log. `core/functions/src/node.rs` is the shortest example.
+//!
+//! 1. Give the node a field `Embedded<Mine, Waiter>`. A waiter is a value of yours that says what to do with an answer.
+//! 2. Implement `EmbedsLog`.
+//! 3. Pass the start, the members, and the log's messages, timers and refused records to `Embedded::step`, each message with
+//!    its blob. Send commands with `ask`. Both return the machine's outputs, and the answers with their waiters. If a full disk
+//!    refuses a record of your own, call `on_other_record_refused`.
+//! 4. In `Protocol`, let `is_lazy` ask `Record::is_note`, and let `start_record` wrap `Record::of_occasion`. The log needs both
+//!    to survive lost disks.
+//! 5. In `Subject`, add `PROMISES` to the checks, `CONDITIONS` to the conditions, `group_facts` to the facts and `group_gauges`
+//!    to the gauges. Return the log's `unready` before reasons of your own.
+//! 6. Give the probe a field `LogProbe<Mine>`, and pass it every observation. It reports the violations of Raft's checks, and
+//!    answers `cases` and `not_judged` for them.
+//! 7. For a cloud, implement `seedbed::voters::Replicated`, which wraps the membership commands. Then register the protocol
+//!    with `protocol_with_log("mine", seedbed::LogAccess::embedded(unwrap), resources, jobs)`, where `unwrap` is the inverse of
+//!    `wrap_record`.
 
 use std::ops::Deref;
 use std::sync::Arc;

@@ -1,4 +1,19 @@
 //! A graph as a file has it, and the numbers that its nodes get in a cluster.
+//!
+//! # Formats
+//!
+//! - Edge list: spaces, tabs, commas, semicolons or `|` separate the nodes. Headers such as `source,target`, `from,to` or
+//!   `V1,V2` name the columns of the ends, in any position. Without headers, the first two columns count. Further columns, lines
+//!   that begin with `%`, and comments after `#` are skipped. A `#` within a name, as in `peer#1`, begins no comment. A list
+//!   always counts as undirected.
+//! - KONECT: an edge list. After `% bip`, each column has its own nodes, and those of the first column come first.
+//! - GraphML, GML, Pajek and DIMACS: the nodes, the edges and arcs, and any labels of nodes.
+//! - DOT: nodes, chains such as `a -- b -- c`, and subgraphs. Attributes and ports are ignored.
+//! - Matrix Market: a square matrix in the format `coordinate`. Each entry is a link. A `general` matrix that is not symmetric
+//!   is directed.
+//!
+//! These are refused: adjacency lists and matrices, JSON, arrows or dashes between nodes, a first line that counts nodes and
+//! links, and a third column that seems to hold nodes.
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{NodeId, Overlay};

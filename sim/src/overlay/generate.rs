@@ -1,4 +1,7 @@
 //! Makes the links of regular and random graphs.
+//!
+//! At a given density, a generator takes time in proportion to the links. `watts-strogatz` draws nodes until it finds one that
+//! is not a neighbour yet, so each moved link of a nearly complete graph takes about `nodes / (nodes - degree)` draws.
 
 use seedbed_contract::{Keys, NodeId, Overlay, Purpose, Roll};
 

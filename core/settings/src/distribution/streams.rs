@@ -1,4 +1,7 @@
 //! Files that are too large to keep, or too private to copy into results.
+//!
+//! Call `files.summary(name, make)` in the `prepare` of a `CommandGenerator`. The text that `make` returns may have 64 MiB.
+//! In the name of a file, `%`, control characters and bytes that are not UTF-8 are written as in a URL.
 
 use std::io::Read;
 

@@ -1,6 +1,20 @@
 //! The check `bounded-state`: with constant live data and all nodes up, the state of each node stops growing.
 //!
 //! The time after the healing has four quarters. The first one is for recovery, and the sizes in the others are compared.
+//!
+//! A size violates the check if its median rises twice beyond the tolerance, and all its values in the last quarter exceed all
+//! in the second. It is not judged if it rises only in the last quarter, by less than it fluctuates, or while it falls on other
+//! nodes.
+//!
+//! # Histories of the cores
+//!
+//! A replicated log keeps the entries since its last checkpoint: `log.checkpoint` bytes, or twice the size of the state up to
+//! 64 MiB. In memory, it also keeps 1 MiB of earlier ones. It remembers the answers to 100,000 requests with a key. On disk, the
+//! check allows four times the size of the new entries and the state.
+//!
+//! Some small histories are not left out of the sizes. A log remembers 256 terms. A hub remembers the keys of 100,000
+//! submissions, 32 answers for spot-checks, and each lost worker for at least `patience`. A replica of documents remembers 1,000
+//! of its own lives, and keeps removed fields until a later patch of their document.
 
 use std::fmt;
 

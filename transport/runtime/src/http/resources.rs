@@ -2,6 +2,9 @@
 //!
 //! A resource gives the node a typed command and makes an answer of the typed reply: nothing in between is JSON. The server
 //! does what all routes share: authorisation, bounds of bodies and streams, metrics, the OpenAPI document.
+//!
+//! `seedbed::transport::http::rest` has query strings, JSON answers, schemas and errors. `HostedNode::alone` starts a node to
+//! test resources with.
 
 use std::fmt;
 use std::sync::Arc;

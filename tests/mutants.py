@@ -3,6 +3,12 @@
 
 It needs cargo-mutants, which changes one file of this folder at a time, and restores it. So do not edit or build meanwhile.
 Exits with 1 if a mutant survives, or if the tests do not end. The diffs and logs are in target/mutants.
+
+Install the tool with `cargo install --locked cargo-mutants`. `--seed 1` draws 30 mutants, and `--only 'Raft::would_vote'` takes
+those of one function.
+
+Give each survivor a property, or find the reason why it harms neither safety nor liveness. Then measure with another seed,
+because the old sample now flatters the tests. A timeout counts as caught only if its log shows a test that hangs.
 """
 
 import argparse

@@ -2,7 +2,7 @@
 
     python3 tests/released/generate.py COMMIT
 
-CONTRIBUTING.md says when to run this.
+docs/internals/compatibility.md says when to run this.
 """
 
 import argparse

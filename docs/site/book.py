@@ -18,11 +18,12 @@ INDEX = DOCS / "README.md"
 GALLERY = DOCS / "index.md"
 SUBJECTS = DOCS / "subjects.md"
 API = DOCS / "api.md"
+SIDEBAR = DOCS / "site/sidebar.md"
 # A browser shows or saves these as they are. It would not show source code, which therefore gets a page.
 COPIED = {".csv", ".ipynb", ".pdf", ".png", ".svg"}
 # The first two alternatives skip code, in which `a[0](b)` is not a link.
 LINK = re.compile(r"^ *```.*?^ *```|`[^`]*`|\]\((?P<file>[^)#:\s]+)(?P<anchor>#[^)\s]*)?\)", re.DOTALL | re.MULTILINE)
-ROW_OF_INDEX = re.compile(r"\| \[(?P<title>[^]]+)\]\((?P<file>[^)#]+\.md)\)")
+ROW_OF_SIDEBAR = re.compile(r"- \[(?P<title>[^]]+)\]\((?P<file>[^)#]+\.md)\)")
 
 
 class Book:
@@ -79,16 +80,16 @@ class Book:
         return address(source, target)
 
     def summary(self) -> str:
-        """The sidebar: a part for each heading of the index, with the page that begins each row of its tables."""
+        """The sidebar: a part for each heading of `sidebar.md`, with the pages of its list."""
         first = {GALLERY: "Gallery of questions", INDEX: "Contents", SUBJECTS: "Subject index", API: "Python and Rust API"}
         lines = [f"[{title}]({place(page)})" for page, title in first.items()]
         unlisted = self.titles.keys() - first.keys()
         heading = None
-        for line in INDEX.read_text(encoding="utf-8").splitlines():
-            row = ROW_OF_INDEX.match(line)
+        for line in SIDEBAR.read_text(encoding="utf-8").splitlines():
+            row = ROW_OF_SIDEBAR.match(line)
             if line.startswith("#"):
                 heading = line.lstrip("# ")
-            elif row and (page := (DOCS / row["file"]).resolve()) in unlisted:
+            elif row and (page := (SIDEBAR.parent / row["file"]).resolve()) in unlisted:
                 if heading:
                     lines.append(f"\n# {heading}\n")
                     heading = None

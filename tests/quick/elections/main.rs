@@ -15,7 +15,7 @@
 //! moments. The referee sees the broken rule itself, and names the node, the rule, the input and the effects. Its rules keep
 //! their own memory of what a node has heard.
 //!
-//! Bully and ring keep their rules on any network, but must have a single leader only on a synchronous one. `CONTRIBUTING.md`
+//! Bully and ring keep their rules on any network, but must have a single leader only on a synchronous one. `tests/README.md`
 //! shows how to measure the tests with mutants.
 
 mod bench;

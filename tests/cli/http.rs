@@ -312,10 +312,14 @@ fn ask_prints_the_reply_or_why_there_is_none() {
 #[test]
 fn help_has_examples() {
     let fixture = Fixture::new("http-help");
-    for command in ["status", "events", "ask"] {
+    for (command, port) in [("status", 7200), ("events", 7200), ("ask", 7100)] {
         let told = fixture.seedbed([command, "--help"]);
         assert_eq!(told.code, 0);
-        assert!(told.out.contains(&format!("seedbed {command} --api http://127.0.0.1:7200")), "{}", told.out);
+        assert!(
+            told.out.contains(&format!("seedbed {command} --api http://127.0.0.1:{port}")),
+            "{}",
+            told.out
+        );
         assert!(told.out.contains("Exit codes"), "{}", told.out);
     }
 }

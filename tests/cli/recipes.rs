@@ -63,7 +63,8 @@ fn each_recipe_is_short_quoted_by_the_manual_and_tested() {
         fs::read_dir(root.join("scenarios/recipes")).unwrap().map(|entry| entry.unwrap().path()).collect();
     assert_eq!(pages.matches("```toml\n").count(), files.len());
     for file in files {
-        let (name, text) = (file.file_stem().unwrap().display(), fs::read_to_string(&file).unwrap());
+        let name = file.file_stem().unwrap().display();
+        let text = fs::read_to_string(&file).unwrap();
         assert!(
             text.lines().count() <= LINES_MAX && text.lines().all(|line| line.len() <= COLUMNS_MAX),
             "{name}"
@@ -78,7 +79,8 @@ fn each_recipe_is_short_quoted_by_the_manual_and_tested() {
 
 #[test]
 fn the_recipes_of_the_scheduler_follow_queueing_theory() {
-    let (work, load) = (1.4, 0.7_f64);
+    let work = 1.4;
+    let load = 0.7_f64;
     let summary = Summary::of("load-balancing");
     summary.assert_near("response_s", "node=random", work / (1.0 - load), 0.15);
     // Mitzenmacher, "The power of two choices in randomized load balancing", 2001: the limit for many workers.
@@ -126,7 +128,8 @@ fn the_recipes_of_elections_show_what_their_page_says() {
     );
 
     // The probability that a majority is up.
-    let (up, down) = (0.8_f64, 0.2);
+    let up = 0.8_f64;
+    let down = 1.0 - up;
     let summary = Summary::of("leader-availability");
     summary.assert_near("leader_availability", "nodes=3", up.powi(3) + 3.0 * up.powi(2) * down, 0.02);
     let of_five = up.powi(5) + 5.0 * up.powi(4) * down + 10.0 * up.powi(3) * down * down;

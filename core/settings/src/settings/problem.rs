@@ -26,6 +26,10 @@ pub struct Problem {
 
 /// Comparing takes quadratic time, so longer names are similar to nothing.
 const COMPARED_MAX: usize = 64;
+/// If a table has more keys, a problem lists only the nearest.
+const KEYS_LISTED_MAX: usize = 8;
+/// The limit for protocols and other choices is higher, because a user picks among them.
+const CHOICES_LISTED_MAX: usize = 24;
 
 impl Problem {
     /// Makes a problem with a message only.
@@ -41,17 +45,22 @@ impl Problem {
         found: &str,
         valid: impl IntoIterator<Item = &'a str> + Clone,
     ) -> Self {
-        Self::unknown_among(span, what, found, &Vec::from_iter(valid))
+        Self::unknown_among(span, what, found, &Vec::from_iter(valid), CHOICES_LISTED_MAX)
+    }
+
+    /// Like [`Self::unknown`], for a key of a table.
+    pub(super) fn unknown_key<'a>(span: Span, found: &str, valid: impl IntoIterator<Item = &'a str>) -> Self {
+        Self::unknown_among(span, "key", found, &Vec::from_iter(valid), KEYS_LISTED_MAX)
     }
 
     /// If this is inlined into the reader of a `choice!`, each variant doubles the time that LLVM takes at `opt-level = 3`:
     /// 22 variants take minutes.
     #[inline(never)]
-    fn unknown_among(span: Span, what: &str, found: &str, valid: &[&str]) -> Self {
+    fn unknown_among(span: Span, what: &str, found: &str, valid: &[&str], listed_max: usize) -> Self {
         Self {
             span,
             message: format!("unknown {what} `{}`", shortened(found)),
-            expected: Some(suggestions(what, found, valid)),
+            expected: Some(suggestions(found, valid, listed_max)),
             nearest: nearest_among(found, valid).map(Into::into),
             help: None,
         }
@@ -179,13 +188,10 @@ pub(super) fn one_of<'a>(valid: impl IntoIterator<Item = &'a str>) -> String {
     }
 }
 
-/// Lists the valid names if they are few, and otherwise those that are nearest to `found`.
-fn suggestions(what: &str, found: &str, valid: &[&str]) -> String {
-    const KEYS_LISTED_MAX: usize = 8;
-    /// Protocols and other choices are listed longer, because a user picks among them.
-    const CHOICES_LISTED_MAX: usize = 24;
+/// Lists the valid names if there are at most `listed_max`, and otherwise those that are nearest to `found`.
+fn suggestions(found: &str, valid: &[&str], listed_max: usize) -> String {
     const SUGGESTED: usize = 4;
-    if valid.len() <= if what == "key" { KEYS_LISTED_MAX } else { CHOICES_LISTED_MAX } || found.is_empty() {
+    if valid.len() <= listed_max || found.is_empty() {
         return one_of(valid.iter().copied());
     }
     let written = found.chars().take(COMPARED_MAX).collect::<String>().to_lowercase();
@@ -257,7 +263,7 @@ mod tests {
             "timer",
         ];
         assert_eq!(
-            Problem::unknown(Span::default(), "key", "timeout", valid).label(),
+            Problem::unknown_key(Span::default(), "timeout", valid).label(),
             "expected one of `timeout_min`, `timeout_max`, `time`, `timer`, or of 5 others"
         );
     }

@@ -18,6 +18,9 @@ const PARTS_MAX: [(&str, usize); 8] = [
     ("reference", 17_200),
     ("internals", 12_800),
 ];
+/// Pages outside the manual, relative to it.
+const OTHER_PAGES_MAX: [(&str, usize); 3] =
+    [("../CONTRIBUTING.md", 1_200), ("../CHANGELOG.md", 6_800), ("../benches/README.md", 3_500)];
 
 fn docs(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("docs").join(path)
@@ -38,7 +41,7 @@ fn written_words(path: &Path) -> usize {
 
 #[test]
 fn the_manual_and_its_parts_keep_their_budgets() {
-    for (part, budget) in PARTS_MAX.into_iter().chain([("", MANUAL_MAX)]) {
+    for (part, budget) in PARTS_MAX.into_iter().chain(OTHER_PAGES_MAX).chain([("", MANUAL_MAX)]) {
         let words = written_words(&docs(part));
         assert!(
             (budget / 2..=budget).contains(&words),

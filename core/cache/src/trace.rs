@@ -63,7 +63,7 @@ seedbed_contract::choice! {
     pub(super) enum TraceFormat {
         /// One key, whatever signs it has.
         Lines,
-        /// `START COUNT IGNORED REQUEST`, as in the traces of ARC: requests for so many blocks from the start on.
+        /// `START COUNT IGNORED REQUEST`, as in the traces of ARC: requests for COUNT blocks, beginning at START.
         Arc,
         /// An entry of a web server's log, in the common, combined or W3C format, or in JSON. The key is the target of the request.
         AccessLog,

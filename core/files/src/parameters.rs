@@ -26,7 +26,7 @@ settings! {
     pub struct Parameters {
         /// Copies of each chunk.
         pub copies: u8 = 3, in 1..=9;
-        /// A write is acknowledged when so many copies are on disk, or all if `copies` is smaller. One copy is enough while
+        /// A write is acknowledged when this many copies are on disk, or all if `copies` is smaller. One copy is enough while
         /// the store has a single voter, and no other node with a weight. With a code, it counts shards, and is at least
         /// `data + 1`.
         pub write_quorum: u8 = 2, in 1..=9;

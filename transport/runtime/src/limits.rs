@@ -15,7 +15,7 @@ settings! {
         /// Memory for received bulk frames of one service and peer, in multiples of `bulk_frame_max`, within
         /// 4 to 32 MiB. With peers up to release 0.2.1, the maximum number of bulk frames in flight.
         pub bulk_credits: u32 = 2, in 1..=1_024;
-        /// Greatest number of bytes in the queue for one service, lane and peer, but at least the longest
+        /// Maximum number of bytes in the queue for one service, lane and peer, but at least the largest
         /// frame of the lane. The node drops and counts further frames.
         pub outbox_max: Bytes = Bytes(4 << 20), in Bytes(4 << 10)..=Bytes(1 << 30);
         /// Timeout for the TLS handshake of a connection.

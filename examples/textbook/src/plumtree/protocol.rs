@@ -25,7 +25,7 @@ seedbed::settings! {
         pub prune: bool = true;
         /// How long a node waits for an announced broadcast before it asks for it.
         pub graft_after: Duration = Duration::from_millis(500), in Duration::from_millis(1)..=Duration::from_secs(3600);
-        /// The metrics judge each broadcast so long after it began. The nodes do not use this.
+        /// The metrics judge each broadcast this long after it began. The nodes do not use this.
         pub deadline: Duration = Duration::from_secs(5), in Duration::from_millis(1)..=Duration::from_secs(3600);
     }
 }

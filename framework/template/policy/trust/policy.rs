@@ -11,7 +11,7 @@ seedbed::settings! {
     pub(crate) struct Params {
         /// The confirmed answers in a row after which a worker is trusted.
         probation: u32 = 5;
-        /// One in so many tasks of a trusted worker is checked nevertheless.
+        /// One in this many tasks of a trusted worker is checked nevertheless.
         audit_one_in: u32 = 10, in 1..=1_000_000;
     }
 }

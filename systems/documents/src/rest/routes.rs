@@ -113,7 +113,7 @@ const QUERY: &[Parameter] = &[
     Parameter {
         name: "limit",
         place: Place::Query,
-        about: "Greatest number of documents in the answer.",
+        about: "Maximum number of documents in the answer.",
         schema: || json!({ "type": "integer", "minimum": 1, "default": 100 }),
     },
     Parameter {

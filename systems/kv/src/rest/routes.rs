@@ -69,7 +69,7 @@ const LISTING: &[Parameter] = &[
     parameter(
         "limit",
         Place::Query,
-        "Greatest number of keys in the answer.",
+        "Maximum number of keys in the answer.",
         || json!({ "type": "integer", "minimum": 1, "maximum": LIST_MAX, "default": 100 }),
     ),
     STALE,

@@ -60,7 +60,7 @@ const PAGE: &[Parameter] = &[
     Parameter {
         name: "limit",
         place: Place::Query,
-        about: "Greatest number of tasks in the answer.",
+        about: "Maximum number of tasks in the answer.",
         schema: || json!({ "type": "integer", "minimum": 1, "default": 100 }),
     },
     Parameter {

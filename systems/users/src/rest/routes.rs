@@ -64,7 +64,7 @@ pub(super) const ROUTES: &[Route<ApiState<Access>>] = &[
         operation: Operation::write(
             "post",
             "/api/v1/users/{user}/grants",
-            "Adds a grant, in the place of one for the same service and prefix.",
+            "Adds a grant, which replaces any for the same service and prefix.",
             CHANGED,
         )
         .with(&[NAME])

@@ -189,7 +189,7 @@ impl<'a> Keys<'a> {
             let is_alias = |(old, name): &(&str, &str)| *old == key && self.known.contains(name);
             if !self.known.contains(&key) && !self.aliases.iter().any(is_alias) {
                 let valid = self.known.iter().copied();
-                self.problems.push(Problem::unknown_key(entry.span, &entry.key, valid));
+                self.problems.push(Problem::unknown(entry.span, "key", &entry.key, valid));
             }
         }
     }

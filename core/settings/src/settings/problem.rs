@@ -45,18 +45,15 @@ impl Problem {
         found: &str,
         valid: impl IntoIterator<Item = &'a str> + Clone,
     ) -> Self {
-        Self::unknown_among(span, what, found, &Vec::from_iter(valid), CHOICES_LISTED_MAX)
-    }
-
-    /// Like [`Self::unknown`], for a key of a table.
-    pub(super) fn unknown_key<'a>(span: Span, found: &str, valid: impl IntoIterator<Item = &'a str>) -> Self {
-        Self::unknown_among(span, "key", found, &Vec::from_iter(valid), KEYS_LISTED_MAX)
+        Self::unknown_among(span, what, found, &Vec::from_iter(valid))
     }
 
     /// If this is inlined into the reader of a `choice!`, each variant doubles the time that LLVM takes at `opt-level = 3`:
     /// 22 variants take minutes.
     #[inline(never)]
-    fn unknown_among(span: Span, what: &str, found: &str, valid: &[&str], listed_max: usize) -> Self {
+    fn unknown_among(span: Span, what: &str, found: &str, valid: &[&str]) -> Self {
+        // Other crates report keys through `unknown`, whose released signature has no other way to say so.
+        let listed_max = if what == "key" { KEYS_LISTED_MAX } else { CHOICES_LISTED_MAX };
         Self {
             span,
             message: format!("unknown {what} `{}`", shortened(found)),
@@ -263,7 +260,7 @@ mod tests {
             "timer",
         ];
         assert_eq!(
-            Problem::unknown_key(Span::default(), "timeout", valid).label(),
+            Problem::unknown(Span::default(), "key", "timeout", valid).label(),
             "expected one of `timeout_min`, `timeout_max`, `time`, `timer`, or of 5 others"
         );
     }

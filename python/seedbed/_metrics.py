@@ -18,7 +18,7 @@ def verdict(value: object, source: str) -> bool:
         isinstance(value, list | tuple) and value and all(type(it) is bool for it in value)
     ):
         raise TypeError(
-            f"{source} has given a {type(value).__name__} in the place of True or False: is `all(...)` or `any(...)` missing?"
+            f"{source} has given a {type(value).__name__} instead of True or False: is `all(...)` or `any(...)` missing?"
         )
     return bool(value)
 
@@ -111,7 +111,7 @@ class Counter(Metric):
         _native.measure(self.name, "add", amount)
 
     def __iadd__(self, amount: object) -> NoReturn:
-        raise TypeError(f"`{self.name}` is a Counter: write `.add()` in the place of `+=`")
+        raise TypeError(f"`{self.name}` is a Counter: write `.add()` instead of `+=`")
 
 
 class Number(Metric):
@@ -206,7 +206,7 @@ class Word(Metric):
 
 
 class Rule(Declaration):
-    """A check or a condition. In scenarios, its name has `-` in the place of `_`."""
+    """A check or a condition. In scenarios, its name has `-` instead of `_`."""
 
     def __set_name__(self, owner: type, name: str) -> None:
         super().__set_name__(owner, name.replace("_", "-"))
@@ -226,7 +226,7 @@ class Check(Rule):
     counted = False
 
     def __init__(self, about: str = "", *, counted: bool = False) -> None:
-        """Declares a check in the body of a class. It has the name of its attribute, with `-` in the place of `_`.
+        """Declares a check in the body of a class. It has the name of its attribute, with `-` instead of `_`.
 
         Args:
             about: What must be true, for reports.
@@ -257,7 +257,7 @@ class Condition(Rule):
     """A statement about all nodes at one moment. A scenario can demand it with `eventually` or `always`."""
 
     def __init__(self, about: str, holds: Callable[[View], object]) -> None:
-        """Declares a condition in the body of a class. It has the name of its attribute, with `-` in the place of `_`.
+        """Declares a condition in the body of a class. It has the name of its attribute, with `-` instead of `_`.
 
         Args:
             about: What must be true, for reports.

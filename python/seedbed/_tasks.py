@@ -160,7 +160,7 @@ def adopt(handler: str, result: object) -> None:
         (_Command if handler == "on_command" else Task)(tasks, result)
         tasks.run_ready()
     elif isinstance(result, Generator):
-        raise TypeError(f"`{handler}` is a generator: in the place of `yield`, write `async def` and `await cx.sleep(...)`")
+        raise TypeError(f"`{handler}` is a generator: instead of `yield`, write `async def` and `await cx.sleep(...)`")
     elif handler == "on_command":
         _check_result_of_command(result)
 

@@ -100,7 +100,7 @@ def test_a_message_is_a_copy_and_its_kind_can_be_scripted(folder):
         ("cx.neighbours", "only in a scenario with an `[overlay]`"),
         ("cx.lead(1)", 'ready_checks = ["one-leader-per-term"]'),
         ("self.params.fanout = 1", "all nodes share their parameters"),
-        ("self.rounds += 1", "write `.add()` in the place of `+=`"),
+        ("self.rounds += 1", "write `.add()` instead of `+=`"),
         ('self.role = "king"', "the role 'king' is not among"),
         ("import time; time.sleep(1)", "`time.sleep` would stop all nodes"),
         ("cx.send(0, 1)", "Mine has no `on_message"),

@@ -11,9 +11,9 @@ use crate::rows::{Degree, Link, Run};
 
 /// The metrics that describe an overlay, with the headings of their columns.
 const METRICS: [(&str, &str); 5] = [
-    ("overlay_degree_min", "least degree"),
+    ("overlay_degree_min", "minimum degree"),
     ("overlay_degree_mean", "mean degree"),
-    ("overlay_degree_max", "greatest degree"),
+    ("overlay_degree_max", "maximum degree"),
     ("overlay_components", "components"),
     ("overlay_largest_component", "nodes of the largest"),
 ];

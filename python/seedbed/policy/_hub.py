@@ -103,7 +103,7 @@ class NodePolicy(HubPolicy):
 
     Attributes:
         search: Which workers the policy sees if there are more than the parameter `candidates`. With "emptiest" and "fullest", it
-            sees all, sorted by their `id`. With "random" and "sample", it sees a uniform sample of so many, and with "next" so
+            sees all, sorted by their `id`. With "random" and "sample", it sees a uniform sample of that size, and with "next" as
             many after the one that it chose last.
     """
 

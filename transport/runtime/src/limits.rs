@@ -7,13 +7,13 @@ use seedbed_contract::settings::Bytes;
 settings! {
     /// Limits and timeouts of a node. The defaults rarely need a change.
     pub struct Limits {
-        /// Maximum size of a frame on the control lane. A node closes a connection that announces a longer
+        /// Maximum size of a frame on the control lane. A node closes a connection that announces a larger
         /// frame.
         pub control_frame_max: Bytes = Bytes(256 << 10), in Bytes(64)..=Bytes(16 << 20);
         /// Maximum size of a frame on the bulk lane, including its blob.
         pub bulk_frame_max: Bytes = Bytes(16 << 20), in Bytes(64)..=Bytes(16 << 20);
         /// Memory for received bulk frames of one service and peer, in multiples of `bulk_frame_max`, within
-        /// 4 to 32 MiB. With peers up to release 0.2.1, the maximum number of bulk frames in flight.
+        /// 4 to 32 MiB.
         pub bulk_credits: u32 = 2, in 1..=1_024;
         /// Maximum number of bytes in the queue for one service, lane and peer, but at least the largest
         /// frame of the lane. The node drops and counts further frames.

@@ -94,7 +94,7 @@ pub enum JoinDeniedError {
     )]
     Taken,
     /// There is no room for more members or tokens.
-    #[error("the cluster has the greatest number of members already")]
+    #[error("the cluster already has the maximum number of members")]
     Full,
     /// The request makes no sense.
     #[error("the request is invalid")]

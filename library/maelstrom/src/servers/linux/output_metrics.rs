@@ -91,7 +91,7 @@ impl OutputMetric {
         if !has_values && !unit.is_empty() {
             let problem =
                 Problem::new(first.span, format!("this pattern counts lines, but `{name}` ends in a unit"));
-            return Err(problem.help(format!("write `{VALUE}` in the place of the number")));
+            return Err(problem.help(format!("write `{VALUE}` instead of the number")));
         }
         let texts = written.0.iter();
         let name = lasting_text(name);

@@ -38,7 +38,7 @@ class Context(_native.Context):
         return Task(self._tasks, coroutine)
 
     def sleep(self, duration: Delay) -> Future[None]:
-        """Awaiting this takes so long by the node's clock."""
+        """Awaiting this takes that duration by the node's clock."""
         return Sleep(duration)
 
     def call(self, to: int, message: object, timeout: Delay | None, *, size: int | None = None) -> Future[Any]:

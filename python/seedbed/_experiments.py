@@ -88,7 +88,7 @@ def run(
 
     Args:
         scenario: The path of a file, the name of a built-in scenario, or a dict with the keys of a file.
-        protocol: A subclass of `Node`, or the name of any protocol, in the place of the scenario's. Several are compared.
+        protocol: A subclass of `Node`, or the name of any protocol, instead of the scenario's. Several are compared.
         set: Keys of the scenario with other values, as for `--set`: `{"cluster.nodes": 7}`.
         seeds: How many seeds, or which. Default: `run.seeds` of the scenario.
         jobs: The number of runs at the same time. Default: one for each core, or all that the executor can do.

@@ -109,7 +109,7 @@ class Node:
         cx.halt("the disk is full")
 
     def lie(self, lie: str, to: int, message: Any) -> list[Any]:
-        """Returns the messages that leave in the place of this one while the node tells one of its `lies`."""
+        """Returns the messages that leave instead of this one while the node tells one of its `lies`."""
         return [message]
 
     def lie_to_client(self, lie: str, reply: Any) -> Any:

@@ -51,7 +51,7 @@ class StepRule(Check):
     """A check of each step of each node of its class. A deployed node skips it."""
 
     def __init__(self, about: str, allows: Callable[[Step], object]) -> None:
-        """Declares a rule in the body of a class. It has the name of its attribute, with `-` in the place of `_`.
+        """Declares a rule in the body of a class. It has the name of its attribute, with `-` instead of `_`.
 
         Args:
             about: What must be true, for reports.

@@ -40,7 +40,7 @@ settings! {
         pub voters: u32 = 3, in 1..=9;
         /// Time between two heartbeats of a node. The leader marks a node down after six missing ones.
         pub heartbeat: Duration = Duration::from_millis(250), in TIMES;
-        /// Time after which a node gives up on a silent peer or disk, and asks another node. A narrow link may take longer.
+        /// Time after which a node gives up on a silent peer or disk, and asks another node. A slow link may take longer.
         pub timeout: Duration = Duration::from_secs(2), in TIMES;
         /// Bytes of chunks in flight to a peer, and from it. On a fast link to a distant peer, up to twice as many are.
         pub window: Bytes = Bytes(3 << 20), in Bytes(1)..=Bytes(64 << 20);

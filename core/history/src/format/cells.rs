@@ -231,7 +231,7 @@ impl Cells {
                     ));
                 }
                 if !is_same {
-                    aside.add(1, "acknowledgement", "in the place of a written value");
+                    aside.add(1, "acknowledgement", "instead of a written value");
                 }
             }
         }

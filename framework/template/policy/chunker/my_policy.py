@@ -6,7 +6,7 @@ from seedbed import policy
 
 
 class MyPolicy(policy.ChunkerPolicy):
-    """RAM: takes the greatest byte of a window, and cuts after the next byte that is at least as great.
+    """RAM: takes the maximum byte of a window, and cuts after the next byte that is at least as large.
 
     Source: R. Widodo, H. Lim and M. Atiquzzaman, "A new content-defined chunking algorithm for data deduplication in cloud
     storage", Future Generation Computer Systems 71, 2017.

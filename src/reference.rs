@@ -26,8 +26,9 @@ fn the_page_of_commands_says_what_their_help_says() {
     let cli = crate::program::commands();
     let mut command = cli.arguments().disable_help_subcommand(true);
     command.build();
-    let common = command.find_subcommand("ask").expect("it asks a node");
-    let common: Vec<&Arg> = common.get_arguments().filter(|arg| arg.get_env().is_some()).collect();
+    let listed = client_options(&command, "ask");
+    // `status` and its like describe `--api` in other words.
+    let common = [listed.clone(), client_options(&command, "status")].concat();
     let mut text = HEAD.to_owned();
     let mut heading = None;
     for sub in command.get_subcommands() {
@@ -42,7 +43,7 @@ fn the_page_of_commands_says_what_their_help_says() {
     }
     text += &after(&command);
     text += NODES;
-    text += &table(&common);
+    text += &table(&listed);
     command.get_subcommands().for_each(|sub| describe(sub, 2, &common, &mut text));
     if std::env::var_os("UPDATE_DOCS").is_some() {
         std::fs::write(PAGE, &text).expect("the page can be written");
@@ -51,9 +52,15 @@ fn the_page_of_commands_says_what_their_help_says() {
     assert!(written == text, "{PAGE} is out of date: run this test again with UPDATE_DOCS=1");
 }
 
+/// The options by which the subcommand `name` reaches a node.
+fn client_options<'a>(command: &'a Command, name: &str) -> Vec<&'a Arg> {
+    let client = command.find_subcommand(name).expect("it asks a node");
+    client.get_arguments().filter(|arg| arg.get_env().is_some()).collect()
+}
+
 /// A section for the command, and one for each command below it.
 fn describe(command: &Command, level: usize, common: &[&Arg], text: &mut String) {
-    let name = command.get_display_name().unwrap_or(command.get_name()).replace('-', " ");
+    let name = command.get_bin_name().unwrap_or(command.get_name());
     let usage = command.clone().render_usage().to_string();
     let usage = usage.trim_start_matches("Usage: ");
     let _ = write!(text, "\n{} {name}\n\n{}\n\n```text\n{usage}\n```\n", "#".repeat(level), about(command));
@@ -93,7 +100,7 @@ fn row(arg: &Arg) -> String {
         if !values.is_empty() {
             help += &format!(" One of {}.", values.join(", "));
         }
-        for default in arg.get_default_values() {
+        for default in arg.get_default_values().iter().filter(|value| !value.is_empty()) {
             help += &format!(" Default: `{}`.", default.to_string_lossy());
         }
     }

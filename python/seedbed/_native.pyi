@@ -109,7 +109,7 @@ class Context:
         """Replaces the log, or one part of it, by these records. After a crash, it has all old records or all new ones."""
 
     def set(self, name: object, after: Delay) -> None:
-        """Sets a timer, instead of an earlier one with the same name. `on_timer` gets the name."""
+        """Sets a timer, which replaces an earlier one with the same name. `on_timer` gets the name."""
 
     def set_within(self, name: object, low: Delay, high: Delay) -> None:
         """Like `set`, with a random time from `low` up to `high`. Use it for timeouts: a shrunk scenario then needs no seed."""

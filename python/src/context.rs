@@ -324,7 +324,7 @@ impl Context {
         request(Request::CheckpointIn(Tag(part.into()), self::records(records)?))
     }
 
-    /// Sets a timer, in the place of an earlier one with the same name. `on_timer` gets the name.
+    /// Sets a timer, which replaces an earlier one with the same name. `on_timer` gets the name.
     fn set(&self, name: &Bound<'_, PyAny>, after: &Bound<'_, PyAny>) -> PyResult<()> {
         set(new_timer(name)?, after)
     }

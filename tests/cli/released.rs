@@ -38,6 +38,23 @@ fn results_give_the_same_figures_and_can_be_repeated() {
     }
 }
 
+/// Half of the 10,002 requests took 2 ms, and half 4 ms.
+#[test]
+fn results_with_thinned_samples_give_a_report() {
+    let fixture = with("709f9ef", "results");
+    fs::remove_file(fixture.path("results/summary.csv")).unwrap();
+    let told = fixture.seedbed(["report", "results"]);
+    assert_eq!(told.code, 0, "{told:?}");
+    let summary = fixture.table("results/summary.csv");
+    let row = |metric: &str| summary.iter().find(|row| row.get("metric") == metric).unwrap();
+    assert_eq!(
+        ["min", "mean", "p95", "max"].map(|column| row("latency_ms").get(column)),
+        ["2", "3", "4", "4"]
+    );
+    assert_eq!(row("latency_ms.n").get("mean"), "10002");
+    assert!(fixture.has("results/charts/latency.svg"));
+}
+
 #[test]
 fn a_journal_has_all_its_whole_runs() {
     let fixture = Fixture::new("released-journal");
@@ -75,4 +92,14 @@ fn recorded_nodes_with_a_native_program_do_the_same_again() {
     for part in ["identical 21/21", "identical 10/10", "8 matched"] {
         assert!(told.code == 0 && told.out.contains(part), "{part}: {told:?}");
     }
+}
+
+#[cfg(feature = "real")]
+#[test]
+fn full_recordings_replay_and_say_that_they_are_full() {
+    let told = with("709f9ef", "recording").seedbed(["replay", "recording"]);
+    for part in ["identical 585/585", "identical 535/535", "583 matched"] {
+        assert!(told.code == 0 && told.out.contains(part), "{part}: {told:?}");
+    }
+    assert_eq!(told.out.matches("has reached `record_max`").count(), 2, "{told:?}");
 }

@@ -2,13 +2,18 @@
 //! scenario; these can.
 //!
 //! `LAW_DRAWS=500 cargo test -p seedbed-scenarios --test experiments laws::` draws 500 scenarios for each property.
+//! `LAW_SEED` sets the seed of the first one.
 
 mod descriptions;
+mod drawn;
 mod keys;
 mod physics;
+mod ran;
+mod relations;
+mod respelt;
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use seedbed_core::contract::{Dice, Findings, Keys, Life, NodeId};
 
@@ -29,10 +34,21 @@ impl Draw<'_> {
 
 /// A property that fails prints its scenario, which `seedbed run` takes.
 fn for_each_draw(property: impl Fn(&mut Draw<'_>)) {
-    let draws = std::env::var("LAW_DRAWS").map_or(DRAWS, |draws| draws.parse().expect("a number"));
-    for seed in 0..draws {
-        property(&mut Draw(Dice::new(&Keys::from_seed(seed), NodeId(0), Life(0), 0)));
+    for seed in seeds(DRAWS) {
+        with_draw(seed, 0, &property);
     }
+}
+
+/// So many seeds, unless the environment asks for others.
+fn seeds(usual: u64) -> Range<u64> {
+    let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect("a number"));
+    let first = number("LAW_SEED").unwrap_or(0);
+    first..first + number("LAW_DRAWS").unwrap_or(usual)
+}
+
+/// The streams of one seed are independent.
+fn with_draw<T>(seed: u64, stream: u64, choose: impl FnOnce(&mut Draw<'_>) -> T) -> T {
+    choose(&mut Draw(Dice::new(&Keys::from_seed(seed), NodeId(0), Life(0), stream)))
 }
 
 /// Each number of a run, and the mean of each metric with many values.

@@ -200,8 +200,7 @@ impl Map {
             let links = format!("{} links, latencies from {}", graph.links.len(), graph.source);
             let net = light::Net::new(graph, keys.detours)?;
             let regions = net.regions();
-            let reading =
-                Reading::new(form, regions.len(), "region").with_remark(links).with_first_rows(&regions);
+            let reading = Reading::new(form, regions.len(), "region").with_remark(links);
             return Ok(Self { regions, ways: Ways::Graph(net), reading });
         }
         let tables::Latencies { names, ways, unusable, reading, .. } = tables::read(text, keys)?;

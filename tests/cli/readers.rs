@@ -141,3 +141,49 @@ fn rows_and_titles_that_only_look_special_keep_their_meaning() {
         assert!(told.out.contains(expected), "{text:?}: {told:?}");
     }
 }
+
+#[test]
+fn check_shows_the_latencies_between_the_regions_in_use() {
+    let fixture = Fixture::new("readers-map");
+    fixture.write("in.toml", "protocol = 'raft'\nnetwork = { map = 'map.txt', regions = ['a', 'c'] }");
+    for (map, back, is_bare) in [
+        ("a b 40ms\na c 70ms\nb c 90ms", "70ms", false),
+        ("a b 40ms\na c 70\nc a 80ms", "80ms", true),
+        (",a,c\na,0,70ms\nc,1s,0", "1s", false),
+        (
+            "graph [ node [ id 0 label \"a\" ] node [ id 1 label \"c\" ] edge [ source 0 target 1 latency 70 ] ]",
+            "70ms",
+            false,
+        ),
+    ] {
+        let told = fixture.write("map.txt", map).seedbed(["check", "in.toml"]);
+        assert!(told.out.contains(&format!("pair 1: a to c takes 70ms, and back {back}\n")), "{told:?}");
+        assert_eq!(
+            (told.out.contains("pair 2"), told.out.contains("bare numbers")),
+            (false, is_bare),
+            "{told:?}"
+        );
+    }
+}
+
+#[test]
+fn check_says_what_jobs_take_and_what_they_lack() {
+    let fixture = Fixture::new("readers-needs");
+    let scenario = "protocol = 'tasks'\ncluster.nodes = 3\n\
+                    params.worker = [{ cores = 8, ram = '4GiB' }, { cores = 2, ram = '64GiB' }]\n\
+                    workload = { kind = 'constant', every = '1s', command = { jobs = 'in.csv', cores = 2 } }";
+    fixture.write("in.toml", scenario);
+    for (table, expected) in [
+        ("duration,processors_req\n5,9", "each job takes 2 cores unless `columns.cores`"),
+        ("duration,cores\n5,11", "needs 11 cores, and can get 10: check `params.worker`."),
+        ("duration,cores,ram\n5,3,8GiB", "needs 3 cores, and can get 2 on workers with its 8GiB"),
+        (
+            "duration,cores,ram\n5,1,65GiB",
+            "needs 65GiB of memory on a worker, and the largest has 64GiB: check `params.worker`, or write `columns.ram = false`",
+        ),
+    ] {
+        let told = fixture.write("in.csv", table).seedbed(["check", "in.toml"]);
+        assert!(told.out.contains(expected) || told.err.contains(expected), "{told:?}");
+        assert_eq!(told.out.contains("each job takes"), !table.contains("cores"), "{told:?}");
+    }
+}

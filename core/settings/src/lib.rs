@@ -24,7 +24,7 @@ pub use time::{Duration, Time};
 /// Plumbing for the other crates of Seedbed. It may change in any version.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::table::columns::{EPOCH, unit_below_title};
+    pub use crate::table::columns::{EPOCH, body_with_few_titles, has_extra_bars, unit_below_title};
     pub use crate::table::date::is_moment;
     pub use crate::table::margins::{
         are_units, drop_margins, is_margin, margin_lines, read_rows, split_rows, table_of,

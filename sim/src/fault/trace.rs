@@ -18,6 +18,7 @@ const SECONDS_MAX: f64 = 1e9;
 const EPOCH_MAX: f64 = 4e9;
 /// The place of a row without a name. It counts as an outage, but no node of a cluster has it.
 const NO_NODE: u64 = u64::MAX;
+const LANL_TITLES: [&str; 4] = ["System", "nodenumz", "Prob Started", "Prob Fixed"];
 
 /// A period in which a node was down.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -270,7 +271,7 @@ const SECOND: i64 = 1_000_000_000;
 
 impl Columns {
     fn find(table: &Table<'_>, body: &Body) -> Result<Self, TraceError> {
-        let lanl = ["System", "nodenumz", "Prob Started", "Prob Fixed"].map(|title| body.position(&[title]));
+        let lanl = LANL_TITLES.map(|title| body.position(&[title, &format!("{title} (mm/dd/yy hh:mm)")]));
         // `down`, `down_s`, `down_date` or `Down (h)`, but not `Down Time`.
         let [node, down, up] = ["node", "down", "up"].map(|wanted| {
             (0..table.width()).find(|column| match words(body.title(*column)).as_slice() {
@@ -288,17 +289,38 @@ impl Columns {
             (_, [Some(system), Some(node), Some(from), Some(until)]) => {
                 Ok(Self::Lanl([system, node, from, until]))
             }
-            _ => {
-                let row = body.first.saturating_sub(1);
-                let found: Vec<&str> = (0..table.len(row)).map(|column| table.text(row, column)).collect();
-                let problem = format!(
-                    "expected the columns `node,down_s,up_s`, or `System`, `nodenumz`, `Prob Started` and `Prob \
-                     Fixed`, found `{}`",
-                    excerpt(&found.join(","))
-                );
-                Err(table.wrong(row, 0, problem).into())
+            (plain, _) if lanl.iter().flatten().count() > plain.iter().flatten().count() => {
+                Err(Self::lacking(table, body, &LANL_TITLES, &lanl).into())
             }
+            (plain, _) => Err(Self::lacking(table, body, &["node", "down_s", "up_s"], &plain).into()),
         }
+    }
+
+    /// Why a table is not a trace. Of the `titles` of the nearest format, it has these `columns`.
+    fn lacking(table: &Table<'_>, body: &Body, titles: &[&str], columns: &[Option<usize>]) -> TableError {
+        let row = body.first.saturating_sub(1);
+        let width = table.len(row);
+        let has_too_few_titles = !body.has_titles() && body.first > 0 && width >= titles.len();
+        if has_too_few_titles
+            && let Some(long) = (body.first..table.rows()).find(|row| table.len(*row) > width)
+        {
+            return table.wrong(
+                long,
+                width,
+                "expected no more cells than titles (put text with a separator in quotes)",
+            );
+        }
+        let found: Vec<&str> = (0..width).map(|column| table.text(row, column)).collect();
+        let missing = titles.iter().zip(columns).filter(|(_, column)| column.is_none());
+        let missing: Vec<&str> = missing.map(|(title, _)| *title).collect();
+        let cause = if missing.len() < titles.len() {
+            format!("but the table lacks `{}`", missing.join("` and `"))
+        } else {
+            format!("found `{}`", excerpt(&found.join(",")))
+        };
+        let expected =
+            "the columns `node,down_s,up_s`, or `System`, `nodenumz`, `Prob Started` and `Prob Fixed`";
+        table.wrong(row, 0, format!("expected {expected}, {cause}"))
     }
 
     /// The names of the nodes. Under a title such as `host`, numbers are names, too. Under `node`, a single number means that all
@@ -530,6 +552,24 @@ mod tests {
         assert_eq!(trace.nodes(), 3);
         let error = Trace::parse(text, Some(17)).unwrap_err().to_string();
         assert_eq!(error, "there is no system 17 with numbered nodes in it: it has 3, 20");
+    }
+
+    #[test]
+    fn the_titles_of_lanl_may_name_their_form_and_missing_ones_are_named() {
+        let text = "Failures,,,\nSystem,nodenumz,Prob Started (mm/dd/yy hh:mm),Prob Fixed (mm/dd/yy hh:mm)\n\
+                    2,0,6/1/2005 10:00,6/1/2005 10:06\n2,1,6/1/2005 10:20,6/1/2005 10:30\n";
+        assert_eq!(shown(&Trace::parse(text, None).unwrap(), 2, 0, HOUR), [(0, 0, 360), (1, 1_200, 1_800)]);
+        for (text, cause) in [
+            (text.replace("mm/dd", "dd/mm").as_str(), "lacks `Prob Started` and `Prob Fixed`"),
+            ("host,down,back\na,1,2", "lacks `up_s`"),
+            (
+                "node,down,up,why\n0,1,2,fan\n1,3,4,disk,net,power",
+                "line 3: expected no more cells than titles",
+            ),
+        ] {
+            let error = Trace::parse(text, None).unwrap_err().to_string();
+            assert!(error.contains(cause), "{error}");
+        }
     }
 
     #[test]

@@ -55,7 +55,6 @@ pub(super) fn read(source: &str, keys: &MapKeys) -> Result<Latencies, TopologyEr
     if keys.detours {
         take_detours(&mut latencies);
     }
-    latencies.reading = latencies.reading.with_first_rows(&latencies.names);
     Ok(latencies)
 }
 
@@ -88,8 +87,11 @@ struct Scale {
 }
 
 impl Scale {
-    fn remark(&self) -> String {
-        format!("{}, bare numbers in {}", if self.is_halved { "round trips" } else { "one way" }, self.unit)
+    /// How it reads these cells. The unit matters only for a number that has none, and is not 0.
+    fn remark(&self, mut cells: impl Iterator<Item = Cell>) -> String {
+        let ways = if self.is_halved { "round trips" } else { "one way" };
+        let needs_unit = cells.any(|cell| matches!(cell, Cell::Number(value, None) if value > 0.0));
+        if needs_unit { format!("{ways}, bare numbers in {}", self.unit) } else { ways.into() }
     }
 
     /// The latency of a cell, if it has one. `None` if it holds something else.
@@ -156,7 +158,10 @@ fn matrix(table: &Table<'_>, layout: Layout, keys: &MapKeys) -> Result<Latencies
     let is_half = (0..ways.len()).all(|one| (0..one).all(|two| !is_given(one, two) || !is_given(two, one)));
     unusable.extend(layout.lacks(table, is_half));
     let unusable = unusable.into_iter().map(|(region, error)| (region, error.into())).collect();
-    let reading = Reading::new("matrix", ways.len(), "region").with_remark(scale.remark());
+    let cells_of =
+        |&(row, _): &(usize, usize)| layout.columns.iter().map(move |&(column, _)| cell(table, row, column));
+    let remark = scale.remark(layout.rows.iter().flat_map(cells_of));
+    let reading = Reading::new("matrix", ways.len(), "region").with_remark(remark);
     Ok(Latencies { names: layout.names, ways, unusable, is_half, reading })
 }
 
@@ -219,7 +224,7 @@ fn pairs(table: &Table<'_>, keys: &MapKeys) -> Result<Latencies, TopologyError> 
         .with_columns([ends[0], ends[1], column].map(|column| body.name(column)))
         .with_unused_columns(table.width(), &[ends[0], ends[1], column], |column| body.name(column))
         .with_remark(format!("from {} rows", table.rows() - body.first))
-        .with_remark(scale.remark());
+        .with_remark(scale.remark((body.first..table.rows()).map(|row| cell(table, row, column))));
     Ok(Latencies { names, ways: matrix, reading, ..Latencies::default() })
 }
 

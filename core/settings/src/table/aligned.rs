@@ -3,8 +3,8 @@
 use super::margins::is_margin;
 use super::summary::is_total;
 
-/// The lines in which the ruler is sought. A prompt or a heading may stand above the titles.
-const HEAD_LINES: usize = 5;
+/// The lines in which the titles and their ruler are sought. A prompt or a heading may stand above them.
+pub(super) const HEAD_LINES: usize = 5;
 
 /// The characters at which the columns begin, if there is such a ruler below the titles, and all rows keep to it.
 pub(super) fn column_starts(text: &str) -> Option<Vec<usize>> {

@@ -76,6 +76,11 @@ struct Facts {
 impl Table<'_> {
     /// Finds the titles: the last row with words before the first row with a value.
     pub fn body(&self) -> Body {
+        // Titles stand above all columns. A sentence above many is not a title of the first.
+        self.body_with(self.width().saturating_sub(1))
+    }
+
+    fn body_with(&self, titles_min: usize) -> Body {
         let is_value = |row: usize, column: usize| match self.cell(row, column) {
             Cell::Number(..) | Cell::Ambiguous => true,
             Cell::Missing => false,
@@ -100,8 +105,7 @@ impl Table<'_> {
                 |column| self.cell(*row, column) != Cell::Missing && !is_unit(self.text(*row, column));
             columns.clone().any(has_word) && !(is_below_titles && are_units(self.row(*row)))
         };
-        // Titles stand above all columns. A sentence above many is not a title of the first.
-        let longest = (0..first).map(|row| self.len(row)).max().filter(|longest| longest + 1 >= self.width());
+        let longest = (0..first).map(|row| self.len(row)).max().filter(|longest| *longest >= titles_min);
         let header = (0..first).rev().find(|row| Some(self.len(*row)) == longest && says_more(row));
         // Rows without numbers may follow, and rows of units.
         if let Some(row) = header {
@@ -114,7 +118,13 @@ impl Table<'_> {
         // R writes no title above the numbers of its rows. It puts them in quotes, unlike a number with a comma.
         let is_short = header.is_some_and(|row| self.len(row) + 1 == self.width()) && first < self.rows();
         let line = self.text.lines().nth(self.line(first) as usize - 1).unwrap_or_default();
-        let is_named = self.separator != Separator::Sign(b',') || line.starts_with('"');
+        let is_named = line.starts_with('"')
+            || match self.separator {
+                Separator::Sign(b',') => false,
+                // The jobs of `sacct` may count from 1, and have a bar in their names.
+                Separator::Sign(b'|') => !titles.first().is_some_and(|title| title.starts_with("JobID")),
+                _ => true,
+            };
         if is_short && is_named && has_row_numbers(first) {
             titles.rotate_right(1);
         }
@@ -318,6 +328,17 @@ impl Table<'_> {
         }
         all
     }
+}
+
+/// Like [`Table::body`], but rows may have any number of cells beyond the titles. The reader must refuse those rows.
+pub fn body_with_few_titles(table: &Table<'_>) -> Body {
+    table.body_with(2)
+}
+
+/// Whether bars separate more cells in a row than in the titles, even if the last ones are empty.
+pub fn has_extra_bars(table: &Table<'_>, body: &Body, row: usize) -> bool {
+    table.separator == Separator::Sign(b'|')
+        && body.header.is_some_and(|header| table.rows[row].written > table.rows[header].written)
 }
 
 /// What the row of units says of a column. It is empty if there is no such row.

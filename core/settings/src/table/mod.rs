@@ -114,6 +114,8 @@ struct Row {
     line: u32,
     /// Its first cell, among all.
     first: u32,
+    /// The number of its cells, with the empty ones at its end.
+    written: u32,
 }
 
 impl<'a> Table<'a> {
@@ -253,6 +255,7 @@ impl<'a> Table<'a> {
             self.ends.push(self.cells.len() as u32);
         }
         let start = self.start(first);
+        let written = (self.ends.len() - first) as u32;
         while self.ends.len() > first && self.start(self.ends.len() - 1) == self.cells.len() {
             self.ends.pop();
         }
@@ -266,7 +269,7 @@ impl<'a> Table<'a> {
             return Ok(());
         }
         self.width = self.width.max(self.ends.len() - first);
-        self.rows.push(Row { line, first: first as u32 });
+        self.rows.push(Row { line, first: first as u32, written });
         match self.width > COLUMNS_MAX {
             true => Err(self.wrong(self.rows.len() - 1, 0, format!("more than {COLUMNS_MAX} columns"))),
             false => Ok(()),
@@ -304,7 +307,7 @@ impl<'a> Table<'a> {
         let mut ends = Vec::with_capacity(self.ends.len());
         let mut rows = Vec::with_capacity(self.rows());
         for row in (0..self.rows()).filter(|row| keeps(*row)) {
-            rows.push(Row { line: self.line(row), first: ends.len() as u32 });
+            rows.push(Row { first: ends.len() as u32, ..self.rows[row] });
             for column in 0..self.len(row) {
                 cells.push_str(replacement(self, row, column).as_deref().unwrap_or(self.text(row, column)));
                 ends.push(cells.len() as u32);

@@ -1,5 +1,6 @@
 //! What stands between the cells of a table: found in its first lines.
 
+use super::aligned::HEAD_LINES;
 use super::date::is_moment;
 use super::margins::is_margin;
 use super::number::split;
@@ -37,6 +38,9 @@ impl Separator {
         if lines.iter().filter(|line| is_log(line)).count() * 2 > lines.len() {
             return Ok(Self::Blanks);
         }
+        if has_titles_between_bars(&lines) {
+            return Ok(Self::Sign(b'|'));
+        }
         // In the order in which they win a tie: names and decimal numbers can contain commas.
         let mut best = (0, Self::Nothing);
         for sign in *b"\t;|," {
@@ -61,6 +65,17 @@ impl Separator {
             found => found,
         })
     }
+}
+
+/// Whether only bars separate the titles, and most lines have at least as many. `sacct` does not quote the bars within its cells, so
+/// its lines may agree better in their commas.
+fn has_titles_between_bars(lines: &[&str]) -> bool {
+    let bars = |line: &str| places(line, b'|').count();
+    let mut head = lines.iter().take(HEAD_LINES);
+    head.find(|line| bars(line) > 1 && !line.contains(['\t', ';', ',', ' '])).is_some_and(|titles| {
+        let least = bars(titles);
+        lines.iter().filter(|line| bars(line) >= least).count() * 2 > lines.len()
+    })
 }
 
 /// Whether blanks split most lines into cells with a number, and `sign` gives no number or date at all. Then the sign is a part of

@@ -274,11 +274,18 @@ impl Builder<'_> {
             }
         }
         let inhabited: OrderedSet<usize> = of.iter().map(|region| used[usize::from(*region)]).collect();
-        files.note(map, file.reading().with_use(RowsUsed::Chosen(inhabited.len() as u64)));
         let key = format!("{source} {used:?} {:?}", file.needs_local().then_some(spec.local));
         let matrix =
             self.sound(files.shared(&key, || file.matrix(&used, spec.local).map(Arc::new).map_err(told)))?;
         let names = matrix.regions.clone();
+        let pairs = (0..names.len()).flat_map(|to| (0..to).map(move |from| (from, to)));
+        let pairs = pairs.map(|(from, to)| {
+            let there = matrix.between(from, to);
+            format!("{} to {} takes {there}, and back {}", names[from], names[to], matrix.between(to, from))
+        });
+        let mut reading = file.reading().with_use(RowsUsed::Chosen(inhabited.len() as u64));
+        reading.details.extend(Reading::new("", 0, "pair").with_first_rows(pairs).details);
+        files.note(map, reading);
         Some((Network::on_map(matrix, of, spec.local, usual.clone()), names))
     }
 

@@ -6,7 +6,7 @@ use seedbed_contract::settings::{Bytes, DURATION_MAX};
 use seedbed_contract::table::{Cell, Table, Unit, cell};
 
 use super::layout::{Clock, Measure, Moments};
-use super::sacct::Sacct;
+use super::sacct::{CUT, Sacct};
 use super::{Ram, RamScope};
 use crate::hub::CORES_MAX;
 
@@ -81,8 +81,15 @@ impl<'t> Row<'t> {
         let nanos = match self.cell(times.column) {
             Cell::Missing => return Ok(None),
             Cell::Number(value, own) => nanos(value, own.unwrap_or(times.unit)),
-            // From ten days on, the default layout cuts the seconds.
-            _ if is_sacct && text.ends_with(":+") => elapsed(&text.replace('+', "00")),
+            _ if is_sacct && let Some(start) = text.strip_suffix(CUT) => {
+                if MISSING
+                    .iter()
+                    .any(|word| !start.is_empty() && word.starts_with(&start.to_ascii_lowercase()))
+                {
+                    return Ok(None);
+                }
+                cut_elapsed(start)
+            }
             // Only Slurm says that `03:04` has minutes and seconds.
             _ if is_sacct && text.matches(':').count() == 1 => elapsed(&format!("0:{text}")),
             _ => elapsed(text).or_else(|| nanos(compound_seconds(text)?, Unit::S)),
@@ -184,6 +191,13 @@ fn nanos(value: f64, unit: Unit) -> Option<Moment> {
     const VALUE_MAX: f64 = 1e20;
     let whole = || value.trunc() as Moment * unit.nanos() as Moment;
     (value.abs() < VALUE_MAX).then(|| whole() + (value.fract() * unit.nanos()).round() as Moment)
+}
+
+/// What the default layout of `sacct` leaves of ten days or more: `28-00:00:`, `365-00:00` or `1000-00:0`. Lost digits count as 0.
+fn cut_elapsed(start: &str) -> Option<Moment> {
+    let (_, minutes) = start.split_once(':')?;
+    let lost = "00:00".get(minutes.len()..).filter(|_| !minutes.is_empty())?;
+    elapsed(&format!("{start}{lost}"))
 }
 
 /// A duration such as `26:03:04`, Slurm's `1-02:03:04`, or pandas' `1 days 02:03:04.5`. `03:04` may be hours or minutes.

@@ -1,7 +1,7 @@
 //! Finds the column and the unit of each quantity in a table of jobs.
 
 use seedbed_contract::__private::{
-    EPOCH, MomentColumns, Notes, bare_numbers, is_moment, spell_dates, unit_below_title,
+    EPOCH, MomentColumns, Notes, bare_numbers, has_extra_bars, is_moment, spell_dates, unit_below_title,
 };
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::table::{Body, Cell, ColumnName, Dates, Table, TableError, Unit, excerpt, unclear};
@@ -238,6 +238,17 @@ impl Layout {
     }
 }
 
+/// Whether only titles can tell how long the jobs ran.
+pub(super) fn needs_titles(keys: &JobColumns) -> bool {
+    let is_position = |key| matches!(source(key), Some(Source::Column(ColumnName::Position(_))));
+    !is_position(&keys.duration) && !is_position(&keys.end)
+}
+
+/// The number of columns up to the last title, or of all if there are no titles.
+pub(super) fn titled_width(table: &Table<'_>, body: &Body) -> usize {
+    (0..table.width()).rfind(|column| !body.title(*column).is_empty()).map_or(table.width(), |last| last + 1)
+}
+
 /// The keys for which the table has a column.
 fn present<K, C>(all: impl IntoIterator<Item = (K, Option<C>)>) -> impl Iterator<Item = (K, C)> {
     all.into_iter().filter_map(|(key, column)| Some((key, column?)))
@@ -352,6 +363,13 @@ impl<'t> Finder<'t> {
         rows.filter(move |row| row.cell(column) != Cell::Missing)
     }
 
+    /// The row that shows the form of a column's values. In one with too many cells, they may belong to other columns.
+    fn example(&self, column: usize) -> Option<Row<'t>> {
+        let width = titled_width(self.table, self.body);
+        let rows = || self.values(column).filter(|row| self.table.len(row.index) <= width);
+        rows().find(|row| !has_extra_bars(self.table, self.body, row.index)).or_else(|| rows().next())
+    }
+
     /// The unit of a column's times, if a key or the file names it.
     fn time_unit(&self, column: usize, key: &Option<Column<Unit>>) -> Option<Unit> {
         let of_slurm = titles::LIMIT_IN_MINUTES.rank(self.title(column)).map(|_| Unit::Min);
@@ -361,7 +379,7 @@ impl<'t> Finder<'t> {
     fn times(&self, column: usize, key: &Option<Column<Unit>>) -> Measure<Unit> {
         let unit = self.time_unit(column, key);
         let has_own_unit =
-            self.values(column).next().is_some_and(|row| !matches!(row.cell(column), Cell::Number(_, None)));
+            self.example(column).is_some_and(|row| !matches!(row.cell(column), Cell::Number(_, None)));
         Measure { column, unit: unit.unwrap_or(Unit::S), is_assumed: unit.is_none() && !has_own_unit }
     }
 
@@ -392,7 +410,7 @@ impl<'t> Finder<'t> {
     }
 
     fn has_dates(&self, column: usize) -> bool {
-        self.values(column).next().is_some_and(|row| is_moment(row.text(column)))
+        self.example(column).is_some_and(|row| is_moment(row.text(column)))
     }
 
     /// The least number in a column.

@@ -12,7 +12,7 @@ mod sacct;
 mod tests;
 mod titles;
 
-use seedbed_contract::__private::{Notes, read_rows};
+use seedbed_contract::__private::{Notes, body_with_few_titles, has_extra_bars, read_rows};
 use seedbed_contract::Duration;
 use seedbed_contract::distribution::Reading;
 use seedbed_contract::import::swf_reading;
@@ -26,7 +26,7 @@ use crate::hub::UserId;
 use cells::{BadCell, Moment, Row};
 use doubts::Review;
 pub(crate) use keys::JobColumns;
-use layout::{Clock, Layout};
+use layout::{Clock, Layout, needs_titles, titled_width};
 use rows::{Content, Listed, Skip};
 
 /// The maximum number of tasks in one submission.
@@ -40,6 +40,8 @@ pub(crate) struct Jobs {
     pub(crate) list: Vec<Job>,
     /// Without arrivals, the jobs are in the order of their rows.
     pub(crate) has_arrivals: bool,
+    /// Whether the file is a table without a column of cores.
+    pub(crate) lacks_cores: bool,
     pub(crate) user_names: OrderedMap<UserId, String>,
 }
 
@@ -168,7 +170,10 @@ fn form(text: &str) -> Form {
 fn table(text: &str, keys: &JobColumns) -> Result<(Jobs, Reading), TableError> {
     let mut tally = Tally::default();
     let signs = Columns { decimal: keys.decimal, ..Columns::default() };
-    let (mut table, body) = read_rows(text, &signs, true, &mut tally.notes)?;
+    let (mut table, mut body) = read_rows(text, &signs, true, &mut tally.notes)?;
+    if !body.has_titles() && needs_titles(keys) {
+        body = body_with_few_titles(&table);
+    }
     let rows = table.rows() - body.first;
     if rows == 0 {
         let problem = "no row has a number or a date: expected a table with one job in each row";
@@ -185,8 +190,12 @@ fn table(text: &str, keys: &JobColumns) -> Result<(Jobs, Reading), TableError> {
         return Err(tally.first_bad.unwrap_or_else(|| table.wrong(body.first, 0, problem)));
     }
     let list = in_order(listed, &layout)?;
-    let jobs =
-        Jobs { list, has_arrivals: layout.has_arrivals(), user_names: std::mem::take(&mut tally.user_names) };
+    let jobs = Jobs {
+        list,
+        has_arrivals: layout.has_arrivals(),
+        lacks_cores: layout.cores.is_empty(),
+        user_names: std::mem::take(&mut tally.user_names),
+    };
 
     let form = match layout.sacct {
         Some(_) => "output of sacct",
@@ -203,7 +212,8 @@ fn table(text: &str, keys: &JobColumns) -> Result<(Jobs, Reading), TableError> {
     // Any of them may hold the size of the jobs, so each run names them.
     let is_unused =
         |column: &usize| uses.iter().all(|it| it.column != *column) && !dates.joined_columns.contains(column);
-    let unused: Vec<String> = (0..table.width()).filter(is_unused).map(|column| body.name(column)).collect();
+    let unused: Vec<String> =
+        (0..titled_width(&table, &body)).filter(is_unused).map(|column| body.name(column)).collect();
     reading.remarks.extend((!unused.is_empty()).then(|| format!("not used: {}", unused.join(", "))));
     reading.doubts = Review { table: &table, body: &body, keys, layout: &layout, jobs: &jobs.list }.doubts();
     tally.notes.add_to(&mut reading);
@@ -255,6 +265,9 @@ fn derivations(layout: &Layout) -> Vec<String> {
     };
     let duration = match (layout.duration, layout.start) {
         (Some(_), _) => None,
+        (None, Some(start)) if layout.sacct.is_some() && matches!(start.unit, Clock::Dates(_)) => {
+            Some("duration = end - start (wrong across a change of the clocks: export `Elapsed`, too)")
+        }
         (None, Some(_)) => Some("duration = end - start"),
         (None, None) => Some("duration = end - arrival"),
     };
@@ -284,19 +297,26 @@ impl Tally {
         layout: &Layout,
         keys: &JobColumns,
     ) -> Result<Vec<Listed>, TableError> {
-        let titled = (0..table.width()).rfind(|column| !body.title(*column).is_empty());
-        let width = titled.map_or(table.width(), |last| last + 1);
+        let width = titled_width(table, body);
+        let free_text = layout.sacct.and_then(|sacct| sacct.free_text);
+        let bars_move_values =
+            free_text.is_some_and(|text| layout.uses(keys).iter().any(|it| it.column > text));
+        let expected = match layout.sacct {
+            Some(_) => {
+                "no more cells than titles (`sacct` does not quote a `|`: export without fields such as `JobName`, \
+                 `SubmitLine` and `Constraints`)"
+            }
+            None => "no more cells than titles (put text with a separator in quotes)",
+        };
         let mut jobs = Vec::with_capacity(table.rows() - body.first);
         for index in body.first..table.rows() {
             // A decimal comma makes two cells of one, and moves all later cells to the wrong column.
-            let content = if table.len(index) > width {
-                Err(BadCell {
-                    column: width,
-                    expected: "no more cells than titles (put text with a separator in quotes)",
-                })
-            } else {
-                rows::read(Row { table, index }, layout, keys)
-            };
+            let content =
+                if table.len(index) > width || bars_move_values && has_extra_bars(table, body, index) {
+                    Err(BadCell { column: width, expected })
+                } else {
+                    rows::read(Row { table, index }, layout, keys)
+                };
             match content {
                 Ok(Content::Job(listed)) => {
                     self.unknown += usize::from(listed.job.run.is_none());

@@ -151,7 +151,10 @@ fn times(row: Row<'_>, layout: &Layout) -> Result<Times, BadCell> {
         (Some(duration), _) => row.duration(&duration, layout.sacct.is_some())?,
         (None, Some((Moments { column, .. }, end))) => {
             let Some(beginning) = beginning else { return Ok(Times::Lacking(Skip::NoStart)) };
-            let expected = "an end that is 0 to 100 years after the job's start";
+            let expected = match layout.sacct {
+                Some(_) => "an end after the job's start (if the clocks have changed, export `Elapsed`, too)",
+                None => "an end that is 0 to 100 years after the job's start",
+            };
             Some(span(end - beginning).ok_or(BadCell { column, expected })?)
         }
         (None, None) => None,

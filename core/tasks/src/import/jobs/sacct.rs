@@ -12,14 +12,19 @@ const OWN_TITLES: [&str; 8] =
 const USUAL_TITLES: [&str; 6] = ["JobID", "JobName", "Submit", "Elapsed", "NCPUS", "Timelimit"];
 /// The fields that a job has, and its steps lack.
 const OF_JOBS_ONLY: [&str; 4] = ["Partition", "User", "Timelimit", "TimelimitRaw"];
+/// The fields that users write. They may contain bars, which `sacct` does not quote.
+const FREE_TEXTS: [&str; 8] =
+    ["JobName", "SubmitLine", "Constraints", "Comment", "AdminComment", "SystemComment", "Extra", "WorkDir"];
 /// Without `--parsable2`, this ends a text that is too long for its column.
-const CUT: char = '+';
+pub(super) const CUT: char = '+';
 
 /// The columns that only this format reads.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sacct {
     pub(super) id: Option<usize>,
     pub(super) nodes: Option<usize>,
+    /// The first column that may contain bars.
+    pub(super) free_text: Option<usize>,
     name: Option<usize>,
     of_jobs_only: [Option<usize>; OF_JOBS_ONLY.len()],
     allocated: Option<usize>,
@@ -39,6 +44,7 @@ impl Sacct {
         keys.format.map_or(has_titles, |format| format == JobFormat::Sacct).then(|| Self {
             id: body.position(&["JobIDRaw", "JobID"]).filter(has_jobs),
             nodes: body.position(&["NNodes", "AllocNodes", "ReqNodes"]),
+            free_text: FREE_TEXTS.into_iter().filter_map(|title| body.position(&[title])).min(),
             name: body.position(&["JobName"]),
             of_jobs_only: OF_JOBS_ONLY.map(|title| body.position(&[title])),
             allocated: body.position(&["AllocCPUS", "AllocNodes"]),

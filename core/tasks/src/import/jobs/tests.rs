@@ -329,6 +329,67 @@ fn slurm_has_limits_in_minutes_and_states_with_remarks() {
     );
 }
 
+#[test]
+fn a_separator_within_a_cell_spoils_only_its_row() {
+    for (titles, row) in [
+        ("JobID|Submit|Elapsed|JobName", "ID|DAY|00:01:30|NAME"),
+        ("JobID|JobName|Submit|Elapsed|ReqTRES", "ID|NAME|DAY|00:01:30|cpu=1,mem=2G,node=1"),
+        ("JobID|JobName|Submit|Elapsed|NTasks|Comment|", "ID|NAME|DAY|00:01:30|||"),
+        ("id,submit,duration,name", "ID,DAY,90,NAME"),
+    ] {
+        let (sign, advice) = if titles.contains('|') { ("|", "export without") } else { (",", "in quotes") };
+        for names in [["a|b", "c", "d|e"], ["a|b|c", "d", "e|f|g|h"]] {
+            let mut text = titles.to_owned();
+            for (id, name) in ["1", "2", "3"].into_iter().zip(names) {
+                let row = row.replace("ID", id).replace("NAME", &name.replace('|', sign));
+                text += &format!("\n{}", row.replace("DAY", "2024-03-01T08:00:00"));
+            }
+            let error = read(&text, None).expect_err(&text);
+            let parts = ["line 2,", "no more cells than titles", advice];
+            assert!(parts.iter().all(|part| error.contains(part)), "{text}: {error}");
+            let (list, reading) = jobs(&text, r#"{"skip_bad_rows": true}"#);
+            assert_eq!((times(&list), list[0].name), (vec![(0.0, 90.0)], JobName::Line(3)), "{text}");
+            assert!(reading.doubts.concat().contains("2 of 3"), "{reading:?}");
+        }
+    }
+    // These bars move nothing that counts.
+    assert_eq!(times(&jobs("JobID|Elapsed|JobName|NTasks\n7|90|a|b|", "{}").0), [(0.0, 90.0)]);
+    assert_eq!(times(&jobs("Elapsed|JobName\n90|a|b|c", r#"{"duration": 1}"#).0), [(0.0, 90.0)]);
+}
+
+#[test]
+fn slurm_cuts_long_limits() {
+    let table = |limit: &str| format!("Elapsed Timelimit\n5 {limit}");
+    for (limit, minutes) in [
+        ("28-00:07:+", Some(28 * 1_440 + 7)),
+        ("365-01:30+", Some(365 * 1_440 + 90)),
+        ("1000-02:3+", Some(1_000 * 1_440 + 150)),
+        ("Partition+", None),
+        ("UNLIMI+", None),
+    ] {
+        let expected = minutes.map(|minutes| Duration::from_secs(60 * minutes));
+        assert_eq!(jobs(&table(limit), "{}").0[0].estimate, expected, "{limit}");
+    }
+    for limit in ["36+", "365-0+", "01:+", "long+"] {
+        assert!(read(&table(limit), None).is_err(), "{limit}");
+    }
+}
+
+/// In Central Europe, the second job ran from 01:50 to 03:10, which was 20 minutes.
+#[test]
+fn the_documented_export_of_slurm_survives_a_change_of_the_clocks() {
+    let text = "User|Submit|Start|End|Elapsed|NCPUS|Timelimit|State\n\
+                u0|1711843100|None|1711843150|00:00:00|2|00:30:00|CANCELLED by 7\n\
+                u1|1711843200|1711843200|1711844400|00:20:00|2|00:30:00|COMPLETED\n\
+                u2|1711846200|1711846200|1711847400|00:20:00|2|00:30:00|COMPLETED\n\
+                u3|1711847400|1711847400|Unknown|00:01:00|2|00:30:00|RUNNING";
+    let (list, reading) = jobs(text, "{}");
+    assert_eq!((times(&list), reading.doubts), (vec![(0.0, 1_200.0), (3_000.0, 1_200.0)], Vec::new()));
+    let spring = jobs("JobID|Start|End\n7|2024-03-31T01:50:00|2024-03-31T03:10:00", "{}").1.to_string();
+    let autumn = read("JobID|Start|End\n7|2024-10-27T02:50:00|2024-10-27T02:10:00", None).unwrap_err();
+    assert!(spring.contains("export `Elapsed`") && autumn.contains("export `Elapsed`"), "{spring}\n{autumn}");
+}
+
 proptest! {
     #[test]
     fn any_table_is_read_or_refused(

@@ -47,7 +47,12 @@ impl Load {
 
     /// Whether a job may take its cores on several workers. One that is too large for all together must not keep them from others.
     pub(super) fn may_span(&self, cores: u32, ram: Bytes) -> bool {
-        u64::from(cores) <= self.cores.range(ram..).map(|(_, cores)| cores).sum()
+        u64::from(cores) <= self.cores_to_span(ram)
+    }
+
+    /// The cores that a job may span if it needs so much memory on each worker.
+    fn cores_to_span(&self, ram: Bytes) -> u64 {
+        self.cores.range(ram..).map(|(_, cores)| cores).sum()
     }
 
     /// The hub reserves the same memory on each worker of a job. A job that would then fit nowhere gets that of one of its nodes.
@@ -103,13 +108,6 @@ impl Load {
         let kinds: OrderedSet<(u32, Bytes)> = workers.iter().map(largest).collect();
         let never_spans =
             hub.rules.custom_policies().any(|policy| NEVER_SPAN.contains(&policy.name.as_str()));
-        let is_too_large = |job: &&Job| {
-            let cores = job.cores.unwrap_or(self.submissions.cores).max(1);
-            let ram = job.ram.map_or(self.submissions.ram, |ram| self.ram_on_each_worker(ram, cores));
-            let fits_one =
-                kinds.iter().any(|(most_cores, most_ram)| *most_cores >= cores && *most_ram >= ram);
-            !fits_one && (never_spans || !self.may_span(cores, ram))
-        };
         let reserves_too_little = |job: &&Job| {
             let cores = job.cores.unwrap_or(self.submissions.cores).max(1);
             job.ram.is_some_and(|ram| self.ram_on_each_worker(ram, cores) < self.share_of_ram(ram, cores, 1))
@@ -119,18 +117,56 @@ impl Load {
             reading.doubts.push(format!("jobs that may take fewer workers than `NNodes`, and then reserve only part of their memory: {count}"));
             files.note(file, reading.clone());
         }
-        let mut too_large = self.jobs.list.iter().filter(is_too_large);
-        let first = match too_large.next().map(|job| job.name) {
-            Some(JobName::Line(line)) => format!("in line {line}"),
-            Some(JobName::Number(number)) => format!("job {number}"),
-            None => return,
+        let mut too_large = self
+            .jobs
+            .list
+            .iter()
+            .filter_map(|job| Some((job.name, self.shortage(job, &kinds, never_spans)?)));
+        let Some((name, shortage)) = too_large.next() else { return };
+        let first = match name {
+            JobName::Line(line) => format!("in line {line}"),
+            JobName::Number(number) => format!("job {number}"),
         };
         reading.doubts.push(format!(
-            "jobs that need more cores or memory than they can get, and never start: {}, the first {first}. Their wait counts \
-             into the makespan: check `params.worker`{}",
+            "jobs that are too large, and never start: {}, the first {first}. {shortage}. Their wait counts into the makespan",
             1 + too_large.count(),
-            if never_spans { ", or choose a policy under which jobs span workers" } else { "" },
         ));
         files.note(file, reading);
     }
+
+    /// What a job lacks on workers with these cores and this memory, and what would help. `None` if it fits.
+    fn shortage(&self, job: &Job, kinds: &OrderedSet<(u32, Bytes)>, never_spans: bool) -> Option<String> {
+        let cores = job.cores.unwrap_or(self.submissions.cores).max(1);
+        let ram = job.ram.map_or(self.submissions.ram, |ram| self.ram_on_each_worker(ram, cores));
+        let cores_with = |ram: Bytes| {
+            let on_one = kinds.iter().filter(|(_, own)| *own >= ram).map(|(own, _)| u64::from(*own)).max();
+            on_one.unwrap_or(0).max(if never_spans { 0 } else { self.cores_to_span(ram) })
+        };
+        let offer = cores_with(ram);
+        if u64::from(cores) <= offer {
+            return None;
+        }
+        let need = cores_in_words(cores);
+        let ram_max = kinds.iter().map(|(_, own)| *own).max().unwrap_or(ram);
+        let is_for_ram = offer < cores_with(Bytes(0));
+        let mut text = if ram > ram_max {
+            format!("It needs {ram} of memory on a worker, and the largest has {ram_max}")
+        } else if is_for_ram {
+            format!("It needs {need}, and can get {offer} on workers with its {ram} of memory")
+        } else {
+            format!("It needs {need}, and can get {offer}")
+        };
+        text += ": check `params.worker`";
+        if is_for_ram {
+            text += if job.ram.is_some() { ", or write `columns.ram = false`" } else { " and `command.ram`" };
+        }
+        if never_spans && ram <= ram_max {
+            text += ", or choose a policy under which jobs span workers";
+        }
+        Some(text)
+    }
+}
+
+pub(super) fn cores_in_words(count: u32) -> String {
+    format!("{count} {}", if count == 1 { "core" } else { "cores" })
 }

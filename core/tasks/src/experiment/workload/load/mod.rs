@@ -287,7 +287,11 @@ impl Load {
                 jobs::read(&files.read(file)?, columns).map(|(jobs, reading)| (Arc::new(jobs), reading))
             });
             let (jobs, reading) = read.map_err(|problem| ("jobs", format!("{}: {problem}", file.value)))?;
-            let reading = reading.with_use(RowsUsed::Commands);
+            let mut reading = reading.with_use(RowsUsed::Commands);
+            if jobs.lacks_cores {
+                let cores = fit::cores_in_words(self.submissions.cores.max(1));
+                reading.remarks.push(format!("each job takes {cores} unless `columns.cores` names a column"));
+            }
             files.note(file, reading.clone());
             self.jobs_reading = Some(reading);
             self.jobs = jobs;

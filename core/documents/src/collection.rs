@@ -94,7 +94,9 @@ impl FieldKind {
     pub(super) const fn takes(self) -> &'static str {
         match self {
             Self::MultiValue => "it takes a scalar or an array",
-            Self::Counter => "it takes a number of at most six decimals, or {\"$add\": number}",
+            Self::Counter => {
+                "it takes a number from -9.2e12 to 9.2e12 with at most six decimals, or {\"$add\": number}"
+            }
             Self::Set => "it takes an array, or {\"$add\": [..], \"$remove\": [..]}",
         }
     }

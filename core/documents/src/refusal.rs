@@ -87,7 +87,7 @@ pub enum Refusal {
         kind: FieldKind,
     },
     /// A counter would leave its range.
-    #[error("the counter `{0}` would leave its range")]
+    #[error("the counter `{0}` would leave its range, which is -9.2e12 to 9.2e12 for each replica")]
     CounterOverflow(Pointer),
     /// The schema of a collection contradicts itself.
     #[error(

@@ -244,6 +244,9 @@ fn counters_add_up_what_every_replica_added() {
         other.patch(31, r#"{"c":{"$add":9223372036854}}"#),
         Err(Refusal::CounterOverflow(pointer("/c")))
     );
+    for text in [r#"{"c":100000000000000}"#, r#"{"c":{"$add":-1e14}}"#, r#"{"c":{"$add":9e12}}"#] {
+        assert!(other.patch(32, text).unwrap_err().to_string().contains("-9.2e12 to 9.2e12"), "{text}");
+    }
 }
 
 #[test]

@@ -246,20 +246,33 @@ fn named(line: &[u8], number: u64, millis: u64) -> anyhow::Result<String> {
     let text = std::str::from_utf8(line.trim_ascii()).context("not UTF-8")?;
     let document: Value = serde_json::from_str(text).context("not valid JSON")?;
     let Value::Object(fields) = &document else { bail!("not a JSON object") };
-    match fields.get("_id") {
-        Some(Value::Object(id)) if id.len() == 1 && id.contains_key("$oid") => {
-            return plain_id(text, &id["$oid"]);
-        }
-        Some(_) => return Ok(text.to_owned()),
-        None => {}
+    if let Some(id) = fields.get("_id") {
+        return id_as_text(id).map_or_else(|| Ok(text.to_owned()), |id| with_id(text, &id));
     }
     let rest = text.strip_prefix('{').unwrap_or_default();
     let comma = if fields.is_empty() { "" } else { "," };
     Ok(format!("{{\"_id\":\"{}\"{comma}{rest}", id(text, number, millis)))
 }
 
-/// The document with its `_id` as a text, where MongoDB writes `{"$oid": "..."}`. All else stays as it is written.
-fn plain_id(text: &str, id: &Value) -> anyhow::Result<String> {
+/// The text for an `_id` that is a whole number or an object ID, in the forms that MongoDB writes.
+fn id_as_text(id: &Value) -> Option<String> {
+    /// From here on, different whole numbers may have the same float.
+    const EXACT_END: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
+    match id {
+        Value::Number(number) if number.is_f64() => {
+            number.as_f64().filter(|it| it.fract() == 0.0 && it.abs() < EXACT_END).map(|it| it.to_string())
+        }
+        Value::Number(number) => Some(number.to_string()),
+        Value::Object(wrapper) if wrapper.len() == 1 => ["$oid", "$numberInt", "$numberLong"]
+            .iter()
+            .find_map(|key| wrapper.get(*key)?.as_str())
+            .map(str::to_owned),
+        _ => None,
+    }
+}
+
+/// The document with another `_id`. All else stays as it is written.
+fn with_id(text: &str, id: &str) -> anyhow::Result<String> {
     let mut fields: BTreeMap<String, Box<RawValue>> = serde_json::from_str(text)?;
     fields.insert("_id".into(), serde_json::value::to_raw_value(id)?);
     Ok(serde_json::to_string(&fields)?)
@@ -301,6 +314,24 @@ mod tests {
         assert_eq!(line("{\"_id\":\"mine\"}", 3), "{\"_id\":\"mine\"}");
         let mongo = r#"{"n":1.50,"_id":{"$oid":"507f1f77bcf86cd799439011"}}"#;
         assert_eq!(line(mongo, 3), r#"{"_id":"507f1f77bcf86cd799439011","n":1.50}"#);
+    }
+
+    #[test]
+    fn whole_numbers_become_names() {
+        let document = |id: &str| format!(r#"{{"_id":{id},"n":1}}"#);
+        for (id, name) in [
+            ("1", r#""1""#),
+            ("-7", r#""-7""#),
+            ("3.0", r#""3""#),
+            ("9007199254740993", r#""9007199254740993""#),
+            (r#"{"$numberInt":"4"}"#, r#""4""#),
+            (r#"{"$numberLong":"5"}"#, r#""5""#),
+            // The node refuses these.
+            ("1.5", "1.5"),
+            ("9007199254740993.0", "9007199254740993.0"),
+        ] {
+            assert_eq!(named(document(id).as_bytes(), 1, 0).unwrap(), document(name));
+        }
     }
 
     #[test]

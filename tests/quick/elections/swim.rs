@@ -186,3 +186,30 @@ fn a_crash_is_suspected_after_two_periods_on_average() {
     // Five standard errors of an exponential distribution with a mean of 1 s.
     assert!((mean - 2_000.0).abs() < 250.0, "{mean}");
 }
+
+/// Section 3.1 of the paper: if a message arrives with the probability q, a probe with k helpers fails with (1 - q²)(1 - q⁴)ᵏ.
+/// The round trip is 90 ms, so two of the timeouts expire at a helper before its answer comes.
+#[test]
+fn probes_fail_as_often_as_the_paper_says_with_any_timeout() {
+    const NODES: u32 = 10;
+    let arrives = 0.9_f64;
+    for awareness in [false, true] {
+        for (timeout, helpers) in [(40, 2), (100, 2), (100, 3), (120, 2), (500, 2)] {
+            let parameters = Parameters { awareness, helpers, timeout: ms(timeout), ..Parameters::default() };
+            let link = Link { loss: u64::MAX / 10, ..Link::new(uniform(44_999, 45_001)) };
+            let mut bench =
+                Bench::new(&parameters, Setup { network: Network::uniform(link), ..setup(NODES, timeout) });
+            bench.run_for(secs(500));
+            let probes: u64 = (0..NODES).map(|node| bench.world.state(NodeId(node)).unwrap().periods()).sum();
+            let round_trip = arrives * arrives;
+            let all_helpers_fail: f64 = (0..helpers).map(|_| 1.0 - round_trip * round_trip).product();
+            let expected = probes as f64 * (1.0 - round_trip) * all_helpers_fail;
+            let found = bench.finish().numbers["refutations"];
+            // Four standard deviations of a Poisson count.
+            assert!(
+                (found - expected).abs() < 4.0 * expected.sqrt(),
+                "{found} for {expected}: {parameters:?}"
+            );
+        }
+    }
+}

@@ -29,10 +29,11 @@ mod subject;
 #[cfg(test)]
 mod tests;
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_contract::{Context, Duration, Input, InputOf, Members, Never, NodeId, Protocol};
+use seedbed_contract::{Context, Duration, Input, InputOf, Members, Never, NodeId, Protocol, Time};
 use serde::Serialize;
 
 use members::{Learned, Roster};
@@ -66,6 +67,9 @@ pub struct Swim {
     probe: Option<Probing>,
     /// The pings that other nodes have asked for, by their numbers.
     helped: OrderedMap<u32, Helped>,
+    /// Those whose timers have expired, the oldest first. They matter only if an answer is late, so they stay out of the digest.
+    #[serde(skip)]
+    overdue: VecDeque<Overdue>,
     news: Queue,
     is_gossiping: bool,
 }
@@ -84,6 +88,14 @@ struct Probing {
 struct Helped {
     asker: NodeId,
     number: u32,
+}
+
+/// A ping for another node that is not answered in time. The asker accepts an answer until its period ends.
+#[derive(Clone, Copy, Debug)]
+struct Overdue {
+    ping: u32,
+    helped: Helped,
+    until: Time,
 }
 
 type Cx<'a> = Context<'a, Swim>;
@@ -112,6 +124,7 @@ impl Protocol for Swim {
             next: 0,
             probe: None,
             helped: OrderedMap::new(),
+            overdue: VecDeque::new(),
             news: Queue::default(),
             is_gossiping: false,
         }
@@ -168,13 +181,7 @@ impl Swim {
                 self.begin_period(cx);
             }
             Timer::Reply => self.ask_helpers(cx),
-            Timer::Helped(number) => {
-                if let Some(Helped { asker, number }) = self.helped.remove(&number)
-                    && self.config.parameters.awareness
-                {
-                    self.send(asker, Body::Nack { number }, cx);
-                }
-            }
+            Timer::Helped(ping) => self.on_overdue(ping, cx),
             Timer::Suspicion(about) => {
                 if self.standing(about) == Standing::Suspect {
                     self.hear(self.members.judge(about, Standing::Dead, cx.me), cx);
@@ -218,6 +225,24 @@ impl Swim {
         } else if let Some(Helped { asker, number: asked }) = self.helped.remove(&number) {
             cx.cancel(Timer::Helped(number));
             self.send(asker, Body::Ack { number: asked }, cx);
+        } else if let Some(at) = self.overdue.iter().position(|it| it.ping == number && cx.now <= it.until)
+            && let Some(Overdue { helped, .. }) = self.overdue.remove(at)
+        {
+            self.send(helped.asker, Body::Ack { number: helped.number }, cx);
+        }
+    }
+
+    /// Sends Lifeguard's nack. An answer after it is still relayed (footnote 5 of that paper), as any answer is in SWIM.
+    fn on_overdue(&mut self, ping: u32, cx: &mut Cx<'_>) {
+        let Some(helped) = self.helped.remove(&ping) else { return };
+        while self.overdue.len() >= HELPED_MAX || self.overdue.front().is_some_and(|it| it.until < cx.now) {
+            self.overdue.pop_front();
+        }
+        let Parameters { awareness, awareness_max, interval, .. } = self.config.parameters;
+        let longest_period = if awareness { interval * u64::from(awareness_max) } else { interval };
+        self.overdue.push_back(Overdue { ping, helped, until: cx.now + longest_period });
+        if awareness {
+            self.send(helped.asker, Body::Nack { number: helped.number }, cx);
         }
     }
 

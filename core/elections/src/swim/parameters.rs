@@ -6,14 +6,16 @@ use seedbed_contract::settings;
 use seedbed_contract::{Duration, NodeId};
 
 settings! {
-    /// Parameters of SWIM. The default times and factors are those that memberlist uses in a local network.
+    /// Parameters of SWIM. The default times and factors are those that memberlist uses in a local network, except
+    /// for `confirmations`.
     pub struct Parameters {
         /// Time between two probes of a node: the protocol period.
         pub interval: Duration = Duration::from_secs(1), in Duration::from_millis(1)..=Duration::from_secs(86_400);
         /// Time after which a node asks others to probe a member that has not answered. Should be at least a
         /// round trip.
         pub timeout: Duration = Duration::from_millis(500), in Duration::from_millis(1)..=Duration::from_secs(86_400);
-        /// Number of nodes that then probe the member.
+        /// Number of nodes that then probe the member. Their answers take two round trips, and count until the end
+        /// of the period.
         pub helpers: u32 = 3, in 0..=100;
         /// Time between two messages with news alone, as long as a node has any.
         pub gossip: Duration = Duration::from_millis(200), in Duration::from_millis(1)..=Duration::from_secs(86_400);
@@ -36,7 +38,8 @@ settings! {
         pub dogpile: bool = false;
         /// With `dogpile`: the factor for a member that only one node suspects.
         pub suspicion_max: u32 = 6, in 1..=100;
-        /// With `dogpile`: the number of further nodes whose suspicion reduces the factor to 1.
+        /// With `dogpile`: the number of further nodes whose suspicion reduces the factor to 1. Lifeguard's paper
+        /// has 3, and memberlist 2.
         pub confirmations: u32 = 3, in 1..=100;
         /// Lifeguard's third switch (buddy system): if true, every message to a suspected member tells it about
         /// the suspicion.

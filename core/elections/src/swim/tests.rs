@@ -107,7 +107,23 @@ fn a_helper_passes_the_answer_on_or_says_that_there_is_none() {
         let silence = sends::<Swim>(&bench.timer(Timer::Helped(second)));
         let nack = (1, Message { body: Body::Nack { number: 71 }, news: vec![] });
         assert_eq!(silence, if is_told { vec![nack] } else { vec![] });
+        bench.pass(MS * 900);
+        let late = Message { body: Body::Ack { number: second }, news: Vec::new() };
+        let relayed = (1, Message { body: Body::Ack { number: 71 }, news: vec![] });
+        assert_eq!(sends::<Swim>(&bench.hear(2, late.clone())), [relayed]);
+        assert_eq!(sends::<Swim>(&bench.hear(2, late)), []);
     }
+}
+
+#[test]
+fn a_helper_forgets_a_request_after_a_period() {
+    let mut bench = bench(6, Parameters::default());
+    for number in 0..5 {
+        bench.hear(1, Message { body: Body::PingFor { number, target: NodeId(2) }, news: Vec::new() });
+        bench.timer(Timer::Helped(bench.node.next));
+        bench.pass(MS * 600);
+    }
+    assert_eq!(bench.node.overdue.len(), 2);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-"""Atomic fields, declared values and retried tasks of release 709f9ef open whole. `tests/stored/README.md` says how they were made."""
+"""The documents and tasks of release 709f9ef open whole. `tests/stored/README.md` says how they were made."""
 
 import json
 import pathlib
@@ -27,7 +27,8 @@ def cloud(request: pytest.FixtureRequest, tmp_path: pathlib.Path) -> Iterator[Cl
             (tmp_path / "alpha").rename(alpha.folder)
             run(cloud.program, "cloud", "address", "--dir", alpha.folder, "--host", alpha.host)
         else:
-            alpha = cloud.found(verb=("restore", tmp_path / "backup.tar", "--cluster-key", tmp_path / "alpha/cluster-key"))["alpha"]
+            key = tmp_path / "alpha/cluster-key"
+            alpha = cloud.found(verb=("restore", tmp_path / "backup.tar", "--cluster-key", key))["alpha"]
             alpha.kill()
         (alpha.folder / "programs.toml").write_text(PROGRAMS)
         alpha.start()
@@ -38,7 +39,8 @@ def test_fields_stay_atomic_and_tasks_keep_their_values(cloud: Cloud) -> None:
     def answer(*command: str) -> str:
         return wait_for(command, lambda: cloud.seedbed(*command, status=None).out)
 
-    assert json.loads(answer("docs", "get", "jobs", "one")) == {"_id": "one", "all": {"a": {"state": {"running": None}}}, "visits": 7}
+    document = json.loads(answer("docs", "get", "jobs", "one"))
+    assert document == {"_id": "one", "all": {"a": {"state": {"running": None}}}, "visits": 7}
     answer("docs", "patch", "jobs", "one", '{"all": {"a": {"state": {"done": 1}}}}')
     assert json.loads(answer("docs", "get", "jobs", "one"))["all"] == {"a": {"state": {"done": 1}}}
 

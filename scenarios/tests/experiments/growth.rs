@@ -163,3 +163,21 @@ fn a_map_whose_keys_change_is_bounded() {
     }
     assert_eq!(verdict(&scenario), CheckOutcome::Held);
 }
+
+/// With these seeds, a node is mostly a follower at first, then now and then the leader, and at last always.
+#[test]
+fn a_node_that_becomes_the_leader_has_no_leak() {
+    let scenario = r#"
+protocol = "raft"
+cluster.nodes = 5
+run = { duration = "5s", heal = "20s" }
+params = { heartbeat = "25ms", pre_vote = true, check_quorum = true, stickiness = true }
+network = { loss = 0.6, latency = { distribution = "uniform", from = "1ms", to = "9ms" } }
+disk.sync = { distribution = "uniform", from = "1ms", to = "30ms" }
+"#;
+    let experiment = read(&format!("{CHECK}{scenario}")).unwrap();
+    for seed in [878, 938, 3435] {
+        let (outcome, _) = replay(&experiment.points[0], seed, Replay::default());
+        assert!(outcome.findings.violated.is_empty(), "{seed}: {:?}", outcome.findings.violations);
+    }
+}

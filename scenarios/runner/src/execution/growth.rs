@@ -3,8 +3,8 @@
 //! The time after the healing has four quarters. The first one is for recovery, and the sizes in the others are compared.
 //!
 //! A size violates the check if its median rises twice beyond the tolerance, and all its values in the last quarter exceed all
-//! in the second. It is not judged if it rises only in the last quarter, by less than it fluctuates, or while it falls on other
-//! nodes.
+//! in the second. A change of role can do that, too, so its minimum must also rise twice, or it must still rise within the last
+//! quarter. It is not judged if it rises only in the last quarter, by less than it fluctuates, or while it falls on other nodes.
 //!
 //! # Histories of the cores
 //!
@@ -185,6 +185,8 @@ struct Quarter {
     median: u64,
     upper_quartile: u64,
     greatest: u64,
+    /// From the median of its first half to that of its second.
+    inner_rise: u64,
 }
 
 #[derive(Debug, Eq, PartialEq)]
@@ -199,8 +201,13 @@ impl Series {
         assert_eq!(sizes.len(), SAMPLES);
         let mut quarter = |number: usize| {
             let sizes = &mut sizes[number * SAMPLES_PER_QUARTER..][..SAMPLES_PER_QUARTER];
+            let (early, late) = sizes.split_at_mut(SAMPLES_PER_QUARTER / 2);
+            early.cold_sort();
+            late.cold_sort();
+            let inner_rise = late[late.len() / 2].saturating_sub(early[early.len() / 2]);
             sizes.cold_sort();
             Quarter {
+                inner_rise,
                 least: sizes[0],
                 lower_quartile: sizes[SAMPLES_PER_QUARTER / 4 - 1],
                 median: sizes[SAMPLES_PER_QUARTER / 2],
@@ -227,14 +234,17 @@ impl Series {
 
     fn trend(&self) -> Trend {
         let Self { first, middle, last } = self;
-        let rises = |from: &Quarter, to: &Quarter| {
-            to.median > from.median + TOLERANCE_BYTES.max(from.median / TOLERANCE_PARTS)
-        };
-        if !rises(middle, last) || last.lower_quartile <= first.upper_quartile {
+        let tolerance = |size: u64| TOLERANCE_BYTES.max(size / TOLERANCE_PARTS);
+        let rises = |from: u64, to: u64| to > from + tolerance(from);
+        if !rises(middle.median, last.median) || last.lower_quartile <= first.upper_quartile {
             return Trend::Bounded;
         }
         // A single rise may be a change of role, and a size that returns to an earlier one may be compacted now and then.
-        if rises(first, middle) && last.least > first.greatest { Trend::Growing } else { Trend::Unclear }
+        let rises_twice = rises(first.median, middle.median) && last.least > first.greatest;
+        // The middle median may lie within that single rise. Then the minimum rises only once, and the last quarter is flat.
+        let minimum_rises = rises(first.least, middle.least) && rises(middle.least, last.least);
+        let still_rises = last.least > middle.median && 2 * last.inner_rise > tolerance(middle.median);
+        if rises_twice && (minimum_rises || still_rises) { Trend::Growing } else { Trend::Unclear }
     }
 }
 
@@ -275,6 +285,23 @@ mod tests {
         let node = Series::of((0..SAMPLES as u64).map(|time| 100 * time).collect());
         assert_eq!(node.trend_within(&node), Trend::Growing);
         assert_eq!(node.trend_within(&Series::of(vec![10_000; SAMPLES])), Trend::Unclear);
+    }
+
+    #[test]
+    fn a_leak_may_begin_late_or_come_in_steps() {
+        assert_eq!(trend(|time| 100 * time.max(20)), Trend::Growing);
+        assert_eq!(trend(|time| 100 * (time / 16)), Trend::Growing);
+    }
+
+    #[test]
+    fn a_change_of_role_is_no_leak_whenever_it_comes() {
+        for begins in 0..SAMPLES as u64 {
+            for lasts in 1..=8 {
+                let size = |time: u64| 22 + 1000 * time.saturating_sub(begins).min(lasts) / lasts;
+                let series = Series::of((0..SAMPLES as u64).map(size).collect());
+                assert_ne!(series.trend(), Trend::Growing, "{begins}, {lasts}");
+            }
+        }
     }
 
     #[test]

@@ -37,7 +37,7 @@ jobs:
   all-steps:
     if: github.event_name != 'pull_request'
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 210
     steps:
       - uses: actions/checkout@v5
         with:
@@ -49,6 +49,7 @@ jobs:
       - name: Install Rust
         run: rustup toolchain install stable --profile minimal --component clippy,rustfmt && rustup default stable
       - run: .ci/run --full
+      - run: .ci/run soak
 
   advisories:
     if: github.event_name != 'pull_request'

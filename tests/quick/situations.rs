@@ -15,15 +15,19 @@ const RAREST: u32 = 100;
 /// The situations that occurred in one case, each described by a few words.
 pub(crate) type Situations = BTreeSet<&'static str>;
 
-/// The same cases every time: `cases` of them, or as many as `PROPTEST_CASES` says.
+/// The same cases every time: `cases` of them, or as many as `PROPTEST_CASES` says. `PROPTEST_RNG_SEED` draws others.
 pub(crate) fn config(cases: u32) -> ProptestConfig {
     let usual = ProptestConfig::default();
     ProptestConfig {
         cases: if std::env::var_os("PROPTEST_CASES").is_some() { usual.cases } else { cases },
-        rng_seed: RngSeed::Fixed(1),
+        rng_seed: if has_own_seed() { usual.rng_seed } else { RngSeed::Fixed(1) },
         failure_persistence: None,
         ..usual
     }
+}
+
+fn has_own_seed() -> bool {
+ std::env::var_os("PROPTEST_RNG_SEED").is_some()
 }
 
 /// Panics with the shrunk case if the property fails, or if a required situation is rare.
@@ -49,5 +53,6 @@ pub(crate) fn check_cases<S: Strategy>(
     let mut counts = counts.into_inner();
     println!("of {cases} cases: {counts:#?}");
     counts.retain(|_, count| *count < cases.div_ceil(RAREST));
-    assert!(counts.is_empty(), "too few of {cases} cases reach these situations: {counts:#?}");
+    // Another seed may miss a rare situation by chance, which is no fault of the protocol.
+    assert!(counts.is_empty() || has_own_seed(), "too few of {cases} cases reach these situations: {counts:#?}");
 }

@@ -1,5 +1,7 @@
 //! Compares the verdicts on small files with those of a checker that tries every order of all operations on all keys.
 
+use proptest::test_runner::{Config, RngSeed};
+
 use crate::{Reader, Verdict, hash};
 
 const CASES: u64 = 6_000;
@@ -166,7 +168,12 @@ fn file(random: &mut Random, operations: &[Operation]) -> String {
 #[test]
 fn files_are_judged_as_by_trying_every_order() {
     let mut violations = 0;
-    for seed in 0..CASES {
+    // `PROPTEST_RNG_SEED` chooses other histories here, too.
+    let first = match Config::default().rng_seed {
+        RngSeed::Fixed(seed) => u64::from(seed as u32) * CASES,
+        RngSeed::Random => 0,
+    };
+    for seed in first..first + CASES {
         let random = &mut Random(seed);
         let features = Features {
             missing: Some(0).filter(|_| random.below(2) == 0),

@@ -247,6 +247,43 @@ eventually = "one-leader"
 }
 
 #[test]
+fn faults_add_up_as_in_the_simulator() {
+    let text = r#"
+protocol = "bully"
+cluster.nodes = 4
+run.duration = "1s"
+fault = [
+  { kind = "crash", target = "leader", at = "0s" },
+  { kind = "pause", target = "0", at = "0s" },
+  { kind = "pause", target = "0", at = "100ms", lasts = "100ms" },
+  { kind = "crash", target = "1+2", at = "0s", lasts = "400ms" },
+  { kind = "crash", target = "1", at = "300ms", disk = "everything" },
+  { kind = "crash", target = "2", at = "400ms" },
+  { kind = "crash", target = "all", at = "500ms", lasts = "100ms" },
+]
+"#;
+    let (_, outcome) = run("overlaps", text);
+    assert_eq!((number(&outcome, "sent"), number(&outcome, "crashes")), (0.0, 3.0));
+}
+
+#[test]
+fn a_pause_stops_a_task() {
+    let text = r#"
+protocol = "tasks"
+cluster.nodes = 2
+run.duration = "4s"
+policy.trust = "none"
+workload = { kind = "constant", every = "300ms", count = 1, command.work = "1s" }
+fault = [{ kind = "pause", target = "1", at = "800ms", lasts = "1500ms" }]
+"#;
+    let (_, outcome) = run_until("paused-task", text, |outcome| number(outcome, "validated") == 1.0);
+    let [pause, resume] = &outcome.faults[..] else { panic!("{:?}", outcome.faults) };
+    // The task cannot have done more than half of its work before the pause. A slow machine only makes it later.
+    let ended = outcome.findings.bars.last().unwrap().to;
+    assert!(ended.since(resume.at) * 6 > resume.at.since(pause.at), "{ended:?} {resume:?}");
+}
+
+#[test]
 fn tables_of_real_runs_have_no_digest() {
     let experiment = load("tables", "protocol = \"bully\"\nrun.duration = \"300ms\"\n").unwrap();
     let scratch = Scratch::new().unwrap();

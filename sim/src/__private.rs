@@ -4,9 +4,12 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use seedbed_contract::__private::Footprint;
-use seedbed_contract::{NodeId, Protocol, Subject};
+use seedbed_contract::{Keys, NodeId, Protocol, Subject};
 use serde::Serialize;
 
+pub use crate::fault::targets::Starts;
+use crate::fault::targets::Targets;
+use crate::fault::{Action, Lasting, Scene, Schedule};
 use crate::network::{self, Network};
 use crate::{Watch, World};
 
@@ -54,6 +57,23 @@ pub fn has_dead_links(network: &Network) -> bool {
 /// Ends the crashes, pauses and faults of links that have a planned end, and lets no further fault begin.
 pub fn end_temporary_faults<P: Protocol>(world: &mut World<P>, watch: &mut impl Watch<P>) {
     world.end_temporary_faults(watch);
+}
+
+/// [`Schedule::pop`] for an engine that knows when its nodes start.
+pub fn pop_fault(faults: &mut Schedule, engine: &(impl Scene + Starts), keys: &Keys) -> Vec<Action> {
+    faults.pop_step(&Targets { scene: engine, starts: engine }, keys).actions
+}
+
+/// Whether a crash or a pause covers the node.
+#[must_use]
+pub fn is_stopped(lasting: &Lasting, node: NodeId) -> bool {
+    lasting.keeps_down(node) || lasting.keeps_paused(node)
+}
+
+/// Whether a crash covers the node.
+#[must_use]
+pub fn is_kept_down(lasting: &Lasting, node: NodeId) -> bool {
+    lasting.keeps_down(node)
 }
 
 /// Shows a message inside its [true kind](seedbed_contract::Wire::true_kind), if it has one: `QuorumRead(Open { .. })`.

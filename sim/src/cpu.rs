@@ -118,7 +118,7 @@ pub(crate) struct Sharing<J> {
     came: u64,
     /// Virtual time in 2^-64 ns. It never runs faster than the world's.
     virtual_time: u128,
-    /// When it was that, in world time.
+    /// When it was that, by the clock of the CPU.
     since: u64,
     /// When the earliest queue entry comes up; [`NEVER`] without one.
     entry: u64,
@@ -195,6 +195,12 @@ impl<J> Sharing<J> {
         let is_earlier = at < self.entry;
         self.entry = self.entry.min(at);
         is_earlier.then_some(at)
+    }
+
+    /// The same, if the present entry no longer comes up at its time.
+    pub(crate) fn renew_entry(&mut self) -> Option<u64> {
+        self.entry = NEVER;
+        self.next_entry()
     }
 
     /// Virtual time runs on until `now`: by a core's share, and at most as fast as the world's. Rounded up.

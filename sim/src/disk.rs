@@ -109,13 +109,15 @@ pub(crate) struct Disk<R> {
     pub(crate) is_old_copy: bool,
     /// The latest restore, of which each start is told.
     pub(crate) restore: Option<Restore>,
-    /// A copy of what was durable, to be put back.
-    copy: Option<Box<DiskCopy<R>>>,
+    /// Copies of what was durable, to be put back.
+    copies: Vec<DiskCopy<R>>,
 }
 
 /// The durable content of a disk at an earlier time.
 #[derive(Clone, Debug)]
 struct DiskCopy<R> {
+    /// The address of its fault. `None` for that of a single action.
+    fault: Option<u64>,
     synced: Vec<(Tag, R)>,
     blobs: BTreeMap<BlobId, BlobEntry>,
     used: u64,
@@ -183,7 +185,7 @@ impl<R> Default for Disk<R> {
             is_replaced: false,
             is_old_copy: false,
             restore: None,
-            copy: None,
+            copies: Vec::new(),
         }
     }
 }
@@ -315,8 +317,10 @@ impl<R: Data> Disk<R> {
             Loss::Torn => ((u128::from(draw) * u128::from(unsynced + 1)) >> 64) as u64,
             Loss::Nothing => return self.outlive_process(measures_size),
             Loss::Everything => {
-                let (operations, is_full, copy) = (self.operations, self.is_full, self.copy.take());
-                *self = Self { operations, is_full, copy, is_replaced: true, ..Self::default() };
+                // Other faults keep their own ends.
+                let Self { operations, is_full, stalled_until, copies, .. } = std::mem::take(self);
+                *self =
+                    Self { operations, is_full, stalled_until, copies, is_replaced: true, ..Self::default() };
                 return;
             }
         };
@@ -355,19 +359,26 @@ impl<R: Data> Disk<R> {
     }
 
     /// Copies what is durable.
-    pub(crate) fn save_copy(&mut self, way: CopyWay, now: u64) {
+    pub(crate) fn save_copy(&mut self, way: CopyWay, fault: Option<u64>, now: u64) {
         self.write_back(now);
         let blobs = self.blobs.iter().filter(|(_, stored)| stored.writing.is_none());
         let blobs: BTreeMap<_, _> = blobs.map(|(id, stored)| (*id, stored.clone())).collect();
         let on_their_way = self.blobs.values().filter(|stored| stored.writing.is_some());
         let used = self.used.saturating_sub(on_their_way.map(|stored| stored.blob.length()).sum());
-        self.copy =
-            Some(Box::new(DiskCopy { synced: self.synced.clone(), blobs, used, restore: self.restore, way }));
+        self.copies.retain(|copy| copy.fault != fault);
+        self.copies.push(DiskCopy {
+            fault,
+            synced: self.synced.clone(),
+            blobs,
+            used,
+            restore: self.restore,
+            way,
+        });
     }
 
-    /// Replaces the content by the copy, if there is one. The node must be down.
-    pub(crate) fn restore_copy(&mut self, now: u64) {
-        let Some(copy) = self.copy.take() else { return };
+    /// Replaces the content by the copy of this fault, if there is one. The node must be down.
+    pub(crate) fn restore_copy(&mut self, fault: Option<u64>, now: u64) {
+        let Some(copy) = self.copies.extract_if(.., |copy| copy.fault == fault).next() else { return };
         (self.synced, self.blobs, self.used) = (copy.synced, copy.blobs, copy.used);
         (self.is_rotten, self.is_replaced) = (false, true);
         self.is_old_copy = copy.way == CopyWay::ByHand;

@@ -61,6 +61,10 @@ pub(crate) struct Rare<P: Protocol> {
     /// The inputs that came while the node could not handle them.
     pub(crate) inbox: VecDeque<Event<P>>,
     pub(crate) held: HoldReasons,
+    /// When its latest pause began.
+    pub(crate) paused_at: u64,
+    /// The length of all pauses from which it has resumed.
+    pub(crate) paused_for: u64,
     /// The effects of the step that is still being computed.
     pub(crate) computed: VecDeque<EffectOf<P>>,
     /// The time at which that step ends.
@@ -99,6 +103,8 @@ impl<P: Protocol> Default for Rare<P> {
             held: HoldReasons::default(),
             computed: VecDeque::new(),
             computed_at: 0,
+            paused_at: 0,
+            paused_for: 0,
             cpu: None,
         }
     }

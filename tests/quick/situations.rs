@@ -27,7 +27,7 @@ pub(crate) fn config(cases: u32) -> ProptestConfig {
 }
 
 fn has_own_seed() -> bool {
- std::env::var_os("PROPTEST_RNG_SEED").is_some()
+    std::env::var_os("PROPTEST_RNG_SEED").is_some()
 }
 
 /// Panics with the shrunk case if the property fails, or if a required situation is rare.
@@ -54,5 +54,8 @@ pub(crate) fn check_cases<S: Strategy>(
     println!("of {cases} cases: {counts:#?}");
     counts.retain(|_, count| *count < cases.div_ceil(RAREST));
     // Another seed may miss a rare situation by chance, which is no fault of the protocol.
-    assert!(counts.is_empty() || has_own_seed(), "too few of {cases} cases reach these situations: {counts:#?}");
+    assert!(
+        counts.is_empty() || has_own_seed(),
+        "too few of {cases} cases reach these situations: {counts:#?}"
+    );
 }

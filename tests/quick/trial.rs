@@ -142,8 +142,9 @@ pub(crate) fn is_refuted<S: Strategy>(
     property: impl Fn(S::Value) -> TestCaseResult,
 ) -> bool {
     // With a fresh seed, these few cases may miss a planted bug.
- let rng_seed = RngSeed::Fixed(1);
-    let mut runner = TestRunner::new(ProptestConfig { cases, rng_seed, max_shrink_iters: 0, ..config(cases) });
+    let rng_seed = RngSeed::Fixed(1);
+    let mut runner =
+        TestRunner::new(ProptestConfig { cases, rng_seed, max_shrink_iters: 0, ..config(cases) });
     matches!(runner.run(&strategy, property), Err(TestError::Fail(..)))
 }
 

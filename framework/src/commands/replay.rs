@@ -1,5 +1,6 @@
 //! `seedbed replay`: one run again, event by event.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{BufWriter, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -12,7 +13,7 @@ use seedbed_runner::run::{
     ARBITRARY, Engine, Experiment, Point, Registry, Replay as Repeat, Request, RunGuarantee, RunOutcome,
     Scratch, Seeds, panics, read_faults, replay,
 };
-use seedbed_sim::fault::Timed;
+use seedbed_sim::fault::{Action, Timed};
 
 use super::repeated::earlier;
 use super::{Done, Verdict, assignment, marked, print, program};
@@ -316,9 +317,23 @@ fn save_gantt(path: &Path, drawn: Drawing) -> anyhow::Result<()> {
 
 fn save_faults(path: &Path, faults: &[Timed]) -> anyhow::Result<()> {
     let mut text = String::new();
+    let mut copied = BTreeSet::new();
+    let mut has_two_copies = false;
     for fault in faults {
+        match fault.action {
+            Action::DiskCopy { node } | Action::DiskCopyByHand { node } => {
+                has_two_copies |= !copied.insert(node)
+            }
+            Action::DiskRestore { node } => _ = copied.remove(&node),
+            _ => {}
+        }
         text.push_str(&serde_json::to_string(fault)?);
         text.push('\n');
+    }
+    if has_two_copies {
+        eprintln!(
+            "warning: two restores of one disk overlap. A list keeps only the later copy, so it gives another run"
+        );
     }
     std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
 }

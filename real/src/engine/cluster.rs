@@ -1,20 +1,20 @@
 //! The nodes of a real run as probes, faults and clients see them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration as Span, Instant};
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    ActiveFault, BlobId, BlobState, CommandId, Keys, Life, NodeId, Observation, Protocol, Purpose, Subject,
-    Time, View,
+    ActiveFault, BlobId, BlobState, CommandId, Context, Dice, Input, Keys, Life, NodeId, Observation,
+    Protocol, Purpose, Subject, Time, View,
 };
-use seedbed_runner::__private::note_fault;
+use seedbed_runner::__private::{note_fault, warn_of_results};
 use seedbed_runner::run::driver::ClientTarget;
 use seedbed_runner::run::driver::Observer;
 use seedbed_runtime::clock::Skew;
 use seedbed_runtime::host::{ExitReason, Handle};
 use seedbed_runtime::store;
-use seedbed_sim::__private::carries_messages;
+use seedbed_sim::__private::{Starts, carries_messages, is_kept_down, is_stopped};
 use seedbed_sim::fault::{self, Action, Heal, Lasting, Scene, Timed};
 use seedbed_sim::network::{NodeSet, Traffic};
 use seedbed_sim::{Loss, Tally};
@@ -22,6 +22,7 @@ use seedbed_sim::{Loss, Tally};
 use super::blobs::DiskView;
 use super::fault_policy::SimulatedNetwork;
 use super::life::{Disk, Lives};
+use super::pause::PauseFlag;
 
 /// The nodes of a real run.
 pub(super) struct Cluster<P: Subject> {
@@ -49,23 +50,34 @@ pub(super) struct Member<P: Protocol> {
     /// What its steady clock showed at a moment of the run.
     pub(super) clock: (Time, Time),
     pub(super) skew: Skew,
-    pub(super) is_paused: bool,
+    /// That of its present life.
+    pause: PauseFlag,
+    /// Whether its last life has ended with a crash of its process alone.
+    was_killed: bool,
     pub(super) disk_view: DiskView,
     /// Until when its disk does nothing, and whether it is full: it stays so from life to life.
     stalled_until: Option<Instant>,
     is_full: bool,
     /// Whether a sync may fail without being the machine's fault.
     may_fail: bool,
+    /// Whether the first sync of its next life fails.
+    fails_next_sync: bool,
     /// The number of its next life.
     pub(super) next_life: u32,
 }
 
 /// Where a node is between two lives.
 pub(super) enum Phase<P: Protocol> {
+    /// It has yet to start for the first time.
+    Late {
+        start: Time,
+    },
     Down,
-    /// Its store is opened and its link made. If it is doomed, it is killed as soon as it lives.
+    /// It starts when its pause ends. A host cannot hold back the effects of its first step.
+    Waiting,
+    /// Its store is opened and its link made. A crash in this time strikes as soon as it lives.
     Starting {
-        doomed: bool,
+        crash: Option<Loss>,
     },
     Up {
         life: Life,
@@ -73,9 +85,7 @@ pub(super) enum Phase<P: Protocol> {
         disk: Disk,
     },
     /// It was killed, but its store is not closed yet.
-    Ending {
-        restart: bool,
-    },
+    Ending,
 }
 
 /// Something to be done at a time.
@@ -91,11 +101,13 @@ impl<P: Subject> Cluster<P> {
             phase: Phase::Down,
             clock: (Time::ZERO, Time::ZERO),
             skew,
-            is_paused: false,
+            pause: PauseFlag::default(),
+            was_killed: false,
             disk_view: DiskView::default(),
             stalled_until: None,
             is_full: false,
             may_fail: false,
+            fails_next_sync: false,
             next_life: 0,
         });
         let members: Vec<_> = members.collect();
@@ -150,30 +162,55 @@ impl<P: Subject> Cluster<P> {
         Some(first.remove())
     }
 
-    /// A node that is down starts, as soon as its last life has let go of its store.
-    pub(super) fn begin_life(&mut self, node: NodeId) {
+    /// Plans the first start of a node.
+    pub(super) fn plan_start(&mut self, node: NodeId, start: Time) {
+        self.members[node.0 as usize].phase = Phase::Late { start };
+        self.schedule(start, Due::Start(node));
+    }
+
+    /// The time for that start has come. If an outage covers it, the end of that outage starts the node.
+    pub(super) fn start(&mut self, node: NodeId, observer: &mut Observer<P>) {
+        let member = &mut self.members[node.0 as usize];
+        if !matches!(member.phase, Phase::Late { .. }) {
+            return;
+        }
+        member.phase = Phase::Down;
+        if is_kept_down(&self.lasting, node) {
+            self.tally.crashes += 1;
+            observer.observe(Observation::Down { node }, self);
+        }
+        self.begin_life(node);
+    }
+
+    /// A node that is down starts, unless a fault covers it. If its last life still has its store, the end of that life calls this again.
+    fn begin_life(&mut self, node: NodeId) {
         let peers = self.company(node);
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
-        match &mut member.phase {
-            Phase::Down => {
-                member.phase = Phase::Starting { doomed: false };
-                self.lives.begin(node, member.next_life, member.skew, peers);
-            }
-            Phase::Ending { restart } => *restart = true,
-            Phase::Starting { doomed } => *doomed = false,
-            Phase::Up { .. } => {}
+        if !matches!(member.phase, Phase::Late { .. } | Phase::Down | Phase::Waiting)
+            || is_kept_down(&self.lasting, node)
+        {
+            return;
+        }
+        if is_stopped(&self.lasting, node) {
+            member.phase = Phase::Waiting;
+        } else {
+            member.phase = Phase::Starting { crash: None };
+            member.pause = PauseFlag::default();
+            member.was_killed = false;
+            self.lives.begin(node, member.next_life, member.skew, peers, member.pause.clone());
         }
     }
 
     /// The other nodes that live, or are about to.
     fn company(&self, node: NodeId) -> BTreeSet<NodeId> {
-        let here = |phase: &Phase<P>| matches!(phase, Phase::Up { .. } | Phase::Starting { doomed: false });
+        let here = |phase: &Phase<P>| matches!(phase, Phase::Up { .. } | Phase::Starting { crash: None });
         let begun = (0..).map(NodeId).zip(&self.members).filter(|(_, member)| here(&member.phase));
         let due = self
             .agenda
             .iter()
             .take_while(|((at, _), _)| *at <= self.now)
-            .filter_map(|(_, due)| if let Due::Start(node) = due { Some(*node) } else { None });
+            .filter_map(|(_, due)| if let Due::Start(node) = due { Some(*node) } else { None })
+            .filter(|node| !is_stopped(&self.lasting, *node));
         begun.map(|(node, _)| node).chain(due).filter(|other| *other != node).collect()
     }
 
@@ -187,18 +224,28 @@ impl<P: Subject> Cluster<P> {
     }
 
     /// What a node's new life is handled by.
-    pub(super) fn begun(&mut self, node: NodeId, life: Life, handle: Handle<P>, disk: Disk) {
+    pub(super) fn begun(
+        &mut self,
+        node: NodeId,
+        life: Life,
+        handle: Handle<P>,
+        disk: Disk,
+        observer: &mut Observer<P>,
+    ) {
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
         disk.fill(member.is_full);
         if let Some(until) = member.stalled_until {
             disk.stall(until);
         }
-        if matches!(member.phase, Phase::Starting { doomed: true }) {
-            handle.kill();
-            let _ = disk.crash(store::Loss::Unsynced);
-            member.phase = Phase::Ending { restart: false };
-        } else {
-            member.phase = Phase::Up { life, handle, disk };
+        if std::mem::take(&mut member.fails_next_sync) {
+            disk.fail_next_sync();
+        }
+        let before = std::mem::replace(&mut member.phase, Phase::Up { life, handle, disk });
+        if let Phase::Starting { crash: Some(loss) } = before {
+            self.crash(node, loss, observer);
+        } else if is_stopped(&self.lasting, node) {
+            self.pause(node, true);
+            note_fault(observer, &Action::Pause { node }, self);
         }
     }
 
@@ -213,10 +260,8 @@ impl<P: Subject> Cluster<P> {
     pub(super) fn ended(&mut self, node: NodeId, observer: &mut Observer<P>) -> bool {
         let Some(member) = self.members.get_mut(node.0 as usize) else { return false };
         match std::mem::replace(&mut member.phase, Phase::Down) {
-            Phase::Ending { restart } => {
-                if restart {
-                    self.begin_life(node);
-                }
+            Phase::Ending => {
+                self.begin_life(node);
                 false
             }
             last => {
@@ -242,7 +287,7 @@ impl<P: Subject> Cluster<P> {
 
     fn gone(&mut self, node: NodeId, observer: &mut Observer<P>) {
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
-        member.is_paused = false;
+        member.pause.set(false);
         if !self.lives.packs_blobs
             && let Err(error) = member.disk_view.read(&self.lives.store(node))
         {
@@ -257,6 +302,7 @@ impl<P: Subject> Cluster<P> {
         let draw = self.lives.keys.roll(Purpose::Disk).at(u64::from(node.0), !self.now.0);
         let store = self.lives.store(node);
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
+        let was_up = matches!(member.phase, Phase::Up { .. });
         match &mut member.phase {
             Phase::Up { handle, disk, .. } => {
                 handle.kill();
@@ -266,19 +312,26 @@ impl<P: Subject> Cluster<P> {
                     Loss::Torn => store::Loss::Torn(draw),
                     Loss::Nothing => store::Loss::Nothing,
                 });
-                if loss == Loss::Everything {
-                    if let Err(error) = std::fs::remove_dir_all(store) {
-                        (self.lives.on_failure)(node, format!("cannot empty its disk: {error}"));
-                    }
-                    member.disk_view.is_replaced = true;
-                }
-                member.phase = Phase::Ending { restart: false };
+                member.phase = Phase::Ending;
+                member.was_killed = loss == Loss::Nothing;
             }
-            Phase::Starting { doomed } => *doomed = true,
-            Phase::Ending { restart } => return *restart = false,
-            Phase::Down => return,
+            Phase::Starting { crash: Some(Loss::Everything) } | Phase::Late { .. } => return,
+            Phase::Starting { crash } => return *crash = Some(loss),
+            Phase::Down | Phase::Waiting | Phase::Ending => {
+                if member.was_killed && matches!(loss, Loss::Unsynced | Loss::Torn) {
+                    let warning = "a power failure has followed the crash of a process. The real engine has then stored \
+                        all that the process wrote, so it loses less than the simulator";
+                    warn_of_results(&mut observer.findings, warning.into());
+                }
+            }
         }
-        self.tally.crashes += 1;
+        if loss == Loss::Everything && store.exists() {
+            if let Err(error) = std::fs::remove_dir_all(store) {
+                (self.lives.on_failure)(node, format!("cannot empty its disk: {error}"));
+            }
+            member.disk_view.is_replaced = true;
+        }
+        self.tally.crashes += u64::from(was_up);
         self.gone(node, observer);
     }
 
@@ -318,9 +371,10 @@ impl<P: Subject> Cluster<P> {
             Action::DiskFull { node, full } => self.at_disk(*node, |member| member.is_full = *full),
             Action::DiskError { node } => {
                 let Some(member) = self.members.get_mut(node.0 as usize) else { return };
-                if let Phase::Up { disk, .. } = &member.phase {
-                    member.may_fail = true;
-                    disk.fail_next_sync();
+                member.may_fail = true;
+                match &member.phase {
+                    Phase::Up { disk, .. } => disk.fail_next_sync(),
+                    _ => member.fails_next_sync = true,
                 }
             }
             // Refused before the run.
@@ -354,9 +408,13 @@ impl<P: Subject> Cluster<P> {
 
     fn pause(&mut self, node: NodeId, is_paused: bool) {
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
-        if let Phase::Up { handle, .. } = &member.phase {
-            member.is_paused = is_paused;
-            if is_paused { handle.pause() } else { handle.resume() }
+        match &member.phase {
+            Phase::Up { handle, .. } => {
+                member.pause.set(is_paused);
+                if is_paused { handle.pause() } else { handle.resume() }
+            }
+            Phase::Waiting => self.begin_life(node),
+            _ => {}
         }
     }
 
@@ -418,7 +476,7 @@ impl<P: Subject> View<P> for Cluster<P> {
             && self.network.with(|network| carries_messages(network, from, to))
     }
     fn is_frozen(&self, node: NodeId) -> bool {
-        self.members.get(node.0 as usize).is_some_and(|member| member.is_paused)
+        self.members.get(node.0 as usize).is_some_and(|member| member.pause.is_set())
     }
     fn lost_data(&self, node: NodeId) -> bool {
         self.members.get(node.0 as usize).is_some_and(|member| member.disk_view.is_replaced)
@@ -455,6 +513,39 @@ impl<P: Subject> Scene for Cluster<P> {
     }
 }
 
+impl<P: Subject> Starts for Cluster<P> {
+    fn is_starting(&self, node: NodeId) -> bool {
+        let member = &self.members[node.0 as usize];
+        let is_due = match member.phase {
+            // The faults of the time 0 choose among all nodes.
+            Phase::Late { start } => start <= self.now || self.now == Time::ZERO,
+            Phase::Down => false,
+            _ => member.state.is_none(),
+        };
+        is_due && !is_kept_down(&self.lasting, node)
+    }
+
+    /// As in the simulator, another instance tries out the first step.
+    fn first_role(&self, node: NodeId) -> &'static str {
+        let Lives { config, policies, keys, initial_log, .. } = &self.lives;
+        let mut state = policies.boot::<P>(config, node);
+        let log =
+            initial_log.iter().map(|record| postcard::from_bytes(record).expect("the run has encoded it"));
+        let mut effects = VecDeque::new();
+        let mut cx = Context::new(self.now, self.now, node, Dice::new(keys, node, Life(0), 0), &mut effects);
+        state.step(Input::Start { log: log.collect() }, &mut cx);
+        state.role()
+    }
+
+    fn next_start(&self, node: NodeId) -> Time {
+        match self.members[node.0 as usize].phase {
+            Phase::Late { start } => start,
+            Phase::Down => Time::MAX,
+            _ => Time::ZERO,
+        }
+    }
+}
+
 impl<P: Subject> ClientTarget<P> for Cluster<P> {
     fn now(&self) -> Time {
         self.now
@@ -487,13 +578,14 @@ impl<P: Subject> Heal for Healing<'_, P> {
         self.cluster.drift(node, 0);
     }
     fn heal_disk(&mut self, node: NodeId) {
+        self.cluster.members[node.0 as usize].fails_next_sync = false;
         self.cluster.at_disk(node, |member| (member.is_full, member.stalled_until) = (false, None));
         if let Phase::Up { disk, .. } = &self.cluster.members[node.0 as usize].phase {
             disk.heal();
         }
     }
     fn is_paused(&self, node: NodeId) -> bool {
-        self.cluster.members[node.0 as usize].is_paused
+        self.cluster.members[node.0 as usize].pause.is_set()
     }
     fn is_up(&self, node: NodeId) -> bool {
         self.cluster.state(node).is_some()

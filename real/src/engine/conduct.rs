@@ -28,6 +28,7 @@ use seedbed_runtime::host::{ExitReason, Handle};
 use seedbed_runtime::recording::About;
 use seedbed_runtime::store::faulty::Settings;
 use seedbed_runtime::task;
+use seedbed_sim::__private::pop_fault;
 use seedbed_sim::DiskModel;
 use seedbed_sim::fault::Schedule;
 
@@ -299,7 +300,17 @@ impl<'a, P: Subject> RealRun<'a, P> {
         for node in 0..setup.nodes {
             let delay =
                 setup.start.as_ref().map_or(0, |distribution| distribution.draw(roll.at(u64::from(node), 1)));
-            self.cluster.schedule(Time(delay), Due::Start(NodeId(node)));
+            self.cluster.plan_start(NodeId(node), Time(delay));
+        }
+        while self.faults.next() == Time::ZERO {
+            self.strike();
+        }
+    }
+
+    /// Begins the next fault, or ends one.
+    fn strike(&mut self) {
+        for action in pop_fault(&mut self.faults, &self.cluster, &self.cluster.lives.keys) {
+            self.cluster.act(action, &mut self.observer);
         }
     }
 
@@ -343,18 +354,14 @@ impl<'a, P: Subject> RealRun<'a, P> {
         self.count();
         let now = self.cluster.elapsed();
         if self.faults.next() <= now {
-            for action in self.faults.pop(&self.cluster, &self.cluster.lives.keys) {
-                self.cluster.act(action, &mut self.observer);
-            }
+            self.strike();
         } else if clients <= now {
             self.observer.let_clients_act(&self.prepared.loads, &mut self.cluster);
         } else {
             match self.cluster.pop() {
-                Some(Due::Start(node)) if self.cluster.members[node.0 as usize].next_life == 0 => {
-                    self.cluster.begin_life(node);
-                }
+                Some(Due::Start(node)) => self.cluster.start(node, &mut self.observer),
                 Some(Due::Command { node, id, command }) => self.command(node, id, command),
-                Some(Due::Start(_)) | None => {}
+                None => {}
             }
         }
     }
@@ -395,7 +402,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
                 self.observer.observe(Observation::Up { node, life }, &self.cluster);
                 self.cluster.members[node.0 as usize].disk_view.is_replaced = false;
             }
-            Event::Begun(handle, disk) => self.cluster.begun(node, life, handle, disk),
+            Event::Begun(handle, disk) => self.cluster.begun(node, life, handle, disk, &mut self.observer),
             Event::Step(step) if self.cluster.lives(node, life) => self.step(node, at, *step),
             Event::Kept(told) if self.cluster.lives(node, life) => self.tell(node, told),
             // It comes from a life that is over.

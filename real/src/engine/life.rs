@@ -27,6 +27,7 @@ use super::conduct::{Event, NodeEvent};
 use super::fault_policy::{SimulatedFaults, SimulatedNetwork};
 use super::links::Links;
 use super::machine::{OnFailure, WatchedStore};
+use super::pause::PauseFlag;
 use super::sending::SendingLink;
 use super::watcher::Watcher;
 
@@ -67,14 +68,26 @@ impl<P: Subject> Lives<P> {
 
     /// Begins a life of a node, at least its `number`-th, once it is connected with these peers: in a simulation nobody
     /// has to connect. What becomes of it is told as news.
-    pub(super) fn begin(&self, node: NodeId, number: u32, skew: Skew, peers: BTreeSet<NodeId>) {
+    pub(super) fn begin(
+        &self,
+        node: NodeId,
+        number: u32,
+        skew: Skew,
+        peers: BTreeSet<NodeId>,
+        pause: PauseFlag,
+    ) {
         let (store, links, news) = (self.store(node), self.links.clone(), self.news.clone());
         let policy = self.network.faults(node, &self.keys, self.began, self.hints);
         let jobs_max = (node.0 as usize).checked_rem(self.cores.len()).map_or(1, |nth| self.cores[nth]);
         let setup = Setup {
             limits: Limits { jobs_max, ..self.limits.clone() },
             key: Some(self.key),
-            services: with_listing(self.services.clone(), store.clone(), node, self.on_failure.clone()),
+            services: with_listing(
+                pause.hold(self.services.clone()),
+                store.clone(),
+                node,
+                self.on_failure.clone(),
+            ),
             skew,
             ..Setup::new(node, self.config.clone())
         };

@@ -14,6 +14,7 @@ mod lag;
 mod life;
 mod links;
 mod machine;
+mod pause;
 mod sending;
 mod streams;
 mod timers;

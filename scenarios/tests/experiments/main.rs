@@ -12,6 +12,7 @@ mod directions;
 mod distri;
 mod districloud;
 mod every_check;
+mod fault_times;
 mod growth;
 mod hostile;
 mod large_clusters;

@@ -10,6 +10,7 @@ use crate::network::Disturbance;
 /// Follows the actions of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Lasting {
+    crashed: BTreeSet<NodeId>,
     paused: BTreeSet<NodeId>,
     stalled_until: BTreeMap<NodeId, Time>,
     full: BTreeSet<NodeId>,
@@ -30,7 +31,12 @@ impl Lasting {
     pub fn note(&mut self, action: &Action, now: Time) {
         match *action {
             Action::Pause { node } => _ = self.paused.insert(node),
-            Action::Resume { node } | Action::Crash { node, .. } => _ = self.paused.remove(&node),
+            Action::Resume { node } => _ = self.paused.remove(&node),
+            Action::Crash { node, .. } => {
+                self.crashed.insert(node);
+                self.paused.remove(&node);
+            }
+            Action::Restart { node } => _ = self.crashed.remove(&node),
             Action::DiskStall { node, lasts } => {
                 let until = self.stalled_until.entry(node).or_default();
                 *until = (now + lasts).max(*until);
@@ -59,6 +65,16 @@ impl Lasting {
     #[must_use]
     pub fn is_left_down(&self, node: NodeId) -> bool {
         self.left_down.contains(&node)
+    }
+
+    /// Whether the node has crashed and waits for its restart, or is left down.
+    pub(crate) fn keeps_down(&self, node: NodeId) -> bool {
+        self.crashed.contains(&node) || self.is_left_down(node)
+    }
+
+    /// Whether a pause covers the node, which may be down.
+    pub(crate) fn keeps_paused(&self, node: NodeId) -> bool {
+        self.paused.contains(&node)
     }
 
     /// All faults that last at this time.

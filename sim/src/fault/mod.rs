@@ -4,7 +4,9 @@
 //! becomes a list of [`Action`]s with times and nodes. That list is plain data, which can be replayed, edited
 //! and shrunk.
 
+mod actions;
 mod byzantine;
+mod covers;
 mod generator;
 mod heal;
 mod hosts;
@@ -12,6 +14,7 @@ mod lasting;
 mod profile;
 mod schedule;
 mod selector;
+pub(crate) mod targets;
 mod trace;
 
 use std::fmt;
@@ -23,12 +26,13 @@ use serde::{Deserialize, Serialize};
 use crate::disk::Loss;
 use crate::network::Disturbance;
 
+pub use actions::{end_of, identities};
 pub use byzantine::{Conduct, Misbehaviour};
 pub use generator::{Generator, Kind, When};
 pub use heal::{Heal, heal, heal_except};
 pub use lasting::Lasting;
 pub use profile::{Fit, Profile};
-pub use schedule::{Impact, Schedule, end_of, identities};
+pub use schedule::{Impact, Schedule};
 pub use selector::{Groups, Scene, Selector, SelectorError};
 pub use trace::{OUTAGES_MAX, Outage, Trace, TraceError};
 
@@ -36,7 +40,7 @@ pub use trace::{OUTAGES_MAX, Outage, Trace, TraceError};
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Action {
-    /// Stops a node. It loses its memory, and a part of its disk.
+    /// Stops a node. It loses its memory, and a part of its disk. The disk of a node that is down is struck, too.
     Crash {
         /// The node that stops.
         node: NodeId,
@@ -48,7 +52,7 @@ pub enum Action {
         /// The node that starts.
         node: NodeId,
     },
-    /// Pauses a node, as a long garbage collection does. Its inputs wait.
+    /// Pauses a node, as a long garbage collection does. Its inputs and its jobs wait. A node that is down starts paused.
     Pause {
         /// The node that pauses.
         node: NodeId,

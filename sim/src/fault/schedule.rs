@@ -1,12 +1,15 @@
 //! The schedule of a run's faults. Generators make the faults one at a time, when they begin.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_contract::{Duration, Keys, NodeId, Purpose, Time};
 use seedbed_sort::ColdSort;
 
-use super::{Action, Generator, Groups, Kind, Outage, Scene, Selector, Timed, When};
-use crate::network::Disturbance;
+use super::covers::Covers;
+use super::targets::Targets;
+use super::{Action, Generator, Kind, Outage, Scene, Timed, When, end_of};
+use crate::digest::Digest;
+use crate::disk::Loss;
 
 /// What a generator has done so far. A later variant says more than an earlier one.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -20,6 +23,9 @@ pub enum Impact {
 }
 
 /// All faults of a run. By default, there are none.
+///
+/// The faults of generators add up: a node is down, paused or full while any of them covers it. At one moment, their ends precede
+/// their beginnings, and two that touch leave no gap. Single [actions](Self::act) happen just as they are given.
 #[derive(Clone, Debug)]
 pub struct Schedule {
     generators: Vec<Generator>,
@@ -28,11 +34,66 @@ pub struct Schedule {
     /// What each generator has done.
     impacts: Vec<Impact>,
     /// The next fault of each generator, and the ends of those that have begun.
-    due: BTreeMap<(Time, u64), DueFault>,
+    due: BTreeMap<Moment, DueFault>,
+    covers: Covers,
+    /// What the faults of one moment will begin, once an end of that moment has asked for it.
+    upcoming: Option<(Time, BTreeSet<Condition>)>,
     /// Orders what happens at the same time.
     order: u64,
     /// The time of the first of them, which the world compares with every event.
     next: Time,
+}
+
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+struct Moment {
+    at: Time,
+    phase: Phase,
+    order: u64,
+}
+
+const AFTER_STARTS: Moment = Moment { at: Time::ZERO, phase: Phase::AfterStarts, order: 0 };
+
+/// The order within one moment.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+enum Phase {
+    End,
+    Beginning,
+    /// The end of a fault that another one continues. In a gap between the two, a node would take steps and send messages.
+    Handover,
+    AfterStarts,
+}
+
+/// What one fault can take over from another.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+enum Condition {
+    Stopped(NodeId),
+    Full(NodeId),
+    Drifting(NodeId),
+    Links { fingerprint: u64 },
+}
+
+impl Condition {
+    fn begun_by(action: &Action) -> Option<Self> {
+        Some(match action {
+            Action::Crash { node, .. } | Action::Pause { node } => Self::Stopped(*node),
+            Action::DiskFull { node, .. } => Self::Full(*node),
+            Action::ClockDrift { node, .. } => Self::Drifting(*node),
+            Action::Disturb { from, to, how, .. } => {
+                let mut digest = Digest::new(0);
+                digest.encode(&(from, to, how));
+                Self::Links { fingerprint: digest.value() }
+            }
+            _ => return None,
+        })
+    }
+}
+
+/// The beginning or the end of one fault.
+#[derive(Default)]
+pub(crate) struct Step {
+    /// The address of the fault, if a generator has made it.
+    pub(crate) fault: Option<u64>,
+    pub(crate) actions: Vec<Action>,
 }
 
 #[derive(Clone, Debug)]
@@ -47,6 +108,11 @@ enum DueFault {
         nth: u64,
         node: NodeId,
     },
+    /// The end of what this action has begun.
+    End {
+        begun: Action,
+        fault: Option<u64>,
+    },
     Act(Action),
 }
 
@@ -58,6 +124,8 @@ impl Default for Schedule {
             addresses: Vec::new(),
             impacts: Vec::new(),
             due: BTreeMap::new(),
+            covers: Covers::default(),
+            upcoming: None,
             order: 0,
             next: Time::MAX,
         }
@@ -119,52 +187,134 @@ impl Schedule {
             self.pop(scene, keys);
         }
         self.impacts = impacts;
+        self.covers = Covers::default();
     }
 
     /// Removes all faults that have not begun, and the ends of those that have.
     pub fn clear(&mut self) {
         self.due.clear();
+        self.covers = Covers::default();
         self.next = Time::MAX;
     }
 
     /// Takes the next fault, or the end of one, and returns its actions. The caller must carry them out now,
     /// in this order.
     pub fn pop(&mut self, scene: &dyn Scene, keys: &Keys) -> Vec<Action> {
-        let Some(((at, _), due)) = self.due.pop_first() else { return Vec::new() };
-        self.actions(at, due, scene, keys)
+        self.pop_step(&Targets { scene, starts: &() }, keys).actions
     }
 
-    /// Takes the Byzantine faults of the very first moment, and returns their actions. They come before the nodes start, so
-    /// that a Byzantine node lies from its first step on.
-    pub(crate) fn pop_first_liars(&mut self, scene: &dyn Scene, keys: &Keys) -> Vec<Action> {
+    pub(crate) fn pop_step(&mut self, targets: &Targets<'_>, keys: &Keys) -> Step {
+        while let Some((moment, due)) = self.due.pop_first() {
+            if let DueFault::End { begun, .. } = &due
+                && moment.phase == Phase::End
+                && self.is_continued(begun, moment.at, targets, keys)
+            {
+                self.due.insert(Moment { phase: Phase::Handover, ..moment }, due);
+            } else {
+                return self.step(moment.at, due, targets, keys);
+            }
+        }
+        Step::default()
+    }
+
+    /// Whether a fault that begins at this time continues the one that ends.
+    fn is_continued(&mut self, begun: &Action, at: Time, targets: &Targets<'_>, keys: &Keys) -> bool {
+        if self.upcoming.as_ref().is_none_or(|(time, _)| *time != at) {
+            let first = Moment { at, phase: Phase::Beginning, order: 0 };
+            let beginnings = self.due.range(first..Moment { phase: Phase::Handover, ..first });
+            let actions = beginnings.flat_map(|(_, due)| self.foresee(due, at, targets, keys));
+            self.upcoming = Some((at, actions.filter_map(|action| Condition::begun_by(&action)).collect()));
+        }
+        self.upcoming.as_ref().is_some_and(|(_, conditions)| {
+            !conditions.is_empty() && Condition::begun_by(begun).is_some_and(|it| conditions.contains(&it))
+        })
+    }
+
+    /// The actions with which a fault will begin at this time, as far as they can be told before the ends of this moment.
+    fn foresee(&self, due: &DueFault, at: Time, targets: &Targets<'_>, keys: &Keys) -> Vec<Action> {
+        let (DueFault::Fire { generator, nth } | DueFault::Strike { generator, nth, .. }) = *due else {
+            return Vec::new();
+        };
+        let Generator { kind, when, .. } = &self.generators[generator];
+        let actions = |kind: &Kind| kind.actions(self.address(generator, nth), None, targets, keys);
+        match (due, when) {
+            (DueFault::Strike { node, .. }, _) => actions(&kind.at_node(*node)),
+            (_, When::Recorded(outages)) => {
+                let now = outages[nth as usize..].iter().take_while(|outage| outage.from <= at);
+                now.flat_map(|outage| actions(&kind.at_node(outage.node))).collect()
+            }
+            // A leader that resumes may learn that it is none any more.
+            _ if kind.aims_at_role(targets) => Vec::new(),
+            _ => actions(kind),
+        }
+    }
+
+    pub(crate) fn has_fault_before_starts(&self) -> bool {
+        self.due.keys().next().is_some_and(|first| first.at == Time::ZERO && first.phase < Phase::AfterStarts)
+    }
+
+    /// Lets the faults of the time 0 that aim at a role wait for the starts.
+    pub(crate) fn postpone_faults_of_roles(&mut self, scene: &dyn Scene) {
         let generators = &self.generators;
-        let is_byzantine = |_: &(Time, u64), due: &mut DueFault| match due {
+        let aims_at_role = |_: &Moment, due: &mut DueFault| matches!(*due, DueFault::Fire { generator, .. } if generators[generator].kind.aims_at_role(scene));
+        for (moment, due) in Vec::from_iter(self.due.extract_if(..AFTER_STARTS, aims_at_role)) {
+            self.due.insert(Moment { phase: Phase::AfterStarts, ..moment }, due);
+        }
+    }
+
+    /// Takes the Byzantine faults of the very first moment, and returns their actions. They come before the other faults, which
+    /// may name the twins.
+    pub(crate) fn pop_first_liars(&mut self, targets: &Targets<'_>, keys: &Keys) -> Vec<Action> {
+        let generators = &self.generators;
+        let is_byzantine = |_: &Moment, due: &mut DueFault| match due {
             DueFault::Fire { generator, .. } => matches!(generators[*generator].kind, Kind::Byzantine(..)),
             DueFault::Act(action) => action.is_byzantine(),
-            DueFault::Strike { .. } => false,
+            DueFault::Strike { .. } | DueFault::End { .. } => false,
         };
-        let first: Vec<_> = self.due.extract_if(..=(Time::ZERO, u64::MAX), is_byzantine).collect();
-        first.into_iter().flat_map(|((at, _), due)| self.actions(at, due, scene, keys)).collect()
+        let first: Vec<_> = self.due.extract_if(..AFTER_STARTS, is_byzantine).collect();
+        first.into_iter().flat_map(|(moment, due)| self.step(moment.at, due, targets, keys).actions).collect()
     }
 
-    /// The actions that are planned, such as the ends of the faults that have begun.
-    pub(crate) fn planned(&self) -> impl Iterator<Item = &Action> {
-        self.due.values().filter_map(|due| if let DueFault::Act(action) = due { Some(action) } else { None })
+    /// Clears the schedule. Returns the actions that were planned, such as the ends of the faults that have begun.
+    pub(crate) fn take_planned(&mut self) -> Vec<Action> {
+        let planned = std::mem::take(&mut self.due).into_iter().filter_map(|(moment, due)| match due {
+            DueFault::Act(action) => Some(action),
+            DueFault::End { begun, .. } => self.covers.end(&begun, moment.at),
+            DueFault::Fire { .. } | DueFault::Strike { .. } => None,
+        });
+        let planned = planned.collect();
+        self.clear();
+        planned
+    }
+
+    /// Notes a crash that no generator has made, and plans its end.
+    pub(crate) fn add_outage(&mut self, node: NodeId, loss: Loss, until: Time) {
+        self.covers.keep_down(node, until);
+        self.insert(until, DueFault::End { begun: Action::Crash { node, loss }, fault: None });
     }
 
     /// The actions of what has just been taken from the schedule.
-    fn actions(&mut self, at: Time, due: DueFault, scene: &dyn Scene, keys: &Keys) -> Vec<Action> {
-        self.next = self.due.first_key_value().map_or(Time::MAX, |((at, _), _)| *at);
+    fn step(&mut self, at: Time, due: DueFault, targets: &Targets<'_>, keys: &Keys) -> Step {
+        self.next = self.due.keys().next().map_or(Time::MAX, |first| first.at);
         match due {
-            DueFault::Act(action) => vec![action],
+            DueFault::Act(action) => {
+                if let Action::Crash { node, .. } = action {
+                    // The list has its own restart.
+                    self.covers.keep_down(node, Time::MAX);
+                }
+                Step { fault: None, actions: vec![action] }
+            }
+            DueFault::End { begun, fault } => {
+                Step { fault, actions: Vec::from_iter(self.covers.end(&begun, at)) }
+            }
             DueFault::Fire { generator, nth } => {
                 if !self.generators[generator].kind.has(nth) {
-                    return Vec::new();
+                    return Step::default();
                 }
                 self.plan(generator, nth + 1, at, keys);
-                let actions = self.fire(generator, nth, at, scene, keys);
+                let actions = self.fire(generator, nth, at, targets, keys);
                 self.note_impact(generator, &actions);
-                actions
+                Step { fault: Some(self.address(generator, nth)), actions }
             }
             DueFault::Strike { generator, nth, node } => {
                 let source = &self.generators[generator];
@@ -176,9 +326,9 @@ impl Schedule {
                 if let Some(lasts) = lasts {
                     self.plan_strike(generator, node, nth + 1, at + lasts, keys);
                 }
-                let actions = self.begin(&kind, self.address(generator, nth), at, lasts, scene, keys);
+                let actions = self.begin(&kind, self.address(generator, nth), at, lasts, targets, keys);
                 self.note_impact(generator, &actions);
-                actions
+                Step { fault: Some(self.address(generator, nth)), actions }
             }
         }
     }
@@ -217,13 +367,13 @@ impl Schedule {
         self.insert(at, DueFault::Strike { generator, nth, node });
     }
 
-    fn fire(&mut self, index: usize, nth: u64, at: Time, scene: &dyn Scene, keys: &Keys) -> Vec<Action> {
+    fn fire(&mut self, index: usize, nth: u64, at: Time, targets: &Targets<'_>, keys: &Keys) -> Vec<Action> {
         let address = self.address(index, nth);
         let generator = &self.generators[index];
         if let When::Recorded(outages) = &generator.when {
             let Outage { node, until, .. } = outages[nth as usize];
             let kind = generator.kind.at_node(node);
-            return self.begin(&kind, address, at, Some(until.since(at)), scene, keys);
+            return self.begin(&kind, address, at, Some(until.since(at)), targets, keys);
         }
         let (kind, lengths) = (generator.kind.clone(), generator.lasts.clone());
         let lasts = |which: u64| {
@@ -234,12 +384,12 @@ impl Schedule {
             // Each newcomer of a group has a session of its own.
             let start_of = |nth: u64| (nodes.len() as u64 * nth).div_ceil(*groups as u64) as usize;
             let join = |node: &NodeId| {
-                self.begin(&kind.at_node(*node), address, at, lasts(LASTS | u64::from(node.0)), scene, keys)
+                self.begin(&kind.at_node(*node), address, at, lasts(LASTS | u64::from(node.0)), targets, keys)
             };
             return nodes[start_of(nth)..start_of(nth + 1)].iter().flat_map(join).collect();
         }
         let lasts = lasts(u64::MAX - 1);
-        self.begin(&kind, address, at, lasts, scene, keys)
+        self.begin(&kind, address, at, lasts, targets, keys)
     }
 
     /// Begins a fault with this address and plans its end. Returns its actions.
@@ -249,56 +399,15 @@ impl Schedule {
         address: u64,
         at: Time,
         lasts: Option<Duration>,
-        scene: &dyn Scene,
+        targets: &Targets<'_>,
         keys: &Keys,
     ) -> Vec<Action> {
-        let roll = keys.roll(Purpose::Fault);
-        let pick = |selector: &Selector| selector.resolve(scene, roll, address);
-        let up = |node: &NodeId| scene.is_up(*node);
-        let each = |nodes: Vec<NodeId>, begin: &dyn Fn(NodeId) -> Action| -> Vec<Action> {
-            nodes.into_iter().map(begin).collect()
-        };
-        let actions = match kind {
-            Kind::Crash(who, loss) => {
-                let nodes = pick(who).into_iter().filter(up).collect();
-                each(nodes, &|node| Action::Crash { node, loss: *loss })
-            }
-            Kind::Pause(who) => {
-                each(pick(who).into_iter().filter(up).collect(), &|node| Action::Pause { node })
-            }
-            Kind::Partition(groups) => partition(groups, address, scene, &pick),
-            Kind::Links(from, to, both, how) => {
-                let from = pick(from);
-                let to = other_end(&from, |attempt| to.resolve(scene, roll, address | OTHER_END | attempt));
-                links(address, &from, &to, *both, *how)
-            }
-            Kind::DiskStall(who) => {
-                let lasts = lasts.unwrap_or(Duration::MAX);
-                each(pick(who), &|node| Action::DiskStall { node, lasts })
-            }
-            Kind::DiskFull(who) => each(pick(who), &|node| Action::DiskFull { node, full: true }),
-            Kind::DiskError(who) => each(pick(who), &|node| Action::DiskError { node }),
-            Kind::DiskRot(who) => each(pick(who), &|node| Action::DiskRot { node }),
-            Kind::Restore(who) => each(pick(who), &|node| Action::DiskCopy { node }),
-            Kind::OldCopy(who) => each(pick(who), &|node| Action::DiskCopyByHand { node }),
-            Kind::ClockJump(who, by) => each(pick(who), &|node| Action::ClockJump { node, by: *by }),
-            Kind::ClockDrift(who, ppb) => each(pick(who), &|node| Action::ClockDrift { node, ppb: *ppb }),
-            Kind::Join { nodes, .. } => each(nodes.to_vec(), &|node| Action::Join { node }),
-            Kind::Leave(who, grace) => {
-                let members = identities(pick(who), scene).into_iter().filter(|node| scene.is_member(*node));
-                each(members.collect(), &|node| Action::Leave { node, grace: *grace })
-            }
-            Kind::Byzantine(who, conduct) => {
-                let receivers =
-                    |to: &Selector| identities(to.resolve(scene, roll, address | OTHER_END), scene);
-                conduct.actions(&identities(pick(who), scene), address, &receivers)
-            }
-        };
-        if let Some(lasts) = lasts {
-            for action in &actions {
-                if let Some(end) = end_of(action) {
-                    self.act(at + lasts, end);
-                }
+        let until = lasts.map_or(Time::MAX, |lasts| at + lasts);
+        let mut actions = Vec::new();
+        for begun in kind.actions(address, lasts, targets, keys) {
+            self.covers.begin(&begun, until, targets, &mut actions);
+            if lasts.is_some() && end_of(&begun).is_some() {
+                self.insert(until, DueFault::End { begun, fault: Some(address) });
             }
         }
         actions
@@ -317,19 +426,9 @@ impl Schedule {
     fn insert(&mut self, at: Time, due: DueFault) {
         self.order += 1;
         self.next = self.next.min(at);
-        self.due.insert((at, self.order), due);
+        let phase = if matches!(due, DueFault::End { .. }) { Phase::End } else { Phase::Beginning };
+        self.due.insert(Moment { at, phase, order: self.order }, due);
     }
-}
-
-/// The same nodes in ascending order, with each second twin replaced by the first.
-pub fn identities(mut nodes: Vec<NodeId>, scene: &dyn Scene) -> Vec<NodeId> {
-    let count = scene.nodes();
-    if nodes.last().is_some_and(|last| last.0 >= count) {
-        nodes.iter_mut().for_each(|node| node.0 %= count);
-        nodes.sort_unstable();
-        nodes.dedup();
-    }
-    nodes
 }
 
 /// The addresses of generators. Each depends on the generator's kind, and on its position among those of the
@@ -350,105 +449,3 @@ fn addresses(generators: &[Generator]) -> Vec<u64> {
 /// address, so that no draw depends on the other nodes.
 const UP: u64 = 1 << 32;
 const LASTS: u64 = 1 << 33;
-
-/// Set in the address of a fault for the draws of a link's other end.
-const OTHER_END: u64 = 1 << 7;
-/// The largest number of such draws, until one finds a node that is not the first end.
-const ATTEMPTS: u64 = 1 << 6;
-
-/// Draws the other end of a link. It must differ from the first end, because no node has a link to itself.
-fn other_end(from: &[NodeId], draw: impl Fn(u64) -> Vec<NodeId>) -> Vec<NodeId> {
-    let apart = |mut to: Vec<NodeId>| {
-        if let [only] = from {
-            to.retain(|node| node != only);
-        }
-        to
-    };
-    (0..ATTEMPTS).map(draw).map(apart).find(|to| !to.is_empty()).unwrap_or_default()
-}
-
-/// Returns the action that ends the effect of another one, if there is one.
-#[must_use]
-pub fn end_of(action: &Action) -> Option<Action> {
-    match *action {
-        Action::Crash { node, .. } => Some(Action::Restart { node }),
-        Action::Pause { node } => Some(Action::Resume { node }),
-        Action::Disturb { number, .. } => Some(Action::Calm { number }),
-        Action::DiskFull { node, full: true } => Some(Action::DiskFull { node, full: false }),
-        Action::ClockDrift { node, .. } => Some(Action::ClockDrift { node, ppb: 0 }),
-        Action::DiskCopy { node } | Action::DiskCopyByHand { node } => Some(Action::DiskRestore { node }),
-        Action::Join { node } => Some(Action::Leave { node, grace: Duration::ZERO }),
-        Action::Misbehave { number, node, .. } => Some(Action::Behave { number, node }),
-        // These know their duration, or have none.
-        Action::DiskStall { .. }
-        | Action::Byzantine { .. }
-        | Action::Twin { .. }
-        | Action::Forget { .. }
-        | Action::DiskError { .. }
-        | Action::DiskRot { .. }
-        | Action::ClockJump { .. } => None,
-        // These are ends themselves.
-        Action::Restart { .. }
-        | Action::Resume { .. }
-        | Action::Calm { .. }
-        | Action::Leave { .. }
-        | Action::Behave { .. }
-        | Action::DiskRestore { .. }
-        | Action::DiskFull { full: false, .. } => None,
-    }
-}
-
-/// Begins a fault of the links from some nodes to others, and of those in the other direction if `both` is
-/// true. No link is affected twice.
-fn links(number: u64, from: &[NodeId], to: &[NodeId], both: bool, how: Disturbance) -> Vec<Action> {
-    let mut ways = vec![(from.to_vec(), to.to_vec())];
-    if both {
-        let is_shared = |node: &NodeId| from.binary_search(node).is_ok() && to.binary_search(node).is_ok();
-        let (shared, only_to): (Vec<NodeId>, Vec<NodeId>) = to.iter().copied().partition(is_shared);
-        if how == Disturbance::Cut || shared.len() < 2 {
-            // Cutting a link twice does no harm, and a single node has no link to itself.
-            ways.push((to.to_vec(), from.to_vec()));
-        } else {
-            // Links between nodes that are on both sides are already included.
-            let only_from = from.iter().copied().filter(|node| !is_shared(node)).collect();
-            ways.extend([(only_to, from.to_vec()), (shared, only_from)]);
-            ways.retain(|(from, to)| !from.is_empty() && !to.is_empty());
-        }
-    }
-    (number..).zip(ways).map(|(number, (from, to))| Action::Disturb { number, from, to, how }).collect()
-}
-
-/// Cuts the links between each side and all others.
-fn partition(
-    groups: &Groups,
-    address: u64,
-    scene: &dyn Scene,
-    pick: &dyn Fn(&Selector) -> Vec<NodeId>,
-) -> Vec<Action> {
-    let mut rest: Vec<NodeId> = (0..scene.nodes()).map(NodeId).chain(scene.twins()).collect();
-    let mut sides: Vec<Vec<NodeId>> = Vec::new();
-    for group in groups {
-        let (side, left): (Vec<_>, Vec<_>) = {
-            let picked = pick(group);
-            rest.into_iter().partition(|node| picked.binary_search(node).is_ok())
-        };
-        sides.push(side);
-        rest = left;
-    }
-    sides.push(rest);
-    sides.retain(|side| !side.is_empty());
-    let cut = |index: usize| {
-        let others = sides
-            .iter()
-            .enumerate()
-            .filter(|(other, _)| *other != index)
-            .flat_map(|(_, side)| side.iter().copied());
-        Action::Disturb {
-            number: address + index as u64,
-            from: sides[index].clone(),
-            to: others.collect(),
-            how: Disturbance::Cut,
-        }
-    };
-    if sides.len() < 2 { Vec::new() } else { (0..sides.len()).map(cut).collect() }
-}

@@ -4,7 +4,6 @@ use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{Duration, Effect, EffectOf, NodeId, Protocol, Time};
 
 use super::World;
-use crate::fault::Action;
 use crate::{Down, Loss, Watch};
 
 /// Where a node crashes.
@@ -96,7 +95,8 @@ impl<P: Protocol> World<P> {
             watch.cuts_step();
         }
         watch.stepped(self, node, &self.effects);
-        if point.is_none() && self.step_cost(node).is_some() {
+        let starts_paused = step == 0 && self.lasting.keeps_paused(node);
+        if point.is_none() && (self.step_cost(node).is_some() || starts_paused) {
             return self.compute(node, step);
         }
         self.carry_out(node, step, watch);
@@ -104,7 +104,7 @@ impl<P: Protocol> World<P> {
             self.usage.note_crash(point);
             self.end_life(node, loss, Down::Crash, watch);
             if let Some(lasts) = lasts {
-                self.faults.act(now + lasts, Action::Restart { node });
+                self.faults.add_outage(node, loss, now + lasts);
             }
         }
     }

@@ -109,6 +109,8 @@ pub(crate) enum Other<P: Protocol> {
     Ran {
         life: u16,
         job: P::Job,
+        /// By the clock of the node's CPU.
+        done: u64,
     },
     /// A CPU that is shared may have done a job.
     Served {

@@ -207,8 +207,8 @@ impl<P: Protocol> World<P> {
                 Err(_) => self.drop_message(NodeId(source), to, Drop::Damaged, watch),
             },
             // A fault may have started it before, and stopped it since.
-            Other::Start if slot.has_lived() => {}
-            Other::Start => self.begin_life(to, watch),
+            Other::Start if self.has_started(to) => {}
+            Other::Start => self.start_unless_crashed(to, watch),
             Other::Command { id, .. } if !is_up => watch.refused(self, to, id),
             Other::Command { id, command } => {
                 watch.command(self, to, id, &command);
@@ -233,7 +233,7 @@ impl<P: Protocol> World<P> {
                 self.step(to, Input::Full { record }, watch);
                 self.release(to, watch);
             }
-            Other::Ran { life, job } if is_up && life == now_life => self.ran(to, job, watch),
+            Other::Ran { life, job, done } if is_up && life == now_life => self.ran(to, job, done, watch),
             Other::Served { life } if is_up && life == now_life => self.served(to),
             Other::Idle { life } if is_up && life == now_life => self.finish_step(to, watch),
             Other::ClockJumped { life } if is_up && life == now_life => self.take_clock_jump(to, watch),

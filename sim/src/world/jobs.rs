@@ -25,17 +25,17 @@ impl<P: Protocol> World<P> {
         {
             width = (demands.cores)(state, &job).max(1);
         }
-        let (now, life, span) = (self.now, self.slots[node.0 as usize].life, model.span(cost));
+        let (now, life, span) = (self.cpu_time(node), self.slots[node.0 as usize].life, model.span(cost));
         let cpu = self.rare(node).cpu.get_or_insert_with(|| Box::new(Cpu::new(model)));
         match &mut **cpu {
             Cpu::FirstCome(cores) => {
                 let done = cores.add(now, span, width);
-                self.other(done, node, Other::Ran { life, job });
+                self.at_cpu_time(done, node, Other::Ran { life, job, done });
             }
             Cpu::Sharing(sharing) => {
                 sharing.add(now, span, width, job);
                 if let Some(at) = sharing.next_entry() {
-                    self.other(at, node, Other::Served { life });
+                    self.at_cpu_time(at, node, Other::Served { life });
                 }
             }
         }
@@ -48,9 +48,9 @@ impl<P: Protocol> World<P> {
         if let Cpu::Sharing(sharing) = &mut *cpu
             && let Some(state) = self.state(node)
         {
-            sharing.retain(self.now, |job| state.wants_job(job));
+            sharing.retain(self.cpu_time(node), |job| state.wants_job(job));
             if let Some(at) = sharing.next_entry() {
-                self.other(at, node, Other::Served { life: self.slots[node.0 as usize].life });
+                self.at_cpu_time(at, node, Other::Served { life: self.slots[node.0 as usize].life });
             }
         }
         self.rare(node).cpu = Some(cpu);
@@ -63,25 +63,39 @@ impl<P: Protocol> World<P> {
             .map_or_else(CpuModel::default, |nth| cpus[nth])
     }
 
-    /// The CPU works on while its node is held; an outcome is an input like any other.
+    /// A pause has moved the time at which the next job is done.
+    pub(super) fn resume_shared_cpu(&mut self, node: NodeId) {
+        if let Some(Cpu::Sharing(sharing)) = self.rare(node).cpu.as_deref_mut()
+            && let Some(at) = sharing.renew_entry()
+        {
+            self.at_cpu_time(at, node, Other::Served { life: self.slots[node.0 as usize].life });
+        }
+    }
+
+    /// The CPU works on while its node is busy; an outcome is an input like any other.
     #[cold]
     pub(super) fn served(&mut self, node: NodeId) {
-        let (now, life) = (self.now, self.slots[node.0 as usize].life);
+        let (now, life) = (self.cpu_time(node), self.slots[node.0 as usize].life);
         let Some(mut cpu) = self.rare(node).cpu.take() else { return };
         if let Cpu::Sharing(sharing) = &mut *cpu
             && sharing.come_up(now)
         {
             while let Some(job) = sharing.pop() {
-                self.other(now, node, Other::Ran { life, job });
+                self.at_cpu_time(now, node, Other::Ran { life, job, done: now });
             }
             if let Some(at) = sharing.next_entry() {
-                self.other(at, node, Other::Served { life });
+                self.at_cpu_time(at, node, Other::Served { life });
             }
         }
         self.rare(node).cpu = Some(cpu);
     }
 
-    pub(super) fn ran(&mut self, node: NodeId, job: P::Job, watch: &mut impl Watch<P>) {
+    pub(super) fn ran(&mut self, node: NodeId, job: P::Job, done: u64, watch: &mut impl Watch<P>) {
+        // A pause has come in between.
+        if self.cpu_time(node) < done {
+            let life = self.slots[node.0 as usize].life;
+            return self.at_cpu_time(done, node, Other::Ran { life, job, done });
+        }
         let perform = self.job_runner.perform;
         let config = self.config_of(node).clone();
         let disk = self.rare(node).disk.get_or_insert_default();

@@ -112,7 +112,7 @@ impl<P: Protocol> World<P> {
             self.rare.resize_with(self.slots.len(), || None);
         }
         self.set_clock(twin);
-        if self.has_begun {
+        if self.stage == super::Stage::Begun {
             self.begin_life(twin, watch);
         }
     }

@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use seedbed_contract::{Duration, Input, Life, NodeId, Occasion, Protocol, Purpose, Time, View};
 
-use super::view::BeforeStart;
-use super::{Body, Event, NOBODY, Other, World, number};
+use super::{Body, Event, NOBODY, Other, Stage, World, number};
 use crate::clock::{Clock, Origin};
 use crate::disk::{CopyWay, DiskCompletion, Loss};
 use crate::fault::{self, Action, Heal, Lasting, Schedule, Timed};
@@ -22,6 +21,9 @@ impl<P: Protocol> World<P> {
         let me = self.identity(node);
         if slot.is_up || slot.life == LIVES_MAX || !self.roster.is_member(me) {
             return;
+        }
+        if let Stage::FirstFaults { deferred } = &mut self.stage {
+            return deferred.push(node);
         }
         let life = if slot.has_lived() { Life(slot.life().0 + 1) } else { Life(0) };
         if self.rare_of(node).and_then(|rare| rare.disk.as_ref()).is_some_and(|disk| disk.is_rotten) {
@@ -56,7 +58,11 @@ impl<P: Protocol> World<P> {
             self.disk(node).is_replaced = false;
         }
         self.hint(node, true);
-        self.step(node, Input::Start { log }, watch);
+        if self.lasting.keeps_paused(node) {
+            self.start_paused(node, Input::Start { log }, watch);
+        } else {
+            self.step(node, Input::Start { log }, watch);
+        }
         if let Some(members) = members {
             self.other(self.now, node, Other::Members(members));
         }
@@ -65,8 +71,13 @@ impl<P: Protocol> World<P> {
     /// Stops a node. It loses its memory, and the data of its disk that `loss` names.
     pub(super) fn end_life(&mut self, node: NodeId, loss: Loss, why: Down, watch: &mut impl Watch<P>) {
         if !self.slots[node.0 as usize].is_up {
-            // The power may fail after the process has crashed.
-            if matches!(loss, Loss::Unsynced | Loss::Torn) && self.has_unsynced(node) {
+            let loses_data = match loss {
+                // The power may fail after the process has crashed.
+                Loss::Unsynced | Loss::Torn => self.has_unsynced(node),
+                Loss::Everything => self.has_started(node),
+                Loss::Nothing => false,
+            };
+            if loses_data {
                 self.crash_disk(node, loss);
             }
             return self.crash_operating_system(node, loss, watch);
@@ -127,7 +138,7 @@ impl<P: Protocol> World<P> {
     }
 
     /// Tells all other nodes, after the delay for hints, that a node started or stopped.
-    fn hint(&mut self, peer: NodeId, up: bool) {
+    pub(super) fn hint(&mut self, peer: NodeId, up: bool) {
         let Some(after) = self.setup.hints.filter(|_| peer == self.identity(peer)) else { return };
         let twins =
             self.twins().into_iter().filter(|twin| Some(*twin) != self.twin_of(peer)).collect::<Vec<_>>();
@@ -157,7 +168,7 @@ impl<P: Protocol> World<P> {
     }
 
     /// Lets a node handle the inputs that waited, unless it is paused or computes.
-    fn go_on(&mut self, node: NodeId, watch: &mut impl Watch<P>) {
+    pub(super) fn go_on(&mut self, node: NodeId, watch: &mut impl Watch<P>) {
         let held = self.rare(node).held;
         if held.computing {
             self.finish_step(node, watch);
@@ -171,19 +182,11 @@ impl<P: Protocol> World<P> {
     #[cold]
     pub(super) fn strike(&mut self, watch: &mut impl Watch<P>) {
         let mut faults: Schedule = std::mem::take(&mut self.faults);
-        let actions = faults.pop(&*self, &self.keys);
+        let step = faults.pop_step(&self.targets(), &self.keys);
         self.faults = faults;
-        for action in actions {
-            self.act(action, watch);
+        for action in step.actions {
+            self.act_for(step.fault, action, watch);
         }
-    }
-
-    /// Begins the Byzantine faults that are due before the nodes start.
-    pub(super) fn strike_first_liars(&mut self, watch: &mut impl Watch<P>) {
-        let mut faults: Schedule = std::mem::take(&mut self.faults);
-        let actions = faults.pop_first_liars(&BeforeStart(self), &self.keys);
-        self.faults = faults;
-        actions.into_iter().for_each(|action| self.act(action, watch));
     }
 
     /// Whether an action has anything to act on.
@@ -203,6 +206,11 @@ impl<P: Protocol> World<P> {
 
     /// Carries out one effect of a fault now, such as a crash. Does nothing if the node does not exist.
     pub fn act(&mut self, action: Action, watch: &mut impl Watch<P>) {
+        self.act_for(None, action, watch);
+    }
+
+    /// The address of the fault tells its copy of a disk from those of others.
+    fn act_for(&mut self, fault: Option<u64>, action: Action, watch: &mut impl Watch<P>) {
         if !self.is_possible(&action) {
             return;
         }
@@ -219,17 +227,10 @@ impl<P: Protocol> World<P> {
                 }
             }
             Action::Restart { node } => self.begin_life(*node, watch),
-            Action::Pause { node } => {
-                if self.slots[node.0 as usize].is_up {
-                    self.rare(*node).held.paused = true;
-                }
-            }
-            Action::Resume { node } => {
-                if self.rare_of(*node).is_some_and(|rare| rare.held.paused) {
-                    self.rare(*node).held.paused = false;
-                    self.go_on(*node, watch);
-                }
-            }
+            // Watches hear of it when the node starts.
+            Action::Pause { node } if !self.slots[node.0 as usize].is_up => return,
+            Action::Pause { node } => self.pause(*node),
+            Action::Resume { node } => self.resume(*node, watch),
             Action::Disturb { number, from, to, how } => {
                 // A list from outside may name any node: a set is as large as its largest member.
                 let is_here = |node: &NodeId| self.exists(*node);
@@ -256,13 +257,13 @@ impl<P: Protocol> World<P> {
                 let draw = self.keys.roll(Purpose::Disk).at(u64::from(node.0), !self.now);
                 self.disk(*node).rot(draw);
             }
-            Action::DiskCopy { node } => self.disk(*node).save_copy(CopyWay::Restore, now),
-            Action::DiskCopyByHand { node } => self.disk(*node).save_copy(CopyWay::ByHand, now),
+            Action::DiskCopy { node } => self.disk(*node).save_copy(CopyWay::Restore, fault, now),
+            Action::DiskCopyByHand { node } => self.disk(*node).save_copy(CopyWay::ByHand, fault, now),
             Action::DiskRestore { node } => {
                 // A node that another fault has stopped finds the old disk when that fault ends.
                 let was_up = self.slots[node.0 as usize].is_up;
                 self.end_life(*node, Loss::Unsynced, Down::Crash, watch);
-                self.disk(*node).restore_copy(now);
+                self.disk(*node).restore_copy(fault, now);
                 if was_up {
                     self.begin_life(*node, watch);
                 }
@@ -311,11 +312,10 @@ impl<P: Protocol> World<P> {
 
     /// Like [`heal`](Self::heal), but these nodes crash if they are up, and stay down.
     pub fn heal_except(&mut self, down: &[NodeId], watch: &mut impl Watch<P>) {
-        let ends = self.faults.planned().filter(|action| matches!(action, Action::Behave { .. }));
-        for end in ends.cloned().collect::<Vec<_>>() {
+        let planned = self.faults.take_planned();
+        for end in planned.into_iter().filter(|action| matches!(action, Action::Behave { .. })) {
             self.act(end, watch);
         }
-        self.faults.clear();
         self.crash_points.clear();
         self.lasting = Lasting::healed_except(down);
         watch.heals(self);

@@ -15,9 +15,11 @@ mod life;
 mod operating_system;
 mod outgoing;
 mod past;
+mod pause;
 mod plain;
 mod roles;
 mod roster;
+mod start;
 mod temporary_faults;
 mod usage;
 mod value;
@@ -54,11 +56,12 @@ use outgoing::Outgoing;
 pub use past::{RecordedLife, Replaying};
 use roles::RoleIndex;
 use roster::Roster;
+use start::Stage;
 pub use usage::Usage;
 
 /// The version of the simulator's model. Every change that moves a random draw or the order of events raises
 /// it. With the same model version, scenario and seed, a run has the same digest.
-pub const MODEL_VERSION: u32 = 22;
+pub const MODEL_VERSION: u32 = 23;
 
 /// The description of a world: its nodes, network, disks, clocks, CPUs, and its seed.
 #[derive(Clone, Debug, Default)]
@@ -165,8 +168,7 @@ pub struct World<P: Protocol> {
     /// Only if clients of a large cluster choose nodes by their role.
     role_index: Option<Box<RoleIndex>>,
     liars: Liars,
-    /// Whether [`start`](Self::start) has started the nodes.
-    has_begun: bool,
+    stage: Stage,
     faults: Schedule,
     crash_points: Vec<PendingCrash>,
     usage: Usage,
@@ -251,7 +253,7 @@ impl<P: Protocol> World<P> {
             roster: Roster::new(setup.nodes),
             role_index: None,
             liars: Liars::new(),
-            has_begun: false,
+            stage: Stage::New,
             digest: Digest::new(setup.seed),
             setup: Arc::new(setup),
             config,
@@ -305,22 +307,6 @@ impl<P: Protocol> World<P> {
     fn config_of(&self, node: NodeId) -> &Arc<P::Config> {
         let class = self.network.classes().position(self.identity(node));
         class.and_then(|class| self.class_configs.get(class)?.as_ref()).unwrap_or(&self.config)
-    }
-
-    /// Starts all nodes but the newcomers, each after its start delay if it has one. Byzantine faults of the time 0 come first.
-    pub fn start(&mut self, watch: &mut impl Watch<P>) {
-        self.strike_first_liars(watch);
-        self.has_begun = true;
-        for node in (0..self.setup.nodes).map(NodeId).chain(self.twins()) {
-            let delay = self.setup.start.as_ref().map_or(0, |distribution| {
-                distribution.draw(self.keys.roll(Purpose::Layout).at(u64::from(node.0), 1))
-            });
-            if delay == 0 {
-                self.begin_life(node, watch);
-            } else {
-                self.push(self.now + delay, node, NOBODY, Body::Other(Box::new(Other::Start)));
-            }
-        }
     }
 
     /// Replaces the faults to come.

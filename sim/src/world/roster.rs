@@ -12,6 +12,9 @@ use crate::watch::{Down, Watch};
 pub(super) struct Roster {
     /// The members that are up.
     up: NodeSet,
+    ever_up: NodeSet,
+    /// The nodes whose first start an outage has covered.
+    missed_start: NodeSet,
     newcomers: NodeSet,
     /// The newcomers that have not joined yet.
     awaited: NodeSet,
@@ -39,6 +42,16 @@ impl Roster {
 
     pub(super) fn note_up(&mut self, node: NodeId) {
         self.up.insert(node);
+        self.ever_up.insert(node);
+    }
+
+    pub(super) fn has_been_up(&self, node: NodeId) -> bool {
+        self.ever_up.contains(node)
+    }
+
+    /// Returns false if that is known already.
+    pub(super) fn note_missed_start(&mut self, node: NodeId) -> bool {
+        self.missed_start.insert(node)
     }
 
     pub(super) fn note_down(&mut self, node: NodeId) {
@@ -81,7 +94,7 @@ impl<P: Protocol> World<P> {
         self.roster.awaited.remove(node);
         self.touch_role(node);
         for instance in self.instances(node) {
-            self.begin_life(instance, watch);
+            self.start_unless_crashed(instance, watch);
         }
     }
 

@@ -8,13 +8,11 @@ use crate::watch::Watch;
 
 impl<P: Protocol> World<P> {
     pub(crate) fn end_temporary_faults(&mut self, watch: &mut impl Watch<P>) {
-        let is_end = |action: &&Action| {
+        let is_end = |action: &Action| {
             matches!(action, Action::Restart { .. } | Action::Resume { .. } | Action::Calm { .. })
         };
-        let ends: Vec<Action> = self.faults.planned().filter(is_end).cloned().collect();
-        self.faults.clear();
         self.crash_points.clear();
-        for end in ends {
+        for end in self.faults.take_planned().into_iter().filter(is_end) {
             self.act(end, watch);
         }
     }

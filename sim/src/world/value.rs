@@ -30,7 +30,7 @@ impl<P: Protocol> Clone for World<P> {
             roster: self.roster.clone(),
             role_index: self.role_index.clone(),
             liars: self.liars.clone(),
-            has_begun: self.has_begun,
+            stage: self.stage.clone(),
             faults: self.faults.clone(),
             crash_points: self.crash_points.clone(),
             usage: self.usage.clone(),

@@ -103,33 +103,3 @@ impl<P: Protocol> Scene for World<P> {
         nodes
     }
 }
-
-/// A world whose nodes are about to start. Selectors take them as up, with the roles in which they boot.
-pub(super) struct BeforeStart<'a, P: Protocol>(pub(super) &'a World<P>);
-
-impl<P: Protocol> Scene for BeforeStart<'_, P> {
-    fn nodes(&self) -> u32 {
-        self.0.setup.nodes
-    }
-    fn is_up(&self, node: NodeId) -> bool {
-        self.is_member(node)
-    }
-    fn role(&self, node: NodeId) -> &'static str {
-        if self.is_member(node) { P::boot(self.0.config_of(node), node).role() } else { "" }
-    }
-    fn name(&self, node: NodeId) -> &str {
-        self.0.name(node)
-    }
-    fn region(&self, node: NodeId) -> &str {
-        self.0.region(node)
-    }
-    fn class(&self, node: NodeId) -> &str {
-        Scene::class(self.0, node)
-    }
-    fn has_class(&self, name: &str) -> bool {
-        self.0.has_class(name)
-    }
-    fn is_member(&self, node: NodeId) -> bool {
-        self.0.is_member(node)
-    }
-}

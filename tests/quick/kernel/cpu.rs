@@ -126,12 +126,15 @@ fn a_crash_ends_all_jobs_and_what_is_left_of_them_means_nothing() {
     }
 }
 
-/// Nor does a disk that stalls, or a clock that runs fast.
+/// A disk that stalls, or a clock that runs fast, changes nothing.
 #[test]
-fn a_cpu_works_on_while_its_node_is_paused() {
+fn a_cpu_stands_still_while_its_node_is_paused() {
     let jobs = [(0, 10 * MS), (0, 6 * MS), (0, 100 * MS)];
-    let orders = [(Discipline::FirstCome, [0, 1, 2]), (Discipline::ProcessorSharing, [1, 0, 2])];
-    for (discipline, order) in orders {
+    let orders = [
+        (Discipline::FirstCome, [0, 1, 2], [10, 16, 116]),
+        (Discipline::ProcessorSharing, [1, 0, 2], [18, 26, 116]),
+    ];
+    for (discipline, order, ends) in orders {
         let (mut world, mut log) = with_jobs(&[cpu(1, discipline)], &jobs);
         world.run_until(at(1), &mut log);
         world.act(Action::Pause { node: ZERO }, &mut log);
@@ -141,7 +144,7 @@ fn a_cpu_works_on_while_its_node_is_paused() {
         assert_eq!(done(&log), []);
         world.act(Action::Resume { node: ZERO }, &mut log);
         world.run_until(at(200), &mut log);
-        let expected = [60, 60, 116].map(|end| end * MS).into_iter().zip(order).collect::<Vec<_>>();
+        let expected = ends.map(|end| (end + 59) * MS).into_iter().zip(order).collect::<Vec<_>>();
         assert_eq!(done(&log), expected, "{discipline}");
     }
 }

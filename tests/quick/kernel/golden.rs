@@ -12,11 +12,11 @@ use crate::puppet::{Message, Puppet, at, joined, ms, run};
 
 /// The model version and, under it, the digests of the three worlds below.
 const GOLDEN: (u32, [(&str, u64); 3]) = (
-    22,
+    23,
     [
         ("phold", 0x7706_caf4_c524_b31b),
         ("a bad network", 0x8f40_5c57_73c7_df67),
-        ("disks, clocks and every fault", 0x77df_a1d9_b8df_d791),
+        ("disks, clocks and every fault", 0x5417_bce8_0c8c_7a04),
     ],
 );
 

@@ -16,6 +16,7 @@ mod golden;
 mod network;
 mod network_access;
 mod network_queue;
+mod overlaps;
 mod puppet;
 mod roles;
 mod statistics;

@@ -198,12 +198,19 @@ pub(crate) fn services() -> JobRunner<Puppet> {
 /// What tells jobs of the same cost apart: `nth * NTH + cost`.
 pub(crate) const NTH: u64 = 1 << 32;
 
+pub(crate) fn unstarted(
+    setup: Setup,
+    act: impl Fn(&mut Puppet, InputOf<Puppet>, &mut Context<'_, Puppet>) + Send + Sync + 'static,
+) -> World<Puppet> {
+    World::new(Arc::new(Strings(Box::new(act))), setup, services())
+}
+
 /// A world whose nodes have started.
 pub(crate) fn begin(
     setup: Setup,
     act: impl Fn(&mut Puppet, InputOf<Puppet>, &mut Context<'_, Puppet>) + Send + Sync + 'static,
 ) -> (World<Puppet>, Log) {
-    let mut world = World::new(Arc::new(Strings(Box::new(act))), setup, services());
+    let mut world = unstarted(setup, act);
     let mut log = Log::default();
     world.start(&mut log);
     (world, log)

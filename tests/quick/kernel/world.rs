@@ -82,7 +82,7 @@ fn a_crash_in_the_middle_of_a_step_undoes_it() {
 }
 
 #[test]
-fn a_step_that_is_paused_is_over_when_the_node_goes_on() {
+fn a_step_that_is_paused_takes_the_rest_of_its_time_afterwards() {
     let (mut world, mut log) = begin(Setup { step_cost: Some(constant(10)), ..plain(2) }, relay);
     (1..=2).for_each(|number| ask(&mut world, 20, number));
     world.run_until(at(25), &mut log);
@@ -91,7 +91,7 @@ fn a_step_that_is_paused_is_over_when_the_node_goes_on() {
     assert_eq!(log.notices(0), []);
     world.act(Action::Resume { node: ZERO }, &mut log);
     world.run_until(at(100), &mut log);
-    assert_eq!(log.notices(0), [(60 * MS, 1), (70 * MS, 2)]);
+    assert_eq!(log.notices(0), [(65 * MS, 1), (75 * MS, 2)]);
 }
 
 #[test]

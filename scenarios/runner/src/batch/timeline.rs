@@ -199,7 +199,7 @@ fn meaning(action: &Action) -> (Option<OpenFault>, Option<OpenFault>) {
         Action::DiskFull { node, full: true } => (Some(OpenFault::Full(node)), None),
         Action::DiskFull { node, full: false } => (None, Some(OpenFault::Full(node))),
         Action::ClockDrift { node, ppb: 0 } => (None, Some(OpenFault::Drift(node))),
-        Action::ClockDrift { node, .. } => (Some(OpenFault::Drift(node)), None),
+        Action::ClockDrift { node, .. } => (Some(OpenFault::Drift(node)), Some(OpenFault::Drift(node))),
         Action::DiskCopy { node } | Action::DiskCopyByHand { node } => (Some(OpenFault::Restore(node)), None),
         Action::DiskRestore { node } => (None, Some(OpenFault::Restore(node))),
         Action::Misbehave { number, node, .. } => (Some(OpenFault::Misbehaviour(number, node)), None),

@@ -67,6 +67,8 @@ const VALUES_MAX: usize = 50_000_000;
 impl<P: Subject> Run<'_, P> {
     /// Starts the nodes, unless their recordings have.
     pub fn start(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
+        // If all nodes start late, the first event would come too late for a probe's stopwatch.
+        self.observer.begin(&self.world);
         let watch = &mut (&mut self.observer, &mut *log);
         let Some(past) = self.prepared.past.as_ref().filter(|past| past.seed().is_none()) else {
             return self.world.start(watch);

@@ -237,6 +237,18 @@ impl Tracer {
             let stop = &mut self.trace.events[index];
             stop.told = format!("{node} {how}");
             stop.fault = FaultShape::Stop;
+        } else if loss != Loss::Nothing && self.nodes.get(&node).is_some_and(|own| own.is_down) {
+            let lost = if loss == Loss::Everything { "its disk" } else { "power" };
+            let event = Event {
+                at: now.0,
+                node: node.0 as usize,
+                sort: Sort::Fault,
+                text: format!("loses {lost}"),
+                told: format!("{node} loses {lost} while it is down"),
+                fault: FaultShape::SelfContained,
+                ..Event::default()
+            };
+            self.push(event, 0, false);
         }
     }
 

@@ -8,7 +8,7 @@ use super::line::left_down;
 use super::novelty::Sighting;
 use super::swarm::{EVEN, Odds, most_left_down, spread};
 use super::{Case, Failure, Line};
-use crate::scenario::{CrashSpec, DiskLoss, What};
+use crate::scenario::{DiskLoss, What};
 
 /// Many protocols give the lead to the highest node or to the lowest one.
 const STRIKES_HIGHEST: Odds = Odds { part: 2, of: 5 };
@@ -71,18 +71,6 @@ pub(super) fn excuse(case: &Case, failures: &mut Vec<Failure>) -> bool {
     };
     let mut without_them = case.calm();
     without_them.lines.push(crash(nodes.clone(), Duration::ZERO));
-    // That fault strikes after the first step, whose messages may be just what shows a bug.
-    for node in case.stopped_by(&nodes).unwrap_or_default() {
-        let silent = CrashSpec {
-            target: node.into(),
-            at: Duration::ZERO,
-            step: 1,
-            effects: 0,
-            disk: DiskLoss::Unsynced,
-            lasts: None,
-        };
-        without_them.lines.push(Line::Crash(silent));
-    }
     without_them.leave_down(nodes);
     let inevitable = without_them.run().failures;
     let has_lasting_crash =

@@ -85,7 +85,7 @@ variants! {
             /// The data that the crash destroys on the disk.
             disk: DiskLoss = DiskLoss::Unsynced;
         }
-        /// Nodes stop for a while, and keep their memory. Their inputs wait.
+        /// Nodes stop for a while, and keep their memory. Their inputs and their jobs wait.
         Pause {
             /// The nodes that the fault affects.
             target: Spanned<Selector>;

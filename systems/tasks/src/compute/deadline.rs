@@ -38,10 +38,14 @@ impl<'a> Deadline<'a> {
     /// Lets this time pass; as much of it as there is, if there is less.
     pub(super) fn sleep(&self, time: Duration) -> Result<(), ComputeError> {
         let time: std::time::Duration = time.into();
-        while let Some(left) = time.min(self.limit).checked_sub(self.began.elapsed()) {
+        let mut end = time.min(self.limit);
+        while let Some(left) = end.checked_sub(self.began.elapsed()) {
+            let asked = Instant::now();
             if (self.is_cancelled)() {
                 return Err(ComputeError::OutOfTime);
             }
+            // In an experiment, the answer waits while the node is paused. That time is no work.
+            end = end.saturating_add(asked.elapsed());
             thread::sleep(left.min(LOOK));
         }
         if time > self.limit { Err(ComputeError::OutOfTime) } else { Ok(()) }

@@ -196,6 +196,13 @@ impl Machines {
         Some(CpuTime { task: order.task, node, core_seconds, has_answered: how == Some(How::Answered) })
     }
 
+    pub(super) fn paused(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
+        if self.copies_on(node).any(|(_, running)| running.computed_on != node) {
+            self.warnings.insert("a job has spanned workers, and only a pause of the first one stops it, so times may be too short".into());
+        }
+        self.utilisation.change(node, now, findings, |cores| cores.pause(now));
+    }
+
     /// Ends all copies of a worker that has stopped.
     pub(super) fn down(&mut self, node: NodeId, now: Time, findings: &mut Findings) -> Vec<CpuTime> {
         let copies: Vec<CopyId> = self.copies_on(node).map(|(copy, _)| copy).collect();

@@ -173,9 +173,7 @@ impl Probe<Cluster> for ClusterProbe {
                 self.workflows.measured_from = measured_from;
             }
             RunEvent::Stepped { node } => self.stepped(node, view, findings),
-            RunEvent::Paused { node } => {
-                utilisation.change(node, view.now(), findings, |cores| cores.pause(view.now()))
-            }
+            RunEvent::Paused { node } => self.machines.paused(node, view.now(), findings),
             RunEvent::Resumed { node } => {
                 utilisation.change(node, view.now(), findings, |cores| cores.resume(view.now()))
             }

@@ -18,7 +18,7 @@ pub fn pass_on_requests<P: Subject>(observer: &mut Observer<P>, view: &dyn View<
 impl<P: Subject> Observer<P> {
     /// Sends [`RunEvent::Began`] once. No view exists when the observer is made, so each hook that can be the first calls this.
     #[inline]
-    pub(super) fn begin(&mut self, view: &dyn View<P>) {
+    pub(crate) fn begin(&mut self, view: &dyn View<P>) {
         if !self.has_begun {
             self.has_begun = true;
             self.tell(RunEvent::Began { measured_from: self.measured_from }, view);

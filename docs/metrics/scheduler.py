@@ -42,7 +42,7 @@ def open(run: Run) -> float:
 
 
 def makespan_s(run: Run) -> float | None:
-    """From the first submission to the end of the last task. A lower bound while some are open."""
+    """From the first submission, also in a warm-up, to the end of the last task. A lower bound while some are open."""
     tasks = run["tasks"]
     if tasks.empty:
         return None
@@ -50,8 +50,12 @@ def makespan_s(run: Run) -> float | None:
 
 
 def throughput(run: Run) -> float | None:
-    """All validated tasks of the run per second of the makespan."""
-    return _ratio((run["tasks"].outcome == "validated").sum(), makespan_s(run) or 0)
+    """`validated` per second of the measured part of the makespan."""
+    makespan = makespan_s(run)
+    if makespan is None:
+        return None
+    in_warm_up = max(0, run.warmup_ns - run["tasks"].submitted_ns.min()) / SECOND
+    return _ratio(validated(run), max(0, makespan - in_warm_up))
 
 
 def wait_s(run: Run) -> Samples:
@@ -129,12 +133,12 @@ def wasted(run: Run) -> float | None:
 
 def jobs_per_task(run: Run) -> float | None:
     """Assigned copies per validated task, without spot-checks."""
-    return _ratio(len(_measured(run, _copies(run), "at_ns")), validated(run))
+    return _ratio(_measured_copies(run), validated(run))
 
 
 def jobs_with_checks_per_task(run: Run) -> float | None:
     """Assigned copies and spot-checks per validated task."""
-    return _ratio(len(_measured(run, run["assignments"], "at_ns")), validated(run))
+    return _ratio(_measured_copies(run) + spot_checks(run), validated(run))
 
 
 def spot_checks(run: Run) -> float:
@@ -300,6 +304,12 @@ def _ended_as(run: Run, outcome: str) -> pd.DataFrame:
 
 def _copies(run: Run) -> pd.DataFrame:
     return run["assignments"].dropna(subset="task")
+
+
+def _measured_copies(run: Run) -> int:
+    """Those after the warm-up, and the earlier ones of the tasks in `validated`."""
+    copies = _copies(run)
+    return int(((copies.at_ns >= run.warmup_ns) | copies.task.isin(_ended_as(run, "validated").task)).sum())
 
 
 def _saboteurs(run: Run) -> pd.Series:

@@ -108,7 +108,7 @@ def tasks_are_conserved(run, row):
 
 
 def shares_are_shares(run, row):
-    assert row[["utilisation", "wasted", "error_rate"]].dropna().between(0, 1 + 1e-9).all()
+    assert row[["utilisation", "wasted", "error_rate"]].dropna().between(0, 1).all()
 
 
 def test_all_metrics_follow_from_the_raw_tables(tmp_path):

@@ -10,6 +10,7 @@ use crate::ready::Vote;
 use crate::ready::votes::ONE_VOTE_PER_TERM;
 use crate::request_kind::RequestKind;
 use crate::step::StepRule;
+use crate::unused_key::Readers;
 use crate::{Check, Following, Protocol, Step, Subject};
 
 /// Finds the vote in a message.
@@ -58,6 +59,12 @@ pub struct Declarations<P: Protocol> {
     /// Tells the check `bounded-state` what a node is meant to keep.
     #[doc(hidden)]
     pub footprint: AdjustFootprint<P>,
+    /// The metrics that include the warm-up, although a reader may expect otherwise. A run with a warm-up names them in a note.
+    #[doc(hidden)]
+    pub whole_run_metrics: &'static [&'static str],
+    /// Who reads a parameter, such as `log.lease`, given the configuration of node 0. `None` if each node follows its own value.
+    #[doc(hidden)]
+    pub readers: fn(&P::Config, &str) -> Option<Readers>,
 }
 
 impl<P: Protocol> Default for Declarations<P> {
@@ -76,6 +83,8 @@ impl<P: Protocol> Default for Declarations<P> {
             memory_needed: |_, _, _| 0,
             raw_writer: None,
             footprint: |_, whole| Some(whole),
+            whole_run_metrics: &[],
+            readers: |_, _| None,
         }
     }
 }

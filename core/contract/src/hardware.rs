@@ -5,7 +5,7 @@ use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
 use crate::settings::{Bytes, Node, Rate, Value};
-use crate::{NodeId, Protocol};
+use crate::{NodeId, Protocol, UnusedKey};
 
 /// The machines of a scenario.
 #[derive(Debug)]
@@ -123,6 +123,10 @@ pub struct ModelRemarks {
     pub warnings: Vec<String>,
     /// Limits of the model that bear on the figures.
     pub notes: Vec<&'static str>,
+    /// See `Declarations::whole_run_metrics`.
+    pub whole_run_metrics: &'static [&'static str],
+    /// By class: the keys that have no effect with its parameters.
+    pub unused_by_class: Vec<Vec<UnusedKey>>,
 }
 
 impl ModelRemarks {

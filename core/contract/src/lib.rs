@@ -141,6 +141,7 @@ pub mod __private {
     pub use crate::ready::votes::{ONE_VOTE_PER_TERM, Votes};
     pub use crate::request_kind::RequestKind;
     pub use crate::step::{StepRule, last_step};
+    pub use crate::unused_key::Readers;
     pub use crate::workload_keys::{Preloading, read_generator, workload_setup, workload_shape};
 }
 

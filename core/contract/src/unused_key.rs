@@ -1,5 +1,7 @@
 //! Keys of a scenario that have no effect with its other settings.
 
+use std::ops::Range;
+
 /// A key that a protocol ignores: see [`Subject::unused_keys`](crate::Subject::unused_keys).
 #[derive(Clone, Debug, Eq, PartialEq)]
 #[non_exhaustive]
@@ -27,4 +29,15 @@ impl UnusedKey {
     pub fn on_real_engine(path: &'static str, reason: impl Into<String>) -> Self {
         Self { path, reason: reason.into(), is_only_real: true, unless: &[] }
     }
+}
+
+/// The nodes that read a parameter. In a class of other nodes, it has no effect.
+#[derive(Clone, Debug)]
+pub struct Readers {
+    /// What a warning calls them, such as `hubs`.
+    pub name: &'static str,
+    /// Their numbers.
+    pub nodes: Range<u32>,
+    /// Whether one value applies to the whole system, such as that of the present leader.
+    pub must_agree: bool,
 }

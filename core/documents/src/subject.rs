@@ -1,5 +1,6 @@
 //! Replicas as a subject of experiments.
 
+use seedbed_contract::__private::Readers;
 use seedbed_contract::__private::RequestKind;
 use seedbed_contract::policy::{Decision, EndHooks, Key, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
@@ -131,6 +132,15 @@ impl Subject for Replica {
     fn declarations() -> Declarations<Self> {
         let mut declarations =
             Declarations::default().with_directions(crate::experiment::metrics::directions());
+        declarations.whole_run_metrics = &["lost", "destroyed", "resurrected", "unchecked"];
+        declarations.readers = |config: &Config, key| {
+            // Replicas merge the rules of a collection, and only one remains.
+            (key == "updates_win").then_some(Readers {
+                name: "replicas",
+                nodes: 0..config.nodes,
+                must_agree: true,
+            })
+        };
         declarations.request_kinds = REQUEST_KINDS;
         declarations.footprint = |replica: &Self, whole| Some(replica.adjust_footprint(whole));
         declarations

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use seedbed_contract::__private::Readers;
 use seedbed_contract::choice;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::settings;
@@ -193,6 +194,23 @@ impl Config {
         }
         self.log = Arc::new(self.parameters.log_among(self.nodes)?.with_policies(policies.clone()));
         Ok(())
+    }
+
+    /// See `Declarations::readers`.
+    pub(super) fn readers(&self, key: &str) -> Option<Readers> {
+        let voters =
+            Readers { name: "voters", nodes: 0..self.parameters.voters.min(self.nodes), must_agree: false };
+        match key {
+            "voters" => Some(Readers { name: "storage nodes", nodes: 0..self.nodes, must_agree: true }),
+            // The leader of the catalogue applies these.
+            "copies" | "write_quorum" | "growing" | "repair_after" | "repair_rate" | "keep_deleted"
+            | "keep_uploads" | "catalogue_max" | "log.checkpoint" => {
+                Some(Readers { must_agree: true, ..voters })
+            }
+            // Each gateway waits for the log.
+            "log.patience" => None,
+            _ => key.starts_with("log.").then_some(voters),
+        }
     }
 
     /// The bytes that a node stores of a chunk.

@@ -39,7 +39,6 @@
 //! - All replicas save their state at the same entries, and compare its hash. One that differs from the majority stops.
 
 mod apply;
-mod availability;
 mod blocks;
 mod cases;
 mod conditions;

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use seedbed_contract::__private::Leadership;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
-    Check, CommandId, Findings, Machine, Metric, NodeId, Observation, Probe, RunEvent, Stopwatch, Time, View,
+    Check, CommandId, Findings, Machine, Metric, NodeId, Observation, Probe, Stopwatch, Time, View,
 };
 use seedbed_core_elections as election;
 use seedbed_core_elections::raft::{self, Position};
 
-use super::availability::Availability;
 use super::cases::Cases;
 use super::conditions::{self, CachedConditions};
 use super::embedding::MessageOf;
@@ -28,16 +28,16 @@ const ENTRIES_MAX: usize = 100_000;
 /// The metrics of every group.
 pub const METRICS: &[Metric] = &[
     Metric::samples("election_ms", "ms", "from the crash of a leader until the next node becomes leader"),
-    Metric::samples(
-        "unavailable_ms",
-        "ms",
-        "each interval without a leader that can reach a majority, the one before the first leader included; partial \
-         loss and slow links do not count",
-    ),
+    // The runner measures it, together with `unavailable_total_ms`.
+    Leadership::UNAVAILABLE,
     Metric::total("elections", "", "campaigns that nodes started"),
     Metric::total("leader_changes", "", "how often a node became leader, not counting the first time"),
     Metric::total("messages", "", "messages sent between nodes"),
-    Metric::number("committed", "", "entries of the log that are committed at the end"),
+    Metric::number(
+        "committed",
+        "",
+        "entries of the log that are committed at the end, with those of a warm-up",
+    ),
     Metric::total("checkpoints", "", "checkpoints that nodes have written"),
     Metric::total("installed", "", "how often a node got the state of its leader instead of entries"),
 ];
@@ -106,8 +106,6 @@ pub struct GroupProbe<M: Machine> {
     /// For each node, what [`Self::review_waivers`] has last read of it.
     standings: Vec<Option<Standing>>,
     conditions: CachedConditions,
-    /// None if the probe is not told of pauses.
-    availability: Option<Availability>,
     election: Stopwatch<()>,
     /// The checks that could not be judged, each with the reason.
     unjudged: OrderedMap<&'static str, &'static str>,
@@ -188,28 +186,7 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
                     self.judge_answer(node, &query, answer, view.now(), findings);
                 }
             }
-            Observation::Sent { .. } | Observation::Command { .. } => self.watch(what, view, findings),
-            other => {
-                if let Some(availability) = &mut self.availability {
-                    match other {
-                        Observation::End => availability.finish(view, findings),
-                        _ => availability.review(view, findings),
-                    }
-                }
-                self.watch(other, view, findings);
-            }
-        }
-    }
-
-    #[inline]
-    fn on_event(
-        &mut self,
-        event: RunEvent<'_, Group<M>>,
-        view: &dyn View<Group<M>>,
-        findings: &mut Findings,
-    ) {
-        if matches!(event, RunEvent::Began { .. } | RunEvent::Paused { .. } | RunEvent::Resumed { .. }) {
-            self.availability.get_or_insert_with(Availability::new).review(view, findings);
+            other => self.watch(other, view, findings),
         }
     }
 
@@ -285,7 +262,6 @@ impl<M: Machine> GroupProbe<M> {
             is_minority_down: false,
             standings: vec![None; nodes as usize],
             conditions: CachedConditions::default(),
-            availability: None,
             election: Stopwatch::new("election_ms"),
             unjudged: OrderedMap::new(),
         }

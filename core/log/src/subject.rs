@@ -1,5 +1,6 @@
 //! A replicated machine as a subject of experiments and clusters.
 
+use seedbed_contract::__private::Readers;
 use seedbed_contract::history::Operation;
 use seedbed_contract::settings::Setting;
 use seedbed_contract::{
@@ -139,6 +140,15 @@ impl<M: MachineSubject> Subject for Group<M> {
         ]);
         let mut declarations =
             Declarations::default().with_directions(directions).with_following(crate::group::following);
+        declarations.whole_run_metrics = &["committed"];
+        declarations.readers = |config: &Self::Config, key| {
+            // The leader orders checkpoints, and refuses the entries that exceed the `size` of a machine.
+            matches!(key, "checkpoint" | "size").then_some(Readers {
+                name: "replicas",
+                nodes: 0..config.replicas,
+                must_agree: true,
+            })
+        };
         declarations.footprint = |group, whole| Some(crate::disk::without_kept_entries(group, whole));
         declarations
     }

@@ -75,6 +75,8 @@ impl Subject for Cluster {
         let mut declarations =
             Declarations::default().with_directions(crate::experiment::probe::directions());
         declarations.fit_to_hardware = Some(crate::experiment::offers::fit);
+        declarations.whole_run_metrics = &["makespan_s", "open"];
+        declarations.readers = |config, key| Some(crate::experiment::unused::readers(config, key));
         declarations.job_demands = Some(JobDemands {
             cores: |node: &Self, job| node.worker().and_then(|worker| worker.cores_of(job.copy)).unwrap_or(1),
             is_withdrawal: |notice| matches!(notice, Notice::Ended { how: How::Stopped, .. }),

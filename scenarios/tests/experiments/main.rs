@@ -33,3 +33,4 @@ mod sync_metrics;
 mod sync_workloads;
 mod templates;
 mod true_kinds;
+mod warm_up;

@@ -57,7 +57,9 @@ pub fn election_metrics() -> (Vec<Metric>, Directions) {
 #[must_use]
 pub fn by_roles(metric: Metric) -> Metric {
     let about = match metric {
-        Leadership::FIRST_LEADER => "time until the first leader has links to a majority",
+        Leadership::FIRST_LEADER => {
+            "from the start of the run until the first leader has links to a majority"
+        }
         Leadership::UNAVAILABLE => {
             "each interval without a leader that has links to a majority, the one before the first leader included; \
              partial loss and slow links do not count"
@@ -77,7 +79,7 @@ pub fn by_roles(metric: Metric) -> Metric {
              by the leader that has links to a majority"
         }
         Leadership::SETTLED => {
-            "from the first link failure to the last change of the leader that has links to a majority; \
+            "from the first link failure, also in a warm-up, to the last change of the leader that has links to a majority; \
              censored if the outcome is stuck or unstable"
         }
         _ => metric.about,
@@ -91,8 +93,11 @@ impl Leadership {
     pub const LEADER_CHANGES: Metric =
         Metric::total("leader_changes", "", "how often a node became leader, not counting the first time");
     pub const LEADERS: Metric = Metric::series("leaders", "", "nodes that believe that they lead");
-    pub const FIRST_LEADER: Metric =
-        Metric::number("first_leader_ms", "ms", "time until the first leader reaches a majority");
+    pub const FIRST_LEADER: Metric = Metric::number(
+        "first_leader_ms",
+        "ms",
+        "from the start of the run until the first leader reaches a majority",
+    );
     pub const UNAVAILABLE: Metric = Metric::samples(
         "unavailable_ms",
         "ms",
@@ -139,7 +144,7 @@ impl Leadership {
     pub const SETTLED: Metric = Metric::number(
         "settled_ms",
         "ms",
-        "from the first link failure to the last change of the leader that reaches a majority; censored if \
+        "from the first link failure, also in a warm-up, to the last change of the leader that reaches a majority; censored if \
          the outcome is stuck or unstable",
     );
 }
@@ -256,19 +261,17 @@ impl Leadership {
         self.failover.cut_off(now, findings);
         self.election.give_up_all(now, findings);
         self.split_brain.cut_off(now, findings);
-        findings.number(Self::UNAVAILABLE_TOTAL.name, self.unavailable.total_ms);
-        findings.number(Self::SPLIT_BRAIN_TOTAL.name, self.split_brain.total_ms);
+        findings.number(Self::UNAVAILABLE_TOTAL.name, self.unavailable.total.as_millis_f64());
+        findings.number(Self::SPLIT_BRAIN_TOTAL.name, self.split_brain.total.as_millis_f64());
         // An older election may list its metrics itself, or have one of its own with this name.
         let is_listed = |metrics: &[Metric]| {
             metrics.contains(&Self::AVAILABILITY) || metrics.contains(&by_roles(Self::AVAILABILITY))
         };
         if findings.declared.as_ref().is_none_or(|declared| is_listed(&declared.metrics)) {
-            let whole_ms = now.since(Time::ZERO).as_millis_f64();
-            findings.ratio(
-                Self::AVAILABILITY.name,
-                (whole_ms - self.unavailable.total_ms).max(0.0),
-                whole_ms,
-            );
+            // Whole nanoseconds stay exact when the runner subtracts the warm-up.
+            let whole = now.since(Time::ZERO);
+            let available = whole.saturating_sub(self.unavailable.total);
+            findings.ratio(Self::AVAILABILITY.name, available.as_nanos() as f64, whole.as_nanos() as f64);
         }
     }
 }

@@ -3,13 +3,13 @@
 //! Many things happen in one instant: a partition cuts one direction after the other, and a node that resumes finds its timers
 //! overdue. A state that lasts no time neither makes an interval nor splits one.
 
-use crate::{Findings, Stopwatch, Time};
+use crate::{Duration, Findings, Stopwatch, Time};
 
 #[derive(Clone, Debug)]
 pub(super) struct Stretches {
     metric: &'static str,
     stopwatch: Stopwatch<()>,
-    pub(super) total_ms: f64,
+    pub(super) total: Duration,
     last: Option<Ended>,
 }
 
@@ -18,12 +18,12 @@ pub(super) struct Stretches {
 struct Ended {
     from: Time,
     to: Time,
-    total_before_ms: f64,
+    total_before: Duration,
 }
 
 impl Stretches {
     pub(super) const fn new(metric: &'static str) -> Self {
-        Self { metric, stopwatch: Stopwatch::new(metric), total_ms: 0.0, last: None }
+        Self { metric, stopwatch: Stopwatch::new(metric), total: Duration::ZERO, last: None }
     }
 
     /// When the open interval began.
@@ -40,8 +40,8 @@ impl Stretches {
             (false, Some(from)) if from == now => self.stopwatch.cancel(&(), findings),
             (false, Some(from)) => {
                 self.stopwatch.end(&(), now, findings);
-                self.last = Some(Ended { from, to: now, total_before_ms: self.total_ms });
-                self.total_ms += now.since(from).as_millis_f64();
+                self.last = Some(Ended { from, to: now, total_before: self.total });
+                self.total += now.since(from);
             }
             (true, Some(_)) | (false, None) => {}
         }
@@ -53,14 +53,14 @@ impl Stretches {
         if let Some(samples) = findings.samples.get_mut(self.metric) {
             samples.pop();
         }
-        self.total_ms = last.total_before_ms;
+        self.total = last.total_before;
         self.stopwatch.begin((), last.from, findings);
     }
 
     /// The run is over, and nobody knows how long the interval would have been.
     pub(super) fn cut_off(&mut self, now: Time, findings: &mut Findings) {
         if let Some(since) = self.began() {
-            self.total_ms += now.since(since).as_millis_f64();
+            self.total += now.since(since);
             self.stopwatch.give_up(&(), now, findings);
         }
     }

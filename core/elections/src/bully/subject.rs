@@ -1,5 +1,6 @@
 //! The bully algorithm as a subject of experiments.
 
+use seedbed_contract::__private::Readers;
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::{
     Answer, Check, Declarations, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey,
@@ -32,7 +33,17 @@ impl Subject for Bully {
     }
 
     fn declarations() -> Declarations<Self> {
-        Declarations::default().with_directions(directions_of::<Self>())
+        let mut declarations = Declarations::default().with_directions(directions_of::<Self>());
+        declarations.readers = |config: &Config, key| {
+            // The highest node waits for nobody.
+            let nodes = 0..config.voters.last()?.0;
+            matches!(key, "answer_timeout" | "coordinator_timeout").then_some(Readers {
+                name: "lower nodes",
+                nodes,
+                must_agree: false,
+            })
+        };
+        declarations
     }
 
     fn raw_writer(_: &Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {

@@ -51,7 +51,11 @@ impl Subject for Chunks {
                 "p^c, the expected availability: p is the node availability, c the number of nodes of the \
                  file",
             ),
-            metric("silent_losses", "", "chunks that the gateway lists although their node has lost them"),
+            metric(
+                "silent_losses",
+                "",
+                "chunks that the gateway lists although their node has lost them, also in a warm-up",
+            ),
             metric("orphans", "", "chunks that belong to no file, on nodes that are up at the end"),
             metric("imbalance", "", "chunks on the fullest storage node at the end, divided by the mean"),
             Metric::samples("detection_ms", "ms", "from the crash of a node until the store marks it down"),
@@ -89,7 +93,9 @@ impl Subject for Chunks {
                 "ignored",
                 "stored_bytes",
             ]);
-        Declarations::default().with_directions(directions)
+        let mut declarations = Declarations::default().with_directions(directions);
+        declarations.whole_run_metrics = &["silent_losses"];
+        declarations
     }
 
     fn checks() -> Vec<Check> {

@@ -95,7 +95,11 @@ impl Subject for Distri {
             ),
             Metric::samples("server_received", "", "requests that have reached each server since its start"),
             Metric::samples("server_accepted", "", "requests whose data each server has got since its start"),
-            Metric::samples("server_completed", "", "requests that each server has completed"),
+            Metric::samples(
+                "server_completed",
+                "",
+                "requests that each server has completed since its start",
+            ),
             Metric::samples(
                 "server_time_s",
                 "s",
@@ -150,7 +154,9 @@ impl Subject for Distri {
                 "published_failed",
                 "published_response_ms",
             ]);
-        Declarations::default().with_directions(directions)
+        let mut declarations = Declarations::default().with_directions(directions);
+        declarations.whole_run_metrics = &["lost", "server_received", "server_accepted", "server_completed"];
+        declarations
     }
 
     fn checks() -> Vec<Check> {

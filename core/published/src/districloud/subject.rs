@@ -64,7 +64,7 @@ impl Subject for DistriCloud {
             metric(
                 "stuck",
                 "",
-                "unfinished tasks whose nodes have all answered, but which the hub neither ends nor assigns \
+                "unfinished tasks at the end whose nodes have all answered, but which the hub neither ends nor assigns \
                  to other nodes that could do them",
             ),
             Metric::total("accepted_wrong", "", "tasks for which the hub accepted a wrong answer"),
@@ -128,7 +128,10 @@ impl Subject for DistriCloud {
                 "mean_to_published",
                 "max_to_published",
             ]);
-        Declarations::default().with_directions(directions)
+        let mut declarations = Declarations::default().with_directions(directions);
+        declarations.whole_run_metrics =
+            &["open", "stuck", "makespan_s", "wait_min_s", "mean_to_published", "max_to_published"];
+        declarations
     }
 
     fn checks() -> Vec<Check> {
@@ -241,12 +244,12 @@ fn published() -> [Metric; 8] {
         metric(
             "mean_to_published",
             "ratio",
-            "measured mean wait, relative to the mean of both published values",
+            "measured mean wait, with those of a warm-up, relative to the mean of both published values",
         ),
         metric(
             "max_to_published",
             "ratio",
-            "measured longest wait, relative to the mean of both published values",
+            "measured longest wait, with those of a warm-up, relative to the mean of both published values",
         ),
     ]
 }

@@ -90,7 +90,7 @@ impl Subject for Edges {
             Metric::number(
                 "keys_moved",
                 "ratio",
-                "share of the images that clients ask another edge for after `grow_at`",
+                "share of the images that clients ask another edge for after `grow_at`, also in a warm-up",
             ),
             Metric::total("origin_fetches", "", "requests to the origin"),
             Metric::number(
@@ -106,7 +106,9 @@ impl Subject for Edges {
             .lower(&["fetches_per_miss", "errors_as_images", "keys_moved"])
             .higher(&["hit_percent", "offload"])
             .neither(&["pulls_per_miss", "elections", "early_returns", "leaders_left", "origin_fetches"]);
-        Declarations::default().with_directions(directions)
+        let mut declarations = Declarations::default().with_directions(directions);
+        declarations.whole_run_metrics = &["keys_moved"];
+        declarations
     }
 
     fn roles() -> &'static [&'static str] {

@@ -161,7 +161,7 @@ pub struct Config {
     /// The configuration of the log that the hubs share.
     pub(super) log: Arc<replication::Config<Rules>>,
     pub(crate) saboteurs: Saboteurs,
-    nodes: u32,
+    pub(crate) nodes: u32,
     pub(crate) recorded_jobs: RecordedJobs,
     /// The watts and prices by node. Empty if no class has any.
     pub(crate) tariffs: Arc<[NodeTariff]>,

@@ -96,6 +96,17 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
     let mut has_own_rate = Vec::new();
     for (node, machine) in (0..).map(NodeId).zip(&hardware.machines) {
         let config = configs[node.0 as usize];
+        if let Some(class) =
+            machine.class.filter(|class| class.members[0] == node && class.written("saboteur").is_some())
+        {
+            let mut named = config.parameters.saboteur.iter().flat_map(|group| &group.nodes);
+            if let Some(honest) =
+                named.find(|other| configs[**other as usize].saboteur(NodeId(**other)).is_none())
+            {
+                remarks.warn(&format!(
+"`params.saboteur` of the class `{}` has no effect on node {honest}, which is not in it: set it in `[params]`", class.name));
+            }
+        }
         let written = Written::of(machine, config.kind_of(node));
         let mut offer = config.worker(node).clone();
         if !hub.is_hub(node) || hub.has_pairs() {

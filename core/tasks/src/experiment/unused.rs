@@ -1,8 +1,9 @@
-//! The parameters that other parameters leave without effect.
+//! The parameters that other parameters leave without effect, and the nodes that read each parameter.
 
+use seedbed_contract::__private::Readers;
 use seedbed_contract::UnusedKey;
 
-use crate::cluster::Parameters;
+use crate::cluster::{Config, Parameters};
 use crate::hub::{DagPolicy, Health, NodePolicy, QueuePolicy};
 use crate::trust::{Comparison, Saboteur, Validation};
 
@@ -98,6 +99,25 @@ pub(crate) fn keys(parameters: &Parameters) -> Vec<UnusedKey> {
     let of_detector = ["params.phi", "params.window", "params.deviation", "params.pause"];
     need(&of_detector, hub.health == Health::PhiAccrual, "`health = \"phi-accrual\"`", &[]);
     let renames = saboteur.iter().any(|group| matches!(group.conduct, Saboteur::Whitewashing { .. }));
-    need(&["params.anonymous"], renames, "a `whitewashing` saboteur", &[]);
+    need(&["params.anonymous"], renames, "a `whitewashing` saboteur", &["class.params.saboteur"]);
     keys
+}
+
+/// See `Declarations::readers`.
+pub(crate) fn readers(config: &Config, key: &str) -> Readers {
+    let Parameters { replicas, any_hub, .. } = config.parameters;
+    let workers = |first| Readers { name: "workers", nodes: first..config.nodes, must_agree: false };
+    let hubs =
+        Readers { name: "hubs", nodes: 0..if any_hub { config.nodes } else { replicas }, must_agree: false };
+    match key {
+        "replicas" | "any_hub" => {
+            Readers { name: "hubs and workers", nodes: 0..config.nodes, must_agree: true }
+        }
+        "heartbeat" | "worker" if config.has_pairs() => workers(0),
+        "heartbeat" | "worker" | "saboteur" => workers(replicas),
+        "hubs_compute" | "flaw" => hubs,
+        _ if key.starts_with("log.") && key != "log.checkpoint" => hubs,
+        // A hub that begins to lead writes its rules to the log.
+        _ => Readers { must_agree: true, ..hubs },
+    }
 }

@@ -1,4 +1,4 @@
-//! Warns of an axis whose points have equal figures for every seed.
+//! Warns of an axis whose points have equal figures for every seed, or equal values in a chart.
 //!
 //! Digests do not count: a parameter that nothing reads is still a part of the nodes' states. Nor do the metrics of the overlay, which
 //! describe the graph whether or not the protocol uses it.
@@ -6,11 +6,14 @@
 use std::collections::BTreeSet;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_reports::__private::{model_note, split_unit};
+use seedbed_reports::{About, Formula, Value};
 
 use super::runs::{FinishedRun, value_columns};
-use crate::experiment::{Experiment, Point};
+use crate::experiment::{Experiment, Point, charts};
 use crate::plan::metrics::NO_EFFECT;
 use crate::plan::network_metrics::OF_OVERLAY;
+use crate::scenario::ChartSpec;
 
 /// One warning for each such axis, unless all keys that it varies have a warning of their own.
 pub(super) fn warnings(
@@ -18,24 +21,11 @@ pub(super) fn warnings(
     runs: &[FinishedRun],
     has_warning: &dyn Fn(&str) -> bool,
 ) -> Vec<String> {
-    let is_of_overlay = |name: &str| {
-        experiment
-            .columns
-            .iter()
-            .map(|column| column.metric())
-            .any(|metric| metric.name == name && OF_OVERLAY.contains(metric))
-    };
-    let is_figure: Vec<bool> =
-        value_columns(experiment).iter().map(|name| name != NO_EFFECT.name && !is_of_overlay(name)).collect();
-    let mut by_point = vec![OrderedMap::new(); experiment.points.len()];
-    for run in runs {
-        by_point[run.run.point as usize].insert(run.run.seed, run);
-    }
-    let figures = Figures { by_point, is_figure };
+    let figures = Figures::of(experiment, runs);
     let mut warnings = Vec::new();
     for axis in &experiment.axes {
         let lines = lines_along(axis, &experiment.points);
-        if !lines.iter().all(|line| figures.are_equal(line)) {
+        if !figures.is_idle(&lines) {
             continue;
         }
         let varied = varied_keys(&lines, &experiment.points);
@@ -51,6 +41,35 @@ pub(super) fn warnings(
         }
     }
     warnings
+}
+
+/// Names each charted figure that is identical along an axis which changes other figures. That is a warning if no chart shows an
+/// effect of the axis. Otherwise it is a note, because the contrast may be the result.
+pub(super) fn flat_charts(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
+    let figures = Figures::of(experiment, runs);
+    let mut rows = Vec::new();
+    for axis in &experiment.axes {
+        let lines = lines_along(axis, &experiment.points);
+        if figures.is_idle(&lines) {
+            continue;
+        }
+        let mut flat = OrderedSet::new();
+        let mut is_effect_shown = false;
+        for chart in charts::drawn(experiment).filter(|chart| !chart.only.contains_key(axis)) {
+            let Some(y) = &chart.y else { continue };
+            let (figure, _) = split_unit(y);
+            if figures.is_flat(chart, figure, &lines) {
+                flat.insert(figure);
+            } else {
+                is_effect_shown = true;
+            }
+        }
+        rows.extend(flat.into_iter().map(|figure| {
+            let text = format!("`{figure}` is identical along the axis `{axis}`, with each seed, so its chart shows no effect");
+            if is_effect_shown { model_note(&format!("{text}.")) } else { About::warning(text) }
+        }));
+    }
+    rows
 }
 
 /// The indices of points that differ in one axis only.
@@ -76,33 +95,122 @@ fn varied_keys<'a>(lines: &[Line], points: &'a [Point]) -> OrderedSet<&'a str> {
 }
 
 struct Figures<'a> {
+    points: &'a [Point],
+    /// The name of each value of a run.
+    columns: Vec<String>,
     /// The runs of each point, by seed.
     by_point: Vec<OrderedMap<u64, &'a FinishedRun>>,
     /// For each value of a run, whether it is compared.
     is_figure: Vec<bool>,
 }
 
-impl Figures<'_> {
+impl<'a> Figures<'a> {
+    fn of(experiment: &'a Experiment, runs: &'a [FinishedRun]) -> Self {
+        let columns = value_columns(experiment);
+        let is_of_overlay = |name: &str| {
+            experiment
+                .columns
+                .iter()
+                .map(|column| column.metric())
+                .any(|metric| metric.name == name && OF_OVERLAY.contains(metric))
+        };
+        let is_figure: Vec<bool> =
+            columns.iter().map(|name| name != NO_EFFECT.name && !is_of_overlay(name)).collect();
+        let mut by_point = vec![OrderedMap::new(); experiment.points.len()];
+        for run in runs {
+            by_point[run.run.point as usize].insert(run.run.seed, run);
+        }
+        Self { points: &experiment.points, columns, by_point, is_figure }
+    }
+
+    fn is_idle(&self, lines: &[Line]) -> bool {
+        lines.iter().all(|line| self.agree(line, &|one, other| self.are_equal_runs(one, other)))
+    }
+
     /// Whether several points agree in all the seeds that they share. In a shard, they may share none, which shows nothing.
-    fn are_equal(&self, line: &[usize]) -> bool {
+    fn agree(&self, line: &[usize], are_equal: &dyn Fn(&FinishedRun, &FinishedRun) -> bool) -> bool {
         let agree = |&[point, next]: &[usize; 2]| {
             let ones = &self.by_point[point];
             let others = &self.by_point[next];
             let mut shared = ones.iter().filter_map(|(seed, one)| Some((one, others.get(seed)?))).peekable();
-            shared.peek().is_some() && shared.all(|(one, other)| self.are_equal_runs(one, other))
+            // A run that ended early may not have come to the effect.
+            shared.peek().is_some()
+                && shared.all(|(one, other)| {
+                    one.failed.is_none() && other.failed.is_none() && are_equal(one, other)
+                })
         };
         line.len() > 1 && line.array_windows().all(agree)
     }
 
     fn are_equal_runs(&self, one: &FinishedRun, other: &FinishedRun) -> bool {
         let mut values = one.run.values.iter().zip(&other.run.values).zip(&self.is_figure);
-        let [own_series, other_series] =
-            [one, other].map(|run| run.series.iter().map(|step| (&step.name, step.t_s, step.value)));
-        // A run that ended early may not have come to the effect.
-        one.failed.is_none()
-            && other.failed.is_none()
-            && one.run.violated == other.run.violated
+        one.run.violated == other.run.violated
             && values.all(|((one, other), is_figure)| !is_figure || one == other)
-            && own_series.eq(other_series)
+            && have_equal_series(one, other, None)
     }
+
+    /// Whether a chart has values of its figure, and they are equal within each line that it shows.
+    fn is_flat(&self, chart: &ChartSpec, figure: &str, lines: &[Line]) -> bool {
+        let Ok(formula) = Formula::parse(figure) else { return false };
+        let names = formula.names();
+        let shown = lines.iter().filter(|line| chart.selects(&self.points[line[0]].labels));
+        let mut runs = shown.clone().flat_map(|line| self.by_point[line[0]].values());
+        let all_agree = |are_equal: &dyn Fn(&FinishedRun, &FinishedRun) -> bool| {
+            shown.clone().all(|line| self.agree(line, are_equal))
+        };
+        if chart.is_over_time() {
+            return runs.any(|run| run.series.iter().any(|step| step.name == figure))
+                && all_agree(&|one, other| have_equal_series(one, other, Some(figure)));
+        }
+        // The first of several columns is a count, which is 0 if there are no values.
+        let has_value = |run: &FinishedRun| {
+            names.iter().all(|name| {
+                let inputs = self.inputs(name, run);
+                inputs.iter().skip(usize::from(inputs.len() > 1)).any(|value| *value != Value::Empty)
+            })
+        };
+        let has_equal_inputs = |one: &FinishedRun, other: &FinishedRun| {
+            names.iter().all(|name| self.inputs(name, one) == self.inputs(name, other))
+        };
+        // `late / submitted` may stay 0 while its divisor changes.
+        let result = |run: &FinishedRun| {
+            formula.value(&|name, places| match (&self.inputs(name, run)[..], places) {
+                ([Value::Number(number)], []) => Some(*number),
+                _ => None,
+            })
+        };
+        // A place may name a run that `only` hides from this comparison.
+        (chart.only.is_empty() || formula.places().is_empty())
+            && runs.any(|run| has_value(run))
+            && all_agree(&|one, other| {
+                has_equal_inputs(one, other) || result(one).is_some() && result(one) == result(other)
+            })
+    }
+
+    /// What a name in a formula stands for in a run: one column, all those of a metric with many values, or a setting.
+    fn inputs(&self, name: &str, FinishedRun { run, .. }: &FinishedRun) -> Vec<Value> {
+        let is_named = |column: &str| {
+            column.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        };
+        let columns = self.columns.iter().zip(&run.values).filter(|(column, _)| is_named(column));
+        let values: Vec<Value> = columns.map(|(_, value)| value.clone()).collect();
+        if !values.is_empty() {
+            return values;
+        }
+        let point = &self.points[run.point as usize];
+        let label = point.labels.iter().find(|(axis, _)| axis == name).map(|(_, label)| label.as_str());
+        vec![match label.or_else(|| charts::parameter_at(point, name)) {
+            Some(setting) => Value::Text(setting.into()),
+            None => Value::Empty,
+        }]
+    }
+}
+
+/// Compares one metric over time, or all.
+fn have_equal_series(one: &FinishedRun, other: &FinishedRun, metric: Option<&str>) -> bool {
+    let [one, other] = [one, other].map(|run| {
+        let steps = run.series.iter().filter(move |step| metric.is_none_or(|metric| step.name == metric));
+        steps.map(|step| (&step.name, step.t_s, step.value))
+    });
+    one.eq(other)
 }

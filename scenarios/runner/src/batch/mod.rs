@@ -20,6 +20,7 @@ pub(crate) mod supervise;
 pub(crate) mod tables;
 pub(crate) mod timeline;
 pub(crate) mod verdicts;
+mod warm_up;
 pub(crate) mod warnings;
 pub mod watchdog;
 pub(crate) mod workers;

@@ -46,6 +46,8 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
     tables.about.extend(warnings.map(reports::About::warning));
     tables.about.extend(super::fairness::about(experiment, &rows));
     tables.about.extend(experiment.model_notes.iter().copied().map(model_note));
+    tables.about.extend(super::warm_up::note(experiment, &rows));
+    tables.about.extend(super::idle_axes::flat_charts(experiment, &rows));
     tables.about.extend(open_work::advice(experiment, &rows).map(advice_on_open_work));
     let mut tally = Tally { runs: rows.len(), ..Tally::default() };
     for row in rows {

@@ -357,6 +357,9 @@ fn count(findings: &mut Findings, traffic: Traffic, tally: Tally) {
     findings.number("records_lost", tally.records_lost as f64);
 }
 
+/// The relative error that a sum over the events of a long run may have.
+const ROUNDING: f64 = 1e-10;
+
 impl WarmUp {
     fn leave_out<'m>(&self, findings: &mut Findings, totals: impl Iterator<Item = &'m Metric>) {
         // A protocol may declare a total that each run has anyway, and the warm-up must be subtracted only once.
@@ -369,9 +372,14 @@ impl WarmUp {
         }
         for (metric, (part, whole)) in &findings.ratios {
             let (before, all_before) = self.ratios.get(metric).copied().unwrap_or_default();
-            let whole = whole - all_before;
+            let slack = ROUNDING * whole;
+            let (mut part, whole) = (part - before, whole - all_before);
+            // The rounding of both sums must not push a share below 0 or above 1.
+            if (-slack..=whole + slack).contains(&part) {
+                part = part.min(whole).max(0.0);
+            }
             match whole > 0.0 {
-                true => drop(findings.numbers.insert(metric, (part - before) / whole)),
+                true => drop(findings.numbers.insert(metric, part / whole)),
                 false => drop(findings.numbers.remove(metric)),
             }
         }

@@ -10,7 +10,7 @@ const FREE_CLIENTS: &str = "Bytes between a client and its node take no bandwidt
 pub(super) fn of(points: &[Point], registry: &Registry) -> ModelRemarks {
     let mut all = ModelRemarks::default();
     for point in points {
-        let ModelRemarks { warnings, mut notes } = point.ready.model_remarks();
+        let ModelRemarks { warnings, mut notes, .. } = point.ready.model_remarks();
         let scenario = &point.scenario;
         // The stores declare their kinds of requests, and it is their requests that carry data.
         let is_store = registry.entry_of(scenario).is_some_and(|entry| !entry.request_kinds().is_empty());

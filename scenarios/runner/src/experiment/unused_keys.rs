@@ -53,8 +53,11 @@ impl UnusedKeys {
     pub(super) fn look(&mut self, point: &Point, document: &Document, registry: &Registry, engine: Engine) {
         let protocol = point.scenario.protocol.as_str();
         let mut keys = point.ready.unused_keys();
-        keys.retain(|key| !key.is_only_real || engine == Engine::Real);
-        keys.retain(|key| !key.unless.iter().any(|path| is_set(path, point, document)));
+        let applies = |key: &UnusedKey| {
+            (!key.is_only_real || engine == Engine::Real)
+                && !key.unless.iter().any(|path| is_set(path, point, document))
+        };
+        keys.retain(applies);
         if OF_PROGRAMS.contains(&protocol) {
             keys.push(UnusedKey::new("overlay", "a program cannot ask for its neighbours"));
         }
@@ -63,9 +66,19 @@ impl UnusedKeys {
         }
         let mut unused: Vec<(&Node, &UnusedKey)> = Vec::new();
         for key in &keys {
-            let written =
-                spellings(key.path, protocol).into_iter().flat_map(|path| find_all(document, &path));
+            let written = spellings(key.path, protocol)
+                .into_iter()
+                .flat_map(|path| find_below(document, String::new(), &path));
             unused.extend(written.map(|node| (node, key)));
+        }
+        let by_class = point.ready.model_remarks().unused_by_class;
+        for (position, keys) in by_class.iter().enumerate() {
+            for key in keys.iter().filter(|key| key.path.starts_with("params.") && applies(key)) {
+                let written = spellings(key.path, protocol)
+                    .into_iter()
+                    .flat_map(|path| find_below(document, format!("class.{position}."), &path));
+                unused.extend(written.map(|node| (node, key)));
+            }
         }
         let mut open = children("", document.root());
         while let Some((name, node)) = open.pop() {
@@ -97,21 +110,23 @@ fn is_set(path: &str, point: &Point, document: &Document) -> bool {
     match path.strip_prefix("policy.") {
         // Only custom policies are left here: the names of built-in ones have become parameters.
         Some(kind) => point.ready.additions().policy().choice(kind).is_some(),
-        None => !find_all(document, path).is_empty(),
+        None => !find_below(document, String::new(), path).is_empty(),
     }
 }
 
-/// A parameter may also stand in the table of its protocol, and in a class.
+/// A parameter may also stand in the table of its protocol.
 fn spellings(path: &str, protocol: &str) -> Vec<String> {
     let Some(parameter) = path.strip_prefix("params.") else { return vec![path.into()] };
     let own = format!("params.{}.{parameter}", table_name(protocol));
-    vec![path.into(), format!("class.{path}"), format!("class.{own}"), own]
+    vec![path.into(), own]
 }
 
-/// The values at a path, which leads through all elements of each list.
-fn find_all<'a>(document: &'a Document, path: &str) -> Vec<&'a Node> {
-    let Some((parents, last)) = path.rsplit_once('.') else { return Vec::from_iter(document.find(path)) };
-    let mut prefixes = vec![String::new()];
+/// The values at a path below a prefix such as `class.0.`. The path leads through all elements of each list.
+fn find_below<'a>(document: &'a Document, prefix: String, path: &str) -> Vec<&'a Node> {
+    let Some((parents, last)) = path.rsplit_once('.') else {
+        return Vec::from_iter(document.find(&(prefix + path)));
+    };
+    let mut prefixes = vec![prefix];
     for part in parents.split('.') {
         let below = |key: String| match document.find(&key).map(|node| &node.value) {
             Some(Value::List(nodes)) => (0..nodes.len()).map(|index| format!("{key}.{index}.")).collect(),

@@ -72,7 +72,7 @@ pub(crate) const UNCOUNTED: Metric = Metric::word(
 pub(crate) const JUDGED_OPERATIONS: Metric = Metric::number(
     "judged_operations",
     "",
-    "successful operations in the history that `linearizable` has judged",
+    "successful operations in the history that `linearizable` has judged, with those of a warm-up",
 );
 
 /// The name of one of these columns in an experiment. A protocol's own metric of that name keeps its meaning.

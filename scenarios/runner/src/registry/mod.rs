@@ -2,6 +2,7 @@
 
 mod aliases;
 pub(crate) mod beside;
+mod class_params;
 pub(crate) mod entry;
 pub(crate) mod guests;
 mod hardware;

@@ -7,10 +7,11 @@ use seedbed_contract::__private::{Fitting, ModelRemarks, RequestKind, read_gener
 use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Span, Table, Value, with_files};
-use seedbed_contract::{Check, Directions, Metric, NodeId, Subject, UnusedKey, Wire};
+use seedbed_contract::{Check, Directions, Metric, NodeId, Subject, Wire};
 use seedbed_sim::Classes;
 use seedbed_sim::distribution::Files;
 
+use super::class_params::{self, ReadParams};
 use super::entry::{Entry, declarations};
 use super::guests::{GuestName, Loader};
 use super::hardware::{self, apply_cpus_of_classes, cpus, set_tariffs};
@@ -90,17 +91,22 @@ impl<P: Subject> Registration<P> {
             let message = "the protocol has clients of its own, which follow neither `attempts` nor `quorum`";
             return Err(Problem::new(workload.to.span, message).help("remove these keys").into());
         }
-        let mut unused_keys = P::unused_keys(&settings, scenario.cluster.nodes);
-        let of_class = |class: &ClassSpec| {
-            self.config_of_class(class, scenario, params, files, &generators, &mut unused_keys)
-        };
-        let mut class_configs: Vec<_> = scenario.class.iter().map(of_class).collect::<Result<_, _>>()?;
+        let shared = read_params::<P>(&settings, scenario);
+        let mut by_class = vec![shared.clone(); scenario.class.len()];
+        let of_class =
+            |(class, read)| self.config_of_class(class, scenario, params, files, &generators, read);
+        let mut class_configs: Vec<_> =
+            scenario.class.iter().zip(&mut by_class).map(of_class).collect::<Result<_, _>>()?;
+        let mut unused_keys = shared.unused.clone();
+        unused_keys
+            .retain(|key| by_class.iter().all(|class| class.unused.iter().any(|own| own.path == key.path)));
         let classes = plan.setup.network.classes();
         let nodes = scenario.cluster.nodes;
-        let mut parameters = settings.write();
+        let mut parameters = shared.values.clone();
         let mut model_remarks = ModelRemarks::default();
         let mut is_beyond_parameters = false;
-        if let Some(fit) = P::declarations().fit_to_hardware {
+        let of_protocol = P::declarations();
+        if let Some(fit) = of_protocol.fit_to_hardware {
             let members = members(&scenario.class, nodes)?;
             let hardware = hardware::describe(scenario, params, &members, &plan.setup.network);
             let Fitting { change, parameter, value, remarks } =
@@ -126,6 +132,12 @@ impl<P: Subject> Registration<P> {
             model_remarks.notes.push("Clients start once the data of `stored` are stored. A `workload.start` before that shortens the load.");
         }
         let configs = by_node(&config, &class_configs, classes, nodes);
+        let readers = |key: &str| (of_protocol.readers)(configs[0], key);
+        model_remarks
+            .warnings
+            .extend(class_params::warnings(scenario, classes, &shared, &by_class, &readers));
+        model_remarks.unused_by_class = by_class.into_iter().map(|class| class.unused).collect();
+        model_remarks.whole_run_metrics = of_protocol.whole_run_metrics;
         loads.iter_mut().for_each(|load| P::fit_to_nodes(load, &configs, files));
         if let Some(cpus) = cpus(&|node| P::cores(configs[node.0 as usize], node), scenario) {
             plan.setup.cpus = cpus;
@@ -153,8 +165,7 @@ impl<P: Subject> Registration<P> {
         })
     }
 
-    /// The configuration of the nodes of a class, if it has parameters or a protocol of its own. Removes from `unused_keys` those that
-    /// the class uses.
+    /// The configuration of the nodes of a class, if it has parameters or a protocol of its own. They then replace `read`.
     fn config_of_class(
         &self,
         class: &ClassSpec,
@@ -162,7 +173,7 @@ impl<P: Subject> Registration<P> {
         params: &Node,
         files: &dyn Files,
         generators: &Generators<P>,
-        unused_keys: &mut Vec<UnusedKey>,
+        read: &mut ReadParams,
     ) -> Result<Option<P::Config>, Problems> {
         let own = match (&class.params, &class.protocol) {
             (Some(own), _) => own,
@@ -175,8 +186,7 @@ impl<P: Subject> Registration<P> {
             .map_err(|message| Problem::new(own.span, message))?;
         set_tariffs::<P>(&mut config, scenario)?;
         generators.iter().for_each(|generator| _ = generator.configure(&mut config));
-        let of_class = P::unused_keys(&settings, scenario.cluster.nodes);
-        unused_keys.retain(|key| of_class.iter().any(|own| own.path == key.path));
+        *read = read_params::<P>(&settings, scenario);
         Ok(Some(config))
     }
 }
@@ -372,6 +382,10 @@ fn span_of_key(key: &str, command: Option<&Node>, params: &Node) -> Span {
 fn by_node<'a, C>(shared: &'a C, of_classes: &'a [Option<C>], classes: &Classes, nodes: u32) -> Vec<&'a C> {
     let of_class = |node| of_classes[classes.position(NodeId(node))?].as_ref();
     (0..nodes).map(|node| of_class(node).unwrap_or(shared)).collect()
+}
+
+fn read_params<P: Subject>(settings: &P::Settings, scenario: &Scenario) -> ReadParams {
+    ReadParams { values: settings.write(), unused: P::unused_keys(settings, scenario.cluster.nodes) }
 }
 
 /// The parameters of all nodes, with those of a class in their place.

@@ -10,7 +10,7 @@ use crate::Config;
 pub(super) const METRIC: Metric = Metric::number(
     "files_with_lost_chunks",
     "ratio",
-    "share of files that have lost all copies of a chunk or too many of its shards, whatever became of their catalogue",
+    "share of files at the end that have lost all copies of a chunk or too many of its shards, whatever became of their catalogue",
 );
 
 /// Whether no disk has a catalogue. The ledger still knows the last one, since the erased voters need not have started again.

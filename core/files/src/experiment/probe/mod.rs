@@ -54,7 +54,7 @@ const METRICS: &[Metric] = &[
     Metric::number(
         "files_lost",
         "ratio",
-        "share of files that have lost all copies of a chunk, too many of its shards, or their catalogue",
+        "share of files at the end that have lost all copies of a chunk, too many of its shards, or their catalogue",
     ),
     Metric::number("orphans", "", "chunks that belong to no file, on nodes that are up at the end"),
     Metric::number("imbalance", "", "chunks on the fullest storage node at the end, divided by the mean"),

@@ -13,29 +13,29 @@ pub(super) const METRICS: [Metric; 8] = [
     Metric::number(
         "unique_bytes",
         "B",
-        "one copy of their distinct chunks, and `inline_bytes`, before encryption",
+        "one copy of their distinct chunks at the end, and `inline_bytes`, before encryption",
     ),
     Metric::number(
         "inline_bytes",
         "B",
-        "sizes of the files up to 4 KiB, which the catalogue holds, and never shares",
+        "sizes of the files up to 4 KiB at the end, which the catalogue holds, and never shares",
     ),
     Metric::number(
         "catalogue_bytes",
         "B",
-        "memory for the entries of these files in one replica of the catalogue",
+        "memory for the entries of all files at the end in one replica of the catalogue",
     ),
-    Metric::number("deduplication_ratio", "", "`logical_bytes` divided by `unique_bytes`"),
+    Metric::number("deduplication_ratio", "", "`logical_bytes` divided by `unique_bytes`, at the end"),
     Metric::number("unique_chunks", "", "distinct chunks of all files at the end"),
     Metric::samples(
         "chunk_size",
         "B",
-        "length of each such chunk, with a chunker, deduplication, `versions` or `edits`",
+        "length of each distinct chunk at the end, with a chunker, deduplication, `versions` or `edits`",
     ),
     Metric::samples(
         "new_bytes",
         "B",
-        "what each version after the first adds to `unique_bytes`, unless a file was replaced or deleted",
+        "what each version after the first adds to `unique_bytes` at the end, unless a file was replaced or deleted",
     ),
 ];
 

@@ -18,9 +18,9 @@ pub(crate) fn metrics() -> Vec<Metric> {
         number(
             "makespan_s",
             "s",
-            "from the first submission to the end of the last task; censored while some are open",
+            "from the first submission, also in a warm-up, to the end of the last task; censored while some are open",
         ),
-        number("throughput", "1/s", "all validated tasks of the run per second of the makespan"),
+        number("throughput", "1/s", "`validated` per second of the measured part of the makespan"),
         samples("wait_s", "s", "from the moment when a task can run until its first assignment to a worker"),
         samples("response_s", "s", "from the submission of a task to its accepted answer"),
         samples(

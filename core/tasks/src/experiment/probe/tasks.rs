@@ -22,6 +22,7 @@ struct TaskRecord {
     /// Only the first end of a task is measured.
     fate: Fate,
     is_wrong: bool,
+    copies_in_warm_up: u32,
 }
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -60,9 +61,13 @@ pub(super) struct Tasks {
     useful_core_seconds: f64,
     wasted_core_seconds: f64,
     pub(super) jobs: u64,
+    /// The copies of the warm-up whose tasks were validated after it. They are a part of what those tasks have cost.
+    carried_jobs: u64,
     /// The probe counts for itself: the hub may be down at the end, or may have forgotten tasks.
     pub(super) submitted: u64,
     pub(super) ended: EndedTasks,
+    /// The further ends of tasks whose first one the hub has forgotten.
+    ended_again: EndedTasks,
     wrong: u64,
     /// The accepted answers of real services, which the probe cannot compute.
     unverified: u64,
@@ -95,8 +100,10 @@ impl Tasks {
             useful_core_seconds: 0.0,
             wasted_core_seconds: 0.0,
             jobs: 0,
+            carried_jobs: 0,
             submitted: 0,
             ended: EndedTasks::default(),
+            ended_again: EndedTasks::default(),
             wrong: 0,
             unverified: 0,
         }
@@ -117,6 +124,7 @@ impl Tasks {
                 has_ended: false,
                 fate: Fate::Open,
                 is_wrong: false,
+                copies_in_warm_up: 0,
             });
             self.first.get_or_insert(now);
             self.response.begin(id, now, findings);
@@ -179,6 +187,7 @@ impl Tasks {
     pub(super) fn assigned(&mut self, id: TaskId, now: Time, findings: &mut Findings) {
         self.jobs += 1;
         let Some(task) = self.all.get_mut(id.0 as usize) else { return };
+        task.copies_in_warm_up += u32::from(now < self.measured_from);
         if task.awaits_worker() {
             task.has_begun = true;
             // Unless a hub has reported when the task could run, it has waited from the start.
@@ -205,17 +214,22 @@ impl Tasks {
         }
         task.has_ended = true;
         let is_validated = matches!(stage, TaskStage::Validated(_));
-        if !self.settle(id, if is_validated { Fate::Validated } else { Fate::Unanswered }, hub) {
+        let is_first = self.settle(id, if is_validated { Fate::Validated } else { Fate::Unanswered }, hub);
+        let ended = if is_first { &mut self.ended } else { &mut self.ended_again };
+        match stage {
+            TaskStage::Validated(_) => ended.validated += 1,
+            TaskStage::Cancelled => ended.cancelled += 1,
+            _ => ended.failed += 1,
+        }
+        if !is_first {
             return;
         }
         self.last = Some(now);
-        match stage {
-            TaskStage::Validated(_) => self.ended.validated += 1,
-            TaskStage::Cancelled => self.ended.cancelled += 1,
-            _ => self.ended.failed += 1,
-        }
         if !is_validated {
             return self.give_up(id, now, findings);
+        }
+        if now >= self.measured_from {
+            self.carried_jobs += u64::from(self.all[id.0 as usize].copies_in_warm_up);
         }
         // The task needs no further worker, and a hub that has stopped may not have reported its first one.
         self.recovery.cancel(&id, findings);
@@ -325,9 +339,11 @@ impl Tasks {
     pub(super) fn finish(&self, hub: Option<&Hub>, messages: u64, now: Time, findings: &mut Findings) {
         // The hub also knows of tasks that it dropped before the probe saw their ends, as in a recorded past.
         let known = hub.map(Hub::ended).unwrap_or_default();
-        let validated = self.ended.validated.max(known.validated) as f64;
-        let failed = self.ended.failed.max(known.failed) as f64;
-        let cancelled = self.ended.cancelled.max(known.cancelled) as f64;
+        let validated =
+            self.ended.validated.max(known.validated.saturating_sub(self.ended_again.validated)) as f64;
+        let failed = self.ended.failed.max(known.failed.saturating_sub(self.ended_again.failed)) as f64;
+        let cancelled =
+            self.ended.cancelled.max(known.cancelled.saturating_sub(self.ended_again.cancelled)) as f64;
         let submitted = self.submitted.max(hub.map_or(0, Hub::submitted)) as f64;
         let open = (submitted - validated - failed - cancelled).max(0.0);
         findings.number("submitted", submitted);
@@ -343,14 +359,15 @@ impl Tasks {
             if open > 0.0 {
                 findings.unfinished("makespan_s", makespan);
             }
-            if makespan > 0.0 {
-                findings.number("throughput", validated / makespan);
-            }
+            // The runner subtracts the tasks of the warm-up. Its time is left out here, because the makespan stands still
+            // while no task is open.
+            findings.ratio("throughput", validated, last.since(first.max(self.measured_from)).as_secs_f64());
         }
         findings.ratio("error_rate", self.wrong as f64, (self.ended.validated - self.unverified) as f64);
-        findings.ratio("jobs_per_task", self.jobs as f64, validated);
+        let jobs = (self.jobs + self.carried_jobs) as f64;
+        findings.ratio("jobs_per_task", jobs, validated);
         let checks = findings.numbers.get("spot_checks").copied().unwrap_or_default();
-        findings.ratio("jobs_with_checks_per_task", self.jobs as f64 + checks, validated);
+        findings.ratio("jobs_with_checks_per_task", jobs + checks, validated);
         findings.ratio("messages_per_task", messages as f64, validated);
         findings.ratio(
             "wasted",
@@ -363,7 +380,7 @@ impl Tasks {
             // The index has its least value if the slowdown of one user grows without limit.
             findings.unfinished("jain", 1.0 / means.len() as f64);
         } else if squares > 0.0 {
-            findings.number("jain", sum * sum / (means.len() as f64 * squares));
+            findings.number("jain", (sum * sum / (means.len() as f64 * squares)).min(1.0));
         }
     }
 }

@@ -27,6 +27,8 @@ const METRICS: [Metric; 12] = [
 pub(crate) struct ElectionOffer {
     pub(crate) metrics: Vec<Metric>,
     pub(crate) conditions: Vec<Check>,
+    /// Whether the protocol lists `unavailable_ms` among its own metrics, as the log does, and leaves its values to the runner.
+    pub(super) fills_unavailable: bool,
 }
 
 impl ElectionOffer {
@@ -65,7 +67,11 @@ impl ElectionOffer {
         let free = ELECTION_CONDITIONS
             .iter()
             .filter(|condition| own_rules.iter().all(|own| own.name != condition.name));
-        Self { metrics, conditions: free.map(described).collect() }
+        Self {
+            metrics,
+            conditions: free.map(described).collect(),
+            fills_unavailable: own.contains(&Leadership::UNAVAILABLE),
+        }
     }
 
     pub(super) fn has_metric(&self, name: &str) -> bool {

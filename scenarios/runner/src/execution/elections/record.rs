@@ -342,5 +342,8 @@ fn add_span(node: NodeId, member: &Member, end: Time, figures: &mut Findings) {
 }
 
 fn hand_over<T>(from: BTreeMap<&'static str, T>, to: &mut BTreeMap<&'static str, T>, offer: &ElectionOffer) {
-    to.extend(from.into_iter().filter(|(name, _)| offer.has_metric(name)));
+    let is_wanted = |name: &str| {
+        offer.has_metric(name) || offer.fills_unavailable && name == Leadership::UNAVAILABLE.name
+    };
+    to.extend(from.into_iter().filter(|(name, _)| is_wanted(name)));
 }

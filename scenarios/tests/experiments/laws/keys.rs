@@ -298,3 +298,18 @@ sweep = [{ name = "distance", key = "workload.access", values = ["5ms", "300ms"]
         assert_eq!((tables.warnings().count(), said.count()), (warnings, warnings + notes), "{charted:?}");
     }
 }
+
+#[test]
+fn probes_follow_the_class_of_the_nodes_that_decide() {
+    use crate::probes::findings;
+    let shared = findings(STORAGE, &[("params.copies", "1")]);
+    let of_voters = findings(STORAGE, &[("class", "[{ name = 'a', count = 3, params.copies = 1 }]")]);
+    assert_eq!(of_voters.violated, shared.violated);
+
+    let of_hub = [
+        ("policy", "{}"),
+        ("params.validation", "none"),
+        ("class", "[{ name = 'a', count = 1, params.validation = 'quorum' }]"),
+    ];
+    assert_eq!(findings(SCHEDULING, &of_hub).numbers.get("jobs_formula"), None);
+}

@@ -530,6 +530,12 @@ impl FilesProbe {
         if !self.ledger.look(node, view) {
             return;
         }
+        // The class of a leader may have other rules than `[params]`. Chunks of the lowest quorum so far may still exist.
+        if let Some(leader) = view.state(node).filter(|state| state.log.leads()) {
+            let rules = leader.config.parameters.rules();
+            self.rules.copies = rules.copies;
+            self.rules.write_quorum = self.rules.write_quorum.min(rules.write_quorum);
+        }
         let Some(catalogue) = self.ledger.catalogue(1, view) else { return };
         self.availability.follow(catalogue, view);
         // With a short `repair_after`, a node goes straight from `up` to `out`.

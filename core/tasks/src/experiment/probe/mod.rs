@@ -496,7 +496,11 @@ impl ClusterProbe {
         let best = leading(&self.config, view).or(latest);
         self.workflows.finish(&self.roster, now, findings);
         self.tasks.finish(best.map(HubNode::hub), self.messages, now, findings);
-        if !self.tasks.has_own_validation {
+        // The formulas take `[params]`, and do not apply if a class has its own validation or saboteurs.
+        let has_other_class = best
+            .is_some_and(|hub_node| hub_node.config.parameters.trust != self.config.parameters.trust)
+            || self.roster.saboteurs.iter().any(|node| self.config.saboteur(*node).is_none());
+        if !self.tasks.has_own_validation && !has_other_class {
             expected::figures(&self.config, findings);
         }
         let Some(hub_node) = best else {

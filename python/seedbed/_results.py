@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     import pandas
 
 # The latest version of result folders that this package knows.
-_RESULTS_VERSION = 5
+_RESULTS_VERSION = 6
 # These columns hold texts, even if they look like numbers.
 _TEXTS = ("digest", "check", "metric", "name", "unit", "about", "message", "command", "no_effect", "reason")
 # These are names in `runs.csv`, and counts in `verdicts.csv`.
@@ -109,8 +109,12 @@ class Results:
 
     @cached_property
     def samples(self) -> "pandas.DataFrame":
-        """One row for each value of a metric that has many values in a run."""
-        return self.table("samples")
+        """One row for each value of a metric that has many values in a run.
+
+        A long run keeps only some values. `weight` says for how many each stands, so use it when you pool rows.
+        """
+        frame = self.table("samples")
+        return frame.assign(weight=_frames.weights(frame, self.rows("thinned"), self.rows("runs")))
 
     @cached_property
     def violations(self) -> "pandas.DataFrame":

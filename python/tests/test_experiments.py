@@ -45,6 +45,16 @@ def test_a_dict_compares_classes_with_a_built_in_protocol(folder):
     assert seedbed.load(results.folder).runs.equals(results.runs)
 
 
+def test_thinned_samples_have_weights(tmp_path):
+    (tmp_path / "runs.csv").write_text("point,seed,x.n,x.mean\n0,0,10,5\n")
+    rows = "".join(f"0,0,x,{value},false\n" for value in (1, 3, 7, 9))
+    (tmp_path / "samples.csv").write_text(f"point,seed,metric,value,censored\n{rows}0,0,x,2,true\n")
+    with pytest.warns(UserWarning, match="only thinned values of `x`"):
+        assert len(seedbed.load(tmp_path).samples) == 5
+    (tmp_path / "thinned.csv").write_text("point,seed,metric,censored,values,step,mean,sd\n0,0,x,false,9,4,5,2.7\n")
+    assert list(seedbed.load(tmp_path).samples["weight"]) == [1, 4, 3, 1, 1]
+
+
 def test_a_built_in_scenario_runs_by_its_name_and_shows_its_charts(folder):
     results = seedbed.run("quickstart", quick=True, set={"protocol": "raft", "title": "<b>1</b>"}, out="out")
     page = results._repr_html_()

@@ -352,15 +352,6 @@ impl Figure {
                 notes.extend(never_seen(&measure.pool(data, terms, &runs)));
             }
         }
-        if self.reduction == Reduction::Min {
-            let measured: f64 = self.figure_of_each_run("n", data, &runs).iter().sum();
-            let pool = measure.pool(data, terms, &runs);
-            if ((pool.ascending().len() + pool.unfinished().len()) as f64) < measured {
-                notes.push(
-                    "The folder keeps only some of the values, so the true minimum may be lower.".into(),
-                );
-            }
-        }
         let pooled = data.varying(&runs);
         // A constant, such as the 0 in the condition `a - b > 0`, is the same in all runs.
         let is_constant = self.formula.names().into_iter().all(|name| terms.is_constant(name));
@@ -368,13 +359,6 @@ impl Figure {
             notes.push(format!("A figure pools the runs of all values of {}.", pooled.join(" and ")));
         }
         Some(Computed { value, unit, text: censored.marked(text), notes })
-    }
-
-    /// If its formula is just a metric with many values in each run: a figure of these, such as `max`.
-    fn figure_of_each_run<'e>(&self, figure: &str, data: &Data<'e>, runs: &[&'e Run]) -> Vec<f64> {
-        let name = self.formula.only_name().map(|name| format!("{name}.{figure}"));
-        let column = name.and_then(|name| data.column(&name));
-        column.map_or_else(Vec::new, |column| data.pool(&column.name, runs).ascending().to_vec())
     }
 
     /// Its value in a unit, and the same with its interval as text.
@@ -399,17 +383,7 @@ impl Figure {
             Reduction::First(_) => return None,
             Reduction::Min => (*pool.ascending().first()?, None),
             Reduction::Max => {
-                // A folder may keep only some of the values of a run, but it always keeps the largest as a figure.
-                let largest = self.figure_of_each_run("max", data, runs);
-                (
-                    pool.ascending()
-                        .iter()
-                        .chain(pool.unfinished())
-                        .chain(&largest)
-                        .copied()
-                        .reduce(f64::max)?,
-                    None,
-                )
+                (pool.ascending().iter().chain(pool.unfinished()).copied().reduce(f64::max)?, None)
             }
             Reduction::Statistic(statistic) => match statistic.share() {
                 None => (pool.mean()?, pool.mean_interval()),

@@ -19,8 +19,8 @@ pub(crate) struct Censored {
     pub(crate) count: usize,
     /// The number of all values.
     pub(crate) all: usize,
-    /// Whether both count only the part of the values that the folder keeps.
-    pub(crate) is_thinned: bool,
+    /// Whether `count` is an estimate from the part of the values that the folder keeps.
+    pub(crate) is_estimated: bool,
     /// The failed commands, if they are many and the metric may lack their durations.
     pub(crate) failed: Option<Failed>,
 }
@@ -41,7 +41,8 @@ impl Censored {
 
     /// `12 of 300`.
     pub(crate) fn share(self) -> String {
-        format!("{} of {}", grouped(&self.count.to_string()), grouped(&self.all.to_string()))
+        let about = if self.is_estimated { "about " } else { "" };
+        format!("{about}{} of {}", grouped(&self.count.to_string()), grouped(&self.all.to_string()))
     }
 }
 
@@ -49,10 +50,6 @@ impl Censored {
 pub(crate) fn at_least(bound: &str) -> String {
     format!("≥ {bound}")
 }
-
-/// Under a table that has a [`withheld`] difference.
-pub(crate) const WITHHELD: &str =
-    "Where censored values could reverse a difference, it is open or only bounded, and has no p.";
 
 /// What stands for a difference whose sign censored values could reverse: its bound if they prove one.
 pub(crate) fn withheld(bound: Option<f64>) -> String {
@@ -80,8 +77,7 @@ pub(crate) fn note<N: AsRef<str>>(metrics: impl IntoIterator<Item = (N, Censored
 fn counted<N: AsRef<str>>(metrics: Vec<(N, Censored)>) -> Option<String> {
     let mut counts: Vec<String> = Vec::new();
     for (name, censored) in metrics.into_iter().filter(|(_, censored)| censored.is_any()) {
-        let values = if censored.is_thinned { "sampled values" } else { "values" };
-        let count = format!("{} {values} of {}", censored.share(), name.as_ref());
+        let count = format!("{} values of {}", censored.share(), name.as_ref());
         if !counts.contains(&count) {
             counts.push(count);
         }

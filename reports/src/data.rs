@@ -10,11 +10,13 @@ use crate::paired::ComparedMetric;
 use crate::quantity::sort_naturally;
 use crate::requests::RequestTables;
 use crate::rows::{Chart, Column, Role, Run, Value};
+use crate::samples::{self, RunValues, Samples};
 use crate::scale::Scale;
-use crate::stats::{self, Pool};
-use crate::{Experiment, Quantity, sample_columns, sample_values};
+use crate::stats::Pool;
+use crate::{Experiment, Quantity};
 
-type RunId = (u32, u64);
+/// The quantiles that `runs.csv` has of a sampled metric, with their shares.
+const QUANTILES: [(&str, f64); 4] = [("p50", 0.5), ("p95", 0.95), ("p99", 0.99), ("max", 1.0)];
 
 pub(crate) struct Data<'e> {
     pub(crate) experiment: &'e Experiment,
@@ -29,26 +31,24 @@ pub(crate) struct Data<'e> {
     values: OrderedMap<&'e str, usize>,
     columns: OrderedMap<&'e str, &'e Column>,
     /// The finished and the unfinished values of each run.
-    samples: OrderedMap<&'e str, OrderedMap<RunId, [Vec<f64>; 2]>>,
+    pub(crate) samples: Samples,
     /// The metrics of the scenario's comparisons.
     pub(crate) compared: Vec<ComparedMetric>,
     /// The first chart that has a figure for each point. The table of results begins with that figure.
     pub(crate) first_chart: Option<Chart>,
     /// By metric and point: see [`extent::remainders`].
-    remainders: OrderedMap<&'e str, OrderedMap<u32, f64>>,
+    remainders: OrderedMap<String, OrderedMap<u32, f64>>,
 }
 
 impl<'e> Data<'e> {
     pub(crate) fn new(experiment: &'e Experiment) -> Data<'e> {
+        Data::of(experiment, samples::of_experiment(experiment, &[]))
+    }
+
+    pub(crate) fn of(experiment: &'e Experiment, samples: Samples) -> Data<'e> {
         let position = |roles: &[Role]| {
             places(&experiment.columns_of(roles).map(|column| column.name.as_str()).collect::<Vec<_>>())
         };
-        let mut samples: OrderedMap<&str, OrderedMap<RunId, [Vec<f64>; 2]>> = OrderedMap::new();
-        for sample in &experiment.samples {
-            let of_metric = samples.entry(&sample.metric).or_default();
-            let of_run = of_metric.entry((sample.point, sample.seed)).or_default();
-            of_run[usize::from(sample.censored)].push(sample.value);
-        }
         Data {
             experiment,
             requests: RequestTables::EMPTY,
@@ -62,7 +62,10 @@ impl<'e> Data<'e> {
             columns: experiment.columns.iter().map(|column| (column.name.as_str(), column)).collect(),
             compared: Vec::new(),
             first_chart: None,
-            remainders: samples.iter().map(|(metric, runs)| (*metric, extent::remainders(runs))).collect(),
+            remainders: samples
+                .iter()
+                .map(|(metric, runs)| (metric.clone(), extent::remainders(runs)))
+                .collect(),
             samples,
         }
     }
@@ -84,11 +87,6 @@ impl<'e> Data<'e> {
         self.keys.contains_key(name)
     }
 
-    /// Whether `runs.csv` has a metric or an outcome of that name.
-    pub(crate) fn is_value(&self, name: &str) -> bool {
-        self.values.contains_key(name)
-    }
-
     /// What a run has under a key; empty for the empty name and for unknown ones.
     pub(crate) fn key(&self, run: &'e Run, name: &str) -> &'e str {
         self.keys.get(name).map_or("", |at| &run.keys[*at])
@@ -101,18 +99,17 @@ impl<'e> Data<'e> {
 
     /// All values of a metric over some runs.
     pub(crate) fn pool(&self, metric: &str, runs: &[&'e Run]) -> Pool {
-        let samples = self.samples.get(metric);
-        let sampled = |run: &&Run| match samples.and_then(|samples| samples.get(&(run.point, run.seed))) {
-            Some([finished, unfinished]) => (finished.as_slice(), unfinished.as_slice()),
-            None => (&[][..], &[][..]),
-        };
         if self.is_sampled(metric) {
-            let pool = Pool::seeded(runs.iter().map(|run| {
-                let (finished, unfinished) = sampled(run);
-                (run.seed, finished, unfinished)
-            }));
-            let is_thinned = runs.iter().any(|run| self.count_if_thinned(run, metric).is_some());
-            return if is_thinned { pool.with_means(&self.means(metric, runs)) } else { pool };
+            let pool =
+                Pool::weighted(runs.iter().filter_map(|run| Some((run.seed, self.sampled(run, metric)?))));
+            return match runs {
+                [only] if pool.is_thinned() => {
+                    let exact =
+                        |(figure, share)| Some((share, self.number(only, &format!("{metric}.{figure}"))?));
+                    pool.with_quantiles(QUANTILES.into_iter().filter_map(exact).collect())
+                }
+                _ => pool,
+            };
         }
         // A column with one number per run has a censored value instead where the run ended too early.
         let of_run = |run: &&'e Run| match self.lower_bound(run, metric) {
@@ -126,22 +123,17 @@ impl<'e> Data<'e> {
 
     /// What the number of a run is at least, if it is censored itself, or is a figure that censored values leave open.
     fn lower_bound(&self, run: &'e Run, column: &str) -> Option<f64> {
-        let samples = |metric: &str| self.samples.get(metric)?.get(&(run.point, run.seed));
         let number = self.number(run, column);
-        if let Some([_, unfinished]) = samples(column) {
+        if let Some(values) = self.sampled(run, column) {
             // Unlike the censored value, a total leaves out the warm-up.
-            return unfinished.first().map(|bound| number.unwrap_or(*bound));
+            return values.censored.kept.first().map(|bound| number.unwrap_or(*bound));
         }
         if number.is_some() {
             return None;
         }
-        let (metric, _) = column.rsplit_once('.')?;
-        let values = samples(metric)?.concat();
-        let place = sample_columns(self.column(metric)?).iter().position(|own| own.name == column)?;
-        match sample_values(&values, &[])[place] {
-            Value::Number(bound) => Some(bound),
-            _ => None,
-        }
+        let (metric, figure) = column.rsplit_once('.')?;
+        let values = self.sampled(run, metric)?;
+        if figure == "mean" { values.mean_so_far() } else { values.quantile_after(0.0, share_of(figure)?) }
     }
 
     /// The metric whose values a column rests on, and how many of these are censored in some runs. `latency_ms.mean` rests
@@ -156,26 +148,20 @@ impl<'e> Data<'e> {
         let Some(samples) = self.samples.get(metric) else { return (metric, censored) };
         let own = self.values.get(metric);
         for run in runs {
-            if let Some([finished, unfinished]) = samples.get(&(run.point, run.seed)) {
-                censored.count += unfinished.len();
-                censored.all += finished.len() + unfinished.len();
+            if let Some(values) = samples.get(&(run.point, run.seed)) {
+                censored.count += values.censored.count();
+                censored.all += values.count();
+                censored.is_estimated |= values.is_estimated;
             } else {
                 censored.all +=
                     usize::from(own.is_some_and(|at| matches!(run.values[*at], Value::Number(_))));
             }
         }
-        censored.is_thinned =
-            censored.is_any() && runs.iter().any(|run| self.count_if_thinned(run, metric).is_some());
         (metric, censored)
     }
 
-    /// The number of values that a run has measured, if `samples.csv` has only some of them.
-    fn count_if_thinned(&self, run: &Run, metric: &str) -> Option<f64> {
-        let [finished, unfinished] = self.samples.get(metric)?.get(&(run.point, run.seed))?;
-        let Value::Number(count) = run.values[*self.values.get(format!("{metric}.n").as_str())?] else {
-            return None;
-        };
-        (count > (finished.len() + unfinished.len()) as f64).then_some(count)
+    fn sampled(&self, run: &Run, metric: &str) -> Option<&RunValues> {
+        self.samples.get(metric)?.get(&(run.point, run.seed))
     }
 
     fn is_sampled(&self, metric: &str) -> bool {
@@ -184,12 +170,9 @@ impl<'e> Data<'e> {
 
     /// The mean of each run that has one, with its seed.
     pub(crate) fn means(&self, metric: &str, runs: &[&'e Run]) -> Vec<(u64, f64)> {
-        let samples = self.samples.get(metric);
+        let column = format!("{metric}.mean");
         let mean = |run: &&'e Run| match self.is_sampled(metric) {
-            true if self.count_if_thinned(run, metric).is_some() => {
-                self.number(run, &format!("{metric}.mean"))
-            }
-            true => stats::mean(&samples?.get(&(run.point, run.seed))?[0]),
+            true => self.number(run, &column).or_else(|| self.sampled(run, metric)?.finished.mean()),
             false => self.number(run, metric),
         };
         runs.iter().filter_map(|run| Some((run.seed, mean(run)?))).collect()
@@ -267,6 +250,15 @@ impl<'e> Data<'e> {
         }
         Ok(runs)
     }
+}
+
+/// Whether a seed names one run only.
+pub(crate) fn is_one_point(runs: &[&Run]) -> bool {
+    runs.windows(2).all(|pair| pair[0].point == pair[1].point)
+}
+
+fn share_of(figure: &str) -> Option<f64> {
+    QUANTILES.into_iter().find(|(name, _)| *name == figure).map(|(_, share)| share)
 }
 
 /// Quantities by value; words as the sweep lists them.

@@ -52,11 +52,10 @@ pub(crate) fn estimate(value: f64, interval: Option<Interval>, is_mean: bool, un
     if ["", "ratio"].contains(&unit) { figure } else { format!("{figure} {unit}") }
 }
 
-/// What it proves if several runs all have the value 0, since their interval has no width.
+/// What it proves if several runs all have the value 0, which has no interval.
 pub(crate) fn never_seen(pool: &Pool) -> Option<String> {
     let seeds = pool.means().len();
-    let is_zero =
-        seeds > 1 && pool.unfinished().is_empty() && pool.ascending().iter().all(|value| *value == 0.0);
+    let is_zero = seeds > 1 && pool.unfinished().is_empty() && pool.is_zero();
     is_zero.then(|| {
         let percent = 100.0 * unseen_share(seeds);
         let percent = with_decimals(percent, 1 - exponent(percent));

@@ -10,6 +10,7 @@ use crate::requests::{RequestCount, RequestMark, RequestStep};
 use crate::rows::*;
 use crate::scale::{shown_unit, split_unit};
 use crate::terms::Terms;
+use crate::thinning::Thinned;
 use crate::{Error, Result, chart, opening, overlay, stats};
 use std::fs::File;
 use std::path::Path;
@@ -18,7 +19,8 @@ use std::path::Path;
 const DATA_BYTES_MAX: u64 = 2 << 30;
 const DESCRIPTION_BYTES_MAX: u64 = 64 << 20;
 const DRAWN_MAX: usize = 1_000;
-const RECORDS_MAX: usize = 10_000_000;
+/// Even in the largest experiment, a run keeps up to six values of each metric.
+const RECORDS_MAX: usize = 50_000_000;
 const COLUMNS_MAX: usize = 2_000;
 const FIELD_BYTES_MAX: usize = 1 << 20;
 
@@ -29,6 +31,7 @@ pub const RESULT_TABLES: &[&str] = &[
     Parameter::FILE,
     Column::FILE,
     Sample::FILE,
+    Thinned::FILE,
     Span::FILE,
     Bar::FILE,
     BarNode::FILE,
@@ -520,6 +523,7 @@ fn read_records(
     let is_data = [
         "runs.csv",
         Sample::FILE,
+        Thinned::FILE,
         Series::FILE,
         Span::FILE,
         Bar::FILE,

@@ -38,12 +38,14 @@ mod ranking;
 mod render;
 mod requests;
 mod rows;
+mod samples;
 mod scale;
 pub mod stats;
 mod summary;
 mod tables;
 mod terminal;
 mod terms;
+mod thinning;
 mod verdicts;
 
 pub use broken::{Flaw, only_at};
@@ -72,6 +74,9 @@ pub mod __private {
     pub use crate::preview::{ALL_RUNS, Preview};
     pub use crate::ranking::listed;
     pub use crate::requests::{REQUEST_METRICS, RequestResult, RequestTables, TimedRequest, shows_requests};
+    pub use crate::samples::{RunValues, Samples, Values, gather};
     pub use crate::scale::{shown_unit, split_unit};
-    pub use crate::verdicts::{requests_of, requests_of_mut};
+    pub use crate::stats::pool::rank_interval;
+    pub use crate::thinning::{Thinned, thin};
+    pub use crate::verdicts::{requests_of, requests_of_mut, thinned_of, thinned_of_mut};
 }

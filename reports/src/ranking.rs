@@ -33,17 +33,17 @@ pub(crate) fn first<'e>(
         Direction::Higher => (-1.0, Standing::Lower),
     };
     let points = data.by_keys(&keys, runs);
-    let extents: Vec<_> = points.iter().map(|runs| measure.extents(terms, runs)).collect();
-    let center =
-        |at: usize| mean(&extents[at].iter().map(|(_, extent)| sign * extent.low).collect::<Vec<f64>>());
+    let figures: Vec<_> = points.iter().map(|runs| measure.figures(data, terms, runs)).collect();
+    let center = |at: usize| {
+        mean(&figures[at].extents.iter().map(|(_, extent)| sign * extent.low).collect::<Vec<f64>>())
+    };
     let centers: Vec<(usize, f64)> = (0..points.len()).filter_map(|at| Some((at, center(at)?))).collect();
     if points.len() < 2 {
         return None;
     }
     let (best, _) = centers.into_iter().min_by(|a, b| a.1.total_cmp(&b.1))?;
     let others = || (0..points.len()).filter(|at| *at != best && center(*at).is_some());
-    let evidence: Vec<Evidence> =
-        others().map(|at| Evidence::new(&extents[best], &extents[at], true)).collect();
+    let evidence: Vec<Evidence> = others().map(|at| Evidence::new(&figures[best], &figures[at])).collect();
     let (rivals, standings): (Vec<usize>, Vec<Standing>) =
         others().zip(Evidence::standings(&evidence)).filter(|(_, standing)| *standing != beaten).unzip();
     let name = |at: usize| {
@@ -68,7 +68,12 @@ pub(crate) fn first<'e>(
         None => "",
         Some(Standing::Equal) => " (a tie)",
         Some(Standing::Open) => " (censored values leave it open)",
-        Some(Standing::Untested) => " (too few runs to tell)",
+        Some(Standing::SeenLower | Standing::SeenHigher | Standing::Untested)
+            if others().all(|at| center(at) != center(best)) =>
+        {
+            &format!(" (too few runs to tell; {} leads so far)", name(best))
+        }
+        Some(Standing::SeenLower | Standing::SeenHigher | Standing::Untested) => " (too few runs to tell)",
         Some(_) => " (too close to call)",
     };
     Some(First { names: listed(&names, "or") + reason, left_out })

@@ -7,9 +7,9 @@ use crate::grid::Grid;
 use crate::headlines::{self, Medium};
 use crate::opening::{self, Opening};
 use crate::rows::Chart;
-use crate::summary::{self, Summary, summarise};
+use crate::summary::{self, Summary};
 use crate::{Error, Experiment, Result, Verdicts, chart, latex, markdown, overlay, page, tables, terminal};
-use crate::{charted, paired};
+use crate::{charted, paired, samples};
 use seedbed_sort::ColdSort;
 use std::path::{Path, PathBuf};
 
@@ -93,10 +93,12 @@ enum Extent {
 }
 
 fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
-    let experiment = Experiment::read(dir)?;
+    let mut experiment = Experiment::read(dir)?;
     let verdicts = Verdicts::read(dir)?;
-    let summary = summarise(&experiment);
-    let mut data = Data::new(&experiment).with_requests(&verdicts.requests);
+    let samples = samples::of_experiment(&experiment, &verdicts.thinned);
+    experiment.about.extend(samples::remarks(&samples));
+    let mut data = Data::of(&experiment, samples).with_requests(&verdicts.requests);
+    let summary = summary::of_data(&data);
     data.scales = headlines::scales(&data, &summary);
     let differences = paired::differences(&data, &verdicts, dir)?;
     data.compared = differences.iter().filter_map(paired::Differences::metric).collect();

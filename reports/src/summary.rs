@@ -61,9 +61,15 @@ const COLUMNS: [&str; 18] = [
 ];
 
 /// Every metric at every point, by point and in the order of the columns.
+///
+/// An [`Experiment`] lacks `thinned.csv`. If long runs have kept only some of their values, `sd` and `censored` are therefore estimates
+/// here, and exact in the summary of [`render`](crate::render()).
 pub fn summarise(experiment: &Experiment) -> Vec<Summary> {
-    let data = Data::new(experiment);
-    let metrics: Vec<_> = experiment.columns_of(&[Role::Metric, Role::Sample]).collect();
+    of_data(&Data::new(experiment))
+}
+
+pub(crate) fn of_data(data: &Data<'_>) -> Vec<Summary> {
+    let metrics: Vec<_> = data.experiment.columns_of(&[Role::Metric, Role::Sample]).collect();
     let mut rows = Vec::new();
     for (point, runs) in data.points() {
         for metric in &metrics {
@@ -92,7 +98,7 @@ pub(crate) fn describe(pool: &Pool) -> Summary {
         quantiles: [0.0, 0.5, 0.95, 0.99, 1.0].map(|p| pool.quantile(p)),
         mean_interval: pool.mean_interval(),
         quantile_intervals: pool.quantile_intervals([0.5, 0.95]),
-        censored: pool.unfinished().len(),
+        censored: pool.len() - pool.finished().count(),
         ..Summary::default()
     }
 }

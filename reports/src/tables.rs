@@ -6,7 +6,7 @@ use crate::baseline;
 use crate::censored::{self, Censored, MARK};
 use crate::chart::{Measure, named, with_unit};
 use crate::data::Data;
-use crate::figures::{measured, plain, ranged};
+use crate::figures::{measured, never_seen, plain, ranged};
 use crate::grid::{Cell, Grid};
 use crate::headlines::{Headline, Medium, headlines};
 use crate::quantity::natural_order;
@@ -77,6 +77,13 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> G
     let mut note =
         intervals(data.points().values().map(Vec::len).max().unwrap_or(0), is_sampled, has_quantiles, medium);
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
+    let points = data.points();
+    let zeros = summary.iter().filter(|row| row.mean == Some(0.0) && names().any(|name| name == row.metric));
+    let zeros = zeros.map(|row| data.pool(&row.metric, &points[&row.point]));
+    let own = charted.iter().flat_map(|measure| points.values().map(|runs| measure.pool(data, &terms, runs)));
+    if let Some(unseen) = zeros.chain(own).find_map(|pool| never_seen(&pool)) {
+        note += &format!(" {unseen}");
+    }
     let mut censored: Vec<_> = names().map(|name| data.censored(name, &all)).collect();
     censored.extend(charted.iter().flat_map(|measure| measure.censored_by_metric(data, &terms, &all)));
     let is_work_censored =

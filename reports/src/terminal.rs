@@ -18,7 +18,7 @@ pub(crate) fn print(rendered: &Rendered, width: usize) -> String {
         text += &format!("\n{}", matrix.clone().limited(POINTS_MAX, "runs.csv").columns(width));
     }
     text += &checks::lines(experiment, verdicts);
-    text += &answer_lines(experiment, answer, width);
+    text += &answer_lines(experiment, answer, &results.note, width);
     let inputs: String = experiment.inputs().map(|it| format!("input: {}\n", terminal_line(it))).collect();
     if !inputs.is_empty() {
         text += &format!("\n{inputs}");
@@ -41,12 +41,12 @@ pub(crate) fn print(rendered: &Rendered, width: usize) -> String {
 }
 
 /// The scenario's own answer, with all that qualifies it.
-fn answer_lines(experiment: &Experiment, answer: &Said, width: usize) -> String {
+fn answer_lines(experiment: &Experiment, answer: &Said, table_note: &str, width: usize) -> String {
     if answer.parts.is_empty() {
         return String::new();
     }
     // The note below the table has explained the intervals.
-    let notes = answer.notes.iter().filter(|note| *note != ESTIMATES);
+    let notes = answer.notes.iter().filter(|note| *note != ESTIMATES && !table_note.contains(*note));
     let caveats = experiment.about.iter().filter(|row| row.is_caveat()).map(|row| &row.value);
     let mut text = String::from("\nAnswer\n");
     for paragraph in answer.parts.iter().chain(notes).chain(caveats) {

@@ -32,8 +32,8 @@ impl<'d, 'e> Terms<'d, 'e> {
 
     /// What a formula gives for each run, in this unit.
     pub(crate) fn pool(&self, formula: &Formula, unit: &Unit, runs: &[&'e Run]) -> Pool {
-        let values: Vec<f64> = runs.iter().filter_map(|run| self.of_run(formula, unit, run)).collect();
-        Pool::new(values.iter().map(std::slice::from_ref))
+        let values: Vec<Option<f64>> = runs.iter().map(|run| self.of_run(formula, unit, run)).collect();
+        Pool::seeded(runs.iter().zip(&values).map(|(run, value)| (run.seed, value.as_slice(), &[][..])))
     }
 
     /// What a formula gives for one run, in this unit.

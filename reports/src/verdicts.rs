@@ -5,9 +5,10 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use crate::Result;
-use crate::folder::{read_rows, write_rows};
+use crate::folder::{read_rows, write_rows, write_rows_if_any};
 use crate::requests::RequestTables;
 use crate::rows::{Check, Row, Violation, finite_option, row};
+use crate::thinning::Thinned;
 
 /// What all checks of an experiment came to, also those that its scenario does not name.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -21,6 +22,7 @@ pub struct Verdicts {
     pub warnings: Vec<RunWarning>,
     /// The outcomes of requests, for which the frozen [`Experiment`](crate::Experiment) has no field.
     pub(crate) requests: RequestTables,
+    pub(crate) thinned: Vec<Thinned>,
 }
 
 /// The tables about requests.
@@ -137,6 +139,17 @@ pub struct RunWarning {
 }
 row!(RunWarning, "run_warnings.csv", "point", "seed", "text");
 
+/// The rows of `thinned.csv`, for which [`crate::Experiment`] has no field.
+#[must_use]
+pub fn thinned_of(verdicts: &Verdicts) -> &[Thinned] {
+    &verdicts.thinned
+}
+
+/// The same, to add to them.
+pub fn thinned_of_mut(verdicts: &mut Verdicts) -> &mut Vec<Thinned> {
+    &mut verdicts.thinned
+}
+
 impl Verdicts {
     /// Reads the tables of a run folder. Those of an older folder are empty.
     pub fn read(dir: &Path) -> Result<Self> {
@@ -145,6 +158,7 @@ impl Verdicts {
             runs: read_rows(dir)?,
             warnings: read_rows(dir)?,
             requests: RequestTables::read(dir)?,
+            thinned: read_rows(dir)?,
         })
     }
 
@@ -153,6 +167,7 @@ impl Verdicts {
         write_rows(dir, &self.checks)?;
         write_rows(dir, &self.runs)?;
         self.requests.write(dir)?;
+        write_rows_if_any(dir, &self.thinned)?;
         write_rows(dir, &self.warnings)
     }
 

@@ -79,7 +79,7 @@ fn thinning_keeps_the_share_of_censored_values() {
     let [commands, answered, ..] = counts(&fixture.table("out/runs.csv")[0]);
     let kept = summary(&fixture, "out", "latency_ms");
     let share = number(&kept, "censored") / number(&kept, "samples");
-    assert!(number(&kept, "samples") <= 10_000.0 && commands > 20_000.0);
+    assert!(number(&kept, "samples") == commands && fixture.has("out/thinned.csv") && commands > 20_000.0);
     assert!((share - (1.0 - answered / commands)).abs() < 0.001, "{share}");
 }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use seedbed::scenarios::run::{FinishedRun, Journal};
 
-use crate::fixture::Fixture;
+use crate::fixture::{Fixture, csv};
 
 const STORED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/stored");
 
@@ -19,6 +19,23 @@ fn with(release: &str, folder: &str) -> Fixture {
     fixture
 }
 
+/// Earlier releases gave zeros an interval, and three pairs a p below that of the sign test.
+fn assert_same_figures(before: &str, now: &str) {
+    let (mut expected, now) = (csv(before), csv(now));
+    let (header, rows) = expected.split_first_mut().unwrap();
+    for row in rows {
+        let is_zero = header.iter().zip(row.iter()).any(|(name, field)| name == "max" && field == "0");
+        for (name, field) in header.iter().zip(row) {
+            if name == "p" || name == "p_holm" {
+                *field = "0.25".into();
+            } else if is_zero && (name.ends_with("_low") || name.ends_with("_high")) {
+                field.clear();
+            }
+        }
+    }
+    assert_eq!(now, expected);
+}
+
 #[test]
 fn results_give_the_same_figures_and_can_be_repeated() {
     for release in ["87fa4c3", "e589482"] {
@@ -30,7 +47,9 @@ fn results_give_the_same_figures_and_can_be_repeated() {
         }
         let told = fixture.seedbed(["report", "results"]);
         assert_eq!(told.code, 0, "{told:?}");
-        assert_eq!(computed.map(|file| fixture.read(file)), before);
+        for (file, before) in computed.into_iter().zip(before) {
+            assert_same_figures(&before, &fixture.read(file));
+        }
         assert!(fixture.read("results/report.md").contains("Raft sends 26"));
         assert!(fixture.has("results/charts/unavailable.svg"));
         fixture.run("results/scenario.toml", "again", &["--no-report"]);

@@ -26,7 +26,7 @@ pub(super) const NOTE: &str = "run.json";
 pub const RESULTS: &str = "results";
 
 /// The version of the tables in a result folder, in `run.json`. A change of their columns raises it.
-const RESULTS_VERSION: u64 = 5;
+const RESULTS_VERSION: u64 = 6;
 
 /// Names a file that gets the path of the result folder, for a program that has started the command.
 const PATH_FILE_VARIABLE: &str = "SEEDBED_RESULTS_PATH_FILE";

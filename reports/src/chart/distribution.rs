@@ -29,7 +29,7 @@ pub(super) fn cdf(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let own = if plot.chart.y_label.is_empty() { "share of values at most x" } else { &plot.chart.y_label };
     let y = plot.y.axis([0.0, 1.0], Zero::Always, own.into());
     let mut frame = Frame::new(slot, x, y);
-    let is_independent = series.iter().all(|(_, pool)| pool.is_one_per_run());
+    let is_independent = series.iter().all(|(_, pool)| pool.is_independent());
     // Bands of many series only hide each other.
     let has_band = is_independent && series.len() <= 2 && series.iter().all(|(_, pool)| pool.runs() > 1);
     for (group, pool) in series.iter().filter(|_| has_band) {
@@ -60,8 +60,8 @@ pub(super) fn cdf(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     if series.iter().any(|(_, pool)| !pool.unfinished().is_empty()) {
         notes.push("Vertical ticks: censored values (Kaplan-Meier).".into());
     }
-    let all = series.iter().flat_map(|(_, pool)| pool.ascending());
-    let left = all.filter(|value| frame.x.shows(**value) && **value < frame.x.from()).count();
+    let is_left = |value| frame.x.shows(value) && value < frame.x.from();
+    let left: usize = series.iter().map(|(_, pool)| pool.finished().count_where(is_left)).sum();
     if left > 0 {
         notes.push(format!("Values below the start of the axis: {left}."));
     }
@@ -71,7 +71,8 @@ pub(super) fn cdf(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
                 .into(),
         );
     } else if !is_independent {
-        notes.push("There is no confidence band, because the values of one run depend on each other.".into());
+        notes
+            .push("There is no confidence band, because the values of one seed depend on each other.".into());
     }
     finish(plot, frame, &series, Swatch::Line, notes)
 }
@@ -170,19 +171,18 @@ fn finish(
             legend.push((Swatch::Reference(GREY, nth), reference.label.clone()));
         }
     }
-    let all = series.iter().flat_map(|(_, pool)| pool.ascending());
-    notes.extend(hidden(all.filter(|value| !frame.x.shows(**value)).count(), "value"));
+    let unseen = series.iter().map(|(_, pool)| pool.finished().count_where(|value| !frame.x.shows(value)));
+    notes.extend(hidden(unseen.sum(), "value"));
     frame.finish(legend, Counts::of("curve", series.iter().map(|(_, pool)| pool)), notes)
 }
 
 /// Where a distribution function reaches `p`: a value that was seen, not one between two of them.
 fn on_curve(pool: &Pool, p: f64) -> Option<f64> {
-    let values = pool.ascending();
     if !pool.unfinished().is_empty() {
         return pool.quantile(p);
     }
-    let rank = (p * values.len() as f64).ceil() as usize;
-    values.get(rank.max(1) - 1).copied()
+    let rank = (p * pool.len() as f64).ceil() as usize;
+    pool.finished().at(rank.max(1) - 1)
 }
 
 /// How many censored values are marked; more would be a line.
@@ -210,19 +210,21 @@ fn share(pool: &Pool, rank: usize) -> f64 {
 fn steps(frame: &Frame, pool: &Pool, lift: f64) -> Vec<Point> {
     let values = pool.ascending();
     let total = values.len();
-    let every = total.div_ceil(STEPS_MAX).max(1);
+    let ranked = pool.finished();
+    let every = ranked.count().div_ceil(STEPS_MAX).max(1);
     let height = |rank: usize| (share(pool, rank) + lift).clamp(0.0, 1.0);
     let mut last = values.partition_point(|value| *value < frame.x.from());
     let mut points = Vec::new();
     if total > 0 && (last > 0 || lift != 0.0) {
         points.push(frame.point(frame.x.from(), height(last)));
     }
-    for rank in (last..total).step_by(every).chain(total.checked_sub(1)) {
+    let ranks = (ranked.count_before(last)..ranked.count()).step_by(every);
+    for corner in ranks.filter_map(|rank| ranked.at(rank)).chain(values.last().copied()) {
         // Equal values are one step.
-        let reached = values.partition_point(|value| *value <= values[rank]);
+        let reached = values.partition_point(|value| *value <= corner);
         if reached > last {
-            points.push(frame.point(values[rank], height(last)));
-            points.push(frame.point(values[rank], height(reached)));
+            points.push(frame.point(corner, height(last)));
+            points.push(frame.point(corner, height(reached)));
             last = reached;
         }
     }
@@ -277,10 +279,12 @@ fn bin_width(ascending: &[f64]) -> f64 {
 fn shares(pool: &Pool, edges: &[f64], position: impl Fn(f64) -> f64) -> Vec<f64> {
     let bins = edges.len() - 1;
     let mut shares = vec![0.0; bins];
-    let values = pool.ascending();
-    for at in values.iter().map(|value| position(*value)).filter(|at| at.is_finite()) {
+    let values = pool.finished();
+    for (at, weight) in
+        values.weighted().map(|(value, weight)| (position(value), weight)).filter(|(at, _)| at.is_finite())
+    {
         let bin = edges.partition_point(|edge| *edge <= at).saturating_sub(1).min(bins - 1);
-        shares[bin] += 100.0 / values.len() as f64;
+        shares[bin] += 100.0 * weight as f64 / values.count() as f64;
     }
     shares
 }

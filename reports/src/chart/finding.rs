@@ -6,9 +6,10 @@ use super::{Plot, TIME};
 use crate::censored::{self, MARK};
 use crate::data::Data;
 use crate::figures::{ESTIMATES, estimate, never_seen};
+use crate::formula::Extent;
 use crate::rows::{Chart, ChartKind, Run, Statistic};
 use crate::scale::is_named_in;
-use crate::stats::Interval;
+use crate::stats::{Evidence, Interval, Standing};
 
 /// With more series than this, one sentence speaks of all of them.
 const SERIES_SPOKEN_MAX: usize = 4;
@@ -24,7 +25,8 @@ pub(crate) struct Finding {
 }
 
 /// The value at one place of a chart.
-struct Place {
+struct Place<'e> {
+    runs: Vec<&'e Run>,
     name: String,
     center: f64,
     interval: Option<Interval>,
@@ -105,6 +107,7 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
         let shown = if is_mean { pool.mean_interval() } else { interval };
         let text = censoring.marked(estimate(center, shown, is_mean, plot.measure.unit.name()));
         Some(Place {
+            runs: runs.clone(),
             name: plot.data.labels(keys, runs[0]),
             center,
             interval,
@@ -113,7 +116,7 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
         })
     };
     // A lower bound has no rank among the others, so it gets a sentence of its own.
-    let (open, places): (Vec<Place>, Vec<Place>) =
+    let (open, places): (Vec<Place<'e>>, Vec<Place<'e>>) =
         cells.iter().filter_map(place).partition(|place| place.is_bound);
     let mut letters = subject.chars();
     let subject: String = letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect();
@@ -121,7 +124,8 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
         return lower_bounds(&open).map(|bounds| format!("{subject}: {bounds}."));
     };
     let highest = places.iter().rev().max_by(|a, b| a.center.total_cmp(&b.center))?;
-    let at = |place: &Place| match places.iter().filter(|other| other.center == place.center).count() - 1 {
+    let at = |place: &Place<'_>| match places.iter().filter(|other| other.center == place.center).count() - 1
+    {
         0 => format!("{} at {}", place.text, place.name),
         1 => format!("{} at {} and one other place", place.text, place.name),
         ties => format!("{} at {} and {ties} other places", place.text, place.name),
@@ -135,16 +139,8 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
         _ if lowest.center == highest.center => format!("{subject}: {}.", at(lowest)),
         _ => format!("{subject}: from {} to {}.", at(lowest), at(highest)),
     };
-    if lowest.center < highest.center
-        && lowest.interval.zip(highest.interval).is_some_and(|(a, b)| a.high >= b.low)
-    {
-        let is_open =
-            [lowest, highest].iter().filter_map(|place| place.interval).any(|it| it.ends().contains(&None));
-        text += if is_open {
-            " There are too few runs to rule out chance."
-        } else {
-            " These intervals overlap, so the difference may be chance."
-        };
+    if lowest.center < highest.center {
+        text += doubt(plot, lowest, highest, places.len());
     }
     if let Some(bounds) = lower_bounds(&open) {
         text += &format!(" It is {bounds}.");
@@ -156,9 +152,39 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
     Some(text)
 }
 
+/// What speaks against a true difference between the lowest and the highest of so many places.
+fn doubt<'e>(plot: &Plot<'_, 'e>, lowest: &Place<'e>, highest: &Place<'e>, places: usize) -> &'static str {
+    let [low, high] = [lowest, highest].map(|place| {
+        let mut figures = plot.measure.figures(plot.data, &plot.terms, &place.runs);
+        if plot.measure.statistic != Statistic::Mean {
+            // Only runs are independent, so the test takes the quantile of each.
+            figures.means.clear();
+            figures.extents.clear();
+            for run in &place.runs {
+                let pool = plot.pool(&[run]);
+                let center = plot.measure.center(&pool);
+                let bound = || plot.measure.center_or_bound(&pool).map(Extent::at_least);
+                figures.means.extend(center.map(|center| (run.seed, center)));
+                figures.extents.extend(center.map(Extent::exactly).or_else(bound).map(|it| (run.seed, it)));
+            }
+        }
+        figures
+    });
+    let overlap = lowest.interval.zip(highest.interval).is_some_and(|(a, b)| a.high >= b.low);
+    match Evidence::new(&low, &high).standing_among(places) {
+        Standing::Higher => "",
+        Standing::Open => " Censored values leave their order open.",
+        Standing::SeenLower | Standing::SeenHigher | Standing::Untested => {
+            " There are too few runs to rule out chance."
+        }
+        _ if overlap => " These intervals overlap, so the difference may be chance.",
+        _ => " The difference may be chance.",
+    }
+}
+
 /// The first few places that have only a lower bound, if any has.
-fn lower_bounds(places: &[Place]) -> Option<String> {
-    let spoken = |place: &Place| match place.name.as_str() {
+fn lower_bounds(places: &[Place<'_>]) -> Option<String> {
+    let spoken = |place: &Place<'_>| match place.name.as_str() {
         "" => place.text.clone(),
         name => format!("{} at {name}", place.text),
     };

@@ -130,8 +130,8 @@ pub(super) fn over_time(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
         let value = |run: &&Run| {
             traces.get(&(run.point, run.seed)).map_or((!is_sampled).then_some(0.0), |trace| trace[moment])
         };
-        let values: Vec<f64> = group.runs.iter().filter_map(value).collect();
-        Pool::new(values.iter().map(std::slice::from_ref))
+        let values: Vec<Option<f64>> = group.runs.iter().map(value).collect();
+        Pool::seeded(group.runs.iter().zip(&values).map(|(run, value)| (run.seed, value.as_slice(), &[][..])))
     };
     let pools: Vec<Vec<Pool>> =
         groups.iter().map(|group| (0..moments.len()).map(|moment| at(group, moment)).collect()).collect();

@@ -2,12 +2,12 @@
 
 use super::spoken;
 use crate::censored::Censored;
-use crate::data::Data;
+use crate::data::{Data, is_one_point};
 use crate::failures::Failed;
-use crate::formula::{Extent, Formula, Unit};
+use crate::formula::{Formula, Unit};
 use crate::rows::{Column, Role, Run, Statistic};
 use crate::scale::{Scale, shown_unit, split_unit};
-use crate::stats::{Interval, Pool, mean_interval};
+use crate::stats::{Interval, Pool, RunFigures, mean_interval};
 use crate::terms::{BROKEN, Terms};
 
 /// What a chart has along an axis, a table in its cells, or an answer in a figure.
@@ -115,16 +115,20 @@ impl<'e> Measure<'e> {
         }
     }
 
-    /// The same with censored values: between which limits the figure of each run lies.
-    pub(crate) fn extents(&self, terms: &Terms<'_, 'e>, runs: &[&'e Run]) -> Vec<(u64, Extent)> {
+    /// The same with the limits that censored values leave.
+    pub(crate) fn figures(&self, data: &Data<'e>, terms: &Terms<'_, 'e>, runs: &[&'e Run]) -> RunFigures {
         let of_run = |run: &'e Run| match &self.source {
             Source::Named(_) => None,
             Source::Column(column) => terms.extent_of(column, run),
             Source::Formula(formula) => terms.extent(formula, run),
         };
-        runs.iter()
-            .filter_map(|run| Some((run.seed, of_run(run)?.map(|base| self.unit.shown(base)))))
-            .collect()
+        let extents =
+            runs.iter().filter_map(|run| Some((run.seed, of_run(run)?.map(|base| self.unit.shown(base)))));
+        RunFigures {
+            means: self.means(data, terms, runs),
+            extents: extents.collect(),
+            is_one_point: is_one_point(runs),
+        }
     }
 
     /// Takes the median instead of the mean if the whole report does so for its metric.
@@ -233,8 +237,9 @@ impl<'e> Measure<'e> {
     pub(crate) fn interval(&self, pool: &Pool, bounds: &Bounds) -> Option<Interval> {
         self.center(pool)?;
         match self.statistic.share() {
+            None if pool.is_zero() => None,
             None => bounds.interval(pool.means()),
-            Some(share) => pool.quantile_intervals([share]).map(|[interval]| interval),
+            Some(share) => pool.quantile_interval(share),
         }
     }
 
@@ -246,6 +251,11 @@ impl<'e> Measure<'e> {
         bounds: &Bounds,
         is_open: bool,
     ) -> String {
+        if pools.iter().all(|pool| pool.is_zero())
+            && let Some(note) = pools.first().and_then(|pool| crate::figures::never_seen(pool))
+        {
+            return note;
+        }
         if self.statistic == Statistic::Mean {
             let means: Vec<&[f64]> = pools.iter().map(|pool| pool.means()).collect();
             if means.iter().all(|means| means.len() < 2)

@@ -9,7 +9,7 @@ use crate::folder::write_records;
 use crate::formula::Unit;
 use crate::grid::{Cell, Grid, terminal_line, wrapped};
 use crate::scale::Scale;
-use crate::stats::{Estimate, Evidence, Interval, Test};
+use crate::stats::{Estimate, Evidence, Interval};
 use crate::{Error, Result};
 use std::path::{Path, PathBuf};
 
@@ -87,7 +87,7 @@ impl Comparison {
         let records = self.rows.iter().flat_map(|row| self.records(row));
         write_records(dir, "diff.csv", &self.header(), records)?;
         let write = |path: PathBuf, bytes: &[u8]| std::fs::write(&path, bytes).map_err(Error::io(&path));
-        let data = Data::new(&self.joined);
+        let data = Data::of(&self.joined, self.joined_samples.clone());
         let mut figures = Vec::new();
         for (at, row) in self.joined.charts.iter().enumerate() {
             let (drawing, figure) = chart::draw(at, row, &data)?;
@@ -152,31 +152,11 @@ impl Comparison {
 
     /// How to read the table: above all, by which test.
     fn note(&self, is_whole: bool) -> String {
-        let rows = || self.rows.iter().filter(|row| is_whole || !row.is_derived);
-        let tests = || rows().flat_map(|row| &row.differences).map(|found| found.contrast.test);
-        let seeds = tests().filter_map(|test| match test {
-            Test::Paired { seeds } => Some(seeds),
-            Test::Welch => None,
-        });
-        let test = match (seeds.clone().max(), tests().any(|test| test == Test::Welch)) {
-            (Some(seeds), false) => format!("Student's t-test of {seeds} pairs of runs with the same seed"),
-            (Some(_), true) => {
-                "Student's t-test of pairs of runs with the same seed where there are such pairs, else \
-                                Welch's t-test: see `test` in diff.csv"
-                    .into()
-            }
-            (None, _) => "Welch's t-test, because runs with equal seeds cannot be paired".into(),
-        };
-        let count = rows().flat_map(|row| &row.differences).filter(|found| found.corrected.is_some()).count();
-        let corrected =
-            if count > 1 { format!(", corrected for {count} comparisons (Holm)") } else { String::new() };
-        let mut censored = self.censored.as_ref().map_or_else(String::new, |note| format!(" {MARK} {note}"));
-        let mut all = rows().flat_map(|row| row.differences.iter().zip(&row.evidence));
-        if all.any(|(found, evidence)| evidence.could_reverse(&found.contrast)) {
-            censored += &format!(" {}", censored::WITHHELD);
-        }
+        let rows = self.rows.iter().filter(|row| is_whole || !row.is_derived);
+        let tests = Evidence::note(&rows.flat_map(|row| row.evidence.clone()).collect::<Vec<_>>());
+        let censored = self.censored.as_ref().map_or_else(String::new, |note| format!(" {MARK} {note}"));
         format!(
-            "Means over runs with 95 % intervals. p: {test}{corrected}. Distance: the largest gap between the \
+            "Means over runs with 95 % intervals.{tests} Distance: the largest gap between the \
              distribution functions (Kolmogorov-Smirnov).{censored}"
         )
     }
@@ -194,7 +174,10 @@ impl Comparison {
         let others = row.sides.iter().zip(&self.sides).skip(1).zip(row.differences.iter().zip(&row.evidence));
         others
             .map(|((center, side), (found, evidence))| {
-                let is_sound = !evidence.could_reverse(&found.contrast);
+                let is_sound = !evidence.is_withheld();
+                // With many values in a run, the test is not one of the distance beside it.
+                let is_tested = is_sound
+                    && [&row.sides[0], center].iter().all(|side| side.runs > 1 && side.values == side.runs);
                 let mut record = row.keys.clone();
                 record.extend([row.metric.clone(), row.unit.clone()]);
                 record.extend(medians(&row.sides[0]).into_iter().chain(medians(center)));
@@ -202,7 +185,7 @@ impl Comparison {
                 record.extend(estimate(found.contrast.ratio));
                 record.extend([
                     text(found.distance.distance),
-                    number(is_sound.then_some(found.distance.p_value)),
+                    number(is_tested.then_some(found.distance.p_value)),
                 ]);
                 record.extend(means(&row.sides[0]).into_iter().chain(means(center)));
                 record.push(found.contrast.test.name().into());
@@ -240,7 +223,7 @@ fn cells(row: &Row, is_whole: bool) -> Vec<Cell> {
     let difference = |(found, evidence): (&Difference, &Evidence)| {
         let Estimate { value, interval } = found.contrast.difference;
         [
-            match evidence.could_reverse(&found.contrast) {
+            match evidence.is_withheld() {
                 true => censored::withheld(evidence.bound().map(|bound| scale.value(bound))),
                 false => signed(measured(value, interval)),
             },

@@ -7,7 +7,8 @@ use crate::Experiment;
 use crate::chart::with_unit;
 use crate::data::Data;
 use crate::figures::{plain, probability, ranged};
-use crate::rows::{Chart, ChartKind, Column, Role, Run, Sample};
+use crate::rows::{Chart, ChartKind, Column, Role, Run};
+use crate::samples::Samples;
 use crate::scale::split_unit;
 
 /// So many charts are drawn; the rest is in the tables.
@@ -24,7 +25,8 @@ pub(super) fn join(
     metrics: &[&Column],
     rows: &[Row],
     labels: &[String],
-) -> Experiment {
+) -> (Experiment, Samples) {
+    let mut samples = Samples::new();
     let drawn = drawn(rows, metrics);
     let is_drawn = |name: &str| drawn.iter().any(|row| row.metric == name);
     let metrics: Vec<&&Column> = metrics.iter().filter(|column| is_drawn(&column.name)).collect();
@@ -53,11 +55,10 @@ pub(super) fn join(
                 });
             }
         }
-        let samples = data.experiment.samples.iter().filter(|sample| is_drawn(&sample.metric));
-        joined.samples.extend(samples.filter_map(|sample| {
-            let (point, seed) = *places.get(&(sample.point, sample.seed))?;
-            Some(Sample { point, seed, ..sample.clone() })
-        }));
+        for (metric, runs) in data.samples.iter().filter(|(metric, _)| is_drawn(metric)) {
+            let placed = runs.iter().filter_map(|(run, values)| Some((*places.get(run)?, values.clone())));
+            samples.entry(metric.clone()).or_default().extend(placed);
+        }
     }
     let is_log = |metric: &str| {
         let charts = data.iter().flat_map(|data| &data.experiment.charts);
@@ -66,7 +67,7 @@ pub(super) fn join(
         of_values.any(|chart| split_unit(&chart.y).0 == metric && chart.log_x)
     };
     joined.charts = drawn.iter().map(|row| chart(row, keys, is_log(&row.metric))).collect();
-    joined
+    (joined, samples)
 }
 
 /// The rows that have a chart.

@@ -7,12 +7,12 @@ mod verdict;
 
 use crate::broken;
 use crate::censored::{self, Censored};
-use crate::data::Data;
+use crate::data::{Data, is_one_point};
+use crate::folder::read_rows;
 use crate::requests::RequestTables;
 use crate::rows::{About, Column, Parameter, Role, Run, Verdict};
-use crate::stats::{
-    Contrast, Evidence, Interval, KolmogorovSmirnov, Pool, contrast, holm, kolmogorov_smirnov,
-};
+use crate::samples::{self, Samples};
+use crate::stats::{Contrast, Evidence, Interval, KolmogorovSmirnov, Pool, RunFigures};
 use crate::{Error, Experiment, Result};
 use seedbed_sort::ColdSort;
 use seedbed_sort::ordered::{OrderedMap, OrderedSet};
@@ -35,6 +35,7 @@ pub struct Comparison {
     censored: Option<String>,
     /// All as one experiment, for the charts.
     joined: Experiment,
+    joined_samples: Samples,
 }
 
 /// One metric at one matched point.
@@ -84,7 +85,7 @@ pub struct Difference {
     pub contrast: Contrast,
     /// Its p-value, corrected for the number of comparisons.
     pub corrected: Option<f64>,
-    /// How far apart the distributions are; its probability takes values as independent.
+    /// How far apart the distributions are; its probability is that for the runs' means, because only runs are independent.
     pub distance: KolmogorovSmirnov,
 }
 
@@ -109,13 +110,6 @@ struct Match<'e> {
     runs: Vec<Vec<&'e Run>>,
 }
 
-impl Match<'_> {
-    /// Whether a seed names one run on each side, so that runs of equal seeds can be paired.
-    fn has_one_point(&self) -> bool {
-        self.runs.iter().all(|runs| runs.windows(2).all(|pair| pair[0].point == pair[1].point))
-    }
-}
-
 /// Compares run folders, each with the first.
 ///
 /// # Errors
@@ -126,8 +120,13 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
     }
     let experiments = dirs.iter().map(|dir| Experiment::read(dir)).collect::<Result<Vec<_>>>()?;
     let requests = dirs.iter().map(|dir| RequestTables::read(dir)).collect::<Result<Vec<_>>>()?;
-    let data = experiments.iter().zip(&requests).map(|(it, requests)| Data::new(it).with_requests(requests));
-    let data: Vec<Data<'_>> = data.collect();
+    let mut data = Vec::new();
+    for ((experiment, requests), dir) in experiments.iter().zip(&requests).zip(dirs) {
+        data.push(
+            Data::of(experiment, samples::of_experiment(experiment, &read_rows(dir)?))
+                .with_requests(requests),
+        );
+    }
     let mut notes = Vec::new();
     let metrics = common(&experiments, &mut notes);
     let (keys, matches) = matched(&data, &mut notes);
@@ -155,7 +154,9 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
         return Err(Error::Apart(problem.into()));
     }
     if is_single {
-        notes.push("If a side has only one run, its values are treated as independent.".into());
+        notes.push(
+            "A single run has no interval and no test, because its values depend on each other.".into(),
+        );
     }
     unfinished.dedup();
     if !unfinished.is_empty() {
@@ -166,29 +167,32 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
     }
     correct(&mut rows);
     let labels = labels(dirs);
-    let joined = joined::join(&data, &keys, &matches, &metrics, &rows, &labels);
+    let (joined, joined_samples) = joined::join(&data, &keys, &matches, &metrics, &rows, &labels);
     let sides = dirs.iter().zip(labels).zip(&experiments);
     let sides =
         sides.map(|((dir, label), experiment)| Side::new(dir, label, experiment)).collect::<Result<_>>()?;
     let mut counts = Vec::new();
     for (letter, data) in ('A'..).zip(&data) {
         notes.extend(data.experiment.warnings().map(|warning| format!("warning: in {letter}, {warning}")));
+        for remark in samples::remarks(&data.samples) {
+            let level = if remark.is_warning() { "warning" } else { "note" };
+            notes.push(format!("{level}: in {letter}, {}", remark.value));
+        }
         notes.extend(crate::failures::sentence(data).map(|failed| format!("In {letter}, {failed}")));
         let runs: Vec<&Run> = data.experiment.runs.iter().collect();
         for (metric, count) in metrics.iter().map(|metric| data.censored(&metric.name, &runs)) {
             counts.push((format!("{metric} in {letter}"), count));
         }
     }
-    Ok(Comparison { keys, rows, sides, notes, censored: censored::note(counts), joined })
+    Ok(Comparison { keys, rows, sides, notes, censored: censored::note(counts), joined, joined_samples })
 }
 
 /// Corrects the p-values of the metrics for their number, and apart from these those of derived figures.
 fn correct(rows: &mut [Row]) {
     for is_derived in [false, true] {
-        let family = || rows.iter().filter(|row| row.is_derived == is_derived);
-        let p_values: Vec<Option<f64>> =
-            family().flat_map(|row| &row.differences).map(|found| found.contrast.p_value).collect();
-        let mut corrected = holm(&p_values).into_iter();
+        let family = rows.iter().filter(|row| row.is_derived == is_derived);
+        let mut corrected =
+            Evidence::p_values(&family.flat_map(|row| row.evidence.clone()).collect::<Vec<_>>()).into_iter();
         let family = rows.iter_mut().filter(|row| row.is_derived == is_derived);
         for found in family.flat_map(|row| &mut row.differences) {
             found.corrected = corrected.next().flatten();
@@ -300,55 +304,48 @@ fn matched<'e>(data: &[Data<'e>], notes: &mut Vec<String>) -> (Vec<String>, Vec<
 }
 
 fn row(metric: &Column, place: usize, at: &Match<'_>, pools: Vec<Pool>, data: &[Data<'_>]) -> Option<Row> {
-    let is_single = pools.iter().any(|pool| pool.runs() == 1 && !pool.is_one_per_run());
-    let means = |side: usize| match is_single {
-        // Values of one run have no seed of their own.
-        true => (0..).zip(pools[side].ascending().iter().copied()).collect(),
-        false => data[side].means(&metric.name, &at.runs[side]),
-    };
-    let first = means(0);
-    let is_paired = !is_single && at.has_one_point();
-    let extents = |side: usize| -> Vec<_> {
-        at.runs[side]
-            .iter()
-            .filter_map(|run| Some((run.seed, data[side].extent(run, &metric.name)?)))
-            .collect()
-    };
-    let evidence: Vec<Evidence> =
-        (1..pools.len()).map(|side| Evidence::new(&extents(0), &extents(side), is_paired)).collect();
-    let differences: Option<Vec<Difference>> = (1..pools.len())
-        .map(|side| {
-            let mut found = contrast(&first, &means(side), is_paired)?;
-            if evidence[side - 1].could_reverse(&found) {
-                found.difference.interval = None;
-                found.ratio = None;
-                found.p_value = None;
-            }
-            Some(Difference {
-                // The values of one run depend on each other, so a test would find too much.
-                contrast: Contrast { p_value: found.p_value.filter(|_| !is_single), ..found },
-                corrected: None,
-                distance: kolmogorov_smirnov(pools[0].ascending(), pools[side].ascending())?,
-            })
-        })
-        .collect();
-    let center = |pool: &Pool| {
-        let apart = if pool.runs() == 1 { pool.apart() } else { pool.clone() };
-        Center {
-            runs: pool.runs(),
-            values: pool.len(),
-            mean: apart.mean(),
-            mean_interval: apart.mean_interval(),
-            median: apart.quantile(0.5),
-            interval: apart.quantile_interval(0.5),
+    let figures = |side: usize| {
+        let (data, runs) = (&data[side], &at.runs[side]);
+        let extents = runs.iter().filter_map(|run| Some((run.seed, data.extent(run, &metric.name)?)));
+        RunFigures {
+            means: data.means(&metric.name, runs),
+            extents: extents.collect(),
+            is_one_point: is_one_point(runs),
         }
+    };
+    let first = figures(0);
+    let (mut differences, mut evidence) = (Vec::new(), Vec::new());
+    for (side, pool) in pools.iter().enumerate().skip(1) {
+        let second = figures(side);
+        let found = Evidence::new(&first, &second);
+        let mut contrast = found.of_finished?;
+        if found.is_withheld() {
+            contrast.difference.interval = None;
+            contrast.ratio = None;
+            contrast.p_value = None;
+        }
+        if pools[0].ascending().is_empty() || pool.ascending().is_empty() {
+            return None;
+        }
+        let distance = pools[0].finished().distance(pool.finished());
+        let distance = KolmogorovSmirnov { distance, p_value: first.smirnov(&second)? };
+        differences.push(Difference { contrast, corrected: None, distance });
+        evidence.push(found);
+    }
+    let center = |pool: &Pool| Center {
+        runs: pool.runs(),
+        values: pool.len(),
+        mean: pool.mean(),
+        mean_interval: pool.mean_interval(),
+        median: pool.quantile(0.5),
+        interval: pool.quantile_interval(0.5),
     };
     Some(Row {
         keys: at.keys.clone(),
         metric: metric.name.clone(),
         unit: metric.unit.clone(),
         sides: pools.iter().map(center).collect(),
-        differences: differences?,
+        differences,
         evidence,
         place,
         is_derived: is_derived(data[0].experiment, metric),

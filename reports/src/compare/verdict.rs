@@ -6,7 +6,7 @@ use crate::ranking::listed;
 use crate::stats::{Evidence, Standing};
 
 impl Comparison {
-    /// One or two sentences for each side but the first.
+    /// A few sentences for each side but the first.
     pub(super) fn verdicts(&self) -> Vec<String> {
         let rows: Vec<&Row> = self.rows.iter().filter(|row| !row.is_derived).collect();
         let standings =
@@ -40,6 +40,15 @@ impl Comparison {
             if sentences.len() == before {
                 sentences.push(format!(
                     "These runs show no clear difference between {} and {first}.",
+                    side.letter()
+                ));
+            }
+            if rows
+                .iter()
+                .any(|(_, standings)| matches!(standings[at], Standing::SeenLower | Standing::SeenHigher))
+            {
+                sentences.push(format!(
+                    "Some means of {} differ in too few runs to rule out chance.",
                     side.letter()
                 ));
             }

@@ -3,23 +3,20 @@
 //! `comparisons.csv` says what to compare, and `differences.csv` has the results. Folders without a comparison have neither file.
 
 mod output;
-mod pairs;
 mod verdict;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use self::pairs::{Compared, Pair};
 use crate::censored::Censored;
 use crate::chart::Measure;
 use crate::data::Data;
 use crate::folder::{read_rows, write_rows_if_any};
-use crate::formula::Extent;
 use crate::rows::{Role, Row, Run, Statistic, Verdict, row};
 use crate::scale::Scale;
-use crate::stats::{Contrast, Evidence, Standing, holm};
+use crate::stats::{Evidence, RunFigures, Standing, mean};
 use crate::terms::Terms;
 use crate::{Error, Result, RunResult, Verdicts};
 
@@ -92,8 +89,9 @@ struct Difference<'e> {
     pairs: usize,
     /// The number of all other seeds of the two points.
     left_out: usize,
-    /// `None` without a pair.
-    compared: Option<Compared>,
+    /// The means over the pairs, if there is one.
+    candidate_mean: Option<f64>,
+    baseline_mean: Option<f64>,
     corrected_p: Option<f64>,
     censored: Censored,
     evidence: Evidence,
@@ -116,8 +114,10 @@ struct Side<'e> {
 /// A point with the values of one metric.
 struct Measured<'e> {
     side: Side<'e>,
-    /// For each seed that was run, its value if it counts.
-    values: BTreeMap<u64, Option<f64>>,
+    /// All seeds that were run.
+    seeds: BTreeSet<u64>,
+    /// Those of the complete runs.
+    figures: RunFigures,
     /// The runs that have reached their end.
     complete: Vec<&'e Run>,
 }
@@ -142,7 +142,7 @@ impl<'e> Differences<'e> {
     pub(crate) fn metric(&self) -> Option<ComparedMetric> {
         (!self.rows.is_empty()).then(|| ComparedMetric {
             name: self.asked.metric.clone(),
-            has_sound_means: !self.rows.iter().any(Difference::is_withheld),
+            has_sound_means: !self.rows.iter().any(|row| row.evidence.is_withheld()),
         })
     }
 
@@ -156,12 +156,8 @@ impl<'e> Differences<'e> {
         let terms = Terms::new(data);
         let mut measure = Measure::new(&asked.metric, false, Statistic::Mean, data, &terms)
             .map_err(|problem| format!("metric: {problem}"))?;
-        // `samples.csv` may have only some of the samples, but `runs.csv` has the mean of all.
-        let exact = format!("{}.mean", asked.metric);
-        let values = |runs: &[&'e Run]| {
-            if data.is_value(&exact) { data.means(&exact, runs) } else { measure.means(data, &terms, runs) }
-        };
-        let points = data.points().into_values().map(|runs| Measured::new(&runs, values, violates));
+        let figures = |runs: &[&'e Run]| measure.figures(data, &terms, runs);
+        let points = data.points().into_values().map(|runs| Measured::new(&runs, figures, violates));
         let (candidates, baselines): (Vec<Measured<'e>>, Vec<Measured<'e>>) =
             points.partition(|point| point.side.run.keys[axis] == asked.candidate);
         let mut rows = Vec::new();
@@ -169,27 +165,18 @@ impl<'e> Differences<'e> {
             for baseline in baselines.iter().filter(|it| is_comparable(candidate.side.run, it.side.run, axis))
             {
                 let both = [candidate.complete.as_slice(), baseline.complete.as_slice()].concat();
-                let extents = |point: &Measured<'e>| measure.extents(&terms, &point.complete);
-                let evidence = evidence_of_pairs(extents(baseline), extents(candidate));
-                rows.push(Difference::new(
-                    candidate,
-                    baseline,
-                    measure.censored(data, &terms, &both),
-                    evidence,
-                ));
+                rows.push(Difference::new(candidate, baseline, measure.censored(data, &terms, &both)));
             }
         }
-        let p_values: Vec<Option<f64>> = rows.iter().map(|row| row.contrast()?.p_value).collect();
-        for (row, corrected) in rows.iter_mut().zip(holm(&p_values)) {
-            row.corrected_p = corrected;
-        }
-        let standings = Evidence::standings(&rows.iter().map(|row| row.evidence).collect::<Vec<_>>());
-        for (row, standing) in rows.iter_mut().zip(standings) {
+        let evidence: Vec<Evidence> = rows.iter().map(|row| row.evidence).collect();
+        for ((row, p), standing) in
+            rows.iter_mut().zip(Evidence::p_values(&evidence)).zip(Evidence::standings(&evidence))
+        {
+            row.corrected_p = p;
             row.standing = standing;
         }
         let unit = measure.unit.clone();
-        let compared = rows.iter().filter_map(|row| row.compared);
-        measure.rescale(compared.flat_map(|it| [it.baseline_mean, it.candidate_mean]));
+        measure.rescale(rows.iter().flat_map(|row| [row.baseline_mean, row.candidate_mean]).flatten());
         Ok(Self {
             subject: measure.name(),
             heading: measure.label(""),
@@ -201,12 +188,11 @@ impl<'e> Differences<'e> {
 }
 
 /// Only seeds with a value on both sides count, though that value may be a mere bound.
-fn evidence_of_pairs(mut baseline: Vec<(u64, Extent)>, mut candidate: Vec<(u64, Extent)>) -> Evidence {
-    let seeds = |side: &[(u64, Extent)]| side.iter().map(|(seed, _)| *seed).collect::<BTreeSet<u64>>();
-    let common = &seeds(&baseline) & &seeds(&candidate);
+fn keep_pairs<T>(baseline: &mut Vec<(u64, T)>, candidate: &mut Vec<(u64, T)>) {
+    let seeds = |side: &[(u64, T)]| side.iter().map(|(seed, _)| *seed).collect::<BTreeSet<u64>>();
+    let common = &seeds(baseline) & &seeds(candidate);
     baseline.retain(|(seed, _)| common.contains(seed));
     candidate.retain(|(seed, _)| common.contains(seed));
-    Evidence::new(&baseline, &candidate, true)
 }
 
 /// Whether two runs agree on all other axes.
@@ -218,55 +204,41 @@ fn is_comparable(one: &Run, other: &Run, axis: usize) -> bool {
 impl<'e> Measured<'e> {
     fn new(
         runs: &[&'e Run],
-        values_of: impl Fn(&[&'e Run]) -> Vec<(u64, f64)>,
+        figures_of: impl Fn(&[&'e Run]) -> RunFigures,
         violates: &dyn Fn(&Run) -> bool,
     ) -> Self {
         let is_aborted = |run: &Run| run.violated.iter().any(|check| ABORTS.contains(&check.as_str()));
         let complete: Vec<&'e Run> = runs.iter().copied().filter(|run| !is_aborted(run)).collect();
-        let mut values: BTreeMap<u64, Option<f64>> = runs.iter().map(|run| (run.seed, None)).collect();
-        values.extend(values_of(&complete).into_iter().map(|(seed, value)| (seed, Some(value))));
+        let figures = figures_of(&complete);
         let violated = runs.iter().filter(|run| violates(run)).count();
-        let is_unmeasured = !complete.is_empty() && values.values().all(Option::is_none);
+        let is_unmeasured = !complete.is_empty() && figures.means.is_empty();
         Self {
             side: Side { run: runs[0], violated, is_unmeasured, aborted: runs.len() - complete.len() },
-            values,
+            seeds: runs.iter().map(|run| run.seed).collect(),
+            figures,
             complete,
         }
     }
 }
 
 impl<'e> Difference<'e> {
-    fn new(
-        candidate: &Measured<'e>,
-        baseline: &Measured<'e>,
-        censored: Censored,
-        evidence: Evidence,
-    ) -> Self {
-        let seeds: BTreeSet<u64> = candidate.values.keys().chain(baseline.values.keys()).copied().collect();
-        let pair = |&seed: &u64| {
-            let value = |point: &Measured<'e>| point.values.get(&seed).copied().flatten();
-            Some(Pair { seed, candidate: value(candidate)?, baseline: value(baseline)? })
-        };
-        let pairs: Vec<Pair> = seeds.iter().filter_map(pair).collect();
+    fn new(candidate: &Measured<'e>, baseline: &Measured<'e>, censored: Censored) -> Self {
+        let (mut first, mut second) = (baseline.figures.clone(), candidate.figures.clone());
+        keep_pairs(&mut first.means, &mut second.means);
+        keep_pairs(&mut first.extents, &mut second.extents);
+        let mean =
+            |side: &RunFigures| mean(&side.means.iter().map(|(_, value)| *value).collect::<Vec<f64>>());
         Self {
             candidate: candidate.side,
             baseline: baseline.side,
-            pairs: pairs.len(),
-            left_out: seeds.len() - pairs.len(),
-            compared: Compared::of(&pairs),
+            pairs: first.means.len(),
+            left_out: candidate.seeds.union(&baseline.seeds).count() - first.means.len(),
+            candidate_mean: mean(&second),
+            baseline_mean: mean(&first),
             corrected_p: None,
             censored,
-            evidence,
+            evidence: Evidence::new(&first, &second),
             standing: Standing::Untested,
         }
-    }
-
-    /// The difference of the finished values, unless the censored ones could reverse it.
-    fn contrast(&self) -> Option<Contrast> {
-        self.compared.map(|it| it.contrast).filter(|found| !self.evidence.could_reverse(found))
-    }
-
-    fn is_withheld(&self) -> bool {
-        self.evidence.is_censored() && self.contrast().is_none()
     }
 }

@@ -12,7 +12,7 @@ use crate::folder::{remove, write_records};
 use crate::grid::{Cell, Grid};
 use crate::rows::Run;
 use crate::scale::Scale;
-use crate::stats::{Estimate, Interval};
+use crate::stats::{Estimate, Evidence, Interval};
 
 const FILE: &str = "differences.csv";
 const COLUMNS: [&str; 21] = [
@@ -123,14 +123,7 @@ impl<'e> Differences<'e> {
                 "Mean over {pairs} pairs of runs with the same seed ± half the width of its 95 % confidence interval."
             ),
         };
-        match self.rows.iter().filter(|row| row.corrected_p.is_some()).count() {
-            0 => {}
-            1 => note += " p: paired t-test.",
-            tests => note += &format!(" p: paired t-test, corrected for {tests} comparisons (Holm)."),
-        }
-        if self.rows.iter().any(|row| row.pairs > 1 && !row.is_withheld() && row.corrected_p.is_none()) {
-            note += " ± 0: all pairs differ by the same amount, perhaps because the seed changes nothing that matters.";
-        }
+        note += &Evidence::note(&self.rows.iter().map(|row| row.evidence).collect::<Vec<_>>());
         if let Some(names) = self.sides_with(data, |side| side.aborted > 0) {
             note += &format!(" Some runs of {names} failed before their end, and have no value here.");
         }
@@ -144,9 +137,6 @@ impl<'e> Differences<'e> {
             note += &format!(
                 " {MARK} Means leave out values that timed out or had not ended when their run did, which favours the side with more of them."
             );
-        }
-        if self.rows.iter().any(Difference::is_withheld) {
-            note += &format!(" {}", censored::WITHHELD);
         }
         if let Some(names) = self.sides_with(data, |side| side.violated > side.aborted) {
             note += &format!(" Some runs of {names} violate a check, and are included.");
@@ -167,9 +157,9 @@ impl<'e> Differences<'e> {
         record.push(data.key(row.baseline.run, &asked.axis).to_owned());
         record.extend([row.candidate.run.point.to_string(), row.baseline.run.point.to_string()]);
         record.extend([row.pairs.to_string(), row.left_out.to_string()]);
-        record.push(number(row.compared.map(|it| it.candidate_mean)));
-        record.push(number(row.compared.map(|it| it.baseline_mean)));
-        let contrast = row.contrast();
+        record.push(number(row.candidate_mean));
+        record.push(number(row.baseline_mean));
+        let contrast = row.evidence.contrast();
         record.extend(with_interval(contrast.map(|it| it.difference)));
         record.extend(with_interval(contrast.and_then(|it| it.ratio)));
         record.extend([contrast.and_then(|it| it.p_value), row.corrected_p].map(number));
@@ -182,7 +172,7 @@ impl<'e> Differences<'e> {
 impl Difference<'_> {
     /// The baseline's mean, the difference, the change and the p-value.
     fn figures(&self, most_pairs: Option<usize>, scale: &Scale) -> [String; 4] {
-        let contrast = self.contrast();
+        let contrast = self.evidence.contrast();
         let difference = contrast.map(|it| {
             let figure = self
                 .censored
@@ -194,8 +184,8 @@ impl Difference<'_> {
             .and_then(|it| it.ratio)
             .map(|ratio| self.censored.marked(format!("{:.1}", (ratio.value - 1.0) * 100.0)));
         [
-            self.compared.map(|it| plain(scale.value(it.baseline_mean))),
-            if self.is_withheld() {
+            self.baseline_mean.map(|mean| plain(scale.value(mean))),
+            if self.evidence.is_withheld() {
                 Some(censored::withheld(self.evidence.bound().map(|bound| scale.value(bound))))
             } else {
                 difference

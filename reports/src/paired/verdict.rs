@@ -101,6 +101,12 @@ impl Outcome {
             Self::Stands(Standing::Higher) => format!("is higher than {baselines}"),
             Self::Stands(Standing::Equal) => format!("ties with {baselines}"),
             Self::Stands(Standing::Unclear) => format!("does not clearly differ from {baselines}"),
+            Self::Stands(Standing::SeenLower) => {
+                format!("had a lower mean than {baselines}, in too few runs for a ranking")
+            }
+            Self::Stands(Standing::SeenHigher) => {
+                format!("had a higher mean than {baselines}, in too few runs for a ranking")
+            }
             Self::Stands(Standing::Open) => {
                 format!("cannot be ranked against {baselines}, because values are censored")
             }

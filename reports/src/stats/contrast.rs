@@ -3,17 +3,21 @@
 //! Runs with the same seed share the seed's faults, latencies and arrivals (common random numbers), so their differences
 //! vary less than the runs themselves: such runs are compared in pairs.
 
+use super::permutation::{confirmed, least_p_value};
 use super::student::two_sided;
-use super::{CONFIDENCE, Interval, mean, standard_deviation, student_quantile};
+use super::{CONFIDENCE, Interval, SIGNIFICANCE, mean, standard_deviation, student_quantile};
 use seedbed_sort::ColdSort;
 use seedbed_sort::ordered::OrderedMap;
+
+/// A difference below this share of the values comes from rounding alone.
+const ROUNDING: f64 = 1e-12;
 
 /// A figure and its 95 % interval, if there is one.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Estimate {
     /// The figure.
     pub value: f64,
-    /// Its interval; `None` if a sample has one run only.
+    /// Its interval; `None` if the runs do not bound it.
     pub interval: Option<Interval>,
 }
 
@@ -47,7 +51,7 @@ pub struct Contrast {
     /// The second by the first, unless the first is zero or below.
     pub ratio: Option<Estimate>,
     /// The probability of a difference at least as large if the means are equal; `None` if a sample has one run only, or if
-    /// nothing varies.
+    /// no run differs. It is significant only if a permutation test agrees, which takes at least six pairs.
     pub p_value: Option<f64>,
     /// How both follow from the runs.
     pub test: Test,
@@ -56,63 +60,161 @@ pub struct Contrast {
 /// Compares two samples, one value for each run; `None` if one is empty. `paired` says that runs with the same seed had
 /// the same random draws; then seeds that both samples have are compared in pairs, if that leaves out less than half.
 pub fn contrast(a: &[(u64, f64)], b: &[(u64, f64)], paired: bool) -> Option<Contrast> {
-    let others: OrderedMap<u64, f64> = b.iter().copied().collect();
-    let pairs: Vec<[f64; 2]> =
-        a.iter().filter_map(|(seed, value)| Some([*value, *others.get(seed)?])).collect();
-    if paired && pairs.len() > 1 && 2 * pairs.len() >= a.len().min(b.len()) {
-        return of_pairs(&pairs);
+    Some(Sides::new(a, b, paired)?.contrast())
+}
+
+/// The values that a test compares. Pairs have the same order on both sides.
+pub(super) struct Sides {
+    pub(super) first: Vec<f64>,
+    pub(super) second: Vec<f64>,
+    pub(super) is_paired: bool,
+    pub(super) means: [f64; 2],
+    /// 0.3 - 0.1 is not 0.5 - 0.3 in floats, and a t-test would take that for a very precise measurement.
+    noise: f64,
+}
+
+/// A standard error.
+struct Spread {
+    error: f64,
+    freedom: f64,
+}
+
+impl Sides {
+    /// Takes the arguments of [`contrast`].
+    pub(super) fn new(a: &[(u64, f64)], b: &[(u64, f64)], paired: bool) -> Option<Self> {
+        let others: OrderedMap<u64, f64> = b.iter().copied().collect();
+        let (mut first, mut second): (Vec<f64>, Vec<f64>) =
+            a.iter().filter_map(|(seed, value)| Some((*value, *others.get(seed)?))).unzip();
+        let is_paired = paired && first.len() > 1 && 2 * first.len() >= a.len().min(b.len());
+        if !is_paired {
+            [first, second] = [a, b].map(|side| side.iter().map(|(_, value)| *value).collect());
+        }
+        let noise = ROUNDING * first.iter().chain(&second).map(|value| value.abs()).fold(0.0, f64::max);
+        Some(Self { means: [mean(&first)?, mean(&second)?], first, second, is_paired, noise })
     }
-    let values = |sample: &[(u64, f64)]| sample.iter().map(|(_, value)| *value).collect::<Vec<f64>>();
-    of_independent(&values(a), &values(b))
-}
 
-fn of_pairs(pairs: &[[f64; 2]]) -> Option<Contrast> {
-    let count = pairs.len() as f64;
-    let column = |side: usize| pairs.iter().map(|pair| pair[side]).collect::<Vec<f64>>();
-    let (first, second) = (mean(&column(0))?, mean(&column(1))?);
-    let error = |factor: f64| {
-        let differences: Vec<f64> = pairs.iter().map(|[a, b]| b - factor * a).collect();
-        Some((standard_deviation(&differences)? / count.sqrt(), count - 1.0))
-    };
-    Some(compared(first, second, &error, Test::Paired { seeds: pairs.len() }))
-}
+    pub(super) fn contrast(&self) -> Contrast {
+        let [first, second] = self.means;
+        let difference = second - first;
+        let mut found = Contrast {
+            difference: Estimate { value: difference, interval: None },
+            ratio: (first > 0.0).then(|| Estimate { value: second / first, interval: None }),
+            p_value: None,
+            test: if self.is_paired { Test::Paired { seeds: self.first.len() } } else { Test::Welch },
+        };
+        let Some(Spread { error, freedom }) = self.spread(1.0) else { return found };
+        let quantile = student_quantile(0.5 + CONFIDENCE / 2.0, freedom);
+        let mut reach = 0.0;
+        if !self.is_constant() {
+            found.p_value = Some(self.confirmed(two_sided(difference / error, freedom)));
+            reach = quantile * error;
+        } else if !self.is_tie() {
+            found.p_value = Some(self.least_p_value());
+        }
+        // A few runs may well agree by chance, and zeros say nothing about the size of a rare event.
+        let is_zero = |side: &[f64]| side.iter().all(|value| *value == 0.0);
+        if reach == 0.0 && (self.are_too_few() || is_zero(&self.first) && is_zero(&self.second)) {
+            return found;
+        }
+        found.difference.interval = Some(Interval { low: difference - reach, high: difference + reach });
+        if let Some(ratio) = &mut found.ratio
+            && !is_zero(&self.second)
+        {
+            ratio.interval = self.fieller(ratio.value, quantile);
+        }
+        found
+    }
 
-fn of_independent(a: &[f64], b: &[f64]) -> Option<Contrast> {
-    let (first, second) = (mean(a)?, mean(b)?);
-    let squared = |values: &[f64]| {
-        let deviation = standard_deviation(values)?;
-        Some(deviation * deviation / values.len() as f64)
-    };
-    let error = |factor: f64| {
-        let (x, y) = (squared(a)? * factor * factor, squared(b)?);
+    /// Whether several runs all differ by the same amount, so that a t-test has nothing to say.
+    pub(super) fn is_constant(&self) -> bool {
+        self.spread(1.0).is_some_and(|spread| spread.error <= self.noise)
+    }
+
+    pub(super) fn is_tie(&self) -> bool {
+        self.is_constant() && (self.means[1] - self.means[0]).abs() <= self.noise
+    }
+
+    /// Whether no difference could be significant with so many runs.
+    pub(super) fn are_too_few(&self) -> bool {
+        self.least_p_value() >= SIGNIFICANCE
+    }
+
+    pub(super) fn sizes(&self) -> [usize; 2] {
+        [self.first.len(), self.second.len()]
+    }
+
+    fn least_p_value(&self) -> f64 {
+        least_p_value(self.sizes(), self.is_paired)
+    }
+
+    fn pairs(&self) -> impl Iterator<Item = (f64, f64)> {
+        self.first.iter().copied().zip(self.second.iter().copied())
+    }
+
+    /// That of the second mean less `factor` times the first; `None` if a side has one run only.
+    fn spread(&self, factor: f64) -> Option<Spread> {
+        let [a, b] = self.sizes().map(|size| size as f64);
+        if self.is_paired {
+            let differences: Vec<f64> = self.pairs().map(|(first, second)| second - factor * first).collect();
+            return Some(Spread { error: standard_deviation(&differences)? / a.sqrt(), freedom: a - 1.0 });
+        }
+        let (x, y) = (squared_error(&self.first)? * factor * factor, squared_error(&self.second)?);
         // The degrees of freedom of Welch and Satterthwaite.
-        let parts = x * x / (a.len() - 1) as f64 + y * y / (b.len() - 1) as f64;
-        let freedom = if parts > 0.0 { (x + y) * (x + y) / parts } else { (a.len() + b.len() - 2) as f64 };
-        Some(((x + y).sqrt(), freedom))
-    };
-    Some(compared(first, second, &error, Test::Welch))
+        let parts = x * x / (a - 1.0) + y * y / (b - 1.0);
+        let freedom = if parts > 0.0 { (x + y) * (x + y) / parts } else { a + b - 2.0 };
+        Some(Spread { error: (x + y).sqrt(), freedom })
+    }
+
+    fn confirmed(&self, p_value: f64) -> f64 {
+        // Each run adds its part to the gap if it counts for the second side.
+        let (parts, sizes) = if self.is_paired {
+            // Swapping an equal pair changes nothing. Without these, the test of a rare event is exact.
+            let differences: Vec<f64> =
+                self.pairs().map(|(a, b)| b - a).filter(|it| it.abs() > self.noise).collect();
+            (
+                [differences.iter().map(|it| -it).collect(), differences.clone()].concat(),
+                [differences.len(); 2],
+            )
+        } else {
+            let all = [self.first.as_slice(), &self.second].concat();
+            let center = mean(&all).unwrap_or_default();
+            (all.iter().map(|value| value - center).collect(), self.sizes())
+        };
+        confirmed(p_value, sizes, self.is_paired, &|sides| {
+            parts
+                .iter()
+                .zip(sides)
+                .filter(|(_, is_second)| **is_second)
+                .map(|(part, _)| part)
+                .sum::<f64>()
+                .abs()
+        })
+    }
+
+    /// Fieller's interval: all factors for which a t-test cannot tell the second side from that multiple of the first. So it
+    /// includes 1 just if the interval of the difference includes 0. `None` if it is unbounded, because the first mean may be 0.
+    fn fieller(&self, ratio: f64, quantile: f64) -> Option<Interval> {
+        let (base, variance, count) = (self.means[0], squared_error(&self.first)?, self.first.len() as f64);
+        let covariance = if self.is_paired {
+            self.pairs().map(|(a, b)| (a - base) * (b - ratio * a)).sum::<f64>() / (count * (count - 1.0))
+        } else {
+            -ratio * variance
+        };
+        // The ends are at `ratio + x`, where `square * x * x + 2 * linear * x = reach * reach`.
+        let square = base * base - quantile * quantile * variance;
+        let linear = quantile * quantile * covariance;
+        let reach = quantile * self.spread(ratio)?.error;
+        let root = (linear * linear + square * reach * reach).sqrt();
+        (square > 0.0).then(|| Interval {
+            low: ratio - (root + linear) / square,
+            high: ratio + (root - linear) / square,
+        })
+    }
 }
 
-/// `error` gives the standard error of the second mean less `factor` times the first, and its degrees of freedom.
-fn compared(first: f64, second: f64, error: &dyn Fn(f64) -> Option<(f64, f64)>, test: Test) -> Contrast {
-    let estimate = |value: f64, factor: f64, scale: f64| Estimate {
-        value,
-        interval: error(factor).map(|(error, freedom)| {
-            let reach = student_quantile(0.5 + CONFIDENCE / 2.0, freedom) * error / scale;
-            Interval { low: value - reach, high: value + reach }
-        }),
-    };
-    let difference = second - first;
-    // Where nothing varies, a test has nothing to say.
-    let error_of_difference = error(1.0).filter(|(error, _)| *error > 0.0);
-    let p_value = error_of_difference.map(|(error, freedom)| two_sided(difference / error, freedom));
-    let ratio = second / first;
-    Contrast {
-        difference: estimate(difference, 1.0, 1.0),
-        ratio: (first > 0.0).then(|| estimate(ratio, ratio, first)),
-        p_value,
-        test,
-    }
+/// The variance of the mean.
+fn squared_error(values: &[f64]) -> Option<f64> {
+    standard_deviation(values).map(|deviation| deviation * deviation / values.len() as f64)
 }
 
 /// Corrects p-values for their number: Holm, Scandinavian Journal of Statistics 6 (1979). The probability that one of
@@ -171,6 +273,38 @@ mod tests {
         let found = contrast(&seeded(&[5.0]), &seeded(&[6.0]), true).unwrap();
         assert_eq!((found.difference.interval, found.p_value, found.ratio.unwrap().value), (None, None, 1.2));
         assert_eq!(contrast(&seeded(&[0.0]), &seeded(&[6.0]), true).unwrap().ratio, None);
+    }
+
+    #[test]
+    fn the_interval_of_a_ratio_ends_where_that_of_the_difference_reaches_zero() {
+        let (first, second) = ([9.0, 2.0, 6.0, 5.0, 3.0], seeded(&[3.0, 1.0, 4.0, 1.0, 5.0]));
+        let ratio = contrast(&seeded(&first), &second, true).unwrap().ratio.unwrap().interval.unwrap();
+        let ends = |factor: f64| {
+            contrast(&seeded(&first.map(|it| it * factor)), &second, true)
+                .unwrap()
+                .difference
+                .interval
+                .unwrap()
+        };
+        assert!(ends(ratio.low).low.abs() < 1e-9 && ends(ratio.high).high.abs() < 1e-9, "{ratio:?}");
+    }
+
+    #[test]
+    fn neither_few_runs_nor_rare_events_nor_rounding_give_certainty() {
+        let of = |a: &[f64], b: &[f64], paired| contrast(&seeded(a), &seeded(b), paired).unwrap();
+        for paired in [true, false] {
+            assert_eq!(
+                of(&[0.0, 0.0, 0.0, 1.0], &[0.0, 0.1, 0.0, 0.0], paired).ratio.unwrap().interval,
+                None
+            );
+            assert_eq!(of(&SECOND, &[0.0; 10], paired).ratio.unwrap().interval, None);
+            assert_eq!(of(&[0.0; 10], &[0.0; 10], paired).difference.interval, None);
+        }
+        // Two of 2^n signs, or of the 20 ways to choose three runs of six.
+        assert_eq!(of(&[0.1, 0.3], &[0.3, 0.5], true).p_value, Some(0.5));
+        assert_eq!(of(&[0.0; 4], &[1.0, 1.0, 1.0, 1.1], true).p_value, Some(0.125));
+        assert_eq!(of(&[0.0; 6], &[1.0; 6], true).p_value, Some(0.03125));
+        assert_eq!(of(&[0.0, 0.1, 0.2], &[9.0, 9.1, 9.2], false).p_value, Some(0.1));
     }
 
     #[test]

@@ -6,14 +6,17 @@
 mod beta;
 mod contrast;
 mod evidence;
-mod pool;
+mod permutation;
+pub(crate) mod pool;
+mod ranked;
 mod ranks;
 mod smirnov;
 mod student;
 
 pub use contrast::{Contrast, Estimate, Test, contrast, holm};
-pub(crate) use evidence::{Evidence, ROUNDING, Standing};
+pub(crate) use evidence::{Evidence, RunFigures, Standing};
 pub use pool::Pool;
+pub(crate) use ranked::Ranked;
 pub use smirnov::{KolmogorovSmirnov, kolmogorov_smirnov};
 pub use student::student_quantile;
 
@@ -35,6 +38,18 @@ impl Interval {
 
 /// The share of repeated experiments whose intervals contain the true value.
 pub const CONFIDENCE: f64 = 0.95;
+
+/// A p-value below this is significant.
+const SIGNIFICANCE: f64 = 0.05;
+
+/// Random bits that depend only on a number: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
+pub(crate) fn scrambled(number: u64) -> u64 {
+    let mut bits = number.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+    for (shift, factor) in [(30, 0xBF58_476D_1CE4_E5B9), (27, 0x94D0_49BB_1331_11EB)] {
+        bits = (bits ^ (bits >> shift)).wrapping_mul(factor);
+    }
+    bits ^ (bits >> 31)
+}
 
 /// The arithmetic mean; `None` of nothing.
 pub fn mean(values: &[f64]) -> Option<f64> {

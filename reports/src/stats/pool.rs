@@ -1,9 +1,12 @@
 //! The values that several runs gave for one metric, kept apart by run.
 
+use std::borrow::Borrow;
+
 use seedbed_sort::ordered::OrderedMap;
 
 use super::ranks::{order_statistics, shares};
-use super::{Interval, mean, mean_interval, standard_deviation};
+use super::{Interval, Ranked, mean, mean_interval, standard_deviation};
+use crate::samples::RunValues;
 
 /// One or many values from each of several runs.
 ///
@@ -14,18 +17,31 @@ use super::{Interval, mean, mean_interval, standard_deviation};
 /// A value may be *unfinished*: the run ended before what it measures did, so it is at least that long
 /// (right-censored). Quantiles then follow from the estimate of Kaplan and Meier (Journal of the American Statistical
 /// Association 53, 1958), and do not exist where it does not reach them. Means are those of values that are finished.
+///
+/// Of a long run, a pool may hold only some values. Each then counts for all that it stands for.
 #[derive(Clone, Debug, Default)]
 pub struct Pool {
     /// All values, ascending; of equal ones, the finished ones come first.
     values: Vec<PooledValue>,
-    ascending: Vec<f64>,
-    unfinished: Vec<f64>,
+    finished: Ranked,
+    unfinished: Ranked,
     /// For each finished value, the share of all values that are at most as large.
     shares: Vec<f64>,
     /// The mean of each seed's runs.
     means: Vec<f64>,
     runs: usize,
     seeds: usize,
+    exact: Exact,
+}
+
+/// Figures of all measured values, if the pool holds only some.
+#[derive(Clone, Debug, Default)]
+struct Exact {
+    standard_deviation: Option<f64>,
+    /// The mean if all unfinished values ended at once.
+    mean_so_far: Option<f64>,
+    /// Shares and their quantiles.
+    quantiles: Vec<(f64, f64)>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +49,7 @@ struct PooledValue {
     value: f64,
     /// Which seed, counted from 0.
     seed: u32,
+    weight: u32,
     is_finished: bool,
 }
 
@@ -52,40 +69,59 @@ impl Pool {
 
     /// The same with the seed of each run.
     pub fn seeded<'v>(runs: impl IntoIterator<Item = (u64, &'v [f64], &'v [f64])>) -> Pool {
-        let mut pool = Pool::default();
+        let whole = |(seed, finished, unfinished): (u64, &[f64], &[f64])| {
+            (seed, RunValues::new(finished.to_vec(), unfinished.to_vec()))
+        };
+        Pool::weighted(runs.into_iter().map(whole))
+    }
+
+    /// The same for runs that may have kept only some of their values.
+    pub(crate) fn weighted<R: Borrow<RunValues>>(runs: impl Iterator<Item = (u64, R)>) -> Pool {
+        let runs: Vec<(u64, R)> = runs.filter(|(_, run)| run.borrow().count() > 0).collect();
+        let mut pool = Pool { runs: runs.len(), ..Pool::default() };
         let mut seeds: OrderedMap<u64, (u32, Vec<f64>)> = OrderedMap::new();
-        for (seed, finished, unfinished) in runs {
-            if finished.is_empty() && unfinished.is_empty() {
-                continue;
+        for (seed, run) in &runs {
+            let (run, place) = (run.borrow(), seeds.len() as u32);
+            let (seed, means) = seeds.entry(*seed).or_insert((place, Vec::new()));
+            for (values, is_finished) in [(&run.finished, true), (&run.censored, false)] {
+                let pooled = |(value, weight)| PooledValue { value, seed: *seed, weight, is_finished };
+                pool.values.extend(values.weighted().map(pooled));
             }
-            let place = seeds.len() as u32;
-            let (seed, means) = seeds.entry(seed).or_insert((place, Vec::new()));
-            let value = |is_finished| {
-                let seed = *seed;
-                move |value: &f64| PooledValue { value: *value, seed, is_finished }
-            };
-            pool.values.extend(finished.iter().map(value(true)));
-            pool.values.extend(unfinished.iter().map(value(false)));
-            means.extend(mean(finished));
-            pool.runs += 1;
+            means.extend(run.finished.mean());
         }
         pool.seeds = seeds.len();
         pool.means = seeds.into_values().filter_map(|(_, means)| mean(&means)).collect();
         pool.values.sort_by(|a, b| a.value.total_cmp(&b.value).then(b.is_finished.cmp(&a.is_finished)));
         let of = |is_finished: bool| {
             let values = pool.values.iter().filter(move |at| at.is_finished == is_finished);
-            values.map(|at| at.value).collect::<Vec<f64>>()
+            values.map(|at| (at.value, at.weight)).collect::<Ranked>()
         };
-        (pool.ascending, pool.unfinished) = (of(true), of(false));
-        pool.shares = kaplan_meier(&pool.values);
+        (pool.finished, pool.unfinished) = (of(true), of(false));
+        pool.shares = kaplan_meier(&pool.values, pool.len());
+        if pool.is_thinned() {
+            pool.exact = Exact::of(&runs.iter().map(|(_, run)| run.borrow()).collect::<Vec<_>>());
+        }
         pool
     }
 
-    /// The same with the seed and the true mean of each run, if it has only some of their values.
-    pub(crate) fn with_means(mut self, runs: &[(u64, f64)]) -> Pool {
-        self.means =
-            Pool::seeded(runs.iter().map(|(seed, mean)| (*seed, std::slice::from_ref(mean), &[][..]))).means;
+    /// The same with some shares and their true quantiles.
+    pub(crate) fn with_quantiles(mut self, quantiles: Vec<(f64, f64)>) -> Pool {
+        self.exact.quantiles = quantiles;
         self
+    }
+
+    pub(crate) fn is_thinned(&self) -> bool {
+        self.len() > self.values.len()
+    }
+
+    /// The finished values with their weights.
+    pub(crate) fn finished(&self) -> &Ranked {
+        &self.finished
+    }
+
+    /// Whether there are finished values, and all are 0. The runs then say nothing about the size of a rare other value.
+    pub(crate) fn is_zero(&self) -> bool {
+        [self.ascending().first(), self.ascending().last()] == [Some(&0.0); 2]
     }
 
     /// The number of runs with at least one value.
@@ -95,17 +131,17 @@ impl Pool {
 
     /// All finished values, ascending.
     pub fn ascending(&self) -> &[f64] {
-        &self.ascending
+        &self.finished.values
     }
 
     /// All unfinished values, ascending: each is what had passed when its run ended.
     pub fn unfinished(&self) -> &[f64] {
-        &self.unfinished
+        &self.unfinished.values
     }
 
     /// The number of values, finished or not.
     pub fn len(&self) -> usize {
-        self.values.len()
+        self.finished.count() + self.unfinished.count()
     }
 
     /// Whether there is no value.
@@ -115,20 +151,20 @@ impl Pool {
 
     /// The share of all values that are at most as large as the finished value of this rank, from 0.
     pub fn share(&self, rank: usize) -> f64 {
-        match self.unfinished.is_empty() {
-            true => (rank + 1) as f64 / self.values.len() as f64,
+        match self.unfinished().is_empty() {
+            true => self.finished.count_before(rank + 1) as f64 / self.len() as f64,
             false => self.shares[rank],
         }
     }
 
     /// Whether every run gave exactly one value.
     pub fn is_one_per_run(&self) -> bool {
-        self.values.len() == self.runs
+        self.len() == self.runs
     }
 
     /// Whether the values themselves are independent.
-    fn is_independent(&self) -> bool {
-        self.values.len() == self.seeds
+    pub(crate) fn is_independent(&self) -> bool {
+        self.len() == self.seeds
     }
 
     /// The mean of the runs' means, each seed with the same weight.
@@ -138,16 +174,19 @@ impl Pool {
 
     /// The standard deviation of all values.
     pub fn standard_deviation(&self) -> Option<f64> {
-        standard_deviation(&self.ascending)
+        self.exact.standard_deviation.or_else(|| standard_deviation(self.ascending()))
     }
 
     /// A quantile of all values (type 7); with unfinished ones, the least value that the share reaches, if one does.
     pub fn quantile(&self, p: f64) -> Option<f64> {
-        if self.unfinished.is_empty() {
-            return super::quantile(&self.ascending, p);
+        if let Some((_, exact)) = self.exact.quantiles.iter().find(|(share, _)| *share == p) {
+            return Some(*exact);
+        }
+        if self.unfinished().is_empty() {
+            return self.finished.quantile(p);
         }
         let rank = self.shares.partition_point(|share| *share < p - ROUNDING);
-        self.ascending.get(rank).copied()
+        self.ascending().get(rank).copied()
     }
 
     /// The mean of each run, or of the runs of each seed.
@@ -155,26 +194,15 @@ impl Pool {
         &self.means
     }
 
-    /// Student's 95 % interval of the mean; `None` below two runs.
+    /// Student's 95 % interval of the mean; `None` below two runs, and if the mean of each is 0.
     pub fn mean_interval(&self) -> Option<Interval> {
-        mean_interval(&self.means)
+        if self.means.iter().all(|mean| *mean == 0.0) { None } else { mean_interval(&self.means) }
     }
 
-    /// The 95 % interval of a quantile, by ranks; `None` below two runs. An end is infinite if there are too few values.
+    /// The 95 % interval of a quantile, by ranks; `None` below two runs, and if all values are 0.
+    /// An end is infinite if there are too few values.
     pub fn quantile_interval(&self, p: f64) -> Option<Interval> {
-        if self.seeds < 2 {
-            return None;
-        }
-        let count = self.values.len();
-        let [low, high] = if self.is_independent() {
-            order_statistics(count, p).map(|rank| self.at_rank(rank?))
-        } else {
-            let [low, high] = shares(&self.below(self.quantile(p).unwrap_or(f64::INFINITY)), p);
-            // An end beyond the first or last value is none.
-            let is_within = |share: &f64| (1.0..=(count - 1) as f64).contains(&(share * count as f64));
-            [low, high].map(|share| self.quantile(Some(share).filter(is_within)?))
-        };
-        Some(Interval { low: low.unwrap_or(f64::NEG_INFINITY), high: high.unwrap_or(f64::INFINITY) })
+        if self.is_zero() && self.unfinished().is_empty() { None } else { rank_interval(self, p) }
     }
 
     /// The 95 % intervals of some quantiles.
@@ -187,20 +215,23 @@ impl Pool {
 
     /// The mean, or the quantile of this share, if all unfinished values ended at once. The true one is at least as large.
     pub(crate) fn lower_bound(&self, share: Option<f64>) -> Option<f64> {
-        if self.unfinished.is_empty() {
+        if self.unfinished().is_empty() {
             return None;
         }
-        let all: Vec<f64> = self.values.iter().map(|at| at.value).collect();
-        let Some(share) = share else { return mean(&all) };
+        let all: Ranked = self.values.iter().map(|at| (at.value, at.weight)).collect();
+        let Some(share) = share else { return self.exact.mean_so_far.or_else(|| mean(&all.values)) };
         // A higher quantile is shown beside the estimate of the median, and cannot lie below it.
         let median = if share > 0.5 { self.quantile(0.5) } else { None };
-        super::quantile(&all, share).into_iter().chain(median).reduce(f64::max)
+        all.quantile(share).into_iter().chain(median).reduce(f64::max)
     }
 
     /// The same values in another unit. `convert` multiplies by a positive factor, so their order stays.
     pub(crate) fn converted(mut self, convert: impl Fn(f64) -> f64) -> Pool {
         let pooled = self.values.iter_mut().map(|at| &mut at.value);
-        for value in pooled.chain(&mut self.ascending).chain(&mut self.unfinished).chain(&mut self.means) {
+        let ranked = self.finished.values.iter_mut().chain(&mut self.unfinished.values);
+        let Exact { standard_deviation, mean_so_far, quantiles } = &mut self.exact;
+        let exact = quantiles.iter_mut().map(|(_, value)| value).chain(standard_deviation).chain(mean_so_far);
+        for value in pooled.chain(ranked).chain(exact).chain(&mut self.means) {
             *value = convert(*value);
         }
         self
@@ -208,41 +239,82 @@ impl Pool {
 
     /// The same values, each as if from a run of its own.
     pub fn apart(&self) -> Pool {
-        let finished = self.ascending.iter().map(|value| (std::slice::from_ref(value), &[][..]));
-        let unfinished = self.unfinished.iter().map(|value| (&[][..], std::slice::from_ref(value)));
+        let finished = self.ascending().iter().map(|value| (std::slice::from_ref(value), &[][..]));
+        let unfinished = self.unfinished().iter().map(|value| (&[][..], std::slice::from_ref(value)));
         Pool::censored(finished.chain(unfinished))
     }
 
     /// The value of a rank, from 1, among all values.
     fn at_rank(&self, rank: usize) -> Option<f64> {
-        match self.unfinished.is_empty() {
-            true => self.ascending.get(rank - 1).copied(),
+        match self.unfinished().is_empty() {
+            true => self.ascending().get(rank - 1).copied(),
             false => self.quantile(rank as f64 / self.values.len() as f64),
         }
     }
 
     /// For each seed, how many values it has, and how many finished ones at most as large as `bound`.
-    fn below(&self, bound: f64) -> Vec<(u32, u32)> {
+    fn below(&self, bound: f64) -> Vec<(usize, usize)> {
         let mut seeds = vec![(0, 0); self.seeds];
         for at in &self.values {
             let of_seed = &mut seeds[at.seed as usize];
-            of_seed.0 += 1;
-            of_seed.1 += u32::from(at.is_finished && at.value <= bound);
+            of_seed.0 += at.weight as usize;
+            of_seed.1 += if at.is_finished && at.value <= bound { at.weight as usize } else { 0 };
         }
         seeds
     }
 }
 
+impl Exact {
+    fn of(runs: &[&RunValues]) -> Self {
+        let finished = || runs.iter().filter_map(|run| Some((&run.finished, run.finished.mean()?)));
+        let count: f64 = finished().map(|(values, _)| values.count() as f64).sum();
+        // Relative to the first run, so that equal values have no deviation.
+        let first = finished().next().map_or(0.0, |(_, mean)| mean);
+        let center = first
+            + finished().map(|(values, mean)| values.count() as f64 * (mean - first)).sum::<f64>() / count;
+        let squares = finished().map(|(values, mean)| {
+            let (count, within) = (values.count() as f64, values.standard_deviation());
+            (count - 1.0) * within * within + count * (mean - center) * (mean - center)
+        });
+        let so_far: f64 = runs.iter().filter_map(|run| Some(run.mean_so_far()? * run.count() as f64)).sum();
+        Self {
+            standard_deviation: (count > 1.0).then(|| (squares.sum::<f64>() / (count - 1.0)).sqrt()),
+            mean_so_far: Some(so_far / runs.iter().map(|run| run.count() as f64).sum::<f64>()),
+            quantiles: Vec::new(),
+        }
+    }
+}
+
+/// [`Pool::quantile_interval`], also if all values are 0.
+pub fn rank_interval(pool: &Pool, p: f64) -> Option<Interval> {
+    if pool.seeds < 2 {
+        return None;
+    }
+    let count = pool.len();
+    let [low, high] = if pool.is_independent() {
+        order_statistics(count, p).map(|rank| pool.at_rank(rank?))
+    } else {
+        let [low, high] = shares(&pool.below(pool.quantile(p).unwrap_or(f64::INFINITY)), p);
+        // An end beyond the first or last value is none.
+        let is_within = |share: &f64| (1.0..=(count - 1) as f64).contains(&(share * count as f64));
+        [low, high].map(|share| pool.quantile(Some(share).filter(is_within)?))
+    };
+    Some(Interval { low: low.unwrap_or(f64::NEG_INFINITY), high: high.unwrap_or(f64::INFINITY) })
+}
+
 /// For each finished value, the estimated share of all values that are at most as large; nothing if all are finished.
-fn kaplan_meier(ascending: &[PooledValue]) -> Vec<f64> {
+fn kaplan_meier(ascending: &[PooledValue], mut at_risk: usize) -> Vec<f64> {
     if ascending.iter().all(|at| at.is_finished) {
         return Vec::new();
     }
     let mut longer = 1.0;
     let mut shares = Vec::new();
-    for (at, _) in ascending.iter().enumerate().filter(|(_, value)| value.is_finished) {
-        longer *= 1.0 - 1.0 / (ascending.len() - at) as f64;
-        shares.push(1.0 - longer);
+    for at in ascending {
+        if at.is_finished {
+            longer *= 1.0 - f64::from(at.weight) / at_risk as f64;
+            shares.push(1.0 - longer);
+        }
+        at_risk -= at.weight as usize;
     }
     shares
 }

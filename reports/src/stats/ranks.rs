@@ -37,16 +37,13 @@ pub(super) fn order_statistics(n: usize, p: f64) -> [Option<usize>; 2] {
 
 /// The shares of values between which the share `p` lies, if each run has so many values, and so many of them at most
 /// at the quantile. At least two runs.
-pub(super) fn shares(runs: &[(u32, u32)], p: f64) -> [f64; 2] {
+pub(super) fn shares(runs: &[(usize, usize)], p: f64) -> [f64; 2] {
     let count = runs.len() as f64;
-    let all: f64 = runs.iter().map(|(values, _)| f64::from(*values)).sum();
-    let below: f64 = runs.iter().map(|(_, below)| f64::from(*below)).sum();
+    let all: f64 = runs.iter().map(|(values, _)| *values as f64).sum();
+    let below: f64 = runs.iter().map(|(_, below)| *below as f64).sum();
     let share = below / all;
-    let squares: f64 = runs
-        .iter()
-        .map(|(values, below)| f64::from(*below) - share * f64::from(*values))
-        .map(|d| d * d)
-        .sum();
+    let squares: f64 =
+        runs.iter().map(|(values, below)| *below as f64 - share * *values as f64).map(|d| d * d).sum();
     let error = (count / (count - 1.0) * squares).sqrt() / all;
     let t = student_quantile(1.0 - TAIL, count - 1.0);
     // As many independent values would have the same error, and no more than there are.
@@ -84,7 +81,8 @@ mod tests {
     fn equal_runs_are_worth_all_their_values_and_one_sided_runs_are_worth_one_each() {
         let alike = shares(&[(100, 50); 20], 0.5);
         assert!(alike[0] > 0.47 && alike[0] < 0.5 && alike[1] < 0.53, "{alike:?}");
-        let halves: Vec<(u32, u32)> = (0..20).map(|run| (100, if run % 2 == 0 { 100 } else { 0 })).collect();
+        let halves: Vec<(usize, usize)> =
+            (0..20).map(|run| (100, if run % 2 == 0 { 100 } else { 0 })).collect();
         let apart = shares(&halves, 0.5);
         assert!(apart[0] < 0.28 && apart[1] > 0.72, "{apart:?}");
     }

@@ -1,5 +1,8 @@
 //! The two-sample Kolmogorov-Smirnov test: do two samples come from one distribution?
 
+use super::contrast::Sides;
+use super::permutation::confirmed;
+
 /// What the test found.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct KolmogorovSmirnov {
@@ -27,6 +30,23 @@ pub fn kolmogorov_smirnov(a: &[f64], b: &[f64]) -> Option<KolmogorovSmirnov> {
     }
     let n = (a.len() as f64 * b.len() as f64 / (a.len() + b.len()) as f64).sqrt();
     Some(KolmogorovSmirnov { distance, p_value: exceedance((n + 0.12 + 0.11 / n) * distance) })
+}
+
+/// The p-value for one figure of each run, which also holds for few runs and for pairs.
+pub(super) fn of_runs(sides: &Sides) -> Option<f64> {
+    let p_value = kolmogorov_smirnov(&sides.first, &sides.second)?.p_value;
+    let mut runs: Vec<(f64, u32)> = sides.first.iter().chain(&sides.second).copied().zip(0..).collect();
+    runs.sort_by(|a, b| a.0.total_cmp(&b.0));
+    let [down, up] = sides.sizes().map(|size| 1.0 / size as f64);
+    Some(confirmed(p_value, sides.sizes(), sides.is_paired, &|is_second| {
+        let (mut gap, mut largest) = (0.0f64, 0.0);
+        for equal in runs.chunk_by(|a, b| a.0 == b.0) {
+            gap +=
+                equal.iter().map(|(_, run)| if is_second[*run as usize] { up } else { -down }).sum::<f64>();
+            largest = gap.abs().max(largest);
+        }
+        largest
+    }))
 }
 
 /// Kolmogorov's distribution: the probability of a scaled distance above `x`.

@@ -160,14 +160,14 @@ fn a_key_that_tells_the_sides_apart_leaves_the_others_to_match() {
 }
 
 #[test]
-fn one_long_run_has_intervals_over_its_values() {
+fn one_long_run_has_no_intervals() {
     let dir = written("single", &experiment(&POINTS[..1], 1, 1.0));
     let compared = compare(&[&dir, &dir]).unwrap();
     let row = |metric: &str| compared.rows.iter().find(|row| row.metric == metric).unwrap();
-    assert!(row("gap_ms").differences[0].contrast.difference.interval.is_some());
+    assert!(row("gap_ms").differences[0].contrast.difference.interval.is_none());
     assert_eq!(row("gap_ms").sides[0].runs, 1);
     assert_eq!(row("messages").differences[0].contrast.difference.interval, None);
-    assert!(compared.terminal(120).contains("its values are treated as independent"));
+    assert!(compared.terminal(120).contains("its values depend on each other"));
 }
 
 #[test]

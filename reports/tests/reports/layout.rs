@@ -78,7 +78,7 @@ fn readers_get_scaled_units_and_csv_keeps_its_own() {
         ("tables.md", "| 200MB/s | 2 | 80 ± 0 | 1.69 ± 0 |"),
         ("tables.md", "| limit | moved (GB) |"),
         ("tables.md", "| 200MB/s | 2.667 ± 0 |"),
-        ("tables.md", "| 200MB/s | 80 | \u{2212}60 ± 0 |"),
+        ("tables.md", "| 200MB/s | 80 | \u{2212}60 |"),
         ("tables.tex", "repair (s) & moved (GB)"),
         ("charts/repair.svg", ">repair (s)<"),
         ("charts/repair.svg", ">80<"),

@@ -7,4 +7,5 @@ mod fixture;
 mod layout;
 mod opening;
 mod render;
+mod statistics;
 mod winners;

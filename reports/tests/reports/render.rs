@@ -404,10 +404,7 @@ fn a_candidate_is_compared_with_each_baseline_in_pairs() {
     let read = |name: &str| std::fs::read_to_string(dir.join(name)).unwrap();
     let tables = read("tables.md");
     assert!(tables.contains("| a | old | 0.75 | 1.58 ± 0.88 |") && tables.contains("| 0.0028 |"), "{tables}");
-    assert!(
-        tables.contains("| b | old | 0.975 | 0 ± 0 (n = 4) |") && tables.contains("left out"),
-        "{tables}"
-    );
+    assert!(tables.contains("| b | old | 0.975 | 0 (n = 4) |") && tables.contains("left out"), "{tables}");
     assert!(read("tables.tex").contains("\\label{tab:trial-sleep}"));
     let differences = read("differences.csv");
     assert_eq!(differences.lines().count(), 3, "wards are not compared with each other: {differences}");

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use seedbed_reports::*;
 
-const SEEDS: u64 = 4;
+const SEEDS: u64 = 8;
 
 /// The tasks of each run: so many finished ones that take `time` on average, and the ages of those that are open at the end.
 struct Policy {
@@ -31,7 +31,7 @@ fn experiment(policies: &[Policy]) -> Experiment {
     columns.extend(sample_columns(&response));
     let mut experiment = Experiment { columns, ..Experiment::default() };
     for (point, policy) in (0..).zip(policies) {
-        for (seed, factor) in (0..SEEDS).zip([0.9, 1.0, 1.0, 1.1]) {
+        for (seed, factor) in (0..SEEDS).zip([0.9, 1.0, 1.0, 1.1].repeat(2)) {
             let finished = vec![policy.time * factor; policy.finished];
             for (values, censored) in [(finished.as_slice(), false), (policy.open, true)] {
                 let sample =
@@ -117,9 +117,12 @@ fn a_winner_needs_a_direction_a_difference_and_sound_runs() {
     experiment.runs[0].verdict = Verdict::Violated;
     experiment.runs[0].violated = vec!["agreement".into()];
     says(&experiment, "lower", "quick is lower than fair");
-    // One pair of four differs, so t = 1.
-    experiment.runs[8].values = sample_values(&[2.0], &[]).into();
+    // One pair of eight differs, so t = 1.
+    experiment.runs[16].values = sample_values(&[2.0], &[]).into();
     says(&experiment, "lower", "does not clearly differ from twin");
+    experiment.runs.retain(|run| run.seed < 5);
+    experiment.samples.retain(|sample| sample.seed < 5);
+    says(&experiment, "higher", "quick had a lower mean than fair and twin, in too few runs");
     experiment.runs.retain(|run| run.seed == 1);
     experiment.samples.retain(|sample| sample.seed == 1);
     says(&experiment, "lower", "too few runs");
@@ -143,7 +146,7 @@ fn answer_tables_and_chart_take_the_median_together() {
     let report = read(&dir, "report.md");
     for part in [
         "By the mean of response, starves loses to fair and twin.",
-        "s (median). B 3.00 ± 0.39 s. C fair or twin (a tie). D starves.",
+        "s (median). B 3.00 ± 0.19 s. C fair or twin (a tie). D starves.",
     ] {
         assert!(report.contains(part), "{part}: {report}");
     }
@@ -158,7 +161,7 @@ fn answer_tables_and_chart_take_the_median_together() {
 fn means_stay_where_a_comparison_bears_them_out() {
     let dir = paired("means", &experiment(&[Policy { time: 5.0, ..STARVES }, FAIR]), "response_s", "");
     let terminal = render_csv(&dir).unwrap().terminal(300);
-    assert!(terminal.contains("3.00 ± 0.39") && !terminal.contains("median"), "{terminal}");
+    assert!(terminal.contains("3.00 ± 0.19") && !terminal.contains("median"), "{terminal}");
 }
 
 #[test]
@@ -176,7 +179,7 @@ fn thinned_samples_change_neither_a_mean_nor_a_bound() {
     assert_eq!(fair.mean, Some(4.0));
     // (17 · 1 + 91) / 18 - 4.
     let terminal = rendered.terminal(300);
-    assert!(terminal.contains("≥ 2*") && terminal.contains("4 of 80 sampled values"), "{terminal}");
+    assert!(terminal.contains("≥ 2*") && terminal.contains("about 8 of 304 values"), "{terminal}");
 }
 
 #[test]
@@ -199,7 +202,14 @@ fn folders_are_compared_by_the_same_rule() {
 #[test]
 fn no_event_bounds_the_share_of_runs_with_one() {
     let dir = written("zero", &experiment(&[Policy { time: 0.0, ..FAIR }]));
-    render(&dir).unwrap();
-    // (1 - 0.527) ^ 4 = 0.05.
-    assert!(read(&dir, "report.md").contains("up to 53 % of runs"));
+    let terminal = render(&dir).unwrap().terminal(300);
+    assert!(terminal.contains("up to 31 % of runs"), "{terminal}");
+    for text in [terminal, read(&dir, "tables.md")] {
+        assert!(!text.contains("0 ± 0") && !text.contains("[0"), "{text}");
+    }
+    for column in ["mean_high", "median_high", "p95_high"] {
+        assert_eq!(field(&dir, "summary.csv", column), "");
+    }
+    // (1 - 0.312) ^ 8 = 0.05.
+    assert!(read(&dir, "report.md").contains("up to 31 % of runs"));
 }

@@ -88,5 +88,34 @@ fn one_seed_names_a_winner_only_if_it_is_the_whole_experiment() {
         "{whole}"
     );
     let short = printed(&folder, "run short.toml --quick --no-report", 0);
-    assert!(short.contains("5 (too few runs to tell).") && !short.contains("talkative"), "{short}");
+    assert!(
+        short.contains("5 (too few runs to tell; ")
+            && short.contains("3 leads so far).")
+            && !short.contains("talkative"),
+        "{short}"
+    );
+}
+
+#[test]
+fn long_runs_with_a_rhythm_keep_their_percentiles_also_after_a_merge() {
+    let folder = empty_folder("rhythm");
+    // Tasks alternate between a fast worker and one that takes 40 to 80 ms. So 10 % of all take more than 72 ms, plus 2 ms of messages.
+    let scenario = "protocol = 'tasks'
+        answer = 'The p90 is {p90: response_s in ms}.'
+        cluster.nodes = 3
+        run = { duration = '1h', end_when = 'all-done' }
+        policy = { trust = 'none', node = 'round-robin' }
+        params = { binding = 'push', worker = [{ speed = 4.0 }, { speed = 1.0 }] }
+        [workload]
+        kind = 'constant'
+        every = '100ms'
+        start = '1s'
+        count = 10100
+        command.work = { distribution = 'uniform', from = '40ms', to = '80ms' }";
+    fs::write(folder.join("a.toml"), scenario).unwrap();
+    for arguments in ["run a.toml --seeds 1 --no-report --out a", "merge a --out b"] {
+        let text = printed(&folder, arguments, 0);
+        let p90: f64 = text.split_once("The p90 is ").unwrap().1.split(' ').next().unwrap().parse().unwrap();
+        assert!((p90 - 74.0).abs() < 1.0 && !text.contains("warning"), "{text}");
+    }
 }

@@ -44,8 +44,11 @@ pub(in crate::chart) fn boxes(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     if left_out > 0 {
         notes.push(format!("Dots that are not shown: {left_out}."));
     }
-    let all = layout.cells.iter().flat_map(|cell| cell.pool.ascending());
-    notes.extend(hidden(all.filter(|value| !frame.values().shows(**value)).count(), "value"));
+    let unseen = layout
+        .cells
+        .iter()
+        .map(|cell| cell.pool.finished().count_where(|value| !frame.values().shows(value)));
+    notes.extend(hidden(unseen.sum(), "value"));
     layout.finish(plot, frame, notes)
 }
 
@@ -84,7 +87,7 @@ fn draw_box(frame: &mut Frame, edges: Edges, cell: &Cell<'_>) -> usize {
     let beyond = || values.iter().filter(|value| !is_within(value));
     let outliers: Vec<f64> =
         beyond().copied().filter(|value| !axis.is_log() || *value >= axis.from()).collect();
-    let total = beyond().filter(|value| axis.shows(**value)).count();
+    let total = cell.pool.finished().count_where(|value| !is_within(&&value) && axis.shows(value));
     let (middle, edge) = (edges.middle(), ink(cell.series));
     let cap = Edges { from: middle - edges.width() / 4.0, to: middle + edges.width() / 4.0 };
     for [from, to] in [[first, low], [third, high]].map(|ends| ends.map(|end| frame.along(end))) {
@@ -98,7 +101,10 @@ fn draw_box(frame: &mut Frame, edges: Edges, cell: &Cell<'_>) -> usize {
     frame.scene.line(&median, 5.4, WHITE, &[]);
     frame.scene.line(&median, 2.6, BLACK, &[]);
     let every = outliers.len().div_ceil(OUTLIERS_MAX).max(1);
-    for value in outliers.iter().step_by(every) {
+    // The largest value always has its dot.
+    let dots =
+        outliers.iter().enumerate().filter(|(at, _)| at.is_multiple_of(every) || at + 1 == outliers.len());
+    for (_, value) in dots.clone() {
         let at = frame.spot(middle, frame.along(*value));
         frame.scene.disc(at, 1.9, edge.opacity(0.6));
     }
@@ -109,5 +115,5 @@ fn draw_box(frame: &mut Frame, edges: Edges, cell: &Cell<'_>) -> usize {
             frame.scene.polygon(vec![(x, y - r), (x + r, y), (x, y + r), (x - r, y)], ink);
         }
     }
-    total - outliers.len().div_ceil(every)
+    total - dots.count()
 }

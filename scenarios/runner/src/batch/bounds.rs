@@ -132,10 +132,13 @@ fn figure_of(run: &FinishedRun, experiment: &Experiment, columns: &[String], nam
         return None;
     }
     let figure = Figure::named(&experiment.columns, name)?;
-    let [finished, censored] = [false, true].map(|censored| {
-        let samples = run.samples.iter().filter(|it| it.metric == figure.metric() && it.censored == censored);
-        samples.map(|sample| sample.value).collect::<Vec<f64>>()
-    });
+    let values = run.sampled(figure.metric());
+    let censored: Vec<f64> = values.censored.repeated().collect();
+    if !censored.is_empty() && name.strip_prefix(figure.metric()) == Some(".mean") {
+        // Thinned values keep their ranks, but not their sum.
+        return values.mean_so_far().map(Extent::at_least);
+    }
+    let finished: Vec<f64> = values.finished.repeated().collect();
     figure.extent(&run.run.values[columns.iter().position(|column| column == name)?], &finished, &censored)
 }
 

@@ -18,6 +18,7 @@ pub(crate) mod runs;
 pub(crate) mod setup;
 pub(crate) mod supervise;
 pub(crate) mod tables;
+mod thinning;
 pub(crate) mod timeline;
 pub(crate) mod verdicts;
 mod warm_up;
@@ -48,7 +49,7 @@ use crate::plan::metrics::{Column, NOT_EXERCISED, UNCOUNTED};
 use crate::registry::mixed::Mix;
 use crate::scenario::{ChartSpec, Kind, Rule};
 
-/// The most values of one metric that are kept of one run: of more, every second, third, ... is kept. Fewer,
+/// The most values of one metric that are kept of one run. Fewer,
 /// where all runs together would come to more than the second number.
 const SAMPLES_MAX: usize = 10_000;
 const SAMPLES_ALL_MAX: usize = 8_000_000;
@@ -397,24 +398,10 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
     let kept = samples_max(experiment);
     let findings = &outcome.findings;
     let remarks = Remarks::of(findings);
-    let finished = findings.samples.iter().map(|(metric, values)| (*metric, values, false));
-    let unfinished = findings.unfinished.iter().map(|(metric, values)| (*metric, values, true));
-    // A metric that has given way to an axis has no column.
-    let has_column = |metric: &str| experiment.axes.iter().all(|axis| axis != metric);
-    let measured = finished.chain(unfinished).filter(|(metric, ..)| has_column(metric));
-    let samples = measured.flat_map(|(metric, values, censored)| {
-        let counts = [&findings.samples, &findings.unfinished]
-            .map(|all| all.get(metric).map_or(0, |it| finite(it).count()));
-        finite(values).step_by(thinned_alike(counts, kept)).map(move |value| reports::Sample {
-            point: index,
-            seed,
-            metric: metric.into(),
-            value,
-            censored,
-        })
-    });
+    let (samples, thinned) = thinning::of_findings(experiment, job, findings, kept);
     FinishedRun {
-        samples: samples.collect(),
+        samples,
+        thinned,
         spans: timeline.spans(&outcome),
         bars: timeline.bars(&outcome, bars_max.min(ROWS_MAX)),
         bar_nodes: timeline.bar_nodes(&outcome, bars_max),
@@ -438,7 +425,7 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
         violations: Vec::new(),
         held: vec![None; point.checks.len()],
         verdicts: Vec::new(),
-        warnings: remarks.warnings.into_iter().collect(),
+        warnings: remarks.warnings.into_iter().chain(thinning::cut_series(experiment, findings)).collect(),
         idle_timers: remarks.idle_timers,
         failed: outcome.failure.map(|failure| failure.owed),
     }
@@ -453,26 +440,6 @@ fn bars_max(experiment: &Experiment, point: usize) -> usize {
         true => ROWS_ALL_MAX / gantts.count().max(1),
         false => 0,
     }
-}
-
-/// Every how many of so many values one is kept, so that at most `most` are: a power of two, so that fewer can still be
-/// kept of those that were, and the same ones remain.
-pub(crate) fn thinned(count: usize, most: usize) -> usize {
-    count.div_ceil(most).max(1).next_power_of_two()
-}
-
-/// The same for the finished and the censored values of a metric. Both need the same step, or the share of the censored
-/// ones would change. The first of each kind is always kept.
-pub(crate) fn thinned_alike(counts: [usize; 2], most: usize) -> usize {
-    let mut step = 1;
-    while counts.iter().map(|count| count.div_ceil(step)).sum::<usize>() > most.max(counts.len()) {
-        step *= 2;
-    }
-    step
-}
-
-fn finite(values: &[f64]) -> impl Iterator<Item = f64> {
-    values.iter().copied().filter(|value| value.is_finite())
 }
 
 /// How many values of one metric are kept of each run.

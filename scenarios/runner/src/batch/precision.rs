@@ -2,6 +2,7 @@
 
 use std::str::FromStr;
 
+use seedbed_reports::__private::rank_interval;
 use seedbed_reports::stats::{Interval, Pool, unseen_share};
 
 use super::runs::Runs;
@@ -102,7 +103,7 @@ impl Precision {
     fn excess(&self, pool: &Pool) -> Option<f64> {
         let (value, interval) = match self.figure {
             Figure::Mean => (pool.mean(), pool.mean_interval()),
-            Figure::Quantile(p) => (pool.quantile(p), pool.quantile_interval(p)),
+            Figure::Quantile(p) => (pool.quantile(p), rank_interval(pool, p)),
         };
         let Interval { low, high } = interval?;
         let most = self.width.around(value?);

@@ -1,12 +1,12 @@
 //! Finished runs: of this command, of an earlier one that was interrupted, or of folders from several machines.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_reports::__private::{RequestTables, requests_of};
+use seedbed_reports::__private::{RequestTables, RunValues, Thinned, requests_of, thinned_of};
 use seedbed_reports::{self as reports, CheckRole};
 use serde::{Deserialize, Serialize};
 
 use super::check_lists::is_listed;
-use super::{Job, JudgedResults, Results, requests, samples_max, tables, thinned, thinned_alike};
+use super::{Job, JudgedResults, Results, requests, samples_max, tables};
 use crate::common::monitor::RequestDetail;
 use crate::common::run_failure::RunGuarantee;
 use crate::experiment::Experiment;
@@ -35,6 +35,9 @@ pub struct FinishedRun {
     /// A note for the terminal. Older journals end before it.
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) idle_timers: Option<String>,
+    /// What `samples` stand for, where they are not all values.
+    #[serde(default, deserialize_with = "requests::read_if_there")]
+    pub(super) thinned: Vec<Thinned>,
 }
 
 /// The finished runs of an experiment, by point and seed.
@@ -141,21 +144,13 @@ impl Runs {
         let place = value_columns(experiment).iter().position(|name| name == metric);
         let mut points = vec![Vec::new(); experiment.points.len()];
         for run in self.iter() {
-            let mut found = [Vec::new(), Vec::new()];
-            for sample in run.samples.iter().filter(|sample| sample.metric == metric) {
-                found[usize::from(sample.censored)].push(sample.value);
-            }
+            let mut found = run.sampled(metric);
             if let Some(reports::Value::Number(number)) = place.map(|place| &run.run.values[place]) {
-                found[0] = vec![*number];
+                found = RunValues::new(vec![*number], found.censored.repeated().collect());
             }
             points[run.run.point as usize].push(found);
         }
-        let pool = |runs: Vec<[Vec<f64>; 2]>| {
-            reports::stats::Pool::censored(
-                runs.iter().map(|[some, others]| (some.as_slice(), others.as_slice())),
-            )
-        };
-        points.into_iter().map(pool).collect()
+        points.iter().map(|runs| RunValues::pool(runs)).collect()
     }
 
     /// Reads the runs in a folder of results. Points and columns are found by name, so the folder may hold a part of the
@@ -243,6 +238,7 @@ impl Runs {
                     failed,
                     requests,
                     samples: Vec::new(),
+                    thinned: Vec::new(),
                     spans: Vec::new(),
                     bars: Vec::new(),
                     bar_nodes: Vec::new(),
@@ -290,6 +286,13 @@ impl Runs {
                 run.verdicts.push(row);
             }
         }
+        for row in thinned_of(verdicts) {
+            if let Some(run) = renamed.get(&row.point).and_then(|point| runs.0.get_mut(&(*point, row.seed))) {
+                let mut row = row.clone();
+                row.point = run.run.point;
+                run.thinned.push(row);
+            }
+        }
         for row in &verdicts.warnings {
             if let Some(run) = renamed.get(&row.point).and_then(|point| runs.0.get_mut(&(*point, row.seed))) {
                 run.warnings.push(row.text.clone());
@@ -314,8 +317,7 @@ impl FinishedRun {
 
     /// The same with as many values as there is room for in an experiment of this size.
     fn fitted(mut self, experiment: &Experiment, kept: usize) -> Self {
-        thin_samples(&mut self.samples, kept);
-        thin(&mut self.series, |one, other| one.name == other.name, kept);
+        self.thin(kept);
         if self.run.seed != experiment.seeds.start {
             // A timeline shows the first run of each point.
             self.spans.clear();
@@ -331,59 +333,9 @@ impl FinishedRun {
     }
 }
 
-/// Keeps at most so many rows of each metric. Those of one metric stand together.
-fn thin<R>(rows: &mut Vec<R>, is_same: impl Fn(&R, &R) -> bool, most: usize) {
-    let mut kept = Vec::with_capacity(rows.len());
-    for of_metric in rows.chunk_by(&is_same) {
-        let step = thinned(of_metric.len(), most);
-        kept.extend((0..of_metric.len()).map(|at| at.is_multiple_of(step)));
-    }
-    let mut kept = kept.into_iter();
-    rows.retain(|_| kept.next().unwrap_or(true));
-}
-
-/// Keeps at most so many samples of each metric, finished and censored ones in the same proportion.
-fn thin_samples(samples: &mut Vec<reports::Sample>, most: usize) {
-    if samples.len() <= most {
-        return;
-    }
-    let mut counts: OrderedMap<&str, [usize; 2]> = OrderedMap::new();
-    let mut ranks = Vec::with_capacity(samples.len());
-    for sample in samples.iter() {
-        let count = &mut counts.entry(&sample.metric).or_default()[usize::from(sample.censored)];
-        ranks.push(*count);
-        *count += 1;
-    }
-    let is_kept = |(sample, rank): (&reports::Sample, usize)| {
-        rank.is_multiple_of(thinned_alike(counts[sample.metric.as_str()], most))
-    };
-    let mut kept = samples.iter().zip(ranks).map(is_kept).collect::<Vec<bool>>().into_iter();
-    samples.retain(|_| kept.next().unwrap_or(true));
-}
-
 /// The names of what a run has in `runs.csv`, in order.
 pub(crate) fn value_columns(experiment: &Experiment) -> Vec<String> {
     let columns = experiment.columns.iter().flat_map(|column| column.rows());
     let own = columns.filter(|row| [reports::Role::Metric, reports::Role::Text].contains(&row.role));
     own.map(|row| row.name).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_is_thinned_twice_is_what_is_thinned_once() {
-        for count in [1usize, 7, 100, 1000, 1025] {
-            for (first, then) in [(500, 100), (64, 10), (1000, 7)] {
-                let all: Vec<usize> = (0..count).collect();
-                let (mut once, mut twice) = (all.clone(), all);
-                thin(&mut once, |_, _| true, then);
-                thin(&mut twice, |_, _| true, first);
-                thin(&mut twice, |_, _| true, then);
-                assert_eq!(once, twice, "{count}, {first}, {then}");
-                assert!(once.len() <= then);
-            }
-        }
-    }
 }

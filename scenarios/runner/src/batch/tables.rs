@@ -1,7 +1,9 @@
 //! The tables of a run folder, from what all runs came to.
 
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_reports::__private::{ALL_RUNS, advice_on_open_work, model_note, requests_of_mut};
+use seedbed_reports::__private::{
+    ALL_RUNS, advice_on_open_work, model_note, requests_of_mut, thinned_of_mut,
+};
 use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdicts};
 
 use super::runs::{FinishedRun, value_columns};
@@ -54,6 +56,7 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
         tally.broken_runs += usize::from(!row.run.violated.is_empty());
         tables.runs.push(row.run);
         tables.samples.extend(row.samples);
+        thinned_of_mut(&mut verdicts).extend(row.thinned);
         tables.spans.extend(row.spans);
         tables.bars.extend(row.bars);
         tables.bar_nodes.extend(row.bar_nodes);

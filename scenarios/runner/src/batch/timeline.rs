@@ -8,7 +8,7 @@ use seedbed_reports as reports;
 use seedbed_sim::fault::Action;
 use seedbed_sort::ColdSort;
 
-use super::{seconds, thinned};
+use super::{seconds, thinning};
 use crate::common::run_outcome::RunOutcome;
 use crate::experiment::server_figures::shown_series_name;
 use crate::scenario::Cluster;
@@ -93,17 +93,18 @@ impl Timeline<'_> {
         busy.chain(idle.take(IDLE_NODES_MAX).map(|node| row(node, 0, 0))).take(nodes_max).collect()
     }
 
-    /// How numbers change over time: of more than `changes_max` changes every second, fourth, ... is kept.
+    /// How numbers change over time, each in at most `changes_max` rows.
     pub(crate) fn series(&self, outcome: &RunOutcome, changes_max: usize) -> Vec<reports::Series> {
         let mut rows = Vec::new();
         for (name, changes) in &outcome.findings.series {
-            let step = thinned(changes.len(), changes_max);
-            let kept = changes.iter().step_by(step).filter(|(_, value)| value.is_finite());
-            rows.extend(kept.map(|&(at, value)| reports::Series {
+            let finite = changes.iter().filter(|(_, value)| value.is_finite());
+            let kept =
+                thinning::averaged(finite.map(|&(at, value)| (seconds(at), value)).collect(), changes_max);
+            rows.extend(kept.into_iter().map(|(t_s, value)| reports::Series {
                 point: self.point,
                 seed: self.seed,
                 name: shown_series_name(name).into(),
-                t_s: seconds(at),
+                t_s,
                 value,
             }));
         }

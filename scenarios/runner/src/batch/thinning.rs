@@ -1,0 +1,105 @@
+//! What a run keeps of its samples and series, so that an experiment of any size fits in memory.
+
+use seedbed_contract::Findings;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_reports::__private::{RunValues, Thinned, gather, split_unit, thin};
+use seedbed_reports::{Sample, Series};
+
+use super::Job;
+use super::runs::FinishedRun;
+use crate::experiment::Experiment;
+use crate::experiment::server_figures::shown_series_name;
+use crate::scenario::ChartSpec;
+
+/// [`Findings::series`] ignores further changes.
+const CHANGES_MAX: usize = 100_000;
+
+/// A warning for each charted series that ends before its run does.
+pub(super) fn cut_series(experiment: &Experiment, findings: &Findings) -> Vec<String> {
+    let full = findings.series.iter().filter(|(_, changes)| changes.len() == CHANGES_MAX);
+    let is_charted = |name: &&str| {
+        let mut charts = experiment.scenario().chart.iter().map(ChartSpec::chart);
+        charts.any(|chart| chart.x == "t_s" && split_unit(&chart.y).0 == *name)
+    };
+    full.map(|(name, _)| shown_series_name(name))
+        .filter(is_charted)
+        .map(|name| format!("the chart of `{name}` over time has only the first {CHANGES_MAX} changes of a run: shorten the run"))
+        .collect()
+}
+
+/// The rows for at most `most` values of each metric.
+pub(super) fn of_findings(
+    experiment: &Experiment,
+    job: Job,
+    findings: &Findings,
+    most: usize,
+) -> (Vec<Sample>, Vec<Thinned>) {
+    let names: OrderedSet<&str> =
+        findings.samples.keys().chain(findings.unfinished.keys()).copied().collect();
+    // A metric that has given way to an axis has no column.
+    let with_column = names.into_iter().filter(|name| experiment.axes.iter().all(|axis| axis != name));
+    let metrics = with_column.map(|name| {
+        let [finished, censored] = [&findings.samples, &findings.unfinished]
+            .map(|all| all.get(name).into_iter().flatten().copied().filter(|it| it.is_finite()).collect());
+        (name, RunValues::new(finished, censored))
+    });
+    thin(job.point as u32, job.seed, &metrics.collect::<Vec<_>>(), most)
+}
+
+impl FinishedRun {
+    /// What it has kept of a metric.
+    pub(super) fn sampled(&self, metric: &str) -> RunValues {
+        let samples = gather(self.samples.iter().filter(|row| row.metric == metric), &self.thinned);
+        samples.into_values().flatten().next().map(|(_, values)| values).unwrap_or_default()
+    }
+
+    /// Keeps at most so many rows of each metric.
+    pub(super) fn thin(&mut self, most: usize) {
+        if self.samples.len() > most {
+            let counts = self.samples.chunk_by(|one, other| one.metric == other.metric);
+            let mut rows: OrderedMap<&str, usize> = OrderedMap::new();
+            counts.for_each(|of_metric| *rows.entry(&of_metric[0].metric).or_default() += of_metric.len());
+            if rows.values().any(|count| *count > most) {
+                let metrics: Vec<_> = rows.into_iter().map(|(name, _)| (name, self.sampled(name))).collect();
+                (self.samples, self.thinned) = thin(self.run.point, self.run.seed, &metrics, most);
+            }
+        }
+        if self.series.len() > most {
+            let fewer = self.series.chunk_by(|one, other| one.name == other.name).flat_map(|rows| {
+                let changes = averaged(rows.iter().map(|row| (row.t_s, row.value)).collect(), most);
+                changes.into_iter().map(|(t_s, value)| Series { t_s, value, ..rows[0].clone() })
+            });
+            self.series = fewer.collect();
+        }
+    }
+}
+
+/// Replaces neighbours among the times and values of a series by their mean over time, until at most `most` are left. The last one stays.
+/// Leaving out every second change would show only one state of a number that goes up and down.
+pub(super) fn averaged(mut changes: Vec<(f64, f64)>, most: usize) -> Vec<(f64, f64)> {
+    while changes.len() > most.max(2) {
+        let last = changes.len() - 1;
+        let joined = (0..last).step_by(2).map(|at| match changes[at..] {
+            [(from, first), (middle, second), (to, _), ..] if from < to => {
+                (from, first + (second - first) * ((to - middle) / (to - from)).clamp(0.0, 1.0))
+            }
+            _ => changes[at],
+        });
+        changes = joined.chain([changes[last]]).collect();
+    }
+    changes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_series_keeps_its_mean_over_time_and_its_end() {
+        // The number is 1 for a quarter of each second.
+        let pulses = (0..64).flat_map(|second| [(f64::from(second), 1.0), (f64::from(second) + 0.25, 0.0)]);
+        let all: Vec<_> = pulses.chain([(64.0, 7.0)]).collect();
+        assert_eq!(averaged(all.clone(), 3), [(0.0, 0.25), (32.0, 0.25), (64.0, 7.0)]);
+        assert_eq!(averaged(averaged(all.clone(), 50), 10), averaged(all, 10));
+    }
+}

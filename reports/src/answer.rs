@@ -3,6 +3,8 @@
 //! A figure is `{STATISTIC: FORMULA in UNIT}`, and only the formula is needed. Its runs are those at the place of the first
 //! name that has one. A part of the answer whose figures have no runs is left out, so no text outlives its data.
 
+use seedbed_sort::ordered::OrderedSet;
+
 use crate::censored::{self, MARK};
 use crate::chart::{Measure, grouped};
 use crate::data::Data;
@@ -13,7 +15,7 @@ use crate::paired::Direction;
 use crate::preview::Preview;
 use crate::rows::{Answer, Role, Row, Run, Statistic};
 use crate::scale::{Scale, shown_unit, split_unit};
-use crate::stats::Interval;
+use crate::stats::{Interval, PAIRS_MIN};
 use crate::terms::Terms;
 use crate::{Error, Result, ranking, tables};
 
@@ -151,10 +153,25 @@ fn part<'e>(answer: &Answer, data: &Data<'e>, terms: &Terms<'_, 'e>) -> std::res
         return left_out("a preview cannot support a claim without figures");
     }
     let mut notes = Vec::new();
+    let mut caveat = "";
     match answer.condition()? {
         Some((relation, sides)) => match is_true(relation, &sides, data, terms) {
-            Some(true) => notes
-                .extend(sides.iter().filter_map(|side| side.compute(data, terms)).flat_map(|it| it.notes)),
+            Some(true) => {
+                notes.extend(
+                    sides.iter().filter_map(|side| side.compute(data, terms)).flat_map(|it| it.notes),
+                );
+                let is_order = relation.sign.holds(0.0, 1.0) != relation.sign.holds(1.0, 0.0);
+                if is_order {
+                    notes.push(
+                        "A claim with a condition is true of these runs' figures; no test confirms it."
+                            .into(),
+                    );
+                    let seeds: OrderedSet<u64> = data.experiment.runs.iter().map(|run| run.seed).collect();
+                    if is_bare_claim && seeds.len() < PAIRS_MIN {
+                        caveat = " (Too few runs to rule out chance.)";
+                    }
+                }
+            }
             Some(false) => {
                 return left_out(&format!("`{}` is not true of these runs", answer.when.replace('`', "")));
             }
@@ -177,7 +194,7 @@ fn part<'e>(answer: &Answer, data: &Data<'e>, terms: &Terms<'_, 'e>) -> std::res
             }
         }
     }
-    Ok(Said { parts: vec![text], notes })
+    Ok(Said { parts: vec![text + caveat], notes })
 }
 
 fn is_true<'e>(

@@ -3,7 +3,6 @@
 use crate::chart::{Measure, named};
 use crate::data::Data;
 use crate::paired::Direction;
-use crate::preview::Preview;
 use crate::rows::Run;
 use crate::stats::{Evidence, Standing, mean};
 use crate::terms::Terms;
@@ -54,14 +53,6 @@ pub(crate) fn first<'e>(
     let left_out = (0..points.len()).filter(|at| center(*at).is_none()).map(name).collect();
     if others().next().is_none() {
         return Some(First { names: format!("not known (only {} has a value)", name(best)), left_out });
-    }
-    let is_single = points.iter().all(|runs| runs.len() == 1);
-    // One seed may be all that a scenario needs, as for a trace. In a preview, it only saves time.
-    let is_whole = Preview::of(data.experiment).is_none();
-    if is_single && is_whole && evidence.iter().all(|it| it.bound().is_some()) {
-        let equal: Vec<String> =
-            (0..points.len()).filter(|at| center(*at) == center(best)).map(name).collect();
-        return Some(First { names: listed(&equal, "or") + " (in a single run)", left_out });
     }
     let names: Vec<String> = [best].into_iter().chain(rivals).map(name).collect();
     let reason = match standings.into_iter().max() {

@@ -6,8 +6,9 @@ use crate::data::Data;
 use crate::grid::Grid;
 use crate::headlines::{self, Medium};
 use crate::opening::{self, Opening};
-use crate::rows::Chart;
+use crate::rows::{Chart, Row};
 use crate::summary::{self, Summary};
+use crate::thinning::Thinned;
 use crate::{Error, Experiment, Result, Verdicts, chart, latex, markdown, overlay, page, tables, terminal};
 use crate::{charted, paired, samples};
 use seedbed_sort::ColdSort;
@@ -97,6 +98,9 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let verdicts = Verdicts::read(dir)?;
     let samples = samples::of_experiment(&experiment, &verdicts.thinned);
     experiment.about.extend(samples::remarks(&samples));
+    if !dir.join(Thinned::FILE).exists() && experiment.charts.iter().any(|chart| chart.x == "t_s") {
+        experiment.about.extend(samples::of_old_series(&experiment));
+    }
     let mut data = Data::of(&experiment, samples).with_requests(&verdicts.requests);
     let summary = summary::of_data(&data);
     data.scales = headlines::scales(&data, &summary);

@@ -107,6 +107,20 @@ pub(crate) fn remarks(samples: &Samples) -> Vec<About> {
     estimated.into_iter().chain(coarse).collect()
 }
 
+/// The warning for a folder from before `thinned.csv`, whose long series kept only every second or fourth change.
+pub(crate) fn of_old_series(experiment: &Experiment) -> Option<About> {
+    const ROWS_MAX: usize = 10_000;
+    const ROWS_OF_ALL_RUNS_MAX: usize = 8_000_000;
+    let shares = experiment.runs.len() * experiment.columns_of(&[Role::Sample]).count();
+    let kept_max = (ROWS_OF_ALL_RUNS_MAX / shares.max(1)).min(ROWS_MAX);
+    let mut series =
+        experiment.series.chunk_by(|a, b| (a.point, a.seed, &a.name) == (b.point, b.seed, &b.name));
+    let name = &series.find(|rows| 2 * rows.len() > kept_max)?[0].name;
+    Some(About::warning(format!(
+        "the folder may have only some changes of `{name}`, so a chart over time may be wrong: run the experiment again"
+    )))
+}
+
 /// Whether twice the standard error of a rank can exceed the limit at some point. That of one run is at most half its step.
 fn is_coarse(runs: &OrderedMap<RunId, RunValues>) -> bool {
     let runs: Vec<_> = runs.iter().filter(|(_, run)| !run.is_estimated).collect();

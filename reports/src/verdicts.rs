@@ -5,7 +5,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use crate::Result;
-use crate::folder::{read_rows, write_rows, write_rows_if_any};
+use crate::folder::{read_rows, write_rows};
 use crate::requests::RequestTables;
 use crate::rows::{Check, Row, Violation, finite_option, row};
 use crate::thinning::Thinned;
@@ -167,7 +167,7 @@ impl Verdicts {
         write_rows(dir, &self.checks)?;
         write_rows(dir, &self.runs)?;
         self.requests.write(dir)?;
-        write_rows_if_any(dir, &self.thinned)?;
+        write_rows(dir, &self.thinned)?;
         write_rows(dir, &self.warnings)
     }
 

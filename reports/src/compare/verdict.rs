@@ -37,18 +37,17 @@ impl Comparison {
                     ));
                 }
             }
-            if sentences.len() == before {
-                sentences.push(format!(
-                    "These runs show no clear difference between {} and {first}.",
-                    side.letter()
-                ));
-            }
             if rows
                 .iter()
                 .any(|(_, standings)| matches!(standings[at], Standing::SeenLower | Standing::SeenHigher))
             {
                 sentences.push(format!(
                     "Some means of {} differ in too few runs to rule out chance.",
+                    side.letter()
+                ));
+            } else if sentences.len() == before {
+                sentences.push(format!(
+                    "These runs show no clear difference between {} and {first}.",
                     side.letter()
                 ));
             }

@@ -85,7 +85,9 @@ impl Sides {
         let others: OrderedMap<u64, f64> = b.iter().copied().collect();
         let (mut first, mut second): (Vec<f64>, Vec<f64>) =
             a.iter().filter_map(|(seed, value)| Some((*value, *others.get(seed)?))).unzip();
-        let is_paired = paired && first.len() > 1 && 2 * first.len() >= a.len().min(b.len());
+        // Pairing must not leave out the runs without which no test could tell a difference.
+        let keeps_enough = first.len() >= a.len().min(b.len()).clamp(2, super::PAIRS_MIN);
+        let is_paired = paired && keeps_enough && 2 * first.len() >= a.len().min(b.len());
         if !is_paired {
             [first, second] = [a, b].map(|side| side.iter().map(|(_, value)| *value).collect());
         }

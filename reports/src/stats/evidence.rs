@@ -27,6 +27,8 @@ pub(crate) struct Evidence {
     /// The difference if all censored values work against it. `None` if they allow both signs.
     least: Option<Contrast>,
     is_censored: bool,
+    /// Whether all runs differ by the same amount.
+    is_constant: bool,
     /// The standing unless the difference is significant.
     otherwise: Standing,
 }
@@ -77,6 +79,7 @@ impl Evidence {
                 .or_else(|| highest().filter(|it| it.means[1] < it.means[0]));
             least = tested.as_ref().map(Sides::contrast);
         }
+        let is_constant = tested.as_ref().is_some_and(Sides::is_constant);
         let otherwise = match tested {
             None if is_censored => Standing::Open,
             None => Standing::Untested,
@@ -88,7 +91,7 @@ impl Evidence {
             Some(it) if it.means[1] < it.means[0] => Standing::SeenLower,
             Some(_) => Standing::SeenHigher,
         };
-        Self { of_finished, least, is_censored, otherwise }
+        Self { of_finished, least, is_censored, is_constant, otherwise }
     }
 
     /// The difference of the finished values, unless the censored ones could reverse its sign.
@@ -109,18 +112,29 @@ impl Evidence {
 
     /// The p-value of each of a family of comparisons, corrected for their number.
     pub(crate) fn p_values(all: &[Self]) -> Vec<Option<f64>> {
-        holm(&all.iter().map(|it| it.contrast()?.p_value).collect::<Vec<_>>())
+        Self::corrected(all, |it| it.contrast()?.p_value)
+    }
+
+    /// Holm's correction applies to the t-tests, and a permutation test confirms each result by itself. A constant difference passes any
+    /// t-test, so it must not fare worse than a noisy one.
+    fn corrected(all: &[Self], p_value: fn(&Self) -> Option<f64>) -> Vec<Option<f64>> {
+        let corrected = holm(&all.iter().map(p_value).collect::<Vec<_>>());
+        all.iter()
+            .zip(corrected)
+            .map(|(it, corrected)| if it.is_constant { p_value(it) } else { corrected })
+            .collect()
     }
 
     /// The same for their standings.
     pub(crate) fn standings(all: &[Self]) -> Vec<Standing> {
-        let corrected = holm(&all.iter().map(|it| it.least?.p_value).collect::<Vec<_>>());
+        let corrected = Self::corrected(all, |it| it.least?.p_value);
         all.iter().zip(corrected).map(|(evidence, p)| evidence.standing(p)).collect()
     }
 
     /// The standing if the sides are the extremes of so many, any two of which might have been (Bonferroni).
     pub(crate) fn standing_among(&self, sides: usize) -> Standing {
-        self.standing(self.least.and_then(|least| Some(least.p_value? * (sides * (sides - 1) / 2) as f64)))
+        let pairs = if self.is_constant { 1 } else { sides * (sides - 1) / 2 };
+        self.standing(self.least.and_then(|least| Some(least.p_value? * pairs as f64)))
     }
 
     fn standing(&self, p_value: Option<f64>) -> Standing {
@@ -163,7 +177,7 @@ impl Evidence {
             note += " A p below 0.05 needs six pairs that differ, or four unpaired runs on each side.";
         }
         if found().any(|it| it.difference.interval.is_some_and(|ends| ends.low == ends.high)) {
-            note += " ± 0: all runs differ by the same amount, perhaps because the seed changes nothing that matters; any p is then from a permutation test.";
+            note += " ± 0: all runs differ by the same amount, perhaps because the seed changes nothing that matters; any p is then from a permutation test instead, and not corrected.";
         }
         if all.iter().any(Self::is_withheld) {
             note += " Where censored values could reverse a difference, it is open or only bounded, and has no p.";

@@ -41,6 +41,8 @@ pub const CONFIDENCE: f64 = 0.95;
 
 /// A p-value below this is significant.
 const SIGNIFICANCE: f64 = 0.05;
+/// With fewer pairs of runs, no permutation test reaches that level.
+pub(crate) const PAIRS_MIN: usize = 6;
 
 /// Random bits that depend only on a number: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
 pub(crate) fn scrambled(number: u64) -> u64 {

@@ -213,3 +213,25 @@ fn no_event_bounds_the_share_of_runs_with_one() {
     // (1 - 0.312) ^ 8 = 0.05.
     assert!(read(&dir, "report.md").contains("up to 31 % of runs"));
 }
+
+#[test]
+fn a_claim_with_a_condition_says_if_its_runs_are_too_few() {
+    let mut experiment = experiment(&[QUICK, FAIR]);
+    let when = "response_s[policy = quick] < response_s[policy = fair]".into();
+    experiment.answers = vec![Answer { text: "Quick wins.".into(), when }];
+    for (seeds, is_marked) in [(6, false), (5, true)] {
+        experiment.runs.retain(|run| run.seed < seeds);
+        experiment.samples.retain(|sample| sample.seed < seeds);
+        let terminal = render_csv(&written("condition", &experiment)).unwrap().terminal(300);
+        assert_eq!(terminal.contains("Quick wins. (Too few runs"), is_marked, "{terminal}");
+    }
+}
+
+#[test]
+fn few_common_seeds_do_not_hide_a_difference() {
+    let side = |first: u64, mean: f64| {
+        Vec::from_iter((first..first + 10).map(|seed| (seed, mean + (seed % 3) as f64)))
+    };
+    let found = stats::contrast(&side(0, 10.0), &side(5, 20.0), true).unwrap();
+    assert!(found.p_value.unwrap() < 0.001, "{found:?}");
+}

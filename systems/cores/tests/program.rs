@@ -83,10 +83,7 @@ fn one_seed_names_a_winner_only_if_it_is_the_whole_experiment() {
     fs::write(folder.join("short.toml"), format!("{scenario}\nquick.run.duration = '1s'")).unwrap();
     // Without a table `[quick]`, the option shortens nothing.
     let whole = printed(&folder, "run whole.toml --quick --no-report", 0);
-    assert!(
-        whole.contains("3 (in a single run). Raft is talkative.") && !whole.contains("Preview"),
-        "{whole}"
-    );
+    assert!(whole.contains("3 leads so far). Raft is talkative.") && !whole.contains("Preview"), "{whole}");
     let short = printed(&folder, "run short.toml --quick --no-report", 0);
     assert!(
         short.contains("5 (too few runs to tell; ")

@@ -5,7 +5,7 @@ use seedbed_contract::{Findings, Time};
 /// [`Findings::series`] keeps no more changes than this.
 const CHANGES_MAX: usize = 100_000;
 
-/// Keeps the last change in each interval of time. The intervals grow when there are too many changes.
+/// Keeps the last change in each interval of time, and the mean over time of those before it. The intervals grow when there are too many changes.
 #[derive(Clone, Debug)]
 pub(super) struct Series {
     metric: &'static str,
@@ -22,7 +22,7 @@ impl Series {
             return findings.series(self.metric, now, value);
         };
         if changes.len() >= CHANGES_MAX {
-            self.interval_ns = (2 * now.0).div_ceil(CHANGES_MAX as u64).next_power_of_two();
+            self.interval_ns = (4 * now.0).div_ceil(CHANGES_MAX as u64).next_power_of_two();
             for (at, value) in std::mem::take(changes) {
                 self.push(changes, at, value);
             }
@@ -31,7 +31,13 @@ impl Series {
     }
 
     fn push(&self, changes: &mut Vec<(Time, f64)>, at: Time, value: f64) {
-        changes.pop_if(|(last, _)| last.0 / self.interval_ns == at.0 / self.interval_ns);
+        changes.pop_if(|(last, _)| *last == at);
+        if let [.., (from, mean), (last, last_value)] = &mut changes[..]
+            && from.0 / self.interval_ns == at.0 / self.interval_ns
+        {
+            *mean += (*last_value - *mean) * (at.0 - last.0) as f64 / (at.0 - from.0) as f64;
+            changes.pop();
+        }
         changes.push((at, value));
     }
 }
@@ -41,12 +47,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_series_is_thinned_evenly_and_not_cut_off() {
+    fn a_long_series_keeps_its_mean_and_its_end() {
         let (mut series, mut findings) = (Series::new("level"), Findings::default());
-        for step in 0..300_000 {
-            series.set(Time(step), step as f64, &mut findings);
+        for step in 0..=300_000 {
+            series.set(Time(step), f64::from(step % 4 == 0), &mut findings);
         }
-        let expected: Vec<_> = (3..300_000).step_by(4).map(|step| (Time(step), step as f64)).collect();
-        assert!(findings.series["level"] == expected);
+        let changes = &findings.series["level"];
+        let area: f64 = changes.windows(2).map(|pair| pair[0].1 * (pair[1].0.0 - pair[0].0.0) as f64).sum();
+        assert!(changes.len() <= CHANGES_MAX && (area - 75_000.0).abs() < 1e-3, "{area}");
+        assert_eq!(changes.last(), Some(&(Time(300_000), 1.0)));
     }
 }

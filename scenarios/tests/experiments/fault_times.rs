@@ -37,15 +37,22 @@ fn a_worker_that_is_stopped_from_the_start_is_as_good_as_absent() {
 run.duration = "3min"
 policy.trust = "none"
 workload = { kind = "constant", every = "1s", count = 1, command = { tasks = 12, work = "1s" } }"#;
-    for fault in ["'crash', target = '4'", "'pause', target = '4'", "'lossy', from = '4', loss = 1.0", "'pause', target = 'worker'"] {
-        let makespan = findings(scenario, &[("fault", &format!("[{{ at = '0s', kind = {fault} }}]"))]).numbers["makespan_s"];
+    for fault in [
+        "'crash', target = '4'",
+        "'pause', target = '4'",
+        "'lossy', from = '4', loss = 1.0",
+        "'pause', target = 'worker'",
+    ] {
+        let makespan = findings(scenario, &[("fault", &format!("[{{ at = '0s', kind = {fault} }}]"))])
+            .numbers["makespan_s"];
         assert!((4.0..4.1).contains(&makespan), "{fault}: {makespan}");
     }
 }
 
 #[test]
 fn the_first_messages_cross_a_slow_link() {
-    let scenario = "protocol = 'bully'\nrun.duration = '1s'\nfault = [{ kind = 'slow', by = '40ms', at = '0s' }]";
+    let scenario =
+        "protocol = 'bully'\nrun.duration = '1s'\nfault = [{ kind = 'slow', by = '40ms', at = '0s' }]";
     assert_eq!(findings(scenario, &[]).numbers["first_leader_ms"], 41.0);
 }
 

@@ -199,13 +199,15 @@ fn union(scenario: &Drawn, ran: &Ran, _: &mut Draw<'_>) -> Judged {
 }
 
 /// A node that is down or paused sends nothing, answers nothing and computes nothing.
-fn idle(_: &Drawn, ran: &Ran, _: &mut Draw<'_>) -> Judged {
+fn idle(scenario: &Drawn, ran: &Ran, _: &mut Draw<'_>) -> Judged {
     let mut verdict = Verdict::DoesNotApply;
     for stop in ran.table("nodes").iter().filter(|row| row.text("state") != "up") {
         verdict = Verdict::Holds;
         let span = ran.span(stop);
-        // A node may send in the very step in which it stops, but not if it is stopped from the start.
-        let is_within = |at: u64| span.contains(&at) && (at > span.start || at == 0);
+        // A node may send in the very step in which it stops, as when a sync fails, but not if a fault stops it from the start.
+        let never_ran =
+            span.start == 0 && !scenario.faults().iter().any(|it| text(it, "kind") == "disk-error");
+        let is_within = |at: u64| span.contains(&at) && (at > span.start || never_ran);
         let own =
             |table, column| ran.table(table).iter().filter(move |row| row.text(column) == stop.text("node"));
         let sent = own("messages", "from").filter(|row| is_within(row.number("at_ns")));

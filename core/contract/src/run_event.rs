@@ -51,6 +51,11 @@ pub enum RunEvent<'a, P: Protocol> {
         /// The blob.
         id: BlobId,
     },
+    /// A fault has erased or restored the disk of a node, which may have been down before.
+    DiskReplaced {
+        /// The node.
+        node: NodeId,
+    },
 }
 
 // A derive would demand `P: Copy`.

@@ -77,3 +77,17 @@ workload = { kind = "constant", every = "1s", start = "1s", count = 1, command =
     let makespan = findings(scenario, &[]).numbers["makespan_s"];
     assert!((3_950.0..3_951.0).contains(&makespan), "{makespan}");
 }
+
+#[test]
+fn a_node_sends_nothing_if_it_crashes_as_it_joins() {
+    let scenario = "protocol = 'bully'\nrun.duration = '2s'
+fault = [{ kind = 'join', target = 'all', at = '1s' }, { kind = 'crash', target = 'all', at = '1s' }]";
+    assert_eq!(findings(scenario, &[]).numbers["sent"], 0.0);
+}
+
+#[test]
+fn the_news_of_a_crash_at_the_start_spreads_to_all_other_nodes() {
+    let scenario = "protocol = 'swim'\nfault = [{ kind = 'crash', target = '0', at = '0s' }]";
+    let samples = findings(scenario, &[]).samples;
+    assert!(samples["dissemination_ms"][0] > samples["detection_ms"][0]);
+}

@@ -9,6 +9,7 @@ use seedbed_contract::{NodeId, Time};
 
 use super::targets::Targets;
 use super::{Action, end_of};
+use crate::disk::Loss;
 
 /// The faults of nodes that have begun and not ended.
 #[derive(Clone, Debug, Default)]
@@ -42,6 +43,10 @@ impl Covers {
         out: &mut Vec<Action>,
     ) {
         match *action {
+            // Nobody reads its log again, but a probe may count its blobs.
+            Action::Crash { node, loss } if loss != Loss::Everything && targets.starts.has_departed(node) => {
+                return;
+            }
             Action::Crash { node, .. } => return self.crash(action, node, until, targets, out),
             Action::Pause { node } if until < self.down_until(node, targets) => return,
             Action::Pause { node } => self.extend(State::Paused(node), until),
@@ -67,7 +72,8 @@ impl Covers {
             // It strikes the disk, and its end starts nothing.
             return out.push(crash.clone());
         }
-        let is_over_before_start = until < down_until && !self.until.contains_key(&State::Down(node));
+        let is_over_before_start =
+            down_until > Time::ZERO && until <= down_until && !self.until.contains_key(&State::Down(node));
         if is_over_before_start {
             return;
         }

@@ -37,7 +37,8 @@ pub struct Schedule {
     due: BTreeMap<Moment, DueFault>,
     covers: Covers,
     /// What the faults of one moment will begin, once an end of that moment has asked for it.
-    upcoming: Option<(Time, BTreeSet<Condition>)>,
+    upcoming: BTreeSet<Condition>,
+    upcoming_at: Option<Time>,
     /// Orders what happens at the same time.
     order: u64,
     /// The time of the first of them, which the world compares with every event.
@@ -51,7 +52,7 @@ struct Moment {
     order: u64,
 }
 
-const AFTER_STARTS: Moment = Moment { at: Time::ZERO, phase: Phase::AfterStarts, order: 0 };
+const AFTER_STARTS: Moment = Moment { at: Time(1), phase: Phase::End, order: 0 };
 
 /// The order within one moment.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -60,7 +61,6 @@ enum Phase {
     Beginning,
     /// The end of a fault that another one continues. In a gap between the two, a node would take steps and send messages.
     Handover,
-    AfterStarts,
 }
 
 /// What one fault can take over from another.
@@ -125,7 +125,8 @@ impl Default for Schedule {
             impacts: Vec::new(),
             due: BTreeMap::new(),
             covers: Covers::default(),
-            upcoming: None,
+            upcoming: BTreeSet::new(),
+            upcoming_at: None,
             order: 0,
             next: Time::MAX,
         }
@@ -205,10 +206,7 @@ impl Schedule {
 
     pub(crate) fn pop_step(&mut self, targets: &Targets<'_>, keys: &Keys) -> Step {
         while let Some((moment, due)) = self.due.pop_first() {
-            if let DueFault::End { begun, .. } = &due
-                && moment.phase == Phase::End
-                && self.is_continued(begun, moment.at, targets, keys)
-            {
+            if moment.phase != Phase::Handover && self.is_handover(&due, moment.at, targets, keys) {
                 self.due.insert(Moment { phase: Phase::Handover, ..moment }, due);
             } else {
                 return self.step(moment.at, due, targets, keys);
@@ -217,17 +215,33 @@ impl Schedule {
         Step::default()
     }
 
-    /// Whether a fault that begins at this time continues the one that ends.
-    fn is_continued(&mut self, begun: &Action, at: Time, targets: &Targets<'_>, keys: &Keys) -> bool {
-        if self.upcoming.as_ref().is_none_or(|(time, _)| *time != at) {
+    /// Whether a fault that begins at this time continues the one that ends, or stops a node that joins.
+    fn is_handover(&mut self, due: &DueFault, at: Time, targets: &Targets<'_>, keys: &Keys) -> bool {
+        match due {
+            DueFault::End { begun, .. } => {
+                let upcoming = self.upcoming(at, targets, keys);
+                !upcoming.is_empty() && Condition::begun_by(begun).is_some_and(|it| upcoming.contains(&it))
+            }
+            DueFault::Fire { generator, .. }
+                if matches!(self.generators[*generator].kind, Kind::Join { .. }) =>
+            {
+                let stops_newcomer =
+                    |it: &Condition| matches!(it, Condition::Stopped(node) if !targets.is_member(*node));
+                self.upcoming(at, targets, keys).iter().any(stops_newcomer)
+            }
+            _ => false,
+        }
+    }
+
+    fn upcoming(&mut self, at: Time, targets: &Targets<'_>, keys: &Keys) -> &BTreeSet<Condition> {
+        if self.upcoming_at != Some(at) {
             let first = Moment { at, phase: Phase::Beginning, order: 0 };
             let beginnings = self.due.range(first..Moment { phase: Phase::Handover, ..first });
             let actions = beginnings.flat_map(|(_, due)| self.foresee(due, at, targets, keys));
-            self.upcoming = Some((at, actions.filter_map(|action| Condition::begun_by(&action)).collect()));
+            self.upcoming = actions.filter_map(|action| Condition::begun_by(&action)).collect();
+            self.upcoming_at = Some(at);
         }
-        self.upcoming.as_ref().is_some_and(|(_, conditions)| {
-            !conditions.is_empty() && Condition::begun_by(begun).is_some_and(|it| conditions.contains(&it))
-        })
+        &self.upcoming
     }
 
     /// The actions with which a fault will begin at this time, as far as they can be told before the ends of this moment.
@@ -243,23 +257,21 @@ impl Schedule {
                 let now = outages[nth as usize..].iter().take_while(|outage| outage.from <= at);
                 now.flat_map(|outage| actions(&kind.at_node(outage.node))).collect()
             }
+            _ if matches!(kind, Kind::Join { .. }) => Vec::new(),
             // A leader that resumes may learn that it is none any more.
             _ if kind.aims_at_role(targets) => Vec::new(),
             _ => actions(kind),
         }
     }
 
-    pub(crate) fn has_fault_before_starts(&self) -> bool {
-        self.due.keys().next().is_some_and(|first| first.at == Time::ZERO && first.phase < Phase::AfterStarts)
-    }
-
-    /// Lets the faults of the time 0 that aim at a role wait for the starts.
+    /// Lets the faults of the time 0 that aim at a role wait a nanosecond, for the starts.
     pub(crate) fn postpone_faults_of_roles(&mut self, scene: &dyn Scene) {
         let generators = &self.generators;
         let aims_at_role = |_: &Moment, due: &mut DueFault| matches!(*due, DueFault::Fire { generator, .. } if generators[generator].kind.aims_at_role(scene));
         for (moment, due) in Vec::from_iter(self.due.extract_if(..AFTER_STARTS, aims_at_role)) {
-            self.due.insert(Moment { phase: Phase::AfterStarts, ..moment }, due);
+            self.due.insert(Moment { at: AFTER_STARTS.at, ..moment }, due);
         }
+        self.find_next();
     }
 
     /// Takes the Byzantine faults of the very first moment, and returns their actions. They come before the other faults, which
@@ -295,7 +307,7 @@ impl Schedule {
 
     /// The actions of what has just been taken from the schedule.
     fn step(&mut self, at: Time, due: DueFault, targets: &Targets<'_>, keys: &Keys) -> Step {
-        self.next = self.due.keys().next().map_or(Time::MAX, |first| first.at);
+        self.find_next();
         match due {
             DueFault::Act(action) => {
                 if let Action::Crash { node, .. } = action {
@@ -421,6 +433,10 @@ impl Schedule {
     /// Adds one action.
     pub fn act(&mut self, at: Time, action: Action) {
         self.insert(at, DueFault::Act(action));
+    }
+
+    fn find_next(&mut self) {
+        self.next = self.due.keys().next().map_or(Time::MAX, |first| first.at);
     }
 
     fn insert(&mut self, at: Time, due: DueFault) {

@@ -37,17 +37,19 @@ impl<P: Protocol> World<P> {
             faults.postpone_faults_of_roles(self);
             self.faults = faults;
         }
-        while self.faults.has_fault_before_starts() {
+        while self.faults.next() == Time::ZERO {
             self.strike(watch);
         }
-        let Stage::FirstFaults { deferred } = std::mem::replace(&mut self.stage, Stage::Begun) else {
+        let Stage::FirstFaults { mut deferred } = std::mem::replace(&mut self.stage, Stage::Begun) else {
             unreachable!("no fault changes the stage")
         };
 
         for node in (0..self.setup.nodes).map(NodeId).chain(self.twins()) {
             match self.start_delay(node) {
                 0 if self.is_newcomer(node) => {}
-                0 => self.start_unless_crashed(node, watch),
+                // A probe that hears of the crash must see which nodes are up.
+                0 if self.lasting.keeps_down(node) => deferred.push(node),
+                0 => self.begin_life(node, watch),
                 delay => self.other(self.now + delay, node, Other::Start),
             }
         }
@@ -109,6 +111,12 @@ impl<P: Protocol> Starts for World<P> {
         let start = Input::Start { log: self.initial_log.to_vec() };
         state.step(start, &mut cx.in_overlay(self.network.overlay()).among(&self.roster));
         state.role()
+    }
+
+    fn has_departed(&self, node: NodeId) -> bool {
+        !self.is_member(node)
+            && !self.roster.is_awaited(self.identity(node))
+            && !self.slots[node.0 as usize].is_up
     }
 
     fn next_start(&self, node: NodeId) -> Time {

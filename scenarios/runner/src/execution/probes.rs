@@ -100,6 +100,7 @@ impl<P: Subject> Probes<P> {
         if self.has_liars
             && let RunEvent::Stepped { node }
             | RunEvent::Stopping { node }
+            | RunEvent::DiskReplaced { node }
             | RunEvent::Paused { node }
             | RunEvent::Resumed { node } = event
             && (node.0 >= view.nodes() || (hides_liars && view.is_byzantine(node)))

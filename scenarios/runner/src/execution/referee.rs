@@ -159,6 +159,9 @@ impl<P: Subject> Watch<P> for Referee<P> {
     fn fault(&mut self, world: &World<P>, action: &Action) {
         match *action {
             Action::Disturb { .. } | Action::Calm { .. } => self.observe(Observation::Links, world),
+            Action::Crash { node, loss: seedbed_sim::Loss::Everything } | Action::DiskRestore { node } => {
+                self.tell(RunEvent::DiskReplaced { node }, world)
+            }
             Action::Byzantine { node } => self.probes.mark(node, world, &mut self.findings),
             Action::Pause { node } | Action::Resume { node } => self.follow_pause(node, world),
             _ => {}

@@ -128,7 +128,7 @@ fn compute_until(
 pub fn perform(call: &Call, work: Duration, blobs: &dyn Store) -> Result<Vec<u8>, ComputeError> {
     let is_cancelled = || blobs.is_cancelled();
     let deadline = Deadline::after(call.limits.time).unless(&is_cancelled);
-    match (compute_until(call, work, None, deadline), call.module) {
+    match (compute_until(call, work, None, deadline.clone()), call.module) {
         (Err(ComputeError::NoModule), Some(id)) => {
             let blob = blobs.blob(id);
             compute_until(call, work, blob.as_ref().and_then(Blob::bytes), deadline)

@@ -173,6 +173,7 @@ pub struct FilesProbe {
     /// The copies that their nodes have found damaged, and when.
     damaged: OrderedMap<(BlobId, NodeId), Time>,
     outage: Outage,
+    started: OrderedSet<NodeId>,
     conditions: Conditions,
     space: Space,
     availability: Availability,
@@ -202,6 +203,7 @@ impl Default for FilesProbe {
             ledger: Ledger::default(),
             damaged: OrderedMap::new(),
             outage: Outage::default(),
+            started: OrderedSet::new(),
             conditions: Conditions::default(),
             space: Space::default(),
             availability: Availability::default(),
@@ -376,10 +378,14 @@ impl Probe<Files> for FilesProbe {
                     self.detection.begin(node, view.now(), findings);
                 }
                 self.availability.survey(catalogue, view);
-                self.outage.on_down(view.now(), findings);
+                // A node that an outage has kept from starting takes no copy away.
+                if self.started.contains(&node) {
+                    self.outage.on_down(view.now(), findings);
+                }
                 self.outage.survey(catalogue, self.rules.copies, view, findings);
             }
             Observation::Up { node, .. } => {
+                self.started.insert(node);
                 self.down.remove(&node);
                 self.detection.give_up(&node, view.now(), findings);
                 self.availability.survey(self.ledger.catalogue(1, view), view);

@@ -92,6 +92,7 @@ impl RawWriter<Files> for FilesWriter {
                 self.listing.follow(node, view, rows);
                 self.disks.on_step(node, view, rows);
             }
+            RunEvent::DiskReplaced { .. } => self.disks.look_at_all(self.listing.catalogue(), view, rows),
             RunEvent::RequestEnded { request, command, reply } => {
                 answers::write_transfer(request, command, reply, rows)
             }

@@ -1,6 +1,7 @@
 //! Makes the [`RunEvent`]s of a run, on both engines.
 
 use seedbed_contract::{NodeId, RunEvent, Subject, Time, View};
+use seedbed_sim::Loss;
 use seedbed_sim::fault::Action;
 
 use super::Observer;
@@ -39,6 +40,9 @@ impl<P: Subject> Observer<P> {
         self.probe.changes.note_other();
         if let Action::Pause { node } | Action::Resume { node } = *action {
             self.follow_pause(node, view);
+        }
+        if let Action::Crash { node, loss: Loss::Everything } | Action::DiskRestore { node } = *action {
+            self.tell(RunEvent::DiskReplaced { node }, view);
         }
         if let Some(raw) = &mut self.raw.0 {
             raw.note_fault(action, view.now());

@@ -96,6 +96,9 @@ impl<P: Protocol> World<P> {
         }
         watch.stepped(self, node, &self.effects);
         let starts_paused = step == 0 && self.lasting.keeps_paused(node);
+        if starts_paused {
+            self.pass_on_notices(node, step, watch);
+        }
         if point.is_none() && (self.step_cost(node).is_some() || starts_paused) {
             return self.compute(node, step);
         }

@@ -1,6 +1,6 @@
 //! A paused node takes no input, and its CPU stands still. Its disk and its links finish what they have begun.
 
-use seedbed_contract::{InputOf, NodeId, Protocol};
+use seedbed_contract::{Effect, InputOf, NodeId, Protocol};
 
 use super::{Other, World};
 use crate::fault::Action;
@@ -45,6 +45,15 @@ impl<P: Protocol> World<P> {
             self.pause(node);
             watch.fault(self, &Action::Pause { node });
         }
+    }
+
+    /// The notices of that step do not wait, because probes take their time for that of the step.
+    pub(super) fn pass_on_notices(&mut self, node: NodeId, step: u64, watch: &mut impl Watch<P>) {
+        let (notices, others) =
+            self.effects.drain(..).partition(|effect| matches!(effect, Effect::Notify { .. }));
+        self.effects = notices;
+        self.carry_out(node, step, watch);
+        self.effects = others;
     }
 
     /// The clock of a node's CPU: the world's time without the node's pauses.

@@ -123,12 +123,10 @@ fn a_file_is_there_with_p_to_the_c() {
         let exponential = |mean| Distribution::exponential(secs(mean)).unwrap();
         let failing = |node| Generator {
             kind: Kind::Crash(Selector::Index(node), Loss::Nothing),
-            when: When::Repeatedly {
-                first: Some(at(100)),
-                gap: exponential(1_000),
-                until: Time::MAX,
-                count: u64::MAX,
-            },
+            when: When::From(
+                at(100),
+                Box::new(When::Alternating { nodes: vec![NodeId(node)], up: exponential(1_000) }),
+            ),
             lasts: Some(exponential(250)),
         };
         let faults = Schedule::new((1..7).map(failing).collect(), world.keys());

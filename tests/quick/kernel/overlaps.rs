@@ -7,7 +7,7 @@ use seedbed_contract::{ActiveFault, CommandId, Context, Duration, Input, InputOf
 use seedbed_sim::fault::{Action, Generator, Kind, Schedule, Selector, When};
 use seedbed_sim::{CpuModel, CrashPoint, Discipline, Loss, Setup, World};
 
-use crate::puppet::{Log, MS, Puppet, at, constant, ms, plain, unstarted};
+use crate::puppet::{Log, MS, Message, Puppet, Seen, at, constant, ms, plain, unstarted};
 use crate::statistics::pinned;
 
 const NODE: NodeId = NodeId(0);
@@ -35,7 +35,10 @@ fn started(setup: Setup, faults: &[(Kind, Range<u64>)], act: Act) -> (World<Pupp
 /// Stores each command, and tells at each start how many it has found. The command 0 is not synced.
 fn diarist(_: &mut Puppet, input: InputOf<Puppet>, cx: &mut Context<'_, Puppet>) {
     match input {
-        Input::Start { log } => cx.notify(log.len() as u64),
+        Input::Start { log } => {
+            cx.notify(log.len() as u64);
+            cx.send_now(NODE, Message::new(0));
+        }
         Input::Command { command: 0, .. } => cx.write(0),
         Input::Command { command, .. } => cx.persist(command),
         _ => {}
@@ -71,7 +74,7 @@ proptest! {
             prop_assert_eq!(world.is_frozen(NODE), is_up && covers(PAUSE, time), "at {} ms", time);
             prop_assert_eq!(View::faults(&world).contains(&ActiveFault::DiskFull(NODE)), covers(FULL, time));
         }
-        for (time, _) in log.notices(0) {
+        for (time, ()) in log.pick(|seen| matches!(seen, Seen::Sent { .. }).then_some(())) {
             prop_assert!(!covers(CRASH, time / MS) && !covers(PAUSE, time / MS), "it runs at {} ns", time);
         }
 

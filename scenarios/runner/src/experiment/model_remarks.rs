@@ -4,8 +4,11 @@ use seedbed_contract::__private::ModelRemarks;
 
 use super::Point;
 use crate::registry::Registry;
+use crate::scenario::{Fault, What};
 
 const FREE_CLIENTS: &str = "Bytes between a client and its node take no bandwidth, so latencies include only the transfers between nodes.";
+const NOT_CHURN: &str = "With `each` and `every`, a crash also strikes a node that is down, and prolongs its outage. For times up and down \
+    that alternate, use `churn`.";
 
 pub(super) fn of(points: &[Point], registry: &Registry) -> ModelRemarks {
     let mut all = ModelRemarks::default();
@@ -19,6 +22,12 @@ pub(super) fn of(points: &[Point], registry: &Registry) -> ModelRemarks {
             && (scenario.limits_links() || scenario.limits_bandwidth())
         {
             notes.push(FREE_CLIENTS);
+        }
+        let is_like_churn = |it: &Fault| {
+            matches!(it.what, What::Crash { .. }) && it.each && it.every.is_some() && it.lasts.is_some()
+        };
+        if scenario.fault.iter().any(is_like_churn) {
+            notes.push(NOT_CHURN);
         }
         warnings.iter().for_each(|warning| all.warn(warning));
         notes.retain(|note| !all.notes.contains(note));

@@ -10,21 +10,21 @@ use std::path::Path;
 use crate::fixture::Fixture;
 
 /// The model version that the digests belong to.
-const MODEL_VERSION: u32 = 22;
+const MODEL_VERSION: u32 = 23;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 12] = [
     ("cloud", &["4871d8cec08c139d", "108d0247c7788196", "799cc759be704fbb", "f023c2e9b3f132ba"]),
-    ("raft", &["b754cc7cd2c52f79", "40807027011a725f"]),
+    ("raft", &["4e5d0461a45abd8a", "3b2d742bd3a8e83e"]),
     ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "eab2fdd2847bb395", "f7932848f6abc997"]),
     ("documents", &["7a167f2db40ccf42", "c70a8e60a622d45b", "32fa70de986d5fe8", "a7cb5c5548bb30aa"]),
     ("chunks", &["7868a4348c4d92bc", "ae3344177db26ae7"]),
-    ("network", &["e6b8baecf48c0d13", "8116257a478b182a"]),
-    ("clocks", &["862fcf381b6689ea", "5517e287b29852d4"]),
+    ("network", &["50314072305290e1", "7a3511178de77cbd"]),
+    ("clocks", &["ab3e5b10a445599b", "5517e287b29852d4"]),
     ("distri", &["7f713a26c6c614e1", "85164a509eb74491", "f9a7243843ee9c6b", "7faf1ac9be83b92e"]),
     (
         "districloud",
-        &["a664e7223c976675", "ea6104e5dd025977", "6a4915e304b5bb24", "32a538b506804c2f", "f1121bd18dced8d5"],
+        &["ecdfbe1cac1c03c8", "7de6d4d6c96582b5", "efb8cb5c011c7207", "f92ad1921be95801", "6b42a87fce6638cb"],
     ),
     ("kv", &["6abaea111195a8ef", "4bc2ba1863963e4e"]),
     ("hubs", &["427091d00a903eba", "32f16a9847b49dbb"]),

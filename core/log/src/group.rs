@@ -469,6 +469,9 @@ impl<M: Machine> Group<M> {
     /// The entry that takes a node's vote may be in its log alone. The node then does not campaign, while the others still need
     /// its vote (thesis 4.2.2). If it refused them for that entry, nobody could ever lead again. No leader has counted this node
     /// for that entry or a later one, so the election restriction does not need them.
+    ///
+    /// Entries between the joint configuration and that one may be in this log alone, too. A candidate that ends among them has the
+    /// joint configuration. So it needs a majority of the new voters, one of which has each committed entry.
     fn last_entry_for_votes(&self) -> Position {
         let since = self.members.since();
         if since > self.commit_index && !self.members.current().is_voter(self.me) {
@@ -478,7 +481,7 @@ impl<M: Machine> Group<M> {
                 && before.is_voter(self.me)
                 && let Some(term) = self.log.term(index)
             {
-                return Position { term, index };
+                return Position { term, index: self.members.since_at(index).max(self.commit_index) };
             }
         }
         self.log.last()

@@ -185,8 +185,17 @@ impl Memberships {
 
     /// The members at an entry.
     pub(super) fn at(&self, index: u64) -> &Membership {
+        &self.configuration_at(index).members
+    }
+
+    /// The index of the entry that names the members at this one.
+    pub(super) fn since_at(&self, index: u64) -> u64 {
+        self.configuration_at(index).since
+    }
+
+    fn configuration_at(&self, index: u64) -> &Configuration {
         let after = self.0.partition_point(|configuration| configuration.since <= index);
-        &self.0[after.saturating_sub(1)].members
+        &self.0[after.saturating_sub(1)]
     }
 
     pub(super) fn push(&mut self, index: u64, members: Membership) {

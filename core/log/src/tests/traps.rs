@@ -455,21 +455,35 @@ fn a_node_without_a_replica_finds_the_next_leader() {
 /// may have the entry that says so.
 #[test]
 fn a_node_that_alone_knows_of_the_loss_of_its_vote_helps_to_elect_another() {
+    lose_the_end_of_a_change(0);
+}
+
+/// Found by the properties with `PROPTEST_RNG_SEED=1019231391`.
+#[test]
+fn it_also_helps_if_it_alone_has_the_writes_before_that_entry() {
+    lose_the_end_of_a_change(2);
+}
+
+/// The leader loses all entries after the joint configuration, among them this number of writes.
+fn lose_the_end_of_a_change(writes: u64) {
     let mut network = Network::new(2);
     network.campaign(0);
     network.beat(0, 1);
     network.ask(0, Command::Members(MemberChange::AddLearner(NodeId(1))));
-    let mut disk_before = network.nodes[0].disk.clone();
+    let mut disk_before = None;
     while network.node(1).members().is_voter(NodeId(1)) {
-        if network.node(0).members().is_joint() {
-            disk_before = network.nodes[0].disk.clone();
+        if disk_before.is_none() && network.node(1).members().is_joint() {
+            disk_before = Some(network.nodes[0].disk.clone());
+            for number in 0..writes {
+                network.write(0, number);
+            }
         }
         let (from, to, message, blob) = network.queue.pop_front().unwrap();
         network.step(to.0, Input::Message { from, message, blob });
     }
     network.queue.clear();
     network.stop(0);
-    network.nodes[0].disk = disk_before;
+    network.nodes[0].disk = disk_before.unwrap();
     network.start(0);
     network.run();
     assert!(network.node(0).members().is_joint());

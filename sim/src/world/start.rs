@@ -120,7 +120,10 @@ impl<P: Protocol> Starts for World<P> {
     }
 
     fn next_start(&self, node: NodeId) -> Time {
-        if self.has_started(node) {
+        if self.slots[node.0 as usize].is_up {
+            // It has been asked to leave, and still runs.
+            Time::ZERO
+        } else if self.has_started(node) {
             Time::MAX
         } else if self.is_newcomer(node) {
             // It may join at any time. Before that, a restart does nothing.

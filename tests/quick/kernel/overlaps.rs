@@ -136,6 +136,15 @@ fn an_explicit_restart_overrides_all_outages() {
     assert_eq!(log.notices(0), [(0, 0), (30 * MS, 0), (50 * MS, 0)]);
 }
 
+/// Found by the relations with `LAW_SEED=894517945`.
+#[test]
+fn a_pause_holds_a_node_that_is_leaving() {
+    let faults = [(Kind::Leave(ONLY, ms(20)), 10..10), (PAUSE, 20..50)];
+    let (mut world, mut log) = started(plain(1), &faults, diarist);
+    world.run_until(at(40), &mut log);
+    assert!(world.is_frozen(NODE));
+}
+
 #[test]
 fn each_drift_keeps_its_own_end() {
     let drift = |percent: i64, span| (Kind::ClockDrift(ONLY, percent * 10_000_000), span);

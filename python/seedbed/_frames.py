@@ -51,6 +51,8 @@ def weights(samples: "pandas.DataFrame", thinned: list[dict[str, str]], runs: li
     for (point, seed, metric), of_run in places.items():
         run = by_place[point, seed]
         if run.get(f"{metric}.mean") and float(run[f"{metric}.n"]) > sum(result[place] for place in of_run):
-            warnings.warn(f"the folder has only thinned values of `{metric}`, without weights: run the experiment again", stacklevel=4)
+            warnings.warn(
+                f"the folder has only thinned values of `{metric}`, without weights: run the experiment again", stacklevel=4
+            )
             break
     return result

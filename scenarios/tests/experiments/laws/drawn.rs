@@ -34,6 +34,8 @@ impl Drawn {
         };
         let mut scenario = Self { protocol, nodes, tick_ns: tick_ms * MS, keys: Table::new() };
         scenario.add(&format!("protocol = '{protocol}'\ncluster.nodes = {nodes}\nrun.duration = '{TICKS}t'"));
+        // A storm of messages must fail the test before it fills the memory.
+        scenario.add("run.events_max = 2_000_000");
         scenario.add(&scenario.parameters(draw));
         let command = scenario.command(draw);
         scenario.add(&format!("workload = [{{ {}, {command} }}]", scenario.arrivals(draw)));

@@ -35,7 +35,8 @@ row!(Thinned, "thinned.csv", "point", "seed", "metric", "censored", "values", "s
 impl Thinned {
     /// For how many values each of so many rows stands. `None` if it does not describe them, because a table was edited.
     pub(crate) fn weights(&self, rows: usize) -> Option<Vec<u32>> {
-        let (count, step) = (self.values as usize, self.step as usize);
+        let count = self.values as usize;
+        let step = self.step as usize;
         let fits = step > 0 && count > EXTREMES && rows == kept(count, step) && self.mean.is_finite();
         fits.then(|| blocks(count, step).map(|block| block.len() as u32).collect())
     }
@@ -53,7 +54,8 @@ pub fn thin(
     for censored in [false, true] {
         for (metric, run) in metrics {
             let values = if censored { &run.censored } else { &run.finished };
-            let (count, step) = (values.count(), step(run, most));
+            let count = values.count();
+            let step = step(run, most);
             let sample = |value| Sample { point, seed, metric: (*metric).into(), value, censored };
             if kept(count, step) == count {
                 samples.extend(values.kept.iter().copied().map(sample));

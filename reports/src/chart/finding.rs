@@ -152,7 +152,7 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
     Some(text)
 }
 
-/// What speaks against a true difference between the lowest and the highest of so many places.
+/// What speaks against a true difference between the lowest and the highest of the given places.
 fn doubt<'e>(plot: &Plot<'_, 'e>, lowest: &Place<'e>, highest: &Place<'e>, places: usize) -> &'static str {
     let [low, high] = [lowest, highest].map(|place| {
         let mut figures = plot.measure.figures(plot.data, &plot.terms, &place.runs);

@@ -305,7 +305,8 @@ fn matched<'e>(data: &[Data<'e>], notes: &mut Vec<String>) -> (Vec<String>, Vec<
 
 fn row(metric: &Column, place: usize, at: &Match<'_>, pools: Vec<Pool>, data: &[Data<'_>]) -> Option<Row> {
     let figures = |side: usize| {
-        let (data, runs) = (&data[side], &at.runs[side]);
+        let data = &data[side];
+        let runs = &at.runs[side];
         let extents = runs.iter().filter_map(|run| Some((run.seed, data.extent(run, &metric.name)?)));
         RunFigures {
             means: data.means(&metric.name, runs),

@@ -136,7 +136,7 @@ impl Sides {
         self.is_constant() && (self.means[1] - self.means[0]).abs() <= self.noise
     }
 
-    /// Whether no difference could be significant with so many runs.
+    /// Whether no difference could be significant with this number of runs.
     pub(super) fn are_too_few(&self) -> bool {
         self.least_p_value() >= SIGNIFICANCE
     }
@@ -160,11 +160,13 @@ impl Sides {
             let differences: Vec<f64> = self.pairs().map(|(first, second)| second - factor * first).collect();
             return Some(Spread { error: standard_deviation(&differences)? / a.sqrt(), freedom: a - 1.0 });
         }
-        let (x, y) = (squared_error(&self.first)? * factor * factor, squared_error(&self.second)?);
+        let of_first = squared_error(&self.first)? * factor * factor;
+        let of_second = squared_error(&self.second)?;
+        let variance = of_first + of_second;
         // The degrees of freedom of Welch and Satterthwaite.
-        let parts = x * x / (a - 1.0) + y * y / (b - 1.0);
-        let freedom = if parts > 0.0 { (x + y) * (x + y) / parts } else { a + b - 2.0 };
-        Some(Spread { error: (x + y).sqrt(), freedom })
+        let parts = of_first * of_first / (a - 1.0) + of_second * of_second / (b - 1.0);
+        let freedom = if parts > 0.0 { variance * variance / parts } else { a + b - 2.0 };
+        Some(Spread { error: variance.sqrt(), freedom })
     }
 
     fn confirmed(&self, p_value: f64) -> f64 {

@@ -131,7 +131,7 @@ impl Evidence {
         all.iter().zip(corrected).map(|(evidence, p)| evidence.standing(p)).collect()
     }
 
-    /// The standing if the sides are the extremes of so many, any two of which might have been (Bonferroni).
+    /// The standing if the sides are the extremes of `sides` candidates. Any two might have been, so Bonferroni's correction applies.
     pub(crate) fn standing_among(&self, sides: usize) -> Standing {
         let pairs = if self.is_constant { 1 } else { sides * (sides - 1) / 2 };
         self.standing(self.least.and_then(|least| Some(least.p_value? * pairs as f64)))

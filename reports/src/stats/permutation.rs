@@ -5,11 +5,11 @@
 
 use super::{SIGNIFICANCE, scrambled};
 
-/// With up to so many pairs or unpaired runs, all assignments are tried.
+/// The maximum number of pairs or unpaired runs for which all assignments are tried.
 const EXACT_MAX: usize = 12;
-/// With more, so many are drawn.
+/// The number of assignments that are drawn for more runs.
 const DRAWS: u64 = 2_000;
-/// With so many runs on each side, the other tests need no check.
+/// The number of runs on each side from which the other tests need no check.
 const RUNS_ENOUGH: usize = 500;
 /// Sums in another order differ by up to this share.
 const ROUNDING: f64 = 1e-9;
@@ -57,7 +57,7 @@ pub(super) fn confirmed(
     if permuted < SIGNIFICANCE { p_value } else { permuted }
 }
 
-/// The p-value if the sides are as far apart as so many runs can show. For pairs, that is the sign test.
+/// The p-value if the sides are as far apart as this number of runs can show. For pairs, that is the sign test.
 pub(super) fn least_p_value([first, second]: [usize; 2], is_paired: bool) -> f64 {
     let chance = |run: usize| if is_paired { 0.5 } else { run as f64 / (second + run) as f64 };
     (2.0 * (1..=first).map(chance).product::<f64>()).min(1.0)

@@ -81,7 +81,8 @@ impl Pool {
         let mut pool = Pool { runs: runs.len(), ..Pool::default() };
         let mut seeds: OrderedMap<u64, (u32, Vec<f64>)> = OrderedMap::new();
         for (seed, run) in &runs {
-            let (run, place) = (run.borrow(), seeds.len() as u32);
+            let run = run.borrow();
+            let place = seeds.len() as u32;
             let (seed, means) = seeds.entry(*seed).or_insert((place, Vec::new()));
             for (values, is_finished) in [(&run.finished, true), (&run.censored, false)] {
                 let pooled = |(value, weight)| PooledValue { value, seed: *seed, weight, is_finished };
@@ -273,7 +274,8 @@ impl Exact {
         let center = first
             + finished().map(|(values, mean)| values.count() as f64 * (mean - first)).sum::<f64>() / count;
         let squares = finished().map(|(values, mean)| {
-            let (count, within) = (values.count() as f64, values.standard_deviation());
+            let count = values.count() as f64;
+            let within = values.standard_deviation();
             (count - 1.0) * within * within + count * (mean - center) * (mean - center)
         });
         let so_far: f64 = runs.iter().filter_map(|run| Some(run.mean_so_far()? * run.count() as f64)).sum();

@@ -109,6 +109,18 @@ workload = { kind = "constant", every = "1s", start = "19s", count = 1, command.
     assert_eq!(numbers(join, "{ kind = 'lossy', from = '1', loss = 1.0, at = '10s' }")["open"], 1.0);
 }
 
+/// From `LAW_SEED=559229372`.
+#[test]
+fn a_node_that_joins_between_two_touching_faults_meets_only_one() {
+    let numbers = |slow: &str| {
+        let faults = format!(
+            "[{{ kind = 'join', target = '4', at = '2500ms' }}, {{ kind = 'slow', from = '0', by = '25ms', {slow} }}]"
+        );
+        findings("protocol = 'ring'\ncluster.nodes = 5\nrun.duration = '5s'", &[("fault", &faults)]).numbers
+    };
+    assert_eq!(numbers("at = ['2s', '2500ms'], lasts = '500ms'"), numbers("at = '2s', lasts = '1s'"));
+}
+
 #[test]
 fn the_news_of_a_crash_at_the_start_spreads_to_all_other_nodes() {
     let scenario = "protocol = 'swim'\nfault = [{ kind = 'crash', target = '0', at = '0s' }]";

@@ -86,6 +86,8 @@ enum Phase {
     Beginning,
     /// The end of a fault that another one continues. In a gap between the two, a node would take steps and send messages.
     Handover,
+    /// A join whose node is struck at the same moment. Before the handovers, its first messages would meet two faults for one.
+    Join,
 }
 
 /// What one fault can take over from another.
@@ -233,8 +235,9 @@ impl Schedule {
 
     pub(crate) fn pop_step(&mut self, targets: &Targets<'_>, keys: &Keys) -> Step {
         while let Some((moment, due)) = self.due.pop_first() {
-            if moment.phase != Phase::Handover && self.is_handover(&due, moment.at, targets, keys) {
-                self.due.insert(Moment { phase: Phase::Handover, ..moment }, due);
+            if moment.phase < Phase::Handover && self.must_wait(&due, moment.at, targets, keys) {
+                let phase = if matches!(due, DueFault::End { .. }) { Phase::Handover } else { Phase::Join };
+                self.due.insert(Moment { phase, ..moment }, due);
             } else {
                 return self.step(moment.at, due, targets, keys);
             }
@@ -243,7 +246,7 @@ impl Schedule {
     }
 
     /// Whether a fault that begins at this time continues the one that ends, or strikes a node that joins.
-    fn is_handover(&mut self, due: &DueFault, at: Time, targets: &Targets<'_>, keys: &Keys) -> bool {
+    fn must_wait(&mut self, due: &DueFault, at: Time, targets: &Targets<'_>, keys: &Keys) -> bool {
         match due {
             DueFault::End { begun, .. } => {
                 let upcoming = &self.upcoming(at, targets, keys).conditions;

@@ -156,13 +156,8 @@ impl Link {
         let doubled = roll.next(damaged);
         let again = roll.next(doubled);
         let held = roll.next(again);
-        let mut delay = extra.saturating_add(self.latency.draw(draw));
+        let mut delay = extra.saturating_add(self.latency.draw(draw)).saturating_add(self.hold(roll, held));
         let mut second = extra.saturating_add(self.latency.draw(again));
-        if let Some(reorder) = &self.reorder
-            && held < reorder.share
-        {
-            delay = delay.saturating_add(reorder.by.draw(roll.next(held)));
-        }
         let is_doubled = doubled < self.duplicate;
         if let Some(state) = state {
             // The channel changes and the bandwidth is used whether or not the message gets through.
@@ -184,6 +179,14 @@ impl Link {
             return Err(Drop::Lost);
         }
         Ok(Fate { delay, is_damaged: damaged < self.corrupt, again: is_doubled.then_some(second) })
+    }
+
+    /// The time for which `reorder` holds a message back, in nanoseconds.
+    pub(super) fn hold(&self, roll: &Roll, draw: u64) -> u64 {
+        match &self.reorder {
+            Some(reorder) if draw < reorder.share => reorder.by.draw(roll.next(draw)),
+            _ => 0,
+        }
     }
 
     /// The time until the last bit of a message has left, from waiting and transmission. A message of the

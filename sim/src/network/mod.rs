@@ -393,6 +393,7 @@ impl Network {
         let (from, to) = (self.identity(passage.from), passage.to);
         let parts = [
             self.link(from, to).latency.draw(draw),
+            self.link(from, to).hold(roll, roll.next(draw)),
             self.delay_beside_link(roll, draw, from, to),
             self.disturbances.delay(from, to),
         ];

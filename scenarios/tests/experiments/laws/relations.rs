@@ -201,6 +201,8 @@ fn union(scenario: &Drawn, ran: &Ran, _: &mut Draw<'_>) -> Judged {
 /// A node that is down or paused sends nothing, answers nothing and computes nothing.
 fn idle(scenario: &Drawn, ran: &Ran, _: &mut Draw<'_>) -> Judged {
     let mut verdict = Verdict::DoesNotApply;
+    let workloads = scenario.get("workload").and_then(toml::Value::as_array);
+    let has_attempts = workloads.into_iter().flatten().any(|workload| workload.get("attempts").is_some());
     for stop in ran.table("nodes").iter().filter(|row| row.text("state") != "up") {
         verdict = Verdict::Holds;
         let span = ran.span(stop);
@@ -212,7 +214,9 @@ fn idle(scenario: &Drawn, ran: &Ran, _: &mut Draw<'_>) -> Judged {
             |table, column| ran.table(table).iter().filter(move |row| row.text(column) == stop.text("node"));
         let sent = own("messages", "from").filter(|row| is_within(row.number("at_ns")));
         let answered = own("requests", "node").filter(|row| {
-            row.text("outcome") == "succeeded"
+            // The table names the node of the last attempt, but an earlier one may get the answer.
+            !has_attempts
+                && row.text("outcome") == "succeeded"
                 && is_within(row.number("began_ns"))
                 && is_within(row.number("ended_ns"))
         });

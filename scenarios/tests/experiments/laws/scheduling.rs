@@ -53,10 +53,10 @@ impl Case {
     }
 }
 
-/// One submission, once all workers have registered.
+/// One submission at 30 s, when all workers have registered.
 fn once(keys: &str, command: &str) -> String {
     format!(
-        "workload = {{ kind = 'constant', every = '1s', start = '30s', count = 1, timeout = '1d', {keys} command = {{ {command} }} }}"
+        "workload = {{ kind = 'constant', every = '1s', start = '29s', count = 1, timeout = '1d', {keys} command = {{ {command} }} }}"
     )
 }
 
@@ -94,7 +94,12 @@ fn limit(draw: &mut Draw<'_>) -> (String, u32) {
     (format!("{keys}\nnetwork.sharing = '{sharing}'"), rate)
 }
 
-const LINES: [&str; 3] = ["params.binding = 'push'", "policy.batch = 'min-min'", "policy.workflow = 'heft'"];
+/// The keys under which tasks wait at their workers. By default, `min-min` would first collect arrivals for a second.
+const LINES: [&str; 3] = [
+    "params.binding = 'push'",
+    "policy.batch = 'min-min'\npolicy.params.batch.interval = '0s'",
+    "policy.workflow = 'heft'",
+];
 
 #[test]
 fn a_lone_task_takes_its_latencies_its_transfers_and_its_work() {
@@ -115,8 +120,14 @@ fn a_lone_task_takes_its_latencies_its_transfers_and_its_work() {
             duration(work)
         );
         let keys = format!(
-            "network.latency = {}\n{limit}\nclass = [{{ name = 'small', count = 2 }}, {{ name = 'large', cores = 2, speed = {speed:?} }}]\n{}\n{}",
-            duration(latency),
+            "{}\n{limit}\nclass = [{{ name = 'small', count = 2 }}, {{ name = 'large', cores = 2, speed = {speed:?} }}]\n{}\n{}",
+            match draw.one_of(&[true, false]) {
+                true => format!("network.latency = {}", duration(latency)),
+                false => format!(
+                    "network.latency = {0}\nnetwork.reorder = {{ share = 1.0, by = {0} }}",
+                    duration(latency / 2.0)
+                ),
+            },
             draw.one_of(&["", LINES[0], LINES[1]]),
             once(&format!("to = '{origin}', access = {},", duration(access)), &command),
         );
@@ -247,6 +258,16 @@ fn a_worker_runs_its_line_without_a_pause() {
         }
         case.assert_undisturbed();
     });
+}
+
+/// From `LAW_SEED=559229293`: while the second task waited for its data, a timer fired every 112 ns.
+#[test]
+fn a_worker_that_waits_for_data_takes_few_steps() {
+    let command = "work = '40ms', input = '1B', workflow = { shape = 'layers', layers = 1, width = 25 }";
+    let keys = "network.latency = '300ms'\npolicy.workflow = 'heft'\nparams.plan_times = 1000";
+    let text = Case::run(2, &format!("{keys}\n{}", once("", command))).text;
+    // A run that exceeds the limit fails.
+    assert_eq!(findings(&text, &[("run.events_max", "2000")]).numbers["validated"], 25.0);
 }
 
 #[test]

@@ -50,6 +50,14 @@ struct Needs {
     repeats: OrderedMap<TaskId, Duration>,
 }
 
+/// When the cores of a copy should become free.
+#[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
+struct Vacancy {
+    at: Time,
+    /// Whether it moves with the present time, because a copy is late. A timer for it would fire again and again.
+    is_overdue: bool,
+}
+
 impl Supply {
     /// Replaces the needs of a copy.
     pub(super) fn expect(&mut self, copy: CopyId, Shortage { pieces, repeats }: Shortage) {
@@ -207,20 +215,23 @@ impl Worker {
             self.fetching.keys().chain(self.supply.uploading.keys()).copied().collect();
         let end_of = |(copy, end): (&CopyId, &Time)| {
             let work_left = self.fetching.get(copy).map_or(Duration::ZERO, |assignment| assignment.work);
-            Reverse((*end).max(cx.now + self.capacity.takes(work_left)))
+            let earliest = cx.now + self.capacity.takes(work_left);
+            Reverse(Vacancy { at: earliest.max(*end), is_overdue: *end <= earliest })
         };
-        let mut ends: BinaryHeap<Reverse<Time>> = self.supply.ends.iter().map(end_of).collect();
+        let mut vacancies: BinaryHeap<Reverse<Vacancy>> = self.supply.ends.iter().map(end_of).collect();
+        let horizon = cx.now + self.supply.round_trip;
         for assignment in self.line.iter() {
-            let Reverse(begin) = ends.pop().unwrap_or(Reverse(cx.now));
-            let early = begin.since(cx.now + self.supply.round_trip);
-            if !early.is_zero() {
-                cx.set(LOOK_AHEAD, early);
+            let Reverse(first) = vacancies.pop().unwrap_or(Reverse(Vacancy { at: cx.now, is_overdue: true }));
+            if first.at > horizon {
+                let all = vacancies.into_iter().map(|Reverse(vacancy)| vacancy).chain([first]);
+                if let Some(next) = all.filter(|vacancy| !vacancy.is_overdue).min() {
+                    cx.set(LOOK_AHEAD, next.at.since(horizon));
+                }
                 break;
             }
             due.push(assignment.copy);
-            ends.push(Reverse(
-                begin + self.capacity.receives(assignment.data.0) + self.capacity.takes(assignment.work),
-            ));
+            let takes = self.capacity.receives(assignment.data.0) + self.capacity.takes(assignment.work);
+            vacancies.push(Reverse(Vacancy { at: first.at + takes, ..first }));
         }
         due.retain(|copy| self.supply.unrequested.remove(copy));
         let shortages: Vec<_> = due.into_iter().filter_map(|copy| self.supply.shortage_of(copy)).collect();

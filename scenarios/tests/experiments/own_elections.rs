@@ -170,6 +170,22 @@ fn one_call_finds_a_broken_rule_and_tells_its_story() {
 }
 
 #[test]
+fn a_run_warns_that_nobody_names_a_leader_unless_faults_explain_it() {
+    let registry = seedbed_scenarios::run::Registry::ours().with::<Node<Voting>>("voting");
+    let warns = |faults: &str| {
+        let scenario = "protocol = 'voting'\ncluster.nodes = 3\nrun.duration = '5s'\nparams.usurps = true";
+        let experiment = crate::probes::experiment_with(&registry, scenario, &[("fault", faults)]);
+        let tables = seedbed_scenarios::run::run_all(&experiment, &|_| ()).tables;
+        tables.warnings().any(|warning| warning.contains("named a leader"))
+    };
+    assert!(warns("[]"));
+    assert!(warns(
+        "[{ kind = 'pause', target = '0', at = '0s' }, { kind = 'cut', at = '3s', from = '1', to = '2' }]"
+    ));
+    assert!(!warns("[{ kind = 'partition', sides = ['0', '1'], at = '0s' }]"));
+}
+
+#[test]
 fn a_referee_judges_a_world_that_a_test_drives() {
     let judged = |bugs: Bugs, seconds| {
         let config = Arc::new(Node::<Voting>::config(&bugs, 3).unwrap());

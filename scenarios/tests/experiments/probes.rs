@@ -7,9 +7,13 @@ use seedbed_scenarios::format::Document;
 use seedbed_scenarios::run::{Experiment, Registry, Replay, Request, RunOutcome, Source, replay, unjudged};
 
 pub(crate) fn experiment(text: &str, sets: &[(&str, &str)]) -> Experiment {
+    experiment_with(&Registry::ours(), text, sets)
+}
+
+pub(crate) fn experiment_with(registry: &Registry, text: &str, sets: &[(&str, &str)]) -> Experiment {
     let source = Source::of(Document::parse("scenario", text).expect("TOML"), Path::new("scenario"));
     let sets = sets.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
-    let experiment = Experiment::read(&source, &Registry::ours(), Request { sets, ..Request::default() });
+    let experiment = Experiment::read(&source, registry, Request { sets, ..Request::default() });
     experiment.unwrap_or_else(|report| panic!("{report}"))
 }
 

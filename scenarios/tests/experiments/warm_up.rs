@@ -139,6 +139,17 @@ fn a_note_names_the_figures_that_include_the_warm_up() {
 }
 
 #[test]
+fn a_write_of_the_warm_up_that_never_arrives_is_a_warning() {
+    let scenario = "protocol = 'documents'\nrun = { duration = '5s', warmup = '2s' }\n\
+        workload = { kind = 'constant', every = '500ms', to = '0' }";
+    for (at, expected) in [("0s", true), ("4s", false)] {
+        let fault = format!("[{{ kind = 'partition', sides = ['1'], at = '{at}' }}]");
+        let tables = run_all(&experiment(scenario, &[("fault", &fault)]), &|_| ()).tables;
+        assert_eq!(tables.warnings().any(|it| it.contains("updates of the warm-up")), expected, "{at}");
+    }
+}
+
+#[test]
 fn a_task_that_a_backup_brings_back_has_one_outcome() {
     let scenario = r#"protocol = "tasks"
 cluster.nodes = 2

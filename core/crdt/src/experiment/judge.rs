@@ -412,23 +412,25 @@ impl SyncJudge {
         stepped: Option<&[NodeId]>,
         replicas: &dyn Replicas<P>,
     ) -> bool {
-        let all = Vec::from_iter(judged(replicas.view()));
+        let nodes = || judged(replicas.view());
+        let of_all = || self.convergence_of(&Vec::from_iter(nodes()), replicas);
         let convergence = match (self.convergence, stepped) {
             (Some(last), Some([])) => last,
             (Some(last @ Convergence::Differs { node, key }), Some(_))
-                if !self.are_alike([all[0], node], key, replicas) =>
+                if nodes().next().is_some_and(|first| !self.are_alike([first, node], key, replicas)) =>
             {
                 last
             }
             (Some(Convergence::Reached), Some(stepped)) => {
                 // The others still read the same, so one of them stands for all.
-                let (stepped, others): (Vec<_>, Vec<_>) = all.iter().partition(|node| stepped.contains(node));
-                match self.convergence_of(&[&others[..others.len().min(1)], &stepped].concat(), replicas) {
+                let other = nodes().find(|node| !stepped.contains(node));
+                let stepped = stepped.iter().copied().filter(|node| !replicas.view().is_left_down(*node));
+                match self.convergence_of(&Vec::from_iter(other.into_iter().chain(stepped)), replicas) {
                     Convergence::Reached => Convergence::Reached,
-                    _ => self.convergence_of(&all, replicas),
+                    _ => of_all(),
                 }
             }
-            _ => self.convergence_of(&all, replicas),
+            _ => of_all(),
         };
         self.convergence = Some(convergence);
         convergence == Convergence::Reached

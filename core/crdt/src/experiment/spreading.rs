@@ -4,7 +4,7 @@
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Findings, NodeId, Time};
-use seedbed_core_documents::__private::{RESIDUE, SPREAD, VISIBILITY};
+use seedbed_core_documents::__private::{LEFT_FROM_WARM_UP, RESIDUE, SPREAD, VISIBILITY};
 
 use crate::messages::{Object, UpdateId};
 
@@ -103,15 +103,10 @@ impl Spreading {
         }
     }
 
-    /// A warm-up leaves out only the durations that have ended.
     pub(super) fn warning(&self) -> Option<String> {
         let is_left =
             |update: &Update| matches!(update.progress, Progress::Acknowledged { is_measured: false, .. });
-        self.updates.values().any(is_left).then(|| {
-            "updates of the warm-up have never reached all replicas. They count as censored, so `visibility_ms` and `spread_ms` are \
-             too high: remove `run.warmup`. `residue` leaves them out"
-                .into()
-        })
+        self.updates.values().any(is_left).then(|| LEFT_FROM_WARM_UP.into())
     }
 
     /// Censors the updates that some replica still lacks.

@@ -204,3 +204,7 @@ pub(crate) fn directions() -> Directions {
             "sent",
         ])
 }
+
+/// A warning. A warm-up leaves out only the durations that have ended.
+pub const LEFT_FROM_WARM_UP: &str = "updates of the warm-up have never reached all replicas. They count as censored, so `visibility_ms` \
+    and `spread_ms` are too high: remove `run.warmup`. `residue` leaves them out";

@@ -274,6 +274,7 @@ format!("more than {WRITERS_MAX} replicas have written to a collection, so its s
             .filter_map(|reads| reads.guarantees.warning())
             .chain(of_overlay)
             .chain(of_size)
+            .chain(self.spreading.as_ref().and_then(Spreading::warning))
             .collect()
     }
 

@@ -9,6 +9,7 @@ use super::acknowledged::Content;
 use super::history::{Defeat, History};
 use super::receipts::{PackedReceipt, Packer};
 use super::{DocumentLife, RECEIPTS_MAX, WorldView, nodes};
+use crate::experiment::metrics::LEFT_FROM_WARM_UP;
 use crate::reconcile::Method;
 use crate::replica::{Command, Replica};
 use crate::store::{Change, Receipt, Store};
@@ -302,6 +303,10 @@ impl Spreading {
     /// The writes that any tombstone of a document has merged.
     pub(super) fn deleted(&self, (collection, _, id): &DocumentLife) -> Option<&VersionVector> {
         self.documents.get(&(*id, collection.clone()))?.history.deleted()
+    }
+
+    pub(super) fn warning(&self) -> Option<String> {
+        self.writes.values().any(|write| !write.is_measured).then(|| LEFT_FROM_WARM_UP.into())
     }
 
     /// Censors the writes that some replica still lacks.

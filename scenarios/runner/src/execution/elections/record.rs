@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use seedbed_contract::__private::{
     Belief, Census, Leader, Leadership, Successors, Terms, has_degraded_link, is_linked,
 };
-use seedbed_contract::{Findings, NodeId, Time, unknown_condition};
+use seedbed_contract::{Duration, Findings, NodeId, Time, unknown_condition};
 
 use super::links::LinksView;
 use super::offer::ElectionOffer;
@@ -16,6 +16,9 @@ const CANDIDATE: &str = "candidate";
 const DOWN: &str = "down";
 
 const NO_FOLLOWER: &str = "nodes have led, but no other node has ever named a leader, so none counts as reaching a majority: report whom each node follows";
+
+/// A node names its leader within this time, unless a fault is in the way.
+const TIME_TO_FOLLOW: Duration = Duration::from_secs(1);
 
 const NO_MAJORITY: &str = "a node has won a term without reaching a majority at any time of its campaign, but availability and failover \
     count only leaders with a majority: if that is meant, declare the quorums (docs/simulate/property-tests.md)";
@@ -71,6 +74,9 @@ pub(super) struct ElectionRecord {
     pub(super) victories: u64,
     successors: Successors,
     has_seen_follower: bool,
+    /// Until the first follower: since when a leader has had a sound link to another node.
+    in_reach_since: Option<Time>,
+    was_long_in_reach: bool,
     has_lost_degraded_leader: bool,
     has_won_without_majority: bool,
     links_changed: Option<Time>,
@@ -103,6 +109,8 @@ impl ElectionRecord {
             victories: 0,
             successors: Successors::default(),
             has_seen_follower: false,
+            in_reach_since: None,
+            was_long_in_reach: false,
             has_lost_degraded_leader: false,
             has_won_without_majority: false,
             links_changed: None,
@@ -261,6 +269,25 @@ impl ElectionRecord {
         self.one_leader = None;
         let effective = self.effective(view);
         self.leadership.update(self.leaders.len(), effective, view.now(), &mut self.figures);
+        if self.census.is_some() && !self.has_seen_follower {
+            self.note_reach(view);
+        }
+    }
+
+    fn note_reach(&mut self, view: LinksView<'_>) {
+        let is_in_reach = |&leader: &NodeId| {
+            let hears = |(node, member): (NodeId, &Member)| {
+                node != leader && member.standing.is_some() && is_linked(view, leader, node)
+            };
+            !has_degraded_link(leader, view) && (0..).map(NodeId).zip(&self.members).any(hears)
+        };
+        let since = self.leaders.iter().any(is_in_reach).then(|| self.in_reach_since.unwrap_or(view.now()));
+        self.was_long_in_reach = self.had_time_to_follow(view.now());
+        self.in_reach_since = since;
+    }
+
+    fn had_time_to_follow(&self, now: Time) -> bool {
+        self.was_long_in_reach || self.in_reach_since.is_some_and(|since| now.since(since) >= TIME_TO_FOLLOW)
     }
 
     /// A census knows only how many nodes a leader reaches, so this looks at all of them.
@@ -401,6 +428,8 @@ impl ElectionRecord {
             if self.victories > 0
                 && self.voters > 1
                 && !self.has_seen_follower
+                // Faults may have cut off each leader before anybody heard of it.
+                && (self.links_changed.is_none() || self.had_time_to_follow(now))
                 && self.leadership.effective().is_none()
             {
                 warn_of_results(findings, NO_FOLLOWER.into());

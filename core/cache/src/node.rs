@@ -20,7 +20,7 @@ use super::{
 
 /// The requests of other edges that wait for this one.
 const REQUESTS_MAX: usize = 65_536;
-/// A purge waits for a lease, and for one part in so many of it. chrony corrects a clock at up to 8.33 %. If it slows down
+/// A purge waits for a lease, and for a further 1/N of it. chrony corrects a clock at up to 8.33 %. If it slows down
 /// the holder of the lease and speeds up the node that waits, the lease seems 18.2 % longer.
 const LEASE_MARGIN_PARTS: u64 = 5;
 

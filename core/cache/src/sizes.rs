@@ -1,4 +1,4 @@
-//! The sizes of simulated objects. The simulated origin answers the path `/bytes/SIZE/KEY` with so many bytes.
+//! The sizes of simulated objects. The simulated origin answers the path `/bytes/SIZE/KEY` with `SIZE` bytes.
 
 use seedbed_contract::settings::Bytes;
 

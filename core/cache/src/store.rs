@@ -10,7 +10,7 @@ use super::eviction::S3Fifo;
 use super::policy::{Directory, Item};
 use super::{History, hash};
 
-/// Copies of other nodes' keys keep one part in so many of a full store.
+/// In a full store, copies of other nodes' keys keep 1/N of the space.
 const COPIES_SHARE: u64 = 20;
 
 /// What a store keeps.
@@ -60,7 +60,7 @@ impl Queues {
 }
 
 impl<V: Cached> Store<V> {
-    /// An empty store for so many bytes.
+    /// An empty store for `capacity` bytes.
     #[must_use]
     pub fn new(capacity: u64) -> Self {
         Self {

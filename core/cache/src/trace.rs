@@ -24,7 +24,7 @@ use fields::Fields;
 use logs::Log;
 use requests::Requests;
 
-/// The most requests of a trace.
+/// The maximum number of requests of a trace.
 pub(super) const REQUESTS_MAX: u64 = 10_000_000;
 /// Titles that only the column with the keys has.
 const KEY_TITLES: [&str; 8] = ["key", "cache_key", "object", "obj_id", "object_id", "url", "uri", "path"];

@@ -85,7 +85,7 @@ pub struct Declarations<P: Protocol> {
     /// Why a request of this kind has failed, although its reply is final and right, as for the download of an absent file.
     #[doc(hidden)]
     pub miss: fn(&str, &P::Reply) -> Option<&'static str>,
-    /// A low estimate of the bytes of memory that a run needs for so many commands of a `Subject::Load`.
+    /// A low estimate of the bytes of memory that a run needs for the given number of commands of a `Subject::Load`.
     #[doc(hidden)]
     pub memory_needed: fn(&dyn Any, &P::Config, u64) -> u64,
     /// Replaces `Subject::raw_writer` if the tables need what only the workloads know, such as the names of users.

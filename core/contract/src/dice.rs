@@ -63,7 +63,7 @@ impl Keys {
         Self { secret, rolls, staggered: 0 }
     }
 
-    /// The run key with which node k of so many always takes (2k + 1) / 2n of a range of time. Other draws are those of seed 0.
+    /// The run key with which node k of n = `nodes` always takes (2k + 1) / 2n of a range of time. Other draws are those of seed 0.
     #[must_use]
     pub fn staggered_key(nodes: u32) -> [u8; 32] {
         [&STAGGERED[..], &nodes.to_le_bytes()].concat().as_chunks().0[0]

@@ -58,7 +58,7 @@ pub struct BarNode {
 }
 
 impl Findings {
-    /// Sets the least number of lanes (cores) of a node in the Gantt chart. The chart then shows the node
+    /// Sets the minimum number of lanes (cores) of a node in the Gantt chart. The chart then shows the node
     /// even if it stays idle.
     pub fn lanes(&mut self, node: NodeId, lanes: u32) {
         let place = self.bar_nodes.len();

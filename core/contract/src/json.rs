@@ -104,7 +104,7 @@ const DIGITS_MAX: usize = 19;
 struct Shape {
     /// The deepest nesting of brackets outside strings.
     depth: usize,
-    /// The most digits in a row.
+    /// The length of the longest run of digits.
     digits: usize,
 }
 

@@ -120,7 +120,7 @@ pub struct NodeCpu {
 }
 
 impl NodeCpu {
-    /// A CPU with so many cores of this speed.
+    /// A CPU with `cores` cores of this speed.
     #[must_use]
     pub const fn new(cores: u32, speed: f64) -> Self {
         Self { cores, speed }

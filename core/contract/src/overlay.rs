@@ -12,7 +12,7 @@ pub struct Overlay {
     neighbours: Vec<NodeId>,
 }
 
-/// So many links are sorted into their lists together.
+/// The number of links that are sorted into their lists together.
 const BATCH: usize = 512;
 
 impl Overlay {

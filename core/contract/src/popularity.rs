@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use crate::Dice;
 
-/// The weight of the most popular key. Weights are integers, so that their sums are exact.
+/// The weight of key 0, which has the highest popularity. Weights are integers, so that their sums are exact.
 const FIRST_WEIGHT: f64 = 1e12;
 
-/// For each key, the sum of the weights up to it. Key 0 is the most popular one.
+/// For each key, the sum of the weights up to it. Key 0 has the highest popularity.
 #[derive(Clone, Debug)]
 pub struct Popularity(Arc<[u64]>);
 

@@ -2,7 +2,7 @@
 
 use crate::Duration;
 
-/// The least rate from one node to another, in bytes per second, at which no transfer is given up: 256 kbit/s.
+/// The minimum rate from one node to another, in bytes per second, at which no transfer is given up: 256 kbit/s.
 pub const MIN_PEER_RATE: u64 = 32_000;
 
 /// How long these bytes take at [`MIN_PEER_RATE`]. A timeout allows this on top of its fixed part.

@@ -2,7 +2,7 @@
 
 use super::{BlobId, NodeId};
 
-/// The distance between some content and a node. The node with the least distance gets the content. To give a node a
+/// The distance between some content and a node. The node with the smallest distance gets the content. To give a node a
 /// larger share, divide its distances by its weight.
 ///
 /// The distance is -log2 of a uniform hash of both, with 48 binary places of which 20 are computed.

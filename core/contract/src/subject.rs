@@ -82,7 +82,7 @@ pub trait Subject: Protocol {
     }
 
     /// Passes the custom policies to `hooks` at the end of a run: see [`Policy::on_end`](super::policy::Policy::on_end). Of a
-    /// replicated policy, pass only the most advanced replica. By default, no hook is called.
+    /// replicated policy, pass only the replica that is furthest ahead. By default, no hook is called.
     fn end_policies(view: &dyn View<Self>, hooks: &mut EndHooks<'_>) {
         let _ = (view, hooks);
     }
@@ -199,7 +199,7 @@ pub trait Subject: Protocol {
         FaultKind::USUAL.into()
     }
 
-    /// Names the fault model *crash-stop* for `seedbed hunt`: at most so many of the nodes crash, and none restarts. By default,
+    /// Names the fault model *crash-stop* for `seedbed hunt`: at most the returned number of nodes crash, and none restarts. By default,
     /// any node may crash and restart.
     fn crash_stop(config: &Self::Config, nodes: u32) -> Option<u32> {
         let _ = (config, nodes);
@@ -346,9 +346,9 @@ pub trait Subject: Protocol {
         None
     }
 
-    /// The most jobs that a node waits for at a time, if it keeps such a limit itself, and may give up jobs that have begun.
+    /// The maximum number of jobs that a node waits for at a time, if it keeps such a limit itself, and may give up jobs that have begun.
     ///
-    /// A simulated job always runs to its end. So on a CPU with at least so many cores, each job gets a core at once, and one that
+    /// A simulated job always runs to its end. So on a CPU with at least that many cores, each job gets a core at once, and one that
     /// the node has given up delays no other.
     fn jobs_max(config: &Self::Config, node: NodeId) -> Option<u32> {
         let _ = (config, node);

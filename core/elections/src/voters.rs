@@ -102,7 +102,7 @@ impl Voters {
         self.may_be_quorum(nodes.len()) && self.is_quorum(|voter| nodes.contains(&voter))
     }
 
-    /// Whether so many nodes can be a quorum.
+    /// Whether `count` nodes can be a quorum.
     pub(crate) fn may_be_quorum(&self, count: usize) -> bool {
         count > self.incoming.len() / 2
     }

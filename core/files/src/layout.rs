@@ -18,7 +18,7 @@ use super::Location;
 pub const WEIGHT_MAX: u32 = 1_000_000;
 /// The longest name of a zone, in bytes.
 pub const ZONE_MAX: usize = 64;
-/// Other nodes are preferred once a node has used so many tenths of its room.
+/// Other nodes are preferred once a node has used this many tenths of its room.
 const FILLED: u64 = 8;
 /// A node gives chunks away while it has used more tenths than this. The gap keeps chunks from moving back and forth.
 const OVERFILLED: u64 = 9;
@@ -33,7 +33,7 @@ settings! {
         pub zone: String = String::new(), in 0..=ZONE_MAX;
         /// Its share of the chunks, relative to other nodes. With 0, it gives all its chunks away.
         pub weight: u32 = 1, in 0..=WEIGHT_MAX;
-        /// The most bytes of chunks on it. Default: as many as its disk takes.
+        /// The maximum size of all chunks on it. Default: as much as its disk takes.
         pub capacity: Option<Bytes> = None;
     }
 }
@@ -102,7 +102,7 @@ pub struct StorageNode {
 }
 
 impl StorageNode {
-    /// The most bytes of chunks that it can hold, if that is known.
+    /// The maximum number of bytes of chunks that it can hold, if that is known.
     #[must_use]
     pub fn limit(&self) -> Option<u64> {
         self.assignment.capacity.map(|capacity| capacity.0).into_iter().chain(self.disk).min()
@@ -113,13 +113,13 @@ impl StorageNode {
         self.state == NodeState::Up && self.is_verified
     }
 
-    /// Whether so many more bytes fit into so many tenths of its room.
+    /// Whether `more` further bytes fit into `tenths` tenths of its room.
     pub(super) fn has_room(&self, more: u32, tenths: u64) -> bool {
         self.limit()
             .is_none_or(|limit| self.holdings.bytes.saturating_add(more.into()) <= limit / 10 * tenths)
     }
 
-    /// Whether it has so much room after a chunk of this length that no other node is preferred.
+    /// Whether it has enough room after a chunk of this length that no other node is preferred.
     pub(super) fn has_plenty(&self, length: u32) -> bool {
         self.has_room(length, FILLED)
     }

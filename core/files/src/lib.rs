@@ -28,7 +28,7 @@
 //!
 //! # Example
 //!
-//! Rendezvous hashing puts the copies of a chunk on the nodes with the least [distance](policy::Chunk::distance). So the loss of a
+//! Rendezvous hashing puts the copies of a chunk on the nodes with the smallest [distance](policy::Chunk::distance). So the loss of a
 //! node moves only its own copy. A [`PlacementPolicy`](policy::PlacementPolicy) can replace this rule.
 //!
 //! ```
@@ -111,7 +111,7 @@ pub mod __private {
 pub const NAME: &str = "files";
 /// The name of the parameter that holds the cluster key.
 pub const CLUSTER_KEY: &str = "cluster_key";
-/// The most bytes of a file in one chunk. Without a chunker, each chunk but the last has so many.
+/// The maximum number of bytes of a file in one chunk. Without a chunker, each chunk but the last has this size.
 pub const CHUNK: usize = 1 << 20;
 /// The catalogue itself holds files up to this size.
 pub const INLINE_MAX: usize = 4 << 10;

@@ -37,7 +37,7 @@ use crate::wire::{self, Decoded};
 
 type Log = Group<Catalogue>;
 
-/// The most commands of clients that a node works on, besides those for the log.
+/// The maximum number of commands of clients that a node works on, besides those for the log.
 const COMMANDS_MAX: usize = 4096;
 
 /// A node of the store: a gateway, a storage node and, if it votes, a replica of the catalogue.

@@ -78,7 +78,7 @@ pub struct Server {
     pub zone: String,
     /// Its share of the chunks, relative to other nodes.
     pub weight: u32,
-    /// The most bytes of chunks that it can hold, if there is a limit.
+    /// The maximum number of bytes of chunks that it can hold, if there is a limit.
     pub capacity: Option<u64>,
     /// The bytes of its chunks. For a holder, they include the chunk in question.
     pub used: u64,

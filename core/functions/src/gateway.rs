@@ -13,13 +13,13 @@ use serde::Serialize;
 use super::node::Waiter;
 use super::{Call, CallError, Cx, Function, FunctionNode, Header, Query, Reply};
 
-/// The most open calls of a gateway, and the most waiting calls of a worker.
+/// The maximum number of open calls of a gateway, and of waiting calls of a worker.
 pub(super) const OPEN_CALLS_MAX: usize = 4096;
-/// The most bytes of inputs that a gateway or a worker holds.
+/// The maximum number of bytes of inputs that a gateway or a worker holds.
 pub(super) const OPEN_BYTES_MAX: u64 = 256 << 20;
 /// How often a gateway sends the call of a repeatable function.
 pub(super) const ATTEMPTS_MAX: u8 = 3;
-/// A gateway waits so many heartbeats longer than a call may wait and run.
+/// A gateway waits this many heartbeats longer than a call may wait and run.
 const GRACE_HEARTBEATS: u64 = 4;
 
 #[derive(Clone, Debug, Default, Serialize)]

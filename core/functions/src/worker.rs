@@ -12,7 +12,7 @@ use super::gateway::{OPEN_BYTES_MAX, OPEN_CALLS_MAX};
 use super::node::Waiter;
 use super::{Call, CallError, Cx, Function, FunctionNode, Header, Job, Notice, Query, Status};
 
-/// A worker keeps so many modules, so that it need not ask the directory for each call.
+/// A worker keeps this many modules, so that it need not ask the directory for each call.
 const MODULES_KEPT: usize = 8;
 
 #[derive(Clone, Debug, Default, Serialize)]

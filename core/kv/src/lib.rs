@@ -31,9 +31,9 @@ pub type Kv = seedbed_core_log::Group<Store>;
 pub const KEY_MAX: usize = 1024;
 /// The longest value, in bytes.
 pub const VALUE_MAX: usize = 60 << 10;
-/// The most keys of a lease. They all go at once when it ends.
+/// The maximum number of keys of a lease. They all go at once when it ends.
 pub const LEASE_KEYS_MAX: usize = 1000;
-/// The most keys or changes in one answer.
+/// The maximum number of keys or changes in one answer.
 pub const LIST_MAX: u32 = 1000;
 /// The shortest and the longest lease.
 pub const LEASE_TIME: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(86_400));
@@ -90,7 +90,7 @@ pub enum Query {
         prefix: Arc<str>,
         /// Only keys after this one.
         after: Option<Arc<str>>,
-        /// The most keys in the answer.
+        /// The maximum number of keys in the answer.
         limit: u32,
     },
     /// Changes of keys with a common beginning. If there are none yet, the answer waits for the next one, for a few seconds.
@@ -99,7 +99,7 @@ pub enum Query {
         prefix: Arc<str>,
         /// Only changes after this version.
         after: u64,
-        /// The most changes in the answer.
+        /// The maximum number of changes in the answer.
         limit: u32,
     },
     /// The time that is left of a lease.
@@ -153,7 +153,7 @@ pub enum Answer {
         /// Its version; 0 if it does not exist.
         version: u64,
     },
-    /// The lease lasts so long from now on.
+    /// The lease lasts for `time` from now on.
     Lease {
         /// The lease.
         lease: u64,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::Item;
 use super::store::{Lease, Store, weight};
 
-/// A page ends after so many bytes.
+/// A page ends after this many bytes.
 const PAGE: u64 = 64 << 10;
 
 /// Where a change stands: its version, and its place among the changes of one entry.

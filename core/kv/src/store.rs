@@ -12,9 +12,9 @@ use super::{
     Answer, Change, Entry, Item, KEY_MAX, LEASE_KEYS_MAX, LEASE_TIME, LIST_MAX, Limit, Query, VALUE_MAX,
 };
 
-/// The changes that the store remembers: so many, and so many bytes.
+/// The maximum number of changes that the store remembers, and their maximum size in bytes.
 const CHANGES_MAX: (usize, u64) = (100_000, 32 << 20);
-/// The most leases.
+/// The maximum number of leases.
 const LEASES_MAX: usize = 100_000;
 /// What a key takes in memory besides its own bytes and its value.
 const KEY_OVERHEAD: u64 = 96;
@@ -22,7 +22,7 @@ const KEY_OVERHEAD: u64 = 96;
 /// What all replicas of a store must agree on.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Rules {
-    /// The most bytes of all keys and values.
+    /// The maximum number of bytes of all keys and values.
     pub size: u64,
     /// A deliberate bug.
     pub flaw: Flaw,
@@ -342,5 +342,5 @@ impl Store {
     }
 }
 
-/// An answer ends after so many bytes, so that it fits into a message.
+/// An answer ends after this many bytes, so that it fits into a message.
 const ANSWER_BYTES: u64 = 128 << 10;

@@ -17,7 +17,7 @@ settings! {
     pub struct Parameters {
         /// Parameters of the log.
         pub log: replication::Parameters, flat;
-        /// The most bytes of all keys and values. Each replica holds them in memory.
+        /// The maximum size of all keys and values. Each replica holds them in memory.
         pub size: Bytes = SIZE, in Bytes(1 << 10)..=Bytes(1 << 40);
     }
 }

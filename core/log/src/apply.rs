@@ -15,9 +15,9 @@ use super::parameters::Flaw;
 
 /// The entries that one step applies, so that no step takes long.
 const APPLIED_MAX: u32 = 64;
-/// After so many bytes, it applies no further entry.
+/// After this many bytes, a step applies no further entry.
 const APPLIED_BYTES: usize = 4 << 10;
-/// Nor after so many outputs.
+/// After this many outputs, a step applies no further entry.
 const OUTPUTS_MAX: usize = 128;
 /// The questions that wait for an answer of the machine.
 const LOCAL_READS_MAX: usize = 10_000;

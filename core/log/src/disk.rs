@@ -25,15 +25,15 @@ use super::replay::{IsSame, Replay};
 use super::retired::FORGOTTEN_BYTES;
 use super::state::State;
 
-/// The most records with entries of a leader that wait for its disk.
+/// The maximum number of records with entries of a leader that wait for its disk.
 const WRITING_MAX: usize = 2;
-/// The most bytes of entries in one record.
+/// The maximum number of bytes of entries in one record.
 const RECORD_BYTES: usize = 1 << 20;
-/// After a checkpoint, so many bytes of the entries that it covers stay in memory for followers that lack them.
+/// After a checkpoint, this many bytes of the entries that it covers stay in memory for followers that lack them.
 const KEPT_BYTES: usize = 1 << 20;
 /// The log grows to this size before a checkpoint, however large the state is.
 const LOG_MAX: usize = 64 << 20;
-/// With their headers and notes, the records of a generation are at most so many times as long as its entries and pages.
+/// With their headers and notes, the records of a generation are at most N times as long as its entries and pages.
 const DISK_TIMES: usize = 4;
 
 /// Takes the entries and the keys of requests that a replica is meant to keep out of the footprint of its node.
@@ -162,7 +162,7 @@ impl<M: Machine> Disk<M> {
         self.generation
     }
 
-    /// Whether the disk has not answered for so long.
+    /// Whether the disk has not answered for the time `patience`.
     pub(super) fn is_hanging(&self, now: Time, patience: Duration) -> bool {
         self.waits.front().is_some_and(|since| now.since(*since) >= patience)
     }

@@ -7,7 +7,7 @@
 use seedbed_core_elections::raft::Position;
 use serde::{Deserialize, Serialize};
 
-/// The most terms that a lineage remembers. It can say nothing of earlier ones.
+/// The maximum number of terms that a lineage remembers. It can say nothing of earlier ones.
 const TERMS_MAX: usize = 256;
 
 /// Where the entries of a log come from. A part is unknown if a program without lineages has written or sent it.

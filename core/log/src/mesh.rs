@@ -13,17 +13,17 @@ use serde::{Deserialize, Serialize};
 
 /// How often the owner of a mesh lets it beat.
 pub const HEARTBEAT: Duration = Duration::from_millis(500);
-/// A peer that is silent for so long is lost.
+/// A peer that is silent for this long is lost.
 const SILENCE: Duration = Duration::from_secs(2);
-/// No further blob leaves for a peer while so many bytes are on their way to it.
+/// No further blob leaves for a peer while this many bytes are on their way to it.
 const WINDOW_BYTES: u64 = 2 << 20;
-/// The most blobs on their way to one peer.
+/// The maximum number of blobs on their way to one peer.
 const WINDOW_BLOBS: usize = 256;
 /// With more bytes on their way, the link may just be slow. So the sender asks by a loss probe before it sends them again.
 const BLIND_RETRANSMISSION_MAX: u64 = 4 << 10;
-/// A lost peer may not have lost this node, and still wait for its answers. They are kept for so long.
+/// A lost peer may not have lost this node, and still wait for its answers. They are kept for this long.
 const FORGOTTEN: Duration = Duration::from_secs(10);
-/// The most bytes that wait for one peer, including those on their way. Further blobs are refused.
+/// The maximum number of bytes that wait for one peer, including those on their way. Further blobs are refused.
 const QUEUED_BYTES_MAX: u64 = 256 << 20;
 /// The same for the number of blobs.
 const QUEUED_BLOBS_MAX: usize = 8192;
@@ -102,7 +102,7 @@ struct Peer<S, H> {
     /// The blobs that it has not acknowledged, the oldest first.
     queue: VecDeque<Queued<H>>,
     queued_bytes: u64,
-    /// So many blobs at the front of the queue are on their way.
+    /// The number of blobs at the front of the queue that are on their way.
     in_flight: usize,
     /// When the oldest blob was last sent, or the one before it was acknowledged.
     progress_at: Time,

@@ -167,7 +167,7 @@ impl<R> Config<R> {
         Self { is_on_all_nodes: true, ..self }
     }
 
-    /// The same in a cluster in which so many nodes run a replica, and may get a vote later.
+    /// The same in a cluster in which `nodes` nodes run a replica, and may get a vote later.
     #[must_use]
     pub fn among(self, nodes: u32) -> Self {
         Self { replicas: nodes, ..self }

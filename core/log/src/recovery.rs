@@ -23,7 +23,7 @@ use super::messages::Notice;
 use super::notes::{History, Trust};
 use super::standing::Standing;
 
-/// The nodes of a real cluster wait so many election timeouts for each other before they found a log. Their processes do not
+/// The nodes of a real cluster wait this many election timeouts for each other before they found a log. Their processes do not
 /// start at the same moment, and one with a large log takes longest.
 const FOUNDING_PATIENCE: u64 = 10;
 

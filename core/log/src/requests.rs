@@ -24,9 +24,9 @@ const RETRY: Duration = Duration::from_millis(50);
 const FIRST_MAX: u64 = 1 << 40;
 /// The number of the question with which a node looks for the leader. No request of a client has it.
 const SEARCH: u64 = 0;
-/// The most requests of a node's clients that wait.
+/// The maximum number of requests of a node's clients that wait.
 const WAITING_MAX: usize = 65_536;
-/// The most bytes of a change in one entry, if it takes several.
+/// The maximum number of bytes of a change in one entry, if it takes several.
 const PART: usize = 60 << 10;
 /// If more bytes of long requests wait, the node refuses further long ones. Its link would drop them.
 const BULK_BYTES_MAX: u64 = 4 << 20;
@@ -62,7 +62,7 @@ pub(super) struct Requests<M: Machine> {
 struct QueueProgress {
     /// The requests with higher numbers are in that queue.
     after: u64,
-    /// When the next sign is due at the least rate.
+    /// When the next sign is due at the minimum rate.
     until: Time,
 }
 

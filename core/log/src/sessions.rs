@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::entry::Request;
 
-/// The most clients that a group remembers.
+/// The maximum number of clients that a group remembers.
 const CLIENTS_MAX: usize = 100_000;
-/// A client that has sent nothing for so long is forgotten when there is no room.
+/// A client that has sent nothing for this long is forgotten when there is no room.
 const REMEMBERED: Duration = Duration::from_secs(600);
 
 /// The clients that a request looks at, to free those that are forgotten.

@@ -21,7 +21,7 @@ pub const SIGNAL: &str = "LogSignal";
 
 /// The first byte of a signal. No [stamp](super::stamp) begins with it, so earlier releases drop the blob.
 const PREFIX: u8 = u8::MAX;
-/// A node remembers at least so many of its long answers, and at most twice as many.
+/// A node remembers at least this many of its long answers, and at most twice as many.
 const REMEMBERED: usize = 4096;
 
 #[derive(Debug, Deserialize, Serialize)]

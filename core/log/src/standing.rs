@@ -18,7 +18,7 @@ use super::parameters::Flaw;
 use super::recovery::{Recovery, Report};
 use super::stamp::{Detail, Stamp};
 
-/// For so long, a node that has started helps only candidates that have everything which it may have had itself. Afterwards,
+/// For this long, a node that has started helps only candidates that have everything which it may have had itself. Afterwards,
 /// whoever has it is permanently gone, and only what is known to be committed counts.
 pub(super) const VOTE_FLOOR_TIME: Duration = Duration::from_secs(4);
 

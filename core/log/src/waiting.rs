@@ -8,11 +8,11 @@ use serde::Serialize;
 
 use super::messages::{Ask, SHORT_BATCH_MAX, SHORT_REQUEST_MAX, encoded_bytes};
 
-/// A short request that got no answer for so long is sent again, although the leader is the same.
+/// A short request that got no answer for this long is sent again, although the leader is the same.
 pub(super) const REPEAT: Duration = Duration::from_secs(1);
 /// A long request waits at most this much longer before its first retransmission, because it may be lost with a connection.
 const FIRST_ALLOWANCE_MAX: Duration = Duration::from_secs(30);
-/// That allowance doubles with each try, so many times.
+/// That allowance doubles with each try, at most this many times.
 const DOUBLINGS_MAX: u32 = 6;
 
 #[derive(Clone, Debug, Serialize)]
@@ -73,7 +73,7 @@ impl<M: Machine> Waiting<M> {
     }
 }
 
-/// The time for which a node's short changes, of so many bytes together, may fill its link. No answer comes meanwhile, because the
+/// The time for which a node's short changes, of `short_bytes` bytes together, may fill its link. No answer comes meanwhile, because the
 /// node's acknowledgements queue behind them. It leaves time for a second try.
 pub(super) fn queueing_allowance(short_bytes: u64, patience: Duration) -> Duration {
     if short_bytes <= SHORT_BATCH_MAX as u64 {

@@ -37,7 +37,7 @@ unsafe impl GlobalAlloc for Measuring {
 #[global_allocator]
 static ALLOCATOR: Measuring = Measuring;
 
-/// What `work` returns, and the most that it has asked for at once, in bytes.
+/// What `work` returns, and the largest amount that it has asked for at once, in bytes.
 pub(crate) fn largest<T>(work: impl FnOnce() -> T) -> (T, usize) {
     LARGEST.with(|largest| largest.set(0));
     let outcome = work();

@@ -11,7 +11,7 @@ use super::{
     Query, USERS_MAX, User,
 };
 
-/// A page of users ends after so many bytes.
+/// A page of users ends after this many bytes.
 const PAGE: usize = 40 << 10;
 
 /// The users of a cloud. See the [module](super).

@@ -48,7 +48,7 @@ pub struct Eviction {
 }
 
 impl Eviction {
-    /// An empty cache with room for so many keys.
+    /// An empty cache with room for `capacity` keys.
     pub fn new(policy: Policy, capacity: u64) -> Self {
         Self {
             policy,

@@ -6,9 +6,9 @@ use super::queue::Queue;
 
 /// A key counts no more hits than these.
 const HITS_MAX: u8 = 3;
-/// A key with so many hits moves from the small queue to the main one.
+/// A key with this many hits moves from the small queue to the main one.
 const HITS_TO_STAY: u8 = 2;
-/// The small queue has one part in so many of the capacity.
+/// The small queue has 1/N of the capacity.
 const SMALL_SHARE: u64 = 10;
 
 #[derive(Clone, Debug, Default, Serialize)]

@@ -7,9 +7,9 @@ use super::queue::Queue;
 
 /// The counters of the paper have four bits.
 const COUNT_MAX: u8 = 15;
-/// All counts are halved after so many requests for each key of the capacity.
+/// All counts are halved after this many requests for each key of the capacity.
 const SAMPLE_PER_KEY: u64 = 10;
-/// The window has one part in so many of the capacity.
+/// The window has 1/N of the capacity.
 const WINDOW_SHARE: u64 = 100;
 
 #[derive(Clone, Debug, Default, Serialize)]

@@ -38,11 +38,11 @@ const OPERATIONS: [&str; 12] =
     ["get", "set", "put", "post", "head", "delete", "read", "write", "r", "w", "hit", "miss"];
 /// The first columns of a table, which are looked at.
 const COLUMNS_MAX: usize = 16;
-/// One of so many lines must come again before repeated lines count as repeated requests, and not as a log's duplicates.
+/// One in N lines must come again before repeated lines count as repeated requests, and not as a log's duplicates.
 const LINES_PER_REPETITION: usize = 20;
 /// The rows from which the reader tells whether objects keep their sizes.
 const SIZES_SAMPLE: usize = 100_000;
-/// An object may have a new size in one of so many requests that repeat it.
+/// An object may have a new size in one in N requests that repeat it.
 const REPEATS_PER_NEW_SIZE: usize = 20;
 
 /// Whether the lines are rows of a table, and reading each as one key could give other requests than one column does.

@@ -14,7 +14,7 @@ use super::{
     is_number, mostly, too_many,
 };
 
-/// The most lines above the header of a table.
+/// The maximum number of lines above the header of a table.
 const MARGIN_MAX: usize = 10;
 const SEPARATORS: [char; 4] = [',', ';', '|', '\t'];
 

@@ -191,7 +191,7 @@ impl Leadership {
         }
     }
 
-    /// From now on, so many nodes believe that they lead, and this one is effective.
+    /// Records the number of nodes that believe that they lead from now on, and the effective leader.
     pub fn update(&mut self, leaders: usize, effective: Option<Leader>, now: Time, findings: &mut Findings) {
         self.split_brain.mark(leaders > 1, now, findings);
         if effective.is_some() {

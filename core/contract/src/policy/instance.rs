@@ -10,7 +10,7 @@ use serde::{Serialize, Serializer};
 use super::{Context, Identity, Meter, Object};
 use crate::{Dice, Time};
 
-/// The most characters of an input that a violation shows.
+/// The maximum number of characters of an input that a violation shows.
 const INPUT_SHOWN_MAX: usize = 4_000;
 
 /// A policy of the kind `K` with its state. It is serialised and compared as the bytes of [`save`](Self::save).

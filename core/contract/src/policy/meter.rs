@@ -9,7 +9,7 @@ use std::sync::Arc;
 use crate::settings::{Problem, Span};
 use crate::{Findings, Metric, MetricKind, NodeId, Time};
 
-/// The most values that a policy may record in one step of its node.
+/// The maximum number of values that a policy may record in one step of its node.
 pub const MEASUREMENTS_MAX: usize = 1 << 18;
 /// The measurements in a block. Clones of a meter share their blocks.
 const BLOCK: usize = 1 << 9;
@@ -94,7 +94,7 @@ impl Meter {
         Self { kind, declared, has_decided: false, first: 0, next: 0, blocks: VecDeque::new() }
     }
 
-    /// An empty meter of the same policy that continues after so many measurements.
+    /// An empty meter of the same policy that continues after `count` measurements.
     pub(super) fn continuing_after(&self, count: u64) -> Self {
         Self { first: count, next: count, ..Self::new(self.kind, self.declared.clone()) }
     }

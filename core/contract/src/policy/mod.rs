@@ -74,7 +74,7 @@ pub trait Policy: Clone + Serialize + DeserializeOwned + Send + Sync + 'static {
 
     /// The run has reached its end. The policy may set metrics, and save what it has learned to a file.
     ///
-    /// A replicated policy gets one call in each run, on a copy from the most advanced replica. If each node has a policy of its
+    /// A replicated policy gets one call in each run, on a copy from the replica that is furthest ahead. If each node has a policy of its
     /// own, that of each node that is up gets one. Hunts, deployed nodes and the repetitions of a run make no such call.
     fn on_end(&mut self, cx: &mut Context<'_>) {
         let _ = cx;

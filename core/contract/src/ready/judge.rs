@@ -9,9 +9,9 @@ use super::{AGREEMENT, ANSWERED, CONVERGED, Claim, NO_GAPS, ONE_LEADER_PER_TERM,
 use crate::cached_condition::{CachedCondition, Scan, Summary};
 use crate::{Answer, Check, CommandId, Findings, NodeId, Time};
 
-/// The most keys of a run whose values are compared. They take about 100 bytes each.
+/// The maximum number of keys of a run whose values are compared. They take about 100 bytes each.
 const KEYS_MAX: usize = 5_000_000;
-/// So many of them keep the text of their first value.
+/// The maximum number of keys that keep the text of their first value.
 const TEXTS_MAX: usize = 500_000;
 
 /// What the built-in checks remember of a run. Seedbed keeps one beside each probe.

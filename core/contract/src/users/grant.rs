@@ -33,7 +33,7 @@ crate::choice! {
 }
 
 impl Grant {
-    /// Whether it allows so much for the thing of this name, and so for all whose names begin with it.
+    /// Whether the grant allows `level` for the thing of this name, and so for all whose names begin with it.
     #[must_use]
     pub fn allows(&self, service: &str, level: Level, name: &str) -> bool {
         self.service == service && self.level >= level && name.starts_with(&self.prefix)

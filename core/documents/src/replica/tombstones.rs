@@ -175,7 +175,7 @@ impl Replica {
         !is_claimed && !write.writer.is_unlisted() && !is_deleted
     }
 
-    /// Whether this replica has forgotten so much that it might merge a state otherwise than with all its tombstones and markers.
+    /// Whether this replica, because of what it has forgotten, might merge a state otherwise than with all its tombstones and markers.
     pub(super) fn is_undecidable(&self, collection: &Name, id: DocumentId, state: &DocumentState) -> bool {
         if let Some(mine) = self.store.state(collection.as_str(), id) {
             return mine.may_regain_removed_field(state);

@@ -12,9 +12,9 @@ use super::{Parameters, Raft};
 const SMOOTHING: u64 = 8;
 /// The configured timeouts have room for a round trip of up to this part of `timeout_max`.
 const NEAR_PART: u64 = 3;
-/// After so many campaigns in a row whose votes came too late, a candidate waits longer.
+/// After this many campaigns in a row whose votes came too late, a candidate waits longer.
 const LATE_CAMPAIGNS_MAX: u32 = 3;
-/// It then waits so many times as long.
+/// After `LATE_CAMPAIGNS_MAX` late campaigns, a candidate waits N times as long.
 const BACKOFF: u64 = 4;
 
 /// How far away a majority of the voters is.

@@ -19,7 +19,7 @@ pub(super) struct Leadership {
     answered: OrderedMap<NodeId, Time>,
     /// The start of the latest round that a majority has answered.
     majority: Option<Time>,
-    /// At most so many followers have answered a later round.
+    /// An upper bound on the number of followers that have answered a later round than `majority`.
     #[serde(skip)]
     ahead: usize,
     pub(super) since: Time,

@@ -429,7 +429,7 @@ impl Raft {
         }
     }
 
-    /// Ends the log so many entries before that of this term's leader, who writes `log_lag` of them.
+    /// Ends the log `lag` entries before that of this term's leader, who writes `log_lag` of them.
     fn replicate(&mut self, lag: u64) {
         let written = u64::from(self.config.parameters.log_lag);
         if written > 0 {

@@ -6,7 +6,7 @@ use seedbed_contract::{Context, Duration, NodeId, Time};
 
 use super::{NO_ROUND, Raft, Role};
 
-/// Without an answer to its heartbeats, a leader steps down after so many times `timeout_max`, whatever else it hears. The link
+/// Without an answer to its heartbeats, a leader steps down after N times `timeout_max`, whatever else it hears. The link
 /// may work in one direction only.
 const TIMEOUTS_MAX: u64 = 25;
 

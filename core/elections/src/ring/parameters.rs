@@ -39,10 +39,10 @@ settings! {
 choice! {
     /// The order of the nodes on the ring.
     pub enum Order {
-        /// The next higher node follows each node: the fewest messages if all nodes start an election at
+        /// The next higher node follows each node: the best case for messages if all nodes start an election at
         /// once.
         Ascending,
-        /// The next lower node follows each node: the most messages if all nodes start an election at once.
+        /// The next lower node follows each node: the worst case for messages if all nodes start an election at once.
         Descending,
         /// A random order, drawn from `ring_seed`: the same in every run.
         Random,

@@ -93,7 +93,7 @@ impl Roster {
         Some((*since, by.len() - 1))
     }
 
-    /// Takes in news of a member, at most so many confirmations of a suspicion.
+    /// Takes in news of a member. `confirmations` is the maximum number of confirmations of a suspicion.
     pub(super) fn learn(&mut self, news: News, confirmations: usize, now: Time) -> Learned {
         let known = self.known.entry(news.about).or_default();
         let (new, old) = ((news.incarnation, news.standing), (known.incarnation, known.standing));

@@ -76,7 +76,7 @@ pub enum Entry {
     /// Sets or removes a quota.
     ///
     /// - `0`: the folder, with a slash at its end; empty for the whole store.
-    /// - `1`: the most bytes in it. None removes the quota.
+    /// - `1`: the maximum number of bytes in it. None removes the quota.
     Quota(String, Option<u64>),
     /// Changes where a node is, and how much it stores.
     ///
@@ -119,7 +119,7 @@ pub enum Entry {
     View(u64, u64, u64),
     /// Changes buckets and objects.
     Object(ObjectEntry),
-    /// Frees no chunk for so long, because a backup reads files that clients may have deleted meanwhile.
+    /// Frees no chunk for this long, because a backup reads files that clients may have deleted meanwhile.
     Hold(Duration),
 }
 

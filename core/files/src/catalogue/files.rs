@@ -68,7 +68,7 @@ impl Catalogue {
         Ok(old.map_or(0, |old| old.metadata.size))
     }
 
-    /// Checks that so many more bytes may be written under a name.
+    /// Checks that `size` more bytes may be written under a name.
     pub(super) fn allow(&self, name: &str, condition: Condition, size: u64) -> Result<(), FileError> {
         if size > FILE_MAX {
             return Err(FileError::Invalid);

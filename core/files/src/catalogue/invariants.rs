@@ -9,7 +9,7 @@ use crate::Flaw;
 
 /// A catalogue with more items is not audited, so that no step takes long.
 const AUDITED_ITEMS_MAX: usize = 2048;
-/// Audits are so far apart that they examine at most about so many items for each entry.
+/// Audits are spaced so that they examine at most about this many items for each entry.
 const ITEMS_PER_ENTRY: usize = 4;
 
 /// The error is the invariant that does not hold.

@@ -58,7 +58,7 @@ const WITH_OBJECTS: u16 = 2;
 /// The version that accepts a chunk that is listed already, and an upload whose parts have any lengths. It also applies earlier
 /// entries in that way, which is safe because no earlier gateway has made such entries.
 pub(crate) const WITH_CHUNKERS: u16 = 3;
-/// The layout of so many nodes fits into a frame.
+/// The layout of this many nodes fits into a frame.
 pub(crate) const NODES_MAX: usize = 1024;
 
 /// Files, their chunks and the storage nodes.

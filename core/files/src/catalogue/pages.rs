@@ -11,7 +11,7 @@ use super::objects::{Objects, SegmentKey};
 use super::{Bucket, Catalogue, Expiry, File, Multipart, PartKey, Rules, Segment, StoredPart, Upload};
 use crate::{Holdings, Layout};
 
-/// A page takes no further item once it has so many bytes.
+/// A page takes no further item once it has this many bytes.
 pub(super) const PAGE: usize = 48 << 10;
 
 /// A page is a list of items. Its first item is also its place.

@@ -34,7 +34,7 @@ pub enum Query {
         prefix: String,
         /// The first name.
         from: String,
-        /// The most files and folders.
+        /// The maximum number of files and folders.
         limit: u32,
         /// Whether a folder stands for all files below it.
         folders: bool,
@@ -99,7 +99,7 @@ pub enum Answer {
     /// - `0`: for each share its id, the share, and the number of views that are left.
     /// - `1`: the id at which the next page begins, if there is one.
     Shares(Vec<(u64, Arc<super::Share>, u32)>, Option<u64>),
-    /// The view may continue, and so many are left.
+    /// The view may continue. Holds the number of views that are left.
     Viewed(u32),
     /// An answer about buckets and objects.
     Object(ObjectAnswer),

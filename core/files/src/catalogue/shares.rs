@@ -6,17 +6,17 @@ use serde::{Deserialize, Serialize};
 
 use super::{Answer, Catalogue, FileError};
 
-/// The most views of a share.
+/// The maximum number of views of a share.
 pub const VIEWS_MAX: u32 = 1000;
-/// For so many seconds, requests with the same id are the same view.
+/// For this many seconds, requests with the same id are the same view.
 pub const VIEW_SECONDS: u64 = 3600;
-/// The most shares of all users together.
+/// The maximum number of shares of all users together.
 pub(super) const SHARES_MAX: usize = 10_000;
-/// The most shares of one user.
+/// The maximum number of shares of one user.
 pub(super) const SHARES_OF_A_USER_MAX: usize = 1000;
-/// A share is listed for so many seconds after its end.
+/// A share is listed for this many seconds after its end.
 const KEPT_SECONDS: u64 = 7 * 86_400;
-/// The most shares in one answer, and the most old ones that a new share removes.
+/// The maximum number of shares in one answer, and of old ones that a new share removes.
 const LISTED_MAX: usize = 100;
 
 /// The number and the name of a user.

@@ -19,7 +19,7 @@ const IDLE_MAX: Duration = Duration::from_secs(120);
 const REPLACED_AFTER: Duration = Duration::from_secs(10);
 /// The parts that one entry frees, so that no step takes long.
 const FREED_MAX: usize = 256;
-/// The least time between two such entries, because one step applies many entries.
+/// The minimum time between two such entries, because one step applies many entries.
 const FREE_EVERY: Duration = Duration::from_millis(20);
 
 /// A file that is being written.
@@ -153,7 +153,7 @@ impl Catalogue {
         Ok(self.link(&name, file))
     }
 
-    /// The upload with this id, if it has just so many bytes, and no gaps.
+    /// The upload with this id, if it has exactly `size` bytes, and no gaps.
     pub(super) fn check_whole(&self, id: u64, size: u64) -> Result<&Upload, FileError> {
         let upload = self.uploads.get(&id).ok_or(FileError::NoUpload)?;
         let mut later = self.parts.range(&PartKey { object: id, index: upload.next });

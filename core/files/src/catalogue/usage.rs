@@ -15,7 +15,7 @@ const QUOTAS_MAX: usize = 4096;
 pub struct Quota {
     /// The folder, with a slash at its end; empty for the whole store.
     pub folder: String,
-    /// The most bytes of files in it.
+    /// The maximum number of bytes of files in it.
     pub limit: u64,
     /// The bytes of its files and unfinished uploads.
     pub used: u64,

@@ -9,7 +9,7 @@ use crate::CHUNK;
 use crate::policy::ChunkerPolicy;
 
 const SIZE_MIN: Bytes = Bytes(4 << 10);
-/// The longest chunk of FastCDC is so many times its `size`, and `size` is so many times the shortest one.
+/// The longest chunk of FastCDC is N times its `size`, and `size` is N times the shortest one.
 const SPREAD: usize = 4;
 const FASTCDC_SIZE_MAX: Bytes = Bytes((CHUNK / SPREAD) as u64);
 

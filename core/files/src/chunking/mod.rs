@@ -23,7 +23,7 @@ pub(crate) use self::sealer::{SimulatedChunk, has_fixed_nonce, masked};
 use crate::policy::{ChunkerPolicy, property_of};
 use crate::{CHUNK, Config, FILE_MAX};
 
-/// The most parts of one upload.
+/// The maximum number of parts of one upload.
 pub(crate) const PARTS_MAX: u32 = (FILE_MAX / CHUNK as u64) as u32;
 
 /// Why content cannot be cut.

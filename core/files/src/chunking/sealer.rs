@@ -103,7 +103,7 @@ impl Sealer {
     /// Takes the next chunk.
     ///
     /// # Errors
-    /// If the upload has the most parts already.
+    /// If the upload has the maximum number of parts already.
     pub fn add(&mut self, content: &[u8]) -> Result<KeyedChunk, ChunkingError> {
         let mut bytes = Vec::with_capacity(content.len() + cipher::OVERHEAD);
         bytes.extend_from_slice(content);

@@ -41,7 +41,7 @@ fn inverse(value: u8) -> u8 {
     TABLES.powers[ORDER - logarithm(value)]
 }
 
-/// Lagrange interpolation. Each place of the `known` values is one polynomial of the least degree; this evaluates them all at
+/// Lagrange interpolation. Each place of the `known` values is one polynomial of the lowest degree; this evaluates them all at
 /// `point`. The known points must differ.
 pub(super) fn interpolate(known: &[(u8, &[u8])], point: u8) -> Vec<u8> {
     let mut result = vec![0; known.first().map_or(0, |(_, values)| values.len())];

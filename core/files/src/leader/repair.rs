@@ -12,16 +12,16 @@ use crate::{
     Cx, Entry, Files, Layout, Location, Message, NodeState, Notice, Output, Parameters, Progress, StorageNode,
 };
 
-/// A node is down after so many heartbeats without one from it.
+/// A node is down after this many heartbeats without one from it.
 pub(crate) const SILENCE: u64 = 6;
 /// The chunks that repair looks at in a step, and those that the search for misplaced ones does.
 const EXAMINED_MAX: usize = 2048;
-/// The most copies that are ordered and not made yet. Their bytes are at most those of so many heartbeats.
+/// The maximum number of copies that are ordered and not made yet. Their bytes are at most those of `BACKLOG` heartbeats.
 pub(crate) const ORDERED_MAX: usize = 1024;
 const BACKLOG: i64 = 8;
 /// With no more open orders than these, nodes have had time to spare.
 const STRAGGLERS_MAX: usize = ORDERED_MAX / 16;
-/// The most misplaced chunks that the leader remembers, and the most chunks in a hint.
+/// The maximum number of misplaced chunks that the leader remembers, and of chunks in a hint.
 const REMEMBERED_MAX: usize = 4096;
 
 /// The state of a leader. The next leader begins without it.

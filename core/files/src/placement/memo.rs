@@ -8,7 +8,7 @@ use crate::gateway::writing::LENGTH_MAX;
 use crate::layout::Nodes;
 use crate::{Assignment, Layout, Location, StorageNode};
 
-/// The most chunks whose targets are remembered. Those of further chunks are computed each time.
+/// The maximum number of chunks whose targets are remembered. Those of further chunks are computed each time.
 const CHUNKS_MAX: usize = 16_384;
 
 /// The targets of chunks, as long as nothing changes that they depend on.

@@ -15,9 +15,9 @@ use crate::{Cx, Files, Message};
 
 /// The chunks of the catalogue in one range, so that no step takes long.
 const RANGE: usize = 1024;
-/// After a comparison, a node rests for so many heartbeats, and one more for each range.
+/// After a comparison, a node rests for this many heartbeats, and one more for each range.
 const REST: u64 = 20;
-/// The time for an answer doubles with each repeat of a range, up to so many timeouts. A turn may be long, and the link narrow.
+/// The time for an answer doubles with each repeat of a range, up to this many timeouts. A turn may be long, and the link narrow.
 const TIMEOUTS_MAX: u64 = 4;
 /// Clients cannot choose the hashes of encrypted chunks, so the reconciler needs no secret.
 const KEY: CollectionKey = CollectionKey([0; 32]);

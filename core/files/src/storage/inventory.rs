@@ -17,7 +17,7 @@ const ROOM_EVERY: u64 = 12;
 /// The chunks that a node copies at the same time, and the orders that wait.
 const COPYING_MAX: usize = 8;
 const ORDERS_MAX: usize = 2048;
-/// While fetches queue for a narrow link, it copies only so many, so that downloads do not wait long behind them.
+/// While fetches queue for a narrow link, a node copies only this many chunks at a time, so that downloads do not wait long behind them.
 const COPYING_MIN: usize = 3;
 /// With more bytes on their way to the disk, the node refuses chunks.
 const STORING_MAX: u64 = 40 << 20;

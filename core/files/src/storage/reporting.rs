@@ -9,9 +9,9 @@ use crate::{Answer, CHUNK, Cx, Entry, FileError, Files, Flaw, Notice, Reply, Rep
 
 /// The chunks in one report.
 const REPORTED_MAX: usize = 256;
-/// A receipt is valid for at least so many timeouts.
+/// A receipt is valid for at least this many timeouts.
 const RECEIPT_TIMEOUTS: u64 = 2;
-/// The node reports the size of its disk when it has changed by one part in so many.
+/// The node reports the size of its disk when it has changed by 1/N.
 const DISK_PARTS: u64 = 32;
 
 #[derive(Clone, Debug, Default, Serialize)]

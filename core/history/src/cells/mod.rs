@@ -32,7 +32,7 @@ const STEPS_FIRST: u64 = 20;
 const STEPS_LEAST: u64 = 10_000;
 /// What the first search of a key may try without getting further. Then a contradiction is likely to be close.
 const PATIENCE: u64 = 50_000;
-/// The most operations that a violation shows.
+/// The maximum number of operations that a violation shows.
 const SHOWN_MAX: usize = 20;
 
 impl History {

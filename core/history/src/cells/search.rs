@@ -40,7 +40,7 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    /// So many points, wherever the search spends them.
+    /// A budget of `steps` points, wherever the search spends them.
     pub(super) const fn of(steps: u64) -> Self {
         Self { steps, patience: u64::MAX }
     }
@@ -122,7 +122,7 @@ struct Frame {
 
 #[derive(Clone, Copy)]
 struct Choice {
-    /// The least is tried first: what ends first, or what somebody waits for whose operation ends first. A text that
+    /// The smallest is tried first: what ends first, or what somebody waits for whose operation ends first. A text that
     /// nobody reads is tried after others.
     order: u64,
     what: Taken,
@@ -131,9 +131,9 @@ struct Choice {
     kind: (Need, Effect, bool, u32),
 }
 
-/// A point among texts takes as long as so many others.
+/// A point among texts takes as long as this many others.
 pub(super) const TEXT_STEPS: u64 = 8;
-/// Looking at so many operations without an answer takes as long as a point.
+/// Looking at this many operations without an answer takes as long as a point.
 const WORK: u64 = 100;
 
 /// Looks for an order, and takes the points that it has tried from the budget.

@@ -26,7 +26,7 @@ struct Judge<'a> {
 }
 
 impl<'a> Judge<'a> {
-    /// A judge with the steps for so many operations.
+    /// A judge with the steps for the given number of `operations`.
     const fn new(history: &'a History, first: Option<Id>, operations: usize) -> Self {
         Self { history, first, steps: STEPS_ALL + STEPS_EACH * operations as u64 }
     }

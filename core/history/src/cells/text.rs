@@ -16,7 +16,7 @@ pub(super) struct ReadTexts<'a> {
     whole: Vec<Id>,
 }
 
-/// The most bytes that are searched for all appended texts of a key.
+/// The maximum number of bytes that are searched for all appended texts of a key.
 const SEARCHED_MAX: usize = 20_000_000;
 
 /// A text that nobody reads, nor any that begins with it.

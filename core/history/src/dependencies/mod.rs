@@ -169,7 +169,7 @@ impl Dependencies {
         }
     }
 
-    /// A short cycle that the level forbids, of the most basic kind.
+    /// A short cycle that the level forbids, of the narrowest kind.
     pub(super) fn cycle(&self, isolation: Isolation) -> Option<Cycle> {
         let widest = Forbidden::by(isolation);
         // Most histories have no cycle, and need only this one search.

@@ -111,7 +111,7 @@ const SYNONYMS: [Synonyms; 6] = [
     Synonyms { meaning: INITIAL, names: &["default", "init", "initial", "initial-state", "initial-value"] },
 ];
 
-/// The most names of fields that are left aside.
+/// The maximum number of names of fields that are left aside.
 const NAMES_MAX: usize = 1_000;
 
 /// The fields that were left aside so far.

@@ -131,7 +131,7 @@ impl Decimal {
     }
 
     fn canonical(&self) -> String {
-        /// The most zeros that are written out.
+        /// The maximum number of zeros that are written out.
         const ZEROS_MAX: i64 = 30;
         let Self { is_negative, digits, exponent } = self;
         let sign = if *is_negative { "-" } else { "" };

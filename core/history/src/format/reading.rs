@@ -75,10 +75,10 @@ struct Phrase {
 }
 
 impl Aside {
-    /// The most phrases. Only the names of processes that are not clients can make so many.
+    /// The maximum number of phrases. Only the names of processes that are not clients can reach it.
     const PHRASES_MAX: usize = 30;
 
-    /// Counts so many more of something: `add(2, "event", "of :nemesis")`.
+    /// Counts `count` more of something: `add(2, "event", "of :nemesis")`.
     pub(super) fn add(&mut self, count: u64, noun: &'static str, rest: &str) {
         let mut phrase = Phrase { noun, rest: rest.into() };
         if self.0.len() >= Self::PHRASES_MAX && !self.0.contains_key(&phrase) {

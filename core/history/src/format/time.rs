@@ -76,7 +76,7 @@ impl Times {
         Ok(nanos.clamp(0, u64::MAX.into()) as u64)
     }
 
-    /// Notes the times of an operation that comes as a whole, after so many others. Says whether it does.
+    /// Notes the times of an operation that comes as a whole, after `before` others. Says whether it does.
     pub(super) fn span(&mut self, event: &Event<'_>, stage: Stage, before: usize) -> Result<bool, String> {
         let end = event.end.and_then(Item::some);
         let Some(call) = event.call else {

@@ -61,7 +61,7 @@ struct Step {
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum What {
     Append(Id),
-    /// So many elements of the list.
+    /// A read that has returned this many elements of the list.
     Read(u32),
     /// A read whose result is not known.
     Lost,

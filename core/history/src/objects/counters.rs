@@ -1,5 +1,5 @@
 //! Counters. If some reads are final, the counter may be eventually consistent, and only those are judged. Otherwise each read must
-//! lie between the least and the greatest sum of its time.
+//! lie between the minimum and the maximum sum of its time.
 
 use std::ops::RangeInclusive;
 
@@ -7,9 +7,9 @@ use super::{Act, Operations, Row};
 use crate::record::Fate;
 use crate::verdict::Verdict;
 
-/// The most steps that the sums of one history may take.
+/// The maximum number of steps that the sums of one history may take.
 const STEPS_MAX: usize = 200_000_000;
-/// The most ranges of possible sums. If they do not merge, each addition doubles them.
+/// The maximum number of ranges of possible sums. If they do not merge, each addition doubles them.
 const RANGES_MAX: usize = 1 << 20;
 
 /// An addition that has not failed.

@@ -111,7 +111,7 @@ pub(super) struct Message {
     pub(super) value: Id,
 }
 
-/// The most elements of a set or messages of a poll that are shown.
+/// The maximum number of elements of a set or messages of a poll that are shown.
 const SHOWN_MAX: usize = 12;
 
 impl Operations {

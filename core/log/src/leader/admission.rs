@@ -1,6 +1,6 @@
 //! Which changes a leader takes into its log, and when.
 //!
-//! An entry waits for all entries before it. So long changes wait outside the log while it has about a second of work, and
+//! An entry waits for all entries before it. Therefore long changes wait outside the log while it has about a second of work, and
 //! short ones, such as the renewal of a lease, pass them. What waits there too long is refused, and certainly not carried out.
 
 use std::collections::VecDeque;

@@ -28,11 +28,11 @@ use progress::{BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, Progress};
 
 /// The shortest wait for a batch. A timer may fire a moment early, and must not be set again for no time at all.
 const LINGER_MIN: Duration = Duration::from_micros(10);
-/// A disk that does not answer for so many election timeouts hangs. Now and then, a store takes long to tidy up.
+/// A disk that does not answer for this many election timeouts hangs. Now and then, a store takes long to tidy up.
 const DISK_PATIENCE: u64 = 10;
 /// The checkpoints of which a leader compares the hashes.
 const CHECKS_MAX: usize = 4;
-/// The most bytes of entries that a leader keeps in memory for a follower that is catching up.
+/// The maximum number of bytes of entries that a leader keeps in memory for a follower that is catching up.
 const RETAINED_BYTES_MAX: usize = 256 << 20;
 
 /// What a leader knows, from its election until it steps down.

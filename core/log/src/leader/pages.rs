@@ -14,13 +14,13 @@ use serde::Serialize;
 use crate::group::{Cx, Group};
 use crate::messages::{Message, SHORT_BATCH_MAX};
 
-/// No further page leaves for a follower while so many bytes are on their way to it.
+/// No further page leaves for a follower while this many bytes are on their way to it.
 const WINDOW_BYTES: usize = 2 << 20;
-/// Each acknowledged page lets so many leave, so the window doubles in each round trip, and no step takes long.
+/// Each acknowledged page lets this many pages leave, so the window doubles in each round trip, and no step takes long.
 const PAGES_PER_FETCH: usize = 2;
 /// The window does not grow while pages take longer than this. So on a narrow link, a retransmission repeats few pages.
 const DELAY_MAX: Duration = Duration::from_secs(1);
-/// The timeout of a page doubles with each retransmission, so many times.
+/// The timeout of a page doubles with each retransmission, at most this many times.
 const DOUBLINGS_MAX: u32 = 4;
 
 /// The pages that are on their way to one follower.

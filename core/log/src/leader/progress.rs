@@ -11,17 +11,18 @@ use super::pages::PageWindow;
 use crate::log::Log;
 use crate::messages::SHORT_BATCH_MAX;
 
-/// The most entries in one message.
+/// The maximum number of entries in one message.
 pub(super) const BATCH_ENTRIES_MAX: usize = 1024;
-/// The most bytes of entries in one message, unless a single entry is longer.
+/// The maximum number of bytes of entries in one message, unless a single entry is longer.
 pub(super) const BATCH_BYTES_MAX: usize = 64 << 10;
-/// The most batches on their way to one follower, unless they are full. What is proposed meanwhile goes together into the next one.
+/// The maximum number of batches on their way to one follower, unless they are full. What is proposed meanwhile goes together into
+/// the next one.
 const WINDOW: u32 = 2;
-/// The most bytes of full batches on their way to one follower.
+/// The maximum number of bytes of full batches on their way to one follower.
 const WINDOW_BYTES: usize = 2 << 20;
 /// The bulk lane is congested if a long batch has not arrived after this time, although heartbeats are answered.
 const CONGESTION_DELAY: Duration = Duration::from_secs(1);
-/// The follower then gets short batches for so long. They pass whatever else fills the lane, such as the chunks of files.
+/// The follower then gets short batches for this long. They pass whatever else fills the lane, such as the chunks of files.
 const CONGESTION_MEMORY: Duration = Duration::from_secs(30);
 /// A longer entry takes the bulk lane in every protocol, even in a batch of its own.
 const PASSING_ENTRY_MAX: usize = 10 << 10;
@@ -138,7 +139,7 @@ impl Progress {
         self.awaits_link(now) || self.bulk_progress_at.is_some_and(|at| now.since(at) < CATCHING_UP)
     }
 
-    /// The most bytes in the next batch, unless its first entry is longer.
+    /// The maximum number of bytes in the next batch, unless its first entry is longer.
     pub(super) const fn batch_bytes(&self) -> usize {
         if self.congested_at.is_some() { SHORT_BATCH_MAX } else { BATCH_BYTES_MAX }
     }
@@ -173,7 +174,7 @@ impl Progress {
         self.in_flight == 0 && self.bulk.is_none()
     }
 
-    /// A batch with so many entries leaves.
+    /// A batch with the given number of `entries` leaves.
     pub(super) fn on_sent<E: Serialize>(&mut self, entries: usize, log: &Log<E>, now: Time) {
         let after = self.next_index - 1;
         let last = after + entries as u64;

@@ -56,7 +56,7 @@ impl Network {
         self.settle();
     }
 
-    /// The leader restarts and wins the next term, so many times.
+    /// The leader restarts and wins the next term, `times` times.
     fn elect_again(&mut self, leader: u32, times: u64) {
         for _ in 0..times {
             self.stop(leader);

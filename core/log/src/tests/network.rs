@@ -90,7 +90,7 @@ impl Network {
         Self::with_first_voters(nodes, nodes, parameters)
     }
 
-    /// The log begins with so many of the nodes.
+    /// The log begins with `voters` of the nodes.
     pub(super) fn with_first_voters(nodes: u32, voters: u32, parameters: Parameters) -> Self {
         let place = || Place { node: None, disk: Vec::new(), is_full: false, life: 0, steps: 0 };
         let mut network = Self {

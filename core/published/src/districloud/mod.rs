@@ -1,4 +1,4 @@
-//! DistriCloud: a hub assigns tasks to nodes by fit and trust, and accepts the answer that the most trust
+//! DistriCloud: a hub assigns tasks to nodes by fit and trust, and accepts the answer that the greatest trust
 //! supports.
 //!
 //! This is a *faithful* model of the platform in the thesis "Components for a Decentralized Cloud" (Dragos),
@@ -7,7 +7,7 @@
 //! Each other node works in rounds: it sends a heartbeat, asks the hub for a task, does it, returns the
 //! output, and sleeps. It sends no heartbeats while it works. The hub keeps tasks and assignments on a
 //! `Board`. A periodic orchestration `pass` moves a few tasks to the active queue, and assigns each to as
-//! many nodes as it asks for. When all of them have answered, the hub accepts the answer with the most trust,
+//! many nodes as it asks for. When all of them have answered, the hub accepts the answer with the greatest trust,
 //! if that is at least 60 % of all. It then raises or lowers the trust in these nodes. Nodes that were silent
 //! for too long lose their assignments. Clients only get the number of their task.
 //!

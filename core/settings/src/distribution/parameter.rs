@@ -106,7 +106,7 @@ impl Setting for RandomDuration {
 /// `"1MB"` stands for its bytes. Draws are from 0 to 3 * 10^12, with six decimal places.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RandomNumber(
-    /// Each number is held as so many milliseconds.
+    /// A number N is held as N milliseconds.
     RandomDuration,
 );
 

@@ -37,7 +37,7 @@ pub enum RowsUsed {
     /// All of them.
     #[default]
     All,
-    /// So many, which the scenario has chosen.
+    /// The number of rows that the scenario has chosen.
     Chosen(u64),
     /// One for each command of the workloads whose `command` names the file.
     Commands,
@@ -48,7 +48,7 @@ pub enum RowsUsed {
 }
 
 impl Reading {
-    /// A file of this form with so many rows, all of which are used.
+    /// A file of this form with `rows` rows, all of which are used.
     #[must_use]
     pub fn new(form: impl Into<String>, rows: usize, noun: &'static str) -> Self {
         Self { form: form.into(), rows: rows as u64, noun, ..Self::default() }

@@ -37,7 +37,7 @@ impl Problem {
         Self { span, message: message.into(), ..Self::default() }
     }
 
-    /// Makes the problem ``unknown <what> `<found>` ``, with the valid names and the most similar one. Of many names, it
+    /// Makes the problem ``unknown <what> `<found>` ``, with the valid names and the closest one. Of many names, it
     /// lists only the nearest few.
     pub fn unknown<'a>(
         span: Span,

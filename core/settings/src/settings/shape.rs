@@ -16,14 +16,14 @@ pub enum Shape {
     Bool,
     /// A whole number within bounds.
     Integer {
-        /// The least value.
+        /// The minimum value.
         min: i64,
         /// The greatest value.
         max: i64,
     },
     /// A finite number within bounds.
     Number {
-        /// The least value.
+        /// The minimum value.
         min: f64,
         /// The greatest value.
         max: f64,
@@ -37,14 +37,14 @@ pub enum Shape {
     },
     /// A number of bytes, written as an integer or as text with a unit, such as `"64KiB"`.
     Bytes {
-        /// The least size.
+        /// The minimum size.
         min: Bytes,
         /// The greatest size.
         max: Bytes,
     },
     /// A number of bits per second, written as text with a unit, such as `"10Mbit/s"`.
     Rate {
-        /// The least rate.
+        /// The minimum rate.
         min: Rate,
         /// The greatest rate.
         max: Rate,
@@ -54,7 +54,7 @@ pub enum Shape {
         /// A description of valid texts, which follows the word "expected", such as
         /// ``a selector such as `leader` ``.
         form: String,
-        /// The least length in bytes.
+        /// The minimum length in bytes.
         min_len: usize,
         /// The greatest length in bytes.
         max_len: usize,
@@ -65,7 +65,7 @@ pub enum Shape {
     List {
         /// The shape of each value.
         of: Box<Shape>,
-        /// The least number of values.
+        /// The minimum number of values.
         min_len: usize,
         /// The greatest number of values.
         max_len: usize,

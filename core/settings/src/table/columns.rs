@@ -240,7 +240,7 @@ impl Table<'_> {
         };
         let numbers: Vec<&Facts> = all.iter().filter(holds).collect();
         let title = |facts: &Facts| body.title(facts.column);
-        // What says the most comes first: a word of the title.
+        // The strongest evidence comes first: a word of the title.
         let is_worded = |facts: &&&Facts| has_any(&words(title(facts)), wanted.words);
         if let [one] = numbers.iter().filter(is_worded).collect::<Vec<_>>().as_slice() {
             return Ok(one.column);
@@ -412,7 +412,7 @@ impl Body {
     pub fn unit(&self, column: usize) -> Option<Unit> {
         const OTHERS: [&str; 5] = ["avg", "mean", "average", "max", "median"];
         let title = self.title(column);
-        // Beside `time (max)`, `time (min)` is the least.
+        // Beside `time (max)`, `time (min)` is the minimum.
         let is_least = || {
             has_any(&words(title), &["min"])
                 && self.titles.iter().any(|title| has_any(&words(title), &OTHERS))

@@ -143,7 +143,7 @@ fn with_signs(text: &str) -> Option<String> {
     Some(format!("{}-{}-{} {time}", &text[..4], &text[4..6], &text[6..8]))
 }
 
-/// The date so many days after the beginning of 1970, such as `2024-01-31`. It must be before 2100, which is no leap year.
+/// The date `days` days after the beginning of 1970, such as `2024-01-31`. It must be before 2100, which is no leap year.
 pub(super) fn written_day(days: i64) -> String {
     const DAYS_OF_FOUR_YEARS: i64 = 4 * 365 + 1;
     let mut year = 1970 + days / DAYS_OF_FOUR_YEARS * 4;

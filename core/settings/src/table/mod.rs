@@ -421,7 +421,7 @@ fn place<'a>(text: &'a str, position: Option<&csv::Position>) -> (u32, &'a str) 
     (line, rest)
 }
 
-/// Where the cell after so many separators begins in a line, in bytes.
+/// Where the cell after `cells` separators begins in a line, in bytes.
 fn after(line: &str, sign: u8, cells: usize) -> usize {
     let start = match cells {
         0 => 0,

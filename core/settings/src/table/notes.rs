@@ -3,7 +3,7 @@
 use super::excerpt;
 use crate::distribution::Reading;
 
-/// The most lines of one kind that a reading lists.
+/// The maximum number of lines of one kind that a reading lists.
 const LISTED_MAX: usize = 10;
 
 /// Remarks and doubts for a [`Reading`] that does not exist yet.

@@ -190,7 +190,7 @@ fn are_dates<'t>(titles: &[&str], data: &[&'t str], keys: &Columns) -> Result<bo
     }
 }
 
-/// Whether the numbers before and after the commas of so many lines are surely cells of their own.
+/// Whether the numbers before and after the commas of `lines` lines are surely cells of their own.
 fn are_cells(pairs: &[(&str, &str)], lines: usize) -> bool {
     let first = value(pairs[0].0);
     let counts = pairs.len() == lines

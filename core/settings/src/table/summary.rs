@@ -51,9 +51,10 @@ const SUMMARIES: [&str; 18] = [
 ];
 /// Those that equal a sum or a mean only by chance.
 const NO_SUMS: [&str; 3] = ["min", "max", "count"];
-/// A name that more than one in so many rows have is a category.
+/// A name that more than one in N rows have is a category.
 const ROWS_PER_SUBTOTAL_MIN: usize = 3;
-/// A row with an unknown name is suspect only if so many of its numbers sum up so many rows. Fewer do that by chance.
+/// A row with an unknown name is suspect only if at least `SUMS_MIN` of its numbers sum up at least `SUMMANDS_MIN` rows. Fewer do
+/// that by chance.
 const SUMS_MIN: usize = 2;
 const SUMMANDS_MIN: usize = 3;
 /// The relative error of a sum or a mean that was rounded.

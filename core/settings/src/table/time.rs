@@ -17,7 +17,7 @@ use crate::distribution::Reading;
 /// The greatest number of arrivals in a table.
 pub const ARRIVALS_MAX: usize = 10_000_000;
 
-/// Times that go back more often than once in so many rows are in no order.
+/// Times that go back more often than once in N rows are in no order.
 const ROWS_PER_STEP_BACK_MIN: usize = 3;
 
 /// Words of titles that name a time of arrival more surely than `date` and `time` do.

@@ -58,7 +58,7 @@ impl Unit {
     pub fn of_title(title: &str) -> Option<Self> {
         let words = words(title);
         let last = words.split_last().and_then(|(last, _)| match Self::named(last)? {
-            // `rtt_min` is the least.
+            // `rtt_min` is the minimum.
             Self::Min | Self::D if last.len() <= 3 => None,
             Self::Us if *last == "US" && !(is_loud(title) && title.contains("_US")) => None,
             unit => Some(unit),
@@ -145,7 +145,7 @@ fn is_loud(title: &str) -> bool {
 fn bracketed(text: &str) -> Option<Unit> {
     let named = |word: &str| match word {
         "US" if !is_loud(text) => None,
-        // The least, beside the mean.
+        // The minimum, beside the mean.
         _ if word.eq_ignore_ascii_case("min") && has_any(&words(text), &LATENCIES) => None,
         _ => Unit::named(word),
     };

@@ -97,7 +97,7 @@ impl<K, V> OrderedMap<K, V> {
         self.into_iter().map(|(_, value)| value)
     }
 
-    /// The entry with the least key.
+    /// The entry with the smallest key.
     #[must_use]
     pub fn first_key_value(&self) -> Option<(&K, &V)> {
         self.runs.first()?.first().map(|(key, value)| (key, value))
@@ -109,7 +109,7 @@ impl<K, V> OrderedMap<K, V> {
         self.runs.last()?.last().map(|(key, value)| (key, value))
     }
 
-    /// Removes the entry with the least key.
+    /// Removes the entry with the smallest key.
     pub fn pop_first(&mut self) -> Option<(K, V)> {
         (!self.is_empty()).then(|| self.take((0, 0)))
     }
@@ -288,7 +288,7 @@ impl<K: Ord + Clone, V> OrderedMap<K, V> {
         }
     }
 
-    /// The entry with the least key.
+    /// The entry with the smallest key.
     pub fn first_entry(&mut self) -> Option<OccupiedEntry<'_, K, V>> {
         (!self.is_empty()).then_some(OccupiedEntry { map: self, place: (0, 0) })
     }

@@ -41,7 +41,7 @@ impl<T> OrderedSet<T> {
         self.0.keys()
     }
 
-    /// The least member.
+    /// The smallest member.
     #[must_use]
     pub fn first(&self) -> Option<&T> {
         self.0.first_key_value().map(|(member, ())| member)
@@ -53,7 +53,7 @@ impl<T> OrderedSet<T> {
         self.0.last_key_value().map(|(member, ())| member)
     }
 
-    /// Removes and returns the least member.
+    /// Removes and returns the smallest member.
     pub fn pop_first(&mut self) -> Option<T> {
         self.0.pop_first().map(|(member, ())| member)
     }

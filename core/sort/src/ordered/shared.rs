@@ -167,7 +167,7 @@ impl<K: Clone + Ord, V: Clone> SharedMap<K, V> {
         self.is_empty()
     }
 
-    /// The least key.
+    /// The smallest key.
     #[must_use]
     pub fn first_key(&self) -> Option<&K> {
         Some(&self.runs.first()?.first()?.0)

@@ -34,7 +34,7 @@ impl<T: Clone + Ord> SharedSet<T> {
         self.0.get(member).is_some()
     }
 
-    /// The least member.
+    /// The smallest member.
     pub fn first(&self) -> Option<&T> {
         self.0.first_key()
     }

@@ -1,7 +1,7 @@
 //! Long arguments, answers and modules that are on their way to other nodes.
 //!
 //! Each heartbeat repeats what is unconfirmed. On a narrow link, long repeats would pile up behind their originals. So
-//! they wait until the original should have arrived at the least rate, or until its connection has ended.
+//! they wait until the original should have arrived at the minimum rate, or until its connection has ended.
 
 use seedbed_contract::__private::time_at_min_rate;
 use seedbed_contract::ordered::OrderedMap;

@@ -384,7 +384,7 @@ pub enum Refusal {
     /// The hubs could not agree.
     #[error(transparent)]
     Log(replication::Refusal),
-    /// The cluster had so many hubs before, and has fewer now.
+    /// The cluster had this many hubs before, and has fewer now.
     #[error("this cluster has {0} hubs, and their number cannot be lowered: set `replicas = {0}`")]
     FewerHubs(usize),
 }

@@ -21,7 +21,7 @@ pub struct DynamicList {
     ranks: Vec<u128>,
     /// For each task, the number of unfinished tasks that it depends on.
     missing: Vec<u32>,
-    /// The ready tasks, the most urgent first.
+    /// The ready tasks, in descending order of urgency.
     ready: OrderedSet<(Reverse<u128>, usize)>,
     /// For each finished task, the processor that has its result, and since when.
     results: Vec<Option<(u32, Duration)>>,

@@ -30,7 +30,7 @@ pub(super) enum Rule {
     EarliestFinish,
     /// The marked tasks go to this processor, all others where they end first.
     Critical(Vec<bool>, usize),
-    /// The least sum of the start and the cell of this table, which has a row for each task.
+    /// The smallest sum of the start and the cell of this table, which has a row for each task.
     LeastRest(Vec<u128>),
 }
 
@@ -49,7 +49,7 @@ impl Planner {
         }
     }
 
-    /// Schedules tasks until they and their edges are so many. Returns all places after the last task.
+    /// Schedules tasks until the number of tasks and their edges reaches `budget`. Returns all places after the last task.
     pub(crate) fn advance(&mut self, instance: &Instance<'_>, mut budget: usize) -> Option<Vec<Booking>> {
         while budget > 0
             && let Some((_, Reverse(task))) = self.ready.pop()

@@ -16,7 +16,7 @@ fn ns(nanos: u64) -> Duration {
     Duration::from_nanos(nanos)
 }
 
-/// Tasks `0`, `1`, ... of so much work.
+/// Tasks `0`, `1`, ... with these amounts of work.
 fn tasks(works: &[u64]) -> Vec<Task> {
     let task = |(index, work): (usize, &u64)| Task { name: index.to_string(), work: ns(*work) };
     works.iter().enumerate().map(task).collect()

@@ -6,7 +6,7 @@ use seedbed_contract::settings::Rate;
 
 use crate::cluster::USUAL_RATE;
 
-/// A worker's mean rate is taken over about so many senders, so that a large cluster needs no look at all pairs.
+/// A worker's mean rate is taken over about this many senders, so that a large cluster needs no look at all pairs.
 const SENDERS_SAMPLED: usize = 61;
 
 /// The limited links of a scenario, and who sends data over them.

@@ -435,7 +435,7 @@ impl Spec {
 }
 
 impl Capacity {
-    /// Whether it is enough for so many cores of a task with these needs.
+    /// Whether it is enough for `cores` cores of a task with these needs.
     pub(crate) fn fits(&self, needs: &Needs, cores: u32) -> bool {
         self.cores >= cores
             && self.ram >= needs.ram

@@ -12,7 +12,7 @@ use crate::trust::Identity;
 
 /// The tag of a worker whose copies share its cores.
 pub(crate) const TIME_SHARED: &str = "seedbed:time-shared";
-/// So many more cores than it has can the copies of such a worker need. Each heartbeat lists them all.
+/// The maximum number of cores that the copies of a time-shared worker can need beyond its own. Each heartbeat lists all copies.
 pub(crate) const OVERCOMMITMENT_MAX: u32 = 10_000;
 /// The longest wait for the other workers of a cluster that is starting.
 const REGISTRATION_GRACE: Duration = Duration::from_millis(500);

@@ -42,10 +42,10 @@ pub enum Search {
     Emptiest,
     /// The same, as for `best-fit`.
     Fullest,
-    /// A uniformly random sample of so many, as for `random`.
+    /// A uniformly random sample of `candidates` workers, as for `random`.
     Random,
     /// The same, as for `power-of-d`. It differs only in the number of draws that the hub skips if it finds no worker.
     Sample,
-    /// So many after the one that was chosen last, as for `round-robin`. The first one is next in turn.
+    /// The `candidates` workers after the one that was chosen last, as for `round-robin`. The first one is next in turn.
     Next,
 }

@@ -181,7 +181,7 @@ impl Plan {
         Ok(self.slots.iter().flatten().map(|slot| self.booking(*slot)).collect())
     }
 
-    /// The number of steps in which a built-in planner would make this plan, with so many tasks and edges in each.
+    /// The number of steps in which a built-in planner would make this plan, with `budget` tasks and edges in each.
     pub(crate) fn steps(&self, budget: usize) -> usize {
         let mut steps = 0;
         let mut left = 0;

@@ -56,7 +56,7 @@ policy_kind!(TrustPolicy, "trust");
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct Votes {
-    /// The different answers, the most frequent first. Empty answers are left out.
+    /// The different answers, in descending order of frequency. Empty answers are left out.
     pub answers: Vec<Answer>,
     /// The number of workers that have or had the task.
     pub asked: u32,
@@ -99,7 +99,7 @@ impl Answer {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Verdict {
-    /// The task needs so many more answers, including the pending ones. Zero is legal only while some are pending.
+    /// The task needs this many more answers, including the pending ones. Zero is legal only while some are pending.
     Need(u32),
     /// Accept an answer.
     Accept {

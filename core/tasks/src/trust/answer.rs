@@ -42,7 +42,7 @@ const UNIT: i128 = 1_000_000_000;
 const WHOLE_DIGITS_MAX: usize = 19;
 
 impl Decimal {
-    /// The greatest number. Its negative is the least.
+    /// The greatest number. Its negative is the smallest.
     pub const MAX: Self = Self(10_i128.pow((WHOLE_DIGITS_MAX + DECIMALS) as u32) - 1);
 
     /// A number in billionths. Numbers out of range become the nearest bound.

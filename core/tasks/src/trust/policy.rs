@@ -372,7 +372,7 @@ impl Policy {
         }
     }
 
-    /// Accepts the most frequent of at least `need` answers, if at least `matches` workers gave it. A tie
+    /// Accepts the commonest of at least `need` answers, if at least `matches` workers gave it. A tie
     /// asks for one more.
     fn most_votes(&self, votes: &Votes, tally: &VoteCounts, need: u32, matches: u32) -> Verdict {
         let most = tally.groups.first().map_or(0, size);

@@ -14,7 +14,7 @@ const STORED: &[u8] = include_bytes!("../../../../tests/stored/87fa4c3/decisions
 struct Case {
     policies: String,
     log: Vec<Step>,
-    /// The snapshot was taken after so many entries.
+    /// The number of entries after which the snapshot was taken.
     snapshot_after: usize,
     pages: Vec<Vec<u8>>,
 }

@@ -20,7 +20,7 @@ use crate::store::Change;
 pub(in crate::replica) const WAITING_MAX: usize = 1_000;
 /// Deletions by content are refused while more changes than this wait for their copies.
 const HELD_CHANGES_MAX: usize = 100_000;
-/// New writes are refused while earlier ones have waited so long for room on the links.
+/// New writes are refused while earlier ones have waited this long for room on the links.
 const QUEUED_MAX: Duration = Duration::from_secs(10);
 
 /// A write whose client waits until several replicas have it.

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::replica::flow::channel::{Channel, PATIENCE, Position};
 
-/// How often a replica looks at a command that waits for other replicas. It is also the least time before a retransmission.
+/// How often a replica looks at a command that waits for other replicas. It is also the minimum time before a retransmission.
 pub(in crate::replica) const TICK: Duration = Duration::from_millis(250);
 /// The time before a retransmission doubles up to this.
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
@@ -14,7 +14,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug, Serialize)]
 pub(in crate::replica) struct Delivery {
     pub(in crate::replica) stage: Stage,
-    /// The least time between the next transmission and the one after it.
+    /// The minimum time between the next transmission and the one after it.
     backoff: Duration,
     /// From this time on, there is no retransmission. It is set when the first transmission has left the link.
     deadline: Option<Time>,

@@ -5,9 +5,9 @@ use bytes::Bytes;
 use super::ListedMultipart;
 use crate::{Catalogue, File, Listing};
 
-/// The most items of a page.
+/// The maximum number of items of a page.
 pub(super) const LISTED_MAX: u32 = 1000;
-/// A page of objects takes no further item once its names and descriptions have so many bytes.
+/// A page of objects takes no further item once its names and descriptions have this many bytes.
 const PAGE_BYTES: usize = 1 << 20;
 
 impl Catalogue {
@@ -64,7 +64,7 @@ impl Catalogue {
     }
 }
 
-/// The least text that is greater than all names with this prefix. UTF-8 orders texts as their characters do.
+/// The smallest text that is greater than all names with this prefix. UTF-8 orders texts as their characters do.
 fn past(prefix: &str) -> String {
     // The slash after the bucket has a successor, so the text does not become empty.
     let mut text = prefix.trim_end_matches(char::MAX).to_owned();

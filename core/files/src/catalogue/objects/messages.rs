@@ -157,7 +157,7 @@ pub enum FirstSegment {
     After(u16),
     /// The one that has the byte at this offset.
     Containing(u64),
-    /// The one that has so many others before it.
+    /// The one that has this many others before it.
     Nth(u16),
 }
 
@@ -178,7 +178,7 @@ pub enum ObjectQuery {
         after: String,
         /// Unless it is empty, names that have it after the prefix give way to their common prefix.
         delimiter: String,
-        /// The most objects and common prefixes.
+        /// The maximum number of objects and common prefixes.
         limit: u32,
     },
     /// A multipart upload.
@@ -198,7 +198,7 @@ pub enum ObjectQuery {
         multipart: u64,
         /// The first segment.
         first: FirstSegment,
-        /// The most segments.
+        /// The maximum number of segments.
         limit: u32,
     },
 }

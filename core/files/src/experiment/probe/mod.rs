@@ -149,7 +149,7 @@ pub(crate) const CONDITIONS: &[Check] = &[
 /// Why `no-file-lost` does not blame the store for a loss.
 const DESTROYED: &str = "files were lost, but to more faults than the store tolerates: see `files_lost`";
 
-/// A node that gives up the same chunk so often, while no node changes, shows that the placement is unstable.
+/// A node that gives up the same chunk this many times, while no node changes, shows that the placement is unstable.
 const RESTLESS_DELETIONS: u32 = 3;
 const RESTLESS: &str = "chunks moved back and forth between nodes: a placement policy that looks at how full nodes are \
     should keep `chunk.holders`";
@@ -782,7 +782,7 @@ impl FilesProbe {
         for (name, file) in catalogue.files.iter() {
             let chunks = || catalogue.chunks_of(file.object).map(|(_, chunk)| chunk.id);
             let keyed = self.config.as_ref().and_then(|config| Keyed::of(&file.metadata, config));
-            // The file of a real gateway has at least so many.
+            // The file of a real gateway has at least as many chunks as this content.
             let content = keyed.map_or_else(|| Content::plain(0, file.metadata.size), |keyed| keyed.content);
             let needed = content.chunks() as usize;
             self.cases.files += u64::from(needed > 0);

@@ -15,7 +15,7 @@ use crate::{
     ObjectError, Reply, SEGMENTS_MAX, Segment,
 };
 
-/// A segment has at least so many chunks, unless it is the last one.
+/// A segment has at least this many chunks, unless it is the last one.
 const CHUNKS_MIN: u32 = 2;
 /// The number of the wrong segment that the client leaves out. The right ones have odd numbers.
 const LEFT_OUT: u16 = 2;

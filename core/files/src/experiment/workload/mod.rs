@@ -21,7 +21,7 @@ use crate::{
 };
 use corpus::{Corpus, CorpusFile, Edits, Generated, Manifest, Pieces, SEED_BITS};
 
-/// A chunker is tried on so many bytes before the runs, so that most of its mistakes are errors of the scenario.
+/// A chunker is tried on this many bytes before the runs, so that most of its mistakes are errors of the scenario.
 const TRIED_BYTES: u64 = 2 * CHUNK as u64;
 /// The top folder of all names, if there are multipart uploads.
 const BUCKET: &str = "bucket";

@@ -38,7 +38,7 @@ struct Waiting {
 }
 
 impl Turns {
-    /// An upload has at most so many bytes left.
+    /// Notes that an upload has at most `left` bytes left.
     pub(crate) fn shorten(&mut self, id: CommandId, left: u64) {
         if let Some(bytes) = self.active.get_mut(&id) {
             *bytes = left.min(*bytes);
@@ -51,7 +51,7 @@ impl Turns {
 }
 
 impl Files {
-    /// Runs the first command of an upload, once the links have room for so many bytes.
+    /// Runs the first command of an upload, once the links have room for `bytes` bytes.
     pub(crate) fn await_turn(&mut self, id: CommandId, bytes: u64, first: Command, cx: &mut Cx<'_>) {
         if bytes == 0 || self.layout.nodes.len() == 1 {
             return self.run(Waiter::Request(id), first, cx);

@@ -12,7 +12,7 @@ use crate::{CHUNK, Cx, Message, Parameters, wire};
 
 /// The window to the node's own disk, where no link limits it.
 const OWN_WINDOW: u64 = 16 << 20;
-/// The oldest chunk has the time for so many bytes at the least rate: its own, and others that share the link.
+/// The oldest chunk has the time for this many bytes at the minimum rate: its own, and others that share the link.
 const AHEAD_MAX: u64 = 4 * CHUNK as u64;
 
 #[derive(Clone, Debug, Default, Serialize)]
@@ -105,7 +105,7 @@ impl Channel {
         if self.in_flight.is_empty() { Duration::ZERO } else { now.since(self.since) }
     }
 
-    /// The expected time for so many bytes. The wait for the oldest chunk shows a narrow link before any delivery does.
+    /// The expected time for `bytes` bytes. The wait for the oldest chunk shows a narrow link before any delivery does.
     pub(crate) fn time_for(&self, bytes: u64, now: Time) -> Duration {
         let at_least = Duration::from_nanos(scaled(self.waited(now).as_nanos(), bytes, CHUNK as u64));
         self.pace.time_for(bytes).unwrap_or_default().max(at_least)

@@ -25,11 +25,11 @@ use self::channel::{Channel, Failure, Queued};
 pub(crate) use self::patience::Patience;
 use crate::{Cx, Files, Parameters};
 
-/// A node that has not answered, or that lags, is avoided for so many timeouts.
+/// A node that has not answered, or that lags, is avoided for this many timeouts.
 const AVOIDED: u64 = 3;
-/// The pace of an idle channel is forgotten after so many timeouts.
+/// The pace of an idle channel is forgotten after this many timeouts.
 const REMEMBERED: u64 = 5;
-/// A node lags if a chunk takes so many times as long as with another node.
+/// A node lags if a chunk takes N times as long as with another node.
 const LAG_FACTOR: u64 = 4;
 
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::CHUNK;
 
-/// The past counts for at most so many bytes, so that the estimate soon follows a link that turns narrow.
+/// The past counts for at most this many bytes, so that the estimate soon follows a link that turns narrow.
 const PAST_BYTES_MAX: u64 = 3 * CHUNK as u64;
 /// A sample of this length halves the weight of the past.
 const HALF_LIFE: Duration = Duration::from_secs(2);

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::Parameters;
 
-/// After so many stalls, transfers no longer move the deadline. Otherwise a hung disk behind a narrow link would do so for ever.
+/// After this many stalls, transfers no longer move the deadline. Otherwise a hung disk behind a narrow link would do so for ever.
 const STALLS_MAX: u8 = 4;
 /// The pause before a retry is the time since the beginning, divided by this, and at most one timeout.
 const BACKOFF_DIVISOR: u64 = 4;

@@ -63,7 +63,7 @@ impl<'a> Search<'a> {
     }
 
     /// Offers the operations that begin a chain to one of these needs: each writes what the next one needs. The shortest
-    /// chains are tried first, because they leave the most operations for later needs.
+    /// chains are tried first, because they leave more operations for later needs than longer ones do.
     fn offer_chains(&mut self, first: usize, barrier: u32, mut needs: Vec<Need>) {
         let (before, direct) = (self.choices.len(), needs.len());
         let mut known: BTreeSet<Need> = needs.iter().copied().collect();

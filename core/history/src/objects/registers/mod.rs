@@ -20,7 +20,7 @@ use crate::record::Fate;
 use crate::value::Id;
 use crate::verdict::Verdict;
 
-/// The rule of snapshots compares all pairs of a transaction's reads, so it leaves out those after so many.
+/// The rule of snapshots compares all pairs of a transaction's reads, so it leaves out those after the first N.
 const COMPARED_READS_MAX: usize = 32;
 
 /// The value of a key. [`Id::ABSENT`] is the initial one.

@@ -22,7 +22,7 @@ struct Bench {
 }
 
 impl Bench {
-    /// Of nodes with so many cores, so much memory and trust, the first of them n1.
+    /// A bench of nodes with the given cores, memory and trust, the first of them n1.
     fn new(parameters: Parameters, nodes: &[(u32, u32, f64)]) -> Self {
         let config = Arc::new(Config::new(&parameters, nodes.len() as u32 + 1));
         let mut bench =
@@ -84,7 +84,7 @@ impl Bench {
     }
 }
 
-/// A task with such needs for so many nodes, whatever their trust.
+/// A task with such needs for `overlap` nodes, whatever their trust.
 fn spec(cpu: u32, ram: u32, overlap: u32) -> Spec {
     let work = Duration::from_secs(1);
     Spec { cpu: Some(cpu), ram: Some(ram), overlap, trust: Some(Fixed::ONE), work }

@@ -89,7 +89,7 @@ impl<'t> Number<'t> {
         self.text.split_once("E+").is_some_and(|(mantissa, _)| mantissa.len() <= "1.70937".len())
     }
 
-    /// The milliseconds in so many days, or the nearest that fit. Spreadsheets keep no finer times.
+    /// The milliseconds in this number of days, or the nearest that fit. Spreadsheets keep no finer times.
     fn millis(self) -> i64 {
         libm::round(self.value * MILLIS_PER_DAY as f64) as i64
     }
@@ -359,7 +359,7 @@ pub(super) fn may_be_day_numbers<'t>(numbers: impl Numbers<'t>) -> bool {
 
 /// The first number that is no date, if most are dates. Only those with their whole year are distinct enough for this.
 pub(super) fn odd_among_dates<'t>(numbers: impl Numbers<'t>) -> Option<Number<'t>> {
-    /// So many numbers show whether most are dates.
+    /// The number of values that are sampled to see whether most are dates.
     const SAMPLE: usize = 100;
     let sample = numbers.clone().take(SAMPLE);
     let mostly_fits = |form: &DateForm| {

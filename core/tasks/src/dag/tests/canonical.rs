@@ -106,7 +106,7 @@ fn the_bounds_are_the_published_ones() {
     let instance = Instance::new(&graph, &costs).unwrap();
     assert_eq!(instance.critical_path(), ns(41));
     assert_eq!(instance.sequential(), ns(127));
-    // The least costs sum up to 99, which three processors share in 33: the critical path is longer.
+    // The minimum costs sum up to 99, which three processors share in 33: the critical path is longer.
     assert_eq!(instance.lower_bound(), ns(41));
 }
 

@@ -211,7 +211,7 @@ fn tasks_given_out_as_work_goes_on() {
     let mut list = DynamicList::new(&instance);
     assert_eq!(list.next(&instance, ns(0), &[]), None);
     let first = list.next(&instance, ns(0), &[1, 0]).unwrap();
-    // The most urgent; equal ends fall to the processor named first. To ask changes nothing.
+    // The task of highest urgency; equal ends fall to the processor named first. To ask changes nothing.
     assert_eq!(first, Choice { task: 1, place: place(1, 0, 20) });
     assert_eq!(list.next(&instance, ns(0), &[1, 0]), Some(first));
     assert!(list.start(1) && !list.start(1), "it is given out once");

@@ -13,7 +13,7 @@ use crate::hub::{Hub, LOST_MAX, TaskFailure, TaskId, TaskStage};
 use crate::trust::Identity;
 
 pub(crate) const NO_NEEDLESS_FAILURE: &str = "no-needless-failure";
-/// An unregistered worker is connected once the hub has answered so many of its messages. It has then had time to register.
+/// An unregistered worker is connected once the hub has answered this many of its messages. It has then had time to register.
 const ANSWERS_MIN: u32 = 3;
 
 #[derive(Clone, Debug, Default)]

@@ -45,7 +45,7 @@ impl OverrideProbe {
     }
 
     pub(super) fn warnings(&self, config: &Config) -> impl Iterator<Item = String> {
-        // The hub takes the workers with the most free cores, as the default policy does.
+        // The hub takes the workers with most free cores, as the default policy does.
         let has_own_node_policy = config.parameters.hub.node != NodePolicy::LeastLoaded
             || config.rules.custom_policies().any(|policy| policy.kind == "node");
         let happened = Override::ALL.into_iter().zip(self.0).filter(|(_, count)| *count > 0);

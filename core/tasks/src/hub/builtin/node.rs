@@ -16,7 +16,7 @@ choice! {
     /// The choice of a worker for a task, among those that have room.
     pub enum NodePolicy {
         /// DistriCloud's rule: the worker whose free cores and memory fit the task most closely; of equals,
-        /// the most trusted one.
+        /// the one with most trust.
         Districloud,
         /// The worker with the fewest copies.
         ShortestQueue,
@@ -183,7 +183,7 @@ mod tests {
         Needs { cores, ram: Bytes(gib << 30), tags: Vec::new() }
     }
 
-    /// Of so many cores and GiB, with so much of each free.
+    /// A candidate with these cores and GiB of memory, each as `[free, total]`.
     fn worker(who: u64, cores: [u32; 2], gib: [u64; 2]) -> Candidate {
         Candidate {
             who: Identity(who),

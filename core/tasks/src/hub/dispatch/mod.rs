@@ -38,7 +38,7 @@ use search::Found;
 const MISSES_MAX: u32 = 256;
 /// The same from decisions 6 on, for tasks that are passed over without asking the node policy, which costs far less.
 const SKIPS_MAX: u32 = 4_096;
-/// A step ends after the node policy has compared so many workers, which takes about ten milliseconds.
+/// A step ends after the node policy has compared this many workers, which takes about ten milliseconds.
 const COMPARED_MAX: usize = 32_768;
 /// The maximum number of workers in a row that a task tries without success.
 const REFUSALS_MAX: usize = 64;
@@ -410,7 +410,7 @@ impl Transition<'_> {
         self.note_trial(who, id);
     }
 
-    /// Sets the timeouts of a copy that transfers so many bytes. Returns the end of its lease.
+    /// Sets the timeouts of a copy that transfers `bytes` bytes. Returns the end of its lease.
     pub(super) fn grant_lease(&mut self, copy: CopyId, assignment: &Assignment, bytes: u64) -> Time {
         let Assignment { worker, ref call, .. } = *assignment;
         let hub = &self.rules.hub;

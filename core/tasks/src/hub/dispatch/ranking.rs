@@ -7,7 +7,7 @@ use crate::hub::builtin::node::share_in_use;
 use crate::hub::state::workers::Worker;
 use crate::trust::Identity;
 
-/// The number by which a node policy compares workers. The least is best.
+/// The number by which a node policy compares workers. The lowest is best.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(in crate::hub) enum Score {
     /// That of `least-loaded`.

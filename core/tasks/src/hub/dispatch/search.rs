@@ -26,7 +26,7 @@ use crate::hub::state::Task;
 use crate::hub::state::workers::{Walk, Worker};
 use crate::trust::Identity;
 
-/// After so many draws in a row without a suitable worker, the hub lists the suitable ones, and draws among these.
+/// After this many draws in a row without a suitable worker, the hub lists the suitable ones, and draws among these.
 const MISSES_MAX: usize = 64;
 /// If no more workers have room for a task, comparing them is faster than any search.
 const FEW: usize = 4;

@@ -15,9 +15,9 @@ use crate::hub::state::workers::Worker;
 use crate::hub::state::{Alarm, SlotState, State};
 use crate::trust::Identity;
 
-/// The most obsolete timeouts that one event removes, so that its step stays short.
+/// The maximum number of obsolete timeouts that one event removes, so that its step stays short.
 const PRUNED_MAX: usize = 4_096;
-/// A task or a copy has at most about so many timeouts with a purpose.
+/// A task or a copy has at most about this many timeouts with a purpose.
 const ALARMS_EACH: usize = 4;
 /// The timeouts that one event examines if most are obsolete: more than it adds on average.
 const SWEPT: usize = 32;

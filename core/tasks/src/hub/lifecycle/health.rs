@@ -165,7 +165,7 @@ impl Transition<'_> {
 mod tests {
     use super::*;
 
-    /// Phi after a silence of so many deviations above the mean.
+    /// Phi after a silence of `deviations` standard deviations above the mean.
     fn phi(deviations: f64) -> f64 {
         let tail: f64 = 0.5 * libm::erfc(deviations / std::f64::consts::SQRT_2);
         -libm::log10(tail)
@@ -209,7 +209,7 @@ mod tests {
             suspicion(Duration::from_millis(1_000), Duration::from_millis(200), &parameters)
         };
         assert_eq!([1, 8].map(of), [1_256_310_400, 2_122_400_200].map(Duration::from_nanos));
-        // No spread is less than the least that is reckoned with.
+        // No spread is less than the minimum that is reckoned with.
         let parameters = Parameters { pause: Duration::from_secs(3), ..Parameters::default() };
         let steady = suspicion(Duration::from_millis(1_000), Duration::ZERO, &parameters);
         assert_eq!(steady, Duration::from_nanos(4_561_200_100));

@@ -180,7 +180,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Ends an attempt of a task that may have so many more attempts than its `retries` allow.
+    /// Ends an attempt of a task that may have `more` attempts beyond those that its `retries` allow.
     fn end_attempt(&mut self, id: TaskId, failure: TaskFailure, more: u32) -> Option<Cascade> {
         let task = self.state.tasks.get(&id)?;
         if task.attempt >= task.spec.retries.saturating_add(more) {

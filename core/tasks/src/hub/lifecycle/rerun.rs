@@ -137,7 +137,7 @@ impl Runs<'_> {
 }
 
 impl Transition<'_> {
-    /// The failed tasks that a submission of so many runs again, if it does.
+    /// The failed tasks that a submission of `count` tasks runs again, if it does.
     pub(super) fn predecessors(&self, key: Option<&str>, count: usize) -> Option<Vec<TaskId>> {
         let numbers = key?.strip_prefix(KEY_START)?.split_whitespace();
         let failed: Vec<TaskId> = numbers

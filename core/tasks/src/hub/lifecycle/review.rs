@@ -17,7 +17,7 @@ use crate::trust::Identity;
 
 /// A review waits this many times `silence` for new workers. With the default parameters, that is `patience`.
 const SILENCES: u64 = 5;
-/// A task that no worker can start gets so many further attempts, because the cause may pass, as a lack of memory does.
+/// A task that no worker can start gets this many further attempts, because the cause may pass, as a lack of memory does.
 const START_REPEATS: u32 = 3;
 /// While such a task waits for an absent worker, it tries the others again after pauses that double up to this.
 const START_PAUSE_MAX: Duration = Duration::from_secs(3_600);

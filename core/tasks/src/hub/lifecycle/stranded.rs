@@ -12,7 +12,7 @@ use crate::hub::entry::{CopyId, TaskId};
 use crate::hub::state::{SlotState, State, Task};
 use crate::trust::Identity;
 
-/// A task whose workers were lost gets so many attempts beyond its `retries`. One that makes every worker crash must not get
+/// A task whose workers were lost gets this many attempts beyond its `retries`. One that makes every worker crash must not get
 /// more and more.
 pub(crate) const LOST_MAX: u32 = 3;
 /// The longest pause before the next attempt. Workers that have restarted together register within it, so that the attempt is not

@@ -39,7 +39,7 @@ impl Crowd<'_> {
         self.0.iter().map(|(who, _)| *who).collect()
     }
 
-    /// The tasks, the most urgent first. If their costs cannot be compared, each task follows those that it depends on.
+    /// The tasks, in descending order of urgency. If their costs cannot be compared, each task follows those that it depends on.
     pub(in crate::hub) fn ranked(&self, graph: &TaskGraph) -> Vec<usize> {
         let costs = self.means();
         let mut order: Vec<usize> = graph.order().collect();
@@ -105,7 +105,7 @@ fn link_to(worker: &Worker) -> Link {
 impl Transition<'_> {
     /// The workers that could take one of these tasks.
     ///
-    /// Before decisions 6: those that could take all of them, among the `candidates` with the most free cores.
+    /// Before decisions 6: those that could take all of them, among the `candidates` with most free cores.
     pub(in crate::hub) fn crowd(&self, tasks: &[Spec]) -> Crowd<'_> {
         let all = &self.state.workers;
         let mut shapes: Vec<Shape<'_>> = tasks.iter().map(|spec| (&spec.needs, spec.trust)).collect();

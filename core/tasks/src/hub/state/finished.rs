@@ -17,7 +17,7 @@ const PAGE: usize = 1024;
 pub(in crate::hub) struct Finished {
     /// All but the last one are full.
     pages: VecDeque<Arc<Vec<TaskId>>>,
-    /// So many tasks of the first page have left the queue.
+    /// The number of tasks of the first page that have left the queue.
     popped: usize,
 }
 
@@ -42,7 +42,7 @@ impl Finished {
         Some(task)
     }
 
-    /// The tasks after the first so many.
+    /// The tasks after the first `count`.
     pub(in crate::hub) fn after(&self, count: usize) -> impl Iterator<Item = &TaskId> {
         let at = self.popped.saturating_add(count);
         self.pages.iter().skip(at / PAGE).flat_map(|page| page.iter()).skip(at % PAGE)

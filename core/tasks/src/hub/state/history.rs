@@ -108,7 +108,7 @@ impl Submissions {
         self.insert((user, key.into()), submission);
     }
 
-    /// The submissions in their order, without so many of the oldest.
+    /// The submissions in their order, without the `place` oldest ones.
     pub(in crate::hub) fn from(&self, place: usize) -> impl Iterator<Item = (&SubmissionKey, &Submission)> {
         let rest = self.order.range(&self.oldest().saturating_add(place));
         rest.filter_map(|(_, key)| Some((key, self.known.get(key)?)))

@@ -10,7 +10,7 @@ use crate::hub::lifecycle::stage::TaskStage;
 use crate::hub::lifecycle::stranded::LOST_MAX;
 use crate::trust::{Identity, Seat};
 
-/// The reservations of a worker are added up only if it has at most so many copies and waiting tasks.
+/// The reservations of a worker are added up only if it has at most this many copies and waiting tasks.
 const SUMMED_MAX: usize = 16;
 
 impl Hub {

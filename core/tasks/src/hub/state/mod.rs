@@ -299,7 +299,7 @@ impl State {
         self.workers.worker(who).map_or(1, |worker| worker.capacity.slowdown_max())
     }
 
-    /// The time that a copy should take at its worker, with the transfer of so many bytes.
+    /// The time that a copy should take at its worker, with the transfer of `bytes` bytes.
     pub(super) fn expected_time(&self, assignment: &Assignment, bytes: u64) -> Duration {
         let worker = self.workers.worker(assignment.worker);
         worker.map_or(Duration::ZERO, |it| it.takes(assignment.work) + it.receives(bytes))

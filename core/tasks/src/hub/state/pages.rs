@@ -25,7 +25,7 @@ use crate::hub::entry::{CopyId, Event, TaskId};
 use crate::hub::rules::Topology;
 use crate::hub::{Hub, Rules};
 
-/// A page ends after so many bytes.
+/// A page ends after this many bytes.
 const PAGE: usize = 64 << 10;
 
 /// Where a page begins.

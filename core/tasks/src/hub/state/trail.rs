@@ -12,7 +12,7 @@ use crate::hub::{CopyId, Hub, TaskId, TaskStage};
 use crate::program::{FailureKind, ProgramCall};
 use crate::trust::Identity;
 
-/// Dropping an input of up to so many bytes would free about as much as the trail takes.
+/// Dropping an input of up to this many bytes would free about as much as the trail takes.
 const KEPT_INPUT_MAX: usize = 256;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]

@@ -6,7 +6,7 @@ use crate::hub::{Capacity, Needs, TaskId, TaskStage};
 use crate::program::{Failure, TAG_PREFIX, values_tag};
 use crate::trust::Identity;
 
-/// A sentence names at most so many workers.
+/// A sentence names at most this many workers.
 const NAMED_MAX: usize = 5;
 
 /// What an open task waits for.

@@ -66,7 +66,7 @@ impl Worker {
         self.could_share(needs, needs.cores)
     }
 
-    /// Whether the worker could give a task with these needs so many cores if it were idle.
+    /// Whether the worker, if it were idle, could give `cores` cores to a task with these needs.
     pub(in crate::hub) fn could_share(&self, needs: &Needs, cores: u32) -> bool {
         !self.is_barred && self.capacity.fits(needs, cores) && !self.rests_from(needs)
     }
@@ -124,9 +124,9 @@ pub(in crate::hub) struct Workers {
 /// The order of a search for free capacity.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(in crate::hub) enum Walk {
-    /// The fewest free cores first.
+    /// In ascending order of free cores.
     Tight,
-    /// The most free cores first.
+    /// In descending order of free cores.
     Loose,
     /// In the order of identities, starting with this worker and wrapping around.
     From(Identity),
@@ -296,7 +296,7 @@ impl Workers {
         self.ranking.update(who, Some(worker));
     }
 
-    /// The workers with a free core, the one with the most first.
+    /// The workers with a free core, in descending order of their free cores.
     pub(in crate::hub) fn idlest(&self) -> impl Iterator<Item = (Identity, &Worker)> {
         self.by_room.iter().rev().filter_map(|(_, who)| Some((*who, self.all.get(who)?)))
     }

@@ -460,7 +460,7 @@ fn districloud_considers_few_tasks_at_a_time_by_age_per_need() {
     bench.submit(vec![of(4), of(2), of(3)], vec![]);
     assert_eq!(bench.hub.state().queue.tasks().count(), 2);
     bench.at = Time::ZERO + SECOND * 10;
-    // All are equally old at zero, so the first two came in; now the narrow ones are the most urgent.
+    // All are equally old at zero, so the first two came in; now the narrow ones have the highest urgency.
     bench.apply(Event::Tick);
     let queued = |bench: &Bench| {
         bench

@@ -16,7 +16,7 @@ fn cluster(dag: DagPolicy, cores: &[u32]) -> Bench {
     bench
 }
 
-/// One task of 10 s, so many in parallel, and one again.
+/// One task of 10 s, `width` tasks in parallel, and one again.
 fn fork_join(bench: &mut Bench, width: u32, cores: u32) {
     let tasks = (0..width as usize + 2).map(|at| job(at, cores, 10)).collect();
     let edges = (1..=width).flat_map(|at| [(0, at), (at, width + 1)]);

@@ -22,7 +22,7 @@ fn missed_after(parameters: &Parameters, gap: Duration, times: u32) -> Duration 
 #[test]
 fn a_steady_worker_is_missed_by_its_own_rhythm() {
     let parameters = Parameters { health: Health::PhiAccrual, ..Parameters::default() };
-    // A second, and 5.612001 times the least deviation of 100 ms.
+    // A second, and 5.612001 times the minimum deviation of 100 ms.
     assert_eq!(missed_after(&parameters, SECOND, 40), Duration::from_nanos(1_561_200_100));
     // Too little is known of it.
     assert_eq!(missed_after(&parameters, SECOND, 2), SECOND * 120);

@@ -14,7 +14,7 @@ fn planned(dag: DagPolicy) -> Bench {
     Bench::new(&Parameters { dag, ..Parameters::default() }, Validation::None)
 }
 
-/// A task of so many milliseconds.
+/// A task of `millis` milliseconds.
 fn takes(name: usize, millis: u64) -> Spec {
     Spec { work: Duration::from_millis(millis), ..spec(name) }
 }

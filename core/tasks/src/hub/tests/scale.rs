@@ -50,7 +50,7 @@ fn many_tasks_keep_many_workers_busy() {
     for (queue, node) in [(QueuePolicy::Sjf, NodePolicy::BestFit), (QueuePolicy::Fifo, NodePolicy::Spread)] {
         let (hub, makespan) = run(workers, tasks, &Parameters { queue, node, ..Parameters::default() });
         assert_eq!((hub.open(), hub.audit()), (0, Ok(())));
-        // Work times cores over all cores is the least that it can take.
+        // Work times cores over all cores is the minimum time that it can take.
         let done = hub.state().tasks.values();
         let work: u64 = done.map(|task| task.spec.work.as_nanos() * u64::from(task.spec.needs.cores)).sum();
         let least = work / (workers * 5 / 2);

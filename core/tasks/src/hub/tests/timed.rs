@@ -3,7 +3,7 @@
 use super::*;
 
 impl Bench {
-    /// Runs the copies and the hub's timeouts for so long. Returns the worker of each task that starts, with its start and end.
+    /// Runs the copies and the hub's timeouts for `time`. Returns the worker of each task that starts, with its start and end.
     pub(super) fn work_for(&mut self, time: Duration, ran: &mut OrderedMap<TaskId, Ran>) {
         let until = self.at + time;
         loop {

@@ -11,7 +11,7 @@ use seedbed_contract::ordered::OrderedSet;
 
 use crate::import::files::{COMPARISONS_MAX, Listed};
 
-/// The most pairs of a job that writes a file and a job that reads it.
+/// The maximum number of pairs of a job that writes a file and a job that reads it.
 pub(super) const PAIRS_MAX: usize = 10_000_000;
 
 /// The reason why the jobs have no order.

@@ -18,7 +18,7 @@ const HALF_IN_PERCENT: u32 = 50;
 
 /// Larger numbers are Unix times, whose size tells their unit.
 const UNIX_TIME_MIN: f64 = 1e8;
-/// A start so long before all others is suspect.
+/// A start this long before all others is suspect.
 const LONG_GAP: Duration = Duration::from_secs(3_600);
 /// Few jobs run for more days.
 const DAYS_MAX: f64 = 31.0;

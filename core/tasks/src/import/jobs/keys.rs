@@ -182,7 +182,7 @@ choice! {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum CoreUnit {
     Named(CoreShare),
-    /// So many cores, as in traces that are normalised to their largest machine.
+    /// This many cores, as in traces that are normalised to their largest machine.
     Factor(f64),
 }
 

@@ -15,7 +15,7 @@ use super::titles::{self, Role};
 const GWF_TITLES: [&str; 12] =
     ["", "SubmitTime", "", "RunTime", "NProcs", "", "", "ReqNProcs", "ReqTime", "", "", "UserID"];
 const GWF_FIELDS: usize = 29;
-/// The most titles that a message lists.
+/// The maximum number of titles that a message lists.
 const LISTED_MAX: usize = 30;
 
 /// The columns of a table of jobs.
@@ -413,7 +413,7 @@ impl<'t> Finder<'t> {
         self.example(column).is_some_and(|row| is_moment(row.text(column)))
     }
 
-    /// The least number in a column.
+    /// The smallest number in a column.
     fn least(&self, column: usize) -> Option<f64> {
         bare_numbers(self.table, self.body, column).reduce(f64::min)
     }

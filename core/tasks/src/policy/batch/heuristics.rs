@@ -18,7 +18,8 @@ use serde::{Deserialize, Serialize};
 use super::{Batch, BatchPolicy};
 use crate::dag::Resources;
 
-/// The most tasks that are compared with each other, because the time grows with their square. Later ones form further batches.
+/// The maximum number of tasks that are compared with each other, because the time grows with their square. Later ones form further
+/// batches.
 const COMPARED_MAX: usize = 10_000;
 
 settings! {

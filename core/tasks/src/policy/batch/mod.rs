@@ -73,7 +73,7 @@ pub struct Part {
 }
 
 impl Part {
-    /// So many cores of this worker.
+    /// A part with `cores` cores of this worker.
     #[must_use]
     pub const fn new(worker: usize, cores: u32) -> Self {
         Self { worker, cores }

@@ -6,7 +6,7 @@ use super::*;
 
 /// Attempts at one task before the model gives it up.
 const ATTEMPTS_MAX: u32 = 100;
-/// So many tasks are a day.
+/// The number of tasks in a day.
 const DAY: u64 = 50;
 
 /// A pool of workers, the first of which are saboteurs.

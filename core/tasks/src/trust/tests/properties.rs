@@ -212,7 +212,7 @@ fn with_honest_workers_every_policy_accepts_right_answers_only() {
 }
 
 /// With and without a blacklist, for each fraction of saboteurs and rate of sabotage: the mean of 20
-/// independent seeds is below the bound by so many standard errors that a policy just at the bound would pass
+/// independent seeds is below the bound by enough standard errors that a policy just at the bound would pass
 /// with a probability of 0.0001 at most (Student's t with 19 degrees of freedom is 4.590). The standard error
 /// is that of the seeds, and at least that of independent errors at the bound, so that seeds without any
 /// error prove no more than they can.

@@ -14,7 +14,7 @@ use crate::{CHUNK, INLINE_MAX};
 pub(super) const HASH_BYTES: usize = 16;
 /// Most files are shorter, and then take one read.
 const FIRST_READ: usize = 64 << 10;
-/// The most chunks of generated files that are remembered.
+/// The maximum number of chunks of generated files that are remembered.
 const REMEMBERED_MAX: usize = 1 << 20;
 
 /// One chunk of a file, or all of a file that the catalogue holds itself.

@@ -51,7 +51,7 @@ impl Load {
         u64::from(cores) <= self.cores_to_span(ram)
     }
 
-    /// The cores that a job may span if it needs so much memory on each worker.
+    /// The cores that a job may span if it needs `ram` of memory on each worker.
     fn cores_to_span(&self, ram: Bytes) -> u64 {
         self.cores.range(ram..).map(|(_, cores)| cores).sum()
     }
@@ -66,7 +66,7 @@ impl Load {
         }
     }
 
-    /// Divides a total by the fewest workers that have the job's cores, or by `workers_min`.
+    /// Divides a total by the minimum number of workers that have the job's cores, or by `workers_min`.
     fn share_of_ram(&self, ram: Ram, cores: u32, workers_min: u32) -> Bytes {
         let total = match ram.scope {
             RamScope::Worker => return ram.size,

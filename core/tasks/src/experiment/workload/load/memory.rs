@@ -9,7 +9,7 @@ use crate::cluster::Config;
 const BYTES_PER_TASK: u64 = 1_100;
 
 impl Load {
-    /// A low estimate for a run with so many submissions.
+    /// A low estimate for a run with the given number of `submissions`.
     pub(crate) fn memory_needed(&self, config: &Config, submissions: u64) -> Bytes {
         let each = match self.submissions.workflow {
             None => self.submissions.tasks,

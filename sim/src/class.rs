@@ -4,7 +4,7 @@ use seedbed_contract::NodeId;
 
 use crate::distribution::Distribution;
 
-/// The most classes of a world.
+/// The maximum number of classes of a world.
 pub const CLASSES_MAX: usize = 100;
 
 /// What the nodes of a class have of their own. With `None`, they are like all other nodes.

@@ -112,7 +112,7 @@ impl Cores {
 pub(crate) struct Sharing<J> {
     cores: u64,
     jobs: BinaryHeap<Share<J>>,
-    /// The sum of their widths. A job of several cores counts as so many jobs that end together.
+    /// The sum of their widths. A job of N cores counts as N jobs that end together.
     demand: u64,
     /// How many jobs ever came.
     came: u64,
@@ -213,7 +213,7 @@ impl<J> Sharing<J> {
         }
     }
 
-    /// The least number of nanoseconds in which [`go_on`](Self::go_on) passes so much virtual time:
+    /// The minimum number of nanoseconds in which [`go_on`](Self::go_on) passes the virtual time `left`:
     /// `ceil(x * used * 2^64 / jobs) >= left` if and only if `x > (left - 1) * jobs / (used * 2^64)`.
     fn wait(&self, left: u128) -> u64 {
         let Some(left) = left.checked_sub(1) else { return 0 };

@@ -74,7 +74,7 @@ pub(crate) struct Disk<R> {
     tail: Vec<Write<R>>,
     /// The records after the tail, for which nobody has asked for a sync.
     lazy: Vec<(Tag, R)>,
-    /// So many of the first of them are with the operating system: the last of those came from `Context::write`.
+    /// The number of leading records in `lazy` that are with the operating system. The last of those came from `Context::write`.
     cached: usize,
     /// The tail is from an earlier life, and nothing in this one has needed its sync yet.
     pub(crate) is_inherited: bool,
@@ -271,7 +271,7 @@ impl<R: Data> Disk<R> {
         }
     }
 
-    /// The length of the start of the tail that holds so many writes.
+    /// The length of the start of the tail that holds the given number of writes.
     fn tail_length(&self, writes: u64) -> usize {
         let mut counted = 0;
         let is_within = |write: &&Write<R>| {

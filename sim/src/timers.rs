@@ -37,7 +37,7 @@ struct Free {
     from: usize,
 }
 
-/// So many timers are found faster by an index than by searching.
+/// This many timers are found faster by an index than by searching.
 const CROWD: usize = 16;
 
 #[derive(Clone)]

@@ -355,7 +355,7 @@ impl From<TableError> for TopologyError {
     }
 }
 
-/// A latency of so many units.
+/// A latency of `value` units.
 fn latency(value: f64, unit: Unit, is_round_trip: bool) -> Option<Duration> {
     let nanos = value * unit.nanos() / if is_round_trip { 2.0 } else { 1.0 };
     let longest = LATENCY_MAX.as_nanos() as f64;

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use counting::allocations;
 
-/// So many jobs are always there.
+/// The number of jobs that are always there.
 const JOBS: u64 = 40;
 
 /// Runs a job for every one that is done.

@@ -33,9 +33,9 @@ pub enum Conduct {
 pub enum Misbehaviour {
     /// It does not send them.
     Silent,
-    /// They arrive so much later.
+    /// They arrive this much later.
     Delay(Duration),
-    /// They arrive a second time, so much later.
+    /// They arrive a second time, this much later.
     Replay(Duration),
     /// The protocol rewrites them, with its [lie](seedbed_contract::Protocol::lie) of this name.
     Lie(Arc<str>),

@@ -3,10 +3,10 @@
 use petgraph::unionfind::UnionFind;
 use seedbed_contract::{NodeId, Overlay};
 
-/// The most nodes for which the diameter is exact. The time for that grows with the nodes times the links.
+/// The maximum number of nodes for which the diameter is exact. The time for that grows with the nodes times the links.
 pub const EXACT_DIAMETER_NODES_MAX: u32 = 10_000;
 
-/// The most hops on a shortest path between two nodes that have a path.
+/// The maximum number of hops on a shortest path between two nodes that have a path.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Diameter {
     /// The overlay has at most [`EXACT_DIAMETER_NODES_MAX`] nodes.
@@ -19,9 +19,9 @@ pub enum Diameter {
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 #[non_exhaustive]
 pub struct Figures {
-    /// The fewest neighbours of a node.
+    /// The minimum number of neighbours of a node.
     pub degree_min: usize,
-    /// The most neighbours of a node.
+    /// The maximum number of neighbours of a node.
     pub degree_max: usize,
     /// The number of parts that have no link between them.
     pub components: u32,

@@ -58,7 +58,7 @@ pub enum Generator {
 }
 
 impl Generator {
-    /// Checks that there is such a graph with so many nodes, and that it is not too large.
+    /// Checks that there is such a graph with `nodes` nodes, and that it is not too large.
     ///
     /// # Errors
     /// A sentence that names the wrong parameter.
@@ -210,7 +210,7 @@ fn random_regular(nodes: u32, degree: u32, draws: &mut Draws) -> Vec<Link> {
 /// Gives each node `degree` stubs, and links random pairs of them, unless they make a loop or a second link. Returns `None` if
 /// only such pairs are left.
 fn pair_stubs(nodes: u32, degree: u32, draws: &mut Draws) -> Option<Vec<Link>> {
-    /// After so many useless pairs in a row, all pairs are examined.
+    /// After this many useless pairs in a row, all pairs are examined.
     const MISSES_MAX: u32 = 100;
     let FirstRound { mut links, mut stubs } = pair_all_stubs(nodes, degree, draws);
     // Only the links between nodes that still have stubs can be in the way.

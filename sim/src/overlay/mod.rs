@@ -15,5 +15,5 @@ pub use figures::{Diameter, EXACT_DIAMETER_NODES_MAX, Figures};
 pub use file::GraphFile;
 pub use generate::Generator;
 
-/// The most links of an overlay.
+/// The maximum number of links of an overlay.
 pub const LINKS_MAX: u64 = 50_000_000;

@@ -13,13 +13,13 @@ use super::light::{FIBRE_KM_PER_S, Position};
 use super::{LATENCY_MAX, LINKS_MAX, MapKeys, REGIONS_MAX, TopologyError, excerpt, malformed, name};
 use latency::{LENGTHS, Sayings};
 
-/// The most elements and texts of a document: a node of the Topology Zoo takes about twenty.
+/// The maximum number of elements and texts of a document: a node of the Topology Zoo takes about twenty.
 const XML_NODES_MAX: u32 = 1_000_000;
 /// The longest tag: an XML parser compares its attributes pair by pair.
 const TAG_MAX: usize = 1 << 16;
-/// The most namespace declarations: each may be copied into every element below it.
+/// The maximum number of namespace declarations: each may be copied into every element below it.
 const NAMESPACES_MAX: usize = 64;
-/// The most keys: each may have a default for every node and link.
+/// The maximum number of keys: each may have a default for every node and link.
 const KEYS_MAX: usize = 1_000;
 
 /// What a GraphML text says about places and links.

@@ -41,7 +41,7 @@ impl Position {
     }
 }
 
-/// The time of light in so many kilometres of fibre.
+/// The time of light in the given `kilometres` of fibre.
 pub(super) fn travel(kilometres: f64) -> Duration {
     Duration::from_nanos(libm::round(kilometres / FIBRE_KM_PER_S * 1e9) as u64)
 }

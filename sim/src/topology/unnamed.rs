@@ -138,7 +138,7 @@ impl Square<'_> {
     fn is_matrix(self) -> bool {
         let has_diagonal = (0..self.count).any(|region| self.latency(region, region).is_some());
         let is_symmetric = || self.pairs().all(|(from, to)| self.cell(from, to) == self.cell(to, from));
-        // A half that leaves out its diagonal has the latencies between neighbours there, which may be the least, too.
+        // A half that leaves out its diagonal has the latencies between neighbours there, which may be the smallest, too.
         !has_diagonal || is_symmetric() || !self.is_half() && self.has_least_diagonal()
     }
 

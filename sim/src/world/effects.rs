@@ -517,7 +517,7 @@ impl<P: Protocol> World<P> {
         self.other(self.now, node, Other::Blob { life, news });
     }
 
-    /// Uses the disk for so many bytes; gives the time at which it is done.
+    /// Uses the disk for `bytes` bytes; gives the time at which it is done.
     fn device(&mut self, node: NodeId, bytes: u64, syncs: bool) -> u64 {
         let setup = self.setup.clone();
         let now = self.now;

@@ -86,11 +86,11 @@ pub(crate) enum Other<P: Protocol> {
     Streamed {
         ticket: Ticket,
     },
-    /// The node is asked to leave, and runs for so much longer.
+    /// The node is asked to leave, and runs for the further time `grace`.
     Leave {
         grace: Duration,
     },
-    /// The node that leaves stops, once so many of its writes are durable. `None` stands for all so far.
+    /// The node that leaves stops, once the number of its durable writes reaches `writes`. `None` stands for all so far.
     Depart {
         writes: Option<u64>,
     },

@@ -45,7 +45,7 @@ impl Misdeed {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Tampering {
     delay: u64,
-    /// The message arrives a second time, so much later.
+    /// The message arrives a second time, this much later.
     replay: Option<u64>,
 }
 

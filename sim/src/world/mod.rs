@@ -554,7 +554,7 @@ impl<P: Protocol> World<P> {
 
 /// How far ahead in the queue nodes are fetched into the cache.
 const AHEAD: usize = 12;
-/// Nodes that take at most so many bytes together stay in the cache by themselves.
+/// Nodes that take at most this many bytes together stay in the cache by themselves.
 const CACHED_BYTES: usize = 256 << 10;
 /// Bits below the time that order simultaneous events where ties are shuffled.
 const TIE_BITS: u32 = 8;

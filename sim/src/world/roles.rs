@@ -5,7 +5,7 @@ use seedbed_contract::{NodeId, Protocol};
 use super::World;
 use crate::fault::Scene;
 
-/// Up to so many nodes, a look at all of them costs less than the index.
+/// Up to this many nodes, a look at all of them costs less than the index.
 const SCANNED_MAX: u32 = 32;
 
 /// The nodes of some roles. Only a node's steps, its start, its stop and its leave change its role.

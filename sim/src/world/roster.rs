@@ -23,7 +23,7 @@ pub(super) struct Roster {
     founders: u32,
 }
 
-/// A node that leaves looks so often whether its disk still holds back its last messages, in nanoseconds.
+/// The interval at which a node that leaves checks whether its disk still holds back its last messages, in nanoseconds.
 const DEPARTURE_POLL: u64 = 1_000_000;
 
 impl Roster {
@@ -69,7 +69,7 @@ impl Population for Roster {
     }
 
     fn contact(&self, asker: NodeId, dice: &mut Dice<'_>) -> Option<NodeId> {
-        /// Only if so many random numbers miss, the nodes that are up are listed.
+        /// The number of random draws that must miss before the nodes that are up are listed.
         const TRIES: usize = 256;
         let is_fit = |node: &NodeId| *node != asker && self.up.contains(*node);
         let hit = (0..TRIES).map(|_| NodeId(dice.below(self.up.bound()) as u32)).find(is_fit);

@@ -124,7 +124,7 @@ impl InOrder {
     }
 }
 
-/// The nanoseconds that so many bytes take at a rate in bits per second.
+/// The nanoseconds that `bytes` bytes take at a rate in bits per second.
 fn time(bytes: u64, rate: Option<u64>) -> u64 {
     let Some(rate) = rate else { return 0 };
     let bit_nanos = u128::from(bytes) * u128::from(BITS_PER_BYTE * NANOS_PER_SECOND);

@@ -11,7 +11,7 @@ const MS: u64 = 1_000_000;
 /// A kilobyte takes a millisecond.
 const RATE: u64 = 8_000_000;
 
-/// A message of so many kilobytes.
+/// A message with its size in kilobytes.
 #[derive(Clone, Copy, Debug)]
 struct Sending {
     at_ms: u64,

@@ -99,7 +99,7 @@ fn is_matrix(rows: &[Row<'_>]) -> bool {
     is_square && (is_binary() || rows.iter().enumerate().all(|(place, row)| is_in(row.cell(place), &[0.0])))
 }
 
-/// Each node stands beside its degree, and above so many lines with a neighbour each.
+/// Each node stands beside its degree N, and above N lines with a neighbour each.
 fn is_multiline(mut rows: &[Row<'_>]) -> bool {
     let mut heads = 0;
     let mut neighbours = 0;

@@ -49,9 +49,9 @@ impl Countdown {
         self.keys.len()
     }
 
-    /// A flow with the least value.
+    /// A flow with the smallest value.
     pub(super) fn first(&self) -> Option<Remaining> {
-        // At most two groups have the least exponent.
+        // At most two groups have the smallest exponent.
         self.groups
             .iter()
             .take(2)
@@ -139,12 +139,12 @@ impl Class {
     }
 }
 
-/// The least float with the exponent of this positive one.
+/// The smallest float with the exponent of this positive one.
 const fn power_of_two_below(value: f64) -> f64 {
     f64::from_bits((value.to_bits() >> FRACTION_BITS) << FRACTION_BITS)
 }
 
-/// Subtracts an amount so many times, with a few operations for each exponent on the way. The result must be positive.
+/// Subtracts `amount` from `value`, `times` times, with a few operations for each exponent on the way. The result must be positive.
 pub(super) fn subtract_repeatedly(mut value: f64, amount: f64, mut times: u64) -> f64 {
     while times > 0 {
         let floor = power_of_two_below(value);

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::countdown::{Countdown, Remaining};
 use super::{Demand, Fair, FlowId, PortId, completion, side};
 
-/// A port with so many flows gets a crowd. It keeps it until half of them are left.
+/// A port with this many flows gets a crowd. It keeps it until half of them are left.
 pub(super) const CROWD_MIN: usize = 32;
 
-/// The most flows between two ports: one for each lane.
+/// The maximum number of flows between two ports: one for each lane.
 const LANES: usize = 2;
 
 /// The encoding of a rate. Rates are positive, so their encodings have the same order.

@@ -63,7 +63,7 @@ struct Port {
     crowd: Option<Box<Crowd>>,
 }
 
-/// So many flows of a port cannot exceed this rate at their other end.
+/// A number of `flows` of a port that cannot exceed `rate` at their other end.
 #[derive(Clone, Copy, Debug)]
 struct Demand {
     rate: f64,

@@ -55,7 +55,7 @@ impl Blob {
         Self::from_bytes(Bytes::from(bytes.into()))
     }
 
-    /// The same without a copy.
+    /// Like [`new`](Self::new), but without a copy.
     #[must_use]
     pub fn from_bytes(bytes: Bytes) -> Self {
         Self::shared(BlobId(*blake3::hash(&bytes).as_bytes()), bytes)
@@ -99,7 +99,8 @@ impl Blob {
         self.0.bytes.as_deref()
     }
 
-    /// The same without a copy. They are unshared if this was the last clone of the blob.
+    /// Returns the bytes of the blob without a copy, or `None` if it is synthetic. They are unshared if this was the last clone of
+    /// the blob.
     #[must_use]
     pub fn into_bytes(self) -> Option<Bytes> {
         self.0.bytes.clone()

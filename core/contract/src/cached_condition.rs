@@ -19,9 +19,9 @@ pub struct Summary {
 pub enum Scan {
     /// The condition is true.
     Holds,
-    /// It is false, and a change of any node may make it true.
+    /// The condition is false, and a change of any node may make it true.
     Fails,
-    /// It is false until one of these nodes changes, or one that leads before or after its change.
+    /// The condition is false until one of these nodes changes, or one that leads before or after its change.
     ///
     /// Name the last of several such nodes: a broadcast over equal links reaches them in ascending order.
     FailsAt(Vec<NodeId>),
@@ -31,7 +31,7 @@ pub enum Scan {
 #[derive(Clone, Debug, Default)]
 pub struct CachedCondition {
     summaries: Vec<Option<Summary>>,
-    /// No node from this number on has a summary.
+    /// An upper bound of the nodes with a summary: no node from this number on has one.
     end: u32,
     last: Option<Scan>,
 }
@@ -61,7 +61,7 @@ impl CachedCondition {
         matches!(self.last.get_or_insert_with(|| scan(self.end)), Scan::Holds)
     }
 
-    /// Something else that the condition reads has changed.
+    /// Discards the last verdict, because something that the condition reads has changed outside the summaries.
     pub fn outdate(&mut self) {
         self.last = None;
     }

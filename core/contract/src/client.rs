@@ -65,7 +65,7 @@ pub enum ClientInput<R> {
     Reply {
         /// The node.
         from: NodeId,
-        /// Its reply.
+        /// The node's reply.
         reply: R,
     },
     /// A command has found its node down, so it has had no effect.

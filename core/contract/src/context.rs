@@ -27,7 +27,7 @@ pub struct Context<'a, P: Protocol> {
     /// The version of messages and records that all members read: at least [`Protocol::OLDEST`], and [`Protocol::VERSION`]
     /// unless an upgrade is under way. Use kinds that a version has added only if this is that version or a later one.
     pub version: u16,
-    /// [`Protocol::VERSION`], or in the replay of a recording that of the program that made it.
+    /// The version of the program: [`Protocol::VERSION`], or in the replay of a recording that of the program that made it.
     #[doc(hidden)]
     pub program_version: u16,
     overlay: Option<&'a Overlay>,
@@ -59,21 +59,21 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// The same for members that read only this version of messages and records.
+    /// Returns the context for members that read only this version of messages and records.
     #[inline]
     #[must_use]
     pub fn speaking(self, version: u16) -> Self {
         Self { version, ..self }
     }
 
-    /// The same for a node of this overlay.
+    /// Returns the context for a node of this overlay.
     #[inline]
     #[must_use]
     pub fn in_overlay(self, overlay: Option<&'a Overlay>) -> Self {
         Self { overlay, ..self }
     }
 
-    /// The same for a node among these others.
+    /// Returns the context for a node among these others.
     #[inline]
     #[must_use]
     pub fn among(self, population: &'a (dyn Population + Sync)) -> Self {
@@ -294,7 +294,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.embed_with(InSlot::<P::Slot>(slot), run)
     }
 
-    /// The same as [`embed`](Self::embed), for a crate whose protocol can be embedded in protocols that it does not know.
+    /// Like [`embed`](Self::embed), for a crate whose protocol can be embedded in protocols that it does not know.
     /// Such a crate cannot implement [`Embeds`] for them, so it brings a [`Wrap`] of its own.
     pub fn embed_with<C: Protocol>(
         &mut self,

@@ -33,13 +33,13 @@ pub type VoteIn<P> = fn(&<P as Protocol>::Message) -> Option<Vote>;
 /// Whether a node takes these nodes for a quorum.
 pub type IsQuorum<P> = fn(&P, &[NodeId]) -> bool;
 
-/// Gets the `Vec` of the `Subject::Load` of all workloads.
+/// Makes a raw writer from the configuration and the `Vec` of the `Subject::Load` of all workloads.
 type RawWriterOfLoads<P> = fn(&<P as Protocol>::Config, &dyn Any) -> Box<dyn RawWriter<P>>;
 
 /// Further facts about a protocol. Start from [`Default`], and add those that apply.
 #[non_exhaustive]
 pub struct Declarations<P: Protocol> {
-    /// Which values of its metrics win a comparison.
+    /// Which values of the protocol's metrics win a comparison.
     pub directions: Directions,
     /// Whether a command exists only for scenarios, on either engine. A deployed node refuses it. By default, none does.
     pub is_only_for_scenarios: fn(&P::Command) -> bool,
@@ -64,22 +64,22 @@ pub struct Declarations<P: Protocol> {
     /// See [`with_rising_terms`](Self::with_rising_terms).
     #[doc(hidden)]
     pub has_rising_terms: bool,
-    /// The property test adapts its scenario to this.
+    /// The kind of algorithm that a user has written. The property test adapts its scenario to it.
     #[doc(hidden)]
     pub base: Option<Base>,
-    /// The name of the encoding of its messages and records. `None` if no other protocol shares it.
+    /// The name of the encoding of the protocol's messages and records. `None` if no other protocol shares it.
     #[doc(hidden)]
     pub encoding: Option<&'static str>,
     /// Whether the commands of a `Subject::Load` are special to the user's type, so that no built-in protocol gets them.
     #[doc(hidden)]
     pub has_own_commands: fn(&dyn Any) -> bool,
-    /// Lets its parameters default to the machines of a scenario.
+    /// Lets the protocol's parameters default to the machines of a scenario.
     #[doc(hidden)]
     pub fit_to_hardware: Option<FitToHardware<P>>,
-    /// Without it, each simulated job takes one core, and runs to its end.
+    /// What a simulated CPU must know of the protocol's jobs. Without it, each simulated job takes one core, and runs to its end.
     #[doc(hidden)]
     pub job_demands: Option<JobDemands<P>>,
-    /// Without any, a scenario may ask for the latency of any kind.
+    /// The kinds of requests whose latency is a metric of its own. Without any, a scenario may ask for the latency of any kind.
     #[doc(hidden)]
     pub request_kinds: &'static [RequestKind],
     /// Why a request of this kind has failed, although its reply is final and right, as for the download of an absent file.
@@ -214,11 +214,11 @@ impl<P: Protocol> fmt::Debug for Declarations<P> {
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 #[non_exhaustive]
 pub enum Better {
-    /// Small ones, as of a latency.
+    /// Small values win, as of a latency.
     Lower,
-    /// Large ones, as of a throughput.
+    /// Large values win, as of a throughput.
     Higher,
-    /// None, as of a count that also grows with useful work.
+    /// No value wins, as of a count that also grows with useful work.
     Neither,
 }
 

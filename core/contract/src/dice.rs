@@ -37,7 +37,7 @@ pub enum Purpose {
     Layout,
 }
 const PURPOSES: usize = 9;
-/// A run key that begins so staggers timeouts. So hosts and recordings need nothing but the key.
+/// The prefix of a run key that staggers timeouts. So hosts and recordings need nothing but the key.
 const STAGGERED: [u8; 28] = *b"seedbed staggered timeouts 1";
 
 /// The keys of all draws of one run. ChaCha8 makes them from the 256-bit run key.

@@ -41,7 +41,7 @@ pub enum Effect<M, T, A, R, N, J> {
     },
     /// Appends a record to the log.
     Persist {
-        /// The part of the log to which it belongs.
+        /// The part of the log to which the record belongs.
         tag: Tag,
         /// The record.
         record: R,

@@ -3,15 +3,15 @@
 /// What a node holds at one moment.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Footprint {
-    /// The length of its encoded state.
+    /// The length of the node's encoded state.
     pub state_bytes: u64,
-    /// The length of the records on its disk.
+    /// The length of the records on the node's disk.
     pub log_bytes: u64,
-    /// Their number.
+    /// The number of records on the node's disk.
     pub log_records: u64,
-    /// The length of the blobs on its disk.
+    /// The length of the blobs on the node's disk.
     pub blob_bytes: u64,
-    /// How much it must keep: its live data, and what a setting tells it to remember. The protocol chooses the unit.
+    /// How much the node must keep: its live data, and what a setting tells it to remember. The protocol chooses the unit.
     pub needed: u64,
 }
 

@@ -10,13 +10,13 @@ use crate::{NodeId, Protocol, UnusedKey};
 /// The machines of a scenario.
 #[derive(Debug)]
 pub struct Hardware<'a> {
-    /// By node.
+    /// The machine of each node, by its number.
     pub machines: Vec<NodeHardware<'a>>,
     /// Whether `[cpu]` has cores or speeds. It then describes all CPUs, also with the keys that it leaves out.
     pub has_cpu_table: bool,
     /// Whether the discipline is `processor-sharing`.
     pub is_time_shared: bool,
-    /// `None` if nothing limits a link or a node.
+    /// The rates between the nodes. `None` if nothing limits a link or a node.
     pub bandwidths: Option<Bandwidths>,
     /// Whether a node may receive faster from some nodes than from others.
     pub have_senders_unequal_rates: bool,
@@ -33,11 +33,11 @@ pub struct Hardware<'a> {
 /// One machine. `None` means that the scenario does not say.
 #[derive(Debug)]
 pub struct NodeHardware<'a> {
-    /// From its class, `[[cpu.node]]` or `[cpu]`.
+    /// The number of cores, from the node's class, `[[cpu.node]]` or `[cpu]`.
     pub cores: Option<u32>,
-    /// Likewise.
+    /// The speed of the cores, from the node's class, `[[cpu.node]]` or `[cpu]`.
     pub speed: Option<f64>,
-    /// Its class.
+    /// The node's class.
     pub class: Option<NodeClass<'a>>,
     /// `[params]` as it is written.
     pub shared_params: &'a Node,
@@ -46,11 +46,11 @@ pub struct NodeHardware<'a> {
 /// A `[[class]]`.
 #[derive(Clone, Copy, Debug)]
 pub struct NodeClass<'a> {
-    /// Its name.
+    /// The name of the class.
     pub name: &'a str,
-    /// In ascending order.
+    /// The nodes of the class, in ascending order.
     pub members: &'a [NodeId],
-    /// Its own parameters as they are written.
+    /// The class's own parameters as they are written.
     pub params: Option<&'a Node>,
 }
 
@@ -76,14 +76,14 @@ impl NodeHardware<'_> {
 pub struct Bandwidths(Arc<dyn Fn(NodeId, NodeId) -> Option<Rate> + Send + Sync + RefUnwindSafe>);
 
 impl Bandwidths {
-    /// The function takes the sender and the receiver.
+    /// Wraps a function that gives the rate. It takes the sender and the receiver.
     pub fn new(
         between: impl Fn(NodeId, NodeId) -> Option<Rate> + Send + Sync + RefUnwindSafe + 'static,
     ) -> Self {
         Self(Arc::new(between))
     }
 
-    /// `None` without a limit.
+    /// The rate from one node to another. `None` without a limit.
     #[must_use]
     pub fn between(&self, from: NodeId, to: NodeId) -> Option<Rate> {
         self.0(from, to)
@@ -106,11 +106,11 @@ pub type Reconfigure<Config> = Box<dyn Fn(&mut Config) -> Result<(), String>>;
 /// How a core adapts to its machines.
 #[expect(missing_debug_implementations, reason = "its main part is a closure")]
 pub struct Fitting<Config> {
-    /// `None` if the parameters already say all.
+    /// The change of the configuration. `None` if the parameters already say all.
     pub change: Option<Reconfigure<Config>>,
-    /// The parameter that this changes.
+    /// The parameter that `change` changes.
     pub parameter: &'static str,
-    /// Its value that means the same for all nodes, if there is one. A recording needs it.
+    /// The parameter's value that means the same for all nodes, if there is one. A recording needs it.
     pub value: Option<Value>,
     /// What the user should know.
     pub remarks: ModelRemarks,

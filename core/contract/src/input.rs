@@ -12,7 +12,8 @@ use super::{Blob, BlobInput, Protocol};
 #[serde(transparent)]
 pub struct NodeId(pub u32);
 
-/// A derived one is not inlined, and the digest of a large cluster encodes a list of all nodes for each node.
+/// Serialises the number. A derived implementation is not inlined, and the digest of a large cluster encodes a list of all nodes
+/// for each node.
 impl Serialize for NodeId {
     #[inline]
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -65,11 +66,11 @@ pub enum Input<M, T, C, R, J, O> {
     /// A message arrived. Seedbed has verified the sender, but not the content: a faulty node can send
     /// anything.
     Message {
-        /// The node that sent it.
+        /// The node that sent the message.
         from: NodeId,
         /// The message.
         message: M,
-        /// The blob that was sent with it, if there was one.
+        /// The blob that was sent with the message, if there was one.
         blob: Option<Blob>,
     },
     /// A timer fired. A timer that was cancelled or replaced never causes this input.

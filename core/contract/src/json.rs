@@ -81,7 +81,7 @@ impl Json {
 
 /// Gives equal numbers the same form: whole floats become integers.
 fn one_form(value: &mut serde_json::Value) {
-    /// Up to this number (2^53), a 64-bit float can hold every integer.
+    /// The number (2^53) up to which a 64-bit float can hold every integer.
     const WHOLE_MAX: f64 = 9_007_199_254_740_992.0;
     match value {
         serde_json::Value::Number(number) if number.is_f64() => {

@@ -103,9 +103,9 @@ pub trait View<P: Protocol> {
 /// Counts of the writes to a log.
 #[derive(Clone, Copy, Debug)]
 pub struct LogWrites {
-    /// All so far.
+    /// All writes so far.
     pub made: u64,
-    /// Those that are synced.
+    /// The writes that are synced.
     pub durable: u64,
 }
 
@@ -113,7 +113,7 @@ pub struct LogWrites {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct NodeCpu {
-    /// The number of its cores.
+    /// The number of cores.
     pub cores: u32,
     /// The speed of each core. A job of one second takes half a second at speed 2.
     pub speed: f64,
@@ -144,23 +144,23 @@ pub fn all_follow_one_liar<P: Protocol>(
 pub enum Observation<'a, P: Protocol> {
     /// A node reported an event with [`Context::notify`](super::Context::notify).
     Notice {
-        /// The node that reported it.
+        /// The node that reported the event.
         node: NodeId,
         /// The event.
         notice: &'a P::Notice,
     },
     /// A node sent a message. The network may still lose it.
     Sent {
-        /// The node that sent it.
+        /// The node that sent the message.
         from: NodeId,
-        /// The node that should receive it.
+        /// The node that should receive the message.
         to: NodeId,
         /// The message.
         message: &'a P::Message,
     },
     /// A command reached a node.
     Command {
-        /// The node that received it.
+        /// The node that received the command.
         node: NodeId,
         /// The number of the command.
         id: CommandId,
@@ -201,9 +201,9 @@ pub enum Observation<'a, P: Protocol> {
 ///
 /// A probe is cloned with the simulated world, so keep all that it remembers in its fields.
 pub trait Probe<P: Protocol>: Clone + Send {
-    /// By default, a Byzantine node looks like one that has crashed and is left down, so that checks judge only the others.
-    /// The probe then sees nothing of it but the commands that it gets. A probe that measures Byzantine nodes sets this to true, and asks
-    /// [`View::is_byzantine`] before it judges a node.
+    /// Whether the probe sees Byzantine nodes. By default, a Byzantine node looks like one that has crashed and is left down, so
+    /// that checks judge only the others. The probe then sees nothing of it but the commands that it gets. A probe that measures
+    /// Byzantine nodes sets this to true, and asks [`View::is_byzantine`] before it judges a node.
     const SEES_LIARS: bool = false;
 
     /// Whether the probe gets [`RunEvent::RequestEnded`]. The run then keeps a copy of each command until its request ends.
@@ -232,7 +232,8 @@ pub trait Probe<P: Protocol>: Clone + Send {
         let _ = (event, view, findings);
     }
 
-    /// A node has taken a step, whose events follow. A probe of a large cluster can then skip the nodes that have not changed.
+    /// Tells the probe that a node has taken a step, whose events follow. A probe of a large cluster can then skip the nodes that
+    /// have not changed.
     ///
     /// An engine reports either all steps or none, so no result may depend on these calls.
     #[inline]
@@ -360,7 +361,7 @@ pub struct StateSpan {
 pub struct Violation {
     /// The name of the check.
     pub check: &'static str,
-    /// The time at which the probe saw it.
+    /// The time at which the probe saw the violation.
     pub at: Time,
     /// A description of what the probe saw.
     pub message: String,

@@ -12,7 +12,7 @@ const FIRST_WEIGHT: f64 = 1e12;
 pub struct Popularity(Arc<[u64]>);
 
 impl Popularity {
-    /// The key of rank *k* gets a weight in proportion to 1 / *k* ^ `exponent`.
+    /// Makes the weights of `keys` keys. The key of rank *k* gets a weight in proportion to 1 / *k* ^ `exponent`.
     #[must_use]
     pub fn new(keys: u64, exponent: f64) -> Self {
         let mut sum = 0;

@@ -230,7 +230,7 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
         false
     }
 
-    /// Lets that operating system handle an input while the node is down. `now` is the steady clock of the node's last life.
+    /// Lets the node's operating system handle an input while the node is down. `now` is the steady clock of the node's last life.
     fn step_operating_system(
         &self,
         input: SystemInput<&Self::Message>,
@@ -259,7 +259,7 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
         vec![message]
     }
 
-    /// The same for a reply to a client. With `None`, the client gets no reply.
+    /// Like [`lie`](Self::lie), for a reply to a client. With `None`, the client gets no reply.
     fn lie_to_client(&self, lie: &str, reply: Self::Reply, dice: &mut Dice<'_>) -> Option<Self::Reply> {
         let _ = (lie, dice);
         Some(reply)

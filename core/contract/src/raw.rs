@@ -10,7 +10,8 @@ use super::{Duration, NodeId, Observation, Protocol, RunEvent, Time, View};
 /// soon as the row is complete, and the unfinished ones at [`Observation::End`], which it gets once. It sees Byzantine nodes as the
 /// probe does.
 pub trait RawWriter<P: Protocol>: Send {
-    /// All its tables. Each gets a file, even without rows. Seedbed itself writes `run`, `requests`, `nodes`, `links` and `messages`.
+    /// All tables of the writer. Each gets a file, even without rows. Seedbed itself writes `run`, `requests`, `nodes`, `links` and
+    /// `messages`.
     fn tables(&self) -> Vec<RawTable>;
 
     /// Handles what [`Probe::observe`](crate::Probe::observe) gets.
@@ -26,9 +27,9 @@ pub trait RawWriter<P: Protocol>: Send {
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 #[non_exhaustive]
 pub struct RawTable {
-    /// The name of its file, without `.csv`: letters, digits and `_`.
+    /// The name of the table's file, without `.csv`: letters, digits and `_`.
     pub name: &'static str,
-    /// The names of its columns. Those of times and durations end in `_ns`.
+    /// The names of the table's columns. Those of times and durations end in `_ns`.
     pub columns: &'static [&'static str],
 }
 
@@ -59,7 +60,7 @@ pub enum Cell<'a> {
     Integer(u64),
     /// Any other number.
     Number(f64),
-    /// Written as `true` or `false`.
+    /// A truth value, written as `true` or `false`.
     Boolean(bool),
     /// A name or a reason.
     Text(&'a str),

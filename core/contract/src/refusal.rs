@@ -36,7 +36,7 @@ pub enum Refusal {
     /// The node cannot read its own log.
     #[error("the node cannot read its own log: it was written by another version, or is damaged")]
     Unreadable,
-    /// The members cannot be changed so.
+    /// The members cannot be changed as requested.
     #[error(transparent)]
     Members(#[from] MemberError),
     /// Some members could not read the request.
@@ -80,7 +80,7 @@ pub enum MemberError {
     /// There is no change to end.
     #[error("no change of members is under way")]
     NotChanging,
-    /// Such a step needs a joint change.
+    /// The requested step needs a joint change.
     #[error("more than one voter cannot change at once without a joint change")]
     TooMany,
     /// The group would stop.

@@ -25,7 +25,7 @@ const PART: u32 = 0xFFFF;
 pub enum Decoded<'a, M, T, A, R, N, J> {
     /// Appends a record to the log without a sync: see [`Context::write`](super::Context::write).
     Write {
-        /// The part of the log to which it belongs.
+        /// The part of the log to which the record belongs.
         part: Tag,
         /// The record.
         record: &'a R,
@@ -112,13 +112,13 @@ impl Tag {
         if self.0 & !PART == UNSYNCED { Some(Self(self.0 & PART)) } else { None }
     }
 
-    /// The tag of such a record in this part. A part whose number does not fit is synced at once, which loses nothing.
+    /// The tag of an unsynced record in this part. A part whose number does not fit is synced at once, which loses nothing.
     #[inline]
     const fn unsynced(self) -> Self {
         if self.0 <= PART { Self(UNSYNCED | self.0) } else { self }
     }
 
-    /// The same tag in the protocol around an embedded one, whose parts `wrap` renames.
+    /// The tag that stands for this one in the protocol around an embedded one, whose parts `wrap` renames.
     pub(super) fn lifted(self, wrap: impl FnOnce(Self) -> Self) -> Self {
         match self.unsynced_part() {
             Some(part) => wrap(part).unsynced(),

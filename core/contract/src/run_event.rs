@@ -33,7 +33,7 @@ pub enum RunEvent<'a, P: Protocol> {
     /// Each request has one such event; those that are still open come just before the end of the run. A reply may still be on its way
     /// to the client, so the events are not sorted by [`Request::ended`].
     RequestEnded {
-        /// Its client, times and outcome.
+        /// The request's client, times and outcome.
         request: &'a Request,
         /// What the client asked for.
         command: &'a P::Command,
@@ -62,13 +62,13 @@ pub enum RunEvent<'a, P: Protocol> {
     CommandArrived {
         /// The command.
         command: &'a P::Command,
-        /// Where it comes from.
+        /// Where the command comes from.
         sender: Sender,
     },
     /// The scenario names parts of the protocol's metrics. This comes before any observation.
     #[doc(hidden)]
     PartsAsked {
-        /// The findings declare each of them.
+        /// The parts. The findings declare each of them.
         parts: &'a [MetricPart],
     },
 }
@@ -76,11 +76,11 @@ pub enum RunEvent<'a, P: Protocol> {
 /// The client that has sent a command.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Sender {
-    /// The position of its `[[workload]]`, from 0.
+    /// The position of the client's `[[workload]]`, from 0.
     pub workload: u32,
     /// The time that the command has taken from the client to its node.
     pub way_there: Duration,
-    /// The time that a reply takes from there to the client.
+    /// The time that a reply takes from the node to the client.
     pub way_back: Duration,
 }
 
@@ -97,21 +97,21 @@ impl<P: Protocol> Copy for RunEvent<'_, P> {}
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 #[non_exhaustive]
 pub struct Request {
-    /// The ID of its command. A client that retries gives each attempt another ID.
+    /// The ID of the request's command. A client that retries gives each attempt another ID.
     pub id: CommandId,
-    /// The position of its `[[workload]]`, from 0.
+    /// The position of the request's `[[workload]]`, from 0.
     pub workload: u32,
-    /// The client within that workload, as in [`Turn::client`](crate::Turn::client).
+    /// The client within the request's workload, as in [`Turn::client`](crate::Turn::client).
     pub client: u64,
     /// The node to which the last attempt went.
     pub node: Option<NodeId>,
-    /// When the client sent it.
+    /// When the client sent the request.
     pub began: Time,
     /// When the client learns the outcome, or gives up. For an open request, the end of the run.
     pub ended: Time,
-    /// What became of it.
+    /// What became of the request.
     pub outcome: RequestOutcome,
-    /// False if it began in the warm-up, whenever it ended.
+    /// Whether the request is measured. False if it began in the warm-up, whenever it ended.
     pub is_measured: bool,
 }
 

@@ -5,7 +5,7 @@ use crate::{Metric, NodeId};
 /// A metric of a protocol whose probe can also measure it for one workload or class.
 #[derive(Clone, Copy, Debug)]
 pub struct Splittable {
-    /// Its parts have the same unit, kind and direction.
+    /// The whole metric. Its parts have the same unit, kind and direction.
     pub metric: Metric,
     /// What NAME stands for.
     pub by: SplitBy,
@@ -23,11 +23,11 @@ pub enum SplitBy {
 /// A part that a scenario names, and that the probe must fill in.
 #[derive(Clone, Debug)]
 pub struct MetricPart {
-    /// Its own name in the findings.
+    /// The part's own name in the findings.
     pub name: &'static str,
     /// The name of the [`Splittable`] metric.
     pub whole: &'static str,
-    /// What counts for it.
+    /// What counts for the part.
     pub group: Group,
 }
 

@@ -14,13 +14,13 @@ pub struct Step<'a, P: Protocol> {
     pub nodes: u32,
     /// The node's steady clock.
     pub now: Time,
-    /// Its state before the step.
+    /// The node's state before the step.
     pub before: &'a P,
-    /// What it got.
+    /// The input of the step.
     pub input: &'a InputOf<P>,
-    /// What it asked for, in order.
+    /// What the step asked for, in order.
     pub effects: &'a VecDeque<EffectOf<P>>,
-    /// Its state after the step.
+    /// The node's state after the step.
     pub after: &'a P,
 }
 

@@ -36,7 +36,7 @@ pub struct Stopwatch<K = ()> {
 struct Open {
     began: Time,
     unit_ns: f64,
-    /// Findings that declare no metrics have no slots.
+    /// The slot of the duration in the findings. Findings that declare no metrics have no slots.
     slot: Option<usize>,
 }
 

@@ -9,12 +9,12 @@ use crate::settings::Rate;
 /// byte, with a synthetic blob of this length. On any other engine, it is an ordinary message without a blob.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Stream {
-    /// While a stream is under way, a second one with the same key and the same ends does not begin.
+    /// Identifies the stream. While a stream is under way, a second one with the same key and the same ends does not begin.
     pub key: [u64; 3],
     /// The amount of data.
     pub bytes: u64,
-    /// Its rate on a path without any limit.
+    /// The stream's rate on a path without any limit.
     pub rate: Rate,
-    /// Whether it has that rate on every path, and takes no bandwidth from others.
+    /// Whether the stream has `rate` on every path, and takes no bandwidth from others.
     pub is_reserved: bool,
 }

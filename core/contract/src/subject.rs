@@ -324,8 +324,8 @@ pub trait Subject: Protocol {
         let _ = (load, config);
     }
 
-    /// The same with the configuration of each node, which a `[[class]]` may change. It can [note](Files::note) what in the files
-    /// of the commands does not suit the nodes. Seedbed calls this after [`fit`](Self::fit).
+    /// Like [`fit`](Self::fit), with the configuration of each node, which a `[[class]]` may change. It can [note](Files::note)
+    /// what in the files of the commands does not suit the nodes. Seedbed calls this after [`fit`](Self::fit).
     fn fit_to_nodes(load: &mut Self::Load, configs: &[&Self::Config], files: &dyn Files) {
         let _ = (load, configs, files);
     }
@@ -425,7 +425,7 @@ pub struct Gauge {
     pub name: &'static str,
     /// A short description.
     pub about: &'static str,
-    /// A name and a value that tell it apart from others of the same name.
+    /// A name and a value that tell the gauge apart from others of the same name.
     pub label: Option<(&'static str, String)>,
     /// The number.
     pub value: GaugeValue,
@@ -453,7 +453,7 @@ impl Gauge {
         Self { name, about, label: None, value: GaugeValue::Since(time) }
     }
 
-    /// The same with a label.
+    /// Adds a label.
     #[must_use]
     pub fn with(self, name: &'static str, value: impl Into<String>) -> Self {
         Self { label: Some((name, value.into())), ..self }

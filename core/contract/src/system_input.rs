@@ -10,7 +10,7 @@ pub enum SystemInput<Message> {
     ProcessCrash,
     /// The machine has lost its power, and with it all that was not synced.
     PowerFailure,
-    /// The same in the middle of a write.
+    /// The machine has lost its power in the middle of a write.
     TornWrite {
         /// Random bits that decide which part of the unsynced data survives.
         draw: u64,
@@ -21,7 +21,7 @@ pub enum SystemInput<Message> {
     Timer,
     /// A message has arrived while the node is down.
     Message {
-        /// Its sender.
+        /// The sender of the message.
         from: NodeId,
         /// The message.
         message: Message,
@@ -29,7 +29,7 @@ pub enum SystemInput<Message> {
 }
 
 impl<Message> SystemInput<Message> {
-    /// The same input with another form of its message.
+    /// Converts the input's message into another form.
     pub fn map<Other>(self, convert: impl FnOnce(Message) -> Other) -> SystemInput<Other> {
         match self {
             Self::ProcessCrash => SystemInput::ProcessCrash,
@@ -46,14 +46,14 @@ impl<Message> SystemInput<Message> {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct SystemOutput<Message> {
-    /// What it sends, such as the messages that close and refuse connections.
+    /// What the operating system sends, such as the messages that close and refuse connections.
     pub messages: Vec<(NodeId, Message)>,
-    /// It gets [`SystemInput::Timer`] after this time, if the node is still down. Earlier timers stay set.
+    /// The time after which the operating system gets [`SystemInput::Timer`], if the node is still down. Earlier timers stay set.
     pub timer: Option<Duration>,
 }
 
 impl<Message> SystemOutput<Message> {
-    /// These messages, and this timer.
+    /// Makes an output with these messages and this timer.
     #[must_use]
     pub const fn new(messages: Vec<(NodeId, Message)>, timer: Option<Duration>) -> Self {
         Self { messages, timer }

@@ -4,9 +4,9 @@
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct NodeTariff {
-    /// Its power while no core is busy.
+    /// The node's power while no core is busy.
     pub idle_watts: Option<f64>,
-    /// Its power while all cores are busy.
+    /// The node's power while all cores are busy.
     pub busy_watts: Option<f64>,
     /// The price of the whole node for an hour.
     pub price: Option<f64>,

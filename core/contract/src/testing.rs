@@ -26,7 +26,7 @@ use super::{Context, Dice, Duration, Effect, EffectOf, Input, InputOf, Keys, Lif
 pub struct Bench<P: Protocol> {
     /// The state of the node.
     pub node: P,
-    /// What its steady clock shows.
+    /// What the node's steady clock shows.
     pub now: Time,
     me: NodeId,
     keys: Keys,

@@ -10,9 +10,9 @@ pub struct UnusedKey {
     pub path: &'static str,
     /// The cause, as a clause: "only `validation = \"adaptive\"` reads it".
     pub reason: String,
-    /// Whether only the real engine ignores it.
+    /// Whether only the real engine ignores the key.
     pub is_only_real: bool,
-    /// Keys outside `[params]` that may give it an effect again. A scenario that sets one of them gets no warning. A key of
+    /// Keys outside `[params]` that may give the unused key an effect again. A scenario that sets one of them gets no warning. A key of
     /// `[policy]` counts only if it names a custom policy.
     pub unless: &'static [&'static str],
 }
@@ -34,9 +34,9 @@ impl UnusedKey {
 /// The nodes that read a parameter. In a class of other nodes, it has no effect.
 #[derive(Clone, Debug)]
 pub struct Readers {
-    /// What a warning calls them, such as `hubs`.
+    /// What a warning calls the nodes, such as `hubs`.
     pub name: &'static str,
-    /// Their numbers.
+    /// The numbers of the nodes.
     pub nodes: Range<u32>,
     /// Whether one value applies to the whole system, such as that of the present leader.
     pub must_agree: bool,

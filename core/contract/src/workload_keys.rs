@@ -41,7 +41,8 @@ pub trait CommandGenerator<P: Subject>: Send + Sync {
         None
     }
 
-    /// The command that stores one item of these. Without an item, one that changes nothing, and succeeds once the system serves.
+    /// The command that stores one item of the [`preloading`](Self::preloading). Without an item, one that changes nothing, and
+    /// succeeds once the system serves.
     #[doc(hidden)]
     fn preload_command(&self, item: Option<u64>, dice: &mut Dice<'_>) -> Option<P::Command> {
         let _ = (item, dice);

@@ -10,13 +10,13 @@ use crate::{NodeId, Protocol, View};
 /// What a node that is up believes.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Belief {
-    /// Its role.
+    /// The node's role.
     pub role: &'static str,
-    /// Whether it leads.
+    /// Whether the node leads.
     pub leads: bool,
-    /// 0 in an algorithm without terms.
+    /// The node's term; 0 in an algorithm without terms.
     pub term: u64,
-    /// The node itself, if it leads.
+    /// The leader that the node follows: the node itself, if it leads.
     pub leader: Option<NodeId>,
 }
 
@@ -25,9 +25,9 @@ pub struct Belief {
 pub struct Claimant {
     /// The node.
     pub node: NodeId,
-    /// Its term.
+    /// The claimant's term.
     pub term: u64,
-    /// The nodes that it reaches, itself included.
+    /// The nodes that the claimant reaches, itself included.
     pub reached: usize,
 }
 
@@ -66,7 +66,7 @@ impl Census {
         }
     }
 
-    /// A node has started, stopped or taken a step.
+    /// Notes that a node has started, stopped or taken a step.
     #[inline]
     pub fn outdate(&mut self, node: NodeId) {
         if let Some(counted) = self.nodes.get_mut(node.0 as usize)
@@ -76,7 +76,7 @@ impl Census {
         }
     }
 
-    /// A node is paused or has resumed, which also decides whether it reaches its followers.
+    /// Notes that a node is paused or has resumed, which also decides whether it reaches its followers.
     pub fn outdate_with_followers(&mut self, node: NodeId) {
         if self.followed.contains(&node) {
             *self = Self::new(self.nodes.len());

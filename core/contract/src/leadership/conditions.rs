@@ -2,7 +2,7 @@
 
 use crate::{ActiveFault, Check, FaultKind, Protocol, View};
 
-/// Their names and meanings.
+/// The names and meanings of the conditions of all elections.
 pub const ELECTION_CONDITIONS: &[Check] = &[
     Check {
         name: "one-leader",
@@ -36,18 +36,18 @@ const SUCCESSORS_MAX: u32 = 5;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Successors {
     all: u32,
-    /// Those that no lasting fault explains. A slow link or a hanging disk may depose any number of leaders.
+    /// The new leaders that no lasting fault explains. A slow link or a hanging disk may depose any number of leaders.
     unexplained: u32,
 }
 
 impl Successors {
-    /// A node has become leader.
+    /// Counts a node that has become leader.
     pub const fn add(&mut self) {
         self.all += 1;
         self.unexplained += 1;
     }
 
-    /// A node has changed its role or its leader.
+    /// Notes that a node has changed its role or its leader.
     pub fn note_change<P: Protocol>(&mut self, view: &dyn View<P>) {
         let is_crash_or_cut = |fault: &ActiveFault| {
             matches!(fault, ActiveFault::Down(_) | ActiveFault::Links { kind: FaultKind::Cut, .. })

@@ -6,9 +6,9 @@ use crate::NodeId;
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 #[non_exhaustive]
 pub struct Following {
-    /// The leader that it knows. A node with the role `leader` follows itself in any case.
+    /// The leader that the node knows. A node with the role `leader` follows itself in any case.
     pub leader: Option<NodeId>,
-    /// Its term, or 0 if the algorithm has none.
+    /// The node's term, or 0 if the algorithm has none.
     pub term: u64,
     /// The number of voters, if the node knows it. By default, all nodes count that have not reported otherwise.
     #[doc(hidden)]

@@ -53,7 +53,7 @@ pub fn election_metrics() -> (Vec<Metric>, Directions) {
     ([&times, terms::Terms::METRICS, &[Leadership::AVAILABILITY]].concat(), directions)
 }
 
-/// The same metric for nodes that do not say whom they follow. It differs if it depends on whom a leader reaches.
+/// Adapts a metric to nodes that do not say whom they follow. It differs if it depends on whom a leader reaches.
 #[must_use]
 pub fn by_roles(metric: Metric) -> Metric {
     let about = match metric {
@@ -174,7 +174,7 @@ impl Leadership {
         self.effective
     }
 
-    /// The run is over: sets or censors [`FIRST_LEADER`](Self::FIRST_LEADER).
+    /// Sets or censors [`FIRST_LEADER`](Self::FIRST_LEADER) when the run is over.
     pub fn report_first_leader(&self, now: Time, findings: &mut Findings) {
         let name = Self::FIRST_LEADER.name;
         match self.first_leader {
@@ -183,7 +183,7 @@ impl Leadership {
         }
     }
 
-    /// A run begins without a leader. Call this before each observation, because any may be the first.
+    /// Records that a run begins without a leader. Call this before each observation, because any may be the first.
     #[inline]
     pub fn begin(&mut self, findings: &mut Findings) {
         if self.first_leader.is_none() {
@@ -211,17 +211,17 @@ impl Leadership {
         }
     }
 
-    /// A node that believed that it leads has crashed. Call this before the [`update`](Self::update).
+    /// Notes that a node that believed that it leads has crashed. Call this before the [`update`](Self::update).
     pub fn note_crash_of_leader(&mut self, now: Time, findings: &mut Findings) {
         self.election.begin((), now, findings);
     }
 
-    /// A node has become leader. Call this before the [`update`](Self::update).
+    /// Notes that a node has become leader. Call this before the [`update`](Self::update).
     pub fn note_victory(&mut self, now: Time, findings: &mut Findings) {
         self.election.end(&(), now, findings);
     }
 
-    /// The links have changed. Call this before the [`update`](Self::update).
+    /// Notes that the links have changed. Call this before the [`update`](Self::update).
     pub fn note_links<P: Protocol>(&mut self, view: &dyn View<P>) {
         if self.trial.is_none() && view.faults().iter().any(strikes_link) {
             let before = self.effective;
@@ -229,7 +229,7 @@ impl Leadership {
         }
     }
 
-    /// A node or a link has failed. If that has cost the effective leader, a failover begins. Call this after the
+    /// Notes that a node or a link has failed. If that has cost the effective leader, a failover begins. Call this after the
     /// [`update`](Self::update).
     pub fn note_failure(&mut self, now: Time, findings: &mut Findings) {
         if self.first_leader.is_some() && self.unavailable.began() == Some(now) {
@@ -254,7 +254,7 @@ impl Leadership {
         }
     }
 
-    /// The run is over: censors what has not ended, and sets the totals.
+    /// Censors what has not ended when the run is over, and sets the totals.
     pub fn finish(&mut self, now: Time, findings: &mut Findings) {
         self.report_outcome(now, findings);
         self.unavailable.cut_off(now, findings);
@@ -276,7 +276,8 @@ impl Leadership {
     }
 }
 
-/// A fault of links may strike none that a probe knows, such as one that cuts off a second twin.
+/// Whether a fault strikes a link between two different nodes. A fault of links may strike none that a probe knows, such as one
+/// that cuts off a second twin.
 fn strikes_link(fault: &ActiveFault) -> bool {
     matches!(fault, ActiveFault::Links { from, to, .. } if from.iter().any(|one| to.iter().any(|other| one != other)))
 }

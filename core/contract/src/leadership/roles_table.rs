@@ -18,17 +18,17 @@ struct OpenRow {
 }
 
 impl RolesTable {
-    /// Its name and columns.
+    /// The name and the columns of the table.
     pub const TABLE: RawTable =
         RawTable::new("roles", &["node", "role", "term", "leader", "from_ns", "to_ns"]);
 
-    /// Before any node has started.
+    /// Makes the writer, before any node has started.
     #[must_use]
     pub fn new(nodes: u32) -> Self {
         Self { open: vec![None; nodes as usize] }
     }
 
-    /// The node believes this from now on, or is down.
+    /// Records what the node believes from now on. `None` means that it is down.
     pub fn change(&mut self, node: NodeId, belief: Option<Belief>, now: Time, rows: &mut dyn Rows) {
         let Some(open) = self.open.get_mut(node.0 as usize) else { return };
         if open.map(|row| row.belief) == belief {

@@ -57,7 +57,7 @@ impl Stretches {
         self.stopwatch.begin((), last.from, findings);
     }
 
-    /// The run is over, and nobody knows how long the interval would have been.
+    /// Censors the open interval when the run is over: nobody knows how long it would have been.
     pub(super) fn cut_off(&mut self, now: Time, findings: &mut Findings) {
         if let Some(since) = self.began() {
             self.total += now.since(since);

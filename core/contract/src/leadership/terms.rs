@@ -12,7 +12,7 @@ use crate::{Findings, Metric, NodeId, Time};
 pub struct Terms {
     /// Terms that began before this time are left out.
     pub measured_from: Time,
-    /// In the order of their beginning.
+    /// All terms, in the order of their beginning.
     all: Vec<Term>,
     /// The index in `all` of the latest term with each number. A number returns if nodes lose their disks.
     latest: OrderedMap<u64, usize>,
@@ -32,7 +32,7 @@ struct Term {
 }
 
 impl Terms {
-    /// What it measures.
+    /// The metrics of terms and split votes.
     pub const METRICS: &[Metric] = &[
         Metric::total("terms", "", "terms in which a node campaigned; a poll of pre-vote begins none"),
         Metric::number(
@@ -47,7 +47,7 @@ impl Terms {
         ),
     ];
 
-    /// A node has become a candidate in the term with this number.
+    /// Notes that a node has become a candidate in the term with this number.
     pub fn note_campaign(&mut self, candidate: NodeId, number: u64, now: Time) {
         // A node that has lost its disk counts from an earlier number again. It does not take part in the old terms of those numbers.
         let forgotten = self.forgotten.get(&candidate).copied().unwrap_or(0);
@@ -71,7 +71,7 @@ impl Terms {
         }
     }
 
-    /// A node has become leader in the term with this number.
+    /// Notes that a node has become leader in the term with this number.
     pub fn note_victory(&mut self, number: u64) {
         if let Some(&index) = self.latest.get(&number) {
             self.all[index].has_leader = true;
@@ -79,7 +79,7 @@ impl Terms {
         }
     }
 
-    /// A node has started with an empty disk, or with an old copy.
+    /// Notes that a node has started with an empty disk, or with an old copy.
     pub fn note_lost_disk(&mut self, node: NodeId) {
         self.forgotten.insert(node, self.all.len());
     }

@@ -21,7 +21,7 @@ impl Trial {
         }
     }
 
-    /// Healing restarts and resumes nodes before the probe hears of it. What that changes is no part of the trial.
+    /// Ends the trial. Healing restarts and resumes nodes before the probe hears of it. What that changes is no part of the trial.
     pub(super) fn end(&mut self, now: Time) {
         self.changes.pop_if(|(at, _)| *at == now);
         self.is_over = true;

@@ -23,7 +23,7 @@ pub struct Decision {
     pub ready_made: Vec<Definition>,
     /// See [`local`](Self::local).
     pub is_local: bool,
-    /// Whether an experiment on the real engine takes a policy in Python for it.
+    /// Whether an experiment on the real engine takes a policy in Python for this decision.
     #[doc(hidden)]
     pub takes_real_guests: bool,
     /// See [`closed`](Self::closed).
@@ -40,7 +40,7 @@ pub struct Decision {
 pub struct BuiltIn {
     /// The name in `[policy]`.
     pub name: String,
-    /// One line about it.
+    /// One line about the policy.
     pub about: String,
 }
 
@@ -73,7 +73,7 @@ impl Decision {
         }
     }
 
-    /// The same, with the names of `T` as built-in policies. Choosing one of them writes its name to `key`.
+    /// Makes the names of `T` the built-in policies. Choosing one of them writes its name to `key`.
     ///
     /// `T` is declared with [`choice!`](crate::choice!), or with [`variants!`](crate::variants!) if `key` is its tag.
     #[must_use]
@@ -95,7 +95,7 @@ impl Decision {
         }
     }
 
-    /// The same with one more built-in policy. A decision without a key has only one, so choosing it changes nothing.
+    /// Adds one more built-in policy. A decision without a key has only one, so choosing it changes nothing.
     #[must_use]
     pub fn with_built_in(mut self, name: &str, about: &str) -> Self {
         if !self.is_built_in(name) {
@@ -104,34 +104,34 @@ impl Decision {
         self
     }
 
-    /// The same with a key that only built-in policies follow. Setting it is reported if none of them runs.
+    /// Adds a key that only built-in policies follow. Setting it is reported if none of them runs.
     #[must_use]
     pub fn tuned_by(mut self, key: Key) -> Self {
         self.tuned_by.push(key);
         self
     }
 
-    /// The same with a policy that comes with the protocol, and is written like a custom one.
+    /// Adds a policy that comes with the protocol, and is written like a custom one.
     #[must_use]
     pub fn with_ready_made(mut self, definition: Definition) -> Self {
         self.ready_made.push(definition);
         self
     }
 
-    /// The same for a decision that each node makes for itself, and on which no stored data depends. Deployed nodes may then
+    /// Marks a decision that each node makes for itself, and on which no stored data depends. Deployed nodes may then
     /// have different policies, and change them at a restart.
     #[must_use]
     pub fn local(self) -> Self {
         Self { is_local: true, ..self }
     }
 
-    /// The same for a decision that has only the policies that come with the protocol. Seedbed offers users no way to write one.
+    /// Marks a decision that has only the policies that come with the protocol. Seedbed offers users no way to write one.
     #[must_use]
     pub fn closed(self) -> Self {
         Self { is_closed: true, ..self }
     }
 
-    /// The same for a decision whose ready-made and custom policies work only in the simulator. The real engine and deployed
+    /// Marks a decision whose ready-made and custom policies work only in the simulator. The real engine and deployed
     /// nodes refuse them with this reason, which is a clause.
     #[must_use]
     pub fn simulated_only(self, reason: &'static str) -> Self {

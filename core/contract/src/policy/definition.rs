@@ -24,7 +24,7 @@ pub struct Definition {
     pub version: u16,
     /// See [`Policy::ABOUT`].
     pub about: String,
-    /// The table of its parameters.
+    /// The table of the policy's parameters.
     pub params: Shape,
     /// See [`Policy::metrics`].
     pub metrics: Vec<Metric>,
@@ -97,7 +97,7 @@ pub struct Configured {
 }
 
 impl Configured {
-    /// `params` includes the defaults, and `make` returns the state before the first decision.
+    /// Makes a configured policy. `params` includes the defaults, and `make` returns the state before the first decision.
     pub fn new<K: Kind + ?Sized>(
         params: StoredValue,
         make: impl Fn() -> Box<dyn Object<K>> + Send + Sync + 'static,

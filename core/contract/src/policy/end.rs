@@ -13,7 +13,7 @@ pub struct EndHooks<'a> {
     calls: u64,
 }
 
-/// No node has this number, so the hooks repeat none of a node's draws.
+/// The node number for the draws of the hooks. No node has it, so the hooks repeat none of a node's draws.
 const NO_NODE: NodeId = NodeId(u32::MAX);
 
 /// The hooks of a run that ends at this time. What they measure goes into `findings`.

@@ -97,7 +97,7 @@ impl RefUnwindSafe for Policies {}
 /// The custom policies that a scenario or cluster has chosen: at most one of each kind. Built-in ones are not among them.
 #[derive(Clone, Debug, Default)]
 pub struct Policies {
-    /// In the alphabetical order of their kinds.
+    /// The policies, in the alphabetical order of their kinds.
     chosen: Vec<Chosen>,
     are_deployed: bool,
 }
@@ -170,7 +170,7 @@ impl Policies {
         state
     }
 
-    /// The same for a deployed node.
+    /// Marks the policies as those of a deployed node.
     #[must_use]
     pub fn deployed(self) -> Self {
         Self { are_deployed: true, ..self }

@@ -18,11 +18,11 @@ const BLOCK: usize = 1 << 9;
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 #[non_exhaustive]
 pub enum Measure {
-    /// It is added to a number.
+    /// The value is added to a number.
     Add,
-    /// It replaces a number, or continues a series.
+    /// The value replaces a number, or continues a series.
     Set,
-    /// It is one more sample.
+    /// The value is one more sample.
     Sample,
 }
 
@@ -77,7 +77,7 @@ pub struct Meter {
     first: u64,
     /// The number of the next measurement.
     next: u64,
-    /// All but the last one are full.
+    /// The measurements, in blocks. All but the last block are full.
     blocks: VecDeque<Arc<Vec<Measurement>>>,
 }
 
@@ -99,7 +99,7 @@ impl Meter {
         Self { first: count, next: count, ..Self::new(self.kind, self.declared.clone()) }
     }
 
-    /// The kind of its policy.
+    /// The kind of the meter's policy.
     #[must_use]
     pub const fn kind(&self) -> &'static str {
         self.kind
@@ -179,7 +179,7 @@ impl MeterReader {
         }
     }
 
-    /// A node has stopped. The meters of its next life begin anew.
+    /// Notes that a node has stopped. The meters of its next life begin anew.
     pub fn end_life(&mut self, node: NodeId) {
         self.unread.retain(|origin, _| origin.node != Some(node));
     }

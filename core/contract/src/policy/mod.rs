@@ -54,7 +54,7 @@ pub trait Policy: Clone + Serialize + DeserializeOwned + Send + Sync + 'static {
     const NAME: &'static str;
     /// One line about the policy, for `seedbed list`.
     const ABOUT: &'static str = "";
-    /// Raise it when the decisions or the state change. Deployed nodes refuse data of another version.
+    /// The version of the policy. Raise it when the decisions or the state change. Deployed nodes refuse data of another version.
     const VERSION: u16 = 1;
     /// The parameters in `[policy.params.KIND]`. Declare them with [`settings!`](crate::settings!), or use `()`.
     type Params: Setting + Send + Sync + 'static;
@@ -72,7 +72,7 @@ pub trait Policy: Clone + Serialize + DeserializeOwned + Send + Sync + 'static {
         Directions::new()
     }
 
-    /// The run has reached its end. The policy may set metrics, and save what it has learned to a file.
+    /// Called when the run has reached its end. The policy may set metrics, and save what it has learned to a file.
     ///
     /// A replicated policy gets one call in each run, on a copy from the replica that is furthest ahead. If each node has a policy of its
     /// own, that of each node that is up gets one. Hunts, deployed nodes and the repetitions of a run make no such call.

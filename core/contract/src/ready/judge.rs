@@ -236,7 +236,7 @@ impl Judge {
         }
     }
 
-    /// A command has reached a node.
+    /// Notes that a command has reached a node.
     pub fn command(&mut self, node: NodeId, id: CommandId, now: Time) {
         let is_needed =
             if self.is_healed { self.has_progress && !self.has_progressed } else { self.has_answered };
@@ -247,32 +247,32 @@ impl Judge {
         }
     }
 
-    /// The same for a command whose success would not show progress.
+    /// Like [`command`](Self::command), for a command whose success would not show progress.
     pub fn minor_command(&mut self, node: NodeId, id: CommandId, now: Time) {
         if !self.is_healed {
             self.command(node, id, now);
         }
     }
 
-    /// A node has replied to a command.
+    /// Notes that a node has replied to a command.
     pub fn reply(&mut self, id: CommandId, answer: Answer) {
         if let Some(command) = self.open.remove(&id) {
             self.has_progressed |= command.is_after_healing && answer == Answer::Done;
         }
     }
 
-    /// A command needs no reply any more, because its client has got one to another attempt.
+    /// Notes that a command needs no reply any more, because its client has got one to another attempt.
     pub fn withdraw(&mut self, id: CommandId) {
         self.open.remove(&id);
     }
 
-    /// A node has stopped. Its view and its connections to clients are gone.
+    /// Notes that a node has stopped. Its view and its connections to clients are gone.
     pub fn down(&mut self, node: NodeId) {
         self.views.remove(&node);
         self.open.retain(|_, command| command.node != node);
     }
 
-    /// The run has healed.
+    /// Notes that the run has healed.
     pub const fn heal(&mut self) {
         self.is_healed = true;
     }

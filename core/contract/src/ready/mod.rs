@@ -44,10 +44,10 @@ pub const LINEARIZABLE: Check = Check {
 /// A condition on [`Claim::View`].
 pub const CONVERGED: Check =
     Check { name: "converged", about: "all nodes that are not left down are up, and have the same view" };
-/// A condition that needs no claims. A command counts until its node stops.
+/// The condition that commands from before the healing have replies. It needs no claims. A command counts until its node stops.
 pub const ANSWERED: Check =
     Check { name: "answered", about: "every command that has reached a node before the healing has a reply" };
-/// A condition that needs no claims. The clients must continue after the healing.
+/// The condition that a command succeeds after the healing. It needs no claims. The clients must continue after the healing.
 pub const PROGRESS: Check =
     Check { name: "progress", about: "a command that has reached a node after the healing has succeeded" };
 
@@ -65,7 +65,7 @@ pub enum Claim {
     },
     /// This node leads. See [`ONE_LEADER_PER_TERM`].
     Leader {
-        /// The term in which it leads.
+        /// The term in which the node leads.
         term: u64,
     },
     /// A key has a value, at all nodes and permanently. See [`AGREEMENT`].
@@ -74,7 +74,7 @@ pub enum Claim {
         topic: &'static str,
         /// The key.
         key: u64,
-        /// Its value.
+        /// The key's value.
         value: u64,
     },
     /// A reader has got an item of a feed. Its first item may have any position, and items may come again. See [`NO_GAPS`].
@@ -102,7 +102,7 @@ pub enum Claim {
     Initialised,
     /// Another claim, whose value is a [`fingerprint`].
     WithText {
-        /// That claim.
+        /// The claim that the text belongs to.
         claim: Box<Claim>,
         /// What a violation shows instead of the fingerprint.
         text: ValueText,
@@ -120,7 +120,7 @@ pub enum Claim {
         position: u64,
         /// The entry, as in [`Claim::Stored`].
         value: u64,
-        /// The number of nodes of which a majority must have it.
+        /// The number of nodes of which a majority must have the entry.
         voters: u32,
     },
 }
@@ -141,7 +141,7 @@ impl Claim {
         Self::View(fingerprint(view)).with_text(ValueText::of(&view))
     }
 
-    /// The same claim, with a text for its value.
+    /// Adds a text for the claim's value.
     #[must_use]
     pub fn with_text(self, text: ValueText) -> Self {
         Self::WithText { claim: self.into(), text }
@@ -155,7 +155,8 @@ pub fn fingerprint(value: &(impl Hash + ?Sized)) -> u64 {
     hasher.0
 }
 
-/// The hashers of the standard library may change with its version, and fingerprints are part of a run's digest.
+/// The hasher for fingerprints. The hashers of the standard library may change with its version, and fingerprints are part of a
+/// run's digest.
 struct Fingerprint(u64);
 
 impl Fingerprint {

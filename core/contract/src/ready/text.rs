@@ -58,7 +58,7 @@ impl PartialEq for Claimed {
 }
 
 impl Claimed {
-    /// Its text in a message that also shows another value. Two values may differ only in what their texts leave out.
+    /// The value's text for a message that also shows another value. Two values may differ only in what their texts leave out.
     pub(super) fn beside(&self, other: Option<&Self>) -> String {
         match &self.text {
             None => self.number.to_string(),

@@ -35,7 +35,7 @@ pub struct Votes {
 }
 
 impl Votes {
-    /// A message with a vote leaves its node.
+    /// Notes that a message with a vote leaves its node.
     pub fn note(&mut self, from: NodeId, to: NodeId, vote: Vote, now: Time, findings: &mut Findings) {
         let (term, candidate) = match vote {
             Vote::ForReceiver { term } => (term, to),

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 pub struct Grant {
     /// The name of the service.
     pub service: String,
-    /// What the user may do there.
+    /// What the user may do in the service.
     pub level: Level,
-    /// Empty for the whole service.
+    /// The prefix of the names that the grant covers. Empty for the whole service.
     #[serde(default)]
     pub prefix: String,
 }

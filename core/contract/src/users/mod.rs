@@ -31,7 +31,7 @@ pub struct User {
 pub struct Key {
     /// A random number.
     pub id: u64,
-    /// When it expires, in seconds since 1970.
+    /// When the key expires, in seconds since 1970.
     pub expires: Option<u64>,
 }
 
@@ -40,8 +40,8 @@ pub struct Key {
 pub struct Credential {
     /// The key.
     pub key: Key,
-    /// Its secret.
+    /// The key's secret.
     pub secret: [u8; 32],
-    /// Its user.
+    /// The key's user.
     pub user: User,
 }

@@ -203,7 +203,7 @@ impl Pair {
     }
 }
 
-/// Whose news it is, with the tag that the notebook gave it.
+/// The side that `news` belongs to, with the tag that the notebook gave it.
 fn side_of(mut news: BlobInput) -> Option<(Side, BlobInput)> {
     let tag = match &mut news {
         BlobInput::Stored { tag, .. }

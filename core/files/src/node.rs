@@ -54,7 +54,7 @@ pub struct Files {
     pub(super) peers: OrderedSet<NodeId>,
     /// The leader that has last answered a heartbeat.
     pub(super) leader: Option<HeardLeader>,
-    /// What it has said, and at which entry.
+    /// The layout that the leader has reported. `layout_index` says at which entry.
     pub(super) layout: Arc<Layout>,
     pub(super) progress: Progress,
     layout_index: u64,
@@ -65,7 +65,7 @@ pub struct Files {
     pub(super) transfers: Transfers,
     pub(super) backlog: Backlog,
     pub(super) turns: Turns,
-    /// For the writes of this gateway. The catalogue has its own.
+    /// The placement of chunks for the writes of this gateway. The catalogue has its own.
     #[serde(skip)]
     pub(super) placement: Placement,
     pub(super) writes: OrderedMap<BlobId, Write>,
@@ -76,12 +76,12 @@ pub struct Files {
     pub(super) shard_reads: OrderedMap<BlobId, ShardRead>,
     pub(super) surveys: OrderedMap<u64, Survey>,
     pub(super) requests: OrderedMap<CommandId, Request>,
-    /// A deployed node has none, and its recorded states stay as they were.
+    /// The downloads of workloads that are under way. A deployed node has none, and its recorded states stay as they were.
     #[serde(skip_serializing_if = "OrderedMap::is_empty")]
     pub(super) downloads: OrderedMap<CommandId, Download>,
     #[serde(skip_serializing_if = "Window::is_unused")]
     pub(super) read_window: Window,
-    /// As long as this node leads.
+    /// The state of the leader, as long as this node leads.
     pub(super) coordinator: Option<Box<Coordinator>>,
 }
 
@@ -89,7 +89,7 @@ pub struct Files {
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct HeardLeader {
     pub(super) node: NodeId,
-    /// When its answer came.
+    /// When the leader's answer came.
     at: Time,
 }
 
@@ -138,7 +138,7 @@ impl EmbedsLog for Files {
     }
 }
 
-/// For programs that call `Context::embed` with this protocol. The node itself uses [`EmbedsLog`].
+/// Embeds the catalogue's log for programs that call `Context::embed` with this protocol. The node itself uses [`EmbedsLog`].
 impl Embeds<Group<Catalogue>> for Files {
     type Slot = ();
 

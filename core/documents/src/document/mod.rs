@@ -96,7 +96,7 @@ impl DocumentState {
         self.collect_and_patch(0, patch, writing)
     }
 
-    /// The same, but first drops the fields that were removed up to the time `settled`.
+    /// Like [`patch`](Self::patch), but first drops the fields that were removed up to the time `settled`.
     pub(crate) fn collect_and_patch(
         &self,
         settled: u64,
@@ -141,7 +141,7 @@ impl DocumentState {
         encoding::restamp(&self.0, stamp).map(|bytes| Self(bytes.into()))
     }
 
-    /// If deletions win, the tombstone begins the epoch with this stamp.
+    /// Deletes the document. If deletions win, the tombstone begins the epoch with the stamp `epoch`.
     fn delete_as_of(&self, epoch: Stamp, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
         let mut parts = self.parts();
         if !parts.is_alive() {

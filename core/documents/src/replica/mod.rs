@@ -96,9 +96,9 @@ pub use parameters::{Ask, Config, Flaw, Load, Parameters, Peers, Tombstones};
 const FULL_PAUSE: Duration = Duration::from_secs(1);
 /// After this many rounds, one round does not rely on claims of others.
 const PROVED_EVERY: u64 = 8;
-/// A checkpoint is not worthwhile below this number of records.
+/// The minimum number of records for which a checkpoint is worthwhile.
 const CHECKPOINT_MIN: u64 = 10_000;
-/// From this version of the protocol on, members review each other.
+/// The first version of the protocol in which members review each other.
 const REVIEWS_SINCE: u16 = 5;
 
 /// The state of a replica.
@@ -109,15 +109,16 @@ pub struct Replica {
     pub(crate) me: NodeId,
     /// All other members, in ascending order.
     others: Vec<NodeId>,
-    /// Whether its driver tells it the members, as that of a deployed node does. Only then can one leave and return.
+    /// Whether the driver tells the replica the members, as that of a deployed node does. Only then can one leave and return.
     #[serde(skip)]
     are_members_told: bool,
-    /// False only while it replays a recording from before [`REVIEWS_SINCE`]. It then acts as those releases did.
+    /// Whether the replica acts as in the present release. False only while it replays a recording from before [`REVIEWS_SINCE`].
+    /// It then acts as those releases did.
     #[serde(skip)]
     is_upgraded: bool,
     #[serde(skip)]
     reviews: Reviews,
-    /// The members that are its neighbours, if the scenario has an overlay.
+    /// The members that are neighbours of this replica, if the scenario has an overlay.
     #[serde(skip)]
     neighbours: Option<Vec<NodeId>>,
     pub(crate) store: Store,
@@ -136,10 +137,10 @@ pub struct Replica {
     due: OrderedSet<Name>,
     /// The number of rounds of anti-entropy so far.
     rounds: u64,
-    /// Set if a custom policy chooses the partners of the rounds.
+    /// The custom policy that chooses the partners of the rounds, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) chooser: Option<Box<Chooser>>,
-    /// Set if a custom policy finds the differences.
+    /// The custom policy that finds the differences, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) reconciler: Option<Box<Instance<dyn ReconcilePolicy>>>,
     /// The collections of the last round that wait for a session, each with the member.
@@ -153,7 +154,7 @@ pub struct Replica {
     holds_off_until: Time,
     /// For each member, its wall clock minus the steady clock of this replica, in milliseconds.
     clocks: OrderedMap<NodeId, u64>,
-    /// The values of `clocks` for its peers, sorted.
+    /// The values of `clocks` for the peers of this replica, sorted.
     #[serde(skip)]
     sorted_clocks: SortedClocks,
     /// The latest clock that more than half of all members have reached; 0 if it is not known.
@@ -163,13 +164,13 @@ pub struct Replica {
     /// Set while the stamps of this replica are far ahead of its own wall clock.
     #[serde(skip_serializing_if = "Option::is_none")]
     lead: Option<StampLead>,
-    /// Set while it has asked only a sample of the members for their clocks.
+    /// Set while the replica has asked only a sample of the members for their clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
     greeting: Option<Greeting>,
     /// The median of the sampled clocks, once enough agree. It stands for each member that has not told its clock.
     #[serde(skip_serializing_if = "Option::is_none")]
     presumed_clock: Option<u64>,
-    /// The round in which it last asked all members whose clocks were ahead.
+    /// The round in which the replica last asked all members whose clocks were ahead.
     #[serde(skip_serializing_if = "Option::is_none")]
     rechecked_in: Option<u64>,
     /// The writes that wait for the clock of a member; none if the replica does not wait.
@@ -191,7 +192,7 @@ pub struct Replica {
     /// The reads whose clients wait until several replicas have answered.
     #[serde(skip_serializing_if = "OrderedMap::is_empty")]
     reads: OrderedMap<SessionId, PendingRead>,
-    /// Set only while a pending write is carried out. It collects the changes, which are then not pushed.
+    /// The changes of the pending write that is being carried out, which are then not pushed. `None` at all other times.
     #[serde(skip)]
     unsent: Option<Vec<Change>>,
     /// For a collection and a number of copies, the change of this replica up to which all tombstones have them.
@@ -212,7 +213,8 @@ pub struct Replica {
     is_full: bool,
 }
 
-/// Lists many lives, because a document is recognised by the life that wrote it. It is never sent.
+/// The version vector of confirmed writes. It lists many lives, because a document is recognised by the life that wrote it. It is
+/// never sent.
 type Confirmed = VersionVector<256>;
 
 /// The index of a collection that sessions compare, for one epoch.
@@ -624,14 +626,14 @@ impl Replica {
         }
     }
 
-    /// With more records in the log, a checkpoint is due.
+    /// The maximum number of records in the log before a checkpoint is due.
     fn records_max(&self) -> u64 {
         let live: usize = self.indexes.values().map(|index| index.set.len()).sum();
         let least = if self.config.parameters.flaw == Flaw::CompactsInPlace { 0 } else { CHECKPOINT_MIN };
         least.max(4 * live as u64)
     }
 
-    /// Writes a checkpoint if the log is several times as long.
+    /// Writes a checkpoint if the log is several times as long as the checkpoint would be.
     fn compact(&mut self, cx: &mut Context<'_, Self>) {
         if self.logged > self.records_max() || self.is_log_large() {
             self.checkpoint(cx);

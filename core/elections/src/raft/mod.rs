@@ -74,7 +74,7 @@ pub struct Raft {
     /// What the replicated log around the election says.
     #[serde(skip_serializing_if = "embedded::Around::is_nothing")]
     around: embedded::Around,
-    /// It changes only the lengths of timeouts.
+    /// How far away a majority of the voters is. It changes only the lengths of timeouts.
     #[serde(skip)]
     distance: Distance,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -84,16 +84,16 @@ pub struct Raft {
 #[derive(Clone, Debug, Serialize)]
 enum Role {
     Follower,
-    /// Asks whether it could win. Holds the nodes that said yes.
+    /// The node asks whether it could win. Holds the nodes that said yes.
     PreCandidate(OrderedSet<NodeId>),
-    /// Holds the nodes that voted for it.
+    /// The node asks for votes. Holds the nodes that voted for it.
     Candidate(OrderedSet<NodeId>),
     Leader(Leadership),
 }
 
-/// A log of this many records is replaced by its last one.
+/// The number of records at which the log is replaced by its last record.
 const RECORDS_MAX: u32 = 64;
-/// An answer to this round proves nothing, because no leader reaches it.
+/// The round in an answer that proves nothing: no leader reaches this round.
 const NO_ROUND: u64 = u64::MAX;
 
 impl Protocol for Raft {

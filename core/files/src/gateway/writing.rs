@@ -60,12 +60,12 @@ const fn upload_of(entry: &Entry) -> Option<u64> {
 }
 
 impl Write {
-    /// None for a file of one chunk.
+    /// The upload to which the chunk belongs. `None` for a file of one chunk.
     pub(crate) const fn upload(&self) -> Option<u64> {
         upload_of(&self.entry)
     }
 
-    /// Whether it is the first chunk of a client's file, and no copy has left this node.
+    /// Whether this write is for the first chunk of a client's file, and no copy has left this node.
     pub(crate) fn may_be_refused(&self, me: NodeId) -> bool {
         matches!(self.waiter, Some(Waiter::Client(_)))
             && !self.is_proposed
@@ -238,7 +238,8 @@ impl Files {
         }
     }
 
-    /// Too few nodes have answered. The writes that wait for this one would each take as long to fail, one after another.
+    /// Gives up a write for which too few nodes have answered, and the writes that wait for it. They would each take as long to
+    /// fail, one after another.
     fn give_up_write(&mut self, id: BlobId, cx: &mut Cx<'_>) {
         if self.writes.get(&id).is_some_and(|write| !write.is_proposed) {
             self.refuse_queued_writes(|queued| queued.blob.id() == id, &FileError::TooFewNodes, cx);
@@ -271,12 +272,12 @@ impl Files {
         }
     }
 
-    /// A node has stored a chunk.
+    /// Handles the receipt of a node that has stored a chunk.
     pub(crate) fn on_stored(&mut self, from: NodeId, id: BlobId, receipt: Receipt, cx: &mut Cx<'_>) {
         self.end_attempt(from, id, Attempt::Stored(receipt), cx);
     }
 
-    /// A node has declined a chunk, because it is full or not ready.
+    /// Handles a node's refusal of a chunk: the node is full or not ready.
     pub(crate) fn on_not_stored(&mut self, from: NodeId, id: BlobId, is_full: bool, cx: &mut Cx<'_>) {
         self.end_attempt(from, id, if is_full { Attempt::Full } else { Attempt::Failed }, cx);
     }

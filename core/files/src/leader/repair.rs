@@ -19,7 +19,7 @@ const EXAMINED_MAX: usize = 2048;
 /// The maximum number of copies that are ordered and not made yet. Their bytes are at most those of `BACKLOG` heartbeats.
 pub(crate) const ORDERED_MAX: usize = 1024;
 const BACKLOG: i64 = 8;
-/// With no more open orders than these, nodes have had time to spare.
+/// The maximum number of open orders at which nodes have had time to spare.
 const STRAGGLERS_MAX: usize = ORDERED_MAX / 16;
 /// The maximum number of misplaced chunks that the leader remembers, and of chunks in a hint.
 const REMEMBERED_MAX: usize = 4096;
@@ -31,7 +31,7 @@ pub(crate) struct Coordinator {
     heard: OrderedMap<NodeId, Time>,
     /// The copies that are ordered and not made yet.
     ordered: OrderedMap<BlobId, Order>,
-    /// The bytes that it may still order in this heartbeat.
+    /// The bytes that the leader may still order in this heartbeat.
     credit: i64,
     /// The messages for each node at the end of this heartbeat.
     copies: OrderedMap<NodeId, Vec<Location>>,
@@ -40,7 +40,7 @@ pub(crate) struct Coordinator {
     misplaced: OrderedSet<BlobId>,
     progress: Progress,
     is_repairing: bool,
-    /// The write quorum that it has last proposed, beside that at the start of its term.
+    /// The write quorum that the leader has last proposed, beside that at the start of its term.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) proposed_quorum: Option<u8>,
     #[serde(skip)]
@@ -51,7 +51,7 @@ pub(crate) struct Coordinator {
     /// The entry at which the memo has last followed the layout.
     #[serde(skip)]
     followed: Option<u64>,
-    /// Whether no chunk lacks copies at that entry.
+    /// Whether no chunk lacks copies at the entry `followed`.
     #[serde(skip)]
     is_complete: bool,
     /// The orders that each node has carried out. Only metrics read it.

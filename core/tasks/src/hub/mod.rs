@@ -161,7 +161,7 @@ impl Hub {
         Self { rules, state, custom: None, early_overrides: Overrides::NONE }
     }
 
-    /// The rules by which it decides now.
+    /// The rules by which the hub decides now.
     #[must_use]
     pub const fn rules(&self) -> &Arc<Rules> {
         &self.rules
@@ -212,7 +212,7 @@ impl Hub {
         outputs
     }
 
-    /// The same for an event and its random number, with the outputs added to others.
+    /// Like [`apply`](Self::apply), for an event and its random number. Appends the outputs to `outputs`.
     pub fn decide(&mut self, at: Time, draw: u64, event: &Event, outputs: &mut Vec<Output>) {
         let mut sliced = SlicedEvent::default();
         while !sliced.advance(self, (at, draw), event, outputs, &mut { usize::MAX }) {}

@@ -43,25 +43,25 @@ choice! {
 pub struct Candidate {
     /// The identity of the worker.
     pub who: Identity,
-    /// The number of its cores; at least one.
+    /// The number of the worker's cores; at least one.
     pub cores: u32,
     /// The number of cores that no copy and no task in its line needs.
     pub free_cores: u32,
     /// The number of cores that copies and waiting tasks need. Can exceed the worker's cores.
     pub taken_cores: u64,
-    /// The amount of its memory.
+    /// The amount of the worker's memory.
     pub ram: Bytes,
     /// The memory that no copy and no task in its line needs.
     pub free_ram: Bytes,
-    /// The number of its copies and of the tasks in its line.
+    /// The number of the worker's copies and of the tasks in its line.
     pub copies: u32,
     /// The trust in the worker, by DistriCloud's rule.
     pub trust: Fixed,
-    /// The time until its current and waiting work is done, if spread evenly over its cores.
+    /// The time until the worker's current and waiting work is done, if spread evenly over its cores.
     pub occupied: Duration,
     /// The time to transfer the task's data to the worker.
     pub transfer: Duration,
-    /// The time that the task's work takes there.
+    /// The time that the task's work takes on the worker.
     pub takes: Duration,
 }
 

@@ -11,15 +11,15 @@ use crate::{Down, Loss, Watch};
 pub struct CrashPoint {
     /// The node.
     pub node: NodeId,
-    /// Its steps count from this time on.
+    /// The time from which the node's steps count.
     pub from: Time,
     /// The number of the step, from 1.
     pub step: u64,
-    /// The effects of that step that still happen. Lazy records do not count.
+    /// The effects of the step that still happen. Lazy records do not count.
     pub effects: usize,
-    /// What its disk loses.
+    /// What the node's disk loses.
     pub loss: Loss,
-    /// How long it stays down, if not until the world heals.
+    /// How long the node stays down, if not until the world heals.
     pub lasts: Option<Duration>,
 }
 

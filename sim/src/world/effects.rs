@@ -13,7 +13,7 @@ use crate::disk::{DiskCompletion, DurableEffect, GatedEffect, GatedTimer, record
 use crate::network::{Fate, Passage};
 use crate::watch::{Drop, Watch, tell_true_kind};
 
-/// A message's ordinal is its step and its place within that step, which has this many bits. So it needs no
+/// The number of bits for a message's place within its step. A message's ordinal is its step and that place. So it needs no
 /// counter in the state of its node, and stays the same while the message waits for the disk.
 pub(super) const SENDS_BITS: u32 = 24;
 
@@ -221,7 +221,7 @@ impl<P: Protocol> World<P> {
         watch.reply(self, node, id, reply);
     }
 
-    /// What waited for writes that are durable now leaves the node.
+    /// Sends the messages and replies that waited for writes that are durable now.
     pub(super) fn release_gated(&mut self, node: NodeId, watch: &mut impl Watch<P>) {
         let durable = self.rare_of(node).and_then(|rare| rare.disk.as_ref()).map_or(0, |disk| disk.durable);
         while let Some(gated) = self.rare(node).gated.pop_front_if(|gated| gated.needs <= durable) {
@@ -235,7 +235,7 @@ impl<P: Protocol> World<P> {
         self.release_timers(node);
     }
 
-    /// A message leaves its node.
+    /// Sends a message from its node.
     #[inline(always)]
     pub(super) fn transmit(
         &mut self,
@@ -307,7 +307,7 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// A message takes the link to its receiver, and a copy takes that to the receiver's twin. `lose` hears of each that gets lost.
+    /// Passes a message over the link to its receiver, and a copy over that to the receiver's twin. `lose` hears of each that gets lost.
     pub(super) fn pass_links(
         &mut self,
         parcel: Parcel<P::Message>,
@@ -334,7 +334,7 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// A message comes once or twice, perhaps damaged, perhaps with a blob.
+    /// Queues the arrival of a message: once or twice, perhaps damaged, perhaps with a blob.
     pub(super) fn push_packed(
         &mut self,
         passage: Passage,
@@ -478,7 +478,7 @@ impl<P: Protocol> World<P> {
         self.other(at, node, Other::Disk { life, done: DiskCompletion::Load(news) });
     }
 
-    /// The disk has done what it was asked, which shows once no stall holds it back.
+    /// Handles work that the disk has completed, which shows once no stall holds it back.
     pub(super) fn disk_did(&mut self, node: NodeId, done: DiskCompletion, watch: &mut impl Watch<P>) {
         let now = self.now;
         let disk = self.disk(node);
@@ -488,7 +488,7 @@ impl<P: Protocol> World<P> {
         self.finish_operation(node, done, watch);
     }
 
-    /// A stall is over, unless another one lasts longer.
+    /// Ends a stall of the disk, unless another one lasts longer.
     pub(super) fn unstall(&mut self, node: NodeId, watch: &mut impl Watch<P>) {
         let now = self.now;
         let disk = self.disk(node);

@@ -74,7 +74,7 @@ pub(crate) enum Other<P: Protocol> {
         peer: NodeId,
         up: bool,
     },
-    /// A node that has not started yet does.
+    /// A node that has not started yet starts.
     Start,
     /// The operating system of a node that is down has something to do.
     SystemTimer,
@@ -114,7 +114,7 @@ pub(crate) enum Other<P: Protocol> {
     Ran {
         life: u16,
         job: P::Job,
-        /// By the clock of the node's CPU.
+        /// When the job is done, by the clock of the node's CPU.
         done: u64,
     },
     /// A CPU that is shared may have done a job.

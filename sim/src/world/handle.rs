@@ -13,9 +13,9 @@ use crate::watch::{Drop, Watch, tell_true_kind};
 /// How many inputs may wait for a node that is held: messages and commands that come on top are lost.
 const INBOX_MAX: usize = 1 << 16;
 
-/// Says in the digest that a timer, not a message, came up.
+/// The digest tag for timers, as opposed to messages.
 pub(super) const TIMER: u64 = 1 << 63;
-/// And that it was something else.
+/// The digest tag for events other than messages and timers.
 const OTHER: u64 = 1 << 62;
 
 impl<P: Protocol> World<P> {
@@ -156,7 +156,7 @@ impl<P: Protocol> World<P> {
         class.and_then(|class| class.step_cost.as_ref()).or(self.setup.step_cost.as_ref())
     }
 
-    /// A step takes its time: only when it is over does anything of it leave the node.
+    /// Lets a step take its time: only when it is over does anything of it leave the node.
     #[cold]
     pub(super) fn compute(&mut self, node: NodeId, step: u64) {
         let life = self.slots[node.0 as usize].life;
@@ -171,7 +171,7 @@ impl<P: Protocol> World<P> {
         self.other(done, node, Other::Idle { life });
     }
 
-    /// The CPU has done a step. If its node is paused, that shows when it continues.
+    /// Ends a step that the CPU has done. If its node is paused, that shows when it continues.
     #[cold]
     pub(super) fn finish_step(&mut self, node: NodeId, watch: &mut impl Watch<P>) {
         let (now, step) = (self.now, self.slots[node.0 as usize].steps.wrapping_sub(1));
@@ -249,8 +249,8 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// What comes to a node that stands still waits, except what its devices did, which work on, and the
-    /// refusal of a record, which it must know before anything else.
+    /// Takes an event for a node, or queues it if the node stands still. All events wait, except what its devices did, which work
+    /// on, and the refusal of a record, which it must know before anything else.
     #[cold]
     fn enqueue_or_take(&mut self, route: Route, body: Body<P>, watch: &mut impl Watch<P>) {
         let is_urgent = |other: &Other<P>| {
@@ -302,7 +302,7 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// What waited for a node, or would have to, is lost.
+    /// Drops an event that waited for a node, or would have to.
     pub(super) fn abandon(&mut self, to: NodeId, source: u32, body: &Body<P>, watch: &mut impl Watch<P>) {
         if source != NOBODY {
             self.drop_message(NodeId(source), to, Drop::Down, watch);

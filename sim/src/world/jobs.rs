@@ -7,7 +7,7 @@ use crate::cpu::{Cpu, CpuModel};
 use crate::watch::Watch;
 
 impl<P: Protocol> World<P> {
-    /// A job comes to the CPU.
+    /// Hands a job to the node's CPU.
     pub(super) fn run_job(&mut self, node: NodeId, job: P::Job) {
         let cost = (self.job_runner.cost)(self.config_of(node), &job);
         if !cost.is_zero() {
@@ -41,7 +41,7 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// The jobs that a node has given up lose their shares. Those that have cores of their own run to their end.
+    /// Takes the shares of the CPU from the jobs that a node has given up. Those that have cores of their own run to their end.
     #[cold]
     pub(super) fn withdraw_jobs(&mut self, node: NodeId) {
         let Some(mut cpu) = self.rare(node).cpu.take() else { return };
@@ -63,7 +63,7 @@ impl<P: Protocol> World<P> {
             .map_or_else(CpuModel::default, |nth| cpus[nth])
     }
 
-    /// A pause has moved the time at which the next job is done.
+    /// Plans the end of the next job anew, because a pause has moved it.
     pub(super) fn resume_shared_cpu(&mut self, node: NodeId) {
         if let Some(Cpu::Sharing(sharing)) = self.rare(node).cpu.as_deref_mut()
             && let Some(at) = sharing.renew_entry()
@@ -72,7 +72,7 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// The CPU works on while its node is busy; an outcome is an input like any other.
+    /// Ends the jobs that a shared CPU has done. The CPU works on while its node is busy; an outcome is an input like any other.
     #[cold]
     pub(super) fn served(&mut self, node: NodeId) {
         let (now, life) = (self.cpu_time(node), self.slots[node.0 as usize].life);

@@ -30,7 +30,7 @@ pub(super) struct Liar {
 #[derive(Clone, Debug)]
 struct Misdeed {
     number: u64,
-    /// In ascending order. `None` means all nodes and all clients.
+    /// The receivers that the misbehaviour affects, in ascending order. `None` means all nodes and all clients.
     to: Option<Arc<[NodeId]>>,
     how: Misbehaviour,
 }
@@ -57,7 +57,7 @@ impl Tampering {
     }
 }
 
-/// Set in the life of the dice for lies, so that they do not repeat the draws of the step.
+/// The bit that is set in the life of the dice for lies, so that they do not repeat the draws of the step.
 const LIFE_OF_LIES: u32 = 1 << 31;
 
 impl<P: Protocol> World<P> {

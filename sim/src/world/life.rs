@@ -131,7 +131,7 @@ impl<P: Protocol> World<P> {
         self.tally.records_lost += lost;
     }
 
-    /// A node ends its own process in the middle of its effects.
+    /// Ends the process of a node that halts itself in the middle of its effects.
     #[cold]
     pub(super) fn halt(&mut self, node: NodeId, reason: &str, watch: &mut impl Watch<P>) {
         self.effects.clear();
@@ -214,7 +214,7 @@ impl<P: Protocol> World<P> {
         self.act_for(None, action, watch);
     }
 
-    /// The address of the fault tells its copy of a disk from those of others.
+    /// Carries out one effect of the fault with the address `fault`. The address tells its copy of a disk from those of others.
     fn act_for(&mut self, fault: Option<u64>, action: Action, watch: &mut impl Watch<P>) {
         if !self.is_possible(&action) {
             return;

@@ -122,7 +122,7 @@ impl<P: Protocol> Clone for JobRunner<P> {
 impl<P: Protocol> Copy for JobRunner<P> {}
 
 impl<P: Protocol> JobRunner<P> {
-    /// For protocols without jobs. Every job fails.
+    /// A runner for protocols without jobs. Every job fails.
     #[must_use]
     pub fn none() -> Self {
         Self { cost: |_, _| Duration::ZERO, perform: |_, _, _| None }
@@ -154,7 +154,7 @@ pub struct World<P: Protocol> {
     /// See [`Subject::jobs_max`].
     pub(crate) jobs_max: fn(&P::Config, NodeId) -> Option<u32>,
     pub(crate) job_demands: Option<JobDemands<P>>,
-    /// While the initial data of a workload are being stored, messages take no bandwidth.
+    /// Whether the initial data of a workload are being stored. Meanwhile, messages take no bandwidth.
     pub(crate) is_preloading: bool,
     setup: Arc<Setup>,
     keys: Keys,
@@ -163,10 +163,10 @@ pub struct World<P: Protocol> {
     slots: Vec<Slot<P>>,
     rare: Vec<Option<Box<Rare<P>>>>,
     network: Network,
-    /// Only if nodes have a limited bandwidth.
+    /// The messages that wait for bandwidth. Present only if nodes have a limited bandwidth.
     outgoing: Option<Box<Outgoing<P::Message>>>,
     roster: Roster,
-    /// Only if clients of a large cluster choose nodes by their role.
+    /// The index of nodes by role. Present only if clients of a large cluster choose nodes by their role.
     role_index: Option<Box<RoleIndex>>,
     liars: Liars,
     stage: Stage,
@@ -187,11 +187,11 @@ pub struct World<P: Protocol> {
 /// What a node of a recorded past gets when it starts again.
 struct Deployed<C> {
     config: Arc<C>,
-    /// The members that it was told last, if it was told any.
+    /// The members that the node was told last, if it was told any.
     members: Option<Members>,
 }
 
-/// This is written by hand, because a derive would require `C: Clone`.
+/// Clones the fields. It is written by hand, because a derive would require `C: Clone`.
 impl<C> Clone for Deployed<C> {
     fn clone(&self) -> Self {
         Self { config: self.config.clone(), members: self.members.clone() }
@@ -201,7 +201,7 @@ impl<C> Clone for Deployed<C> {
 /// The parts of the setup that every event needs, stored together.
 #[derive(Clone, Copy, Debug)]
 struct Modes {
-    /// No other mode is on, and the network has a fast path. See [`plain`].
+    /// Whether no other mode is on, and the network has a fast path. See [`plain`].
     is_plain: bool,
     has_unusual_steps: bool,
     is_wire: bool,
@@ -392,7 +392,8 @@ impl<P: Protocol> World<P> {
         self.measured_digest(u64::MAX).digest
     }
 
-    /// Not inlined, so that a system that is optimised for size shares the instance of its event loop.
+    /// The digest, with the size of the encoded states that it covers. Not inlined, so that a system that is optimised for size
+    /// shares the instance of its event loop.
     #[inline(never)]
     pub(crate) fn measured_digest(&self, state_bytes_max: u64) -> MeasuredDigest {
         let mut state_bytes = 0;
@@ -454,7 +455,8 @@ impl<P: Protocol> World<P> {
         has_handled || self.reach(limit, watch)
     }
 
-    /// No event comes before the next fault and before `limit`. Returns true if that fault comes first.
+    /// Moves the clock to the next fault or to `limit`, when no event comes before either. Returns true if the fault comes first,
+    /// and then carries it out.
     #[inline(never)]
     fn reach(&mut self, limit: Time, watch: &mut impl Watch<P>) -> bool {
         let fault = self.faults.next();

@@ -26,7 +26,7 @@ pub(super) struct Outgoing<Message> {
     pub(super) streams: Streams<Message>,
     /// With [`Sharing::InOrder`], the flows of streams. They are apart from messages, so that no heartbeat waits for a gigabyte.
     flows_apart: Option<Fair>,
-    /// By their tickets.
+    /// The waiting messages, by their tickets.
     parcels: Vec<Option<Parcel<Message>>>,
     unused_tickets: Vec<Ticket>,
     /// The time of the next [`Other::Transferred`] in the queue. There may be later ones, which are out of date.
@@ -34,7 +34,7 @@ pub(super) struct Outgoing<Message> {
 }
 
 impl<Message> Outgoing<Message> {
-    /// `None` if no node has a limit.
+    /// Makes the state for a network. `None` if no node has a limit.
     pub(super) fn of(network: &Network, nodes: u32) -> Option<Self> {
         network.access().map(|_| Self::new(network, nodes))
     }
@@ -63,7 +63,7 @@ impl<Message> Outgoing<Message> {
         self.parcels.len() - self.unused_tickets.len()
     }
 
-    /// The message needs the uplink of the node `from`.
+    /// Begins the transfer of a message that needs the uplink of the node `from`.
     pub(super) fn begin(&mut self, from: NodeId, parcel: Parcel<Message>) {
         let Passage { to, at, lane, size, .. } = parcel.passage;
         let ticket = self.unused_tickets.pop().unwrap_or_else(|| {
@@ -121,7 +121,7 @@ impl<P: Protocol> World<P> {
         self.set_transfer_alarm();
     }
 
-    /// A fault has crashed a node, which loses the messages that have not left it completely. A crash within a step does not do
+    /// Drops the messages that have not completely left a node that a fault has crashed. A crash within a step does not do
     /// this: its purpose is that the earlier effects of the step do happen.
     #[cold]
     pub(super) fn abort_transfers(&mut self, node: NodeId, watch: &mut impl Watch<P>) {

@@ -28,11 +28,11 @@ const UNKNOWN: Tag = Tag(u32::MAX);
 /// A life of a node, as its recording begins.
 #[derive(Debug)]
 pub struct RecordedLife<C> {
-    /// Its number.
+    /// The number of the life.
     pub life: Life,
-    /// The keys of its draws.
+    /// The keys of the life's draws.
     pub keys: Keys,
-    /// Its configuration.
+    /// The configuration of the life.
     pub config: Arc<C>,
     /// The configuration for the future, if that is another one.
     pub changed: Option<Arc<C>>,
@@ -57,15 +57,15 @@ struct Open<P: Protocol> {
     keys: Keys,
     /// The state that the same inputs give with the changed configuration.
     twin: Option<P>,
-    /// Whether that state has had the same effects so far, apart from the durations of timers.
+    /// Whether `twin` has had the same effects so far, apart from the durations of timers.
     is_twin_alike: bool,
     /// When each timer fires, and the number of the step and effect that set it.
     timers: HashMap<P::Timer, (u64, (u64, usize)), FixedState>,
-    /// Messages to itself that have left.
+    /// The node's messages to itself that have left.
     own: VecDeque<(P::Message, Option<Blob>)>,
-    /// Jobs, and what it has asked of its blobs.
+    /// The node's jobs, and what it has asked of its blobs.
     work: VecDeque<EffectOf<P>>,
-    /// Oldest first.
+    /// The steps whose writes are not durable yet, oldest first.
     unsynced: VecDeque<UnsyncedStep>,
 }
 
@@ -344,7 +344,7 @@ impl<P: Protocol> Replaying<P> {
         }
     }
 
-    /// A later life gets its records without their tags.
+    /// Remembers the part of the log that a record goes to. A later life gets its records without their tags.
     fn note_part(&mut self, part: Tag, record: &P::Record) {
         self.tags.insert(FixedState::default().hash_one(record), part);
     }
@@ -369,7 +369,7 @@ impl<P: Protocol> Replaying<P> {
         }
     }
 
-    /// The disk has the writes of all steps up to this one.
+    /// Makes the writes of all steps up to `step` durable.
     pub fn sync(&mut self, node: NodeId, step: u64, watch: &mut dyn Watch<P>) {
         while let Some(synced) = self.nodes[node.0 as usize].unsynced.pop_front_if(|it| it.step <= step) {
             self.world.disk(node).commit(synced.writes, false);
@@ -380,7 +380,7 @@ impl<P: Protocol> Replaying<P> {
         }
     }
 
-    /// A node got this message later. If it has left its sender by now, it arrives at that time in every future.
+    /// Plans a message that a node got later. If it has left its sender by now, it arrives at that time in every future.
     pub fn expect(&mut self, at: Time, to: NodeId, (life, ordinal): (Life, u64), input: InputOf<P>) {
         let Input::Message { from, message, blob } = input else { return };
         let Some(sender) = self.world.slots.get(from.0 as usize).filter(|_| from != to) else { return };
@@ -396,7 +396,7 @@ impl<P: Protocol> Replaying<P> {
         }
     }
 
-    /// A node was told the members later. If it has not lived yet, it gets these when it starts.
+    /// Notes the members that a node was told later. If the node has not lived yet, it gets these when it starts.
     pub fn expect_members(&mut self, node: NodeId, members: Members) {
         self.world.deployed[node.0 as usize].members.get_or_insert(members);
     }

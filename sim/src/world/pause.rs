@@ -34,7 +34,7 @@ impl<P: Protocol> World<P> {
         self.go_on(node, watch);
     }
 
-    /// A node starts during a pause. Probes expect that a node which is up has read its log, so it takes its first step. But the
+    /// Starts a node during a pause. Probes expect that a node which is up has read its log, so it takes its first step. But the
     /// effects wait, like those of a step that takes time.
     #[cold]
     pub(super) fn start_paused(&mut self, node: NodeId, start: InputOf<P>, watch: &mut impl Watch<P>) {
@@ -47,7 +47,7 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// The notices of that step do not wait, because probes take their time for that of the step.
+    /// Passes on the notices of the first step of a paused node. They do not wait, because probes take their time for that of the step.
     pub(super) fn pass_on_notices(&mut self, node: NodeId, step: u64, watch: &mut impl Watch<P>) {
         let (notices, others) =
             self.effects.drain(..).partition(|effect| matches!(effect, Effect::Notify { .. }));

@@ -17,7 +17,7 @@ use crate::timers::Expiry;
 use crate::watch::{Drop, Watch, tell_true_kind};
 
 impl<P: Protocol> World<P> {
-    /// Must follow each change of a mode or of the network.
+    /// Decides anew whether the world is plain. Must follow each change of a mode or of the network.
     pub(super) fn review_modes(&mut self) {
         let Modes { is_plain: _, has_unusual_steps, is_wire, is_audit, shuffles_ties, timers_are_late } =
             self.modes;

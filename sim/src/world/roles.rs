@@ -21,7 +21,7 @@ pub(super) struct RoleIndex {
 #[derive(Clone, Debug)]
 struct Holders {
     role: String,
-    /// In ascending order, without second twins.
+    /// The nodes that have the role, in ascending order, without second twins.
     nodes: Vec<NodeId>,
 }
 

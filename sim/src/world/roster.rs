@@ -49,7 +49,7 @@ impl Roster {
         self.ever_up.contains(node)
     }
 
-    /// Returns false if that is known already.
+    /// Notes that an outage has covered the node's first start. Returns false if that is known already.
     pub(super) fn note_missed_start(&mut self, node: NodeId) -> bool {
         self.missed_start.insert(node)
     }

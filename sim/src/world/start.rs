@@ -58,7 +58,7 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// The time for a node's first start has come. If an outage covers it, the end of that outage starts it.
+    /// Starts a node when the time for its first start has come. If an outage covers that time, the end of the outage starts it.
     pub(super) fn start_unless_crashed(&mut self, node: NodeId, watch: &mut impl Watch<P>) {
         if !self.lasting.keeps_down(node) || self.stage != Stage::Begun {
             self.begin_life(node, watch);

@@ -28,12 +28,13 @@ pub(super) struct Streams<Message> {
     tickets: BTreeMap<Address, Ticket>,
     /// With [`Sharing::InOrder`], the streams that want each port. Only the oldest one flows.
     turns: BTreeSet<(Port, Ticket)>,
-    /// By sender and receiver, for the links with many streams.
+    /// The shares of the links with many streams, by sender and receiver.
     shares: BTreeMap<(NodeId, NodeId), Share>,
     next_ticket: Ticket,
 }
 
-/// The map owns its messages. By itself, it would also ask them for `RefUnwindSafe`, and a world would do so, too.
+/// Declares the streams unwind safe: the map owns its messages. By itself, it would also ask them for `RefUnwindSafe`, and a world
+/// would do so, too.
 impl<Message: std::panic::UnwindSafe> std::panic::UnwindSafe for Streams<Message> {}
 
 /// The rate of each stream on a link.
@@ -71,9 +72,9 @@ struct Carried<Message> {
 
 #[derive(Clone, Copy)]
 enum Stage {
-    /// For the end of a partition, or for its turn.
+    /// The stream waits for the end of a partition, or for its turn.
     Waiting,
-    /// The share `delivery` of its bits gets through.
+    /// The stream flows, and the share `delivery` of its bits gets through.
     Flowing { flow: StreamFlow, rate_max: f64, delivery: f64 },
     /// The last bit has left.
     Arriving,
@@ -168,7 +169,7 @@ impl<P: Protocol> World<P> {
         if takes_turns { uplink.or(downlink) } else { None }
     }
 
-    /// A stream has begun or ended. Sets the rates of this one, and of those that depend on it.
+    /// Sets the rates of a stream that has begun or ended, and of those that depend on it.
     fn pace_around(&mut self, mut address: Address, mut ticket: Option<Ticket>) {
         loop {
             self.pace(address, ticket);
@@ -254,7 +255,7 @@ impl<P: Protocol> World<P> {
         (carried.bits_left, carried.stage) = (bits_left, Stage::Waiting);
     }
 
-    /// The last bit of a stream has left.
+    /// Ends the flow of a stream whose last bit has left.
     #[cold]
     pub(super) fn finish_flow(&mut self, ticket: Ticket, watch: &mut impl Watch<P>) {
         let carried = self.carried(ticket);
@@ -280,7 +281,7 @@ impl<P: Protocol> World<P> {
         self.pace_around(address, None);
     }
 
-    /// The last bit of a stream would arrive now.
+    /// Delivers a stream whose last bit would arrive now, unless its link delivers nothing.
     #[cold]
     pub(super) fn deliver_stream(&mut self, ticket: Ticket) {
         let Some(&Carried { address, .. }) = self.streams().all.get(&ticket) else { return };
@@ -333,7 +334,7 @@ impl<P: Protocol> World<P> {
         self.drop_late(&carried.parcel.passage, why, watch);
     }
 
-    /// A node has stopped. That ends its streams, except those that have completely left it.
+    /// Ends the streams of a node that has stopped, except those that have completely left it.
     pub(super) fn abort_streams_of(&mut self, node: NodeId, watch: &mut impl Watch<P>) {
         let Some(outgoing) = &self.outgoing else { return };
         let is_lost = |Carried { parcel, stage, .. }: &Carried<P::Message>| {
@@ -354,7 +355,7 @@ impl<P: Protocol> World<P> {
         unwanted.into_iter().for_each(|ticket| self.abort_stream(ticket, Drop::Down, watch));
     }
 
-    /// A fault of links has begun or ended.
+    /// Adjusts the streams after a fault of links has begun or ended.
     pub(super) fn review_streams(&mut self) {
         let Some(outgoing) = &self.outgoing else { return };
         for (address, ticket) in outgoing.streams.tickets.clone() {
@@ -371,7 +372,8 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// A message takes a link with a bandwidth. It goes first, so one stream of that link has that much more to send.
+    /// Delays streams for a message that takes a link with a bandwidth. The message goes first, so one stream of that link has that
+    /// much more to send.
     #[cold]
     pub(super) fn delay_streams(&mut self, passage: &Passage) {
         let from = self.identity(passage.from);

@@ -6,7 +6,7 @@ use seedbed_contract::Protocol;
 
 use super::World;
 
-/// This is written by hand, because a derive would require `P::Config: Clone`. Clones share the configuration.
+/// Clones the world. It is written by hand, because a derive would require `P::Config: Clone`. Clones share the configuration.
 impl<P: Protocol> Clone for World<P> {
     fn clone(&self) -> Self {
         Self {

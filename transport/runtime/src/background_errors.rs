@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use seedbed_contract::ordered::OrderedMap;
 
-/// The most different errors that are kept.
+/// Maximum number of different errors that are kept.
 const ERRORS_MAX: usize = 64;
 /// An error that lasts is reported once in this time.
 const REPEAT_AFTER: Duration = Duration::from_secs(60);

@@ -22,7 +22,7 @@ pub fn raise_file_limit() -> u64 {
     current
 }
 
-/// Raises the limit, and checks that it allows so many files for a purpose, such as `16 nodes`.
+/// Raises the limit, and checks that it allows `needed` files for a purpose, such as `16 nodes`.
 ///
 /// # Errors
 /// If the hard limit is too low.

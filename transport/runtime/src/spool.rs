@@ -7,9 +7,9 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use std::{fmt, io, mem, thread};
 
-/// The most bytes that wait for the thread.
+/// Maximum number of bytes that wait for the thread.
 const WAITING_MAX: usize = 4 << 20;
-/// Nobody waits longer for the thread, nor for a write that has taken so long already.
+/// Maximum time to wait for the thread. Nobody waits for a write that has taken this long already.
 const PATIENCE: Duration = Duration::from_millis(500);
 /// After a write, the thread collects items for this time. Waking it for each would cost more than the write.
 const LINGER: Duration = Duration::from_millis(2);

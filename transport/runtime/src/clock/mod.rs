@@ -102,7 +102,7 @@ impl Clock {
         now.checked_add(Span::from_nanos(left)).unwrap_or(now + A_LONG_TIME)
     }
 
-    /// Lets the wall clock jump by so many nanoseconds.
+    /// Lets the wall clock jump by `by` nanoseconds.
     pub fn jump(&mut self, by: i64) {
         self.skew.wall = self.skew.wall.saturating_add(by);
     }

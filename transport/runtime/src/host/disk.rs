@@ -83,7 +83,7 @@ pub(super) enum BlobTask {
 /// What the thread has done.
 #[derive(Debug)]
 pub(super) enum Report {
-    /// Every write up to this number is durable, after a sync that took so long.
+    /// Every write up to this number is durable, after a sync that took this time.
     Durable(u64, Duration),
     /// These writes found no room; those after them wait for [`Disk::accept`].
     Refused(Vec<Write>),

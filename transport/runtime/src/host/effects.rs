@@ -186,7 +186,7 @@ impl<P: Protocol> Node<P> {
     }
 }
 
-/// Most records fit into so many bytes without asking for more.
+/// The initial room for a record, in bytes. Most records fit into it without asking for more.
 const RECORD_ROOM: usize = 512;
 
 /// A record as it goes to the disk.

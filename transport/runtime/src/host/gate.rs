@@ -19,7 +19,7 @@ pub(super) struct Gate<P: Protocol> {
     /// Of all writes, how many are durable.
     durable: u64,
     waiting: VecDeque<(u64, Promise<P>)>,
-    /// The timers that fire when so many writes are durable.
+    /// Timers, each with the number of writes that must be durable before it fires.
     timers: VecDeque<(u64, P::Timer)>,
     /// The last write of each step that is not durable yet.
     steps: VecDeque<(u64, u64)>,

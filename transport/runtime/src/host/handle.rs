@@ -91,7 +91,7 @@ pub(super) enum Ask<P: Protocol> {
 pub(super) enum DiskProgress {
     /// No reply has to wait for it.
     Idle,
-    /// Replies wait for the sync that follows so many others.
+    /// Replies wait for the sync that follows this number of earlier syncs.
     Syncing(u64),
 }
 
@@ -244,7 +244,7 @@ impl<P: Protocol> Handle<P> {
         limit.min(self.limit)
     }
 
-    /// Gives the node a command, and waits so long for the reply, whatever the knob says.
+    /// Gives the node a command, and waits up to `limit` for the reply, whatever the knob says.
     pub(crate) async fn deliver(&self, limit: Duration, command: P::Command) -> Result<P::Reply, Unanswered> {
         let (reply, answer) = oneshot::channel();
         let answered = async {
@@ -271,7 +271,7 @@ impl<P: Protocol> Handle<P> {
         }
     }
 
-    /// Returns when the node has taken no input for this time, or has waited so long for one sync.
+    /// Returns when the node has taken no input for `limit`, or has waited that long for one sync.
     async fn stalled(&self, limit: Duration) {
         let mut deadline = tokio::time::Instant::now() + limit;
         let mut before = None;
@@ -335,12 +335,12 @@ impl LifeHandle {
         self.control(Control::Resume);
     }
 
-    /// Lets its wall clock jump by so many nanoseconds.
+    /// Lets the node's wall clock jump by `by` nanoseconds.
     pub fn jump(&self, by: i64) {
         self.control(Control::Jump(by));
     }
 
-    /// Lets its clocks run so many parts per billion faster than the machine's.
+    /// Lets the node's clocks run `ppb` parts per billion faster than the machine's.
     pub fn drift(&self, ppb: i64) {
         self.control(Control::Drift(ppb));
     }

@@ -87,7 +87,7 @@ impl<P: Protocol> JobRunner<P> {
     }
 }
 
-/// The jobs of one life. Each that runs has a thread; there are at most so many, and a job that is given up keeps its
+/// The jobs of one life. Each that runs has a thread; `limits` bounds their number, and a job that is given up keeps its
 /// own until it really ends: a thread cannot be stopped from outside, only asked to end.
 pub(super) struct Jobs<P: Protocol> {
     services: JobRunner<P>,

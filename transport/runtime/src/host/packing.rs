@@ -13,7 +13,7 @@ use crate::store::StoreError;
 use crate::store::activity::note_progress;
 use crate::store::pack::Pack;
 
-/// The most tasks before a sync.
+/// Maximum number of tasks before a sync.
 const BATCH: usize = 256;
 /// While several clients write blobs up to this size, the writer waits for more of them, for as long as its last commit took.
 const SHORT: usize = 256 << 10;

@@ -1,7 +1,7 @@
 //! Bounds the requests on which a resource works at one time, so that overload causes refusals and not a collapse.
 //!
 //! Further requests wait for a moment, which absorbs bursts and slows down clients that retry at once. When the queue does not
-//! drain, the newest request goes first, because its client is the most likely to wait for the answer (adaptive LIFO: Maurer,
+//! drain, the newest request goes first, because its client is likeliest to wait for the answer (adaptive LIFO: Maurer,
 //! "Fail at Scale", 2015).
 
 use std::collections::VecDeque;
@@ -22,19 +22,20 @@ use tokio::time::{Instant, timeout};
 use super::pace::Allowance;
 use super::problem::Problem;
 
-/// The most concurrent reads, and the most concurrent writes.
+/// Maximum number of concurrent reads, and of concurrent writes.
 const REQUESTS_MAX: usize = 256;
 /// A write with a longer body, or with one of unknown length, is an upload.
 const SHORT_BODY_MAX: u64 = 64 << 10;
-/// The most concurrent uploads that arrive as fast as the node reads them.
+/// Maximum number of concurrent uploads that arrive as fast as the node reads them.
 const UPLOADS_MAX: usize = 64;
-/// An upload for whose client the node has waited so long in total is slow. It takes memory, but little work.
+/// An upload for whose client the node has waited this long in total is slow. It takes memory, but little work.
 const SLOW_AFTER: Duration = Duration::from_millis(500);
 const SLOW_UPLOADS_MAX: usize = 192;
-/// The most requests in a queue, and their longest wait.
+/// Maximum number of requests in a queue.
 const WAITING_MAX: usize = 1_024;
+/// Maximum time for which a request waits in a queue.
 const WAIT_MAX: Duration = Duration::from_secs(1);
-/// A queue whose oldest request has waited so long does not drain.
+/// A queue whose oldest request has waited this long does not drain.
 const CONGESTED_AFTER: Duration = Duration::from_millis(500);
 
 /// The admission control of one resource. Reads, writes and uploads do not wait for each other.

@@ -204,7 +204,7 @@ impl AppState {
         request.map(|body| paced(body, self.limits().request.saturating_mul(2)))
     }
 
-    /// Room for a body of so many bytes; short ones need none.
+    /// Room for a body of `length` bytes; short ones need none.
     async fn room(&self, length: usize) -> Result<Option<OwnedSemaphorePermit>, Problem> {
         if length <= self.limits().body_max {
             return Ok(None);

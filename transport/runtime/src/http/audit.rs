@@ -18,7 +18,7 @@ use super::route::{self, Access, Operation};
 /// The header with which a member marks a request as one step of an action that it records itself. It has no effect in the
 /// request of a client.
 pub const UNAUDITED: &str = "seedbed-unaudited";
-/// Of a path, and of a body, a record keeps so many bytes.
+/// Maximum number of bytes that a record keeps of a path, and of a body.
 const DETAIL_MAX: usize = 4 << 10;
 
 /// A change that somebody has made, or may have made.

@@ -89,7 +89,7 @@ impl Caller {
         }
     }
 
-    /// Whether the caller may do so much with the thing of this name. The empty name stands for the whole service.
+    /// Whether the caller may act at `level` on the thing of this name. The empty name stands for the whole service.
     #[must_use]
     pub fn may(&self, level: Level, name: &str) -> bool {
         self.admitted().is_none_or(|Admitted { credential, claim }| {

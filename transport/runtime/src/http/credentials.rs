@@ -12,11 +12,11 @@ use super::problem::Problem;
 use super::settings::Token;
 use super::users::{Answer, Query, ask};
 
-/// How long a confirmed key counts without another question. So long, a removed key may still work.
+/// How long a confirmed key counts without another question. For this time, a removed key may still work.
 pub(super) const FRESH: Duration = Duration::from_secs(1);
-/// While the service has no quorum, a key counts for so long after its last confirmation.
+/// How long a key counts after its last confirmation, while the service has no quorum.
 const GRACE: Duration = Duration::from_secs(300);
-/// After a question without an answer, requests with that key do not wait for another one for so long.
+/// After a question without an answer, requests with that key do not wait for another one for this time.
 const BACKOFF: Duration = Duration::from_secs(5);
 const CACHED_MAX: usize = 4096;
 /// The beginning of each user key, by which it differs from the token.

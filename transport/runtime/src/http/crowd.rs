@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use axum::http::Extensions;
 use tokio::task::AbortHandle;
 
-/// The most connections that have shown no key. It bounds the memory that strangers can take.
+/// Maximum number of connections that have shown no key. It bounds the memory that strangers can take.
 const STRANGERS_MAX: usize = 1_024;
 
 /// The connection of a request, among the extensions of that request.
@@ -47,7 +47,7 @@ struct Seat {
 }
 
 impl Crowd {
-    /// Whether there is room for one more of at most so many connections. It may end another connection for that.
+    /// Whether there is room for one more connection, with a limit of `most`. It may end another connection for that.
     pub(super) fn make_room(&mut self, most: usize) -> bool {
         if self.0.len() < most.min(STRANGERS_MAX) {
             return true;

@@ -348,7 +348,7 @@ impl HostedNode {
     }
 }
 
-/// A number that the protocol has told at `now`, so many seconds ago.
+/// A number that the protocol has told at `now`, `passed` seconds ago.
 fn figure_of(gauge: &Gauge, now: Time, passed: f64) -> Figure {
     let &Gauge { name, about, .. } = gauge;
     let figure = match gauge.value {

@@ -92,7 +92,7 @@ impl Inside {
         withdrawal::refuse_if_retired(&self.0)
     }
 
-    /// Lets the server trust its credentials for so long from now. After that, the requests of clients wait for the next call.
+    /// Lets the server trust its credentials for `time` from now. After that, the requests of clients wait for the next call.
     /// Before the first call, there is no limit.
     pub fn lease_credentials(&self, time: Duration) {
         self.0.lease().set(time);
@@ -130,7 +130,7 @@ impl Inside {
         self.0.record(record);
     }
 
-    /// Refuses the changes of clients for so long, because the node is about to leave its cloud.
+    /// Refuses the changes of clients for `time`, because the node is about to leave its cloud.
     pub fn close_for(&self, time: Duration) {
         self.0.close_until(Instant::now() + time);
     }

@@ -16,7 +16,7 @@ use hyper::body::{Body as HttpBody, Frame, SizeHint};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-/// A client that sends nothing for so long has stopped sending.
+/// A client that sends nothing for this time has stopped sending.
 const SILENCE: Duration = Duration::from_secs(2);
 
 /// What the handler of a request leaves of its body.

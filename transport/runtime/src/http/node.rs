@@ -181,7 +181,7 @@ pub struct Faults {
     /// Cuts that begin.
     #[serde(default)]
     pub cut: Vec<Cut>,
-    /// The wall clock jumps by so many milliseconds.
+    /// The wall clock jumps by this number of milliseconds.
     #[serde(default)]
     pub clock_jump_ms: i64,
     /// Whether the disk has no room from now on. Without it, the disk stays as it is.

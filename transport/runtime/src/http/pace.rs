@@ -10,7 +10,7 @@ use bytes::Bytes;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
 use tokio::time::{Instant, Sleep};
 
-/// The least rate of a client, in bytes per second. That is an eighth of the share of 32 clients on a link of 2 Mbit/s, because
+/// Minimum rate of a client, in bytes per second. That is an eighth of the share of 32 clients on a link of 2 Mbit/s, because
 /// TCP divides a congested link unevenly.
 pub const MIN_CLIENT_RATE: u32 = 1_000;
 

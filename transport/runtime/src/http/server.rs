@@ -41,10 +41,10 @@ const HEADERS_BESIDE_MAX: usize = 256;
 
 /// The connections that wait to be accepted. The system drops further ones, and their clients wait for seconds.
 const BACKLOG: i32 = 4_096;
-/// The node's other tasks run after so many new connections, so that a burst of handshakes delays no heartbeat.
+/// The node's other tasks run after N new connections, so that a burst of handshakes delays no heartbeat.
 const ACCEPTS_PER_TURN: u64 = 16;
 
-/// The most unsent bytes in a socket. With the system's megabytes, the progress of a slow client would not show for minutes.
+/// Maximum number of unsent bytes in a socket. With the system's megabytes, the progress of a slow client would not show for minutes.
 #[cfg(target_os = "linux")]
 const UNSENT_MAX: u32 = 64 << 10;
 

@@ -135,7 +135,7 @@ impl Default for HttpLimits {
             head: Duration::from_secs(10),
             request: Duration::from_secs(15),
             command: Duration::from_secs(10),
-            // Progress shows only when the buffers on the way have room again, which takes so long at the minimum rate.
+            // Progress shows only when the buffers on the way have room again, which takes this long at the minimum rate.
             write: Duration::from_secs(120),
             heartbeat: Duration::from_secs(10),
             grace: Duration::from_secs(5),

@@ -10,7 +10,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::TlsAcceptor;
 
-/// Of a longer file, only so many bytes are read.
+/// Maximum number of bytes that are read of a file.
 const FILE_MAX: u64 = 1 << 20;
 
 /// A chain of certificates with its private key, from two PEM files. Clones are the same.

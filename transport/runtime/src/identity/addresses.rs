@@ -93,7 +93,7 @@ impl AddressBook {
         self.saved.hints.insert(node, address.into());
     }
 
-    /// The most likely address of a member, if it has moved.
+    /// The likeliest address of a member, if it has moved.
     #[must_use]
     pub fn address_of(&self, node: NodeId) -> Option<&str> {
         self.saved.hints.get(&node).map(String::as_str).or_else(|| self.announced(node))

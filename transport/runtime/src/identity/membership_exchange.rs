@@ -47,7 +47,7 @@ pub enum Caller {
 pub enum ExchangeOutcome {
     /// This node has been let in.
     Joined(NodeId),
-    /// So many statements were news to this node.
+    /// The number of statements that were news to this node.
     Heard(usize),
 }
 

@@ -14,7 +14,7 @@ use tokio::time::sleep;
 
 use super::RosterService;
 
-/// Members that are told at once: so many with a link, and so many without.
+/// Maximum number of members that are told at once: N with a link, and N without.
 const TELLING_MAX: usize = 8;
 /// The first pause before another attempt to tell a member. It doubles up to [`PAUSE_MAX`].
 const PAUSE_MIN: Duration = Duration::from_millis(500);

@@ -354,7 +354,7 @@ impl<'a> Pause<'a> {
         Self { limits, next: limits.reconnect_min.into() }
     }
 
-    /// A connection was up for so long.
+    /// Notes that a connection was up for the time `up`.
     fn after(&mut self, up: Duration) {
         if up >= Duration::from(self.limits.reconnect_reset) {
             self.next = self.limits.reconnect_min.into();

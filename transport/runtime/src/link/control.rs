@@ -14,7 +14,7 @@ pub(super) const HELLO: u8 = KIND_LINK_MIN;
 pub(super) const REFUSE: u8 = KIND_LINK_MIN + 1;
 /// Says nothing but that its sender is there.
 pub(super) const PING: u8 = KIND_LINK_MIN + 2;
-/// So many more bulk frames may come: a u32, little-endian.
+/// The number of further bulk frames that may come: a u32, little-endian.
 pub(super) const CREDIT: u8 = KIND_LINK_MIN + 3;
 /// What the sender tells of itself, for whoever looks at the cluster.
 pub(super) const SUMMARY: u8 = KIND_LINK_MIN + 4;

@@ -100,7 +100,7 @@ impl Outbox {
         is_open
     }
 
-    /// So many of the bytes taken from the queue at this place are leaving.
+    /// Notes that `bytes` of the bytes taken from the queue at `index` are leaving.
     pub(super) fn written(&self, index: usize, bytes: usize) {
         let queue = &mut self.lock().queues[index];
         queue.waiting -= bytes;

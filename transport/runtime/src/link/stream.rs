@@ -111,11 +111,11 @@ pub struct Config {
     pub bulk_runtime: Option<tokio::runtime::Handle>,
 }
 
-/// So many news of connections, and reads that no window covers, may wait for the user of a link. Beyond it, readers wait.
+/// Up to N news of connections, and reads that no window covers, may wait for the user of a link. Beyond it, readers wait.
 const READS_MAX: usize = 64;
 /// The number in the frames of a protocol that has the link for itself.
 const SOLE_SERVICE: u16 = 0;
-/// After so many reads of control lanes in a row, a bulk frame has its turn.
+/// After N reads of control lanes in a row, a bulk frame has its turn.
 const CONTROL_RUN_MAX: u32 = 16;
 
 /// A link over byte streams.

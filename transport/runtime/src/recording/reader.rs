@@ -108,7 +108,7 @@ pub(super) struct Reader {
     buffer: Vec<u8>,
 }
 
-/// After what cannot be read, an entry is looked for in so many bytes,
+/// After what cannot be read, an entry is looked for in the next N bytes,
 const RESUME_MAX: u64 = 4 << 20;
 /// and none that is longer than this.
 const RESUME_LENGTH_MAX: usize = 64 << 10;
@@ -189,7 +189,7 @@ impl Reader {
         }
     }
 
-    /// Reads so many bytes, if they are there. A file that cannot be read further ends like one that is torn.
+    /// Fills `bytes`, if the file has enough left. A file that cannot be read further ends like one that is torn.
     fn fill(&mut self, bytes: &mut [u8]) -> bool {
         let is_there = self.left >= bytes.len() as u64 && self.file.read_exact(bytes).is_ok();
         self.left = if is_there { self.left - bytes.len() as u64 } else { 0 };

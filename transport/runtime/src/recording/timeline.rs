@@ -16,7 +16,7 @@ use super::matching::{Messages, sent};
 use super::reader::{Next, Reader, RecordingError, lives};
 use crate::host::SENDS_BITS;
 
-/// The most steps of all nodes together: each takes up to 40 bytes while the clocks are compared.
+/// Maximum number of steps of all nodes together: each takes up to 40 bytes while the clocks are compared.
 const STEPS_MAX: usize = 50_000_000;
 
 type LifeId = (NodeId, Life);

@@ -44,7 +44,7 @@ impl Drop for End<'_> {
     }
 }
 
-/// One operation of this thread has returned, and the next one begins. So long work, such as a compaction, does not look hung.
+/// One operation of this thread has returned, and the next one begins. Thus long work, such as a compaction, does not look hung.
 pub(crate) fn note_progress() {
     CURRENT.with_borrow(|current| {
         if let Some(activity) = current {

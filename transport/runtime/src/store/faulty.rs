@@ -135,7 +135,7 @@ impl<S: Store> Shared<S> {
         self.disk.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Does something that takes at least so long, and no shorter than a stall.
+    /// Runs `act`, which takes at least the time that `plan` returns, and no shorter than a stall.
     fn act<T>(
         &self,
         plan: impl FnOnce(&mut Disk<S>) -> Result<Duration, StoreError>,

@@ -33,7 +33,7 @@ async fn listen(fixture: &Fixture, path: &str, headers: &str) -> TcpStream {
     stream
 }
 
-/// Reads a stream until it has brought so many events.
+/// Reads a stream until it has brought `count` events.
 async fn heard(stream: &mut TcpStream, count: usize) -> String {
     let mut text = String::new();
     while ids(&text).len() < count {

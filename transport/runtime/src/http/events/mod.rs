@@ -69,7 +69,7 @@ pub struct EventDetails<W = Value> {
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
-    /// A life has begun, with so many records.
+    /// A life has begun, with the number of its records.
     Start,
     /// A life is over.
     Stop,
@@ -176,7 +176,7 @@ pub struct Batch {
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(tag = "why", rename_all = "snake_case")]
 pub enum Gap {
-    /// It was too slow: so many were dropped.
+    /// The reader was too slow, and events were dropped.
     Dropped {
         /// How many.
         missed: u64,
@@ -192,7 +192,7 @@ impl EventLog {
         Self::with_capacity(EVENTS_MAX)
     }
 
-    /// The same, holding so many events.
+    /// An empty log that holds `capacity` events, and is lost with its process.
     #[must_use]
     pub fn with_capacity(capacity: usize) -> Self {
         Self::from_ring(Ring {

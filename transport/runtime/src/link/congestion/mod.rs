@@ -3,7 +3,7 @@
 //! TCP fills the queue at the narrowest point of a path, and the heartbeats of all connections then wait in that queue.
 //! So the sender puts *marks* between its data, the receiver says when each arrived, and the sender keeps the queue short.
 //!
-//! - The queueing delay is the one-way delay above the least recent one, as in LEDBAT (RFC 6817). The offset between the
+//! - The queueing delay is the one-way delay above its recent minimum, as in LEDBAT (RFC 6817). The offset between the
 //!   two clocks cancels out, and traffic in the other direction does not count.
 //! - The window follows the rule of FAST TCP (Wei et al., 2006), with a target delay.
 //! - Data is paced, and the sender lets the queue drain at intervals to measure the empty path, as in BBR. Delay that
@@ -11,7 +11,7 @@
 //!
 //! This module reads no clock and no socket. Times are seconds, and sizes are bytes.
 //!
-//! The least recent delay is that of the last 2 to 4 s. A connection starts at about 1 Mbit/s, and at most triples that in each
+//! The recent minimum of the delay is that of the last 2 to 4 s. A connection starts at about 1 Mbit/s, and at most triples that in each
 //! round trip. An unused window halves every 2 s. Every 2 s, busy connections pause together. If the remaining delay keeps
 //! changing, other traffic fills the queue. The target then rises by up to 200 ms, so that the link keeps a share.
 
@@ -28,7 +28,7 @@ const TARGET: f64 = 0.020;
 const MARK_INTERVAL: f64 = 0.005;
 /// A delay counts as a queue once it has lasted this long. A shorter one is jitter, or a thread that woke late.
 const FILTER: f64 = 0.100;
-/// So much sending time may be made up for at once.
+/// Maximum sending time that may be made up for at once.
 const BURST: f64 = 0.010;
 /// The queue drains whenever the clock of either end passes a multiple of this. So all connections of a machine pause
 /// together, and none takes the queue of the others for a part of the path.
@@ -51,9 +51,9 @@ const DOUBLING_WINDOW: f64 = (128 << 10) as f64;
 const DOUBLING_ROUND_TRIP: f64 = 0.100;
 /// A smaller change of the base delay may be an error of the measurement.
 const SHIFT_MIN: f64 = 0.030;
-/// The most that the queues of others add to the target.
+/// Maximum delay that the queues of others add to the target.
 const TOLERANCE_MAX: f64 = 0.200;
-/// Data leaves at least so much faster than one window per round trip.
+/// Data leaves at a rate of at least N windows per round trip.
 const PACING_GAIN: f64 = 1.25;
 /// The window gets its square root times this on top. That favours small windows, so connections tend to equal shares.
 const FAIRNESS: f64 = 12.0;

@@ -17,7 +17,7 @@ struct Path {
     senders: usize,
     /// The time between the starts of two senders.
     stagger: f64,
-    /// Each mark and acknowledgement takes up to so much longer.
+    /// Maximum extra delay of each mark and acknowledgement.
     jitter: f64,
     /// The size of a token bucket in bytes.
     bucket: f64,

@@ -27,7 +27,7 @@ const READ: usize = 64 << 10;
 const READ_MIN: usize = 16 << 10;
 /// A read between fragments is short, so that most of the next one goes straight into its frame.
 const READ_SHORT: usize = 4 << 10;
-/// A peer may send frames of so many more services than this node has named.
+/// A peer may send frames of up to N more services than this node has named.
 const OTHER_SERVICES_MAX: usize = 16;
 /// An unfinished frame must go on at this rate. Two lanes share the minimum rate, and not always evenly.
 const LANE_RATE_MIN: u64 = MIN_PEER_RATE / 4;

@@ -19,7 +19,7 @@ use crate::link::{Count, DisconnectReason, layout};
 
 /// Shorter pieces are gathered for one write. Longer ones are not copied.
 const GATHERED_MAX: usize = 16 << 10;
-/// Whole frames of so many bytes per service and round trip leave in spite of congestion: heartbeats, votes and the like.
+/// Whole frames of N bytes per service and round trip leave in spite of congestion: heartbeats, votes and the like.
 const EXPRESS: usize = 1 << 10;
 /// More than this is not kept for later when there is nothing to write, in bytes.
 const KEPT_MAX: usize = 64 << 10;

@@ -8,7 +8,7 @@ use seedbed_contract::frame::{self, Header, Sealed};
 
 use super::{FaultPolicy, Frames, Incoming, Passage};
 
-/// What is under way to one node may take so many bytes; beyond it nothing more is taken in for a while.
+/// Maximum number of bytes under way to one node. Beyond it, nothing more is taken in for a while.
 const HELD_MAX: usize = 256 << 20;
 
 /// What is under way to one node.

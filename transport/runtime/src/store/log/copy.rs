@@ -16,7 +16,7 @@ use crate::store::files::{self, failed};
 const PIECE: u64 = 4096;
 /// The number of attempts. One fails if the store leaves old segments behind meanwhile.
 const ATTEMPTS: u32 = 10;
-/// The pause after an attempt grows by so much, because a store removes its old segments over many syncs.
+/// The pause after an attempt grows by this time, because a store removes its old segments over many syncs.
 const PAUSE: std::time::Duration = std::time::Duration::from_millis(50);
 
 /// Copies the store in `from` to the folder `to`, which must not exist.

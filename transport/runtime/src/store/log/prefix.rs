@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use seedbed_contract::Tag;
 
-/// The most places at which a log is cut after one sync, so that no sync waits for many files to be removed.
+/// Maximum number of places at which a log is cut after one sync, so that no sync waits for many files to be removed.
 const CUTS_MAX: usize = 4;
 
 /// What a log knows of its oldest segments.

@@ -141,7 +141,7 @@ impl Writer {
         }
     }
 
-    /// Segments with so many bytes of durable entries were removed.
+    /// Notes that segments with `bytes` bytes of durable entries were removed.
     pub(super) const fn forget(&mut self, bytes: u64) {
         self.used -= bytes;
         self.durable.1 -= bytes;

@@ -15,7 +15,7 @@ use super::Caching;
 use super::segment::{self, BLOCK, Extent, SIZE, SLOTS, TABLE};
 use crate::store::activity::note_progress;
 
-/// The most bytes of one direct write: a chunk of a file, or many short ones.
+/// Maximum number of bytes in one direct write: a chunk of a file, or many short ones.
 const RUN_MAX: usize = 5 << 18;
 
 #[derive(Debug)]

@@ -30,7 +30,7 @@ use crate::background_errors::note_background_error;
 pub const FOLDER: &str = "chunks";
 /// The extension of a segment that the disk could not read.
 const UNREADABLE: &str = "unreadable";
-/// Blobs leave so much of the disk to the logs, or a quarter of a small disk.
+/// The number of bytes of the disk that blobs leave to the logs, or a quarter of a small disk.
 const RESERVE: u64 = 1 << 30;
 
 /// The blobs of a node. One thread writes, and any thread reads.

@@ -158,7 +158,7 @@ struct Silence {
     last_start: Time,
 }
 
-/// A node must have had at least so much time.
+/// Minimum time since the last start of a node before silence is judged.
 const SILENCE_MIN: Duration = Duration::from_millis(500);
 
 impl Onlooker for Silence {

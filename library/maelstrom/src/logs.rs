@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use seedbed_contract::{NodeId, Time};
 use seedbed_framework::commands::progress::Progress;
 
-/// The most bytes of the file of one node.
+/// Maximum size of the file of one node, in bytes.
 const FILE_MAX: usize = 64 << 20;
 
 /// What goes to the terminal, too.

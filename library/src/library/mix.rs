@@ -11,7 +11,7 @@ use crate::opaque::Commands;
 
 /// The number of an act is below this bound.
 const ACT_NUMBERS: u64 = 1000;
-/// A swap expects the value of one of so many commands before it, so that some swaps succeed.
+/// A swap expects the value of one of the N commands before it, so that some swaps succeed.
 const RECENT_VALUES: u64 = 4;
 
 seedbed_contract::settings! {

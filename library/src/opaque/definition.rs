@@ -140,7 +140,7 @@ pub trait Configured: Send + Sync {
         Nature::default()
     }
 
-    /// The most crashes among so many nodes, if a guest is made for the fault model crash-stop.
+    /// Maximum number of crashes among `nodes` nodes, if a guest is made for the fault model crash-stop.
     fn crash_stop(&self, nodes: u32) -> Option<u32> {
         let _ = nodes;
         None

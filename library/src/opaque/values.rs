@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::Measure;
 
-/// The most names that a process reads from recordings, and their greatest length.
+/// Maximum number of names that a process reads from recordings, and their maximum length.
 const NAMES_MAX: usize = 10_000;
 const NAME_MAX: usize = 200;
 

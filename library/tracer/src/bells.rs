@@ -16,9 +16,10 @@ use crate::net::SocketId;
 use crate::scheduler::Tracer;
 use crate::system::{events, sockets};
 
-/// A socket counts as writable while at most a quarter of its buffer is taken. So many bytes take more of the smallest one.
+/// The number of bytes that make a socket unwritable: they take more than a quarter of the smallest buffer.
+/// A socket counts as writable while at most a quarter of its buffer is taken.
 const PLUG_BYTES: usize = 2048;
-/// So many single bytes fit into the usual buffer. Without a limit of its own, a setting of the host would decide.
+/// Maximum number of rings, which are single bytes and fit into the usual buffer. Without this limit, a setting of the host would decide.
 const RINGS_MAX: usize = 256;
 
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]

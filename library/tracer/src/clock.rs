@@ -9,7 +9,7 @@ use crate::Clocks;
 use crate::system::Memory;
 
 pub(crate) const NANOS_PER_SECOND: u64 = 1_000_000_000;
-/// Each reading adds so many nanoseconds, because some programs need two readings to differ.
+/// The nanoseconds that each reading adds, because some programs need two readings to differ.
 pub(crate) const READING_NANOS: u8 = 100;
 /// A thread that reads the clock so often without waiting probably waits for it.
 pub(crate) const READINGS_MAX: u64 = 2000;

@@ -14,17 +14,17 @@ pub enum Failure {
     Exited(ExitStatus),
     /// It has made a system call that would wait in real time, or that would give another result each time.
     Unmodelled(String),
-    /// Some thread has not waited for so long.
+    /// Some thread has not waited for this time.
     Hangs(Duration),
-    /// It has written more than so many bytes.
+    /// The program has written more than this number of bytes.
     Floods(usize),
-    /// It has more than so many threads.
+    /// The program has more than this number of threads.
     TooManyThreads(usize),
     /// The system has refused a request of the tracer.
     System(io::Error),
-    /// Some thread has waited for so long in the kernel, where no other one gets a turn.
+    /// Some thread has waited for this time in the kernel, where no other one gets a turn.
     Blocked(Duration),
-    /// In so much real time, the machine has given it too little CPU time to tell whether it hangs.
+    /// In this real time, the machine has given the program too little CPU time to tell whether it hangs.
     Starved(Duration),
     /// It has gone beyond a limit of its simulated machine, such as "1000 open sockets".
     Limit(String),

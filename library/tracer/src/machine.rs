@@ -11,7 +11,7 @@ use crate::net::{Doubt, Network, Outgoing, Packet, Stack};
 use crate::scheduler::Tracer;
 use crate::{Clocks, Failure, Limits, Output, Refusal};
 
-/// The most events that wait to be taken, besides syncs and pauses.
+/// Maximum number of events that wait to be taken, besides syncs and pauses.
 const EVENTS_MAX: usize = 256;
 
 /// What a machine varies by its seed, within what Linux may do.

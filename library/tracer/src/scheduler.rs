@@ -25,7 +25,7 @@ pub(crate) const VIRTUAL_IDS_FROM: Id = 1 << 22;
 const VIRTUAL_IDS: u32 = 1 << 24;
 /// The numbers of further threads begin so far above that of the first process.
 const THREADS_ABOVE: Id = 1 << 25;
-/// If the order of threads is shuffled, a thread loses its turn at one in so many calls.
+/// If the order of threads is shuffled, a thread loses its turn at one in N calls.
 const CALLS_PER_SWITCH: u32 = 10;
 /// The result of a call that a signal has interrupted, within the kernel.
 const ERESTARTSYS: i64 = 512;

@@ -12,7 +12,7 @@ use crate::usage::Usage;
 
 /// It counts looks and not seconds, so a machine that was suspended kills nobody.
 const BETWEEN_LOOKS: Duration = Duration::from_millis(100);
-/// A run may take so many times its limit in real time. That makes ten minutes of the usual 8 s.
+/// A run may take N times its limit in real time. That makes ten minutes of the usual 8 s.
 const SLOWDOWN_MAX: u32 = 75;
 
 static WATCHED: Mutex<Vec<Watched>> = Mutex::new(Vec::new());
@@ -147,7 +147,7 @@ impl Drop for Watch {
 mod tests {
     use super::*;
 
-    /// The end of a run that gets so many hundredths of a core, with its seconds of real time.
+    /// The end of a run that gets `percent` hundredths of a core, with its seconds of real time.
     fn end(percent: u32, is_runnable: bool) -> String {
         let mut time = RunTime::default();
         let usage = |look: u32| Usage { cpu: BETWEEN_LOOKS * look * percent / 100, is_runnable };

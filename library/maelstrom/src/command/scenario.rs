@@ -18,11 +18,11 @@ const LATENCY_MIN: Duration = Duration::from_micros(50);
 /// comes out one millisecond short. Its published figures for 10 ms can be met only with the same loss.
 const ROUNDED_AWAY: Duration = Duration::from_millis(1);
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// A client of `lin-kv` waits for so many latencies, and at least so long.
+/// The timeout of a client of `lin-kv`, in latencies. It is at least `SHORT_TIMEOUT`.
 const LATENCIES_OF_TIMEOUT: u64 = 10;
 const SHORT_TIMEOUT: Duration = Duration::from_secs(1);
 const QUIET: Duration = Duration::from_secs(10);
-/// The most time in which a client may read all logs. The run ends as soon as all have done so.
+/// Maximum time in which a client may read all logs. The run ends as soon as all have done so.
 const FINAL_POLLS: Duration = Duration::from_secs(3600);
 /// With this gap, no two programs start in the same millisecond, which some take as their seed.
 const START_GAP: Duration = Duration::from_millis(2);

@@ -6,10 +6,11 @@ use seedbed_runner::run::panics::Panic;
 
 use crate::process::{Fault, FaultKind};
 
-/// The most bytes of standard error that are kept, and the most lines of them that are shown.
+/// Maximum number of bytes of standard error that are kept.
 const TAIL_MAX: usize = 4096;
+/// Maximum number of the kept lines that are shown.
 const TAIL_LINES_MAX: usize = 20;
-/// The most bytes of a line that are shown.
+/// Maximum number of bytes of a line that are shown.
 const SHOWN_MAX: usize = 300;
 
 #[derive(Debug)]

@@ -35,7 +35,7 @@ const LAUNCH: &str = "launch";
 const SETUP: &str = "setup";
 /// No other request comes from this client.
 pub(crate) const INIT_CLIENT: u32 = 0;
-/// The most lines of a step's standard error that the incident page shows.
+/// Maximum number of lines of a step's standard error that the incident page shows.
 const SHOWN_LINES_MAX: usize = 20;
 
 /// A program that is about to start. Its node is up already, and keeps all inputs for it.

@@ -7,7 +7,7 @@ use crate::process::{Fault, FaultKind};
 
 /// The longest line, in bytes.
 const LINE_MAX: usize = 8 << 20;
-/// The most lines and bytes within one second of the node's clock. Messages that multiply would else stop the time.
+/// Maximum number of lines and bytes within one second of the node's clock. Messages that multiply would else stop the time.
 const LINES_PER_SECOND_MAX: u64 = 100_000;
 const BYTES_PER_SECOND_MAX: usize = 256 << 20;
 const SECOND: Duration = Duration::from_secs(1);

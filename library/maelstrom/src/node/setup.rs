@@ -7,9 +7,9 @@ use serde_json::Value;
 
 /// The wait for an answer is a number of short ones, so a pause of any length uses up only one of them.
 pub(super) const WAIT: Duration = Duration::from_secs(1);
-/// After so many, a program has failed to answer `init`.
+/// The number of waits after which a program has failed to answer `init`.
 const INIT_WAITS: u32 = 10;
-/// After so many, it may be waiting for another node, or may not answer its topology at all.
+/// The number of waits after which a program may be waiting for another node, or may not answer its topology at all.
 const HOLDING_WAITS: u32 = 2;
 
 /// What a program gets from clients and from nodes.

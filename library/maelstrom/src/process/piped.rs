@@ -12,9 +12,9 @@ use super::pacing::Pacing;
 use super::{Fault, FaultKind, Guardian, Process, Ran, advice};
 
 const POLL: Duration = Duration::from_millis(1);
-/// The most bytes that may wait in each stream.
+/// Maximum number of bytes that may wait in each stream.
 const WAITING_MAX: usize = 16 << 20;
-/// So many polls pass between the exit of a program and its report, unless its streams end before.
+/// The number of polls between the exit of a program and its report, unless its streams end before.
 const POLLS_AFTER_EXIT: u32 = 200;
 
 pub(super) struct Piped {

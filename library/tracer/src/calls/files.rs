@@ -50,7 +50,7 @@ fn is_misdirected(call: &Call, file: &File, is_socket: bool) -> Result<bool, Cal
     Ok(is_listening != matches!(call.name, Sysno::accept | Sysno::accept4))
 }
 
-/// The bytes of a write, or `None` if they are more than so many.
+/// The bytes of a write, or `None` if they are more than `bytes_max`.
 fn content(call: &Call, bytes_max: usize) -> Result<Option<Vec<u8>>, CallError> {
     let transfer = Transfer::of(call)?;
     (transfer.length() <= bytes_max).then(|| transfer.gather(0, transfer.length())).transpose()
@@ -59,7 +59,7 @@ fn content(call: &Call, bytes_max: usize) -> Result<Option<Vec<u8>>, CallError> 
 /// A read that waits.
 pub(crate) struct Reading {
     file: File,
-    /// With `MSG_WAITALL`, the kernel would wait for so many bytes.
+    /// The number of bytes for which the kernel would wait, with `MSG_WAITALL`.
     bytes_min: usize,
     /// How it ends at its deadline.
     overdue: Resume,
@@ -109,7 +109,7 @@ impl Writing {
         }
         match system::poll(&self.file, libc::POLLOUT, 0) {
             0 => Err(ErrorKind::WouldBlock.into()),
-            // A pipe that can be written has room for so many bytes.
+            // A pipe that can be written has room for `PIPE_BUF` bytes.
             libc::POLLOUT => self.file.write(&rest[..rest.len().min(libc::PIPE_BUF)]),
             _ => Err(ErrorKind::BrokenPipe.into()),
         }
@@ -151,7 +151,7 @@ impl Tracer {
             bytes_min: if waits_for_all { Transfer::of(call)?.length() } else { 1 },
             overdue: if waits { Resume::error(libc::EAGAIN) } else { Resume::Proceed },
         };
-        // A socket has no room for so much, so the tracer would wait for ever.
+        // A socket has no room for more bytes than this limit, so the tracer would wait for ever.
         if reading.bytes_min > WAIT_ALL_BYTES_MAX {
             return Err(super::unmodelled(call, " with `MSG_WAITALL` for more than 64 KiB of a Unix socket"));
         }

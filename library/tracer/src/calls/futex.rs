@@ -133,7 +133,7 @@ impl Tracer {
         })
     }
 
-    /// Changes so many of the waiters at a futex, those that have waited longest. Returns how many there were.
+    /// Changes up to `count` of the waiters at a futex, those that have waited longest. Returns how many there were.
     fn for_waiters(
         &mut self,
         key: &Key,

@@ -20,10 +20,11 @@ use crate::{Event, Failure, Refusal};
 
 /// A program without a machine is alone, and may have expected a real server.
 const FOR_NETWORK: &str = " for a network";
-/// If reads are cut, one in so many is, and one in so many writes joins the one before.
+/// If reads are cut, one in N reads is.
 const READS_PER_CUT: u32 = 4;
+/// If reads are cut, one in N writes joins the one before.
 const WRITES_PER_JOIN: u32 = 2;
-/// A program that sends so many datagrams without waiting probably never stops.
+/// A program that sends N datagrams without waiting probably never stops.
 const PACKETS_AT_ONCE_MAX: usize = 100_000;
 
 fn read_address(memory: ProgramMemory, name: Buffer) -> Result<SocketAddr, CallError> {

@@ -68,7 +68,7 @@ impl Tracer {
                 return interfaces::control(call, request, net.host());
             }
             (libc::FIONREAD, Owner::Socket(socket)) => {
-                // The program may rely on getting so many bytes.
+                // The program may rely on getting all bytes that this call reports.
                 self.variation.cuts_reads = false;
                 net.unread_bytes(*socket)?
             }

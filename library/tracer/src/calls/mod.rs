@@ -54,12 +54,12 @@ use crate::scheduler::Tracer;
 use crate::threads::{Call, Resume, Wait};
 use crate::{Event, Failure, Refusal, filter};
 
-/// After so many calls without progress, a thread is in a busy loop. A server may well look at many sockets in a row.
+/// After N calls without progress, a thread is in a busy loop. A server may well look at many sockets in a row.
 const VAIN_CALLS_MAX: u32 = 20;
 const VAIN_CALLS_OF_SERVER_MAX: u32 = 100;
-/// Each further one takes so many nanoseconds, or time would stand still.
+/// The pause for each further call of a busy loop, in nanoseconds. Without it, time would stand still.
 const BUSY_PAUSE: u64 = 1_000_000;
-/// In a server, that pause grows with the loop, up to so many times. Each pause costs a step of the simulator.
+/// Maximum factor by which `BUSY_PAUSE` grows with the loop in a server. Each pause costs a step of the simulator.
 const BUSY_PAUSES_MAX: u32 = 20;
 /// `getrandom` and the random devices may return fewer bytes than a program asks for.
 const RANDOM_BYTES_MAX: u64 = 1 << 20;

@@ -10,7 +10,7 @@ use std::path::Path;
 use crate::system::Id;
 
 const PAUSE_NANOS: u64 = 100;
-/// Each pause costs a step of the simulator. So within a burst, a place has a pause at so many first visits, and then at each doubling.
+/// Within a burst, a place has a pause at its first N visits, and then at each doubling. Each pause costs a step of the simulator.
 const FIRST_VISITS: u64 = 4;
 /// The further places of a burst count as one.
 const PLACES_MAX: usize = 64;

@@ -15,7 +15,7 @@ use crate::system::{self, events};
 use crate::threads::{Call, Resume};
 
 const NANOS_PER_MILLISECOND: u64 = 1_000_000;
-/// The most descriptors in one call.
+/// Maximum number of descriptors in one call.
 const DESCRIPTORS_MAX: u64 = 1 << 16;
 /// For each of the three sets of `select`: what it asks for, and what makes a descriptor ready.
 const SETS: [(i16, i16); 3] =

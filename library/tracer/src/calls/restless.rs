@@ -19,7 +19,7 @@ use crate::system::{self, Id, sockets};
 use crate::threads::{Call, State};
 
 const CALLS_PER_STRETCH: u64 = 30_000;
-/// Only so many calls at the end of a stretch are looked at, so that the others cost nothing.
+/// Only the last N calls of a stretch are looked at, so that the others cost nothing.
 const SAMPLED_CALLS: u64 = 1000;
 /// A loop that polls visits the same few places again and again.
 const POLLED_PLACES_MAX: usize = 50;

@@ -7,7 +7,7 @@ use crate::Failure;
 use crate::scheduler::Tracer;
 use crate::threads::Call;
 
-/// The most segments that one start of a program makes.
+/// Maximum number of segments that one start of a program makes.
 const SEGMENTS_MAX: usize = 1000;
 const NO_DESCRIPTOR: u64 = u64::MAX;
 

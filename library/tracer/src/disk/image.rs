@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 pub(crate) const PAGE_BYTES: u64 = 4096;
 pub(super) const ALL_PAGES: Range<u64> = 0..u64::MAX;
-/// A disk writes so many bytes wholly or not at all.
+/// The number of bytes that a disk writes wholly or not at all.
 const SECTOR_BYTES: u64 = 512;
 
 pub(super) type Page = Arc<[u8; PAGE_BYTES as usize]>;
@@ -23,7 +23,7 @@ pub(super) struct Image {
 /// What has happened to a file between two moments.
 #[derive(Debug)]
 pub(super) struct Change {
-    /// The least length to which it was cut in between.
+    /// The shortest length to which the file was cut in between.
     pub(super) shortest: u64,
     /// Within these numbers, the pages that `pages` lacks have only zeros. Elsewhere, those are unchanged.
     pub(super) replaced: Range<u64>,

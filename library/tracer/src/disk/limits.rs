@@ -12,7 +12,7 @@ use crate::system::Id;
 
 const BYTES_MAX: u64 = 1 << 30;
 const FILES_MAX: usize = 100_000;
-/// The use of the disk is measured after so many bytes or new files.
+/// The number of bytes after which the use of the disk is measured. A new file counts as `BYTES_PER_NEW_FILE`.
 const BYTES_PER_MEASUREMENT: u64 = BYTES_MAX / 8;
 pub(super) const BYTES_PER_NEW_FILE: u64 = BYTES_PER_MEASUREMENT / 10_000;
 /// The unit of `st_blocks`.

@@ -44,8 +44,9 @@ use crate::calls::FileId;
 use crate::clock::NANOS_PER_SECOND;
 use crate::net::Host;
 
-/// Linux writes a file back once it has been dirty for so long, and looks for such files so often.
+/// How long a file is dirty before Linux writes it back.
 const WRITE_BACK_AFTER: u64 = 30 * NANOS_PER_SECOND;
+/// How often Linux looks for files to write back.
 const WRITE_BACK_EVERY: u64 = 5 * NANOS_PER_SECOND;
 /// Lower numbers of inodes are left for the entries `.` and `..` of listings.
 const FIRST_INODE: u64 = 16;
@@ -63,7 +64,7 @@ pub(crate) struct Entry {
     pub(crate) modified: u64,
     /// The path that it got last.
     pub(crate) name: PathBuf,
-    /// So many of its real links only serve to undo a removal.
+    /// The number of the file's real links that only serve to undo a removal.
     pub(crate) links_in_attic: u64,
     content: Content,
 }

@@ -109,9 +109,9 @@ const MOUNTS: &str = "/dev/sda1 / ext4 rw 0 0\n";
 pub(crate) const REAL_OF_PROCESS: [&str; 11] =
     ["auxv", "cmdline", "comm", "cwd", "environ", "exe", "fd", "fdinfo", "limits", "maps", "task"];
 
-/// The text of another entry of `/proc/self`, for a process with this number, this parent and so many threads.
+/// The text of another entry of `/proc/self`, for a process with this number, this parent and `threads` threads.
 pub(crate) fn of_process(entry: &str, process: i32, parent: i32, threads: usize) -> Option<String> {
-    /// Each process seems to have so many pages.
+    /// The number of pages that each process seems to have.
     const PAGES: u64 = 4096;
     /// The fields of `stat` after the number of resident pages. See `proc_pid_stat(5)`.
     const LATER_FIELDS: usize = 28;

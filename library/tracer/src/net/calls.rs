@@ -449,7 +449,7 @@ impl Stack {
         Some(datagrams.queue.front()?.to)
     }
 
-    /// Removes so many bytes of a stream, or a whole datagram.
+    /// Removes `bytes` bytes of a stream, or a whole datagram.
     pub(crate) fn consume(&mut self, id: SocketId, bytes: usize) {
         let now = self.now;
         match &mut self.socket(id).state {

@@ -67,7 +67,7 @@ pub(super) enum Route {
 }
 
 impl Network {
-    /// Each machine has its own ephemeral ports, which suffice for so many.
+    /// Maximum number of machines. Each has its own ephemeral ports, which suffice for this number.
     pub const HOSTS_MAX: usize = 32;
 
     /// The machines get their numbers in this order.

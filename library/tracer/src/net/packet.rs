@@ -5,9 +5,9 @@ use std::net::SocketAddrV4;
 
 use serde::{Deserialize, Serialize};
 
-/// The most bytes of a payload that its description shows.
+/// Maximum number of bytes of a payload that its description shows.
 const SHOWN_BYTES_MAX: usize = 120;
-/// A header of TCP with timestamps has room for so many selective acknowledgements.
+/// Maximum number of selective acknowledgements in a header of TCP with timestamps.
 pub(super) const BLOCKS_MAX: usize = 3;
 
 /// A segment of TCP, a datagram, or the refusal of a datagram.

@@ -29,11 +29,11 @@ pub(crate) fn watch_hang_up(set: &File, file: &File, token: u64) -> io::Result<(
     .map(drop)
 }
 
-/// Takes at most so many events, without waiting.
+/// Takes at most `count_max` events, without waiting.
 pub(crate) fn take(set: &File, count_max: i32) -> io::Result<Vec<Ready>> {
     const AT_ONCE_MAX: usize = 256;
     let mut events = [libc::epoll_event { events: 0, u64: 0 }; AT_ONCE_MAX];
-    // SAFETY: the kernel writes at most so many events as the array has.
+    // SAFETY: the kernel writes at most as many events as the array has.
     let count = checked(unsafe {
         libc::epoll_wait(set.as_raw_fd(), events.as_mut_ptr(), count_max.min(AT_ONCE_MAX as i32), 0)
     })?;

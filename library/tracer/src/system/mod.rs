@@ -225,7 +225,7 @@ impl Descriptors {
     }
 }
 
-/// Those of the `POLL` events that a file has. It waits so many milliseconds for one.
+/// Returns those of the `POLL` events that a file has. It waits up to `wait_ms` milliseconds for one.
 pub(crate) fn poll(file: &File, events: i16, wait_ms: c_int) -> i16 {
     let mut asked = libc::pollfd { fd: file.as_raw_fd(), events, revents: 0 };
     // SAFETY: the kernel uses this one entry.

@@ -84,7 +84,7 @@ pub(crate) fn send(socket: &File, bytes: &[u8]) -> io::Result<usize> {
         .map(|sent| sent as usize)
 }
 
-/// Throws away up to so many bytes that have arrived, without waiting.
+/// Throws away up to `count` bytes that have arrived, without waiting.
 pub(crate) fn discard(socket: &File, count: usize) -> io::Result<()> {
     let mut bytes = vec![0_u8; count];
     // SAFETY: the kernel writes at most the bytes of the vector.

@@ -8,7 +8,7 @@ use seedbed_contract::distribution::Files;
 use seedbed_runner::run::programs::{locate, locate_folder};
 use seedbed_tracer::HOME;
 
-/// The most files and folders that `copy` gives a node.
+/// Maximum number of files and folders that `copy` gives a node.
 const FILES_MAX: usize = 1000;
 const FOLDERS_MAX: usize = 10_000;
 /// `copy` leaves these out of a folder.

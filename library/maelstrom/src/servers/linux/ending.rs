@@ -21,7 +21,7 @@ const CANNOT_EXECUTE: [i32; 2] = [126, 127];
 /// The place of a failure that a refusal of the model may have caused.
 const AFTER_REFUSAL: &str = "a call that Seedbed has refused";
 const HINT_TO_COPY: &str = "Its working folder has only what `copy` and `files` name";
-/// A message lists so many refusals.
+/// Maximum number of refusals that a message lists.
 const LISTED_MAX: usize = 5;
 /// The machine itself ends a step between two changes of files. Steps that are so close count as one.
 const SAME_STEP: Duration = Duration::from_micros(100);

@@ -7,10 +7,11 @@ use seedbed_contract::{Duration, Time};
 /// A dump of all threads can follow the cause.
 const LINES_MAX: usize = 2000;
 const LINE_CHARACTERS_MAX: usize = 500;
-/// A message has so many of the last lines, and so many from the cause on.
+/// The number of last lines that a message shows.
 const TAIL_LINES: usize = 20;
+/// The number of lines that a message shows from the cause on.
 const CAUSE_LINES: usize = 4;
-/// So many lines, such as "shutting down", may follow the error that ends a program.
+/// Maximum number of lines, such as "shutting down", that may follow the error that ends a program.
 const FAREWELL_LINES: usize = 3;
 /// A runtime may sleep a little between its last words and its exit.
 const LAST_WORDS_WITHIN: Duration = Duration::from_millis(500);

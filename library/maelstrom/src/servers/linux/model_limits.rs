@@ -13,7 +13,7 @@ use seedbed_tracer::Machine;
 
 use super::cluster::Cluster;
 
-/// A transfer is large if so many bytes leave at once. That is more than the first congestion window of Linux.
+/// A transfer is large if N bytes leave at once. That is more than the first congestion window of Linux.
 const LARGE_TRANSFER_BYTES: usize = 16 << 10;
 
 /// What a program computes before its first packet arrives is its start-up, unless it is more than this.

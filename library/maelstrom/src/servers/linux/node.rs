@@ -38,7 +38,7 @@ const LAUNCH: &str = "launch";
 const SYNC: &str = "sync";
 /// Programs that seed their dice from the clock would else draw alike, and split each vote.
 const START_GAP: Duration = Duration::from_millis(10);
-/// The most lines of a step that the incident page shows.
+/// Maximum number of lines of a step that the incident page shows.
 const SHOWN_LINES_MAX: usize = 1000;
 /// The exit code by which a script says that it has seen something wrong.
 const SCRIPT_FAILED: i32 = 1;
@@ -367,7 +367,7 @@ impl Step<'_> {
         }
         self.look_for_forbidden(line);
         self.life.figures.readings.extend(self.server.metrics.iter().filter_map(|metric| metric.read(line)));
-        // The longest pattern is the most specific one: "not the leader" beats "leader".
+        // A longer pattern is more specific, so the longest wins: "not the leader" beats "leader".
         let matches = self.server.roles.iter().filter_map(|sign| Some((sign, sign.pattern.find(line)?)));
         if let Some((sign, found)) = matches.max_by_key(|(sign, _)| sign.pattern.text().len()) {
             self.take_role(sign.role, found.term);

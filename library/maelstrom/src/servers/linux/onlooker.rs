@@ -38,7 +38,7 @@ const FOLLOWER: &str = "follower";
 /// The states of the timeline besides the roles.
 const DOWN: &str = "down";
 const WITHOUT_ROLE: &str = "up";
-/// A client must have had so much time before its silence ends a run.
+/// Minimum time that a client must have had before its silence ends a run.
 const SILENCE_MIN: Duration = Duration::from_secs(1);
 
 pub(super) const METRICS: [Metric; 5] = [

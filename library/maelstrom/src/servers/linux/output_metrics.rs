@@ -17,7 +17,7 @@ const METRICS_MAX: usize = 32;
 const NAME_LENGTH_MAX: usize = 40;
 const PATTERNS_MAX: usize = 16;
 const PATTERN_LENGTH_MAX: usize = 1000;
-/// `Findings` keeps so many changes of a series.
+/// Maximum number of changes of a series that `Findings` keeps.
 const CHANGES_MAX: u64 = 100_000;
 
 /// The last words of names that stand for a unit. `min` is left out, because it is as often a minimum.

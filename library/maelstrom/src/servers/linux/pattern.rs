@@ -49,7 +49,7 @@ impl Pattern {
             || [".*", ".+", "\\", "[0-9]"].iter().any(|sign| self.text.contains(sign))
     }
 
-    /// Each part between stars takes its earliest place, which leaves the most room for the others.
+    /// Each part between stars takes its earliest place, which leaves most room for the others.
     pub(super) fn find(&self, line: &str) -> Option<Match> {
         let mut rest = line;
         let mut term = None;

@@ -1,7 +1,8 @@
 //! Tells the user which changes of names a power failure has undone.
 
-/// The log has a line for so many of them, and the message of a failure names so many.
+/// Maximum number of undone changes that get a line in the log.
 const LOGGED_MAX: usize = 100;
+/// Maximum number of undone changes that the message of a failure names.
 const HINTED_MAX: usize = 5;
 
 /// For the log and the incident page, where they stand among the output of the next life.
@@ -21,7 +22,7 @@ pub(super) fn hint(changes: &[String]) -> String {
     format!("{LOST_WRITES}\nIt has undone the changes whose directory was not synced: {undone}.")
 }
 
-/// At most so many, after a count of the others.
+/// Returns up to `count` of the latest changes, after a count of the others.
 fn latest(changes: &[String], count: usize) -> Vec<String> {
     let (earlier, latest) = changes.split_at(changes.len().saturating_sub(count));
     let left_out = (!earlier.is_empty()).then(|| format!("{} earlier changes", earlier.len()));

@@ -7,13 +7,13 @@ use seedbed_library::reports::{Dimension, Quantity};
 
 pub(super) const VALUE: &str = "{value}";
 
-/// The most characters of a number, and the most spaces before it. It bounds the work for each place in a line.
+/// Maximum number of characters in a number, and of spaces before it. It bounds the work for each place in a line.
 const LENGTH_MAX: usize = 64;
 /// Sums and squares of larger numbers could overflow.
 const MAGNITUDE_MAX: f64 = 1e100;
 /// Between digits, these continue a number, a version, a date or a range. The last two are spaces that group thousands.
 const JOINERS: [char; 9] = ['.', ',', ':', '_', '\'', '-', '/', '\u{a0}', '\u{202f}'];
-/// Between digits, so many letters continue a number, as in `1e9`, `0x1f` and `1min30`.
+/// Maximum number of letters between digits that continue a number, as in `1e9`, `0x1f` and `1min30`.
 const JOINING_LETTERS_MAX: usize = 3;
 const MINUS_SIGN: char = '\u{2212}';
 /// What programs print in the place of a number.

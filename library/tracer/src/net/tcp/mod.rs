@@ -27,7 +27,7 @@ pub(super) const SECOND: u64 = 1000 * MILLISECOND;
 
 const SEGMENT_BYTES_MAX: u64 = 64 << 10;
 const WINDOW_BYTES: u64 = 256 << 10;
-/// An acknowledgement waits so long for data that could carry it.
+/// How long an acknowledgement waits for data that could carry it.
 const ACK_DELAY: u64 = 40 * MILLISECOND;
 /// `TCP_TIMEOUT_MIN` of Linux.
 const TAIL_PROBE_MARGIN: u64 = 2 * MILLISECOND;

@@ -3,7 +3,7 @@
 use super::{MILLISECOND, SECOND};
 
 const FIRST_TIMEOUT: u64 = SECOND;
-/// Linux adds at least so much to the mean, where the RFC has a least timeout of a second.
+/// The minimum that Linux adds to the mean round trip, where the RFC has a minimum timeout of a second.
 const MARGIN_MIN: u64 = 200 * MILLISECOND;
 const TIMEOUT_MAX: u64 = 120 * SECOND;
 
@@ -39,7 +39,7 @@ impl RoundTrip {
         self.least
     }
 
-    /// How long to wait for an answer after so many timeouts in a row.
+    /// How long to wait for an answer after `timeouts` timeouts in a row.
     pub(super) fn timeout(self, timeouts: u32) -> u64 {
         let first = self.mean.map_or(FIRST_TIMEOUT, |mean| mean + MARGIN_MIN.max(4 * self.deviation));
         first.saturating_mul(2_u64.saturating_pow(timeouts)).min(TIMEOUT_MAX)

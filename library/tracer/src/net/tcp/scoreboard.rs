@@ -9,7 +9,7 @@ use std::ops::Range;
 use super::round_trip::RoundTrip;
 use crate::net::packet::Segment;
 
-/// Each true loss takes this part off the time for which reordering is expected. Linux forgets it after so many recoveries.
+/// Each true loss takes 1/N off the time for which reordering is expected. Linux forgets it after N recoveries.
 const FORGETS_ONE_IN: u64 = 16;
 
 /// One transmission of a segment. Those of one instant leave in the order of their offsets.

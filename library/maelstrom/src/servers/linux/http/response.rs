@@ -24,7 +24,7 @@ pub(super) type Malformed = &'static str;
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Expecting {
     Head,
-    /// So many more bytes of the body.
+    /// The number of bytes of the body that are still to come.
     Body(u64),
     EndOfStream,
     ChunkSize,

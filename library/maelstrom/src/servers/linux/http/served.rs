@@ -29,7 +29,7 @@ const RECOVERY_TIME: Duration = Duration::from_secs(5);
 const BACKOFF_MAX: Duration = Duration::from_secs(120);
 /// Single requests fail on sound servers, too: after a fault, for example, on a connection from before it.
 const FAILURES_MIN: u64 = 3;
-/// If one in so many requests still waits at the end, the latencies of the others say little.
+/// If one in N requests still waits at the end, the latencies of the others say little.
 const WAITING_ONE_IN: u64 = 4;
 
 /// Follows the requests and the faults of a run.

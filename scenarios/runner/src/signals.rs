@@ -47,7 +47,7 @@ impl Signals {
         self.0.recv().ok()
     }
 
-    /// Waits for the next one, at most so long; says whether it came.
+    /// Waits at most `limit` for the next signal. Returns whether it came.
     #[must_use]
     pub fn wait(&self, limit: Duration) -> bool {
         match self.0.recv_timeout(limit) {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::hidden_metrics;
 use super::run_context::WARNINGS_MAX;
 
-/// The most characters of a reason.
+/// Maximum number of characters in a reason.
 const REASON_MAX: usize = 1_000;
 
 #[derive(Default, Deserialize, Serialize)]

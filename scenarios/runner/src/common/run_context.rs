@@ -13,7 +13,7 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use super::raw_folder::RawFolder;
 
-/// The most warnings that one run keeps.
+/// Maximum number of warnings that one run keeps.
 pub(super) const WARNINGS_MAX: usize = 20;
 
 thread_local! {

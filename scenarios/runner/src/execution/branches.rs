@@ -16,7 +16,7 @@ pub(crate) const COPIES_DIFFER: &str = "a copy of a node does not behave like th
     of `Protocol`";
 
 impl Plan {
-    /// Whether a safety property is violated among so many of its first rules.
+    /// Whether a safety property is violated among the first `rules` rules of the plan.
     pub(crate) fn is_violated(&self, rules: usize, findings: &Findings) -> bool {
         let is_violated = |name: &str| findings.violated.contains_key(name);
         self.rules[..rules].iter().any(|rule| matches!(rule, Rule::Promise(name) if is_violated(name)))

@@ -140,7 +140,7 @@ impl<'a> Conditions<'a> {
         !self.broken.is_empty()
     }
 
-    /// The same among so many of the first rules.
+    /// Whether a condition among the first `rules` rules has failed so far.
     pub(super) fn is_broken_among(&self, rules: usize) -> bool {
         self.broken.iter().any(|violation| violation.rule < rules)
     }

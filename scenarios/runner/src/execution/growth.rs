@@ -36,7 +36,7 @@ use crate::plan::checks::BOUNDED_STATE;
 
 const SAMPLES_PER_QUARTER: usize = 16;
 const SAMPLES: usize = 3 * SAMPLES_PER_QUARTER;
-/// The encodings of counters and times get longer, and short lists fill. So a size must rise by one part in so many, and by so many bytes.
+/// A size must rise by 1/N, and by `TOLERANCE_BYTES`, because the encodings of counters and times get longer, and short lists fill.
 const TOLERANCE_PARTS: u64 = 20;
 const TOLERANCE_BYTES: u64 = 64;
 

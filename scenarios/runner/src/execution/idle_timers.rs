@@ -8,11 +8,11 @@ use seedbed_sort::ColdSort;
 
 /// A run with fewer steps takes less than a second or so.
 const STEPS_MIN: u64 = 1_000_000;
-/// A command, a fault or a notice is taken to explain so many steps.
+/// The number of steps that a command, a fault or a notice is taken to explain.
 const STEPS_PER_ACTIVITY: u64 = 200;
 /// A timer explains a message to each node, its answer, and a sync.
 const STEPS_PER_TIMER_AND_NODE: u64 = 3;
-/// The name of a timer takes long to find, so only one in so many is read. It is a prime, because timers come in cycles.
+/// Only one in N names of timers is read, because a name takes long to find. N is a prime, because timers come in cycles.
 const READ_ONE_IN: u64 = 251;
 /// A guest may put numbers into the names of its timers.
 const KINDS_MAX: usize = 64;
@@ -44,7 +44,7 @@ impl IdleTimers {
         }
     }
 
-    /// The line for a run of so many steps, if it needs one.
+    /// The line for a run of `steps` steps, if it needs one.
     pub(super) fn note(&self, steps: u64, nodes: u32) -> Option<String> {
         let is_idle = steps >= STEPS_MIN.max(self.activities * STEPS_PER_ACTIVITY);
         let is_of_timers = steps <= self.timers.saturating_mul(STEPS_PER_TIMER_AND_NODE * u64::from(nodes));

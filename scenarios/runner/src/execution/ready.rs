@@ -58,7 +58,7 @@ pub trait Ready: Send + Sync {
     fn additions(&self) -> Additions {
         Additions::default()
     }
-    /// The most nodes that crash, if the scenario or else the protocol names the fault model crash-stop.
+    /// Maximum number of nodes that crash, if the scenario or else the protocol names the fault model crash-stop.
     fn crash_stop(&self) -> Option<u32> {
         None
     }

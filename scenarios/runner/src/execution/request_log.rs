@@ -15,7 +15,7 @@ use crate::workload::ended::Ended;
 /// A protocol may put names or numbers into its reasons, so further ones count together.
 const REASONS_MAX: usize = 32;
 const OTHER_REASONS: &str = "one of many different reasons";
-/// The most bytes of a reason.
+/// Maximum length of a reason, in bytes.
 const REASON_MAX: usize = 200;
 
 /// Collects the requests of one run.

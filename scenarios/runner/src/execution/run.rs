@@ -50,18 +50,20 @@ pub struct Run<'a, P: Subject> {
     pub(crate) failure: Option<RunFailure>,
 }
 
-/// How often the size of a run is looked at: every so many events.
+/// The number of events between two looks at the size of a run.
 const LOOK_EVERY: u64 = 1 << 16;
 /// How many events the first part of a run has: one run of an experiment repeats it, to see whether it comes
 /// out the same.
 const FIRST_PART: u64 = 1 << 14;
-/// That comparison reads the states of nodes until it has so many bytes. Further nodes run the same code, and their events count.
+/// The comparison of a run's first part reads the states of nodes until it has N bytes.
+/// Further nodes run the same code, and their events count.
 const FIRST_PART_STATE_BYTES: u64 = 16 << 20;
-/// The most events under way, plus some for each node.
+/// Maximum number of events under way, plus some for each node.
 const UNDER_WAY_MAX: usize = 20_000_000;
 const UNDER_WAY_PER_NODE: usize = 16;
-/// The most faults that strike in a run, and the most values that it measures.
+/// Maximum number of faults that strike in a run.
 const FAULTS_MAX: usize = 5_000_000;
+/// Maximum number of values that a run measures.
 const VALUES_MAX: usize = 50_000_000;
 
 impl<P: Subject> Run<'_, P> {

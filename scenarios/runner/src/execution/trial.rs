@@ -244,7 +244,7 @@ pub trait Stepped {
 pub struct Risk<'a> {
     /// The number of the step among those of its node at this time, from 1.
     pub(crate) step: u64,
-    /// So many effects of the step come before.
+    /// The number of effects of the step that come before this place.
     pub(crate) effects: u32,
     pub(crate) kind: RiskKind,
     /// For [`RiskKind::FurtherRelease`], a bit for each node to which a message has left before.

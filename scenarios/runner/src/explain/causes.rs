@@ -22,9 +22,9 @@ use super::trace::Trace;
 use super::tracer::Exchange;
 use crate::hunt::Failure;
 
-/// The messages that lead to a root are followed back for so many hops.
+/// Maximum number of hops for which the messages that lead to a root are followed back.
 const HOPS_MAX: usize = 2;
-/// So many of the latest commands before a violation count.
+/// The latest N commands before a violation count.
 const COMMANDS_MAX: usize = 2;
 
 /// Why an event is a cause. An earlier variant is the better reason.

@@ -13,7 +13,7 @@ use crate::execution::trial::Listener;
 use crate::hunt::Case;
 
 const DIFFERENCES_MAX: usize = 20;
-/// A trace continues for so many events after the one at which its page opens.
+/// A trace continues for N events after the one at which its page opens.
 const EVENTS_AFTER_FOCUS: usize = EVENTS_MAX / 4;
 
 /// One of two runs.

@@ -9,7 +9,7 @@ use super::event::{DeedKind, Event, Sort};
 
 /// A kind of step is frequent from this number on.
 const FREQUENT: usize = 4;
-/// A value changes all the time if at least one in so many steps of a kind changes it.
+/// A value changes all the time if at least one in N steps of a kind changes it.
 const ALL_THE_TIME: usize = 3;
 
 /// What the steps of one kind do.

@@ -16,11 +16,11 @@ use crate::hunt::Failure;
 
 /// With the sentence on the violation, that makes ten.
 const CAUSES_MAX: usize = 9;
-/// So many faults are told, however many there are, so that the steps keep some room.
+/// Maximum number of faults that are told, however many there are, so that the steps keep some room.
 const FAULTS_MAX: usize = 4;
 const DEEDS_MAX: usize = 3;
 const VALUE_MAX: usize = 90;
-/// So many receivers of a lost message are named.
+/// Maximum number of receivers of a lost message that are named.
 const RECEIVERS_MAX: usize = 4;
 
 /// One sentence of the story.
@@ -73,7 +73,7 @@ fn of_step(event: &Event, witnesses: &OrderedSet<usize>) -> String {
         _ if event.kind == "Start" => "starts".into(),
         _ => format!("gets {value}"),
     }];
-    // Replies and early messages say the most, and losses the least.
+    // Replies and early messages say most, and losses least.
     let rank = |kind| {
         [DeedKind::Reply, DeedKind::Role, DeedKind::Write, DeedKind::Early, DeedKind::Notice]
             .iter()
@@ -122,7 +122,7 @@ fn is_way_back(first: &Event, second: &Event) -> bool {
         && second.fault == FaultShape::Links { from: to, to: from, how }
 }
 
-/// The most important causes in their order, and then the violation.
+/// Tells the main causes in their order, and then the violation.
 pub(super) fn tell(trace: &Trace, causes: OrderedMap<usize, Reason>, failure: &Failure) -> Vec<Sentence> {
     let events = &trace.events;
     let is_told_elsewhere = |index: usize| {

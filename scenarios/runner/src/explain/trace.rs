@@ -16,7 +16,7 @@ use crate::execution::prepared_run::Encoding;
 use crate::hunt::{Case, Failure};
 use crate::plan::WorkloadKind;
 
-/// A trace holds so many events in full: those up to the violation.
+/// Maximum number of events that a trace holds in full: those up to the violation.
 pub const EVENTS_MAX: usize = 10_000;
 pub(super) const MARKS_MAX: usize = 20_000_000;
 const NODES_MAX: u32 = 1000;
@@ -37,7 +37,7 @@ pub struct Trace {
     /// The gist of each event of the whole run. An event that the engines need not have in common has none.
     #[serde(skip)]
     pub(super) gists: Vec<Option<Gist>>,
-    /// So many events came before `events`.
+    /// The number of events that came before `events`.
     pub(super) first: usize,
     pub(super) events: Vec<Event>,
     /// The number, in the whole run, of the event that shows the violation best.

@@ -8,7 +8,7 @@ use super::Side;
 use crate::hunt::{Case, Line};
 
 const MOMENTS_MAX: usize = 40;
-/// A rise is a jump if it is larger than one in so many branches.
+/// A rise is a jump if it is larger than one in N branches.
 const JUMP_ONE_IN: u64 = 8;
 /// The seeds of branches begin here, above those that a search draws.
 const FIRST_SEED: u64 = 1 << 40;
@@ -26,7 +26,7 @@ struct Tried {
 pub struct Likelihood {
     /// The moment, in words.
     pub moment: String,
-    /// So many of them violate the same check.
+    /// The number of futures that violate the same check.
     pub failed: u64,
 }
 

@@ -12,7 +12,7 @@ use super::moves::{Move, MoveKind, Rules, hash};
 use super::search::{Outcome, ProbeList, Stop};
 use crate::common::panics::caught;
 
-/// A chunk has at most so many states.
+/// Maximum number of states in a chunk.
 pub(super) const STATES_MAX: usize = 256;
 
 pub(super) struct Chunk {

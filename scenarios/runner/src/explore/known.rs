@@ -1,6 +1,6 @@
 //! The hashes of all states so far. A search spends much of its time here, waiting for memory.
 
-/// The hashes are divided among so many tables, which threads fill independently.
+/// The number of tables among which the hashes are divided. Threads fill them independently.
 pub(super) const SHARDS: usize = 32;
 
 /// The table of a hash. Its place in that table follows from its other end.

@@ -30,7 +30,7 @@ use crate::workload::agenda::command;
 
 /// What the steady clocks of all nodes show in every step.
 pub(super) const NOW: Time = Time(86_400_000_000_000);
-/// By the clock of the probe, so much time passes between two events: enough for any timer.
+/// The time between two events by the clock of the probe: enough for any timer.
 pub(super) const PAUSE: Duration = Duration::from_secs(86_400);
 
 /// The model of any protocol.

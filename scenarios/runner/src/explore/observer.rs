@@ -14,7 +14,7 @@ use super::search::{Observer, ProbeList, Stop};
 use crate::common::panics::caught;
 use crate::execution::probes::Probes;
 
-/// A thread keeps copies of so many states of each node.
+/// The number of states of each node of which a thread keeps copies.
 const COPIES_PER_NODE: usize = 1024;
 
 /// A thread's copy of the state of a node. A protocol need not be `Sync`, so threads cannot look at the same state.

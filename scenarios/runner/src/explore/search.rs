@@ -10,11 +10,11 @@ use super::known::{Known, SHARDS};
 use super::moves::{CRASH, MoveKind, Rules, START, SYNC, first_state};
 use crate::scenario::ExploreSpec;
 
-/// The threads take so many states between two meetings.
+/// The number of states that the threads take between two meetings.
 const BATCH_STATES: u64 = 16_384;
 /// Near the bound on states, a batch is at most this fraction of the states that are left, because each has several successors.
 const BATCHES_TO_BOUND: u64 = 8;
-/// The most numbers in all states of one depth: 2 GiB.
+/// Maximum count of numbers in all states of one depth: 2 GiB.
 const LEVEL_MAX: usize = 1 << 29;
 
 /// One way in which a step can end.
@@ -102,7 +102,7 @@ pub struct Explored {
     pub states: u64,
     /// The steps that were tried from them, also those that lead to a known state.
     pub transitions: u64,
-    /// All orders of up to so many events were tried.
+    /// All orders of up to this number of events were tried.
     pub depth: u32,
     /// Whether no state is left.
     pub is_complete: bool,

@@ -94,7 +94,7 @@ impl Amount {
     }
 }
 
-/// The nearest number of so many significant decimal digits.
+/// Rounds `value` to `digits` significant decimal digits.
 fn rounded(value: f64, digits: usize) -> f64 {
     format!("{value:.*e}", digits - 1).parse().unwrap_or(value)
 }

@@ -9,7 +9,7 @@ use seedbed_contract::settings::{Node, Problem, Problems, Span, Spanned, Table, 
 use super::expression::{Braces, Names, is_computed, uses};
 use super::{Assignments, Range, overlay};
 
-/// A sweep has at most so many points.
+/// Maximum number of points in a sweep.
 pub const POINTS_MAX: usize = 10_000;
 
 const NAME_LEN: RangeInclusive<usize> = 1..=100;

@@ -18,9 +18,9 @@ use crate::scenario::{CrashSpec, DiskLoss};
 const KEEPS_LATER_FAULTS: Odds = Odds { part: 1, of: 2 };
 /// If not, it gets new ones.
 const DRAWS_LATER_FAULTS: Odds = Odds { part: 3, of: 4 };
-/// A branch adds up to so many faults, besides one that aims at a danger.
+/// Maximum number of faults that a branch adds, besides one that aims at a danger.
 const FAULTS_MAX: u64 = 3;
-/// Each of them follows the one before by fewer than so many ticks, which is about 200 ms.
+/// Each fault of a branch follows the one before by fewer than N ticks, which is about 200 ms.
 const GAP_TICKS: u64 = 2047;
 const TICK_MICROS: u64 = 100;
 /// The next fault of a branch aims at a random node, and not at that of the fault before.
@@ -109,7 +109,7 @@ fn add(dice: &mut Dice<'_>, case: &mut Case, wanted: Wanted) {
     }
 }
 
-/// Adds the crash that makes the most of a danger. Returns its time.
+/// Adds the crash that best exploits a danger. Returns its time.
 fn strike(dice: &mut Dice<'_>, case: &mut Case, moment: &Sighting, danger: Danger) -> Duration {
     let allows = |kind| case.scenario.hunt.faults.contains(&kind);
     let disks = |all: &[DiskLoss]| -> Vec<DiskLoss> {

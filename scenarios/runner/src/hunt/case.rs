@@ -118,10 +118,11 @@ const GUEST_COPIES_DIFFER: &str = "a node behaves differently when it gets the s
 const EXPLORED_NODES_MAX: u32 = 32;
 /// `explore` first tries the copies of nodes in a simulated run of at most this length.
 const COPIED_RUN_MAX: Duration = Duration::from_secs(10);
-/// Setting up a run takes about as long as so many events, and each line adds so many.
+/// The time to set up a run, as a number of events that take about as long.
 const COST_OF_SETUP: u64 = 300;
+/// The time that each line adds, in the same unit.
 const COST_OF_LINE: u64 = 5;
-/// A run of processes counts so many times. It takes far longer still, but a shrinking needs some hundred runs.
+/// A run of processes counts N times. It takes far longer still, but a shrinking needs some hundred runs.
 const COST_OF_PROCESSES: u64 = 10;
 const NO_REPEATS: &str =
     "a run in real time does not repeat, so this command cannot use it: remove `pace = \"real\"`";
@@ -262,7 +263,7 @@ impl<'a> Target<'a> {
         self
     }
 
-    /// The most crashes of a run, if the fault model is crash-stop.
+    /// Maximum number of crashes in a run, if the fault model is crash-stop.
     #[must_use]
     pub fn crash_stop(&self) -> Option<u32> {
         self.case.ready.crash_stop()

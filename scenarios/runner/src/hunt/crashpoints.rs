@@ -12,8 +12,9 @@ use crate::execution::trial::{BranchEnd, Happening, Listener};
 use crate::scenario::{CrashSpec, DiskLoss};
 
 const POINTS_MAX: usize = 5_000_000;
-/// So many crashes branch from one repetition of the run, and so many are done between two reports of progress.
+/// The number of crashes that branch from one repetition of the run.
 const TOGETHER: usize = 256;
+/// The number of crashes between two reports of progress.
 const ROUND: usize = 8 * TOGETHER;
 
 #[derive(Default)]

@@ -11,7 +11,7 @@ use crate::execution::ready::Ready;
 use crate::execution::trial::Examined;
 use crate::scenario::Rule;
 
-/// The most characters of a message in one line.
+/// Maximum number of characters of a message in one line.
 const LINE_MAX: usize = 400;
 /// The same for servers, whose messages quote a line of their output.
 const LINE_OF_SERVERS_MAX: usize = 4000;

@@ -15,7 +15,7 @@ const STRIKES_HIGHEST: Odds = Odds { part: 2, of: 5 };
 const STRIKES_LOWEST: Odds = Odds { part: 1, of: 2 };
 /// A further crash shows what the recovery from the one before leaves half done. Long chains show nothing more.
 const CRASHES_MAX: u64 = 3;
-/// Such a crash comes within a share of the run, which is halved up to so many times.
+/// A further crash comes within a share of the run, which is halved up to N times.
 const HALVINGS_MAX: u64 = 4;
 const AFTER_MOMENT_MS_MAX: u64 = 63;
 

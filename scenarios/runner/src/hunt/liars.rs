@@ -20,12 +20,12 @@ const TAKES_FIRST_NODES: Odds = Odds { part: 1, of: 3 };
 const HAS_TWINS: Odds = Odds { part: 2, of: 3 };
 /// A misbehaviour lasts for the whole run.
 const IS_LASTING: Odds = Odds { part: 1, of: 2 };
-/// A Byzantine node has up to so many faults of each behaviour.
+/// Maximum number of faults of each behaviour that a Byzantine node has.
 const MISDEEDS_MAX: u64 = 7;
-/// The twins of a run are put on new sides up to so many times.
+/// Maximum number of times that the twins of a run are put on new sides.
 const SPLITS_MAX: u64 = 15;
 const DELAY_MS_MAX: u64 = 4000;
-/// A side names at most so many correct nodes, so that it fits into a file.
+/// Maximum number of correct nodes that a side names, so that it fits into a file.
 const NAMED_MAX: u32 = 64;
 
 impl Case {

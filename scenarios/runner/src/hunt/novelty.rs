@@ -16,13 +16,13 @@ use crate::execution::trial::{Happening, Listener, Risk, RiskKind};
 
 /// Later notices of a run are not read, because that takes longer than the run itself.
 const NOTICES_MAX: u32 = 2000;
-/// So many risks of each kind are read for sure. Of the n-th one, the chance is this divided by n.
+/// The number of risks of each kind that are read for sure. Of the n-th one, the chance is this divided by n.
 const RISKS_READ: u64 = 16;
 /// Each count below this is a feature. From here on, only each doubling is one.
 const EXACT_COUNTS: u32 = 8;
 /// The first number in a notice counts up to this value. Larger ones are alike.
 const NUMBER_MAX: u64 = 16;
-/// Only among so many nodes are those of one role counted.
+/// Maximum number of nodes among which those of one role are counted.
 const PEERS_MAX: usize = 64;
 
 #[derive(Clone, Default, Deserialize, Serialize)]

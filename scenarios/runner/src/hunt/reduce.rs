@@ -19,16 +19,16 @@ use super::{Case, Failure, Line, Target};
 use crate::execution::prepared_run::Encoding;
 use crate::scenario::{ClockSpec, DiskLoss, DiskSpec, Fault, NodeDice, Scenario, What};
 
-/// A run without `[[draw]]` must fail with so many seeds.
+/// The number of seeds with which a run without `[[draw]]` must fail.
 const SEEDS: u64 = 20;
 const SECOND: Duration = Duration::from_secs(1);
-/// One kind of change may open the way for another, so all kinds are tried up to so many times.
+/// Maximum number of times that all kinds of change are tried. One kind may open the way for another.
 const PASSES_MAX: u32 = 4;
-/// So many sets of constant delays are tried in the place of random ones.
+/// The number of sets of constant delays that are tried in the place of random ones.
 const PLAIN_WORLDS: u64 = 4;
 /// The times of a longer run of servers are not worth rounding.
 const ROUNDED_LINES_MAX: usize = 8;
-/// A scenario file holds at most so many faults, rules for messages, and commands.
+/// Maximum numbers of faults, of rules for messages, and of commands in a scenario file.
 const FAULTS_MAX: usize = 1000;
 const MESSAGES_MAX: usize = 1000;
 const COMMANDS_MAX: usize = 10_000;
@@ -466,7 +466,7 @@ impl<'a> Reducer<'a> {
         for pair in times.windows(2).rev() {
             let (gap_start, gap_end) = (pair[0], pair[1]);
             let gap_ms = (gap_end - gap_start).as_millis();
-            // Whole periods of timers are the most likely to go unnoticed.
+            // Whole periods of timers are likeliest to go unnoticed.
             let cuts = [1, 300, 1000, gap_ms / 2]
                 .map(|left_ms| Duration::from_millis(gap_ms.saturating_sub(left_ms) / 100 * 100));
             let case = self.case.clone();
@@ -538,7 +538,7 @@ mod tests {
         case.lines.iter().map(|line| line.at().as_millis()).collect()
     }
 
-    /// Each mark from 1 to 13 is taken at so many milliseconds.
+    /// A target in which each mark N from 1 to 13 is taken at N milliseconds.
     fn thirteen_marks(forbidden: &[u32]) -> Target<'static> {
         let commands: Vec<_> = (1..=13).map(|mark| (mark.into(), 0, Take(mark))).collect();
         target(forbidden, &commands, "")

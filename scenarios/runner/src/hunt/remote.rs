@@ -22,7 +22,7 @@ use crate::execution::trial::BranchEnd;
 use crate::registry::Registry;
 use crate::scenario::{Additions, CrashSpec, Scenario};
 
-/// A worker keeps so many scenarios ready to run.
+/// Maximum number of scenarios that a worker keeps ready to run.
 const PREPARED_MAX: usize = 256;
 
 /// A [`Case`] on its way to a worker.

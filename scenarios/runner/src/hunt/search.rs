@@ -18,18 +18,18 @@ use super::{Case, Failure, Finding, Tally, Target, lasting};
 use crate::batch::workers::executor::Remote;
 use crate::execution::trial::RiskKind;
 
-/// So many runs are drawn together, whatever the number of threads. The first rounds are small, so that their results guide the
+/// The number of runs that are drawn together, whatever the number of threads. The first rounds are small, so that their results guide the
 /// search early. Later ones are a share of the runs so far.
 const ROUND: std::ops::RangeInclusive<u64> = 4..=64;
 const RUNS_PER_RUN_OF_ROUND: u64 = 8;
 /// A run with more added lines has no branches, so that it still fits into a scenario file.
 const LINES_MAX: usize = 600;
-/// Fresh runs choose among so many variants of the scenario. Most of them are the scenario itself.
+/// The number of variants of the scenario among which fresh runs choose. Most of them are the scenario itself.
 const VARIANTS: u32 = 48;
 /// The seeds of runs are below this bound.
 pub(super) const SEEDS: u64 = 1 << 32;
 
-/// Many bugs show under any steady mixture of faults. Among so many first runs, every other one therefore has such a mixture.
+/// Among the first N runs, every other one has a steady mixture of faults, because many bugs show under any such mixture.
 const OPENING_RUNS: u64 = 256;
 
 /// A run is a branch of an earlier one, as soon as there is a moment to branch from.
@@ -38,29 +38,29 @@ const IS_BRANCH: Odds = Odds { part: 3, of: 4 };
 const AIMS_AT_DANGER_EARLY: Odds = Odds { part: 5, of: 8 };
 const AIMS_AT_DANGER_LATER: Odds = Odds { part: 1, of: 4 };
 const EARLY_RUNS: u64 = 1024;
-/// A danger between two writes gets so many tries for each one that another danger gets.
+/// A danger between two writes gets N tries for each one that another danger gets.
 const TRIES_BETWEEN_WRITES: u64 = 3;
-/// After so many branches, the next run that shows a feature takes the place of the known one. It has another past.
+/// After N branches, the next run that shows a feature takes the place of the known one. It has another past.
 const TRIES_PER_RUN: u64 = 2;
-/// A branch begins at the rarest of up to so many random moments.
+/// A branch begins at the rarest of up to N random moments.
 const CANDIDATES_MAX: u64 = 31;
 /// A fresh run gets faults besides those of the file.
 const ADDS_FAULTS: Odds = Odds { part: 15, of: 16 };
-/// The length of such a run is halved, up to so many times.
+/// The length of a fresh run is halved, up to `HALVINGS_MAX` times.
 const IS_SHORTENED: Odds = Odds { part: 1, of: 4 };
 const HALVINGS_MAX: u64 = 3;
 
-/// After so many other runs, one crashes a node between two sends. A protocol without a disk has no other dangers, so it gets more.
+/// After N other runs, one crashes a node between two sends. A protocol without a disk has no other dangers, so it gets more.
 const RUNS_PER_CRASH_IN_SENDS: u64 = 12;
 const RUNS_PER_CRASH_IN_SENDS_WITHOUT_DISK: u64 = 3;
 
-/// After so many other runs, one has a crash that lasts to the end: among the opening runs, and later.
+/// After N other runs, one has a crash that lasts to the end: among the opening runs, and later.
 const RUNS_PER_LASTING_CRASH_EARLY: u64 = 2;
 const RUNS_PER_LASTING_CRASH_LATER: u64 = 12;
 /// Such a crash follows a rare moment of an earlier run. Otherwise, its run has no further faults.
 const LASTS_FROM_MOMENT: Odds = Odds { part: 1, of: 3 };
 
-/// If none of so many first runs of servers has a verdict, the model cannot run their programs at all.
+/// If none of the first N runs of servers has a verdict, the model cannot run their programs at all.
 const TRIES_FOR_VERDICT: u64 = 3;
 
 /// A run that is still to be done.
@@ -357,7 +357,7 @@ impl Search {
         round
     }
 
-    /// The runs of that sort that are due after so many main ones.
+    /// Draws the runs with a lasting crash that are due after `main_runs` main ones.
     fn draw_lasting_crashes(&self, main_runs: u64) -> impl Iterator<Item = Drawn> {
         let early = main_runs.min(OPENING_RUNS);
         let due = early / RUNS_PER_LASTING_CRASH_EARLY + (main_runs - early) / RUNS_PER_LASTING_CRASH_LATER;

@@ -47,7 +47,7 @@ impl LossyCrash {
         ]
     }
 
-    /// The crash whose parts are these two faults, as they are written out from a run of so many nodes.
+    /// The crash whose parts are these two faults, as they are written out from a run of `nodes` nodes.
     fn of(cut: &Line, crash: &Line, nodes: u32) -> Option<Self> {
         let Line::Fault(cut, at, Some(INSTANT)) = cut else { return None };
         let Line::Fault(crash, crash_at, lasts) = crash else { return None };

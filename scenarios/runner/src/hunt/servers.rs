@@ -39,7 +39,7 @@ use crate::workload::maelstrom::RECOVERY;
 
 /// The faults of a fresh run.
 const FAULTS_MAX: u64 = 3;
-/// A branch adds no fault to a run that has so many.
+/// A branch adds no fault to a run that has N added faults already.
 const FAULTS_OF_BRANCH_MAX: usize = 6;
 /// A further fault comes soon after the beginning or the end of the one before, and so meets the recovery.
 const FOLLOWS_CLOSELY: Odds = Odds { part: 1, of: 2 };
@@ -66,7 +66,7 @@ const LEAVES_MINORITY_DOWN: Odds = Odds { part: 1, of: 2 };
 const IS_WITHIN_SCRIPT: Odds = Odds { part: 3, of: 4 };
 /// If no run has shown when the servers are ready, the faults leave out this part of the run.
 const START_IS_ONE_IN: u64 = 10;
-/// A program starts in about the time of so many events.
+/// The time to start a program, as a number of events that take about as long.
 const COST_OF_START: u64 = 1500;
 /// The key of `[params]` that makes a program a script.
 const SCRIPT_KEY: &str = "script";

@@ -41,7 +41,7 @@ impl Budget {
 
 /// For servers, this is all. It makes a few minutes of CPU time.
 const REDUCING_SERVERS: u64 = 1_500_000;
-/// A case without a seed and with so many lines is short enough.
+/// A case without a seed and with at most N lines is short enough.
 const FEW_LINES: usize = 9;
 const SMALL_WORLDS: u32 = 64;
 /// A small world has few nodes.

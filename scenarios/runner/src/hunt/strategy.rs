@@ -6,7 +6,7 @@ pub(crate) struct Strategy {
     /// Whether runs are drawn, shrunk and described by the [timelines](super::servers) of programs. Otherwise, the hunt goes by the
     /// steps and effects of nodes.
     pub(super) follows_timelines: bool,
-    /// One in so many variants of the scenario has other settings.
+    /// One in N variants of the scenario has other settings.
     pub(super) one_varied_in: u32,
     /// The longest latency or sync that a variant gets.
     pub(super) delay_ms_max: u64,

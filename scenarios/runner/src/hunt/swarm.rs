@@ -26,7 +26,7 @@ impl Odds {
 pub(super) const EVEN: Odds = Odds { part: 1, of: 2 };
 /// A fresh run has storms, which are many similar faults. Otherwise each of its faults is drawn by itself.
 const HAS_STORMS: Odds = Odds { part: 3, of: 5 };
-/// It has a second storm. Crashes are the most fruitful further kind.
+/// A run with storms has a second storm. Crashes are more fruitful than any other further kind.
 const ADDS_STORM: Odds = Odds { part: 1, of: 3 };
 const ADDS_CRASHES: Odds = Odds { part: 1, of: 2 };
 /// A storm aims at a role, and not at nodes by their numbers.
@@ -113,7 +113,7 @@ pub(super) fn any_node(dice: &mut Dice<'_>, case: &Case) -> Selector {
     Selector::Index(dice.below(case.scenario.cluster.nodes.into()) as u32)
 }
 
-/// So many different nodes.
+/// Selects `count` different nodes.
 fn some_nodes(dice: &mut Dice<'_>, case: &Case, count: u64) -> Selector {
     /// A selector with more would be too long for a file.
     const NAMED_MAX: u64 = 16;

@@ -12,7 +12,7 @@ use super::{Case, Failure, Line};
 use crate::execution::prepared_run::Encoding;
 use crate::execution::trial::{Happening, Listener};
 
-/// So many of the first words of a message say what is wrong. Later ones often tell of the data.
+/// The first N words of a message say what is wrong. Later ones often tell of the data.
 const WORDS_MAX: usize = 8;
 
 /// What two failing runs have in common if they most likely show the same bug.

@@ -8,7 +8,7 @@ use std::io::{self, BufReader, Read};
 
 use seedbed_contract::ordered::OrderedSet;
 
-/// So many bytes tell whether a file is such a trace.
+/// The number of bytes at the start of a file that tell whether it is a trace of records.
 pub(super) const START: usize = 1 << 16;
 
 const LCS_MARK: u64 = 0x1234_5678_9abc_def0;
@@ -17,7 +17,7 @@ const LCS_HEADER_BYTES: usize = 8_192;
 const LCS_RECORD_BYTES: [usize; 8] = [24, 28, 36, 40, 44, 52, 68, 100];
 /// Where a record of oracleGeneral has the number of the next request for its object.
 const NEXT_AT: usize = 16;
-/// No published trace has so many requests, and eight bytes of any text are a larger number.
+/// The limit for the number of a next request. No published trace has N requests, and eight bytes of any text are a larger number.
 const NEXT_MAX: i64 = 1 << 36;
 
 /// Where the records of a trace have their keys.

@@ -9,11 +9,11 @@ use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
 use super::Bytes;
 
-/// So many bytes tell what a file is: a tar archive says it last.
+/// The number of bytes at the start of a file that tell what it is: a tar archive says it last.
 pub(super) const START: usize = 512;
 /// The longest mark at the very beginning of a file.
 pub(super) const MAGIC_MAX: usize = 8;
-/// The most memory that unpacking may take, in KiB: what `xz -9` and `zstd --ultra` ask for.
+/// Maximum memory that unpacking may take, in KiB: what `xz -9` and `zstd --ultra` ask for.
 const MEMORY_MAX: u32 = 256 << 10;
 
 /// A file as it is, or what was packed in it.

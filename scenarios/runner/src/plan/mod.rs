@@ -58,7 +58,7 @@ pub struct Plan {
     pub leave_down: Option<Selector>,
     /// The time at the start that is not measured.
     pub warmup: Duration,
-    /// A run ends after so many events.
+    /// The number of events after which a run ends.
     pub events_max: u64,
     /// What must hold.
     pub rules: Vec<Rule>,

@@ -533,10 +533,10 @@ fn text(name: &Spanned<String>, files: &dyn Files) -> Result<String, Problem> {
         .map_err(|error| Problem::new(name.span, error).expected("a file, relative to the scenario's folder"))
 }
 
-/// The most nodes with `network.hints`, whose events grow with the square of the nodes.
+/// Maximum number of nodes with `network.hints`, whose events grow with the square of the nodes.
 const HINTED_NODES_MAX: u32 = 10_000;
 
-/// The most links that one exception may be about.
+/// Maximum number of links that one exception may be about.
 const EXCEPTIONS_MAX: usize = 1_000_000;
 
 /// The problem with a bound whose figure is not among these columns.

@@ -17,12 +17,12 @@ use crate::plan::client_plan::ClientPlan;
 
 /// Its commands have the IDs from here on, which no workload reaches.
 const FIRST_ID: u64 = 1 << 45;
-/// The most commands that wait for a reply.
+/// Maximum number of commands that wait for a reply.
 const WINDOW: usize = 256;
 const BACKOFF: Duration = Duration::from_millis(50);
 /// A node that crashes does not answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// A node needs so many answers of the system to join it.
+/// The number of answers of the system that a node needs to join it.
 const ANSWERS_TO_JOIN: u64 = 2;
 
 #[derive(Clone, Debug)]

@@ -14,8 +14,9 @@ use crate::plan::Plan;
 use crate::plan::metrics::JUDGED_OPERATIONS;
 use crate::scenario::{Rule, Scenario};
 
-/// The most operations of a run that are recorded, and the most memory for them.
+/// Maximum number of operations of a run that are recorded.
 const OPERATIONS_MAX: usize = 1_000_000;
+/// Maximum memory for the recorded operations, in bytes.
 const MEMORY_MAX: usize = 256 << 20;
 /// The commands that are looked at to see whether a protocol names its operations.
 const SAMPLE: u64 = 100;

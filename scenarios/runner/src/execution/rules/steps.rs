@@ -7,7 +7,7 @@ use seedbed_contract::{Check, EffectOf, Findings, Input, InputOf, NodeId, Subjec
 
 use crate::common::text::cut;
 
-/// A violation shows so many characters of the input, and of the effects.
+/// Maximum number of characters that a violation shows of the input, and of the effects.
 const SHOWN_MAX: usize = 600;
 
 type RuleList<P> = Vec<(Check, Box<dyn StepRule<P>>)>;

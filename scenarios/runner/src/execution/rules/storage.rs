@@ -30,7 +30,7 @@ pub(super) struct Storage {
 struct Unsynced {
     position: u64,
     value: u64,
-    /// It is on the disk when so many writes are.
+    /// The value is on the disk when this number of writes are.
     writes: u64,
 }
 

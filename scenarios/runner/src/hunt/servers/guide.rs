@@ -62,11 +62,11 @@ const TURNS: [Tactic; 20] = [
 /// Among the places that were tried equally often, the rarest one comes first. The other runs keep many rare ones from crowding out
 /// the common ones.
 const PREFERS_RARE: Odds = Odds { part: 3, of: 4 };
-/// The first crashes after writes strike all servers, which shows a missing sync most surely. Each one in so many strikes a majority.
+/// The first crashes after writes strike all servers, which shows a missing sync most surely. One in N strikes a majority.
 const SPARES_MINORITY_ONE_IN: u64 = 4;
-/// A hunt remembers so many kinds of places.
+/// Maximum number of kinds of places that a hunt remembers.
 const PLACES_MAX: usize = 4096;
-/// A crash in the first start comes so many ticks after the start of the program, and all orders of magnitude are equally likely.
+/// A crash in the first start comes a whole number of ticks after the start of the program. All orders of magnitude are equally likely.
 const TICK: Duration = Duration::from_micros(100);
 /// Servers may still change files after they have shown that they work.
 const START_MIN: Duration = Duration::from_millis(100);

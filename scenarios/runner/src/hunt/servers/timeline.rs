@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 use crate::common::program_event::ProgramEvent;
 use crate::hunt::Case;
 
-/// A crash that comes so long after a step precedes the node's next step.
+/// A crash that comes this long after a step precedes the node's next step.
 pub(super) const AT_ONCE: Duration = Duration::from_nanos(1);
-/// A program counts as starting for so long, or until a client has an answer.
+/// Maximum time for which a program counts as starting. It ends earlier when a client has an answer.
 const START_MAX: Duration = Duration::from_secs(1);
-/// A run notes so many kinds of places. Further ones are left to faults at random times.
+/// Maximum number of kinds of places that a run notes. Further ones are left to faults at random times.
 const PLACES_MAX: usize = 512;
 
 /// What the servers were doing at a place.

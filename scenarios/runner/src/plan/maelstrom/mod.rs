@@ -12,13 +12,13 @@ use seedbed_sim::fault::Generator;
 use super::RequestNodes;
 use crate::scenario::{MaelstromSpec, Scenario};
 
-/// The most clients of a run.
+/// Maximum number of clients in a run.
 const CLIENTS_MAX: u64 = 100_000;
 
-/// The most nodes of a run. A topology may name all pairs of them.
+/// Maximum number of nodes in a run. A topology may name all pairs of them.
 const NODES_MAX: u32 = 1000;
 
-/// The most times that the faults of the nemesis may be expected to begin in a run.
+/// Maximum number of times that the faults of the nemesis may be expected to begin in a run.
 const NEMESIS_ROUNDS_MAX: u64 = 10_000;
 
 /// `[maelstrom]`, checked and ready.

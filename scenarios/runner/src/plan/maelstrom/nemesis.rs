@@ -9,7 +9,7 @@ use seedbed_sim::network::Disturbance;
 use super::{MaelstromPlan, WORKLOAD};
 use crate::scenario::Nemesis;
 
-/// The first fault comes after the nodes have started, and have had so many latencies to greet each other.
+/// The first fault comes after the nodes have started, and have had `LATENCIES_OF_START` latencies to greet each other.
 const START: Duration = Duration::from_millis(1);
 const LATENCIES_OF_START: u64 = 4;
 /// Keeps these draws apart from those of clients and services.

@@ -6,7 +6,8 @@ use std::collections::VecDeque;
 
 use seedbed_contract::{Duration, Time};
 
-/// Requests come at random, so even a light load may find all clients busy. So many may wait, or one for each client.
+/// The number of requests that may wait, or one for each client if that is more.
+/// Requests come at random, so even a light load may find all clients busy.
 const LENGTH_MIN: usize = 4;
 /// A longer wait would hide an outage from a slow load.
 const WAIT_MAX: Duration = Duration::from_secs(1);

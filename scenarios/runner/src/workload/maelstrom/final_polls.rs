@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::operation::{Operation, Outcome};
 use super::requests::{ASSIGNED_MAX, advance};
 
-/// A client gives up after so many failures in a row.
+/// A client gives up after N failures in a row.
 const FAILURES_MAX: u32 = 3;
 
 /// The progress of one client.

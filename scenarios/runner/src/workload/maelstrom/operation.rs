@@ -14,7 +14,7 @@ pub(super) const NOT_SUPPORTED: i64 = 10;
 pub(super) const TEMPORARILY_UNAVAILABLE: i64 = 11;
 pub(super) const KEY_DOES_NOT_EXIST: i64 = 20;
 pub(super) const PRECONDITION_FAILED: i64 = 22;
-/// The most characters of a request or a result that a message shows.
+/// Maximum number of characters of a request or a result that a message shows.
 const SHOWN_MAX: usize = 200;
 
 /// Whether the code of an error says that its request has had no effect. Any other code leaves that open.

@@ -10,9 +10,9 @@ use crate::scenario::{MaelstromSpec, MaelstromWorkload as Workload};
 
 /// The values of `lin-kv` are below this bound, and so are the deltas of counters.
 const SMALL: u64 = 5;
-/// `lin-kv` moves to another key after so many requests, which keeps each search for an order short.
+/// `lin-kv` moves to another key after N requests, which keeps each search for an order short.
 const REQUESTS_PER_REGISTER: u64 = 64;
-/// Once in so many polls, a consumer of `kafka` chooses other keys, and at most so many.
+/// Once in N polls, a consumer of `kafka` chooses other keys, at most `ASSIGNED_MAX`.
 const POLLS_PER_ASSIGNMENT: u64 = 8;
 pub(super) const ASSIGNED_MAX: u64 = 4;
 

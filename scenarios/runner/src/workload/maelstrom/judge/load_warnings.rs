@@ -1,6 +1,6 @@
 //! Warnings of what spoils the figures or the checks of servers, if neither a fault nor their start explains it.
 //!
-//! A warning names the most common exception if 5 % of the requests fail. A recovery explains no failures that last through all
+//! A warning names the commonest exception if 5 % of the requests fail. A recovery explains no failures that last through all
 //! of it although other requests succeed, unless they are much rarer at calm times.
 
 use seedbed_contract::ordered::OrderedMap;
@@ -10,15 +10,15 @@ use super::Judge;
 use crate::common::remarks::warn_of_results;
 use crate::workload::maelstrom::operation::{Operation, Outcome};
 
-/// So many requests are never worth a warning.
+/// Up to N requests are never worth a warning.
 const FEW: usize = 3;
 /// A warning names the highest of these percentages that is reached. Equal warnings count once, so most seeds share one.
 const PERCENTAGES: [usize; 11] = [90, 80, 70, 60, 50, 40, 30, 20, 10, 5, 1];
 /// Sound servers fail now and then, for example while a leader changes without a fault.
 const FAILURES_PERCENT_MIN: usize = 5;
-/// The troubles of a recovery pass. Those that each of so many parts of the requests has, in the order of time, do not.
+/// The troubles of a recovery pass. Those that each of N parts of the requests has, in the order of time, do not.
 const PARTS: usize = 3;
-/// So many requests at calm times can show that a trouble has come only with a fault.
+/// Minimum number of requests at calm times that can show that a trouble has come only with a fault.
 const CALM_MIN: usize = 10;
 
 /// A request that no fault has met.

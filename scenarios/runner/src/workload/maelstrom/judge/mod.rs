@@ -31,8 +31,9 @@ use crate::workload::ended::Ended;
 /// The requests whose answers can show a violation. The client of a server may support none of them.
 const OBSERVING: [&str; 6] = ["cas", "echo", "generate", "poll", "read", "txn"];
 
-/// The most operations of a run, and the most bytes of their results.
+/// Maximum number of operations in a run.
 const OPERATIONS_MAX: usize = 1_000_000;
+/// Maximum size of the results of all operations, in bytes.
 const RESULTS_MAX: usize = 256 << 20;
 const SHORTEN: &str = "Shorten the run, or lower its rate";
 const COPIES: &str = ". The clients of a node have run in several processes. If those can make equal IDs, as from the host name and a \

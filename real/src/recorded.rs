@@ -26,7 +26,7 @@ use seedbed_sim::{JobRunner, RecordedLife, Replaying, Setup, Watch, World};
 
 use outcomes::Outcomes;
 
-/// The most nodes that are replayed together: each has a file open.
+/// Maximum number of nodes that are replayed together: each has a file open.
 pub(crate) const RECORDED_NODES_MAX: u32 = 500;
 /// A message that is under way for longer counts as lost.
 const UNDER_WAY_MAX: Duration = Duration::from_secs(10);

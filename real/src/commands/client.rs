@@ -285,7 +285,7 @@ impl Client {
         self.read(&mut self.asked(Method::GET, path, &[], &[])?, ANSWER_MAX)
     }
 
-    /// The whole body of an answer, of at most so many bytes.
+    /// The whole body of an answer, of at most `limit` bytes.
     pub fn read(&self, answer: &mut Response<Body>, limit: u64) -> Result<Vec<u8>, ClientError> {
         answer.body_mut().whole(limit).map_err(|error| self.unreachable(&error))
     }

@@ -2,7 +2,7 @@
 
 use std::io::{BufRead, ErrorKind, Read, Result};
 
-/// The longest line of a stream that is read, and the most data of a message, in bytes: a document of the
+/// Maximum size of a line of a stream that is read, and of the data of a message, in bytes: a document of the
 /// largest size fits.
 const LINE_MAX: u64 = 4 << 20;
 

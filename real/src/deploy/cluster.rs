@@ -18,7 +18,7 @@ use super::programs::ClusterPrograms;
 use super::service::{self, ServiceTable};
 use super::{Api, Limits, LogLevel};
 
-/// The most nodes of a cluster on one machine.
+/// Maximum number of nodes in a cluster on one machine.
 const NODES_MAX: u32 = 64;
 
 settings! {

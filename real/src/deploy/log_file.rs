@@ -25,7 +25,7 @@ impl LogFile {
         log.is_at_its_path().then_some(log)
     }
 
-    /// Makes room for so many more bytes. Returns a text for the log if it has emptied the file.
+    /// Makes room for `bytes` more bytes. Returns a text for the log if it has emptied the file.
     pub(super) fn make_room(&mut self, bytes: usize) -> io::Result<Option<String>> {
         let length = self.file.metadata()?.len();
         // An operator who has moved the file wants to keep it.

@@ -21,9 +21,9 @@ use super::programs::LocalPrograms;
 use super::service::{self, ServiceTable};
 use super::{Address, Limits, NodeRunner, ServeError};
 
-/// The most members that a cluster may have.
+/// Maximum number of members that a cluster may have.
 pub const MEMBERS_MAX: usize = 1_024;
-/// The most keys that a member may have: more than the old and the new one are not needed.
+/// Maximum number of keys that a member may have: more than the old and the new one are not needed.
 pub const KEYS_MAX: usize = identity::KEYS_MAX;
 
 settings! {
@@ -93,7 +93,7 @@ settings! {
     }
 }
 
-/// The most host names, and the most origins, of an API.
+/// Maximum number of host names of an API, and of its origins.
 pub(super) const NAMES_MAX: usize = 64;
 
 /// Checks the names of an API.

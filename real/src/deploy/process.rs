@@ -59,7 +59,7 @@ impl Process {
         }
     }
 
-    /// Waits until it has ended, at most so long; says whether it has.
+    /// Waits at most `limit` for the process to end. Returns whether it has ended.
     #[must_use]
     pub fn wait(&self, limit: Duration) -> bool {
         let end = Instant::now() + limit;

@@ -105,7 +105,7 @@ pub struct ProgramJobs<P: Subject> {
     pub needs: JobNeeds,
 }
 
-/// The least limits for the jobs of a node.
+/// The minimum values of the limits for the jobs of a node.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct JobNeeds {
     /// The number of concurrent jobs.

@@ -15,7 +15,7 @@ use super::log::Log;
 
 /// The time that news of a key has to arrive. It outlasts one attempt to tell it that runs into its timeout of 5 s.
 const GRACE: Duration = Duration::from_secs(10);
-/// Beyond so many open cases, the warning comes at once: a stranger can make any number of keys.
+/// Beyond N open cases, the warning comes at once: a stranger can make any number of keys.
 const OPEN_MAX: usize = 256;
 
 /// The failed handshakes of a node that wait for their verdict. Clones are the same.

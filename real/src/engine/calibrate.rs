@@ -39,7 +39,7 @@ const LATENCY: Span = Span::from_millis(3);
 const PAUSE_MIN: Span = Span::from_millis(2);
 const PAUSE_WIDTH_US: u64 = 18_000;
 
-/// Measures each so many times; the store lies below `scratch`.
+/// Measures each of the [`Measurements`] `samples` times. The store lies below `scratch`.
 ///
 /// # Errors
 /// If the machine gives no sockets, threads or files.
@@ -91,7 +91,7 @@ impl Pauses {
     }
 }
 
-/// Everything takes so long.
+/// Delays every message by `LATENCY`.
 struct Steady;
 
 impl FaultPolicy for Steady {

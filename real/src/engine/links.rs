@@ -43,7 +43,7 @@ struct Endpoint {
     acceptors: watch::Sender<u32>,
 }
 
-/// On the loopback, only an overloaded machine takes so long for a handshake.
+/// On the loopback, only an overloaded machine takes this long for a handshake.
 const SLOW_HANDSHAKE: Span = Span::from_secs(1);
 
 impl Endpoint {
@@ -55,7 +55,7 @@ impl Endpoint {
 }
 
 impl Links {
-    /// Finds a free port for each of so many nodes.
+    /// Finds a free port for each of `count` nodes.
     pub(super) async fn new(count: u32, shapes: &Shapes, on_failure: OnFailure) -> io::Result<Arc<Self>> {
         let mut nodes = Vec::new();
         for _ in 0..count {

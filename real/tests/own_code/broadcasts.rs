@@ -9,7 +9,7 @@ use crate::fixture::{Setting, violations};
 seedbed::settings! {
     /// The variant.
     struct Variant {
-        /// A message is passed on so many times, which tolerates as many crashes.
+        /// A message is passed on N times, which tolerates as many crashes.
         relays: u8 = 0;
         /// The sender writes a record first, so its messages wait for the disk.
         logs: bool = false;

@@ -19,7 +19,7 @@ settings! {
     pub struct Parameters {
         /// A node panics when it has drawn one of six.
         pub panics: bool = false;
-        /// Every message is answered by so many.
+        /// The number of messages that answer each message.
         pub answers: u32 = 1, in 0..=10;
         /// Its probe uses a name that is not declared.
         pub slip: Slip = Slip::None;

@@ -11,7 +11,7 @@ use super::{Collection, json, successful};
 use crate::Error;
 use crate::supervisor::Life;
 
-/// The most changes that a feed holds.
+/// Maximum number of changes that a feed holds.
 const BATCH_MAX: u32 = 256;
 
 /// The feed of a collection: see [`Collection::changes`].

@@ -39,9 +39,9 @@ pub struct Document<T> {
 }
 
 impl<T> Collection<T> {
-    /// The same collection, whose writes return when so many replicas have them on disk, this one included.
+    /// The same collection, whose writes return when `copies` replicas have them on disk, this one included.
     ///
-    /// [`get`](Self::get) and [`siblings`](Self::siblings) then merge the states of so many replicas. If the numbers of a write and
+    /// [`get`](Self::get) and [`siblings`](Self::siblings) then merge the states of `copies` replicas. If the numbers of a write and
     /// of a later read add up to more than all replicas, the read has that write. [`find`](Self::find) has no quorum, and returns an
     /// error with more than one copy. [`changes`](Self::changes) always follows this replica.
     ///

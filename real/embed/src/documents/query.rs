@@ -66,7 +66,7 @@ impl Query {
         Self { is_descending: true, ..self }
     }
 
-    /// At most so many documents.
+    /// Limits the result to at most `limit` documents.
     pub fn limit(self, limit: usize) -> Self {
         Self { limit: Some(limit), ..self }
     }

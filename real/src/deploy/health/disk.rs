@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seedbed_runtime::__private::DiskActivity;
 
-/// A disk hangs if one operation takes so long. A command has timed out by then, with the default limits.
+/// A disk hangs if one operation takes this long. A command has timed out by then, with the default limits.
 const HUNG_AFTER: Duration = Duration::from_secs(10);
 
 /// Follows all threads of a node that use its disks.

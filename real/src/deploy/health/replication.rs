@@ -15,9 +15,9 @@ const STALLED_AFTER: Duration = Duration::from_secs(20);
 const STALLED_ON_BUSY_LINKS: Duration = Duration::from_secs(150);
 /// A bulk lane moves if bytes have left within this time.
 const MOVING: Duration = Duration::from_secs(1);
-/// A link is busy once its bulk lane has moved for so long, and had more data waiting at each look.
+/// A link is busy once its bulk lane has moved for this time, and had more data waiting at each look.
 const BUSY_AFTER: Duration = Duration::from_secs(2);
-/// The most stalls that a node reports.
+/// Maximum number of stalls that a node reports.
 const STALLS_MAX: usize = 16;
 
 const LANE_CAUSE: &str = "the control connection works, but the bulk connection carries nothing";

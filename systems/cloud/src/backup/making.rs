@@ -187,7 +187,7 @@ impl Plan {
         for name in unmanaged(&node.site.plan) {
             about.warnings.push(format!("it lacks the service `{name}`, {NO_HOOK}"));
         }
-        // The chunks may take hours. No response of another node should wait so long.
+        // The chunks may take hours. No response of another node should wait that long.
         logs.sort_by_key(|(part, _)| part.protocol == files::NAME);
         Ok(Self { about, credentials, documents, modules, audit, logs, _holding: holding })
     }

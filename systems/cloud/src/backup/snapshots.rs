@@ -25,8 +25,9 @@ use crate::node::peers::{GLANCE, PATIENCE};
 use crate::node::routes::OWN_STATE;
 use crate::node::{CloudNode, unavailable};
 
-/// The catalogue frees nothing for so long after each renewal, and the time between two renewals.
+/// How long the catalogue frees nothing after each renewal.
 const HOLD: seedbed_contract::Duration = seedbed_contract::Duration::from_secs(30);
+/// The time between two renewals.
 const RENEW_EVERY: Duration = Duration::from_secs(3);
 /// The time in which this node must have caught up with a leader, and the time between two looks.
 const CATCHING_UP: Duration = Duration::from_secs(5);

@@ -12,7 +12,7 @@ use crate::node::members::{Change, ChangeState, Progress};
 const PAUSE: Duration = Duration::from_millis(100);
 /// The pause while the cloud repeats itself, as when it copies chunks.
 const LONG_PAUSE: Duration = Duration::from_secs(1);
-/// The command gives up after so long without a step, unless a learner is catching up.
+/// The command gives up after this time without a step, unless a learner is catching up.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// A step may need several answers of other nodes.
 const STEP_MAX: Duration = Duration::from_secs(60);

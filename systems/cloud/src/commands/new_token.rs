@@ -18,7 +18,7 @@ use crate::credentials::{Replaced, Replacement, TOKEN_ROUTE, random_secret, with
 
 /// The timeout of one request, which may remove many keys.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
-/// For so long, the command repeats a request that fails for a reason that may pass.
+/// How long the command repeats a request that fails for a reason that may pass.
 const RETRY_TIME: Duration = Duration::from_secs(20);
 const PAUSE: Duration = Duration::from_millis(300);
 

@@ -17,12 +17,12 @@ use seedbed_contract::NodeId;
 use seedbed_runtime::http::AuditRecord;
 use serde::{Deserialize, Serialize};
 
-/// The log keeps files for so long, and at most this many bytes of them. The oldest go first.
+/// How long the log keeps files. It keeps at most `KEPT_BYTES` of them, and the oldest go first.
 const KEPT_TIME: Duration = Duration::from_hours(400 * 24);
 const KEPT_BYTES: u64 = 1 << 30;
 /// A writer begins another file after this many bytes.
 const FILE_MAX: u64 = 16 << 20;
-/// The most bytes of a file in one answer to another node.
+/// Maximum number of bytes of a file in one answer to another node.
 const PIECE: u64 = 1 << 20;
 /// A change that is resumed within this time needs no second record.
 const RECENT: Duration = Duration::from_hours(1);

@@ -21,7 +21,7 @@ use super::routes::OWN_STATE;
 use super::storage::FilesState;
 use crate::logs::{LogView, NO_HOOK, log_in, unmanaged};
 
-/// Pages ask each second. All of them share one overview for so long.
+/// How long all pages share one overview. Pages ask each second.
 const FRESH: Duration = Duration::from_millis(500);
 /// A member has caught up if it lacks at most this many entries. The views of a busy log are not from the same instant.
 const LAG_MAX: u64 = 1024;

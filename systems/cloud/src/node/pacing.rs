@@ -28,7 +28,7 @@ pub(super) const REQUESTER: &str = "seedbed-member";
 const INITIAL_RATE: u64 = 2 * MIN_PEER_RATE;
 /// A round trip that exceeds the shortest one by more has met a queue.
 const QUEUE_MAX: Duration = Duration::from_millis(60);
-/// After two such round trips in a row, the rate falls to so many per cent.
+/// After two round trips in a row have met a queue, the rate falls to N per cent.
 const DECREASE_PERCENT: u64 = 70;
 /// Otherwise it grows so slowly that it can add at most this much to the queue before the next measurement.
 const OVERSHOOT: Duration = Duration::from_millis(100);
@@ -40,7 +40,7 @@ const PIECES_PER_SECOND: u64 = 100;
 const PIECE_MIN: u64 = 1400;
 /// A timer that fires late is made up for, by at most this much.
 const SLACK: Duration = Duration::from_millis(100);
-/// A round trip needs about so many wake-ups. On a busy machine, each may come as late as a timer does.
+/// A round trip needs about N wake-ups. On a busy machine, each may come as late as a timer does.
 const WAKE_UPS: u32 = 4;
 
 /// What a response shares with the task that measures its path.

@@ -34,7 +34,7 @@ pub(super) const COVERAGE: &str = "/api/v1/cloud/peer/documents";
 pub(super) const SETTLE: &str = "/api/v1/cloud/peer/settle";
 pub(super) const CLOSE: &str = "/api/v1/cloud/peer/close";
 
-/// A node that is being retired refuses changes for so long. If the operator gives up, it continues afterwards.
+/// How long a node that is being retired refuses changes. If the operator gives up, it continues afterwards.
 const CLOSED: Duration = Duration::from_secs(60);
 /// The records of the audit log in one answer.
 const RECORDS_USUAL: u64 = 100;

@@ -12,7 +12,7 @@ use super::CloudNode;
 use super::overview::Overview;
 use super::verdict::{Level, names};
 
-/// A status waits so long for the condition of the files.
+/// How long a status waits for the condition of the files.
 const TIMEOUT: Duration = Duration::from_secs(4);
 /// The time between two attempts of a node that has just started.
 const RETRY: Duration = Duration::from_secs(1);

@@ -276,7 +276,7 @@ mod tests {
 
     use super::*;
 
-    /// Three voters, on so many of which the service answers.
+    /// A cloud of three voters, on `working` of which the service answers.
     fn cloud(working: u32) -> Overview {
         let node = |number| NodeState {
             node: NodeId(number),

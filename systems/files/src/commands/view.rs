@@ -14,9 +14,9 @@ use seedbed_runtime::http::rest::escaped;
 
 use crate::rest::{SHARE_HEADER, SHARE_SECRET};
 
-/// The command gives up after so many attempts in a row that bring no byte.
+/// The command gives up after N attempts in a row that bring no byte.
 const ATTEMPTS: usize = 6;
-/// The most bytes of one read.
+/// Maximum number of bytes in one read.
 const BUFFER_BYTES: usize = 64 << 10;
 
 /// Use one view of a share, and save the file.

@@ -24,8 +24,9 @@ use crate::rest::problem;
 /// Longer content is encrypted and hashed on another thread.
 const SHORT: usize = 128 << 10;
 
-/// A new node needs a moment to learn that all others accept its chunks. A write waits so long for that, and asks so often.
+/// How long a write waits for a new node to learn that all others accept its chunks.
 const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(3);
+/// How often a write asks while it waits for that agreement.
 const AGREEMENT_PAUSE: Duration = Duration::from_millis(100);
 const NOT_UPGRADED: &str = "the policies `chunker` and `deduplication` work once all nodes have run this version of Seedbed: \
                             start and upgrade the other nodes, or remove the policies";
@@ -102,7 +103,7 @@ pub(crate) fn internal(error: impl std::fmt::Display) -> Problem {
     Problem::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
 }
 
-/// Does work on so many bytes where it delays no heartbeat.
+/// Does work on `bytes` bytes where it delays no heartbeat.
 pub(crate) async fn compute<T: Send + 'static>(
     bytes: usize,
     work: impl FnOnce() -> Result<T, Problem> + Send + 'static,

@@ -10,7 +10,7 @@ use seedbed_runtime::http::Problem;
 use super::crypto::{Key, wrong_key};
 use super::{Api, ask, problem};
 
-/// A query begins so many parts before the one that a search expects. That is half a page.
+/// A query begins N parts before the one that a search expects. That is half a page.
 const MARGIN: u64 = 128;
 
 /// A part whose `checksum` is opened.

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use axum::body::{Body, HttpBody};
 use futures_util::{TryStreamExt, stream};
 
-/// The least time between two checks, each of which may query a log.
+/// Minimum time between two checks, each of which may query a log.
 const INTERVAL: Duration = Duration::from_millis(100);
 
 /// The same body, which fails at its next chunk once `is_permitted` returns false. The connection then ends before the announced

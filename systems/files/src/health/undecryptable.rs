@@ -12,7 +12,7 @@ use crate::content::{Api, ask};
 
 /// The files of one query to the catalogue.
 const PAGE: u32 = 1000;
-/// The count in a store of several pages stays valid for so many times as long as it took. So a console that polls every second
+/// The count in a store of several pages stays valid for N times as long as it took. So a console that polls every second
 /// keeps the node busy for a small share of the time.
 const VALID_TIMES: u32 = 50;
 

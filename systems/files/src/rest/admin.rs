@@ -15,7 +15,7 @@ use crate::content::crypto::{Envelope, Key};
 
 /// The files that one request examines.
 const REWRAPPED_MAX: u32 = 50;
-/// So many envelopes with the longest names and the most metadata fit into an entry.
+/// The number of envelopes that fit into an entry, even with the longest names and the largest metadata.
 const ENVELOPES_OF_AN_ENTRY: usize = 10;
 
 pub(super) async fn quotas(State(api): State<Api>) -> Answered {

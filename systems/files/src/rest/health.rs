@@ -19,7 +19,7 @@ use crate::health::{Condition, machine, survey};
 
 /// The files whose parts the node asks for at the same time.
 const EXAMINED_AT_ONCE: usize = 16;
-/// A node reports a new copy at its next heartbeat. An answer waits for so many of them, to count fresh chunks whole.
+/// The number of heartbeats for which an answer waits, to count fresh chunks whole. A node reports a new copy at its next heartbeat.
 const REPORT_HEARTBEATS: u32 = 2;
 
 /// Why a file cannot be read.

@@ -16,9 +16,9 @@ use crate::content::crypto::{Envelope, Key};
 use crate::content::{Api, internal, unix_seconds};
 
 const USER_METADATA: &str = "x-amz-meta-";
-/// The most bytes of the names and values of user metadata together.
+/// Maximum size of the names and values of user metadata together, in bytes.
 const USER_METADATA_MAX: usize = 2 << 10;
-/// The other headers that an object keeps, and the most bytes of their values together.
+/// The other headers that an object keeps, and the maximum size of their values together, in bytes.
 const KEPT_HEADERS: [&str; 5] =
     ["cache-control", "content-disposition", "content-encoding", "content-language", "expires"];
 const KEPT_HEADERS_MAX: usize = 4 << 10;

@@ -22,10 +22,11 @@ use super::request::Head;
 pub(super) const CONTENT_SHA256: &str = "x-amz-content-sha256";
 pub(super) const UNSIGNED: &str = "UNSIGNED-PAYLOAD";
 const TRAILER_SIGNATURE: &str = "x-amz-trailer-signature";
-/// The longest line of the framing, and the most lines after the last chunk.
+/// Maximum length of a line of the framing.
 const LINE_MAX: usize = 512;
+/// Maximum number of lines after the last chunk.
 const TRAILER_LINES_MAX: usize = 8;
-/// A client that falls so far behind the least rate is given up.
+/// A client that falls this far behind the minimum rate is given up.
 const LAG_MAX: Duration = Duration::from_secs(30);
 
 /// The body of a request, with what its head claims of it.
@@ -201,7 +202,7 @@ impl Payload {
         }
     }
 
-    /// All content, if it is right and has at most so many bytes.
+    /// All content, if it is right and has at most `limit` bytes.
     pub(super) async fn whole(mut self, limit: usize) -> Result<Vec<u8>> {
         let too_long =
             || Error::new(Code::MaxMessageLengthExceeded, format!("this request has at most {limit} bytes"));

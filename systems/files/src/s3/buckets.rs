@@ -15,7 +15,7 @@ use super::{Call, Result};
 use crate::content::unix_seconds;
 
 const NAME_MIN: usize = 3;
-/// The most buckets that a client may ask for at once.
+/// Maximum number of buckets that a client may ask for at once.
 const LISTED_MAX: usize = 10_000;
 /// The region of a bucket whose creator has named none.
 const DEFAULT_REGION: &str = "us-east-1";

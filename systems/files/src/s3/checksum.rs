@@ -31,7 +31,7 @@ pub(super) enum Kind {
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct Checksum {
     pub(super) algorithm: Algorithm,
-    /// The most significant byte comes first.
+    /// The bytes of the checksum, in big-endian order.
     pub(super) value: Vec<u8>,
 }
 

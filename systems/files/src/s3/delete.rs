@@ -13,9 +13,9 @@ use super::request::{check_key, check_version};
 use super::xml::{self, Xml, children, text_of};
 use super::{Call, Result, conditions};
 
-/// The most keys of one request.
+/// Maximum number of keys in one request.
 const KEYS_MAX: usize = 1000;
-/// So many of the longest names fit into one entry of the log.
+/// The number of names that fit into one entry of the log, even if they have the maximum length.
 const NAMES_OF_AN_ENTRY: usize = 200;
 
 /// The document of DeleteObjects.

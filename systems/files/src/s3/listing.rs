@@ -12,7 +12,7 @@ use super::route::ListForm;
 use super::xml::Xml;
 use super::{Call, Result};
 
-/// The most items of a page.
+/// Maximum number of items in a page.
 pub(super) const PAGE_MAX: u32 = 1000;
 
 /// The parameters that all listings have.

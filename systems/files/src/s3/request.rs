@@ -11,7 +11,7 @@ use super::Result;
 use super::auth::is_part_of_signature;
 use super::error::{Code, Error};
 
-/// The most parameters of a query.
+/// Maximum number of parameters in a query.
 const PARAMETERS_MAX: usize = 256;
 
 pub(super) struct Head {

@@ -22,7 +22,7 @@ use crate::content::writing::{Appender, Unfinished, admit};
 /// in memory. So this is about the memory that the entry of a chunk would take. With a chunker or deduplication, S3 has
 /// the limit of all other uploads instead, so that all store the same bytes.
 const INLINE_MAX: usize = 512;
-/// The most bytes that one request writes, as at Amazon.
+/// Maximum number of bytes that one request writes, as at Amazon.
 const WRITTEN_MAX: u64 = 5 << 30;
 
 /// Where content comes from.

@@ -49,7 +49,7 @@ fn pair(key: &str, value: &str) -> String {
     format!("{}={}", escaped(key), escaped(value))
 }
 
-/// A file or standard input, of at most so many bytes.
+/// Reads a file or standard input, of at most `most` bytes.
 pub(super) fn read(path: Option<&Path>, most: usize) -> Result<Vec<u8>> {
     let (mut bytes, name) = (Vec::new(), path.unwrap_or("the input".as_ref()).display());
     let mut take = |source: &mut dyn Read| source.take(most as u64 + 1).read_to_end(&mut bytes);

@@ -14,7 +14,7 @@ use seedbed_runtime::host;
 use seedbed_runtime::http::Resources;
 use seedbed_system_tasks::compute;
 
-/// The most characters of a function's message that its caller gets.
+/// Maximum number of characters of a function's message that its caller gets.
 const MESSAGE_MAX: usize = 1000;
 
 /// What a function gets.

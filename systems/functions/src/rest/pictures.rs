@@ -46,7 +46,7 @@ impl Picture {
         Ok(Self { info, samples })
     }
 
-    /// A gradient with room for so many bytes, if a picture can be that large.
+    /// A gradient with room for `bytes` bytes, if a picture can be that large.
     fn plain(bytes: usize) -> Self {
         let side = ((bytes * 8 / 3).isqrt() + 1).clamp(64, PIXELS_MAX.isqrt());
         let mut info = Info::with_size(side as u32, side as u32);
@@ -85,7 +85,7 @@ impl Picture {
     }
 }
 
-/// The bytes that a PNG can hide for so many receivers.
+/// The bytes that a PNG can hide for `receivers` receivers.
 ///
 /// # Errors
 /// If it is not a PNG, or too large.

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::{Timing, now};
 
-/// The most attempts of one request that wait at one node. A further one helps if a connection has died in silence.
+/// Maximum number of attempts of one request that wait at one node. A further one helps if a connection has died in silence.
 const PENDING_MAX: usize = 3;
 
 /// How a lock reaches the store.

@@ -14,7 +14,7 @@ use super::wait::Waiter;
 use super::{FINAL, array, show};
 
 const NAMED_MAX: usize = 1_000_000;
-/// A message lists at most so many ranges.
+/// Maximum number of ranges that a message lists.
 const LISTED_MAX: usize = 100;
 
 #[derive(Args, Debug)]

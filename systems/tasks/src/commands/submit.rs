@@ -23,7 +23,7 @@ use crate::programs::INDEX;
 
 /// The longest file of `--each-line`, in bytes.
 const LINES_BYTES_MAX: usize = 8 << 20;
-/// The name of a task has at most so many bytes of its line.
+/// Maximum number of bytes of its line that the name of a task has.
 const LINE_IN_NAME_MAX: usize = 255;
 
 #[derive(Args, Debug)]

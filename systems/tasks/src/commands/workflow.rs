@@ -10,7 +10,7 @@ const TIME_MAX: Duration = Duration::from_secs(86_400);
 /// A stand-in that is late by less than this is not given up.
 const SPARE: Duration = Duration::from_secs(60);
 
-/// The tasks of a workflow in the format of WfCommons, each so many times as long.
+/// The tasks of a workflow in the format of WfCommons, each `scale` times as long.
 pub(super) fn tasks(text: &str, scale: f64) -> anyhow::Result<Value> {
     ensure!(scale.is_finite() && scale > 0.0, "--scale {scale}: expected a number above 0, such as 0.01");
     let graph = wfcommons(text)?;

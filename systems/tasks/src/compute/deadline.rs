@@ -20,7 +20,7 @@ pub(super) struct Deadline<'a> {
 }
 
 impl<'a> Deadline<'a> {
-    /// From now on, so long.
+    /// The deadline at `limit` from now.
     pub(super) fn after(limit: Duration) -> Self {
         Self { began: Cell::new(Instant::now()), limit: limit.into(), is_cancelled: &|| false }
     }

@@ -43,7 +43,7 @@ pub enum ComputeError {
 }
 
 impl ComputeError {
-    /// The most characters that are quoted of what a module brings.
+    /// Maximum number of characters that are quoted of what a module brings.
     pub const QUOTE_MAX: usize = 200;
 
     /// The beginning of what a module brings.

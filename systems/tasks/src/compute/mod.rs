@@ -80,7 +80,7 @@ pub use wasm::{CALLS_DEEP_MAX, FUEL_AT_ONCE, TABLE_ELEMENTS_MAX, TABLES_MAX};
 
 use deadline::Deadline;
 
-/// Computes what a task of so much work asks for. Blocks for as long as that takes, but not much longer than
+/// Computes what a task with the given `work` asks for. Blocks for as long as that takes, but not much longer than
 /// [`Limits::time`].
 ///
 /// `module` is the content of the blob that the call names. It is not needed if that is compiled already.

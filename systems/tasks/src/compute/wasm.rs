@@ -21,9 +21,9 @@ use super::deadline::Deadline;
 pub const FUEL_AT_ONCE: u64 = 5_000_000;
 /// How many calls may be under way in a module, one in the other.
 pub const CALLS_DEEP_MAX: usize = 10_000;
-/// The most tables of a module, and the most elements of each.
+/// Maximum number of tables in a module. [`TABLE_ELEMENTS_MAX`] limits the elements of each.
 pub const TABLES_MAX: usize = 4;
-/// The most elements of a table.
+/// Maximum number of elements in a table.
 pub const TABLE_ELEMENTS_MAX: usize = 65_536;
 
 /// What parameters, locals and operands of all calls under way may take, in bytes.

@@ -18,7 +18,7 @@ use seedbed_core_tasks::hub::CopyId;
 use seedbed_real::commands::nodes::random;
 use seedbed_runtime::__private::note_background_error;
 
-/// A worker keeps so many logs, and as many empty ones. So quiet runs do not push out the log of a failure.
+/// Maximum number of logs that a worker keeps. It keeps as many empty ones, so quiet runs do not push out the log of a failure.
 pub(super) const LOGS_MAX: usize = 1_000;
 const WORK: &str = "work";
 const LOGS: &str = "logs";

@@ -21,11 +21,11 @@ use super::Failure;
 use super::guardian::{CleanupGuardian, GroupGuardian, PATH, RUN_VARIABLE};
 use super::template::CommandLine;
 
-/// A log keeps so many of the last bytes of a stream.
+/// A log keeps the last N bytes of a stream.
 const TAIL_MAX: usize = 64 << 10;
 /// Between two questions whether the run is cancelled.
 const LOOK: Duration = Duration::from_millis(20);
-/// If a pipe is still open so long after the program's end, the program has left a process behind.
+/// If a pipe is still open this long after the program's end, the program has left a process behind.
 const PIPES_LINGER: Duration = Duration::from_millis(50);
 /// The time for reading the rest of the pipes, once all known processes are dead.
 const PIPES_DRAIN: Duration = Duration::from_secs(10);

@@ -21,9 +21,9 @@ use serde::de::{self, DeserializeSeed, Deserializer, SeqAccess, Visitor};
 
 /// The longest body, in bytes.
 pub(super) const BODY_MAX: usize = 8 << 20;
-/// The most tasks of one submission.
+/// Maximum number of tasks in one submission.
 pub const SUBMITTED_MAX: usize = 10_000;
-/// The most workers that a task may ask for.
+/// Maximum number of workers that a task may ask for.
 const OVERLAP_MAX: u32 = 64;
 /// The longest time that any task may run.
 const TIME_MAX: Duration = Duration::from_secs(86_400);

@@ -11,7 +11,7 @@ use seedbed_core_files::cipher::OVERHEAD;
 use seedbed_runtime::__private::{is_too_slow, paced};
 use seedbed_runtime::http::Problem;
 
-/// A client that falls so far behind the least rate is given up.
+/// A client that falls this far behind the minimum rate is given up.
 const LAG_MAX: Duration = Duration::from_secs(100);
 
 pub(super) struct Blocks {

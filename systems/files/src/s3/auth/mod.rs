@@ -18,7 +18,7 @@ use super::request::Head;
 use super::{Gateway, Result};
 use crate::content::unix_seconds;
 
-/// The time of a request may differ from that of the node by so many seconds.
+/// Maximum difference between the time of a request and that of the node, in seconds.
 const SKEW_MAX: u64 = 15 * 60;
 
 /// Who has signed a request.

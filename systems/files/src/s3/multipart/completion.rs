@@ -17,7 +17,7 @@ use crate::s3::request::Head;
 use crate::s3::xml::{self, Xml, children, text_of};
 use crate::s3::{Call, Result, conditions, keepalive};
 
-/// Each part but the last has at least so many bytes.
+/// Minimum size of each part but the last, in bytes.
 const PART_MIN: u64 = 5 << 20;
 
 /// A part as the client names it.

@@ -12,7 +12,7 @@ use tokio::sync::broadcast;
 
 /// On Linux, the `si_code` of a signal that a key of the terminal has caused.
 const SI_KERNEL: i32 = 0x80;
-/// The most signals that wait to be passed on.
+/// Maximum number of signals that wait to be passed on.
 const QUEUE: usize = 16;
 
 #[derive(Clone, Copy, Deserialize, Serialize)]

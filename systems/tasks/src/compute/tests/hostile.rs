@@ -91,7 +91,7 @@ fn memory_ends_where_its_limit_is() {
 fn calls_within_calls_end() {
     let deep = doing("(call $deeper)").replace("(memory", "(func $deeper (call $deeper)) (memory");
     assert!(matches!(run(&deep, b""), Err(ComputeError::Trapped(_))));
-    // With so many locals that they fill the stack long before the calls are too deep.
+    // With enough locals to fill the stack long before the calls are too deep.
     let locals = "i64 ".repeat(10_000);
     let wide = doing("(call $wider)")
         .replace("(memory", &format!("(func $wider (local {locals}) (call $wider)) (memory"));

@@ -55,7 +55,7 @@ pub(super) const FIBONACCI: &str = r#"(module
     (i64.store (i32.const 0) (call $fib (i64.load8_u (local.get 0))))
     (i64.const 8)))"#;
 
-/// What floats come to where they are not numbers: 0/0, a NaN with bits of its own plus 1, the root of -1, and the least
+/// What floats come to where they are not numbers: 0/0, a NaN with bits of its own plus 1, the root of -1, and the minimum
 /// of a NaN and 1; then 1/3. Eight bytes each.
 const FLOATS: &str = r#"(module
   (memory (export "memory") 1)
@@ -113,7 +113,7 @@ fn a_nan_has_the_same_bits_everywhere() {
     assert_eq!(run(FLOATS, b""), Ok(words.iter().flat_map(|word| word.to_le_bytes()).collect()));
 }
 
-/// The least fuel with which it answers.
+/// The minimum fuel with which `module` answers.
 fn fuel(module: &[u8], argument: &[u8]) -> u64 {
     let is_enough = |fuel| match within(Limits { fuel, ..Limits::default() }, module, argument) {
         Ok(_) => true,
@@ -145,7 +145,7 @@ fn the_same_call_burns_the_same_fuel() {
 
 #[test]
 fn slices_of_fuel_are_not_seen() {
-    // A dozen of them: a loop of so many turns, of some instructions each.
+    // A dozen slices: a loop of `turns` turns, of some instructions each.
     let turns = 10_000_000_u64;
     let text = format!(
         r#"(module

@@ -25,7 +25,7 @@ use crate::tasks::{SLEEP_TIMER, TIMEOUT_TIMER, expire, run_ready, take_answer};
 use crate::timers::name_in_python;
 use crate::values::{Envelope, decode, decode_data, describe, encode_data, encode_state, tree};
 
-/// The most characters of an input in the words about an exception.
+/// Maximum number of characters of an input in the words about an exception.
 const INPUT_SHOWN_MAX: usize = 300;
 
 pub(crate) struct PythonNode {

@@ -22,7 +22,7 @@ pub(crate) struct Wait {
 pub(crate) struct SteadyClock {
     /// The seconds that its readings have gained. They never shrink, so no reading is below an earlier one.
     lead: f64,
-    /// The least lead from each of these times on.
+    /// The minimum lead from each of these times on.
     due: BTreeMap<Time, f64>,
 }
 

@@ -139,7 +139,7 @@ record! {
         answered,
         /// The number in the latest `Replicate`.
         replicas,
-        /// The different answers, the most frequent first. Empty answers are left out.
+        /// The different answers, by descending frequency. Empty answers are left out.
         answers;
     times: ;
 }

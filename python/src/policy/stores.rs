@@ -175,7 +175,7 @@ record! {
         /// The nodes that have a copy, in ascending order. Empty during the upload.
         holders;
     times: ;
-    /// A hash of the chunk and a node's `id`. Rendezvous hashing takes the nodes with the least distance per weight.
+    /// A hash of the chunk and a node's `id`. Rendezvous hashing takes the nodes with the smallest distance per weight.
     fn distance(&self, node: u32) -> u64 {
         self.0.distance(NodeId(node))
     }
@@ -191,7 +191,7 @@ record! {
         zone,
         /// Its share of the chunks, relative to other nodes.
         weight,
-        /// The most bytes of chunks that it can hold, if there is a limit.
+        /// Maximum number of bytes of chunks that the node can hold, if there is a limit.
         capacity,
         /// The bytes of its chunks. For a holder, they include the chunk in question.
         used,

@@ -25,7 +25,7 @@ type Fallible<T> = Result<T, Box<dyn std::error::Error>>;
 /// The values of each run.
 type Runs = Vec<Vec<f64>>;
 
-/// So many runs are an experiment.
+/// The numbers of runs in an experiment.
 const SIZES: [usize; 4] = [10, 30, 100, 1000];
 const POPULATION: u64 = 20_000;
 const CUSTOMERS: usize = 200;

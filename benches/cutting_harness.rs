@@ -1,4 +1,4 @@
-//! Cuts files with the crate `fastcdc`, and hashes each chunk with BLAKE3: the least that reading `versions` must do.
+//! Cuts files with the crate `fastcdc`, and hashes each chunk with BLAKE3: the minimum work of reading `versions`.
 //!
 //! The arguments are the size in bytes, and then files or folders. It prints the bytes of the distinct chunks.
 
@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::path::Path;
 
-/// The longest chunk is so many times the size, and the size is so many times the shortest one.
+/// The ratio of the longest chunk to the size, and of the size to the shortest chunk.
 const SPREAD: usize = 4;
 
 /// The lengths of chunks, by their hashes.

@@ -173,7 +173,7 @@ fn replies(dir: &Path, seconds: f64, runtime: &Runtime) -> Done {
     Ok(())
 }
 
-/// Commands per second with so many always under way.
+/// Measures commands per second, with `clients` commands always under way.
 async fn asked(
     node: &Handle<Diligent>,
     clients: usize,

@@ -79,7 +79,7 @@ struct Register {
 
 /// The longest time between two stages, in nanoseconds.
 const PAUSE: u64 = 2_000_000;
-/// With `--stale`, one of so many of the last reads is stale.
+/// With `--stale`, one in N of the last reads is stale.
 const STALE_EVERY: u64 = 50;
 /// The runs of which `--scaling` takes the fastest.
 const RUNS: usize = 3;

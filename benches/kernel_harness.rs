@@ -2,7 +2,7 @@
 //!
 //! Ordinary protocols on the shipped kernel with everything on: loss, latency distribution, partition check, counters, digest.
 //! It prints `engine workload nodes events seconds events_per_s rss_kb cpu_s`; `events` counts delivered messages, and
-//! for `gossip` the argument is simulated milliseconds. Set-up is not timed. A fourth argument runs so many seeds on
+//! for `gossip` the argument is simulated milliseconds. Set-up is not timed. A fourth argument N runs N seeds on
 //! as many threads and prints their sum.
 
 use std::time::Instant;

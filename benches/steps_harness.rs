@@ -27,7 +27,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const GOAL: std::time::Duration = std::time::Duration::from_millis(10);
 const USER: UserId = UserId(1);
-/// The most tasks of a submission through the HTTP API.
+/// Maximum number of tasks in a submission through the HTTP API.
 const TASKS: u32 = 10_000;
 
 type Times = Vec<std::time::Duration>;

@@ -120,7 +120,7 @@ const SCENARIO: &str = "protocol = 'two-phase'
 explore = { duplicates = true, states = 100_000_000 }
 check = [{ always = 'consistent' }]";
 
-/// The numbers of states that TLC and stateright find for so many resource managers.
+/// Pairs of a number of resource managers and the number of states that TLC and stateright find for it.
 const PUBLISHED: [(u32, u64); 2] = [(3, 288), (5, 8832)];
 
 fn main() -> anyhow::Result<()> {

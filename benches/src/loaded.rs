@@ -11,7 +11,7 @@ use seedbed_core::election::Notice;
 use seedbed_core::election::raft::{self, Raft};
 use serde::{Deserialize, Serialize};
 
-/// Takes part in elections, and keeps both lanes to every peer full: so many small messages and blobs are always under
+/// Takes part in elections, and keeps both lanes to every peer full: a fixed number of small messages and blobs is always under
 /// way to each, and one that is acknowledged is followed by another.
 #[derive(Clone, Debug, Serialize)]
 pub struct LoadedRaft {
@@ -44,7 +44,7 @@ pub enum Message {
     Small([u8; 32], [u8; 8]),
     /// A blob rides beside it, on the bulk lane.
     Bulk,
-    /// So many small messages were taken.
+    /// The number of small messages that were taken.
     TookSmall(u32),
     /// A blob was taken.
     TookBulk,

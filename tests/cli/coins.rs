@@ -12,9 +12,9 @@ use crate::fixture::Fixture;
 seedbed::settings! {
     /// The game.
     struct Odds {
-        /// One throw in so many wins.
+        /// One throw in N wins.
         sides: u64 = 2;
-        /// The node panics after so many wins.
+        /// The node panics after N wins.
         wins: u64 = 2;
     }
 }

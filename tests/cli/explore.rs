@@ -11,7 +11,7 @@ use crate::fixture::Fixture;
 seedbed::settings! {
     /// The game.
     struct Rally {
-        /// Each node takes so many messages.
+        /// Each node takes N messages.
         most: u64 = 1;
     }
 }

@@ -156,7 +156,7 @@ fn the_canonical_workflow_takes_as_long_as_published() {
         let [makespan, _] = makespans(&fixture, dag, 3, &format!("dag = {dag:?}"), command);
         assert_about(makespan, expected);
     }
-    // The makespan over the least work on the longest path, 41.
+    // The makespan over the minimum work on the longest path, 41.
     assert_about(number(&fixture.table("heft/runs.csv")[0], "slr.max"), 80.0 / 41.0);
 }
 

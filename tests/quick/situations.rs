@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 use proptest::test_runner::{RngSeed, TestRunner};
 
-/// Each required situation must occur in one of so many cases, so that finding a mistake takes no lucky seed.
+/// Each required situation must occur in one in N cases, so that finding a mistake takes no lucky seed.
 const RAREST: u32 = 100;
 
 /// The situations that occurred in one case, each described by a few words.

@@ -29,7 +29,7 @@ enum Kind {
     Blink,
     Pause,
     FullDisk,
-    /// The node and the following ones, so many in all, are cut off from the rest.
+    /// The node and the following ones, N in all, are cut off from the rest.
     Partition(u32),
     /// The node and the next one are cut off from each other, and both still reach the rest.
     BrokenLink,
@@ -37,11 +37,11 @@ enum Kind {
     Mute,
     /// The others hear the node, and it does not hear them.
     Deaf,
-    /// What the node sends arrives so many milliseconds late, and so often in a later term.
+    /// What the node sends arrives N milliseconds late, and therefore often in a later term.
     Late(u64),
 }
 
-/// So many troubles, which begin within this time.
+/// Draws a number of troubles in the range `count`, which begin within `within_ms`.
 pub(crate) fn troubles(count: Range<usize>, within_ms: u64) -> impl Strategy<Value = Vec<Trouble>> {
     let kind = prop_oneof![
         2 => prop::sample::select(vec![Loss::Unsynced, Loss::Torn, Loss::Nothing]).prop_map(Kind::Crash),
@@ -59,7 +59,7 @@ pub(crate) fn troubles(count: Range<usize>, within_ms: u64) -> impl Strategy<Val
     prop::collection::vec(trouble, count)
 }
 
-/// The faults that these troubles mean in a cluster of so many nodes.
+/// The faults that these troubles mean in a cluster of `nodes` nodes.
 pub(crate) fn faults_of(troubles: &[Trouble], nodes: u32) -> Vec<Timed> {
     let mut faults = Vec::new();
     for (&Trouble { kind, node, from_ms, lasts_ms }, number) in troubles.iter().zip(FIRST_NUMBER..) {

@@ -53,7 +53,7 @@ impl Load {
         self.changed.notify_all();
     }
 
-    /// Waits for so many more successes. Clients keep their full speed for as many again, so that what the test does next
+    /// Waits for `successes` more successes. Clients keep their full speed for as many again, so that what the test does next
     /// meets requests under way.
     #[track_caller]
     pub(crate) fn burst(&self, successes: u64) {

@@ -78,7 +78,7 @@ fn up(name: &str, cluster: &'static str, file: &str) -> Fixture {
     fixture
 }
 
-/// The workers, once there are so many.
+/// Waits until there are `count` workers, and returns them.
 fn workers(client: &Client<'_>, count: usize) -> Vec<Value> {
     within("the workers", || {
         let (_, answer) = client.send("GET /api/v1/workers", "");

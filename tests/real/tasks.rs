@@ -23,7 +23,7 @@ worker = [{ cores = 2, ram = "1GiB" }]
 "#;
 
 const TASKS: usize = 2_000;
-/// So many of them are submitted at the start, and the others before the last kill.
+/// The number of tasks that are submitted at the start. The others are submitted before the last kill.
 const EARLY_TASKS: usize = 1_900;
 const HUB: u32 = 0;
 const WORKERS: usize = 4;
@@ -49,7 +49,7 @@ fn wait_for_workers(fixture: &Fixture) {
     });
 }
 
-/// Waits until so many tasks are validated.
+/// Waits until `count` tasks are validated.
 fn validated(fixture: &Fixture, count: u64) {
     within(&format!("{count} tasks to be validated"), || {
         summary(fixture).filter(|summary| summary["validated"].as_u64() >= Some(count))

@@ -1,4 +1,4 @@
-//! Jobs run beside their node, at most so many at once, and not for ever.
+//! Jobs run beside their node, a limited number at once, and not for ever.
 
 use std::sync::{Arc, Condvar, Mutex};
 use std::time::Duration;

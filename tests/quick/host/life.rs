@@ -204,7 +204,7 @@ async fn clocks_are_as_wrong_as_an_experiment_wants_them() {
         std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().as_nanos() as u64;
     assert!(late.0 > machine && late.0 - hour as u64 <= machine);
     node.handle.jump(-hour);
-    // 10 % slow is the most that a clock can be.
+    // A clock can be at most 10 % slow.
     node.handle.drift(i64::MIN);
     node.ask([Act::ReplyNow(0)]).await;
     let asked = node.input(|moment, input| matches!(input, Input::Command { .. }).then_some(moment)).await;

@@ -72,7 +72,7 @@ fn changes(
     changes
 }
 
-/// The lengths of the first `cycles` times up and down of a node, in hours: so many, however long. Who looks at a stretch
+/// The lengths of the first `cycles` times up and down of a node, in hours: all of them, however long. Who looks at a stretch
 /// of time sees long ones too seldom.
 fn lengths(profile: Profile, fit: Fit, cycles: usize) -> [Vec<f64>; 2] {
     let distributions = profile.distributions(fit, SECOND).unwrap();

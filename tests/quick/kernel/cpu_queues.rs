@@ -84,7 +84,7 @@ fn assert_response(what: &str, model: CpuModel, load: f64, service: &Distributio
     assert_mean(what, &means, expected, 0.12);
 }
 
-/// The probability that all of so many servers are busy (Erlang, 1917; by the recursion of his formula B).
+/// The probability that all `servers` servers are busy (Erlang, 1917; by the recursion of his formula B).
 fn erlang_c(servers: u32, load: f64) -> f64 {
     let offered = load * f64::from(servers);
     let blocked = (1..=servers)

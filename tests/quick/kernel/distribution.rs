@@ -166,7 +166,7 @@ fn sampled_percentiles_lie_within_their_error() {
         for p in [0.0001, 0.001, 0.01, 0.5, 0.99, 0.999, 0.9999] {
             let draw = draws[(p * DRAWS as f64) as usize];
             let error = 4.0 * libm::sqrt(p * (1.0 - p) / DRAWS as f64);
-            // A draw is whole nanoseconds, and the least ones of some distributions are shorter.
+            // A draw is whole nanoseconds, and the smallest ones of some distributions are shorter.
             let [low, high] = [draw.saturating_sub(1), draw + 1].map(|nanos| (case.cdf)(nanos as f64 / 1e6));
             // 1,000 samples say nothing about the ten-thousandth.
             if case.name != "empirical" || (0.01..=0.99).contains(&p) {

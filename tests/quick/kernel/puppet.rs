@@ -235,7 +235,7 @@ pub(crate) const fn ms(ms: u64) -> Duration {
 
 pub(crate) const MS: u64 = 1_000_000;
 
-/// So many milliseconds after the beginning.
+/// The time `ms` milliseconds after the beginning.
 pub(crate) const fn at(ms: u64) -> Time {
     Time(ms * MS)
 }
@@ -254,12 +254,12 @@ pub(crate) fn share(p: f64) -> u64 {
     (p * 18_446_744_073_709_551_616.0) as u64
 }
 
-/// So many nodes joined by equal links.
+/// A setup of `nodes` nodes, joined by equal links.
 pub(crate) fn joined(nodes: u32, seed: u64, link: Link) -> Setup {
     Setup { nodes, seed, network: Network::uniform(link), ..Setup::default() }
 }
 
-/// So many nodes, a constant millisecond apart.
+/// A setup of `nodes` nodes, a constant millisecond apart.
 pub(crate) fn plain(nodes: u32) -> Setup {
     joined(nodes, 1, Link::new(constant(1)))
 }

@@ -47,7 +47,7 @@ pub(crate) fn phi(z: f64) -> f64 {
     0.5 * libm::erfc(-z * std::f64::consts::FRAC_1_SQRT_2)
 }
 
-/// So many cases of a property, the same in every run; to look further, raise the number.
+/// Configures `cases` cases of a property, the same in every run; to look further, raise the number.
 pub(crate) fn pinned(cases: u32) -> ProptestConfig {
     ProptestConfig {
         cases,

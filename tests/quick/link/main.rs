@@ -142,7 +142,7 @@ async fn a_peer_that_does_not_read_fills_the_outbox_and_no_more(transport: Trans
 
 async fn bulk_that_is_not_let_go_stops_bulk_alone(transport: Transport) {
     let (mut a, mut b) = transport.pair(config(0), config(1)).await;
-    // These fill the least window, of 4 MiB.
+    // These fill the minimum window, of 4 MiB.
     let mut held = Vec::new();
     for ordinal in 0..32 {
         a.say(1, Lane::Bulk, ordinal, &[0; 128 << 10]).unwrap();

@@ -58,7 +58,7 @@ async fn short_frames_overtake_the_long_ones_of_other_services_only() {
 #[tokio::test]
 async fn a_service_that_does_not_read_blocks_no_other_and_loses_nothing() {
     const BODY: usize = 32 << 10;
-    /// The least window, and the outbox of these tests.
+    /// The minimum window, and the outbox of these tests.
     const ROOM: u64 = (4 << 20) + (512 << 10);
     for lane in [Lane::Control, Lane::Bulk] {
         let (mut a, b) = pair().await;

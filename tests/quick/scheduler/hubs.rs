@@ -35,7 +35,7 @@ impl Bench {
         self.world.act(action, &mut self.eyes);
     }
 
-    /// The hub that leads, after so much time.
+    /// Runs for the time `after`, and returns the hub that leads then.
     fn leader(&mut self, after: Duration) -> u32 {
         self.run_for(after);
         let leads =

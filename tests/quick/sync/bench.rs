@@ -48,7 +48,7 @@ impl Bench {
         self.world.run_until(until, &mut self.eyes);
     }
 
-    /// Clients ask as `load` says, every `gap`, from now on for so long; each of a node in turn.
+    /// Clients ask as `load` says, every `gap`, from now on for the time `lasts`; each of a node in turn.
     pub(crate) fn ask(&mut self, load: &Load, gap: Duration, lasts: Duration) {
         let (mut at, end) = (self.world.now(), self.world.now() + lasts);
         let keys = Keys::from_seed(self.world.keys().roll(seedbed_contract::Purpose::Workload).at(0, 0));

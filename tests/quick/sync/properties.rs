@@ -110,7 +110,7 @@ fn load() -> impl Strategy<Value = Load> {
     })
 }
 
-/// The same cases every time: so many, or as many as `PROPTEST_CASES` says.
+/// The same cases every time: 100, or as many as `PROPTEST_CASES` says.
 pub(crate) fn config() -> ProptestConfig {
     const USUAL: u32 = 256;
     let asked = ProptestConfig::default().cases;

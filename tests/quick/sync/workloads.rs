@@ -64,7 +64,7 @@ impl Workloads {
         generator.command(&generator.load(), Turn { number, client: number, nth: 0 }, &mut dice).unwrap()
     }
 
-    /// Sends so many commands, one each 10 ms and to each node in turn. Then heals the faults, and lets the replicas converge.
+    /// Sends `commands` commands, one each 10 ms and to each node in turn. Then heals the faults, and lets the replicas converge.
     fn run(&self, setup: Setup, faults: Schedule, commands: u64) -> Run {
         let mut world = World::new(self.config.clone(), setup, JobRunner::registered());
         let mut seen = Seen::default();

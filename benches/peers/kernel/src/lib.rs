@@ -12,7 +12,7 @@ pub const SEED: u64 = 42;
 pub const PAYLOAD: [u8; 16] = [0; 16];
 /// The port of each node.
 pub const PORT: u16 = 9;
-/// A node waits so long before it sends, so that all others listen.
+/// How long a node waits before it sends, so that all others listen.
 pub const WARM_UP: Duration = Duration::from_millis(50);
 /// The latency of `pingpong`.
 pub const FIXED_LATENCY: Duration = Duration::from_millis(1);

@@ -32,7 +32,7 @@ seedbed::settings! {
     }
 }
 
-/// A lookup gives up when it has met so many nodes, whether they have answered or not.
+/// Maximum number of nodes that a lookup meets before it gives up, whether they have answered or not.
 const CONTACTS_MAX: usize = 256;
 
 pub struct Config {

@@ -1,4 +1,4 @@
-//! Selfish mining: a pool keeps its blocks secret, and publishes them when that wastes the most work of the others.
+//! Selfish mining: a pool keeps its blocks secret, and publishes them when that maximises the wasted work of the others.
 //!
 //! After Eyal and Sirer, "Majority is not Enough: Bitcoin Mining is Vulnerable", Financial Cryptography 2014, algorithm 1.
 //! The paper counts the blocks of two branches. This code compares heights, which also works if the others fork.

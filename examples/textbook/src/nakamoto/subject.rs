@@ -9,7 +9,7 @@ use super::protocol::{BlockId, Config, GENESIS, Nakamoto, Notice, Parameters};
 const WHOLE_POWER: Check =
     Check { name: "whole-power", about: "the shares of the mining power of all nodes add up to at most 1" };
 
-/// Shares that were rounded may add up to so much more than 1.
+/// Maximum amount by which the sum of rounded shares may exceed 1.
 const ROUNDING: f64 = 0.001;
 
 impl Subject for Nakamoto {

@@ -33,7 +33,7 @@ seedbed::settings! {
     }
 }
 
-/// The timeout doubles at most so many times.
+/// Maximum number of times that the timeout doubles.
 const DOUBLINGS_MAX: u32 = 20;
 
 pub struct Config {
@@ -42,7 +42,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// The most faulty replicas that the protocol tolerates, which the paper calls f.
+    /// Maximum number of faulty replicas that the protocol tolerates, which the paper calls f.
     fn faulty_max(&self) -> usize {
         (self.replicas as usize - 1) / 3
     }

@@ -31,13 +31,13 @@ seedbed::settings! {
 
 /// The length of the random walks of joins and shuffles, which the paper calls ARWL.
 const ACTIVE_WALK: u8 = 6;
-/// With so many hops to go, a join leaves the new node in a passive view. The paper calls this PRWL.
+/// With N hops to go, a join leaves the new node in a passive view. The paper calls this PRWL.
 const PASSIVE_WALK: u8 = 3;
 /// The members of the active view in a shuffle, which the paper calls ka.
 const SHUFFLE_ACTIVE: usize = 3;
 /// The members of the passive view in a shuffle, which the paper calls kp.
 const SHUFFLE_PASSIVE: usize = 4;
-/// A neighbour that is silent for more than so many cycles counts as failed.
+/// A neighbour that is silent for more than N cycles counts as failed.
 const SILENT_CYCLES_MAX: u8 = 2;
 
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]

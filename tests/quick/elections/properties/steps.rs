@@ -149,7 +149,7 @@ struct Request {
 #[derive(Clone, Debug)]
 struct Change {
     at_ms: u64,
-    /// Each node learns of it so much later than the one before.
+    /// How much later each node learns of the change than the one before.
     skew_ms: u64,
     voters: Vec<u32>,
 }

@@ -189,7 +189,7 @@ impl RaftRules {
         let is_reported = step.notices().any(|notice| *notice == Notice::SteppedDown { term: after.term });
         require(is_reported == (is_idle(after) && !is_idle(before)), "a node reports that it steps down")?;
 
-        // With `log_lag`, a leader writes so many entries, and each follower gets some of them.
+        // With `log_lag`, a leader writes that number of entries, and each follower gets some of them.
         let written = u64::from(self.election.parameters.log_lag);
         let has_new_leader =
             after.leader.is_some() && (after.leader, after.term) != (before.leader, before.term);

@@ -26,7 +26,7 @@ pub(crate) const LEADER_REMOVED: &str = "a node learns that its leader has no vo
 pub(super) enum Reaction {
     /// It keeps its role, its leader and its timeout.
     Stay,
-    /// It keeps its role and its leader, and waits so long.
+    /// The node keeps its role and its leader, and waits for this time.
     Wait(Duration),
     Follow(NodeId),
     /// It begins an election, now or when it may again.
@@ -46,7 +46,7 @@ pub(super) struct Detector<P: Elector> {
     pub(super) detection: Detection,
     pub(super) period: Duration,
     pub(super) timeout: Range<Duration>,
-    /// The least time between two campaigns.
+    /// Minimum time between two campaigns.
     pub(super) gap: Duration,
 }
 

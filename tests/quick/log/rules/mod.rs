@@ -27,7 +27,7 @@ pub(crate) const ASKED_AFTER_START: &str = "a node is asked for a vote before it
 pub(crate) const FORMER_VOTER: &str = "a candidate asks a node that has no vote by its own log";
 pub(crate) const TAKE_OVER: &str = "a leader asks another node to take over";
 
-/// A candidate whose votes keep coming late waits so many times as long.
+/// A candidate whose votes keep coming late waits N times as long.
 const BACKOFF: u64 = 4;
 
 pub(crate) fn new<M: Machine>(config: &Config<M::Rules>) -> Box<dyn Rules<Group<M>>> {

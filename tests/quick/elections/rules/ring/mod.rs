@@ -52,7 +52,7 @@ struct RingRules {
     termless: Termless<Ring>,
     hops: Hops,
     election_timeout: Duration,
-    /// The least time between two tours of one kind.
+    /// Minimum time between two tours of one kind.
     gap: Duration,
     arrived: BTreeMap<(Leg, NodeId), Arrived>,
     /// The first tour since the node became a candidate.

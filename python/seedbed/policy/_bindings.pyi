@@ -146,7 +146,7 @@ class Votes:
     """The votes in one attempt of a task. Those of blacklisted workers count only in `asked`."""
 
     answers: list[Answer] = ...
-    """The different answers, the most frequent first. Empty answers are left out."""
+    """The different answers, by descending frequency. Empty answers are left out."""
     asked: int = ...
     """The number of workers that have or had the task."""
     pending: int = ...
@@ -246,7 +246,7 @@ class Chunk:
     """The nodes that have a copy, in ascending order. Empty during the upload."""
 
     def distance(self, node: int) -> int:
-        """A hash of the chunk and a node's `id`. Rendezvous hashing takes the nodes with the least distance per weight."""
+        """A hash of the chunk and a node's `id`. Rendezvous hashing takes the nodes with the smallest distance per weight."""
 
 @_record
 class Server:
@@ -259,7 +259,7 @@ class Server:
     weight: int = ...
     """Its share of the chunks, relative to other nodes."""
     capacity: int | None = ...
-    """The most bytes of chunks that it can hold, if there is a limit."""
+    """Maximum number of bytes of chunks that the node can hold, if there is a limit."""
     used: int = ...
     """The bytes of its chunks. For a holder, they include the chunk in question."""
     chunks: int = ...

@@ -85,6 +85,7 @@ def run(
     until: str | None = None,
     report: bool = True,
     executor: Executor | None = None,
+    reuse: str | os.PathLike[str] | None = None,
 ) -> Results:
     """Does what `seedbed run` does, and returns the results. A violated check raises nothing: see `Results.holds`.
 
@@ -102,12 +103,13 @@ def run(
         until: Adds seeds until a confidence interval is narrow enough, as `--until` does: `"latency_ms.p95 = 5%"`.
         report: Whether to draw charts and the report. Without them, the processes of this call also stay warm for the next one.
         executor: A `concurrent.futures.Executor` or a Dask client that does the runs. The results are the same as without it.
+        reuse: A result folder whose unchanged runs are not repeated. If it is also `out`, it is updated.
 
     Raises:
         SeedbedError: The scenario or the protocol is invalid, or the executor has failed.
     """
     options = _options(seeds=_seeds(seeds), jobs=jobs, engine=engine, quick=quick, strict=strict, out=out and os.fspath(out))
-    options += _options(until=until, no_report=not report)
+    options += _options(until=until, no_report=not report, reuse=reuse and os.fspath(reuse))
     arguments = ["run", *options, *_scenarios.arguments(scenario, protocol, set)]
     is_warm = not report and _may_be_warm(Path(arguments[-1]), engine)
     finished = execute(arguments, progress, is_warm=is_warm, pool=pool_of(executor))

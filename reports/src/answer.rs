@@ -12,15 +12,18 @@ use crate::fairness::unlike;
 use crate::figures::{ESTIMATES, estimate, never_seen};
 use crate::formula::{Formula, Relation, Unit};
 use crate::paired::Direction;
+use crate::pieces::Number;
 use crate::preview::Preview;
 use crate::rows::{Answer, Role, Row, Run, Statistic};
 use crate::scale::{Scale, shown_unit, split_unit};
 use crate::stats::{Interval, PAIRS_MIN};
 use crate::terms::Terms;
-use crate::{Error, Result, ranking, tables};
+use crate::{Error, Result, charted, ranking, tables};
 
 /// The most figures in a part of an answer.
 const FIGURES_MAX: usize = 50;
+/// The maximum number of charted figures that get files of their own.
+const CHARTED_NUMBERS_MAX: usize = 200;
 
 /// What a figure makes of the values of its runs.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -58,6 +61,8 @@ struct Figure {
     is_bare: bool,
     formula: Formula,
     unit: Option<Unit>,
+    /// The only point whose runs count, if its formula does not say it.
+    point: Option<u32>,
 }
 
 /// A piece of a text.
@@ -210,6 +215,47 @@ fn is_true<'e>(
     Some(relation.sign.holds(left.value?, bound?))
 }
 
+/// The figures of the answer, and then those of the charts at each point.
+pub(crate) fn numbers(data: &Data<'_>) -> Vec<Number> {
+    let mut figures: Vec<(String, Figure)> = Vec::new();
+    for piece in data.experiment.answers.iter().flat_map(|answer| pieces(&answer.text)).flatten() {
+        if let Piece::Figure(figure) = piece {
+            figures.push((figure.text(), figure));
+        }
+    }
+    let keys: Vec<&str> = data.experiment.columns_of(&[Role::Key]).map(|key| key.name.as_str()).collect();
+    let charts = if data.charts.is_empty() { data.first_chart.as_slice() } else { &data.charts };
+    let charted = charts.iter().filter(|chart| charted::has_figures(chart)).filter_map(|chart| {
+        let figure = Figure::parse(&chart.y).ok()?;
+        Some(Figure {
+            reduction: Reduction::Statistic(chart.statistic),
+            is_bare: chart.statistic == Statistic::Mean,
+            ..figure
+        })
+    });
+    let points = data.points();
+    let at_points = charted.flat_map(|figure| {
+        points
+            .iter()
+            .map(|(point, runs)| {
+                (
+                    format!("{}[{}]", figure.text(), data.labels(&keys, runs[0])),
+                    Figure { point: Some(*point), ..figure.clone() },
+                )
+            })
+            .collect::<Vec<_>>()
+    });
+    figures.extend(at_points.take(CHARTED_NUMBERS_MAX));
+    let (terms, mut seen) = (Terms::new(data), OrderedSet::new());
+    figures.retain(|(text, _)| seen.insert(text.replace([' ', '`', '"'], "").replace("[]", "")));
+    let number = |(formula, figure): (String, Figure)| {
+        let Computed { text, mut notes, .. } = figure.shown(data, &terms)?;
+        notes.retain(|note| note.starts_with(MARK));
+        Some(Number { formula, text, warnings: notes })
+    };
+    figures.into_iter().filter_map(number).collect()
+}
+
 /// The formulas of the figures in a part of an answer.
 pub(crate) fn formulas(answer: &Answer) -> impl Iterator<Item = Formula> {
     pieces(&answer.text).into_iter().flatten().filter_map(|piece| match piece {
@@ -269,7 +315,14 @@ impl Figure {
         let (text, unit) = split_unit(rest);
         let formula =
             Formula::parse(text).map_err(|problem| format!("cannot read the figure `{whole}`: {problem}"))?;
-        Ok(Figure { reduction, is_bare: prefix.is_none(), formula, unit })
+        Ok(Figure { reduction, is_bare: prefix.is_none(), formula, unit, point: None })
+    }
+
+    /// As it is written, without its unit.
+    fn text(&self) -> String {
+        let statistic =
+            REDUCTIONS.iter().find(|(_, reduction)| !self.is_bare && *reduction == self.reduction);
+        statistic.map_or_else(String::new, |(name, _)| format!("{name}: ")) + self.formula.text()
     }
 
     /// The unit in which it is shown, if its formula has this one.
@@ -304,7 +357,8 @@ impl Figure {
 
     fn compute<'e>(&self, data: &Data<'e>, terms: &Terms<'_, 'e>) -> Option<Computed> {
         let is_there = |run: &&'e Run| {
-            self.formula.first_places().iter().all(|place| data.key(run, &place.key) == place.value)
+            self.point.is_none_or(|point| point == run.point)
+                && self.formula.first_places().iter().all(|place| data.key(run, &place.key) == place.value)
         };
         let runs: Vec<&Run> = data.experiment.runs.iter().filter(is_there).collect();
         let column = self.formula.only_name().and_then(|name| data.column(name));

@@ -125,7 +125,7 @@ impl CheckVerdict {
 /// How many checks came to each result: `7 held, 2 broken as expected`. Other safety checks are counted apart only if one of
 /// them needs attention.
 pub(crate) fn results(checks: &[Check], verdicts: &Verdicts) -> String {
-    let named: Vec<CheckResult> = checks.iter().map(|check| verdicts.of(check).result()).collect();
+    let named: Vec<CheckResult> = verdicts.shown(checks).map(|check| verdicts.of(check).result()).collect();
     let others: Vec<CheckResult> = verdicts.others().map(CheckVerdict::result).collect();
     if named.is_empty() || verdicts.others().all(CheckVerdict::is_routine) {
         counted(&[named, others].concat())

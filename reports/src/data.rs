@@ -45,6 +45,8 @@ pub(crate) struct Data<'e> {
     pub(crate) samples: Samples,
     /// The metrics of the scenario's comparisons.
     pub(crate) compared: Vec<ComparedMetric>,
+    /// The scenario's charts, with one metric each.
+    pub(crate) charts: Vec<Chart>,
     /// The first chart that has a figure for each point. The table of results begins with that figure.
     pub(crate) first_chart: Option<Chart>,
     /// By metric and point: see [`extent::remainders`].
@@ -72,6 +74,7 @@ impl<'e> Data<'e> {
             values: position(&[Role::Metric, Role::Text]),
             columns: experiment.columns.iter().map(|column| (column.name.as_str(), column)).collect(),
             compared: Vec::new(),
+            charts: crate::chart::of_single_metrics(&experiment.charts),
             first_chart: None,
             remainders: samples
                 .iter()

@@ -13,6 +13,9 @@ const MANY_ONE_IN: u64 = 100;
 const FEW: u64 = 3;
 const FEW_ONE_IN: u64 = 10;
 
+/// The reason of a command whose client has given up.
+pub const TIMED_OUT: &str = "timed out";
+
 /// The words in the names of durations that a fault begins, or that are not measured. Any other duration may be that of requests.
 const NOT_OF_REQUESTS: [&str; 15] = [
     "blacklist",
@@ -89,7 +92,8 @@ pub(crate) fn sentence(data: &Data<'_>) -> Option<String> {
     if !place.is_empty() {
         text += &format!(" at {place}");
     }
-    if let Some(reason) = commonest_reason(data, run.point, kind) {
+    let reason = commonest_reason(data, run.point, kind);
+    if let Some(reason) = reason {
         text += &format!(" (most often: {reason})");
     }
     let others = points.iter().filter(|(point, _)| **point != run.point);
@@ -100,7 +104,7 @@ pub(crate) fn sentence(data: &Data<'_>) -> Option<String> {
         }
         None => {}
     }
-    Some(text + ".")
+    Some(text + if reason == Some(TIMED_OUT) { ". Clients give up after `workload.timeout`." } else { "." })
 }
 
 /// Older folders have no reasons.

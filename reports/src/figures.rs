@@ -5,6 +5,12 @@ use crate::stats::{Interval, Pool, unseen_share};
 
 /// From this size on, a number is written with an exponent.
 const SCIENTIFIC_MIN: f64 = 1e9;
+/// So is one below this size.
+const SMALL_MIN: f64 = 1e-6;
+const DECIMALS_MAX: i32 = 9;
+
+/// The maximum number of digits of a mean, however little its seeds differ.
+const DIGITS_MAX: i32 = 5;
 
 /// A number with about four significant digits.
 pub(crate) fn plain(value: f64) -> String {
@@ -25,8 +31,20 @@ pub(crate) fn measured(mean: f64, interval: Option<Interval>) -> String {
     if mean.abs().max(half) >= SCIENTIFIC_MIN {
         return format!("{mean:.2e} ± {half:.1e}");
     }
-    let decimals = 1 - exponent(half);
-    format!("{} ± {}", with_decimals(mean, decimals), with_decimals(half, decimals))
+    // A share near its maximum has its information in the digits of what it lacks.
+    let lacking =
+        [1.0, 100.0].into_iter().map(|all| all - mean).find(|rest| *rest > 0.0 && *rest < mean / 100.0);
+    let decimals_max =
+        (DIGITS_MAX - 1 - exponent(mean.abs().max(half))).max(lacking.map_or(0, |rest| 1 - exponent(rest)));
+    let decimals_max = if mean.abs() < SMALL_MIN { decimals_max } else { decimals_max.min(DECIMALS_MAX) };
+    let decimals = (1 - exponent(half)).min(decimals_max);
+    // A narrower interval is shown as one unit of the last digit, which also covers the rounding of the mean.
+    let half = if decimals == decimals_max { half.max(libm::pow(10.0, -f64::from(decimals))) } else { half };
+    let half = match mean.abs() >= SMALL_MIN {
+        true => grouped(&format!("{half:.*}", decimals.clamp(0, DECIMALS_MAX) as usize)),
+        false => with_decimals(half, decimals),
+    };
+    format!("{} ± {half}", with_decimals(mean, decimals))
 }
 
 /// A value with the ends of its interval: `950 [910, 1010]`, or `950 [910, ∞)` if it is open.
@@ -79,10 +97,10 @@ fn exponent(value: f64) -> i32 {
 }
 
 fn with_decimals(value: f64, decimals: i32) -> String {
-    if value != 0.0 && (value.abs() >= SCIENTIFIC_MIN || value.abs() < 1e-6) {
+    if value != 0.0 && (value.abs() >= SCIENTIFIC_MIN || value.abs() < SMALL_MIN) {
         return format!("{value:.2e}");
     }
-    grouped(&format!("{value:.*}", decimals.clamp(0, 9) as usize))
+    grouped(&format!("{value:.*}", decimals.clamp(0, DECIMALS_MAX) as usize))
 }
 
 #[cfg(test)]
@@ -96,6 +114,9 @@ mod tests {
         assert_eq!(measured(0.98765, interval(0.986, 0.9893)), "0.9877 ± 0.0016");
         assert_eq!(measured(123456.0, interval(122456.0, 124456.0)), "123\u{2009}456 ± 1000");
         assert_eq!(measured(0.919, interval(0.9133, 0.9247)), "0.9190 ± 0.0057");
+        assert_eq!(measured(260.050987, interval(260.050965, 260.051009)), "260.05 ± 0.01");
+        assert_eq!(measured(0.769079949, interval(0.76907988, 0.76908002)), "0.76908 ± 0.00001");
+        assert_eq!(measured(0.9999972, interval(0.9999971, 0.9999973)), "0.9999972 ± 0.0000001");
         assert_eq!(measured(5.0, interval(5.0, 5.0)), "5 ± 0");
         assert_eq!(measured(5.25, None), "5.25");
         assert_eq!(ranged(950.4, interval(910.0, 1010.0)), "950 [910, 1010]");

@@ -52,8 +52,16 @@ impl Grid {
 
     /// GitHub's Markdown.
     pub(crate) fn markdown(&self) -> String {
+        self.markdown_after(format!("### {}\n\n", markdown_text(&self.title)))
+    }
+
+    /// The same for another document, whose headings are its own.
+    pub(crate) fn markdown_with_caption(&self) -> String {
+        self.markdown_after(format!("Table: {}\n\n", markdown_text(&self.title)))
+    }
+
+    fn markdown_after(&self, mut text: String) -> String {
         let line = |cells: Vec<String>| format!("| {} |\n", cells.join(" | "));
-        let mut text = format!("### {}\n\n", markdown_text(&self.title));
         text += &line(self.header.iter().map(|cell| markdown_text(cell)).collect());
         text += &line(self.header.iter().enumerate().map(|(at, _)| self.dashes(at)).collect());
         for row in &self.rows {

@@ -2,15 +2,16 @@
 
 use seedbed_sort::ordered::OrderedMap;
 
+use crate::charted;
 use crate::data::Data;
 use crate::formula::{Formula, Relation, Unit};
 use crate::main_metrics::main_metrics;
-use crate::rows::{Column, Role, Run, Statistic, Value};
+use crate::rows::{Chart, ChartKind, Column, Role, Run, Statistic, Value};
 use crate::scale::{Scale, shown_unit, split_unit};
 use crate::summary::Summary;
 
 /// The most metrics in the table, apart from [`FAILED`].
-const HEADLINES_MAX: usize = 5;
+pub(crate) const HEADLINES_MAX: usize = 5;
 /// A terminal adds other metrics to those that a scenario asks for until it has so many.
 const TERMINAL_MIN: usize = 3;
 /// The number of failed commands.
@@ -41,7 +42,11 @@ pub(crate) fn headlines<'e>(data: &Data<'e>, summary: &[Summary], medium: Medium
         let is_telling = |row: &Summary| {
             row.samples > row.n || row.quantile_intervals.is_some_and(|[_, p95]| p95.high.is_finite())
         };
+        let is_spread = |chart: &Chart| {
+            !matches!(chart.kind, ChartKind::Line | ChartKind::Bars) && split_unit(&chart.y).0 == column.name
+        };
         let has_p95 = column.role == Role::Sample
+            && (!is_only_charted(data, medium) || data.charts.iter().any(is_spread))
             && summary.iter().any(|row| row.metric == column.name && is_telling(row));
         Headline { column, scale: data.scales[column.name.as_str()].clone(), has_p95 }
     };
@@ -60,7 +65,7 @@ pub(crate) fn scales<'e>(data: &Data<'e>, summary: &[Summary]) -> OrderedMap<&'e
 /// The scale of a metric at all points: the one that a chart asks for, or else one that suits its figures.
 fn scale_of(column: &Column, data: &Data<'_>, summary: &[Summary]) -> Scale {
     let own = Unit::named(&column.unit);
-    let charted = data.experiment.charts.iter().map(|chart| split_unit(&chart.y));
+    let charted = data.charts.iter().map(|chart| split_unit(&chart.y));
     let wanted = charted.filter(|(name, _)| *name == column.name).find_map(|(_, unit)| unit);
     if let Some(to) = wanted.and_then(|wanted| shown_unit(&column.name, &own, Some(&wanted)).ok()) {
         return Scale { from: own, to };
@@ -74,10 +79,38 @@ fn scale_of(column: &Column, data: &Data<'_>, summary: &[Summary]) -> Scale {
     Scale::readable(&own, figures)
 }
 
+/// Whether the table has only the figures of the scenario's charts. A document has no room for others.
+pub(crate) fn is_only_charted(data: &Data<'_>, medium: Medium) -> bool {
+    medium == Medium::Report && data.charts.iter().any(charted::has_figures)
+}
+
 fn chosen<'e>(data: &Data<'e>, medium: Medium) -> Vec<&'e Column> {
+    let mut all = if is_only_charted(data, medium) { of_charts(data) } else { of_interest(data, medium) };
+    if let Some(failed) = data.metric(FAILED).filter(|column| content(data, column) != Content::Nothing) {
+        // It qualifies the other figures, so it stands where even a narrow terminal has room.
+        let place = all.iter().position(|column| column.name == FAILED);
+        all.retain(|column| column.name != FAILED);
+        all.insert(place.unwrap_or(all.len()).min(1), failed);
+    }
+    all
+}
+
+/// The metrics along the axes of charts. Formulas and quantiles have columns of their own.
+fn of_charts<'e>(data: &Data<'e>) -> Vec<&'e Column> {
+    let charts = data.charts.iter().filter(|chart| charted::has_figures(chart));
+    let usual = charts.clone().filter(|chart| !charted::needs_own_column(chart, data)).map(|chart| &chart.y);
+    let mut all = Vec::new();
+    add(
+        &mut all,
+        usual.chain(charts.map(|chart| &chart.x)).filter_map(|text| data.metric(split_unit(text).0)),
+    );
+    all
+}
+
+fn of_interest<'e>(data: &Data<'e>, medium: Medium) -> Vec<&'e Column> {
     let experiment = data.experiment;
     let mut all = Vec::new();
-    let charted = experiment.charts.iter().map(|chart| chart.y.as_str());
+    let charted = data.charts.iter().map(|chart| chart.y.as_str());
     let shown: Vec<&str> = charted.chain(experiment.tables.iter().map(|table| table.cell.as_str())).collect();
     add(&mut all, shown.iter().filter_map(|text| data.column(split_unit(text).0)));
     add(&mut all, data.compared.iter().flat_map(|metric| metrics_in(data, &metric.name)));
@@ -101,12 +134,6 @@ fn chosen<'e>(data: &Data<'e>, medium: Medium) -> Vec<&'e Column> {
     }
     if medium == Medium::Terminal {
         all.truncate(in_terminal);
-    }
-    if let Some(failed) = data.metric(FAILED).filter(|column| content(data, column) != Content::Nothing) {
-        // It qualifies the other figures, so it stands where even a narrow terminal has room.
-        let place = all.iter().position(|column| column.name == FAILED);
-        all.retain(|column| column.name != FAILED);
-        all.insert(place.unwrap_or(all.len()).min(1), failed);
     }
     all
 }

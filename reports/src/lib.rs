@@ -2,7 +2,7 @@
 //!
 //! An [`Experiment`] is a set of tables with one struct per row. [`Experiment::write`] makes a run folder of
 //! them, and [`render`] draws everything else from that folder's CSV files alone: `summary.csv`, charts as SVG,
-//! PNG and PDF, `report.html`, `report.md`, `tables.tex`, `figures.tex` and `tables.md`. Same tables, same bytes. This crate
+//! PNG and PDF, `report.html`, `report.md`, `tables.tex`, `figures.tex`, `tables.md` and `pieces/`. Same tables, same bytes. This crate
 //! knows tables, not protocols, and depends on no other crate of the project.
 
 mod answer;
@@ -32,10 +32,12 @@ mod opening;
 mod overlay;
 mod page;
 mod paired;
+mod pieces;
 mod preview;
 mod quantity;
 mod ranking;
 mod render;
+mod reproduce;
 mod requests;
 mod rows;
 mod samples;
@@ -66,16 +68,24 @@ pub use verdicts::{CheckRole, CheckVerdict, RunResult, RunVerdict, RunWarning, V
 #[doc(hidden)]
 pub mod __private {
     pub use crate::answer::ranked_formulas;
-    pub use crate::chart::PACKETS;
+    pub use crate::chart::{METRIC_SEPARATOR, PACKETS, share_axis, split_metrics};
+    pub use crate::checks::inapplicable_row;
+    pub use crate::compare::line_if_identical;
+    pub use crate::failures::TIMED_OUT;
     pub use crate::fairness::{
         definitions_row, gaps, metrics_in, no_safety_row, not_judged_row, workloads_row,
     };
     pub use crate::folder::{REPORT_FILES, RESULT_TABLES};
+    pub use crate::latex::label_prefix_row;
     pub use crate::main_metrics::main_metrics_row;
     pub use crate::model_notes::{advice_on_open_work, model_note};
+    pub use crate::pieces::pieces_in;
     pub use crate::preview::{ALL_RUNS, Preview};
     pub use crate::ranking::listed;
-    pub use crate::requests::{REQUEST_METRICS, RequestResult, RequestTables, TimedRequest, shows_requests};
+    pub use crate::reproduce::folder_commands;
+    pub use crate::requests::{
+        REQUEST_METRICS, RequestChart, RequestResult, RequestTables, TimedRequest, shows_requests,
+    };
     pub use crate::samples::{RunValues, Samples, Values, gather};
     pub use crate::scale::{shown_unit, split_unit};
     pub use crate::stats::pool::rank_interval;

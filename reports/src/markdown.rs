@@ -5,11 +5,13 @@ use crate::chart::Figure;
 use crate::grid::{Grid, markdown_text};
 use crate::preview::Preview;
 use crate::render::Report;
+use crate::reproduce::{self, Command};
 use crate::rows::Section;
 
 /// The report as GitHub's Markdown. Its charts are the files beside it.
 pub(crate) fn report(report: &Report<'_, '_>) -> String {
     let (experiment, opening) = (report.data.experiment, &report.opening);
+    let here = |it: &Figure| figure("", it);
     let mut blocks =
         vec![format!("# {}", prose(&opening.title)), format!("**Question:** {}", prose(&opening.question))];
     if let Some(preview) = Preview::of(experiment) {
@@ -25,7 +27,7 @@ pub(crate) fn report(report: &Report<'_, '_>) -> String {
     for check in report.verdicts.others().filter(|check| check.role == CheckRole::Unchecked) {
         blocks.push(format!("**Left out:** {}. {}", markdown_text(&check.check), prose(&check.reason)));
     }
-    blocks.extend(report.main_chart().map(figure));
+    blocks.extend(report.main_chart().map(here));
     let mut notes: Vec<String> =
         experiment.inputs().map(|input| format!("**Input:** {}.", prose(input))).collect();
     for note in experiment.about.iter().filter(|row| row.section == Section::Note) {
@@ -47,25 +49,28 @@ pub(crate) fn report(report: &Report<'_, '_>) -> String {
     let tables =
         |is_long: bool| report.grids.iter().filter(move |grid| grid.is_long() == is_long).map(Grid::markdown);
     section("Tables", tables(false).collect());
-    section("Charts", report.other_charts().map(figure).collect());
+    section("Charts", report.other_charts().map(here).collect());
     section(
         "Overlay",
-        report.overlay.iter().map(Grid::markdown).chain(report.graphs.iter().map(figure)).collect(),
+        report.overlay.iter().map(Grid::markdown).chain(report.graphs.iter().map(here)).collect(),
     );
     section("Notes", notes);
     section("Long tables", tables(true).collect());
+    let command =
+        |Command { what, line }| format!("{}\n\n    {}", prose(what), line.replace(char::is_control, " "));
+    section("Reproduce", reproduce::commands(experiment).into_iter().map(command).collect());
     let blocks: Vec<&str> =
         blocks.iter().map(|block| block.trim_end()).filter(|block| !block.is_empty()).collect();
     blocks.join("\n\n") + "\n"
 }
 
-/// The file of a chart has its title, caption and notes.
-fn figure(figure: &Figure) -> String {
-    format!("![{}](charts/{}.svg)", markdown_text(&figure.words.title), figure.name)
+/// The file of a chart has its title, caption and notes. `way` leads to the result folder.
+pub(crate) fn figure(way: &str, figure: &Figure) -> String {
+    format!("![{}]({way}charts/{}.svg)", markdown_text(&figure.words.title), figure.name)
 }
 
 /// Text that stays text, but for its `code`.
-fn prose(text: &str) -> String {
+pub(crate) fn prose(text: &str) -> String {
     let parts: Vec<&str> = text.trim().split('`').collect();
     let is_code = |at: usize| at % 2 == 1 && parts.len() % 2 == 1 && !parts[at].is_empty();
     let mut prose = String::new();

@@ -5,7 +5,7 @@
 
 use crate::answer::Said;
 use crate::broken::{self, CheckResult};
-use crate::chart::{Figure, Finding, finding, grouped, spoken};
+use crate::chart::{Figure, Finding, finding, grouped};
 use crate::data::Data;
 use crate::main_metrics::main_metrics;
 use crate::rows::{About, Chart, ChartKind, Column, Run, Section, Verdict};
@@ -61,7 +61,9 @@ impl Opening {
         let Said { parts: mut answer, notes: mut caveats } = said;
         let mut question = head("question");
         if answer.is_empty() || question.is_none() {
-            let found = experiment.charts.iter().find_map(|chart| finding(chart, data));
+            let found = data.charts.chunk_by(|one, next| one.name == next.name).find_map(|metrics| {
+                metrics.iter().filter_map(|chart| finding(chart, data)).reduce(Finding::and)
+            });
             let found = found.or_else(|| finding_of_overview(data));
             if let Some(Finding { question: asked, sentences, notes }) = found {
                 question.get_or_insert(asked);
@@ -124,7 +126,7 @@ pub(crate) fn charts(data: &Data<'_>) -> Vec<Chart> {
 fn overview(data: &Data<'_>) -> Option<Chart> {
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
     let experiment = data.experiment;
-    let charted = experiment.charts.iter().map(|chart| split_unit(&chart.y).0);
+    let charted = data.charts.iter().map(|chart| split_unit(&chart.y).0);
     let compared = data.compared.iter().map(|metric| metric.name.as_str());
     let tabled = experiment.tables.iter().map(|table| split_unit(&table.cell).0);
     let bounded = experiment.checks.iter().filter_map(|check| Some(Relation::split(&check.name)?.left));
@@ -167,7 +169,6 @@ fn overview(data: &Data<'_>) -> Option<Chart> {
     Some(Chart {
         name: OVERVIEW.into(),
         kind,
-        title: spoken(&metric.name, &metric.unit),
         x: key(0),
         y: metric.name.clone(),
         group: key(1),
@@ -187,7 +188,7 @@ fn verdict(experiment: &Experiment, verdicts: &Verdicts, points: usize) -> Strin
     };
     let size = format!("{} at {}", count(experiment.runs.len(), "run"), count(points, "point"));
     let results = broken::results(&experiment.checks, verdicts);
-    let named = experiment.checks.iter().map(|check| verdicts.of(check));
+    let named = verdicts.shown(&experiment.checks).map(|check| verdicts.of(check));
     let checks: Vec<_> = named.chain(verdicts.others().cloned()).collect();
     let has_all_held = checks.iter().all(|check| check.result() == CheckResult::Held);
     let violated = experiment.runs.iter().filter(|run| run.verdict == Verdict::Violated).count();

@@ -9,8 +9,9 @@ use crate::figures::{measured, plain, ranged};
 use crate::grid::{Cell, Grid};
 use crate::html::{Part, charts, command, document, folded, prose, table};
 use crate::markup::{Markup, put};
-use crate::preview::{ALL_RUNS, Preview};
+use crate::preview::Preview;
 use crate::render::Report;
+use crate::reproduce::{self, Command};
 use crate::rows::{About, PARAMETERS_OF, Parameter, PointSetting, Role, Run, Section, Violation};
 use crate::summary::Summary;
 use crate::{Experiment, checks};
@@ -301,13 +302,11 @@ fn notes(experiment: &Experiment) -> Markup {
 
 fn reproduce(experiment: &Experiment) -> Markup {
     let mut part = Markup::default();
-    for About { key, value, .. } in about(experiment, Section::Reproduce) {
-        if key == ALL_RUNS && Preview::of(experiment).is_some() {
-            put!(part, "<p>this preview</p>\n");
-        } else if !key.is_empty() {
-            put!(part, "<p>{}</p>\n", key);
+    for Command { what, line } in reproduce::commands(experiment) {
+        if !what.is_empty() {
+            put!(part, "<p>{}</p>\n", what);
         }
-        put!(part, "{}", command(value));
+        put!(part, "{}", command(line));
     }
     put!(part, "{}", Markup::constant(EXACT));
     put!(part, "<details><summary>Columns of runs.csv</summary>\n<dl class=\"columns\">\n");

@@ -5,11 +5,13 @@ use crate::chart::{Drawing, Figure};
 use crate::data::Data;
 use crate::grid::Grid;
 use crate::headlines::{self, Medium};
+use crate::latex::Latex;
 use crate::opening::{self, Opening};
+use crate::pieces::{NamedGrid, Pieces};
 use crate::rows::{Chart, Row};
 use crate::summary::{self, Summary};
 use crate::thinning::Thinned;
-use crate::{Error, Experiment, Result, Verdicts, chart, latex, markdown, overlay, page, tables, terminal};
+use crate::{Error, Experiment, Result, Verdicts, chart, markdown, overlay, page, tables, terminal};
 use crate::{charted, paired, samples};
 use seedbed_sort::ColdSort;
 use std::path::{Path, PathBuf};
@@ -73,7 +75,7 @@ impl Rendered {
 }
 
 /// Draws a run folder: `summary.csv`, `charts/NAME.svg`, `.png` and `.pdf`, `tables.tex`, `figures.tex`, `tables.md`,
-/// `report.html` and `report.md`.
+/// `pieces/`, `report.html` and `report.md`.
 ///
 /// Fails if a table is damaged, a chart refers to what is not there, or a file cannot be written.
 pub fn render(dir: &Path) -> Result<Rendered> {
@@ -95,7 +97,8 @@ enum Extent {
 
 fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let mut experiment = Experiment::read(dir)?;
-    let verdicts = Verdicts::read(dir)?;
+    let mut verdicts = Verdicts::read(dir)?;
+    verdicts.omitted = crate::checks::omitted(&experiment, &verdicts);
     let samples = samples::of_experiment(&experiment, &verdicts.thinned);
     experiment.about.extend(samples::remarks(&samples));
     if !dir.join(Thinned::FILE).exists() && experiment.charts.iter().any(|chart| chart.x == "t_s") {
@@ -107,7 +110,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let differences = paired::differences(&data, &verdicts, dir)?;
     data.compared = differences.iter().filter_map(paired::Differences::metric).collect();
     let mut rows = opening::charts(&data);
-    data.first_chart = rows.iter().find(|chart| charted::has_figures(chart)).cloned();
+    data.first_chart = chart::of_single_metrics(&rows).into_iter().find(charted::has_figures);
     let results = tables::results(&data, &summary, Medium::Terminal);
     let failures = crate::failures::sentence(&data);
     let mut matrices: Vec<Grid> = experiment
@@ -164,9 +167,25 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let shown = tables::results(&data, &summary, Medium::Report).limited(RESULT_ROWS_MAX, "summary.csv");
     let matrix = |grid: &Grid| grid.clone().limited(tables::MATRIX_SIDE_MAX, "runs.csv");
     let grids: Vec<Grid> = [shown].into_iter().chain(matrices.iter().map(matrix)).collect();
-    write("tables.tex", latex::tables(&experiment, &grids, &paired::labels(&differences)))?;
-    write("figures.tex", latex::figures(&experiment, &rows, &figures))?;
-    write("tables.md", grids.iter().map(Grid::markdown).collect::<Vec<_>>().join("\n"))?;
+    let latex = Latex::new(&experiment);
+    let (captioned, compared) = (tables::captioned(&grids[0]), paired::labels(&differences));
+    let own = experiment.tables.iter().map(|table| (table.name.as_str(), table.label.as_str()));
+    let names =
+        [("results", "")].into_iter().chain(own).chain(compared.iter().map(|name| (name.as_str(), "")));
+    let named = [&captioned].into_iter().chain(&grids[1..]).zip(names);
+    let named: Vec<NamedGrid<'_>> =
+        named.map(|(grid, (name, label))| NamedGrid { grid, name, label }).collect();
+    write("tables.tex", latex.all_tables(&named))?;
+    write("figures.tex", latex.figures("figures.tex", "", rows.iter().zip(&figures)))?;
+    write(
+        "tables.md",
+        latex.cautions.markdown() + &grids.iter().map(Grid::markdown).collect::<Vec<_>>().join("\n"),
+    )?;
+    let mut pieces = Pieces::begin(dir, &latex)?;
+    rows.iter().zip(&figures).try_for_each(|(chart, figure)| pieces.figure(chart, figure))?;
+    graphs.iter().try_for_each(|graph| pieces.figure(&Chart::default(), graph))?;
+    named.iter().try_for_each(|table| pieces.table(table))?;
+    answer::numbers(&data).iter().try_for_each(|number| pieces.number(number))?;
     let winners = differences.iter().filter_map(|table| table.answer(&data)).collect();
     let opening = Opening::new(&data, &verdicts, &figures, answer.clone(), winners);
     let overlay = overlay::table(&data).map(|grid| grid.limited(RESULT_ROWS_MAX, "summary.csv"));
@@ -182,6 +201,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     };
     write("report.md", markdown::report(&report))?;
     write("report.html", page::page(&report))?;
+    files.extend(pieces.files);
     drop(data);
     Ok(Rendered {
         experiment,

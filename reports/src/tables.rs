@@ -4,12 +4,13 @@ use seedbed_sort::ordered::OrderedMap;
 
 use crate::baseline;
 use crate::censored::{self, Censored, MARK};
-use crate::chart::{Measure, named, with_unit};
+use crate::chart::{Measure, named, title_of, with_unit};
 use crate::data::Data;
 use crate::figures::{measured, never_seen, plain, ranged};
 use crate::grid::{Cell, Grid};
 use crate::headlines::{Headline, Medium, headlines};
 use crate::quantity::natural_order;
+use crate::ranking::listed;
 use crate::rows::{Role, Run, Statistic, Table, Value};
 use crate::scale::{is_named_in, split_unit};
 use crate::stats::Pool;
@@ -22,7 +23,7 @@ pub(crate) const MATRIX_SIDE_MAX: usize = 100;
 /// One row per point: its keys, runs, and headline metrics with their intervals.
 pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> Grid {
     let terms = Terms::new(data);
-    let charted = crate::charted::own_column(data, &terms);
+    let charted = crate::charted::own_columns(data, &terms, medium);
     let mut headlines = headlines(data, summary, medium);
     if let Some(chart) = data.first_chart.as_ref().filter(|chart| chart.statistic == Statistic::P95) {
         headlines
@@ -33,7 +34,7 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> G
     let mut header: Vec<String> =
         data.experiment.columns_of(&[Role::Key]).map(|key| key.name.clone()).collect();
     header.push("runs".into());
-    header.extend(charted.as_ref().map(|measure| measure.label("")));
+    header.extend(charted.iter().map(|measure| measure.label("")));
     for Headline { column, scale, has_p95 } in &headlines {
         header.push(scale.heading(&column.name));
         if *has_p95 {
@@ -47,7 +48,7 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> G
     for (runs, summary) in data.points().into_values().zip(by_point) {
         let mut row: Vec<Cell> = runs[0].keys.iter().cloned().map(Cell::from).collect();
         row.push(runs.len().to_string().into());
-        row.extend(charted.as_ref().map(|measure| as_charted(measure, data, &terms, &runs).into()));
+        row.extend(charted.iter().map(|measure| as_charted(measure, data, &terms, &runs).into()));
         for Headline { column, scale, has_p95 } in &headlines {
             if column.role == Role::Text {
                 row.push(commonest(data, &column.name, &runs).map_or(String::new(), |(_, text)| text).into());
@@ -73,7 +74,7 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> G
     }
     let is_sampled = headlines.iter().any(|headline| headline.has_p95);
     let has_quantiles =
-        !medians.is_empty() || charted.as_ref().is_some_and(|measure| measure.statistic != Statistic::Mean);
+        !medians.is_empty() || charted.iter().any(|measure| measure.statistic != Statistic::Mean);
     let mut note =
         intervals(data.points().values().map(Vec::len).max().unwrap_or(0), is_sampled, has_quantiles, medium);
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
@@ -99,6 +100,15 @@ pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> G
     }
     let keys = data.experiment.columns_of(&[Role::Key]).count();
     Grid { title: "Results".into(), header, rows, note, keys }
+}
+
+/// The table of results for another document. Its caption must say what it shows.
+pub(crate) fn captioned(results: &Grid) -> Grid {
+    let (keys, others) = results.header.split_at(results.keys);
+    let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
+    // The first of the others is the number of runs.
+    let subject = if others.len() > 1 { listed(&others[1..], "and") } else { "runs".into() };
+    Grid { title: title_of(&subject, &keys), ..results.clone() }
 }
 
 /// A cell with the statistic of a chart.
@@ -170,7 +180,7 @@ pub(crate) fn matrix(index: usize, table: &Table, data: &Data<'_>) -> Result<Gri
         measure.allow_for_censoring(data);
     }
     let all: Vec<&Run> = data.experiment.runs.iter().collect();
-    let mut title = if table.title.is_empty() { table.name.clone() } else { table.title.clone() };
+    let mut title = table.title.clone();
     if let Some(measure) = &mut measure
         && !is_named_in(&format!("{title} {}", table.caption), &measure.unit)
     {
@@ -181,9 +191,14 @@ pub(crate) fn matrix(index: usize, table: &Table, data: &Data<'_>) -> Result<Gri
             let centers: Vec<f64> = cells.iter().filter_map(center).collect();
             measure.rescale(centers);
         }
-        if !table.columns.is_empty() && !["", "ratio"].contains(&measure.unit.name()) {
+        if !title.is_empty() && !table.columns.is_empty() && !["", "ratio"].contains(&measure.unit.name()) {
             title += &format!(" ({})", measure.unit.name());
         }
+    }
+    if title.is_empty() {
+        let subject =
+            measure.as_ref().map_or_else(|| table.cell.replace('_', " "), |measure| measure.label(""));
+        title = title_of(&subject, &[&table.rows, &table.columns]);
     }
     let columns = data.by_key(&table.columns, &all);
     let sides = data.by_key(&table.rows, &all);

@@ -23,7 +23,7 @@ const EXTREMES: usize = 2;
 pub struct Thinned {
     pub point: u32,
     pub seed: u64,
-    pub(crate) metric: String,
+    pub metric: String,
     pub(crate) censored: bool,
     values: u32,
     step: u32,

@@ -23,6 +23,8 @@ pub struct Verdicts {
     /// The outcomes of requests, for which the frozen [`Experiment`](crate::Experiment) has no field.
     pub(crate) requests: RequestTables,
     pub(crate) thinned: Vec<Thinned>,
+    /// The checks that summaries leave out.
+    pub(crate) omitted: Vec<String>,
 }
 
 /// The tables about requests.
@@ -159,6 +161,7 @@ impl Verdicts {
             warnings: read_rows(dir)?,
             requests: RequestTables::read(dir)?,
             thinned: read_rows(dir)?,
+            omitted: Vec::new(),
         })
     }
 
@@ -181,9 +184,16 @@ impl Verdicts {
         CheckVerdict { held: check.holds, violated: check.violated, about: check.about.clone(), ..row }
     }
 
-    /// The checks that `checks.csv` lacks.
+    /// The rows of `checks.csv` that a summary shows.
+    pub(crate) fn shown<'c>(&self, checks: &'c [Check]) -> impl Iterator<Item = &'c Check> {
+        checks.iter().filter(|check| !self.omitted.contains(&check.name))
+    }
+
+    /// The checks that `checks.csv` lacks, as far as a summary shows them.
     pub(crate) fn others(&self) -> impl Iterator<Item = &CheckVerdict> {
-        self.checks.iter().filter(|row| matches!(row.role, CheckRole::Unnamed | CheckRole::Unchecked))
+        let others =
+            self.checks.iter().filter(|row| matches!(row.role, CheckRole::Unnamed | CheckRole::Unchecked));
+        others.filter(|row| !self.omitted.contains(&row.check))
     }
 
     /// The violations of unnamed checks.

@@ -354,7 +354,7 @@ fn results_replace_no_file_of_the_user() {
     for (index, (name, _)) in fixture.files("out").iter().enumerate() {
         let folder = format!("own-{index}");
         let own = format!("{folder}/{name}");
-        std::fs::create_dir_all(fixture.path(&format!("{folder}/charts"))).expect("a folder");
+        std::fs::create_dir_all(fixture.path(&own).parent().expect("its folder")).expect("a folder");
         fixture.write(&own, "mine");
         let told = fixture.seedbed(["run", "small.toml", "--out", &folder]);
         assert_eq!(told.code, 2, "{name}: {told:?}");
@@ -369,7 +369,7 @@ fn a_report_is_drawn_again_from_the_tables_alone() {
     fixture.run("small.toml", "out", &[]);
     std::fs::create_dir(fixture.path("copy")).expect("a folder");
     let mut files = fixture.files("out");
-    files.retain(|(name, _)| name != "scenario.toml");
+    files.retain(|(name, _)| name != "scenario.toml" && name != "runs.cache");
     for (name, bytes) in files.iter().filter(|(name, _)| name.ends_with(".csv") && name != "summary.csv") {
         fixture.write(&format!("copy/{name}"), bytes);
     }

@@ -55,8 +55,8 @@ fn commands_without_a_reply_are_censored_and_marked_everywhere() {
     for chart in ["all", "of-runs", "formula"] {
         assert!(fixture.read(&format!("out/charts/{chart}.svg")).contains("censored"), "{chart}");
     }
-    let told = fixture.seedbed(["diff", "out", "out", "--out", "diff"]);
-    assert!(told.out.replace('\n', " ").contains("40 of 180 values of latency_ms in A"), "{}", told.out);
+    fixture.seedbed(["diff", "out", "out", "--out", "diff"]);
+    assert!(fixture.read("diff/diff.html").contains("40 of 180 values of latency_ms in A"));
 }
 
 #[test]
@@ -162,8 +162,8 @@ fn a_check_that_broke_as_expected_has_not_held() {
     let flaw = &fixture.table("out/checks.csv")[1];
     assert_eq!((flaw.get("holds"), flaw.get("violated")), ("3", "3"));
     let page = fixture.read("out/report.html");
-    let diff = fixture.seedbed(["diff", "out", "out", "--out", "diff"]);
-    for text in [&told.out, &page, &diff.out] {
+    fixture.seedbed(["diff", "out", "out", "--out", "diff"]);
+    for text in [&told.out, &page, &fixture.read("diff/diff.html")] {
         assert!(
             text.contains("4 held, 1 broken as expected") && !text.contains("every check held"),
             "{text}"

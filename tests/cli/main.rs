@@ -23,6 +23,7 @@ mod judge;
 mod keys;
 mod library;
 mod no_effect;
+mod pieces;
 mod portable;
 mod readers;
 mod recipes;
@@ -31,6 +32,7 @@ mod recorded;
 mod released;
 mod requests;
 mod results;
+mod reuse;
 mod scheduling;
 #[cfg(feature = "real")]
 #[path = "../support/slow_motion.rs"]

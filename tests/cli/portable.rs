@@ -33,10 +33,10 @@ fn line_ends_make_no_other_experiment() {
     errors_of(&fixture, "merge unix windows --out merged", 0);
     assert_eq!(fixture.read("merged/runs.csv"), fixture.read("whole/runs.csv"));
 
-    // Git converts the result folder, too.
+    // Git converts the texts of the result folder, too.
     for folder in ["unix", "unix/files"] {
         let paths = std::fs::read_dir(fixture.path(folder)).unwrap().map(|entry| entry.unwrap().path());
-        for path in paths.filter(|path| path.is_file()) {
+        for path in paths.filter(|path| path.is_file() && !path.ends_with("runs.cache")) {
             std::fs::write(&path, with_crlf(&std::fs::read_to_string(&path).unwrap())).unwrap();
         }
     }

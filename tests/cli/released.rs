@@ -72,8 +72,8 @@ fn results_with_thinned_samples_give_a_report() {
     );
     assert_eq!(row("latency_ms.n").get("mean"), "10002");
     assert!(fixture.has("results/charts/latency.svg"));
-    let diff = fixture.seedbed(["diff", "results", "results", "--out", "diff"]);
-    for text in [told.out, fixture.read("results/report.md"), diff.out] {
+    fixture.seedbed(["diff", "results", "results", "--out", "diff"]);
+    for text in [told.out, fixture.read("results/report.md"), fixture.read("diff/diff.html")] {
         assert!(text.contains("has only thinned values"), "{text}");
     }
 }

@@ -127,6 +127,8 @@ pub struct ModelRemarks {
     pub whole_run_metrics: &'static [&'static str],
     /// By class: the keys that have no effect with its parameters.
     pub unused_by_class: Vec<Vec<UnusedKey>>,
+    /// The checks of features that the scenario lacks. Runs still judge them, but a summary names only a violation.
+    pub inapplicable_checks: Vec<&'static str>,
 }
 
 impl ModelRemarks {

@@ -52,9 +52,9 @@ impl Diff {
             "folders": names,
             "version": env!("CARGO_PKG_VERSION"),
         }))?;
-        print(&compared.terminal(folder::width()))?;
         let page = folder.shown().join(page.file_name().unwrap_or_default());
-        print(&format!("{}\n", page.display()))?;
+        let whole = || format!("{}{}\n", compared.terminal(folder::width()), page.display());
+        print(&seedbed_reports::__private::line_if_identical(&compared).unwrap_or_else(whole))?;
         Ok(Verdict::Holds)
     }
 }

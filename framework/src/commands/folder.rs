@@ -18,6 +18,7 @@ use serde_json::json;
 
 pub(super) use self::system::{sync_file, sync_names};
 use super::repeated::{EXPERIMENT, INPUTS, experiment_name, inputs};
+use super::reuse::SEAL;
 use crate::embedding::Embedding;
 
 /// What differs when a run is repeated.
@@ -162,6 +163,7 @@ impl Folder {
         jobs: usize,
         ran: Duration,
         runs: usize,
+        seal: Option<String>,
     ) -> Result<()> {
         let mut note = json!({
             "seconds": ran.as_secs_f64(),
@@ -181,6 +183,7 @@ impl Folder {
             "results": RESULTS_VERSION,
             INPUTS: inputs(experiment),
             EXPERIMENT: experiment_name(experiment),
+            SEAL: seal,
         });
         if let Some(embedding) = Embedding::installed() {
             note["interpreter"] = embedding.interpreter.as_str().into();

@@ -19,6 +19,8 @@ use seedbed_sim::distribution::DistributionSpec;
 use super::columns::aligned;
 use super::{Done, Verdict, print};
 
+const TIMEOUT: &str = "  With each kind, a client gives up after `workload.timeout`, by default 10s.\n";
+
 /// List protocols, their parameters, and built-in scenarios.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
@@ -72,7 +74,7 @@ impl List {
                     "distributions",
                     tagged("Distributions: { distribution = ... }", &DistributionSpec::shape()),
                 ),
-                ("workloads", tagged("Workloads: [workload] kind = ...", &Arrivals::shape())),
+                ("workloads", tagged("Workloads: [workload] kind = ...", &Arrivals::shape()) + TIMEOUT),
             ])
             .chain(all_policies(registry).map(|text| ("policies", text)))
             .chain(files)

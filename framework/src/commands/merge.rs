@@ -10,7 +10,7 @@ use seedbed_runner::run::{COPY, Experiment, Registry, Request, Runs, Seeds, Shar
 
 use super::folder;
 use super::results::{Filling, check_whole};
-use super::{Done, program};
+use super::{Done, program, reuse};
 
 /// Merge the result folders of one scenario.
 ///
@@ -51,7 +51,8 @@ impl Merge {
             let found = Runs::of_judged_tables(&tables, &reports::Verdicts::read(dir)?, &whole)
                 .map_err(anyhow::Error::msg);
             let found = found.with_context(|| format!("cannot merge {}", dir.display()))?;
-            runs.add(found.into_runs()).map_err(anyhow::Error::msg)?;
+            let known = reuse::known(&whole, dir, &Runs::default().missing(&whole, Shard::WHOLE));
+            runs.add(known.into_iter().chain(found.into_runs())).map_err(anyhow::Error::msg)?;
         }
         check_complete(&runs, &whole)?;
         let mut filling = Filling::new(&whole, self.out.as_deref())?;

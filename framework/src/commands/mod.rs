@@ -18,6 +18,7 @@ mod replay;
 mod report;
 mod result_files;
 mod results;
+mod reuse;
 pub mod run;
 mod schema;
 mod shard;

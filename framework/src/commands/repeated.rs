@@ -1,6 +1,7 @@
 //! Whether a replay comes to the same as the run that it repeats: `seedbed run` has left its digest in a
 //! folder of results.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Read};
@@ -44,6 +45,23 @@ pub(super) fn inputs(experiment: &Experiment) -> Option<String> {
     let request = &experiment.request;
     (&experiment.plain_sets, request.is_quick, request.engine.name()).hash(&mut hasher);
     Some(format!("{:016x}", hasher.finish()))
+}
+
+/// Names all code that the runs of an experiment use, apart from its own files. None where the system does not tell.
+pub(super) fn build_name(experiment: &Experiment) -> Option<String> {
+    let mut hasher = blake3::Hasher::new();
+    hasher.update(build()?.as_bytes());
+    if let Some(embedding) =
+        Embedding::installed().filter(|_| experiment.points.iter().any(Point::has_guests))
+    {
+        // The wheel lies beside the other packages, and each of them has a folder that is named after its version.
+        let packages = std::fs::read_dir(embedding.library.parent()?.parent()?).ok()?;
+        let names: BTreeSet<_> = packages.flatten().map(|entry| entry.file_name()).collect();
+        for name in names.iter().map(|name| name.as_encoded_bytes()).filter(|name| name.ends_with(b"-info")) {
+            hasher.update(name);
+        }
+    }
+    Some(hasher.finalize().to_string())
 }
 
 /// Identifies this build of the program, wherever it is copied. None where the system does not tell.

@@ -4,7 +4,7 @@ use std::io::{ErrorKind, Write, stderr};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use seedbed_reports::__private::{REPORT_FILES, RESULT_TABLES};
+use seedbed_reports::__private::{REPORT_FILES, RESULT_TABLES, pieces_in};
 use seedbed_runner::__private::FOLDER_OF_COPIES;
 use seedbed_runner::run::COPY;
 
@@ -17,7 +17,11 @@ pub(super) fn refuse_files_of_user(dir: &Path) -> Result<()> {
     if folder::noted(dir, EXPERIMENT).is_some() {
         return Ok(());
     }
-    let named = RESULT_TABLES.iter().chain(REPORT_FILES).chain(&[folder::NOTE]).map(|name| dir.join(name));
+    let named = RESULT_TABLES
+        .iter()
+        .chain(REPORT_FILES)
+        .chain(&[folder::NOTE, super::reuse::FILE])
+        .map(|name| dir.join(name));
     let charts =
         std::fs::read_dir(dir.join("charts")).into_iter().flatten().flatten().map(|entry| entry.path());
     let is_chart = |path: &PathBuf| {
@@ -25,7 +29,7 @@ pub(super) fn refuse_files_of_user(dir: &Path) -> Result<()> {
     };
     // Opening the folder has made an empty `run.json`, to see that it is writable.
     let has_content = |path: &PathBuf| path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
-    match named.chain(charts.filter(is_chart)).find(has_content) {
+    match named.chain(charts.filter(is_chart)).chain(pieces_in(dir)).find(has_content) {
         Some(path) => bail!(
             "the results could replace {}, a file of yours: choose another folder with --out",
             path.display()

@@ -1,5 +1,5 @@
 //! A folder that fills with runs: a new one, one whose experiment was interrupted, or one that gets more seeds. What it
-//! holds is never replaced.
+//! holds is replaced only if `--reuse` names it, too.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -11,12 +11,16 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
-use seedbed_runner::__private::{arguments_of_whole, default_notes, note_on_finding, note_on_idle_timers};
+use seedbed_runner::__private::{
+    LIST_OF_DATA_FILES, arguments_of_whole, default_notes, keep_reused_data, note_on_finding,
+    note_on_idle_timers,
+};
 use seedbed_runner::run::{Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally};
 
 use super::folder::{self, Folder, RESULTS};
 use super::repeated::{EXPERIMENT, experiment_name};
 use super::result_files::{refuse_files_of_user, sync};
+use super::reuse::{self, Reuse};
 use super::{Verdict, marked, print, unoptimised};
 
 /// The runs that are finished while others are not.
@@ -43,6 +47,7 @@ pub(super) struct Filling {
     has_report: bool,
     /// Whether it has been told that runs cannot be kept.
     is_warned: AtomicBool,
+    reuse: Option<Reuse>,
 }
 
 impl Filling {
@@ -51,7 +56,9 @@ impl Filling {
         experiment: &mut Experiment,
         out: Option<&Path>,
         shard: Option<Shard>,
+        reuse: Option<&Path>,
     ) -> Result<Self> {
+        let reuse = reuse.map(|dir| Reuse::open(experiment, dir));
         let name = experiment_name(experiment);
         let home = Path::new(RESULTS).join(experiment.name());
         let part = shard.map(|part| home.join(format!("shard-{}-of-{}", part.index, part.count)));
@@ -62,12 +69,31 @@ impl Filling {
             (None, Some(path)) if experiment.check_data_of(&path).is_ok() => Folder::again(path, &home)?,
             (None, _) => Folder::create(&experiment.name(), None)?,
         };
-        experiment.keep_data_in(folder.path()).map_err(anyhow::Error::msg)?;
-        let is_part = shard.is_some();
-        let mut filling = Self::of(folder, is_part);
-        filling.take_in(experiment, &name)?;
-        filling.before = filling.runs.len();
-        Ok(filling)
+        let mut filling = Self::of(folder, shard.is_some());
+        let dir = filling.folder.path().to_path_buf();
+        let is_update = match &reuse {
+            Some(reuse) if reuse.is_at(&dir) => prepare_update(experiment, &name, reuse, &dir)?,
+            _ => false,
+        };
+        match &reuse {
+            Some(reuse) => keep_reused_data(experiment, &dir, reuse.source()),
+            None => experiment.keep_data_in(&dir),
+        }
+        .map_err(anyhow::Error::msg)?;
+        if is_update {
+            filling.begin(experiment, &name)?;
+        } else {
+            filling.take_in(experiment, &name)?;
+        }
+        Ok(Self { before: filling.runs.len(), reuse, ..filling })
+    }
+
+    /// Takes the missing runs that the folder of `--reuse` has. They need no journal, because that folder keeps them.
+    pub(super) fn take_reused(&mut self, experiment: &Experiment) -> Result<()> {
+        let Some(reuse) = &mut self.reuse else { return Ok(()) };
+        let runs = reuse.take(experiment, &self.runs.missing(experiment, Shard::WHOLE))?;
+        self.before += runs.len();
+        self.add(runs)
     }
 
     /// A new folder, for runs that have been done elsewhere.
@@ -86,7 +112,7 @@ impl Filling {
 
     fn of(folder: Folder, is_part: bool) -> Self {
         let (runs, is_warned) = (Runs::default(), AtomicBool::new(false));
-        Self { folder, runs, before: 0, journal: None, is_part, has_report: true, is_warned }
+        Self { folder, runs, before: 0, journal: None, is_part, has_report: true, is_warned, reuse: None }
     }
 
     /// Reads what is there, and refuses what is not of this experiment.
@@ -103,8 +129,8 @@ impl Filling {
         };
         if !is_ours {
             bail!(
-                "{} holds results of another scenario, setting or build of the program, which are not replaced: \
-                 choose another folder with --out, or remove this one",
+                "{0} holds results of another scenario, setting or build of the program, which are not replaced: \
+                 choose another folder with --out, or remove this one. To update it, add --reuse {0}",
                 dir.display()
             );
         }
@@ -122,6 +148,9 @@ impl Filling {
         self.runs = Runs::of_judged_tables(&tables, &reports::Verdicts::read(&dir)?, experiment)
             .map_err(anyhow::Error::msg)?;
         self.join_seeds(experiment)?;
+        let known = reuse::known(experiment, &dir, &Runs::default().missing(experiment, Shard::WHOLE));
+        let of_tables = std::mem::take(&mut self.runs).into_runs();
+        self.add(known.into_iter().chain(of_tables).collect())?;
         self.runs.forget_stalled(experiment);
         if self.runs.missing(experiment, Shard::WHOLE).is_empty() {
             return Ok(());
@@ -208,15 +237,17 @@ impl Filling {
 
     /// Writes tables, charts and page, and shows the results.
     pub(super) fn finish(self, experiment: &Experiment, jobs: usize, ran: Duration) -> Result<Verdict> {
-        let Self { folder, runs, before, journal, is_part, has_report, .. } = self;
+        let Self { folder, mut runs, before, journal, is_part, has_report, reuse, .. } = self;
+        drop(reuse);
         let new = runs.len() - before;
         // What is not in the journal is still in memory.
         close(journal);
         let note = if is_part { None } else { note_on_finding(experiment, &runs) };
         let idle_timers = note_on_idle_timers(&runs);
+        let data = experiment.finish_data().map_err(anyhow::Error::msg)?;
+        let seal = reuse::keep(experiment, &mut runs, folder.path())?;
         let JudgedResults { results: Results { mut tables, tally }, verdicts, stalled_runs, .. } =
             runs.judged_results(experiment);
-        let data = experiment.finish_data().map_err(anyhow::Error::msg)?;
         tables.about.extend(data.into_iter().map(reports::About::input));
         let path = folder.path();
         tables
@@ -225,8 +256,9 @@ impl Filling {
             .and_then(|()| reports::PairedComparison::write_all(&experiment.comparisons(), path))
             .with_context(|| format!("cannot write the results to {}", path.display()))?;
         write_copy(experiment, path)?;
+        // If a chart cannot be drawn, the corrected scenario can still reuse the runs.
+        folder.note_run(experiment, jobs, ran, new, seal)?;
         let rendered = if has_report { reports::render(path) } else { reports::render_csv(path) }?;
-        folder.note_run(experiment, jobs, ran, new)?;
         // The journal is not needed once the tables are on the disk.
         let is_cheap_to_repeat = !has_report && before == 0 && ran < UNSYNCED_WORK_MAX;
         if !is_cheap_to_repeat {
@@ -276,6 +308,24 @@ impl Filling {
         }
         Ok(if is_part { Verdict::Holds } else { verdict(tally) })
     }
+}
+
+/// Clears the way for new results in the folder whose runs they reuse. Returns false if the folder is empty, or if the same command was
+/// interrupted in it. The old tables and charts stay until the new runs are done.
+fn prepare_update(experiment: &Experiment, name: &str, reuse: &Reuse, dir: &Path) -> Result<bool> {
+    let journal = dir.join(JOURNAL);
+    let is_resumed = Journal::experiment(&journal).is_some_and(|known| known == asked(experiment, name))
+        && experiment.check_data_of(dir).is_ok();
+    if is_resumed || !(journal.exists() || dir.join(TABLE).exists()) {
+        return Ok(false);
+    }
+    reuse.check_update(experiment)?;
+    // The runs go first. Without the list of their data files, nothing would show that those have changed.
+    let outdated = if reuse.source().is_none() { &[reuse::FILE, LIST_OF_DATA_FILES][..] } else { &[] };
+    for path in outdated.iter().map(|name| dir.join(name)).filter(|path| path.exists()) {
+        std::fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
+    }
+    Ok(true)
 }
 
 /// Waits for the journal's last sync, and reports any failure.

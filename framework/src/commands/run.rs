@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
+use seedbed_contract::settings::Value;
 use seedbed_runner::run::executor::{Executor, Remote};
 use seedbed_runner::run::run_some_real;
 use seedbed_runner::run::{
@@ -23,6 +24,7 @@ use super::{Done, Verdict, assignment, print, program, scenarios, unoptimised};
 #[command(after_help = "Examples:
   seedbed run quickstart
   seedbed run quickstart --seeds 5..25 --jobs 1 --set params.raft.pre_vote=false
+  seedbed run mine.toml --out thesis/mine --reuse thesis/mine
   seedbed run first.toml second.toml --quick")]
 pub struct Run {
     /// Scenario files, names of built-in scenarios (see `list scenarios`), or `-` for standard input.
@@ -43,6 +45,13 @@ pub struct Run {
     /// are added.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
+    /// Take the runs of this result folder that nothing has changed, and do only the others. If it is also the folder of --out, its
+    /// results are updated.
+    #[arg(long, value_name = "DIR", conflicts_with = "shard")]
+    reuse: Option<PathBuf>,
+    /// Begin the labels for LaTeX with this text, and not with the name of the file.
+    #[arg(long, value_name = "PREFIX")]
+    label_prefix: Option<String>,
     /// Add seeds, in rounds of 30, 45, 68, ..., until the 95 % interval of a metric is narrow enough at every point:
     /// at most this wide on each side of its mean, .p50, .p95 or .p99.
     #[arg(long, value_name = "METRIC=WIDTH", conflicts_with = "shard")]
@@ -98,6 +107,8 @@ impl Run {
             jobs,
             set: Vec::new(),
             out: Some(out),
+            reuse: None,
+            label_prefix: None,
             until: None,
             shard: None,
             dask: None,
@@ -112,8 +123,11 @@ impl Run {
     }
 
     pub(super) fn execute(&self, registry: &Registry) -> Done {
+        let mut sets = super::with_strict(&self.set, self.strict);
+        let prefix = self.label_prefix.clone().map(|prefix| Value::Text(prefix).to_string());
+        sets.extend(prefix.map(|prefix| ("label_prefix".into(), prefix)));
         let request = Request {
-            sets: super::with_strict(&self.set, self.strict),
+            sets,
             is_quick: self.quick,
             seeds: self.seeds.clone(),
             engine: self.engine.into(),
@@ -125,6 +139,9 @@ impl Run {
         let mut experiments = scenarios(&self.files).map(load).collect::<Result<Vec<_>, _>>()?;
         if self.out.is_some() && experiments.len() > 1 {
             bail!("--out takes the results of one scenario, but you named several: run them one by one");
+        }
+        if self.reuse.is_some() && experiments.len() > 1 {
+            bail!("--reuse takes the runs of one scenario, but you named several: run them one by one");
         }
         let executor = crate::embedding::executor(self.dask.as_deref(), self.jobs)?;
         let usual = if Engine::from(self.engine) == Engine::Sim { 0 } else { 1 };
@@ -172,7 +189,7 @@ impl Run {
             precision.check(experiment).map_err(anyhow::Error::msg)?;
             experiment.seeds.end = experiment.seeds.start + Precision::first(seeds);
         }
-        let mut filling = Filling::open(experiment, self.out.as_deref(), shard)?;
+        let mut filling = Filling::open(experiment, self.out.as_deref(), shard, self.reuse.as_deref())?;
         if self.no_report {
             filling.skip_report();
         }
@@ -209,8 +226,10 @@ impl Run {
         filling: &mut Filling,
         shard: Shard,
     ) -> anyhow::Result<()> {
+        let done = filling.runs.len();
+        filling.take_reused(experiment)?;
         let jobs = filling.runs.missing(experiment, shard);
-        let (name, done, all) = (experiment.name(), filling.runs.len(), filling.runs.len() + jobs.len());
+        let (name, all) = (experiment.name(), done + jobs.len());
         if done > 0 && self.until.is_none() {
             // Nobody may be listening.
             let _ = writeln!(stderr(), "{name}: {done} of {all} runs are in {}", filling.shown().display());

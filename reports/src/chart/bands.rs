@@ -42,7 +42,7 @@ const CELL_MAX: f64 = 90.0;
 pub(super) fn arrange(plot: &mut Plot<'_, '_>) {
     let (levels, series) = (plot.levels().len(), slots(plot));
     let most = if series > FEW_SERIES { CELLS_OF_MANY_SERIES_MAX } else { CELLS_MAX };
-    if plot.panels.is_empty() && series > 1 && levels * series > most {
+    if plot.panels.is_empty() && plot.further.is_empty() && series > 1 && levels * series > most {
         // Few series over many categories are read best with a panel for each series.
         match levels <= PANELS_MAX && series > FEW_SERIES {
             true => (plot.panels, plot.category) = (&plot.chart.x, &plot.chart.group),
@@ -61,8 +61,11 @@ pub(super) fn arrange(plot: &mut Plot<'_, '_>) {
 
 /// The number of cells in a category.
 fn slots(plot: &Plot<'_, '_>) -> usize {
-    let is_single = [plot.category, plot.panels, ""].contains(&plot.chart.group.as_str());
-    if is_single { 1 } else { plot.groups().len().max(1) }
+    if has_series(plot) { plot.groups().len().max(1) } else { 1 }
+}
+
+fn has_series(plot: &Plot<'_, '_>) -> bool {
+    plot.has_legend() && (plot.category != plot.chart.group || !plot.further.is_empty())
 }
 
 /// One box or bar: its category, its series, its values.
@@ -145,8 +148,8 @@ impl<'e> Layout<'e> {
         for (at, group) in groups.iter().enumerate() {
             for (level, runs) in plot.data.by_key(plot.category, &group.runs) {
                 let Some(level) = levels.iter().position(|at| *at == level) else { continue };
-                let pool = plot.pool(&runs);
-                let censoring = Censoring::of(plot, &runs, &pool);
+                let pool = plot.pool(group, &runs);
+                let censoring = Censoring::of(plot, plot.measure_of(group), &runs, &pool);
                 cells.push(Cell { level, group: at, series: group.series, pool, runs, censoring });
             }
         }
@@ -202,8 +205,8 @@ impl<'e> Layout<'e> {
         if self.found > self.levels.len() {
             notes.push(format!("The first {} of {} categories are shown.", self.levels.len(), self.found));
         }
-        if ![plot.category, plot.panels, ""].contains(&plot.chart.group.as_str()) {
-            let entry = |group: &Group<'_>| (Swatch::Series(group.series), group.label.to_owned());
+        if has_series(plot) {
+            let entry = |group: &Group<'_>| (Swatch::Series(group.series), group.name.clone());
             legend.extend(self.groups.iter().map(entry));
         }
         for (nth, reference) in plot.references.iter().enumerate() {

@@ -1,8 +1,8 @@
 //! The marks at points, bars and boxes that rest on censored values.
 
-use super::Plot;
 use super::frame::Frame;
 use super::scene::{Align, Point};
+use super::{Measure, Plot};
 use crate::censored::{self, MARK};
 use crate::rows::Run;
 use crate::stats::Pool;
@@ -22,8 +22,13 @@ pub(super) enum Censoring {
 
 impl Censoring {
     /// At the place of these runs, whose values are in `pool`.
-    pub(super) fn of<'e>(plot: &Plot<'_, 'e>, runs: &[&'e Run], pool: &Pool) -> Censoring {
-        let mut measures = plot.along.iter().chain([&plot.measure]);
+    pub(super) fn of<'e>(
+        plot: &Plot<'_, 'e>,
+        measure: &Measure<'e>,
+        runs: &[&'e Run],
+        pool: &Pool,
+    ) -> Censoring {
+        let mut measures = plot.along.iter().chain([measure]);
         if !pool.unfinished().is_empty() && plot.measure.center(pool).is_none() {
             Censoring::LowerBound
         } else if measures.any(|measure| measure.censored(plot.data, &plot.terms, runs).is_marked()) {
@@ -31,6 +36,14 @@ impl Censoring {
         } else {
             Censoring::None
         }
+    }
+
+    /// The room that marks need above a frame, because a point may lie on its upper edge.
+    pub(super) fn room_above<'e>(plot: &Plot<'_, 'e>) -> f64 {
+        let is_censored =
+            |measure: &Measure<'e>| measure.censored(plot.data, &plot.terms, &plot.selected).is_marked();
+        let has_marks = !plot.has_rows && plot.along.iter().chain(plot.measures()).any(is_censored);
+        if has_marks { plot.sheet.tick().size } else { 0.0 }
     }
 
     /// A figure with its mark.

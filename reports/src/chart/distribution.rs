@@ -25,7 +25,7 @@ pub(super) fn cdf(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let published = published(plot, &series);
     let values = series.iter().flat_map(|(_, pool)| ends(pool)).flatten();
     let values = values.chain(published.iter().flat_map(|curve| curve.points.iter().map(|point| point.0)));
-    let x = plot.x.axis(values, Zero::IfNear, plot.measure.label(&plot.chart.x_label));
+    let x = plot.x.axis(values, Zero::IfNear, plot.label(&plot.chart.x_label));
     let own = if plot.chart.y_label.is_empty() { "share of values at most x" } else { &plot.chart.y_label };
     let y = plot.y.axis([0.0, 1.0], Zero::Always, own.into());
     let mut frame = Frame::new(slot, x, y);
@@ -103,14 +103,14 @@ pub(super) fn histogram(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let position = |value: f64| if is_log { libm::log10(value) } else { value };
     // All panels have the same bins.
     let whole: Vec<Pool> =
-        plot.groups_of(&plot.selected).iter().map(|group| plot.pool(&group.runs)).collect();
+        plot.groups_of(&plot.selected).iter().map(|group| plot.pool(group, &group.runs)).collect();
     let shown = whole.iter().flat_map(|pool| pool.ascending().iter().copied());
     let mut all: Vec<f64> = shown.filter(|value| !is_log || *value > 0.0).map(position).collect();
     all.sort_by(f64::total_cmp);
     let edges = if is_log { bin_edges(&all) } else { whole_bins(&all).unwrap_or_else(|| bin_edges(&all)) };
     let back = |edge: f64| if is_log { libm::pow(10.0, edge) } else { edge };
     let counts: Vec<Vec<f64>> = series.iter().map(|(_, pool)| shares(pool, &edges, position)).collect();
-    let label = plot.measure.label(&plot.chart.x_label);
+    let label = plot.label(&plot.chart.x_label);
     let zero = if all.first().is_some_and(|least| edges[0] < 0.0 && *least >= 0.0) {
         Zero::Never
     } else {
@@ -142,7 +142,7 @@ pub(super) fn histogram(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
 
 fn pools<'e>(plot: &Plot<'_, 'e>) -> Vec<(Group<'e>, Pool)> {
     let with_pool = |group: Group<'e>| {
-        let pool = plot.pool(&group.runs);
+        let pool = plot.pool(&group, &group.runs);
         (group, pool)
     };
     plot.groups().into_iter().filter(|group| !group.runs.is_empty()).map(with_pool).collect()
@@ -156,8 +156,8 @@ fn finish(
     mut notes: Vec<String>,
 ) -> Picture {
     let mut legend = Vec::new();
-    if ![plot.panels, ""].contains(&plot.chart.group.as_str()) {
-        legend.extend(series.iter().map(|(group, _)| (swatch(group.series), group.label.to_owned())));
+    if plot.has_legend() {
+        legend.extend(series.iter().map(|(group, _)| (swatch(group.series), group.name.clone())));
     }
     for (nth, reference) in plot.references.iter().enumerate() {
         let is_curve = plot.chart.kind == crate::ChartKind::Cdf

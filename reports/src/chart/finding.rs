@@ -24,6 +24,16 @@ pub(crate) struct Finding {
     pub(crate) notes: Vec<String>,
 }
 
+impl Finding {
+    /// Adds the finding of another metric in the same chart.
+    pub(crate) fn and(mut self, mut other: Self) -> Self {
+        other.notes.retain(|note| !self.notes.contains(note));
+        self.notes.extend(other.notes);
+        self.sentences.extend(other.sentences);
+        self
+    }
+}
+
 /// The value at one place of a chart.
 struct Place<'e> {
     runs: Vec<&'e Run>,
@@ -56,7 +66,7 @@ pub(crate) fn finding<'e>(chart: &Chart, data: &Data<'e>) -> Option<Finding> {
     keys.retain(|key| !pooled.contains(key));
     let cells = data.by_keys(&keys, &plot.selected);
     let mut notes = vec![ESTIMATES.to_owned()];
-    notes.extend(cells.iter().find_map(|runs| never_seen(&plot.pool(runs))));
+    notes.extend(cells.iter().find_map(|runs| never_seen(&plot.measure.pool(plot.data, &plot.terms, runs))));
     let series = data.by_key(&chart.group, &plot.selected);
     let sentences: Vec<String> = match keys.len() > 1 && (2..=SERIES_SPOKEN_MAX).contains(&series.len()) {
         true => {
@@ -98,10 +108,10 @@ pub(crate) fn finding<'e>(chart: &Chart, data: &Data<'e>) -> Option<Finding> {
 fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e Run]) -> Option<String> {
     let (bounds, cells) = (plot.bounds(), plot.data.by_keys(keys, runs));
     let place = |runs: &Vec<&'e Run>| {
-        let pool = plot.pool(runs);
+        let pool = plot.measure.pool(plot.data, &plot.terms, runs);
         let center = plot.measure.center_or_bound(&pool)?;
         let interval = plot.measure.interval(&pool, &bounds);
-        let censoring = Censoring::of(plot, runs, &pool);
+        let censoring = Censoring::of(plot, &plot.measure, runs, &pool);
         let is_mean = plot.measure.statistic == Statistic::Mean;
         let shown = if is_mean { pool.mean_interval() } else { interval };
         let text = censoring.marked(estimate(center, shown, is_mean, plot.measure.unit.name()));
@@ -160,7 +170,7 @@ fn doubt<'e>(plot: &Plot<'_, 'e>, lowest: &Place<'e>, highest: &Place<'e>, place
             figures.means.clear();
             figures.extents.clear();
             for run in crate::data::complete(&place.runs) {
-                let pool = plot.pool(&[run]);
+                let pool = plot.measure.pool(plot.data, &plot.terms, &[run]);
                 let center = plot.measure.center(&pool);
                 let bound = || plot.measure.center_or_bound(&pool).map(Extent::at_least);
                 figures.means.extend(center.map(|center| (run.seed, center)));

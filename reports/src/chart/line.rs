@@ -47,13 +47,18 @@ pub(super) fn over_key(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     };
     let shown = reached(&lines, plot.chart.log_y).chain(points.map(|point| point.1));
     let shown = shown.chain(pools.iter().flatten().filter_map(|pool| plot.measure.center_or_bound(pool)));
-    let y = plot.y.axis(shown, Zero::IfNear, plot.measure.label(&plot.chart.y_label));
+    let y = plot.y.axis(shown, Zero::IfNear, plot.label(&plot.chart.y_label));
     let mut frame = Frame::new(slot, x, y);
     draw_lines(&mut frame, &groups, &lines, true);
     for (group, pools) in groups.iter().zip(&pools) {
         for ((x, pool), runs) in xs.iter().zip(pools).zip(runs_of(plot, group, &levels)) {
             if let Some(y) = plot.measure.center_or_bound(pool) {
-                mark_censored(&mut frame, group.series, (*x, y), Censoring::of(plot, &runs, pool));
+                mark_censored(
+                    &mut frame,
+                    group.series,
+                    (*x, y),
+                    Censoring::of(plot, plot.measure_of(group), &runs, pool),
+                );
             }
         }
     }
@@ -139,8 +144,7 @@ pub(super) fn over_time(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let lines: Vec<Vec<Estimate>> = pools.iter().map(line).collect();
     let label = if plot.chart.x_label.is_empty() { "simulated time" } else { &plot.chart.x_label };
     let x = plot.x.axis([window.0, window.1], Zero::Never, with_unit(label, unit.name));
-    let y =
-        plot.y.axis(reached(&lines, plot.chart.log_y), Zero::IfNear, plot.measure.label(&plot.chart.y_label));
+    let y = plot.y.axis(reached(&lines, plot.chart.log_y), Zero::IfNear, plot.label(&plot.chart.y_label));
     let mut frame = Frame::new(slot, x, y);
     draw_lines(&mut frame, &groups, &lines, false);
     let all: Vec<&Pool> = pools.iter().flatten().collect();
@@ -204,10 +208,10 @@ pub(super) fn legend(
     groups: &[Group<'_>],
     swatch: fn(usize) -> Swatch,
 ) -> Vec<(Swatch, String)> {
-    if [plot.panels, ""].contains(&plot.chart.group.as_str()) {
+    if !plot.has_legend() {
         return Vec::new();
     }
-    groups.iter().map(|group| (swatch(group.series), group.label.into())).collect()
+    groups.iter().map(|group| (swatch(group.series), group.name.clone())).collect()
 }
 
 fn draw_lines(frame: &mut Frame, groups: &[Group<'_>], lines: &[Vec<Estimate>], has_markers: bool) {
@@ -240,7 +244,7 @@ fn runs_of<'e>(plot: &Plot<'_, 'e>, group: &Group<'e>, levels: &[&str]) -> Vec<V
 }
 
 fn pools_of<'e>(plot: &Plot<'_, 'e>, group: &Group<'e>, levels: &[&str]) -> Vec<Pool> {
-    runs_of(plot, group, levels).iter().map(|runs| plot.pool(runs)).collect()
+    runs_of(plot, group, levels).iter().map(|runs| plot.pool(group, runs)).collect()
 }
 
 fn estimates(plot: &Plot<'_, '_>, xs: &[f64], pools: &[Pool], bounds: &Bounds) -> Vec<Estimate> {

@@ -1,6 +1,6 @@
 //! What a chart measures: of each run a metric or a formula, and of all runs at one place a mean or a quantile.
 
-use super::spoken;
+use super::{key_in_words, spoken};
 use crate::censored::Censored;
 use crate::data::{Data, is_one_point};
 use crate::failures::Failed;
@@ -13,6 +13,8 @@ use crate::terms::{BROKEN, Terms};
 /// What a chart has along an axis, a table in its cells, or an answer in a figure.
 pub(crate) struct Measure<'e> {
     source: Source<'e>,
+    /// What it measures, in words.
+    subject: String,
     /// The unit of its source.
     stored_unit: Unit,
     /// The unit of its source in the table of results.
@@ -38,6 +40,11 @@ impl<'e> Measure<'e> {
 
     fn of(source: Source<'e>, unit: Unit, statistic: Statistic) -> Measure<'e> {
         Measure {
+            subject: match &source {
+                Source::Named(name) => spoken(name, ""),
+                Source::Column(column) => spoken(&column.name, &column.unit),
+                Source::Formula(_) => String::new(),
+            },
             source,
             stored_unit: unit.clone(),
             usual_unit: unit.clone(),
@@ -63,7 +70,8 @@ impl<'e> Measure<'e> {
             None => {
                 let (formula, unit) =
                     if data.has_key(y) { terms.read(&format!("`{y}`")) } else { terms.read(y) }?;
-                Measure::of(Source::Formula(formula), unit, statistic)
+                let subject = in_words(&formula, &unit, data);
+                Measure { subject, ..Measure::of(Source::Formula(formula), unit, statistic) }
             }
         };
         let unit = shown_unit(y, &measure.unit, wanted.as_ref())?;
@@ -156,12 +164,27 @@ impl<'e> Measure<'e> {
 
     /// The label of its axis: the one that a chart has, or else its name, and the unit.
     pub(crate) fn label(&self, own: &str) -> String {
-        let name =
-            if own.is_empty() { self.name() } else { self.qualified(spoken(own, self.stored_unit.name())) };
+        match own {
+            "" => self.label_of(&self.subject),
+            own => self.with_unit(self.qualified(spoken(own, self.stored_unit.name()))),
+        }
+    }
+
+    /// The label of an axis that it shares with other measures.
+    pub(super) fn label_of(&self, subject: &str) -> String {
+        self.with_unit(self.with_statistic(subject))
+    }
+
+    fn with_unit(&self, name: String) -> String {
         match self.unit.name() {
             "" => name,
             unit => format!("{name} ({unit})"),
         }
+    }
+
+    /// Takes the unit and the statistic of the measure with which it shares an axis.
+    pub(super) fn follow(&mut self, first: &Measure<'e>) {
+        (self.unit, self.statistic) = (first.unit.clone(), first.statistic);
     }
 
     /// The metrics that it is computed from, each with its censored values. A formula may take them from other points.
@@ -184,15 +207,17 @@ impl<'e> Measure<'e> {
 
     /// How people call it, without its unit.
     pub(crate) fn name(&self) -> String {
-        let name = match &self.source {
-            Source::Named(name) => spoken(name, ""),
-            Source::Column(column) => spoken(&column.name, &column.unit),
-            Source::Formula(formula) => formula.names().into_iter().fold(formula.spoken(), |text, name| {
-                text.replace(&name.replace('_', " "), &self.scale().name(name).replace('_', " "))
-            }),
-        };
+        self.with_statistic(&self.subject)
+    }
+
+    /// The same without its statistic.
+    pub(super) fn subject(&self) -> String {
+        self.subject.clone()
+    }
+
+    fn with_statistic(&self, name: &str) -> String {
         match self.statistic {
-            Statistic::Mean => name,
+            Statistic::Mean => name.into(),
             Statistic::Median => format!("{name}, median"),
             other => format!("{name}, {}", ordinal(other)),
         }
@@ -222,6 +247,11 @@ impl<'e> Measure<'e> {
                 Bounds { high: scale.value(stored.high), ..stored }
             }
         }
+    }
+
+    /// Whether it can differ between the runs of one point.
+    pub(super) fn varies(&self, data: &Data<'e>) -> bool {
+        !matches!(&self.source, Source::Formula(formula) if formula.names().iter().all(|name| data.metric(name).is_none()))
     }
 
     /// What a line or a bar shows of some values.
@@ -301,6 +331,17 @@ impl<'e> Measure<'e> {
     }
 }
 
+/// The inverse of a swept interval is a rate.
+fn in_words(formula: &Formula, unit: &Unit, data: &Data<'_>) -> String {
+    if matches!(formula.names()[..], [only] if data.has_key(only)) && unit.name() == "1/s" {
+        return "rate".into();
+    }
+    formula.words(&|name| match data.column(name) {
+        Some(column) if column.role != Role::Key => spoken(name, &column.unit),
+        _ => key_in_words(name),
+    })
+}
+
 fn ordinal(statistic: Statistic) -> String {
     let share = statistic.share().unwrap_or(0.5) * 100.0;
     format!("{share:.0}th")
@@ -327,6 +368,11 @@ impl Bounds {
             low: if is_positive { 0.0 } else { f64::NEG_INFINITY },
             high: if is_share { 1.0 } else { f64::INFINITY },
         }
+    }
+
+    /// Where the values of either can lie.
+    pub(super) fn or(self, other: Bounds) -> Bounds {
+        Bounds { low: self.low.min(other.low), high: self.high.max(other.high) }
     }
 
     /// The 95 % interval of the mean of some runs' means, as it is drawn.

@@ -12,6 +12,7 @@ mod gantt;
 mod graph;
 mod line;
 mod measure;
+mod metrics;
 mod palette;
 mod panels;
 mod pdf;
@@ -27,13 +28,17 @@ mod svg;
 mod texture;
 mod time;
 mod timeline;
+mod title;
 mod units;
 
 pub(crate) use axis::{grouped, round_step};
 pub(crate) use finding::{Finding, finding};
 pub(crate) use graph::{Graph, degrees};
 pub(crate) use measure::Measure;
+pub(crate) use metrics::of_single_metrics;
+pub use metrics::{METRIC_SEPARATOR, share_axis, split_metrics};
 pub(crate) use scene::Words;
+pub(crate) use title::{key_in_words, title_of};
 
 use crate::data::Data;
 use crate::formula::Unit;
@@ -43,7 +48,7 @@ use crate::rows::{Chart, ChartKind, Run, Statistic};
 use crate::scale::{Scale, split_unit};
 use crate::stats::{Pool, quantile};
 use crate::terms::Terms;
-use crate::{Error, Result, censored};
+use crate::{Error, Result, censored, charted};
 use axis::Axis;
 use frame::Notes;
 use measure::Bounds;
@@ -156,6 +161,8 @@ struct Plot<'d, 'e> {
     runs: Vec<&'e Run>,
     terms: Terms<'d, 'e>,
     measure: Measure<'e>,
+    /// The other metrics of a chart with several.
+    further: Vec<Measure<'e>>,
     /// What stands along x, if that is computed from each run.
     along: Option<Measure<'e>>,
     /// The key whose values stand along x, or in rows.
@@ -216,7 +223,12 @@ const WIDTHS_MM: std::ops::RangeInclusive<u32> = 40..=400;
 /// One series: its runs, its label, and the number that gives it its colour, the same in every chart.
 struct Group<'e> {
     series: usize,
+    /// Its value of the chart's group.
     label: &'e str,
+    /// What the legend calls it.
+    name: String,
+    /// Its position among the chart's metrics.
+    metric: usize,
     runs: Vec<&'e Run>,
 }
 
@@ -242,16 +254,34 @@ impl<'d, 'e> Plot<'d, 'e> {
         }
         let is_series = is_over_time && data.experiment.series.iter().any(|row| row.name == chart.y);
         let terms = Terms::new(data);
+        let metrics = split_metrics(&chart.y);
+        let measure_of = |y: &str| {
+            Measure::new(y, is_over_time, chart.statistic, data, &terms)
+                .map_err(|problem| format!("y: {problem}"))
+        };
         let mut measure = match chart.kind {
             ChartKind::Timeline | ChartKind::Gantt => Measure::named(""),
             _ if is_series && data.column(&chart.y).is_none() => Measure::named(&chart.y),
-            _ => Measure::new(&chart.y, is_over_time, chart.statistic, data, &terms)
-                .map_err(|problem| format!("y: {problem}"))?,
+            _ if is_over_time => measure_of(&chart.y)?,
+            _ => measure_of(metrics[0])?,
         };
+        let mut further = Vec::new();
+        for y in metrics.iter().skip(1).filter(|_| charted::has_figures(chart)) {
+            let other = measure_of(y)?;
+            share_axis(&measure.unit, &other.unit)
+                .map_err(|problem| format!("y: `{y}` does not fit: {problem}"))?;
+            further.push(other);
+        }
         let references = Reference::all(chart, &measure.unit, data, &terms)?;
         // A reference, such as the result of a queueing model, is one for the statistic that the chart names.
         if matches!(chart.kind, ChartKind::Line | ChartKind::Bars) && !is_over_time && references.is_empty() {
             measure.allow_for_censoring(data);
+            for other in &mut further {
+                other.allow_for_censoring(data);
+                if other.statistic == Statistic::Median {
+                    measure.statistic = Statistic::Median;
+                }
+            }
         }
         let along = along(chart, data, &terms).map_err(|problem| format!("x: {problem}"))?;
         let category = if chart.x.is_empty() { &chart.group } else { &chart.x };
@@ -276,6 +306,7 @@ impl<'d, 'e> Plot<'d, 'e> {
             selected,
             terms,
             measure,
+            further,
             along,
             category,
             key_scale: Scale::keeping(&x_unit),
@@ -309,23 +340,9 @@ impl<'d, 'e> Plot<'d, 'e> {
         if from_s == to_s { (from..=to).contains(&from_s) } else { to_s > from && from_s < to }
     }
 
-    fn title(&self) -> &'d str {
-        if self.chart.title.is_empty() { &self.chart.name } else { &self.chart.title }
-    }
-
-    /// The series, in the reader's order; only those that can be told apart. Each has its runs of the panel.
+    /// The series, each with its runs of the panel.
     fn groups(&self) -> Vec<Group<'e>> {
         self.groups_of(&self.runs)
-    }
-
-    fn groups_of(&self, runs: &[&'e Run]) -> Vec<Group<'e>> {
-        let key = &self.chart.group;
-        let mut own = self.data.by_key(key, runs);
-        let group = |(label, _): (&'e str, _)| {
-            let runs = own.iter().position(|(own, _)| *own == label).map(|at| own.swap_remove(at).1);
-            Group { series: self.data.place(key, label), label, runs: runs.unwrap_or_default() }
-        };
-        self.data.by_key(key, &self.selected).into_iter().take(SERIES_MAX).map(group).collect()
     }
 
     /// The categories of all panels.
@@ -339,12 +356,9 @@ impl<'d, 'e> Plot<'d, 'e> {
         self.widest_value.get()
     }
 
-    fn pool(&self, runs: &[&'e Run]) -> Pool {
-        self.measure.pool(self.data, &self.terms, runs)
-    }
-
-    fn bounds(&self) -> Bounds {
-        self.measure.bounds(self.data, &self.terms)
+    /// The values of a series in some of its runs.
+    fn pool(&self, group: &Group<'e>, runs: &[&'e Run]) -> Pool {
+        self.measure_of(group).pool(self.data, &self.terms, runs)
     }
 
     fn banded(&self, levels: &[&str]) -> Axis {
@@ -354,8 +368,11 @@ impl<'d, 'e> Plot<'d, 'e> {
     /// What the chart calls the key of its categories.
     fn category_label(&self) -> String {
         let is_x = self.chart.x.is_empty() || self.category == self.chart.x;
-        if is_x && !self.chart.x_label.is_empty() { &self.chart.x_label } else { self.category }
-            .replace('_', " ")
+        if is_x && !self.chart.x_label.is_empty() {
+            self.chart.x_label.replace('_', " ")
+        } else {
+            key_in_words(self.category)
+        }
     }
 
     /// The keys that vary among the selected runs, and have no place in the chart.
@@ -367,7 +384,7 @@ impl<'d, 'e> Plot<'d, 'e> {
     /// What stands below every chart: what to look at, how many values there are from how many runs, how they
     /// are drawn, what was thrown together and what was left out.
     fn notes(&self, counts: &Counts, how: Vec<String>) -> Notes<'d> {
-        let measures = self.along.iter().chain([&self.measure]);
+        let measures = self.along.iter().chain(self.measures());
         let metrics =
             measures.flat_map(|measure| measure.censored_by_metric(self.data, &self.terms, &self.selected));
         let censored = censored::note(metrics).map(|note| format!("{} {note}", censored::MARK));
@@ -380,8 +397,9 @@ impl<'d, 'e> Plot<'d, 'e> {
             notes.push("The bins leave out censored values.".into());
         }
         notes.extend(censored);
-        let samples = self.data.samples.get(split_unit(&self.chart.y).0);
-        if samples.is_some_and(|runs| runs.values().any(|run| run.is_estimated)) {
+        let mut samples =
+            split_metrics(&self.chart.y).into_iter().filter_map(|y| self.data.samples.get(split_unit(y).0));
+        if samples.any(|runs| runs.values().any(|run| run.is_estimated)) {
             notes.push(
                 "Only thinned values are known, so percentiles and distributions are estimates.".into(),
             );
@@ -393,7 +411,7 @@ impl<'d, 'e> Plot<'d, 'e> {
         if !together.is_empty() && !is_apart {
             notes.push(format!("The runs of all values of {} are pooled.", together.join(" and ")));
         }
-        let all = self.data.by_key(&self.chart.group, &self.selected).len();
+        let all = self.series_count();
         if all > SERIES_MAX {
             notes.push(format!("The first {SERIES_MAX} of {all} series are shown."));
         }

@@ -1,5 +1,6 @@
 //! One frame, or a grid of small ones with the same axes; around them the title, the labels of the axes, legend and notes.
 
+use super::censoring::Censoring;
 use super::font::text_width;
 use super::frame::{
     LINE, Notes, PanelPlace, Picture, Slot, draw_legend, draw_notes, heading, shorten, wrap, wrap_bold,
@@ -7,7 +8,7 @@ use super::frame::{
 use super::palette::GREY;
 use super::scene::{Align, Scene, Type};
 use super::sheet::Sheet;
-use super::{Counts, Plot, named};
+use super::{Counts, Plot, key_in_words, named};
 use crate::rows::Run;
 
 /// More panels than this are too small to read.
@@ -45,15 +46,15 @@ struct Panel<'e> {
 /// Draws a whole chart.
 pub(super) fn draw(mut plot: Plot<'_, '_>, picture: Draw) -> Scene {
     let mut scene = Scene::on(plot.sheet);
-    let top = heading(&mut scene, plot.title());
-    let key = plot.panels.replace('_', " ");
+    let top = heading(&mut scene, &plot.title());
+    let key = key_in_words(plot.panels);
     let levels = plot.data.by_key(plot.panels, &plot.selected).into_iter();
     let mut panels: Vec<Panel<'_>> =
         levels.map(|(level, runs)| Panel { name: named(&key, level), runs }).collect();
     let found = panels.len();
     panels.truncate(PANELS_MAX);
     let pictures = match plot.panels.is_empty() || panels.is_empty() {
-        true => vec![picture(&plot, Slot { sheet: plot.sheet, top: top + above_rows(&plot), panel: None })],
+        true => vec![picture(&plot, Slot { sheet: plot.sheet, top: top + above(&plot), panel: None })],
         false => grid(&mut scene, &mut plot, &panels, picture, top),
     };
     let mut how = how(&pictures, &panels);
@@ -63,12 +64,13 @@ pub(super) fn draw(mut plot: Plot<'_, '_>, picture: Draw) -> Scene {
     let counts =
         pictures.iter().map(|picture| picture.counts.clone()).reduce(Counts::and).unwrap_or_default();
     scene.is_empty = counts.is_empty();
-    finish(scene, pictures, &plot.chart.group, &plot.notes(&counts, how))
+    let legend_title = if plot.further.is_empty() { key_in_words(&plot.chart.group) } else { String::new() };
+    finish(scene, pictures, &legend_title, &plot.notes(&counts, how))
 }
 
-/// The room for the name of the key above the names of rows.
-fn above_rows(plot: &Plot<'_, '_>) -> f64 {
-    if plot.has_rows { LINE } else { 0.0 }
+/// The room for the name of the key above the names of rows, or for the marks of censored values.
+fn above(plot: &Plot<'_, '_>) -> f64 {
+    if plot.has_rows { LINE } else { Censoring::room_above(plot) }
 }
 
 /// Draws each panel twice. The first time shows how far the axes must reach, and how much room their ticks need.
@@ -79,7 +81,7 @@ fn grid<'e>(
     picture: Draw,
     top: f64,
 ) -> Vec<Picture> {
-    let sheet = plot.sheet;
+    let (sheet, for_marks) = (plot.sheet, Censoring::room_above(plot));
     let mut draw = |panel: &Panel<'e>, slot: Slot| {
         plot.runs.clone_from(&panel.runs);
         picture(plot, slot)
@@ -99,8 +101,10 @@ fn grid<'e>(
                 scene.text((left, top + 10.0 + line as f64 * LINE), text, Align::Left, look);
             }
             let place = PanelPlace { left, right: left + width, height_max, is_first_in_row: column == 0 };
-            pictures
-                .push(draw(panel, Slot { sheet, top: top + 6.0 + lines as f64 * LINE, panel: Some(place) }));
+            pictures.push(draw(
+                panel,
+                Slot { sheet, top: top + 6.0 + lines as f64 * LINE + for_marks, panel: Some(place) },
+            ));
         }
         top = pictures.iter().map(|picture| picture.below).fold(top, f64::max) + 8.0;
     }

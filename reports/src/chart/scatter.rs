@@ -7,7 +7,7 @@ use super::line::{Curve, draw_references, legend, mark_censored};
 use super::measure::{Bounds, Measure};
 use super::palette::{dashes, ink, marker};
 use super::scene::Point;
-use super::{Counts, Group, Plot, hidden};
+use super::{Counts, Group, Plot, hidden, key_in_words};
 use crate::rows::Run;
 use crate::stats::{Interval, Pool};
 use seedbed_sort::ColdSort;
@@ -42,7 +42,7 @@ pub(super) fn dots(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
         }
         None => plot.banded(&levels),
     };
-    let y = plot.y.axis(points().map(|point| point.1), Zero::IfNear, plot.measure.label(&plot.chart.y_label));
+    let y = plot.y.axis(points().map(|point| point.1), Zero::IfNear, plot.label(&plot.chart.y_label));
     let mut frame = Frame::new(slot, x, y);
     let count = marks.iter().map(Vec::len).sum::<usize>();
     let (every, radius) = (count.div_ceil(DOTS_MAX).max(1), if count > FEW_DOTS { 1.8 } else { 2.8 });
@@ -58,7 +58,7 @@ pub(super) fn dots(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
                 &mut frame,
                 group.series,
                 (mark.x, mark.y),
-                Censoring::of(plot, &mark.runs, &plot.pool(&mark.runs)),
+                Censoring::of(plot, plot.measure_of(group), &mark.runs, &plot.pool(group, &mark.runs)),
             );
         }
     }
@@ -88,7 +88,7 @@ fn dots_of<'e>(plot: &Plot<'_, 'e>, group: &Group<'e>, levels: &[&str]) -> Vec<M
                 level as f64 + ((0.5 + nth as f64 * GOLDEN_RATIO).fract() - 0.5) * SPREAD
             }
         };
-        Some(Mark { x, y: mean(&plot.measure, run)?, runs: vec![run] })
+        Some(Mark { x, y: mean(plot.measure_of(group), run)?, runs: vec![run] })
     };
     group.runs.iter().enumerate().filter_map(dot).collect()
 }
@@ -124,12 +124,17 @@ pub(super) fn lines(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let ys =
         stops().flat_map(|stop| reach(stop.mark.y, stop.y_interval)).chain(points().map(|point| point.1));
     let x_label = plot.along.as_ref().map_or_else(String::new, |along| along.label(&plot.chart.x_label));
-    let y = plot.y.axis(ys, Zero::IfNear, plot.measure.label(&plot.chart.y_label));
+    let y = plot.y.axis(ys, Zero::IfNear, plot.label(&plot.chart.y_label));
     let mut frame = Frame::new(slot, plot.x.axis(xs, Zero::IfNear, x_label), y);
     for (group, lines) in groups.iter().zip(&lines) {
         lines.iter().for_each(|line| draw_line(&mut frame, group.series, line));
         for Stop { mark, pool, .. } in lines.iter().flatten() {
-            mark_censored(&mut frame, group.series, (mark.x, mark.y), Censoring::of(plot, &mark.runs, pool));
+            mark_censored(
+                &mut frame,
+                group.series,
+                (mark.x, mark.y),
+                Censoring::of(plot, plot.measure_of(group), &mark.runs, pool),
+            );
         }
     }
     let mut legend = legend(plot, &groups, Swatch::Line);
@@ -137,9 +142,11 @@ pub(super) fn lines(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let pools: Vec<&Pool> = stops().map(|stop| &stop.pool).collect();
     let is_open = stops().filter_map(|stop| stop.y_interval).any(|ends| ends.ends().contains(&None));
     let mut notes = vec![plot.measure.note(("Points", "error bars are"), &pools, &bounds, is_open)];
-    notes.push("Each point is one point of the sweep, at the mean of x.".into());
-    if !along_key.is_empty() {
-        notes.push(format!("Lines follow the values of {along_key}."));
+    // A rate, or any other formula of the swept values, is the same in all runs of a point.
+    let is_measured = plot.along.as_ref().is_some_and(|along| along.varies(plot.data));
+    notes.extend(is_measured.then(|| "Each point is one point of the sweep, at the mean of x.".into()));
+    if is_measured && !along_key.is_empty() {
+        notes.push(format!("Lines follow the values of {}.", key_in_words(along_key)));
     }
     if !keys.is_empty() {
         notes.push(format!("Each value of {} has a line of its own.", keys.join(" and ")));
@@ -163,7 +170,7 @@ fn lines_of<'e>(
         lines.entry(other_keys.iter().map(|key| plot.data.key(run, key)).collect()).or_default().push(run);
     }
     let stop = |(_, runs): (&str, Vec<&'e Run>)| {
-        let (xs, pool) = (along.pool(plot.data, &plot.terms, &runs), plot.pool(&runs));
+        let (xs, pool) = (along.pool(plot.data, &plot.terms, &runs), plot.pool(group, &runs));
         let mark = Mark { x: along.center_or_bound(&xs)?, y: plot.measure.center_or_bound(&pool)?, runs };
         let (x_interval, y_interval) = (along.interval(&xs, &x_bounds), plot.measure.interval(&pool, bounds));
         Some(Stop { mark, pool, x_interval, y_interval })

@@ -64,7 +64,7 @@ pub(super) fn draw(plot: &Plot<'_, '_>) -> Scene {
     let x = Axis::over([from, to], plot.chart.log_x, Zero::Never, label.into());
     let states = inks_of_states(&panels, to - from);
     let mut scene = Scene::on(plot.sheet);
-    let mut y = heading(&mut scene, plot.title());
+    let mut y = heading(&mut scene, &plot.title());
     scene.is_empty = panels.is_empty();
     let kinds = panels.iter().flat_map(|panel| &panel.faults).map(|fault| fault.kind.as_str());
     let across =

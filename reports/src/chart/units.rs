@@ -2,7 +2,7 @@
 
 use super::axis::Axis;
 use super::range::Range;
-use super::{Measure, Plot, TIME, spoken, with_unit};
+use super::{Measure, Plot, TIME, key_in_words, spoken, with_unit};
 use crate::quantity::Quantity;
 use crate::rows::ChartKind;
 use crate::scale::{Scale, is_named_in};
@@ -12,10 +12,12 @@ impl<'e> Plot<'_, 'e> {
     pub(super) fn with_readable_units(mut self) -> Self {
         let chart = self.chart;
         let is_distribution = matches!(chart.kind, ChartKind::Cdf | ChartKind::Histogram);
-        let values = self.extent(&self.measure);
+        self.further.iter_mut().for_each(|other| other.follow(&self.measure));
+        let values = self.measures().flat_map(|measure| self.extent(measure)).collect();
         let (range, label) =
             if is_distribution { (&mut self.x, &chart.x_label) } else { (&mut self.y, &chart.y_label) };
         rescale(&mut self.measure, range, values, &format!("{} {label}", chart.title));
+        self.further.iter_mut().for_each(|other| other.follow(&self.measure));
         if let Some(mut along) = self.along.take() {
             let values = self.extent(&along);
             rescale(&mut along, &mut self.x, values, &chart.x_label);
@@ -66,7 +68,7 @@ impl<'e> Plot<'_, 'e> {
     /// The x key's axis label and, where all values are numbers of one kind, their places in its unit.
     pub(super) fn key_axis(&self, levels: &[&str]) -> (String, Option<Vec<f64>>) {
         let key = self.category;
-        let own = if self.chart.x_label.is_empty() { key } else { &self.chart.x_label };
+        let own = &if self.chart.x_label.is_empty() { key_in_words(key) } else { self.chart.x_label.clone() };
         if let Some((values, unit)) = Quantity::parse_all(levels.iter().copied()) {
             let places = values.into_iter().map(|value| self.key_scale.value(value));
             return (with_unit(&spoken(own, unit), self.key_scale.to.name()), Some(places.collect()));

@@ -8,7 +8,8 @@ use crate::{Check, CheckRole, CheckVerdict, Verdicts};
 
 /// A table of the checks that deserve a look. The routine ones are folded into a line for each result.
 pub(crate) fn section(checks: &[Check], verdicts: &Verdicts) -> Markup {
-    let named = checks.iter().map(|check| CheckVerdict { check: check.name.clone(), ..verdicts.of(check) });
+    let named =
+        verdicts.shown(checks).map(|check| CheckVerdict { check: check.name.clone(), ..verdicts.of(check) });
     let all: Vec<CheckVerdict> = named.chain(verdicts.others().cloned()).collect();
     let (routine, asked): (Vec<_>, Vec<_>) = all.iter().partition(|check| check.is_routine());
     let (held, idle): (Vec<_>, Vec<_>) =

@@ -13,7 +13,8 @@ const NAMES_MAX: usize = 5;
 
 /// The named checks, the other safety checks, and how many came to each result.
 pub(crate) fn lines(experiment: &Experiment, verdicts: &Verdicts) -> String {
-    let named: Vec<CheckVerdict> = experiment.checks.iter().map(|check| verdicts.of(check)).collect();
+    let named: Vec<CheckVerdict> =
+        verdicts.shown(&experiment.checks).map(|check| verdicts.of(check)).collect();
     let all: Vec<&CheckVerdict> = named.iter().chain(verdicts.others()).collect();
     if all.is_empty() {
         return String::new();

@@ -61,7 +61,7 @@ pub(super) fn join(
         }
     }
     let is_log = |metric: &str| {
-        let charts = data.iter().flat_map(|data| &data.experiment.charts);
+        let charts = data.iter().flat_map(|data| &data.charts);
         let mut of_values =
             charts.filter(|chart| matches!(chart.kind, ChartKind::Cdf | ChartKind::Histogram));
         of_values.any(|chart| split_unit(&chart.y).0 == metric && chart.log_x)

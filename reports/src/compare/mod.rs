@@ -36,6 +36,8 @@ pub struct Comparison {
     /// All as one experiment, for the charts.
     joined: Experiment,
     joined_samples: Samples,
+    /// Whether all sides have the same runs, with the same digests and values.
+    is_identical: bool,
 }
 
 /// One metric at one matched point.
@@ -196,7 +198,26 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
             counts.push((format!("{metric} in {letter}"), count));
         }
     }
-    Ok(Comparison { keys, rows, sides, notes, censored: censored::note(counts), joined, joined_samples })
+    let is_identical = experiments.windows(2).all(|pair| {
+        let [one, other] = [&pair[0], &pair[1]].map(|it| (&it.columns, &it.runs, &it.samples, &it.series));
+        one == other
+    });
+    Ok(Comparison {
+        keys,
+        rows,
+        sides,
+        notes,
+        censored: censored::note(counts),
+        joined,
+        joined_samples,
+        is_identical,
+    })
+}
+
+/// The line that says so, if all folders of a comparison have the same runs.
+#[must_use]
+pub fn line_if_identical(comparison: &Comparison) -> Option<String> {
+    comparison.identity().map(|sentence| crate::grid::terminal_line(&sentence) + "\n")
 }
 
 /// Corrects the p-values of the metrics for their number, and apart from these those of derived figures.

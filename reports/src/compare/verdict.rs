@@ -6,8 +6,22 @@ use crate::ranking::listed;
 use crate::stats::{Evidence, Standing};
 
 impl Comparison {
+    /// The only sentence, if the sides do not differ at all.
+    pub(super) fn identity(&self) -> Option<String> {
+        let paths: Vec<String> = self.sides.iter().map(|side| side.path.clone()).collect();
+        let (paths, runs) = (listed(&paths, "and"), self.sides[0].runs);
+        self.is_identical.then(|| {
+            format!(
+                "{paths} are identical: the digest and all figures of each run are equal ({runs} in all)."
+            )
+        })
+    }
+
     /// A few sentences for each side but the first.
     pub(super) fn verdicts(&self) -> Vec<String> {
+        if let Some(sentence) = self.identity() {
+            return vec![sentence];
+        }
         let rows: Vec<&Row> = self.rows.iter().filter(|row| !row.is_derived).collect();
         let standings =
             Evidence::standings(&rows.iter().flat_map(|row| row.evidence.clone()).collect::<Vec<_>>());

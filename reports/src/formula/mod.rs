@@ -12,6 +12,7 @@ mod parse;
 mod relation;
 mod term;
 mod unit;
+mod words;
 
 pub use exact::{ExactFormula, ExactValue};
 pub use extent::Extent;
@@ -62,6 +63,11 @@ impl Formula {
     /// The formula as people write it on paper.
     pub(crate) fn spoken(&self) -> String {
         self.text.replace('`', "").replace('_', " ").replace(" * ", " · ").replace(" - ", " \u{2212} ")
+    }
+
+    /// The formula without signs. `name_of` puts one of its names into words.
+    pub(crate) fn words(&self, name_of: &dyn Fn(&str) -> String) -> String {
+        words::words(&self.text, name_of)
     }
 
     /// The metrics, keys and parameters in it, each once.

@@ -1,87 +1,190 @@
-//! Tables and figures for LaTeX: `tables.tex` and `figures.tex`.
+//! Tables, figures and numbers for LaTeX: `tables.tex`, `figures.tex` and the pieces.
 
 mod text;
 
 use crate::Experiment;
-use crate::chart::Figure;
+use crate::chart::{Figure, key_in_words};
 use crate::grid::{Cell, Grid, length};
-use crate::rows::{Chart, Section};
+use crate::pieces::{Cautions, NamedGrid, Number};
+use crate::rows::{About, Chart, Section};
 use std::path::Path;
-use text::{Alphabet, text};
+use text::{Alphabet, log_text, text};
 
 /// Characters on a line of an article in \footnotesize, and those that the gap between columns takes.
 const LINE: usize = 82;
 const COLUMN_GAP: usize = 3;
 /// Rows that fit on a sheet of paper.
 const ROWS_MAX: usize = 45;
+const LABEL_PREFIX: &str = "label prefix";
 
-/// The results and the tables of an experiment as floats; the results first. `compared` names the grids of comparisons, which
-/// come last.
-pub(crate) fn tables(experiment: &Experiment, grids: &[Grid], compared: &[String]) -> String {
-    let stem = stem(experiment);
-    let own = experiment.tables.iter().map(|table| (table.name.as_str(), table.label.as_str()));
-    let own = own.chain(compared.iter().map(|name| (name.as_str(), "")));
-    let mut floats = String::new();
-    for (grid, (name, label)) in grids.iter().zip([("results", "")].into_iter().chain(own)) {
-        let grid = grid.clone().limited(ROWS_MAX, "the CSV files");
+/// Labels of earlier versions did not name the experiment. The first file in a document that has one defines it.
+const OLD_LABELS: &str = r"\providecommand\seedbedlabel[1]{\ifcsname seedbed:#1\endcsname\else
+  \expandafter\gdef\csname seedbed:#1\endcsname{}\label{#1}\fi}%
+";
+
+/// LaTeX itself notices a clash only in its next pass, and does not know the remedy.
+const CLASHES: &str = r"\providecommand\seedbedonce[1]{\ifcsname seedbed@\detokenize{#1}\endcsname
+  \PackageWarningNoLine{seedbed}{The label \detokenize{#1} is used twice. Give each folder its own with --label-prefix}\fi
+  \expandafter\gdef\csname seedbed@\detokenize{#1}\endcsname{}}%
+";
+
+/// Takes the name of this file, the way from it to the result folder, and the picture. All folders have the same names for their
+/// pictures, so a search along `\graphicspath` may find that of another one.
+const OWN_PICTURE: &str = r"\providecommand\seedbedpicture[3]{\edef\seedbedfile{\detokenize{#1}}%
+  \ifx\seedbedfile\CurrentFile
+    \edef\seedbedfile{\ifx\CurrentFilePath\empty\else\CurrentFilePath/\fi#2#3}%
+  \else
+    \PackageWarningNoLine{seedbed}{\seedbedfile\space may show the picture of another folder. Write its name in braces, with LaTeX of 2020 or later}%
+    \def\seedbedfile{#3}%
+  \fi
+  \includegraphics{\seedbedfile}}%
+";
+
+/// The row of `about.csv` with the beginning of all labels, if the scenario has chosen it.
+#[must_use]
+pub fn label_prefix_row(prefix: &str) -> Option<About> {
+    (!prefix.is_empty()).then(|| About {
+        section: Section::Setup,
+        key: LABEL_PREFIX.into(),
+        value: prefix.into(),
+    })
+}
+
+/// Writes the files of one experiment.
+pub(crate) struct Latex {
+    /// The beginning of its labels, with a hyphen. It tells them from those of other experiments.
+    stem: String,
+    /// Whether the scenario has chosen that beginning, which then goes into its own labels, too.
+    has_prefix: bool,
+    pub(crate) cautions: Cautions,
+}
+
+impl Latex {
+    pub(crate) fn new(experiment: &Experiment) -> Self {
+        let value = |key: &str| {
+            let row = experiment.about.iter().find(|row| row.section != Section::Note && row.key == key)?;
+            Some(row.value.as_str())
+        };
+        let prefix = value(LABEL_PREFIX).map(key);
+        let file = value("scenario").and_then(|path| Path::new(path).file_stem());
+        let name = prefix.clone().or_else(|| Some(plain(&file?.to_string_lossy())));
+        let stem =
+            name.filter(|name| name.chars().any(|c| c != '-')).map_or_else(String::new, |name| name + "-");
+        Self { stem, has_prefix: prefix.is_some(), cautions: Cautions::of(experiment) }
+    }
+
+    /// `tables.tex`.
+    pub(crate) fn all_tables(&self, tables: &[NamedGrid<'_>]) -> String {
+        let floats: String = tables.iter().map(|table| self.table_floats(table, true)).collect();
+        self.file("tables.tex", "booktabs", OLD_LABELS, &floats)
+    }
+
+    /// A file with one table.
+    pub(crate) fn table(&self, file: &str, table: &NamedGrid<'_>) -> String {
+        self.file(file, "booktabs", "", &self.table_floats(table, false))
+    }
+
+    /// Each chart as a float, with the text that its PDF leaves out. `way` leads from the file to the result folder.
+    pub(crate) fn figures<'f>(
+        &self,
+        file: &str,
+        way: &str,
+        figures: impl IntoIterator<Item = (&'f Chart, &'f Figure)>,
+    ) -> String {
+        let mut floats = String::new();
+        for (chart, figure) in figures {
+            let words = &figure.words;
+            let title = words.title.trim_end_matches('.');
+            let sentences = [format!("{title}."), words.caption.clone(), words.notes.clone()];
+            let caption: Vec<String> =
+                sentences.iter().filter(|text| !text.is_empty()).map(|it| text(it)).collect();
+            // A page's width needs a float over both columns.
+            let is_wide = chart.width_mm.is_some_and(|width| width > 100);
+            let kind = if is_wide { "figure*" } else { "figure" };
+            floats += &format!("\n\\begin{{{kind}}}[htbp]\n  \\centering\n");
+            floats += &format!("  \\seedbedpicture{{{file}}}{{{way}}}{{charts/{}.pdf}}\n", figure.name);
+            floats +=
+                &format!("  \\caption[{{{}}}]{{{}{}}}", text(title), self.preview_mark(), caption.join(" "));
+            floats += &format!("{}\n\\end{{{kind}}}\n", self.label("fig", &figure.name, &chart.label, ""));
+        }
+        self.file(file, "graphicx", OWN_PICTURE, &floats)
+    }
+
+    /// A number for the middle of a sentence, so no line of it ends in a space.
+    pub(crate) fn number(&self, file: &str, number: &Number) -> String {
+        let preview = if self.cautions.is_preview { " (preview)" } else { "" };
+        // A figure is not torn from its interval and its unit.
+        let shown = text(&number.text).replace(" \\(\\pm\\) ", "~\\(\\pm\\)~");
+        let shown = match shown.rsplit_once(' ') {
+            Some((figure, unit)) => format!("{figure}~{unit}"),
+            None => shown,
+        };
+        format!("{}{shown}{preview}%\n", self.warnings(file, &number.warnings))
+    }
+
+    fn file(&self, name: &str, package: &str, macros: &str, floats: &str) -> String {
+        let head = head(&format!("\\usepackage{{{package}}}"), floats);
+        format!("{head}{macros}{CLASHES}{}{floats}", self.warnings(name, &[]))
+    }
+
+    /// The commands that print the experiment's warnings, and these, when a document is compiled.
+    fn warnings(&self, file: &str, own: &[String]) -> String {
+        let preview =
+            self.cautions.is_preview.then_some("this is a preview, with the shortened runs of --quick");
+        let all = self.cautions.warnings.iter().chain(own).map(String::as_str).chain(preview);
+        let place = format!("{} ({file})", self.stem.trim_end_matches('-'));
+        let command = |warning: &str| {
+            let text = log_text(&format!("{}: {}", place.trim(), warning.trim_end_matches('.')));
+            format!("\\PackageWarningNoLine{{seedbed}}{{\\detokenize{{{text}}}}}%\n")
+        };
+        all.map(command).collect()
+    }
+
+    fn preview_mark(&self) -> &'static str {
+        if self.cautions.is_preview { "\\textbf{Preview.} " } else { "" }
+    }
+
+    /// `own` is the label that the scenario gives it, if any. `suffix` tells the parts of a wide table apart.
+    fn label(&self, kind: &str, name: &str, own: &str, suffix: &str) -> String {
+        let own = key(own);
+        let label = match own.split_once(':') {
+            _ if own.is_empty() => format!("{kind}:{}{}", self.stem, plain(name)),
+            _ if !self.has_prefix => own,
+            Some((kind, name)) => format!("{kind}:{}{name}", self.stem),
+            None => format!("{}{own}", self.stem),
+        };
+        format!("\\label{{{label}{suffix}}}\\seedbedonce{{{label}{suffix}}}")
+    }
+
+    fn table_floats(&self, NamedGrid { grid, name, label }: &NamedGrid<'_>, has_old_labels: bool) -> String {
+        let mut grid = (*grid).clone().limited(ROWS_MAX, "the CSV files");
+        grid.header.iter_mut().take(grid.keys).for_each(|key| *key = key_in_words(key));
         let parts = parts(&grid);
         let count = parts.len();
+        let mut floats = String::new();
         for (part, number) in parts.iter().zip(1..) {
             let title = match count {
                 1 => grid.title.clone(),
                 _ => format!("{} ({number} of {count})", grid.title),
             };
-            let suffix = if number == 1 { String::new() } else { format!("-{number}") };
-            let old = format!(
-                "tab:{}{}",
-                plain(name),
-                if count == 1 { String::new() } else { format!("-{number}") }
-            );
-            let labels = match label {
-                "" => format!("\\label{{tab:{stem}{}{suffix}}}\\seedbedlabel{{{old}}}", plain(name)),
-                own => format!("\\label{{{}{suffix}}}", key(own)),
-            };
-            floats += &format!("\n{}", float(part, &title, &labels));
+            let suffix = format!("-{number}");
+            let mut labels = self.label("tab", name, label, if number == 1 { "" } else { &suffix });
+            if has_old_labels && label.is_empty() {
+                labels += &format!(
+                    "\\seedbedlabel{{tab:{}{}}}",
+                    plain(name),
+                    if count == 1 { "" } else { &suffix }
+                );
+            }
+            floats +=
+                &format!("\n{}", float(part, &format!("{}{}", self.preview_mark(), text(&title)), &labels));
         }
+        floats
     }
-    format!("{}{floats}", head("\\usepackage{booktabs}", &floats, OLD_LABELS))
-}
-
-/// Labels of earlier versions did not name the experiment. The first file in a document that has one defines it.
-const OLD_LABELS: &str = "\\providecommand\\seedbedlabel[1]{\\ifcsname seedbed:#1\\endcsname\\else
-  \\expandafter\\gdef\\csname seedbed:#1\\endcsname{}\\label{#1}\\fi}
-";
-
-/// Each chart as a float, with the text that its PDF leaves out.
-pub(crate) fn figures(experiment: &Experiment, charts: &[Chart], figures: &[Figure]) -> String {
-    let stem = stem(experiment);
-    let mut floats = String::new();
-    for (figure, chart) in figures.iter().zip(charts) {
-        let words = &figure.words;
-        let title = words.title.trim_end_matches('.');
-        let sentences = [format!("{title}."), words.caption.clone(), words.notes.clone()];
-        let caption: Vec<String> =
-            sentences.iter().filter(|text| !text.is_empty()).map(|it| text(it)).collect();
-        let label = match chart.label.as_str() {
-            "" => format!("fig:{stem}{}", plain(&chart.name)),
-            own => key(own),
-        };
-        // A page's width needs a float over both columns.
-        let is_wide = chart.width_mm.is_some_and(|width| width > 100);
-        let kind = if is_wide { "figure*" } else { "figure" };
-        floats += &format!(
-            "\n\\begin{{{kind}}}[htbp]\n  \\centering\n  \\includegraphics{{charts/{}.pdf}}\n  \\caption[{{{}}}]{{{}}}\\label{{{label}}}\n\\end{{{kind}}}\n",
-            chart.name,
-            text(title),
-            caption.join(" ")
-        );
-    }
-    let how = "% Say before it where this folder is: \\graphicspath{{FOLDER/}}\n";
-    format!("{}{floats}", head("\\usepackage{graphicx}", &floats, how))
 }
 
 /// What the preamble needs for the letters that occur.
-fn head(packages: &str, floats: &str, rest: &str) -> String {
+fn head(packages: &str, floats: &str) -> String {
     let mut head = format!("% \\input this file. The preamble needs {packages}\n");
     let (alphabet, beyond) = Alphabet::of(floats);
     head += match alphabet {
@@ -95,15 +198,7 @@ fn head(packages: &str, floats: &str, rest: &str) -> String {
     if !beyond.is_empty() {
         head += &format!("% Letters that pdfLaTeX lacks: {beyond}\n");
     }
-    head + rest
-}
-
-/// The name of the experiment's file and a hyphen, so that labels of several experiments differ.
-fn stem(experiment: &Experiment) -> String {
-    let row = experiment.about.iter().find(|row| row.section != Section::Note && row.key == "scenario");
-    let name =
-        row.and_then(|row| Path::new(&row.value).file_stem()).map(|stem| plain(&stem.to_string_lossy()));
-    name.filter(|name| name.chars().any(|c| c != '-')).map_or_else(String::new, |name| format!("{name}-"))
+    head
 }
 
 fn plain(name: &str) -> String {
@@ -144,13 +239,12 @@ fn parts(grid: &Grid) -> Vec<Grid> {
     parts.iter().map(|part| pick(grid, part)).collect()
 }
 
-fn float(grid: &Grid, title: &str, labels: &str) -> String {
+fn float(grid: &Grid, caption: &str, labels: &str) -> String {
     let alignment: String =
         (0..grid.header.len()).map(|at| if grid.is_numeric(at) { 'r' } else { 'l' }).collect();
     let line = |cells: Vec<String>| format!("    {} \\\\\n", cells.join(" & "));
     let mut float = format!(
-        "\\begin{{table}}[htbp]\n  \\centering\\footnotesize\n  \\caption{{{}}}{labels}\n",
-        text(title)
+        "\\begin{{table}}[htbp]\n  \\centering\\footnotesize\n  \\caption{{{caption}}}{labels}\\smallskip\n"
     );
     float += &format!("  \\begin{{tabular}}{{@{{}}{alignment}@{{}}}}\n    \\toprule\n");
     float += &line(grid.header.iter().map(|cell| text(cell)).collect());
@@ -173,7 +267,6 @@ fn float(grid: &Grid, title: &str, labels: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rows::{About, Table};
 
     fn grid(columns: &[(&str, [&str; 2])]) -> Grid {
         let cell = |text: &str| Cell::from(text.to_owned());
@@ -191,13 +284,18 @@ mod tests {
     fn labels_name_the_experiment() {
         let grid = grid(&[("who_is", ["raft", "ring & co"]), ("value", ["12 ± 3", "4"])]);
         let mut experiment = experiment("some/raft fig16.toml");
-        let latex = tables(&experiment, std::slice::from_ref(&grid), &[]);
-        assert!(latex.contains(
-            "\\caption{50\\% of a\\(|\\)b}\\label{tab:raft-fig16-results}\\seedbedlabel{tab:results}"
-        ));
+        let tables =
+            [("results", ""), ("x", "tab:mine")].map(|(name, label)| NamedGrid { grid: &grid, name, label });
+        let latex = Latex::new(&experiment).all_tables(&tables);
+        assert!(latex.contains("\\caption{50\\% of a\\(|\\)b}\\label{tab:raft-fig16-results}"), "{latex}");
+        assert!(latex.contains("\\seedbedlabel{tab:results}"), "{latex}");
         assert!(latex.contains("ring \\& co & 4 \\\\"), "{latex}");
-        experiment.tables = vec![Table { name: "x".into(), label: "tab:mine".into(), ..Table::default() }];
-        let latex = tables(&experiment, &[grid.clone(), grid], &[]);
-        assert!(latex.contains("\\label{tab:mine}\n"), "{latex}");
+        assert!(latex.contains("\\label{tab:mine}"), "{latex}");
+        experiment.about.extend(label_prefix_row("wan"));
+        let latex = Latex::new(&experiment).all_tables(&tables);
+        assert!(
+            latex.contains("\\label{tab:wan-results}") && latex.contains("\\label{tab:wan-mine}"),
+            "{latex}"
+        );
     }
 }

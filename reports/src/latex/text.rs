@@ -27,6 +27,19 @@ pub(super) fn text(text: &str) -> String {
     escaped
 }
 
+/// Text for `\detokenize`, without the characters that would end it, or that TeX reads before any command.
+pub(super) fn log_text(text: &str) -> String {
+    let replaced = text.chars().map(|c| match c {
+        '\\' => '/',
+        '{' => '(',
+        '}' => ')',
+        '^' | '#' => ' ',
+        c if c.is_control() => ' ',
+        c => c,
+    });
+    replaced.collect::<String>().replace('%', "percent")
+}
+
 fn command(c: char) -> Option<String> {
     let math = |name: &str| Some(format!("\\(\\{name}\\)"));
     let text = |text: &str| Some(text.to_owned());

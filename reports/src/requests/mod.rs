@@ -131,6 +131,21 @@ row!(
     "marked"
 );
 
+/// The keys of a chart that decide what a run keeps of its requests.
+#[derive(Debug, Deserialize, PartialEq, Serialize)]
+pub struct RequestChart(Chart);
+
+impl RequestChart {
+    /// Leaves out all keys that only change how it looks.
+    #[must_use]
+    pub fn of(chart: &Chart) -> Self {
+        let Chart { kind, statistic, from_s, to_s, .. } = *chart;
+        let log_y = chart.log_y && kind == ChartKind::Scatter;
+        let (name, y) = (chart.name.clone(), metric_of(chart).into());
+        Self(Chart { name, kind, y, statistic, from_s, to_s, log_y, ..Chart::default() })
+    }
+}
+
 /// Whether a chart asks for requests over time.
 pub fn shows_requests(chart: &Chart) -> bool {
     chart.x == TIME
@@ -168,6 +183,19 @@ impl RequestTables {
                 _ => self.steps.extend(steps::of(requests, chart, end_s)),
             }
         }
+    }
+
+    /// Keeps only the rows of the report's own chart and of these, in their order.
+    pub fn keep_charts(&mut self, charts: &[RequestChart]) {
+        let names = || [""].into_iter().chain(charts.iter().map(|chart| chart.0.name.as_str()));
+        self.marks = names()
+            .flat_map(|name| self.marks.iter().filter(move |row| row.chart == name))
+            .cloned()
+            .collect();
+        self.steps = names()
+            .flat_map(|name| self.steps.iter().filter(move |row| row.chart == name))
+            .cloned()
+            .collect();
     }
 
     /// Keeps only the counts.

@@ -75,11 +75,11 @@ fn readers_get_scaled_units_and_csv_keeps_its_own() {
     render(&dir).unwrap();
     for (file, expected) in [
         ("report.md", "It takes 80 s for 1.69 GB, or 1690 MB."),
-        ("tables.md", "| 200MB/s | 2 | 80 ± 0 | 1.69 ± 0 |"),
+        ("tables.md", "| 200MB/s | 2 | 80 ± 0 |"),
         ("tables.md", "| limit | moved (GB) |"),
         ("tables.md", "| 200MB/s | 2.667 ± 0 |"),
         ("tables.md", "| 200MB/s | 80 | \u{2212}60 |"),
-        ("tables.tex", "repair (s) & moved (GB)"),
+        ("tables.tex", "limit & moved (GB)"),
         ("charts/repair.svg", ">repair (s)<"),
         ("charts/repair.svg", ">80<"),
         ("summary.csv", "repair_ms,ms,2,2,80000"),

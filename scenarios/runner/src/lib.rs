@@ -41,9 +41,11 @@ pub mod __private {
     pub use crate::batch::overload::excuse_bounds;
     pub use crate::batch::precision::precision_remarks;
     pub use crate::batch::preview::arguments_of_whole;
+    pub use crate::batch::reuse::{KeptRuns, Reused, why_never_reused};
     pub use crate::batch::runs::note_on_idle_timers;
     pub use crate::batch::supervise::replay_with_tables;
     pub use crate::batch::verdicts::note_on_finding;
+    pub use crate::batch::workers::data_file::{MANIFEST as LIST_OF_DATA_FILES, keep_reused_data};
     pub use crate::common::event_log::SyscallLog;
     pub use crate::common::memory_limit::memory_of_control_group;
     pub use crate::common::program_event::{BETWEEN_CHANGES, EXITED, STARTED};
@@ -55,7 +57,7 @@ pub mod __private {
     pub use crate::execution::event_loop::EventLoop;
     pub use crate::execution::observer::events::{note_fault, pass_on_requests};
     pub use crate::execution::prepared_run::initial_log;
-    pub use crate::experiment::copy::FOLDER as FOLDER_OF_COPIES;
+    pub use crate::experiment::copy::{FOLDER as FOLDER_OF_COPIES, Update};
     pub use crate::experiment::default_notes::default_notes;
     pub use crate::experiment::memory::check_memory;
     pub use crate::experiment::readings::{doubts_of_inputs, show_inputs};

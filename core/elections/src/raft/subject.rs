@@ -1,5 +1,6 @@
 //! Raft's election as a subject of experiments.
 
+use seedbed_contract::__private::{Fitting, ModelRemarks};
 use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::{
@@ -44,6 +45,12 @@ impl Subject for Raft {
     fn declarations() -> Declarations<Self> {
         let mut declarations = Declarations::default().with_directions(directions_of::<Self>());
         declarations.footprint = |_, whole| Some(whole.without_short_log(super::RECORDS_MAX.into()));
+        declarations.fit_to_hardware = Some(|_, configs, _| {
+            let mut remarks = ModelRemarks::default();
+            let has_leases = configs.iter().any(|config| config.parameters.lease);
+            remarks.inapplicable_checks.extend((!has_leases).then_some("no-two-leases"));
+            Fitting { change: None, parameter: "", value: None, remarks }
+        });
         declarations.warning_for_operator = |config: &Config| {
             (config.parameters.pre_vote && !config.parameters.check_quorum).then_some(LACKS_CHECK_QUORUM)
         };

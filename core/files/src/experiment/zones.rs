@@ -37,6 +37,9 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], _: &dyn Any) -> 
     if hardware.has_regions && !has_zones(&by_node) {
         remarks.notes.push(REGIONS);
     }
+    if configs.len() == 1 || configs[0].parameters.voters == 1 {
+        remarks.inapplicable_checks.extend(seedbed_core_log::PROMISES.iter().map(|check| check.name));
+    }
     // A deployed node asks its disk for that.
     by_node.iter_mut().for_each(|entry| entry.capacity = entry.capacity.or(hardware.disk_capacity));
     let is_changed = !hardware.has_past && (has_class_entries || hardware.disk_capacity.is_some());

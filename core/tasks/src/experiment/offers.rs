@@ -157,6 +157,12 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
 }
 
 fn remark_on_loads(loads: &[Load], hub: &Config, remarks: &mut ModelRemarks) {
+    if hub.hubs().count() == 1 {
+        remarks.inapplicable_checks.extend(seedbed_core_log::PROMISES.iter().map(|check| check.name));
+    }
+    if loads.iter().all(|load| load.submissions.workflow.is_none()) {
+        remarks.inapplicable_checks.push("dependencies-are-respected");
+    }
     if loads.iter().any(passes_data_on) {
         remarks.notes.push(LOST_DATA);
     }

@@ -38,7 +38,7 @@ pub(in crate::chart) fn bars(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
         let ends = estimate.interval.into_iter().flat_map(|ends| [ends.low, ends.high]);
         estimate.center.into_iter().chain(ends).chain(estimate.references.iter().copied())
     });
-    let values = plot.y.axis(shown, Zero::Always, plot.measure.label(&plot.chart.y_label));
+    let values = plot.y.axis(shown, Zero::Always, plot.label(&plot.chart.y_label));
     let mut frame = layout.frame(plot, slot, values);
     let widest = layout.widest_value(plot);
     let mut is_open = false;

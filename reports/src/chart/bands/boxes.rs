@@ -22,7 +22,7 @@ pub(in crate::chart) fn boxes(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     };
     let shown = layout.cells.iter().flat_map(|cell| ends(&cell.pool)).flatten();
     let references = layout.cells.iter().flat_map(|cell| layout.references(plot, cell));
-    let values = plot.y.axis(shown.chain(references), Zero::IfNear, plot.measure.label(&plot.chart.y_label));
+    let values = plot.y.axis(shown.chain(references), Zero::IfNear, plot.label(&plot.chart.y_label));
     let mut frame = layout.frame(plot, slot, values);
     let mut left_out = 0;
     for cell in &layout.cells {

@@ -39,7 +39,7 @@ const OTHERS: Ink = Ink(0x8c, 0xb0, 0xa4, 1.0);
 /// Draws the first of the selected runs of which bars are known.
 pub(super) fn draw(plot: &Plot<'_, '_>) -> Scene {
     let mut scene = Scene::on(plot.sheet);
-    let y = heading(&mut scene, plot.title());
+    let y = heading(&mut scene, &plot.title());
     let experiment = plot.data.experiment;
     let bars = experiment.bars.iter().map(|bar| (bar.point, bar.seed));
     let known: OrderedSet<_> =

@@ -106,7 +106,7 @@ impl<'e> Stack<'e> {
     pub(super) fn draw(mut self, plot: &Plot<'_, 'e>, draw_run: &dyn Fn(&mut Canvas, &'e Run)) -> Scene {
         let sheet = plot.sheet;
         let mut scene = Scene::on(sheet);
-        let mut top = heading(&mut scene, plot.title());
+        let mut top = heading(&mut scene, &plot.title());
         if self.panels.is_empty() {
             scene.is_empty = true;
             let note = "The results have no requests for this chart.";

@@ -71,7 +71,7 @@ fn compared_metrics(experiment: &Experiment) -> OrderedSet<String> {
     let paired = experiment.comparisons().into_iter().map(|comparison| comparison.metric);
     let charted = charts::drawn(experiment)
         .filter(|chart| chart.only.is_empty())
-        .filter_map(|chart| Some(chart.y.as_ref()?.value.clone()));
+        .flat_map(|chart| chart.metrics().into_iter().map(str::to_owned));
     ranked.chain(paired).chain(charted).flat_map(|formula| metrics_in(&formula)).collect()
 }
 

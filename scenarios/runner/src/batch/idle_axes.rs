@@ -55,8 +55,8 @@ pub(super) fn flat_charts(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<
         }
         let mut flat = OrderedSet::new();
         let mut is_effect_shown = false;
-        for chart in charts::drawn(experiment).filter(|chart| !chart.only.contains_key(axis)) {
-            let Some(y) = &chart.y else { continue };
+        let charts = charts::drawn(experiment).filter(|chart| !chart.only.contains_key(axis));
+        for (chart, y) in charts.flat_map(|chart| chart.metrics().into_iter().map(move |y| (chart, y))) {
             let (figure, _) = split_unit(y);
             // A chart over a metric also shows an effect along its other direction.
             let along = chart.x.as_ref().map(|x| split_unit(x).0).filter(|x| figures.is_metric(x));

@@ -157,7 +157,7 @@ fn write(mut file: File, records: &Receiver<Vec<u8>>, kept: &AtomicUsize) -> io:
     Ok(())
 }
 
-fn record(run: &FinishedRun) -> io::Result<Vec<u8>> {
+pub(super) fn record(run: &FinishedRun) -> io::Result<Vec<u8>> {
     let run = postcard::to_allocvec(run).map_err(io::Error::other)?;
     let length = u32::try_from(run.len()).map_err(io::Error::other)?;
     let mut record = Vec::with_capacity(run.len() + HEAD);
@@ -168,7 +168,7 @@ fn record(run: &FinishedRun) -> io::Result<Vec<u8>> {
 }
 
 /// The run at the beginning of some bytes, unless it is damaged, and the length of its record; none if that is not whole.
-fn first_run(bytes: &[u8]) -> Option<(Option<FinishedRun>, usize)> {
+pub(super) fn first_run(bytes: &[u8]) -> Option<(Option<FinishedRun>, usize)> {
     let number = |at: usize| Some(u32::from_le_bytes(bytes.get(at..at + 4)?.try_into().ok()?));
     let end = HEAD + number(0)? as usize;
     let run = bytes.get(HEAD..end)?;

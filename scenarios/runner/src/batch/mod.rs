@@ -13,7 +13,9 @@ mod open_work;
 pub(crate) mod overload;
 pub(crate) mod precision;
 pub(crate) mod preview;
+mod recorded;
 mod requests;
+pub(crate) mod reuse;
 pub(crate) mod runs;
 pub(crate) mod setup;
 pub(crate) mod supervise;
@@ -35,6 +37,7 @@ use seedbed_reports as reports;
 use self::bounds::Kept;
 use self::check_lists::CheckList;
 use self::judgement::CheckOutcome;
+use self::recorded::{Demand, Recorded, Sizes};
 use self::runs::{FinishedRun, Runs, Shard};
 use self::timeline::Timeline;
 use crate::common::engine::Engine;
@@ -44,10 +47,10 @@ use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::execution::no_effect::{Part, Reason, Unused};
 use crate::execution::policy_meters::forget_metric;
-use crate::experiment::{Experiment, Point};
+use crate::experiment::{Experiment, Point, charts};
 use crate::plan::metrics::{Column, NOT_EXERCISED, UNCOUNTED};
 use crate::registry::mixed::Mix;
-use crate::scenario::{ChartSpec, Kind, Rule};
+use crate::scenario::Rule;
 
 /// The most values of one metric that are kept of one run. Fewer,
 /// where all runs together would come to more than the second number.
@@ -390,12 +393,11 @@ impl Experiment {
 fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
     let point = &experiment.points[job.point];
     let (index, seed) = (job.point as u32, job.seed);
-    // A timeline shows one run of each point: the first.
-    let is_first = seed == experiment.seeds.start;
-    let rows_max = if is_first { (ROWS_ALL_MAX / experiment.points.len()).clamp(1, ROWS_MAX) } else { 0 };
+    let demand = Demand::of(experiment, job);
+    let Sizes { values: kept, timeline: rows_max, bars: bars_max } = demand.limits;
     let timeline = Timeline { point: index, seed, cluster: &point.scenario.cluster, rows_max };
-    let bars_max = if is_first { bars_max(experiment, job.point) } else { 0 };
-    let kept = samples_max(experiment);
+    let recorded = Recorded::new(experiment, point, demand, &outcome);
+    let charted = recorded.cut_series.iter().filter(|name| charts::is_over_time(experiment, name));
     let findings = &outcome.findings;
     let remarks = Remarks::of(findings);
     let (samples, thinned) = thinning::of_findings(experiment, job, findings, kept);
@@ -425,20 +427,14 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
         violations: Vec::new(),
         held: vec![None; point.checks.len()],
         verdicts: Vec::new(),
-        warnings: remarks.warnings.into_iter().chain(thinning::cut_series(experiment, findings)).collect(),
+        warnings: remarks
+            .warnings
+            .into_iter()
+            .chain(charted.map(|name| thinning::warning_of_series(name)))
+            .collect(),
+        recorded: Some(recorded),
         idle_timers: remarks.idle_timers,
         failed: outcome.failure.map(|failure| failure.owed),
-    }
-}
-
-/// How many bars may be kept of a point: none, unless a Gantt chart shows it. Each shows the first of its
-/// points.
-fn bars_max(experiment: &Experiment, point: usize) -> usize {
-    let gantts = experiment.scenario().chart.iter().filter(|spec| spec.kind == Kind::Gantt);
-    let first = |spec: &ChartSpec| experiment.points.iter().position(|at| spec.selects(&at.labels));
-    match gantts.clone().any(|spec| first(spec) == Some(point)) {
-        true => ROWS_ALL_MAX / gantts.count().max(1),
-        false => 0,
     }
 }
 

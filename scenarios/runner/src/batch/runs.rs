@@ -6,8 +6,8 @@ use seedbed_reports::{self as reports, CheckRole};
 use serde::{Deserialize, Serialize};
 
 use super::check_lists::is_listed;
-use super::{Job, JudgedResults, Results, requests, samples_max, tables};
-use crate::common::monitor::RequestDetail;
+use super::recorded::{Demand, Recorded};
+use super::{Job, JudgedResults, Results, requests, tables};
 use crate::common::run_failure::RunGuarantee;
 use crate::experiment::Experiment;
 use crate::experiment::named_check::NamedCheck;
@@ -38,6 +38,9 @@ pub struct FinishedRun {
     /// What `samples` stand for, where they are not all values.
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) thinned: Vec<Thinned>,
+    /// `None` if the run was read from tables, which lack some of its rows. Such a run is never reused.
+    #[serde(default, deserialize_with = "requests::read_if_there")]
+    pub(super) recorded: Option<Recorded>,
 }
 
 /// The finished runs of an experiment, by point and seed.
@@ -132,10 +135,14 @@ impl Runs {
 
     /// The tables of an experiment with these runs, and those of its verdicts.
     #[must_use]
-    pub fn judged_results(self, experiment: &Experiment) -> JudgedResults {
-        let kept = samples_max(experiment);
-        let runs = self.0.into_values().map(|run| run.fitted(experiment, kept)).collect();
-        tables::assemble(experiment, runs)
+    pub fn judged_results(mut self, experiment: &Experiment) -> JudgedResults {
+        self.fit(experiment);
+        tables::assemble(experiment, self.into_runs())
+    }
+
+    /// Leaves each run the rows for which an experiment of this size has room.
+    pub(super) fn fit(&mut self, experiment: &Experiment) {
+        self.0.values_mut().for_each(|run| run.fit(experiment));
     }
 
     /// The values of a metric at each point, over all its runs.
@@ -239,6 +246,7 @@ impl Runs {
                     requests,
                     samples: Vec::new(),
                     thinned: Vec::new(),
+                    recorded: None,
                     spans: Vec::new(),
                     bars: Vec::new(),
                     bar_nodes: Vec::new(),
@@ -315,21 +323,22 @@ impl FinishedRun {
         self.failed.is_some_and(|owed| experiment.is_stall(owed))
     }
 
-    /// The same with as many values as there is room for in an experiment of this size.
-    fn fitted(mut self, experiment: &Experiment, kept: usize) -> Self {
-        self.thin(kept);
-        if self.run.seed != experiment.seeds.start {
-            // A timeline shows the first run of each point.
+    fn fit(&mut self, experiment: &Experiment) {
+        let demand = Demand::of(experiment, Job { point: self.run.point as usize, seed: self.run.seed });
+        self.thin(demand.limits.values);
+        if demand.limits.timeline == 0 {
             self.spans.clear();
-            self.bars.clear();
-            self.bar_nodes.clear();
             self.faults.clear();
         }
-        let job = Job { point: self.run.point as usize, seed: self.run.seed };
-        if requests::detail(experiment, job) < RequestDetail::Charts {
+        if demand.limits.bars == 0 {
+            self.bars.clear();
+            self.bar_nodes.clear();
+        }
+        if !demand.has_request_charts {
             self.requests.clear_charts();
         }
-        self
+        self.recorded = self.recorded.take().filter(|recorded| recorded.meets(demand));
+        self.recorded.iter_mut().for_each(|recorded| recorded.demand = demand);
     }
 }
 

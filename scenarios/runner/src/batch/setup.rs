@@ -22,7 +22,8 @@ pub(crate) fn setup(experiment: &Experiment) -> Vec<About> {
     let mut add = |key: &str, value: String| {
         rows.push(About { section: Section::Setup, key: key.into(), value });
     };
-    add("scenario", experiment.path.display().to_string());
+    // The labels for LaTeX follow from this name, so a copy keeps that of its original.
+    add("scenario", experiment.copy_of.as_ref().unwrap_or(&experiment.path).display().to_string());
     let protocols = protocols(experiment);
     add("protocols", protocols.join(", "));
     for protocol in &protocols {

@@ -2,7 +2,8 @@
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_reports::__private::{
-    ALL_RUNS, advice_on_open_work, model_note, requests_of_mut, thinned_of_mut,
+    ALL_RUNS, advice_on_open_work, folder_commands, inapplicable_row, label_prefix_row, model_note,
+    requests_of_mut, thinned_of_mut,
 };
 use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdicts};
 
@@ -14,7 +15,9 @@ use crate::common::engine::Engine;
 use crate::common::run_failure::RunGuarantee;
 use crate::common::shell::{quoted, quoted_assignment};
 use crate::execution::no_effect::{Part, Unused};
+use crate::experiment::copy::COPY;
 use crate::experiment::named_check::NamedCheck;
+use crate::experiment::sets::Set;
 use crate::experiment::{Experiment, Point, charts, server_figures};
 use crate::plan::metrics::{self, Column};
 use crate::scenario::ChartSpec;
@@ -366,7 +369,7 @@ fn program(experiment: &Experiment) -> String {
 #[must_use]
 pub fn replay_command(experiment: &Experiment, point: &Point, seed: u64) -> String {
     let (program, file) = (program(experiment), quoted(&experiment.path.display().to_string()));
-    let sets = sets(experiment, &experiment.plain_sets, &point.arguments);
+    let sets = sets(experiment.plain_sets.iter().chain(&point.arguments), experiment.request.is_quick);
     match experiment.request.engine {
         Engine::Sim => format!("{program} replay {file} --seed {seed}{sets} --log -"),
         // It will not happen in the same way again, but perhaps in a similar one.
@@ -377,15 +380,10 @@ pub fn replay_command(experiment: &Experiment, point: &Point, seed: u64) -> Stri
     }
 }
 
-/// `--quick` and `--set`, as asked and for the axes of a point.
-fn sets(experiment: &Experiment, asked: &[(String, String)], axes: &[(String, String)]) -> String {
-    let quick = if experiment.request.is_quick { " --quick" } else { "" };
-    let sets: String = asked
-        .iter()
-        .chain(axes)
-        .map(|(key, value)| format!(" --set {}", quoted_assignment(key, value)))
-        .collect();
-    format!("{quick}{sets}")
+/// The options `--quick` and `--set`.
+fn sets<'s>(sets: impl IntoIterator<Item = &'s Set>, is_quick: bool) -> String {
+    let sets = sets.into_iter().map(|(key, value)| format!(" --set {}", quoted_assignment(key, value)));
+    is_quick.then(|| " --quick".to_owned()).into_iter().chain(sets).collect()
 }
 
 fn about(experiment: &Experiment) -> Vec<reports::About> {
@@ -418,15 +416,26 @@ fn about(experiment: &Experiment) -> Vec<reports::About> {
         "{} run {}{}{range}",
         program(experiment),
         quoted(&experiment.path.display().to_string()),
-        sets(experiment, &experiment.request.sets, &[])
+        sets(&experiment.request.sets, experiment.request.is_quick)
     );
     add(Section::Reproduce, ALL_RUNS, run);
     let first = &experiment.points[0];
     add(Section::Reproduce, "one run, event by event", replay_command(experiment, first, seeds.start));
-    rows.extend(preview::rows(experiment, &program(experiment)).into_iter().flatten());
-    // The strict mode changes no figure.
-    let changes: Vec<_> = experiment.plain_sets.iter().filter(|(key, _)| key != "strict").cloned().collect();
-    let options = sets(experiment, &changes, &[]);
+    // Whoever has only the folder has the program in another place, too.
+    let path = program(experiment);
+    let name =
+        path.rsplit_once(['/', '\\']).map_or(path.as_str(), |(_, name)| name.trim_end_matches(['"', '\'']));
+    let axes = sets(&first.arguments, false);
+    let one_run = (experiment.request.engine == Engine::Sim)
+        .then(|| format!("{name} replay {COPY} --seed {}{axes} --log -", seeds.start));
+    rows.extend(folder_commands(format!("{name} run {COPY}"), one_run));
+    rows.extend(preview::rows(experiment, &path).into_iter().flatten());
+    rows.extend(label_prefix_row(&experiment.label_prefix));
+    rows.extend(inapplicable_row(&experiment.inapplicable_checks));
+    // These change no figure.
+    let is_change = |(key, _): &&Set| !["strict", "label_prefix"].contains(&key.as_str());
+    let changes: Vec<_> = experiment.plain_sets.iter().filter(is_change).cloned().collect();
+    let options = sets(&changes, experiment.request.is_quick);
     if !options.is_empty() {
         let caveat = format!(
             "The command changed the scenario with `{}`, so its notes and captions may not fit.",

@@ -2,29 +2,28 @@
 
 use seedbed_contract::Findings;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_reports::__private::{RunValues, Thinned, gather, split_unit, thin};
+use seedbed_reports::__private::{RunValues, Thinned, gather, thin};
 use seedbed_reports::{Sample, Series};
 
 use super::Job;
 use super::runs::FinishedRun;
 use crate::experiment::Experiment;
 use crate::experiment::server_figures::shown_series_name;
-use crate::scenario::ChartSpec;
 
 /// [`Findings::series`] ignores further changes.
 const CHANGES_MAX: usize = 100_000;
 
-/// A warning for each charted series that ends before its run does.
-pub(super) fn cut_series(experiment: &Experiment, findings: &Findings) -> Vec<String> {
+/// The series that end before their run does.
+pub(super) fn cut_series(findings: &Findings) -> Vec<String> {
     let full = findings.series.iter().filter(|(_, changes)| changes.len() == CHANGES_MAX);
-    let is_charted = |name: &&str| {
-        let mut charts = experiment.scenario().chart.iter().map(ChartSpec::chart);
-        charts.any(|chart| chart.x == "t_s" && split_unit(&chart.y).0 == *name)
-    };
-    full.map(|(name, _)| shown_series_name(name))
-        .filter(is_charted)
-        .map(|name| format!("the chart of `{name}` over time has only the first {CHANGES_MAX} changes of a run: shorten the run"))
-        .collect()
+    full.map(|(name, _)| shown_series_name(name).into()).collect()
+}
+
+/// The warning if a chart shows such a series.
+pub(super) fn warning_of_series(name: &str) -> String {
+    format!(
+        "the chart of `{name}` over time has only the first {CHANGES_MAX} changes of a run: shorten the run"
+    )
 }
 
 /// The rows for at most `most` values of each metric.

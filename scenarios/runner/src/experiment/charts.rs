@@ -2,7 +2,7 @@
 //! anything runs.
 
 use seedbed_contract::settings::{Problem, Spanned};
-use seedbed_reports::__private::{REQUEST_METRICS, shown_unit, split_unit};
+use seedbed_reports::__private::{REQUEST_METRICS, share_axis, shown_unit, split_metrics, split_unit};
 use seedbed_reports::{BROKEN, Formula, Quantity, Role, Unit};
 use seedbed_sort::ColdSort;
 
@@ -21,9 +21,16 @@ pub(crate) fn drawn(experiment: &Experiment) -> impl Iterator<Item = &ChartSpec>
                 && !experiment.axes.contains(x)
         };
         let x = spec.x.iter().filter(is_over_metric);
-        spec.y.iter().chain(x).chain(values).all(|text| is_there(experiment, text))
+        let is_there = |text: &str| is_there(experiment, text);
+        spec.metrics().into_iter().all(is_there) && x.chain(values).all(|text| is_there(text))
     };
     experiment.scenario().chart.iter().filter(is_whole)
+}
+
+/// Whether a chart shows this series over time.
+pub(crate) fn is_over_time(experiment: &Experiment, series: &str) -> bool {
+    let mut charts = experiment.scenario().chart.iter().map(ChartSpec::chart);
+    charts.any(|chart| chart.x == "t_s" && split_unit(&chart.y).0 == series)
 }
 
 /// Whether the runs have a metric, or all that a formula names.
@@ -64,7 +71,7 @@ impl Names<'_> {
         chart.group.iter().chain(&chart.panels).for_each(|axis| self.axis(axis));
         let unit = match &chart.y {
             Some(y) if is_over_time => self.shown(y, Self::series_unit),
-            Some(y) => self.shown(y, Self::formula),
+            Some(y) => self.common_unit(y),
             None => None,
         };
         // Successes and failures over time are counts of one run.
@@ -92,6 +99,19 @@ impl Names<'_> {
                     .push(Problem::new(label.span, message).expected("a label without these characters"));
             }
         }
+    }
+
+    /// Checks the metrics of a chart, and gives the unit of the first one.
+    fn common_unit(&mut self, y: &Spanned<String>) -> Option<Unit> {
+        let mut first: Option<Unit> = None;
+        for metric in split_metrics(y) {
+            let own = self.shown(&Spanned { span: y.span, value: metric.to_owned() }, Self::formula)?;
+            if let Err(problem) = share_axis(first.get_or_insert_with(|| own.clone()), &own) {
+                let problem = Problem::new(y.span, format!("`{metric}` does not fit: {problem}"));
+                self.problems.push(problem.help("give it a chart of its own"));
+            }
+        }
+        first
     }
 
     /// Checks a text that may end with `in UNIT`, and gives the unit in which it is shown. `check` takes the rest.

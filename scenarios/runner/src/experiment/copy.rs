@@ -13,8 +13,10 @@ use seedbed_contract::settings;
 use seedbed_contract::settings::{Problem, Value};
 use seedbed_sim::distribution::{Files, Reading};
 
+use super::fingerprint::OF_REPORT;
 use super::readings::Readings;
 use super::{Experiment, Request};
+use crate::format::Document;
 use crate::registry::beside::Beside;
 use crate::registry::summaries;
 
@@ -61,6 +63,11 @@ const DIGITS: usize = 32;
 const BASE_MAX: usize = 222;
 
 impl Asked {
+    /// That of the copy in a result folder.
+    pub(super) fn of_folder(dir: &Path) -> Option<Self> {
+        super::part(&Document::load(&dir.join(COPY)).ok()?, KEY).ok()?
+    }
+
     /// What is asked now, after what was asked then.
     pub(crate) fn then(self, now: &Request) -> Result<Request, Problem> {
         let mut sets = Vec::new();
@@ -82,6 +89,53 @@ impl Asked {
             _ => now.engine,
         };
         Ok(Request { sets, seeds, engine, is_quick: now.is_quick || self.quick, ..now.clone() })
+    }
+}
+
+/// How a command differs from the one that has filled a result folder.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Update {
+    /// It differs at most in more seeds, or the folder has only a preview.
+    SameCommand,
+    /// It sets other values of keys that runs may depend on.
+    OtherSettings,
+    /// Its `--seeds` leaves out some of the folder's.
+    FewerSeeds,
+    /// Only this command has `--quick`.
+    Preview,
+    /// It has another scenario file or engine, or the folder does not say.
+    OtherExperiment,
+}
+
+impl Update {
+    /// Compares the command of an experiment with the one in the copy of a folder's scenario.
+    #[must_use]
+    pub fn of(experiment: &Experiment, dir: &Path) -> Self {
+        let Some(asked) = Asked::of_folder(dir) else { return Self::OtherExperiment };
+        let file = experiment.copy_of.as_ref().unwrap_or(&experiment.path);
+        let is_same_file = Path::new(&asked.file).file_stem() == file.file_stem();
+        let (Ok(old), new) = (asked.then(&Request::default()), &experiment.request) else {
+            return Self::OtherExperiment;
+        };
+        let of_runs = |request: &Request| {
+            let is_of_report = |key: &str| OF_REPORT.contains(&key.split('.').next().unwrap_or(key));
+            request.sets.iter().filter(|(key, _)| !is_of_report(key)).cloned().collect::<Vec<_>>()
+        };
+        let (seeds, had) = (&experiment.seeds, old.seeds.as_ref().map_or(0..0, |seeds| seeds.0.clone()));
+        let has_seeds = new.seeds.is_some() || of_runs(new) != of_runs(&old);
+        if !is_same_file || old.engine != new.engine {
+            Self::OtherExperiment
+        } else if old.is_quick {
+            Self::SameCommand
+        } else if new.is_quick {
+            Self::Preview
+        } else if has_seeds && (seeds.start > had.start || seeds.end < had.end) {
+            Self::FewerSeeds
+        } else if of_runs(new) != of_runs(&old) {
+            Self::OtherSettings
+        } else {
+            Self::SameCommand
+        }
     }
 }
 

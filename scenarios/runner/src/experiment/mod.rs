@@ -4,6 +4,7 @@ pub(crate) mod charts;
 mod comparisons;
 pub(crate) mod copy;
 pub(crate) mod default_notes;
+pub(crate) mod fingerprint;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
 pub(crate) mod memory;
@@ -34,6 +35,7 @@ use seedbed_contract::settings::{Problem, Problems, Setting, Spanned, StoredValu
 use seedbed_sim::distribution::Files;
 
 use self::copy::{Asked, Remembered};
+use self::fingerprint::Fingerprint;
 use self::ignored::Ignored;
 use self::named_check::NamedCheck;
 use self::policies::NamedPolicies;
@@ -131,6 +133,10 @@ pub struct Experiment {
     /// The limits of the model that bear on its figures.
     pub(crate) model_notes: Vec<&'static str>,
     comparisons: Vec<ComparisonSpec>,
+    /// Replaces the name of the scenario in the labels for LaTeX, unless it is empty.
+    pub(crate) label_prefix: String,
+    /// The checks that cannot apply at any point that has them.
+    pub(crate) inapplicable_checks: Vec<&'static str>,
     /// How it has read these files.
     pub(crate) readings: Readings,
     /// The metrics of its protocols that have given their columns to those of policies.
@@ -159,6 +165,7 @@ pub struct Point {
     pub(crate) caveats: &'static [&'static str],
     /// Whether the protocol has the condition `all-done`.
     pub(crate) can_end_when_done: bool,
+    pub(crate) fingerprint: Fingerprint,
 }
 
 impl Point {
@@ -379,6 +386,8 @@ impl Experiment {
             unused_keys,
             ignored_swept_keys,
             comparisons: first_file.comparison,
+            label_prefix: first_file.label_prefix,
+            inapplicable_checks: of_model.inapplicable_checks,
             readings,
             replaced_metrics,
             workers,
@@ -532,13 +541,15 @@ pub(crate) fn part<T: Setting>(document: &Document, key: &str) -> Result<Option<
         .map_err(|problems| document.report(problems))
 }
 
-/// The top-level keys that say something about the whole experiment.
-const COMMON: [&str; 10] =
-    ["strict", "title", "question", "answer", "notes", "chart", "table", "comparison", "sweep", "quick"];
+/// The top-level keys that say something about the whole experiment, besides those of the report.
+const COMMON: [&str; 3] = ["strict", "sweep", "quick"];
 
 /// What is said about the whole experiment cannot vary from point to point.
 fn refuse_common(points: &[format::Point]) -> Result<(), Problems> {
-    let is_common = |key: &str| key == "run.seeds" || COMMON.contains(&key.split('.').next().unwrap_or(key));
+    let is_common = |key: &str| {
+        let top = key.split('.').next().unwrap_or(key);
+        key == "run.seeds" || COMMON.contains(&top) || fingerprint::OF_REPORT.contains(&top)
+    };
     match points.iter().flat_map(|point| &point.overlay).find(|(key, _)| is_common(key)) {
         None => Ok(()),
         Some((key, _)) => {
@@ -586,6 +597,7 @@ fn make(
         crash_at_most,
         policy,
         comparison: _,
+        label_prefix: _,
         end_when,
         step_limit,
     } = file;
@@ -682,6 +694,7 @@ fn make(
         unchecked,
         caveats: entry.caveats(),
         can_end_when_done: declared.conditions.iter().any(|condition| condition.name == "all-done"),
+        fingerprint: Fingerprint::of(document.root()),
         scenario,
     })
 }

@@ -1,6 +1,7 @@
 //! What the reader of an experiment should know of the model at any of its points.
 
 use seedbed_contract::__private::ModelRemarks;
+use seedbed_contract::ordered::OrderedSet;
 
 use super::Point;
 use crate::registry::Registry;
@@ -12,8 +13,9 @@ const NOT_CHURN: &str = "With `each` and `every`, a crash also strikes a node th
 
 pub(super) fn of(points: &[Point], registry: &Registry) -> ModelRemarks {
     let mut all = ModelRemarks::default();
+    let mut applicable = OrderedSet::new();
     for point in points {
-        let ModelRemarks { warnings, mut notes, .. } = point.ready.model_remarks();
+        let ModelRemarks { warnings, mut notes, inapplicable_checks, .. } = point.ready.model_remarks();
         let scenario = &point.scenario;
         // The stores declare their kinds of requests, and it is their requests that carry data.
         let is_store = registry.entry_of(scenario).is_some_and(|entry| !entry.request_kinds().is_empty());
@@ -32,6 +34,14 @@ pub(super) fn of(points: &[Point], registry: &Registry) -> ModelRemarks {
         warnings.iter().for_each(|warning| all.warn(warning));
         notes.retain(|note| !all.notes.contains(note));
         all.notes.extend(notes);
+        let checks = point.checks.iter().map(|check| check.label.as_str());
+        applicable.extend(checks.filter(|check| !inapplicable_checks.contains(check)));
+        for check in inapplicable_checks {
+            if !all.inapplicable_checks.contains(&check) {
+                all.inapplicable_checks.push(check);
+            }
+        }
     }
+    all.inapplicable_checks.retain(|check| !applicable.contains(check));
     all
 }

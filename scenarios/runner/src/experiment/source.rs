@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use super::copy::{Asked, COPY};
 use crate::format::{Document, Report};
 use crate::library::{self, Library};
 use crate::registry::beside::Beside;
@@ -33,6 +34,9 @@ impl Source {
         }
         match path.metadata() {
             Ok(metadata) if !metadata.is_file() => Document::load(path).map(Self::piped),
+            Err(error) if error.kind() == ErrorKind::NotFound && has_copy_here(path) => {
+                Self::open(Path::new(COPY))
+            }
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 Ok(Self { path: path.into(), document: None, files: Beside::new(Path::new(""), true) })
             }
@@ -91,4 +95,10 @@ impl Source {
             files: Beside::new(Path::new(""), false),
         }
     }
+}
+
+/// Whether the working folder has the results of this file. Their commands name it, but whoever has received them lacks it.
+fn has_copy_here(path: &Path) -> bool {
+    path.extension().is_some()
+        && Asked::of_folder(Path::new("")).is_some_and(|asked| Path::new(&asked.file) == path)
 }

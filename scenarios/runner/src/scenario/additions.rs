@@ -85,6 +85,7 @@ pub struct ScenarioFile {
     pub(crate) crash_at_most: Option<u32>,
     pub(crate) policy: PolicySpec,
     pub(crate) comparison: Vec<ComparisonSpec>,
+    pub(crate) label_prefix: String,
     pub(crate) end_when: Option<Spanned<String>>,
     pub(crate) step_limit: Option<Duration>,
 }
@@ -117,6 +118,8 @@ settings! {
         policy: PolicySpec = PolicySpec::default();
         /// The paired differences in the report.
         comparison: Vec<ComparisonSpec> = Vec::new(), in 0..=100;
+        /// Replaces the file's name in the labels for LaTeX.
+        label_prefix: String = String::new(), in 0..=60;
     }
 }
 
@@ -202,6 +205,9 @@ impl Setting for ScenarioFile {
             for table in grown.plain {
                 root.find_mut(&table.name).expect("a table of the scenario").shape = table.shape;
             }
+            super::report::allow_several_metrics(
+                &mut root.find_mut("chart").expect("a table of the scenario").shape,
+            );
         }
         shape
     }
@@ -210,6 +216,9 @@ impl Setting for ScenarioFile {
         let mut rest = node.clone();
         let mut grown = Table::default();
         if let Value::Table(root) = &mut rest.value {
+            root.find_mut("chart")
+                .into_iter()
+                .for_each(|charts| super::report::join_metrics(charts, problems));
             for key in GROWN_TABLES {
                 if let Some(table) = root.remove(key) {
                     grown.insert(key, table.span, table);
@@ -218,7 +227,7 @@ impl Setting for ScenarioFile {
         }
         let root = RootKeys::read(&rest, problems);
         let grown = GrownTables::read(&Node { span: node.span, value: Value::Table(grown) }, problems)?;
-        let RootKeys { mut scenario, strict, unchecked, policy, comparison } = root?;
+        let RootKeys { mut scenario, strict, unchecked, policy, comparison, label_prefix } = root?;
         if let Some(cpu) = node.table().and_then(|root| root.find("cpu")?.table()) {
             scenario.cpu.keep_written_defaults(cpu);
         }
@@ -237,6 +246,7 @@ impl Setting for ScenarioFile {
             crash_at_most,
             policy,
             comparison,
+            label_prefix,
             end_when,
             step_limit,
         })
@@ -251,10 +261,12 @@ impl Setting for ScenarioFile {
             crash_at_most,
             policy,
             comparison,
+            label_prefix,
             end_when,
             step_limit,
         } = self.clone();
-        let Value::Table(mut root) = RootKeys { scenario, strict, unchecked, policy, comparison }.write()?
+        let Value::Table(mut root) =
+            RootKeys { scenario, strict, unchecked, policy, comparison, label_prefix }.write()?
         else {
             return None;
         };

@@ -7,6 +7,7 @@ use seedbed_contract::choice;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Node, Problems, Setting, Shape, Spanned, Value};
 use seedbed_reports as reports;
+use seedbed_reports::__private::{METRIC_SEPARATOR, split_metrics};
 
 use super::reference::{ReferenceSpec, Several};
 
@@ -60,11 +61,13 @@ settings! {
         pub name: Spanned<String>, in 1..=60;
         /// The kind of chart.
         pub kind: Kind;
-        /// The heading.
+        /// The heading. Default: what it shows.
         pub title: String = String::new();
-        /// An axis of the sweep. A line or a scatter chart also takes a metric, a formula, or `t_s`: the time within a run.
+        /// An axis of the sweep. A line or a scatter chart also takes a metric, a formula such as the rate `1 / every`, or `t_s`: the
+        /// time within a run.
         pub x: Option<Spanned<String>> = None;
-        /// The metric, one of its figures (`unavailable_ms.p95`), or a formula for each run (`answered / commands`).
+        /// The metric, one of its figures (`unavailable_ms.p95`), or a formula for each run (`answered / commands`). A list shows
+        /// several of one unit.
         pub y: Option<Spanned<String>> = None;
         /// What a point or bar shows of all values at its place (line, bars).
         pub statistic: Statistic = Statistic::Mean;
@@ -176,8 +179,50 @@ settings! {
     }
 }
 
+/// The maximum number of metrics in one chart.
+const METRICS_MAX: usize = 8;
+
+/// Turns each list in `y` into one text, because the frozen [`ChartSpec`] has no room for a list.
+pub(super) fn join_metrics(charts: &mut Node, problems: &mut Problems) {
+    match &mut charts.value {
+        Value::List(charts) => charts.iter_mut().for_each(|chart| join_metrics(chart, problems)),
+        Value::Table(chart) => {
+            if let Some(y) = chart.find_mut("y").filter(|y| matches!(y.value, Value::List(_))) {
+                let metrics = Vec::<String>::read(y, problems).unwrap_or_default();
+                y.value = Value::Text(metrics.join(METRIC_SEPARATOR));
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Adds that list to the shape of charts.
+pub(super) fn allow_several_metrics(shape: &mut Shape) {
+    match shape {
+        Shape::List { of, .. } => allow_several_metrics(of),
+        Shape::Either(shapes) => shapes.iter_mut().for_each(allow_several_metrics),
+        Shape::Table(chart) => {
+            let y = chart.find_mut("y").expect("a key of charts");
+            y.shape = Shape::Either(vec![String::shape(), Vec::<String>::shape()]);
+        }
+        _ => {}
+    }
+}
+
 impl ChartSpec {
+    /// The metrics and formulas of `y`.
+    pub(crate) fn metrics(&self) -> Vec<&str> {
+        self.y.as_ref().map_or_else(Vec::new, |y| split_metrics(y))
+    }
+
     fn consistent(&self) -> Result<(), (&'static str, String)> {
+        match self.metrics().len() {
+            2.. if self.x.as_ref().is_some_and(|x| x.as_str() == "t_s") => {
+                return Err(("y", "cannot be a list in a chart over time".into()));
+            }
+            ..=METRICS_MAX => {}
+            _ => return Err(("y", format!("can have at most {METRICS_MAX} metrics"))),
+        }
         if !self.name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter)) {
             return Err(("name", "is also a file name: use only letters, digits, `-` and `_`".into()));
         }

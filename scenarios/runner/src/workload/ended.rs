@@ -26,7 +26,7 @@ impl Ended {
             RequestOutcome::Failed => self.reason.or(Some("the client gave up".into())),
             RequestOutcome::NodeDown => Some("the node was down".into()),
             RequestOutcome::NoTarget => Some("no node was there to take it".into()),
-            RequestOutcome::TimedOut => Some("timed out".into()),
+            RequestOutcome::TimedOut => Some(seedbed_reports::__private::TIMED_OUT.into()),
             _ => None,
         };
         self

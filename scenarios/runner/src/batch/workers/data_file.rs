@@ -20,7 +20,7 @@ use crate::experiment::result_folders::is_result_folder;
 use crate::registry::guests;
 
 /// The list of the data files of a result folder.
-const MANIFEST: &str = "data-files.json";
+pub const MANIFEST: &str = "data-files.json";
 /// Of a larger file, results keep only the hash.
 const COPY_BYTES_MAX: u64 = 256 << 20;
 /// So many hexadecimal digits tell apart the folders of copies.
@@ -140,7 +140,7 @@ impl DataFile {
         hash_of(path).is_ok_and(|hash| hash == self.hash)
     }
 
-    fn place_in(&self, results: &Path) -> PathBuf {
+    pub(crate) fn place_in(&self, results: &Path) -> PathBuf {
         self.copy.as_ref().map_or_else(|| self.path.clone(), |copy| results.join(copy))
     }
 
@@ -177,7 +177,7 @@ pub(super) fn take_read() -> Vec<DataFile> {
     std::mem::take(&mut *lock(&READ))
 }
 
-fn listed_in(results: &Path) -> Result<OrderedSet<DataFile>, String> {
+pub(crate) fn listed_in(results: &Path) -> Result<OrderedSet<DataFile>, String> {
     let path = results.join(MANIFEST);
     let files: io::Result<OrderedSet<DataFile>> = match std::fs::read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(OrderedSet::new()),
@@ -247,13 +247,41 @@ impl DataStore {
     }
 }
 
+/// Like [`Experiment::keep_data_in`], for an experiment that takes the runs of `source`. New points may read new files.
+///
+/// # Errors
+/// If a list of data files cannot be read.
+pub fn keep_reused_data(
+    experiment: &Experiment,
+    results: &Path,
+    source: Option<&Path>,
+) -> Result<(), String> {
+    experiment.keep_data_in(results)?;
+    if let Some(workers) = &experiment.workers
+        && let Some(store) = &mut *lock(&workers.data)
+    {
+        store.is_continued = false;
+    }
+    source.map_or(Ok(()), |source| experiment.merge_data_of(source))
+}
+
 impl Experiment {
     /// Checks that its guests would now read the same data as in the runs of a result folder.
     ///
     /// # Errors
     /// Which file differs.
     pub fn check_data_of(&self, results: &Path) -> Result<(), String> {
-        let Some(workers) = &self.workers else { return Ok(()) };
+        let Some(name) = self.changed_data_file(results)? else { return Ok(()) };
+        Err(format!(
+            "{} holds results of another version of the data file {}, which are not replaced: choose another folder \
+             with --out, or remove this one",
+            results.display(),
+            name.display()
+        ))
+    }
+
+    pub(crate) fn changed_data_file(&self, results: &Path) -> Result<Option<PathBuf>, String> {
+        let Some(workers) = &self.workers else { return Ok(None) };
         let kept = DataFile::kept_in(workers.folder())?;
         let is_unchanged = |file: &DataFile| {
             if kept.iter().any(|own| own.name == file.name) {
@@ -264,15 +292,7 @@ impl Experiment {
             // The code may name the file by its absolute path, which does not move with the scenario.
             file.is_at(if path.exists() { &path } else { &file.path })
         };
-        match listed_in(results)?.iter().find(|file| !is_unchanged(file)) {
-            None => Ok(()),
-            Some(file) => Err(format!(
-                "{} holds results of another version of the data file {}, which are not replaced: choose another folder \
-                 with --out, or remove this one",
-                results.display(),
-                file.name.display()
-            )),
-        }
+        Ok(listed_in(results)?.into_iter().find(|file| !is_unchanged(file)).map(|file| file.name))
     }
 
     /// From now on, this result folder gets a copy of each data file that its guests read.

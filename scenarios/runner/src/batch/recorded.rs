@@ -1,0 +1,109 @@
+//! How much an experiment keeps of a run, and whether that is enough for another experiment.
+
+use seedbed_contract::ordered::OrderedSet;
+use serde::{Deserialize, Serialize};
+
+use super::{Job, ROWS_ALL_MAX, ROWS_MAX, is_repeated, requests, samples_max, thinning};
+use crate::common::monitor::RequestDetail;
+use crate::common::run_outcome::RunOutcome;
+use crate::experiment::{Experiment, Point};
+use crate::scenario::{ChartSpec, Kind};
+
+/// Numbers of rows in the tables that an experiment limits.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+pub(super) struct Sizes {
+    /// Of one metric or series.
+    pub(super) values: usize,
+    /// Spans, or faults.
+    pub(super) timeline: usize,
+    /// Bars of a Gantt chart, or its nodes.
+    pub(super) bars: usize,
+}
+
+/// What an experiment asks of one run. It depends on the charts, and on the number of runs.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+pub(super) struct Demand {
+    pub(super) limits: Sizes,
+    pub(super) has_request_charts: bool,
+    /// The first run of a guest is repeated with another seed, which may give a warning.
+    pub(super) is_first: bool,
+    pub(super) is_audited: bool,
+}
+
+/// What the tables of a run leave out.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(super) struct Recorded {
+    pub(super) demand: Demand,
+    /// The sizes without any limit.
+    sizes: Sizes,
+    /// The metrics with values for which the experiment has no column.
+    pub(super) unlisted: OrderedSet<String>,
+    /// The series that ended before the run did.
+    pub(super) cut_series: Vec<String>,
+}
+
+impl Demand {
+    pub(super) fn of(experiment: &Experiment, job: Job) -> Self {
+        // A timeline shows one run of each point: the first.
+        let is_first = job.seed == experiment.seeds.start;
+        let limits = Sizes {
+            values: samples_max(experiment),
+            timeline: if is_first { (ROWS_ALL_MAX / experiment.points.len()).clamp(1, ROWS_MAX) } else { 0 },
+            bars: if is_first { bars_max(experiment, job.point) } else { 0 },
+        };
+        let has_guests = experiment.points[job.point].has_guests();
+        Self {
+            limits,
+            has_request_charts: requests::detail(experiment, job) == RequestDetail::Charts,
+            is_first: has_guests && is_first,
+            is_audited: has_guests && is_repeated(experiment, job),
+        }
+    }
+}
+
+/// How many bars may be kept of a point: none, unless a Gantt chart shows it. Each shows the first of its points.
+fn bars_max(experiment: &Experiment, point: usize) -> usize {
+    let gantts = experiment.scenario().chart.iter().filter(|spec| spec.kind == Kind::Gantt);
+    let first = |spec: &ChartSpec| experiment.points.iter().position(|at| spec.selects(&at.labels));
+    match gantts.clone().any(|spec| first(spec) == Some(point)) {
+        true => ROWS_ALL_MAX / gantts.count().max(1),
+        false => 0,
+    }
+}
+
+impl Recorded {
+    pub(super) fn new(experiment: &Experiment, point: &Point, demand: Demand, outcome: &RunOutcome) -> Self {
+        let findings = &outcome.findings;
+        let nodes = point.scenario.cluster.nodes as usize;
+        let sampled = findings.samples.iter().chain(&findings.unfinished).filter(|(_, all)| !all.is_empty());
+        let count = |name: &str| {
+            [&findings.samples, &findings.unfinished].iter().flat_map(|all| all.get(name)).map(Vec::len).sum()
+        };
+        let counts = sampled.clone().map(|(name, _)| count(name));
+        let sizes = Sizes {
+            values: counts.chain(findings.series.values().map(Vec::len)).max().unwrap_or(0),
+            timeline: outcome.faults.len().max(findings.spans.len()).max(nodes),
+            bars: findings.bars.len().max(nodes),
+        };
+        let names = sampled.map(|(name, _)| name).chain(findings.numbers.keys()).chain(findings.words.keys());
+        let is_listed = |name: &str| experiment.columns.iter().any(|column| column.metric().name == name);
+        let unlisted = names.filter(|name| !is_listed(name)).map(|name| (*name).to_owned()).collect();
+        Self { demand, sizes, unlisted, cut_series: thinning::cut_series(findings) }
+    }
+
+    /// Whether the rows for another demand follow from those of this run.
+    pub(super) fn meets(&self, wanted: Demand) -> bool {
+        let (had, sizes) = (self.demand, self.sizes);
+        let is_alike = |of: fn(Sizes) -> usize| {
+            let [wanted, had] = [wanted, had].map(|demand| of(demand.limits).min(of(sizes)));
+            wanted == 0 || wanted == had
+        };
+        // Values can be thinned further, with the same result as if they had been thinned once.
+        wanted.limits.values.min(sizes.values) <= had.limits.values
+            && is_alike(|sizes| sizes.timeline)
+            && is_alike(|sizes| sizes.bars)
+            && (had.has_request_charts || !wanted.has_request_charts)
+            && (had.is_first || !wanted.is_first)
+            && (had.is_audited || !wanted.is_audited)
+    }
+}

@@ -1,0 +1,315 @@
+//! The runs that a result folder keeps for `seedbed run --reuse`, and whether they are those of another experiment, too.
+//!
+//! A run is reused only if the experiment would make the same rows of it. Whatever is in doubt runs again.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_reports::__private::{RequestChart, shows_requests};
+use seedbed_reports::{Role, Value};
+use serde::{Deserialize, Serialize};
+
+use super::recorded::Demand;
+use super::runs::{FinishedRun, Runs};
+use super::workers::data_file;
+use super::{Job, journal, tables, thinning};
+use crate::common::description::Nature;
+use crate::common::engine::Engine;
+use crate::common::run_failure::RunGuarantee;
+use crate::common::run_outcome::RunOutcome;
+use crate::experiment::fingerprint::{Fingerprint, Hash};
+use crate::experiment::{Experiment, Point, charts};
+use crate::scenario::ChartSpec;
+
+/// Python code with one of these may depend on more than the files that it reads.
+const SURROUNDINGS: [&str; 9] =
+    ["environ", "getenv", "listdir", "scandir", "glob(", "iterdir", "os.walk", "exists(", "subprocess"];
+
+/// The runs of a result folder. Only the build that has encoded them can decode them.
+#[derive(Debug)]
+pub struct KeptRuns {
+    origin: Origin,
+    /// The position of each point in `origin`, by its labels.
+    places: OrderedMap<Vec<(String, String)>, u32>,
+    runs: OrderedMap<(u32, u64), FinishedRun>,
+}
+
+/// The runs that an experiment has taken.
+#[derive(Debug, Default)]
+pub struct Reused {
+    /// With the numbers of its own points.
+    pub runs: Vec<FinishedRun>,
+    /// Why the first of the others could not be taken.
+    pub reason: Option<String>,
+}
+
+/// All that runs depend on, apart from their seeds and the program.
+#[derive(Debug, Deserialize, Serialize)]
+struct Origin {
+    files: BTreeMap<String, Hash>,
+    /// Those of [`seedbed_reports::Run::values`].
+    cells: Vec<Cell>,
+    replaced_metrics: Vec<String>,
+    request_charts: Vec<RequestChart>,
+    points: Vec<KeptPoint>,
+}
+
+/// A column of `runs.csv`.
+#[derive(Debug, Deserialize, PartialEq, Serialize)]
+struct Cell {
+    name: String,
+    role: Role,
+    metric: String,
+    /// Its value in a run that has not measured the metric.
+    absent: Value,
+}
+
+#[derive(Debug, Deserialize, Serialize)]
+struct KeptPoint {
+    labels: Vec<(String, String)>,
+    keys: Fingerprint,
+    /// The metrics that are measured only because the scenario names them.
+    parts: OrderedSet<String>,
+}
+
+impl KeptPoint {
+    fn of(point: &Point) -> Self {
+        let additions = point.ready.additions();
+        let latencies = additions.latencies.into_iter().map(|part| part.metric);
+        let parts = latencies.chain(additions.splits.into_iter().map(|split| split.metric)).collect();
+        Self { labels: point.labels.clone(), keys: point.fingerprint.clone(), parts }
+    }
+}
+
+impl Origin {
+    fn of(experiment: &Experiment) -> Self {
+        let mut cells = Vec::new();
+        for column in &experiment.columns {
+            let rows = column.rows().into_iter().filter(|row| [Role::Metric, Role::Text].contains(&row.role));
+            for (row, absent) in rows.zip(column.values(&RunOutcome::default())) {
+                cells.push(Cell {
+                    name: row.name,
+                    role: row.role,
+                    metric: column.metric().name.into(),
+                    absent,
+                });
+            }
+        }
+        let request_charts = experiment.scenario().chart.iter().map(ChartSpec::chart).filter(shows_requests);
+        Self {
+            files: experiment.files.iter().map(|(name, text)| (name.clone(), Hash::of(text))).collect(),
+            cells,
+            replaced_metrics: experiment.replaced_metrics.iter().map(|name| (*name).to_owned()).collect(),
+            request_charts: request_charts.map(|chart| RequestChart::of(&chart)).collect(),
+            points: experiment.points.iter().map(KeptPoint::of).collect(),
+        }
+    }
+}
+
+/// Why the runs of an experiment are never reused, if that is so.
+#[must_use]
+pub fn why_never_reused(experiment: &Experiment) -> Option<&'static str> {
+    if experiment.request.engine == Engine::Real {
+        return Some("runs of the real engine are never reused");
+    }
+    let has_programs = experiment.points.iter().any(|point| point.ready.nature() != Nature::Values);
+    has_programs.then_some("runs of programs and servers are never reused")
+}
+
+impl KeptRuns {
+    /// Writes the runs of an experiment. The same runs give the same bytes, in whatever parts they were done.
+    ///
+    /// # Errors
+    /// If `to` fails.
+    pub fn encode(experiment: &Experiment, runs: &mut Runs, to: &mut dyn io::Write) -> io::Result<()> {
+        runs.fit(experiment);
+        let origin = postcard::to_allocvec(&Origin::of(experiment)).map_err(io::Error::other)?;
+        to.write_all(&origin)?;
+        runs.iter().try_for_each(|run| to.write_all(&journal::record(run)?))
+    }
+
+    /// `None` if the bytes are damaged.
+    #[must_use]
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
+        let (origin, mut rest): (Origin, _) = postcard::take_from_bytes(bytes).ok()?;
+        let mut runs = OrderedMap::new();
+        while !rest.is_empty() {
+            let (Some(run), length) = journal::first_run(rest)? else { return None };
+            runs.insert((run.run.point, run.run.seed), run);
+            rest = &rest[length..];
+        }
+        let places = origin.points.iter().map(|point| point.labels.clone()).zip(0..).collect();
+        Some(Self { origin, places, runs })
+    }
+
+    /// Checks what all runs depend on. `folder` is the one that keeps them.
+    ///
+    /// # Errors
+    /// Why the experiment can use none of them.
+    pub fn check(&self, experiment: &Experiment, folder: &Path) -> Result<(), String> {
+        let (old, new) = (&self.origin, Origin::of(experiment));
+        let known = new.points.iter().filter_map(|point| Some((point, self.place_of(point)?.1)));
+        let shared = known.clone().filter(|(point, kept)| point.keys == kept.keys).count();
+        if shared == 0 {
+            let changed = known.into_iter().find_map(|(point, kept)| point.keys.changed_key(&kept.keys));
+            return Err(changed.map_or_else(|| "it has other points of the sweep".into(), has_changed));
+        }
+        // Nothing says which point reads a file. So only new points explain a new file, and only lost points a lost one.
+        let is_changed = |name: &&String| match (old.files.get(*name), new.files.get(*name)) {
+            (Some(old), Some(new)) => old != new,
+            (None, _) => shared == new.points.len(),
+            (_, None) => shared == old.points.len(),
+        };
+        if let Some(name) = new.files.keys().chain(old.files.keys()).find(is_changed) {
+            return Err(has_changed(name));
+        }
+        if old.replaced_metrics != new.replaced_metrics {
+            return Err("a policy gives a metric another meaning".into());
+        }
+        if self.runs.values().any(|run| run.failed == Some(RunGuarantee::Deterministic)) {
+            return Err("its runs are not deterministic".into());
+        }
+        if let Some(name) = experiment.changed_data_file(folder)? {
+            return Err(has_changed(&name.display().to_string()));
+        }
+        let data_files = data_file::listed_in(folder)?;
+        if !data_files.is_empty() && shared < old.points.len() {
+            return Err(
+                "points have changed, and it is not known which of them have read its data files".into()
+            );
+        }
+        let modules = data_files.iter().filter(|file| file.name.extension().is_some_and(|it| it == "py"));
+        let modules = modules.map(|file| {
+            (
+                file.name.display().to_string(),
+                std::fs::read_to_string(file.place_in(folder)).unwrap_or_default(),
+            )
+        });
+        let own = experiment.files.iter().filter(|(name, _)| name.ends_with(".py"));
+        for (name, code) in own.map(|(name, code)| (name.clone(), code.clone())).chain(modules) {
+            if let Some(word) = SURROUNDINGS.iter().find(|word| code.contains(**word)) {
+                let word = word.trim_end_matches('(');
+                return Err(format!("`{name}` mentions `{word}`, so its runs may depend on more than files"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the experiment has all of its points, with the same keys.
+    #[must_use]
+    pub fn is_part_of(&self, experiment: &Experiment) -> bool {
+        let points = experiment.points.iter().map(KeptPoint::of);
+        let shared =
+            points.filter(|point| self.place_of(point).is_some_and(|(_, kept)| kept.keys == point.keys));
+        shared.count() == self.origin.points.len()
+    }
+
+    fn place_of(&self, point: &KeptPoint) -> Option<(u32, &KeptPoint)> {
+        let place = *self.places.get(&point.labels)?;
+        Some((place, &self.origin.points[place as usize]))
+    }
+
+    /// Takes the runs for these jobs. [`check`](Self::check) must have passed.
+    pub fn take(&mut self, experiment: &Experiment, jobs: &[Job]) -> Reused {
+        let new = Origin::of(experiment);
+        let place = |cell: &Cell| self.origin.cells.iter().position(|old| old == cell);
+        let sources: Vec<Option<usize>> = new.cells.iter().map(place).collect();
+        let mut reused = Reused::default();
+        for &job in jobs {
+            let Some((place, _)) = self.place_of(&new.points[job.point]) else { continue };
+            let Some(run) = self.runs.remove(&(place, job.seed)) else { continue };
+            let change = Change { experiment, job, old: &self.origin, new: &new, sources: &sources };
+            match change.apply(run) {
+                Ok(run) => reused.runs.push(run),
+                Err(reason) => _ = reused.reason.get_or_insert(reason),
+            }
+        }
+        reused
+    }
+}
+
+fn has_changed(what: &str) -> String {
+    format!("`{what}` has changed")
+}
+
+/// Turns a run of one experiment into that of another.
+struct Change<'a> {
+    experiment: &'a Experiment,
+    job: Job,
+    old: &'a Origin,
+    new: &'a Origin,
+    /// For each new cell, its position among the old ones.
+    sources: &'a [Option<usize>],
+}
+
+impl Change<'_> {
+    fn apply(&self, mut run: FinishedRun) -> Result<FinishedRun, String> {
+        const NOT_RECORDED: &str = "the report needs data that were not recorded";
+        let Self { experiment, job, old, new, .. } = *self;
+        let (before, now) = (&old.points[run.run.point as usize], &new.points[job.point]);
+        if let Some(key) = now.keys.changed_key(&before.keys) {
+            return Err(has_changed(key));
+        }
+        if matches!(run.failed, Some(RunGuarantee::Machine | RunGuarantee::NoHang)) {
+            return Err("a run had not ended in time".into());
+        }
+        let wanted = Demand::of(experiment, job);
+        let mut recorded = run.recorded.take().filter(|it| it.meets(wanted)).ok_or(NOT_RECORDED)?;
+        let has_same_warning = |name: &String| {
+            run.warnings.contains(&thinning::warning_of_series(name))
+                == charts::is_over_time(experiment, name)
+        };
+        let has_own_warnings =
+            recorded.demand.is_first && !wanted.is_first || recorded.demand.is_audited && !wanted.is_audited;
+        let lacks_chart = new.request_charts.iter().any(|chart| !old.request_charts.contains(chart));
+        if now.parts.iter().any(|part| !before.parts.contains(part))
+            || wanted.has_request_charts && lacks_chart
+            || has_own_warnings && !run.warnings.is_empty()
+            || !recorded.cut_series.iter().all(has_same_warning)
+        {
+            return Err(NOT_RECORDED.into());
+        }
+        let is_dropped = |metric: &String| before.parts.contains(metric) && !now.parts.contains(metric);
+        let mut values = Vec::new();
+        for (cell, source) in new.cells.iter().zip(self.sources) {
+            let was_measured = || {
+                recorded.unlisted.contains(&cell.metric)
+                    || old.cells.iter().any(|old| old.metric == cell.metric)
+            };
+            values.push(match source {
+                Some(at) if !is_dropped(&cell.metric) => run.run.values[*at].clone(),
+                None if was_measured() => return Err(NOT_RECORDED.into()),
+                _ => cell.absent.clone(),
+            });
+        }
+        for (at, (cell, value)) in old.cells.iter().zip(&run.run.values).enumerate() {
+            if *value != cell.absent && !is_dropped(&cell.metric) && !self.sources.contains(&Some(at)) {
+                recorded.unlisted.insert(cell.metric.clone());
+            }
+        }
+        run.run.values = values;
+        run.samples.retain(|row| !is_dropped(&row.metric));
+        run.thinned.retain(|row| !is_dropped(&row.metric));
+        run.requests.keep_charts(&new.request_charts);
+        recorded.demand = wanted;
+        run.recorded = Some(recorded);
+        self.renumber(&mut run);
+        Ok(run)
+    }
+
+    fn renumber(&self, run: &mut FinishedRun) {
+        let (point, seed) = (self.job.point as u32, self.job.seed);
+        run.run.point = point;
+        run.requests.place(point, seed);
+        macro_rules! renumber {
+            ($($table:ident),+) => { $(run.$table.iter_mut().for_each(|row| row.point = point);)+ };
+        }
+        renumber!(samples, thinned, spans, bars, bar_nodes, series, faults, violations, verdicts);
+        let commands = run.violations.iter_mut().map(|row| &mut row.command);
+        for command in commands.chain(run.verdicts.iter_mut().map(|row| &mut row.command)) {
+            *command = tables::replay_command(self.experiment, &self.experiment.points[self.job.point], seed);
+        }
+    }
+}

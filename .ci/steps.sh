@@ -547,6 +547,21 @@ step_tutorial() {
     fi
 }
 
+step thesis "the chapter of examples/thesis, and result folders in one LaTeX document"
+step_thesis() {
+    in_full "everything, because it needs LaTeX" || return 0
+    need_programs
+    need_debian pdflatex texlive-latex-recommended
+    need_debian pdftotext poppler-utils
+    make -C examples/thesis clean
+    make -C examples/thesis
+    if grep -E 'Warning|Overfull' examples/thesis/build/chapter.log; then
+        fail "LaTeX has warned of the chapter"
+    fi
+    make -C examples/thesis clean
+    tests/latex/check.sh "$seedbed"
+}
+
 step site "the manual with gallery, search and API references in target/site; its links, and its use in a browser"
 step_site() {
     need_programs

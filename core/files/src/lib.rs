@@ -10,6 +10,7 @@
 //! 1. `node.rs`: the state of a node, and its `step`.
 //! 2. `gateway/writing.rs`: how a chunk gets its copies.
 //! 3. `leader/repair.rs`: how lost copies are made again.
+//! 4. `chunking/mod.rs`: how a file is cut into chunks.
 //!
 //! `experiment/` has the probe, the raw tables and the workloads. `subject.rs` connects them with the protocol.
 //!

@@ -52,7 +52,7 @@ const SEARCH: Parameter =
 const BEFORE: Parameter =
     Parameter { name: "before", about: "The `time` of the last record of the page before.", ..SEARCH };
 const LIMIT: Parameter =
-    Parameter { name: "limit", about: "The most records, up to 10,000.", schema: natural, ..SEARCH };
+    Parameter { name: "limit", about: "Maximum number of records, up to 10,000.", schema: natural, ..SEARCH };
 const FROM: Parameter = Parameter { name: "from", about: "The first byte.", ..LIMIT };
 const WITH_KEY: Parameter = Parameter {
     name: "cluster_key",

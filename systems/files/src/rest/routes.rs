@@ -57,7 +57,7 @@ const TO: Parameter = Parameter { name: "to", about: "The new name.", ..PREFIX }
 const FOLDERS: Parameter =
     Parameter { name: "folders", about: "Whether a folder stands for its files.", schema: boolean, ..PREFIX };
 const LIMIT: Parameter =
-    Parameter { name: "limit", about: "The most names, up to 1000.", schema: natural, ..PREFIX };
+    Parameter { name: "limit", about: "Maximum number of names, up to 1000.", schema: natural, ..PREFIX };
 const SIZE: Parameter = Parameter { name: "size", about: "The size of the whole file.", ..LIMIT };
 const UPLOAD: Parameter = Parameter { name: "upload", about: "The upload that the body continues.", ..LIMIT };
 const OFFSET: Parameter = Parameter { name: "offset", about: "Where it continues it.", ..LIMIT };

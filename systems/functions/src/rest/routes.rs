@@ -20,11 +20,11 @@ const NAME: Parameter = Parameter { name: "name", place: Place::Path, about: "Th
 const FUEL: Parameter = Parameter {
     name: "fuel",
     place: Place::Query,
-    about: "The most instructions of a call.",
+    about: "Maximum number of instructions of a call.",
     schema: natural,
 };
 const TIME: Parameter = Parameter { name: "time_ms", about: "Its longest time.", ..FUEL };
-const MEMORY: Parameter = Parameter { name: "memory", about: "Its most bytes of memory.", ..FUEL };
+const MEMORY: Parameter = Parameter { name: "memory", about: "Its maximum memory, in bytes.", ..FUEL };
 const REPEATABLE: Parameter =
     Parameter { name: "repeatable", about: "Whether it may run twice.", schema: boolean, ..FUEL };
 

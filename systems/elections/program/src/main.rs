@@ -1,6 +1,5 @@
 //! A small Seedbed: the simulator with the elections and SWIM. It builds in a fraction of the time that the full build takes.
 
-use std::path::Path;
 use std::process::ExitCode;
 
 use seedbed_core_elections::{bully, raft, ring, swim};
@@ -8,14 +7,20 @@ use seedbed_framework::__private::REAL_COMMANDS;
 use seedbed_framework::scenarios::library::{Builtin, Library};
 use seedbed_loop_elections as _; // Only a crate that is named lends its optimised code.
 
+macro_rules! scenarios {
+    ($($name:literal)*) => {
+        &[$(Builtin { name: $name, text: include_str!(concat!("../../../../scenarios/", $name, ".toml")) },)*]
+    };
+}
+
 /// The built-in scenarios that need no other protocol, in the order of their names.
-const SCENARIOS: [&str; 6] = [
-    "election-partitions",
-    "election-raft-figure-16",
-    "election-raft-timeouts",
-    "quickstart",
-    "swim-lifeguard",
-    "template",
+const SCENARIOS: &[Builtin] = scenarios![
+    "election-partitions"
+    "election-raft-figure-16"
+    "election-raft-timeouts"
+    "quickstart"
+    "swim-lifeguard"
+    "template"
 ];
 
 const FULL_BUILD: &str = "`seedbed-elections` only simulates elections and SWIM. Give the same arguments to \
@@ -23,24 +28,13 @@ const FULL_BUILD: &str = "`seedbed-elections` only simulates elections and SWIM.
                           `cargo run --profile quick --` for the full build";
 
 fn main() -> ExitCode {
+    let library = Library { scenarios: SCENARIOS, clusters: &[], larger_program: FULL_BUILD };
     seedbed_framework::cli()
         .protocol::<raft::Raft>("raft")
         .protocol::<bully::Bully>("bully")
         .protocol::<ring::Ring>("ring")
         .protocol::<swim::Swim>("swim")
-        .register(|registry| registry.with_library(library()))
+        .register(|registry| registry.with_library(library))
         .lacking(REAL_COMMANDS)
         .run()
-}
-
-/// A package cannot include files from outside its folder. So the program reads its scenarios from the checkout that it was
-/// built from, and has none if that is gone.
-fn library() -> Library {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../scenarios");
-    let read = |name: &'static str| {
-        let text = std::fs::read_to_string(folder.join(name).with_extension("toml")).ok()?;
-        Some(Builtin { name, text: text.leak() })
-    };
-    let scenarios: Vec<Builtin> = SCENARIOS.into_iter().filter_map(read).collect();
-    Library { scenarios: scenarios.leak(), clusters: &[], larger_program: FULL_BUILD }
 }

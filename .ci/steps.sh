@@ -349,15 +349,16 @@ count_document_cases() {
         END { printf "%d cases of %d properties\n", cases, properties; exit cases < 10000 }'
 }
 
-step data "the tests that compare with published data in ../shared/data"
+step data "the tests that compare with published data in SEEDBED_TEST_DATA, by default ../shared/data"
 step_data() {
-    if [ -d ../shared/data ]; then
+    local folder=${SEEDBED_TEST_DATA:-../shared/data}
+    if [ -d "$folder" ]; then
         choose_tested_packages
         # The other ignored tests are child processes, which do nothing by themselves.
-        cargo test "${packages[@]}" --tests -- --ignored
+        SEEDBED_TEST_DATA=$(realpath "$folder") cargo test "${packages[@]}" --tests -- --ignored
     else
-        not_run "../shared/data is missing. Its tests are:"
-        git grep --after-context 1 '#\[ignore = .*shared/data' -- '*.rs' |
+        not_run "$folder is missing. SEEDBED_TEST_DATA can name another folder. Its tests are:"
+        git grep --after-context 1 '#\[ignore = .*SEEDBED_TEST_DATA' -- '*.rs' |
             sed -nE 's/^(.*\.rs)-.*fn (\w+).*/  \1: \2/p' >>"$scratch/not-run"
     fi
 }

@@ -37,9 +37,11 @@ fn hits(load: &Load, policy: Policy, capacity: u64) -> u64 {
 /// The OLTP trace of Megiddo and Modha (FAST 2003), with 1,000 pages. The figures are those of an independent simulation.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "reads public data")]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn hit_ratios_on_the_oltp_trace() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/data");
+    let folder =
+        std::env::var_os("SEEDBED_TEST_DATA").expect("SEEDBED_TEST_DATA names the folder of the public data");
+    let folder = std::path::Path::new(&folder);
     let (packed, mut load) = (std::fs::read(folder.join("cache/arc-OLTP.lis.zst")).unwrap(), Load::default());
     load.written.trace = Some(String::new());
     load.supply(&mut |_| {

@@ -156,8 +156,9 @@ fn each_node_has_draws_of_its_own() {
 
 /// The failure data of Los Alamos, which a clone alone does not have.
 fn lanl() -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/data");
-    let path = folder.join("failures/LA-UR-05-7318-failure-data-1996-2005.csv.xz");
+    let folder =
+        std::env::var_os("SEEDBED_TEST_DATA").expect("SEEDBED_TEST_DATA names the folder of the public data");
+    let path = Path::new(&folder).join("failures/LA-UR-05-7318-failure-data-1996-2005.csv.xz");
     let bytes = fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     let mut text = String::new();
     lzma_rust2::XzReader::new(bytes.as_slice(), false).read_to_string(&mut text).expect("packed by xz");
@@ -166,7 +167,7 @@ fn lanl() -> String {
 
 /// Nodes, outages and minutes down of some systems, counted apart with another program and another reader of CSV.
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn the_failures_of_los_alamos_are_read_as_published() {
     let text = lanl();
     for (system, node_count, outage_count, minutes) in [
@@ -189,7 +190,7 @@ fn the_failures_of_los_alamos_are_read_as_published() {
 }
 
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn a_trace_strikes_as_recorded() {
     let text = lanl();
     let trace = Trace::parse(&text, Some(20)).unwrap();

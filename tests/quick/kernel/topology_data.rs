@@ -12,10 +12,11 @@ fn own(name: &str) -> String {
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// A file of the public data beside the project, which a clone alone does not have.
+/// A file of the public data, which a clone alone does not have.
 fn shared(name: &str) -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/data");
-    let path = folder.join(name);
+    let folder =
+        std::env::var_os("SEEDBED_TEST_DATA").expect("SEEDBED_TEST_DATA names the folder of the public data");
+    let path = Path::new(&folder).join(name);
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
@@ -38,7 +39,7 @@ fn the_aws_matrix_has_its_regions_and_both_directions() {
 }
 
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn the_aws_matrix_is_the_published_one() {
     let matrix = Matrix::from_csv(&own("aws-one-way-ms.csv")).unwrap();
     let published = shared("latency/aws-latencies.csv");
@@ -73,7 +74,7 @@ fn the_ring_leads_the_shorter_way_round() {
 }
 
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn the_topology_zoo_is_read_as_published() {
     for (name, regions) in
         [("Abilene", 11), ("Cogentco", 186), ("Geant2012", 40), ("Nsfnet", 13), ("Sprint", 11)]
@@ -97,7 +98,7 @@ fn the_topology_zoo_is_read_as_published() {
 
 /// Computed apart: haversine distances, shortest ways by hand-written Dijkstra over the published links.
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn published_maps_give_known_latencies() {
     let abilene = zoo("Abilene");
     let near = |matrix: &Matrix, from, to, ms: f64| {

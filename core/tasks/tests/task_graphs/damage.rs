@@ -74,7 +74,7 @@ fn survive(name: &str, original: &[u8], read: impl Fn(&str) -> Result<Option<Tas
 }
 
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn damaged_workflows() {
     for name in [
         "workflows/epigenomics-chameleon-hep-1seq-100k-001.json",
@@ -87,7 +87,7 @@ fn damaged_workflows() {
 }
 
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn damaged_standard_graphs() {
     for (name, text) in standard::files().iter().step_by(60) {
         survive(name, text.as_bytes(), |text| import::stg(text, Duration::from_secs(1)).map(Some));
@@ -95,7 +95,7 @@ fn damaged_standard_graphs() {
 }
 
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn damaged_logs() {
     let name = "swf/hpc2n-excerpt.swf.xz";
     let original = shared(name);

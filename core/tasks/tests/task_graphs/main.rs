@@ -11,11 +11,12 @@ use std::fs;
 use std::io::Read;
 use std::path::Path;
 
-/// The contents of a file of the public data beside the project, which a clone alone does not have; unpacked, if it is
+/// The contents of a file of the public data, which a clone alone does not have; unpacked, if it is
 /// packed as `.xz`.
 fn shared(name: &str) -> Vec<u8> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/data");
-    let path = folder.join(name);
+    let folder =
+        std::env::var_os("SEEDBED_TEST_DATA").expect("SEEDBED_TEST_DATA names the folder of the public data");
+    let path = Path::new(&folder).join(name);
     let bytes = fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     if !name.ends_with(".xz") {
         return bytes;

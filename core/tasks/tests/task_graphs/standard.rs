@@ -55,7 +55,7 @@ fn optima(processors: usize) -> BTreeMap<String, u64> {
 }
 
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn the_graphs_are_read_as_published() {
     let graphs = graphs();
     let graph = &graphs["50/rand0065.stg"];
@@ -68,7 +68,7 @@ fn the_graphs_are_read_as_published() {
 }
 
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn no_policy_beats_the_optimum_and_greedy_lists_obey_graham() {
     let graphs = graphs();
     // How much longer than the optimum lists by b-level are, on average, in per cent.

@@ -46,7 +46,7 @@ const PUBLISHED: [Published; 3] = [
 ];
 
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn workflows_are_read_as_published_and_can_be_scheduled() {
     for published in PUBLISHED {
         let file = published.file;
@@ -81,7 +81,7 @@ fn workflows_are_read_as_published_and_can_be_scheduled() {
 
 /// Counted apart with grep.
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn other_formats_are_read_as_published() {
     for (file, tasks, edges) in
         [("dslab-cybershake-100.xml", 100, 192), ("dslab-daggen-100-0.5-0.9-0.10-2.dot", 102, 142)]
@@ -94,7 +94,7 @@ fn other_formats_are_read_as_published() {
 
 /// Counted apart with awk: 3,170 lines of a job, of which 3,145 tell the run time.
 #[test]
-#[ignore = "needs the public data in ../shared/data, which a clone alone does not have"]
+#[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn a_log_is_read_as_published() {
     let bytes = shared("swf/hpc2n-excerpt.swf.xz");
     let arrivals = import::swf(&text(bytes)).unwrap();

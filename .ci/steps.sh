@@ -20,6 +20,19 @@ step_layers() {
     for crate in tasks elections documents files; do
         same_features "-p seedbed-core-$crate -p seedbed-system-$crate" --workspace Cargo.toml
     done
+    quick_undoes_release
+}
+
+# The profile `quick` inherits each line of `release` that it does not override, and would then optimise that crate.
+quick_undoes_release() {
+    python3 -c '
+import sys, tomllib
+with open("Cargo.toml", "rb") as file:
+    profiles = tomllib.load(file)["profile"]
+release, quick = (profiles[name]["package"] for name in ("release", "quick"))
+unoptimised = {crate for crate, keys in quick.items() if keys.get("opt-level") == 0}
+sys.exit(" ".join(sorted(unoptimised ^ release.keys())) or 0)' ||
+        fail "in Cargo.toml, [profile.quick.package] must set opt-level = 0 for exactly the crates of [profile.release.package]"
 }
 
 # forbid PATTERN MESSAGE SELECTION...: fails if a dependency of these packages matches.

@@ -190,6 +190,38 @@ step_release() {
     in_full "optimising the libraries below the test of digests" || true
     optimised_cargo test | tee "$scratch/golden"
     grep -q 'test result: ok. [1-9]' "$scratch/golden" || fail "no test of digests has run"
+    [ "$profile" = debug ] || loops_exist_once
+}
+
+# Rust does not promise that a crate uses the event loop that seedbed-loop-NAME has compiled: see execution/event_loop.rs in the runner.
+loops_exist_once() {
+    need_programs
+    local core crate
+    cargo build --release -p seedbed --message-format json-render-diagnostics >"$scratch/artifacts"
+    loops_in "$seedbed" >"$scratch/linked-loops"
+    for core in tasks elections documents files; do
+        loops_of_crate "seedbed_loop_$core" >"$scratch/loops"
+        [ -s "$scratch/loops" ] || fail "seedbed-loop-$core compiles no event loop"
+        if grep -vxFf "$scratch/linked-loops" "$scratch/loops"; then
+            fail "the command seedbed does not use an event loop of seedbed-loop-$core"
+        fi
+    done
+    # These crates register the four cores, and have no protocol of their own.
+    for crate in seedbed_system_{tasks,elections,documents,files} seedbed_scenarios seedbed; do
+        loops_of_crate "$crate" >"$scratch/loops"
+        [ ! -s "$scratch/loops" ] || fail "the crate $crate compiles an event loop a second time"
+    done
+}
+
+loops_of_crate() {
+    local file
+    file=$(grep -oP "[^\"]+/lib$1(-\w+)?\.rlib" "$scratch/artifacts") || fail "cargo has not built the crate $1"
+    loops_in "$file"
+}
+
+# loops_in FILE: the instances of `Run::until` that the file defines. The symbol of each also depends on the crate that has compiled it.
+loops_in() {
+    nm --defined-only --quiet "$1" | awk '$2 ~ /^[Tt]$/ && $3 ~ /seedbed_runner.*3run.*Run.*5until/ && $3 !~ /closure|^_RNC/ { print $3 }'
 }
 
 background_step scenarios "every built-in scenario, small; release and debug builds write the same bytes"

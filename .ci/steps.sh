@@ -141,8 +141,9 @@ lint_python_of_servers() {
         --ignore-missing-imports --allow-subclassing-any --allow-untyped-decorators "${all[@]}"
 }
 
-background_step lint "format, clippy, and the licences and notices of dependencies"
+background_step lint "format, clippy, the wording of comments, and the licences and notices of dependencies"
 step_lint() {
+    lint_comments
     need_conda deny cargo-deny=0.19.0
     "$tools/deny/bin/cargo-deny" --locked --workspace check licenses bans sources
     .ci/notices --check
@@ -153,6 +154,13 @@ step_lint() {
     "${clippy_of_workspace[@]}" --all-targets
     "${clippy_of_workspace[@]}" --test digests
     "${clippy_of_simulator[@]}"
+}
+
+lint_comments() {
+    local code=0
+    git --no-pager grep --untracked -niP '(^|\s)//.*\b(so many|(?<!\bat )the most)\b' -- '*.rs' ':!tests/released' || code=$?
+    [ $code != 0 ] || fail "in these comments, write 'N' for 'so many', and 'maximum' or another word for 'the most'"
+    [ $code = 1 ] || fail "git could not search the comments"
 }
 
 background_step released "programs that were written against a release still compile"

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use seedbed_contract::frame::{self, Header, KIND_MESSAGE};
 use seedbed_contract::settings;
 use seedbed_contract::{Lane, Life, NodeId};
+use seedbed_runtime::__private::raise_file_limit;
 use seedbed_runtime::Limits;
 use seedbed_runtime::identity::{Member, Roster, SecretKey};
 use seedbed_runtime::link::fault_injection::{Cuts, FaultyLink};
@@ -102,6 +103,8 @@ pub(crate) fn limits() -> Limits {
 }
 
 pub(crate) fn config(me: u32) -> Config {
+    // On many cores, the tests together need more than the 256 open files that macOS allows by default.
+    raise_file_limit();
     Config {
         me: NodeId(me),
         life: Life(0),

@@ -22,6 +22,7 @@ mod judge;
 #[cfg(feature = "real")]
 mod keys;
 mod library;
+mod metric_names;
 mod no_effect;
 mod pieces;
 mod portable;

@@ -194,19 +194,3 @@ fn a_log_is_replayed_on_any_number_of_machines() {
         }
     }
 }
-
-/// A custom policy that declares one of these names is refused, so a new metric belongs in `replaceable_metrics`.
-#[test]
-fn the_main_list_of_metrics_does_not_grow() {
-    use seedbed::contract::Subject;
-    use seedbed::scheduler::cluster::Cluster;
-
-    const RELEASED: &str = "submitted validated failed_tasks cancelled open makespan_s throughput wait_s response_s slowdown late \
-        jain utilisation utilisation_now workers_now wasted jobs_per_task jobs_with_checks_per_task jobs_formula spot_checks \
-        error_rate error_formula blacklisted blacklisted_falsely time_to_blacklist_s workers_lost recovery_s messages_per_task \
-        workflow_makespan_s slr speedup efficiency workflows_failed";
-    let replaceable = Cluster::replaceable_metrics();
-    let names = Cluster::metrics().into_iter().map(|metric| metric.name);
-    let main: Vec<_> = names.filter(|name| !replaceable.contains(name)).collect();
-    assert_eq!(main, RELEASED.split(' ').collect::<Vec<_>>());
-}

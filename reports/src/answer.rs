@@ -20,7 +20,7 @@ use crate::stats::{Interval, PAIRS_MIN};
 use crate::terms::Terms;
 use crate::{Error, Result, charted, ranking, tables};
 
-/// The most figures in a part of an answer.
+/// The maximum number of figures in a part of an answer.
 const FIGURES_MAX: usize = 50;
 /// The maximum number of charted figures that get files of their own.
 const CHARTED_NUMBERS_MAX: usize = 200;

@@ -5,7 +5,7 @@ use seedbed_sort::ordered::OrderedSet;
 use crate::rows::Check;
 use crate::{CheckRole, CheckVerdict, Verdicts};
 
-/// So many values of one key are listed.
+/// The maximum number of values of one key that are listed.
 const VALUES_MAX: usize = 3;
 
 /// How the name of a known flaw ends if some run showed it, and if none did.

@@ -61,7 +61,7 @@ pub(crate) fn withheld(bound: Option<f64>) -> String {
     text + MARK
 }
 
-/// Whether so many of all values are censored that their mean says too little.
+/// Whether the censored values are too large a share for a mean to say enough.
 pub(crate) fn is_much(censored: usize, all: usize) -> bool {
     censored > 0 && censored * MUCH_ONE_IN >= all
 }

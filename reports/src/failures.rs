@@ -7,9 +7,9 @@ use crate::formula::Unit;
 use crate::requests::{FAILED, RequestCount, RequestTables};
 use crate::rows::{Column, Run, Value};
 
-/// Failures matter from one in so many commands on, as censored values do.
+/// Failures matter from one in N commands on, as censored values do.
 const MANY_ONE_IN: u64 = 100;
-/// So many failures are still a few, unless there are hardly more commands.
+/// Up to N failures are still a few, unless there are hardly more commands.
 const FEW: u64 = 3;
 const FEW_ONE_IN: u64 = 10;
 

@@ -132,7 +132,7 @@ impl Grid {
     }
 }
 
-/// Lines of at most so many characters, broken at spaces.
+/// Lines of at most `width` characters, broken at spaces.
 pub(crate) fn wrapped(text: &str, width: usize) -> String {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {

@@ -10,9 +10,9 @@ use crate::rows::{Chart, ChartKind, Column, Role, Run, Statistic, Value};
 use crate::scale::{Scale, shown_unit, split_unit};
 use crate::summary::Summary;
 
-/// The most metrics in the table, apart from [`FAILED`].
+/// The maximum number of metrics in the table, apart from [`FAILED`].
 pub(crate) const HEADLINES_MAX: usize = 5;
-/// A terminal adds other metrics to those that a scenario asks for until it has so many.
+/// A terminal adds other metrics to those that a scenario asks for until it has this number.
 const TERMINAL_MIN: usize = 3;
 /// The number of failed commands.
 const FAILED: &str = "failed";

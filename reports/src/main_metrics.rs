@@ -6,7 +6,7 @@ use crate::rows::{About, Column, Section};
 const KEY: &str = "main metrics";
 const SEPARATOR: &str = ", ";
 
-/// The row of `about.csv` that names them, the most important one first.
+/// The row of `about.csv` that names them, in descending importance.
 #[must_use]
 pub fn main_metrics_row(names: &[&str]) -> About {
     About { section: Section::Head, key: KEY.into(), value: names.join(SEPARATOR) }

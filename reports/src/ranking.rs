@@ -7,7 +7,7 @@ use crate::rows::Run;
 use crate::stats::{Evidence, Standing, mean};
 use crate::terms::Terms;
 
-/// The most names in a sentence.
+/// The maximum number of names in a sentence.
 const NAMES_MAX: usize = 6;
 
 /// The first place of a ranking.

@@ -325,13 +325,13 @@ pub struct Link {
 row!(Link, "overlay_links.csv", "point", "seed", "node", "neighbour");
 
 impl Link {
-    /// The most nodes of an overlay that a report draws.
+    /// The maximum number of nodes of an overlay that a report draws.
     pub const NODES_MAX: usize = 300;
-    /// The most links of such an overlay.
+    /// The maximum number of links of such an overlay.
     pub const LINKS_MAX: usize = 3_000;
 }
 
-/// How many nodes of an overlay have so many neighbours (`overlay_degrees.csv`).
+/// The number of nodes of an overlay with one degree (`overlay_degrees.csv`).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[allow(missing_docs)]
 pub struct Degree {
@@ -343,7 +343,7 @@ pub struct Degree {
 row!(Degree, "overlay_degrees.csv", "point", "seed", "degree", "nodes");
 
 impl Degree {
-    /// The most overlays of an experiment that a report draws.
+    /// The maximum number of overlays of an experiment that a report draws.
     pub const OVERLAYS_MAX: usize = 8;
 }
 

@@ -153,7 +153,7 @@ impl RunValues {
         Some((1.0 - share) * self.finished.mean().unwrap_or(open) + share * open)
     }
 
-    /// A quantile if all censored values went on for so much longer.
+    /// A quantile if all censored values went on for a given time longer.
     pub(crate) fn quantile_after(&self, more: f64, share: f64) -> Option<f64> {
         let later = self.censored.weighted().map(|(so_far, weight)| (so_far + more, weight));
         let mut all: Vec<(f64, u32)> = self.finished.weighted().chain(later).collect();

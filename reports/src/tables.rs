@@ -133,7 +133,7 @@ fn median(pool: &Pool, censored: Censored) -> String {
     censored.marked(format!("{figure} median{share}"))
 }
 
-/// A cell of any other metric, at a point with so many runs.
+/// A cell of any other metric, at a point with this number of runs.
 fn mean(row: &Summary, runs: usize, censored: Censored) -> String {
     let Some(mean) = row.mean else { return censored.marked("–".into()) };
     // A metric that is undefined in some runs describes the others.
@@ -147,7 +147,7 @@ fn lower_bound(pool: &Pool, statistic: Statistic) -> String {
         .map_or_else(|| "–".into(), |bound| censored::at_least(&measured(bound, None)))
 }
 
-/// What the intervals of a table are with so many runs per point.
+/// What the intervals of a table are with this number of runs per point.
 fn intervals(runs: usize, is_sampled: bool, has_quantiles: bool, medium: Medium) -> String {
     let unless = if has_quantiles { " where no other statistic is named" } else { "" };
     let mean =

@@ -33,7 +33,7 @@ pub struct Thinned {
 row!(Thinned, "thinned.csv", "point", "seed", "metric", "censored", "values", "step", "mean", "sd");
 
 impl Thinned {
-    /// For how many values each of so many rows stands. `None` if it does not describe them, because a table was edited.
+    /// For how many values each of these rows stands. `None` if it does not describe them, because a table was edited.
     pub(crate) fn weights(&self, rows: usize) -> Option<Vec<u32>> {
         let count = self.values as usize;
         let step = self.step as usize;

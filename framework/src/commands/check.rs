@@ -69,7 +69,7 @@ pub(super) fn warn(experiment: &Experiment) -> anyhow::Result<()> {
     demand_memory(experiment, 1)
 }
 
-/// Refuses an experiment that cannot fit the memory, and warns if it may not fit on so many threads.
+/// Refuses an experiment that cannot fit the memory, and warns if it may not fit on this number of threads.
 pub(super) fn demand_memory(experiment: &Experiment, threads: usize) -> anyhow::Result<()> {
     match check_memory(experiment, threads) {
         Err(problem) => anyhow::bail!("{}: {problem}", experiment.path.display()),

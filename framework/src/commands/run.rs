@@ -77,7 +77,7 @@ pub struct Run {
     strict: bool,
 }
 
-/// The most runs at once: more threads than any machine has cores only cost memory.
+/// The maximum number of runs at once: more threads than any machine has cores only cost memory.
 pub const JOBS_MAX: i64 = 1024;
 
 /// The engine that runs a scenario.

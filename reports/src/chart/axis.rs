@@ -47,7 +47,7 @@ pub(super) enum Zero {
 const TICKS_WANTED: f64 = 6.0;
 /// The share of a logarithmic axis that may be empty at one end, so that it ends at a tick.
 const EMPTY_MAX: f64 = 1.0 / 6.0;
-/// A value beyond a limit is placed at most so many lengths of the axis away.
+/// A value beyond a limit is placed at most N lengths of the axis away.
 const BEYOND_MAX: f64 = 1_000.0;
 /// An axis over more swept values than this has round ticks instead of these values.
 const LEVEL_TICKS_MAX: usize = 10;

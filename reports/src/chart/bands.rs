@@ -24,17 +24,17 @@ use crate::stats::Pool;
 
 /// Categories for which there is room.
 const LEVELS_MAX: usize = 60;
-/// The most boxes or bars of several series in one frame, and the same if there are more than [`FEW_SERIES`].
+/// The maximum number of boxes or bars of several series in one frame, and the same if there are more than [`FEW_SERIES`].
 const CELLS_MAX: usize = 24;
 const CELLS_OF_MANY_SERIES_MAX: usize = 12;
 const FEW_SERIES: usize = 3;
-/// The most rows that fit on a page.
+/// The maximum number of rows that fit on a page.
 const ROWS_MAX: usize = 45;
 /// About as much of a sheet's width goes to the axis of upright bars.
 const AXIS_WIDTH: f64 = 65.0;
 /// The share of its band that the cells of a category fill.
 const BAND_FILL: f64 = 0.86;
-/// The least room for an upright box or bar, and the most that one takes.
+/// The least room for an upright box or bar, and the maximum that one takes.
 const CELL_MIN: f64 = 14.0;
 const CELL_MAX: f64 = 90.0;
 

@@ -13,7 +13,7 @@ use crate::stats::{Evidence, Interval, Standing};
 
 /// With more series than this, one sentence speaks of all of them.
 const SERIES_SPOKEN_MAX: usize = 4;
-/// The most lower bounds that a sentence names.
+/// The maximum number of lower bounds that a sentence names.
 const BOUNDS_SPOKEN_MAX: usize = 4;
 
 /// A chart in words.

@@ -527,7 +527,7 @@ pub(super) fn wrap(text: &str, size: f64, width: f64, lines_max: usize) -> Vec<S
     lines.into_iter().map(|line| shorten(&line, size, width)).collect()
 }
 
-/// The lines of a text if none must be cut, and there are at most so many.
+/// The lines of a text if none must be cut, and there are at most `lines_max`.
 fn whole_lines(text: &str, size: f64, width: f64, lines_max: usize) -> Option<Vec<String>> {
     let lines = wrap(text, size, width, usize::MAX);
     let is_whole = |line: &String| text_width(line, size, false) <= width && !line.ends_with('…');

@@ -14,7 +14,7 @@ use crate::rows::{Degree, Link};
 use layout::Layout;
 use seedbed_sort::ordered::OrderedMap;
 
-/// The nodes of a graph with at most so many show their names.
+/// The nodes of a graph with at most N nodes show their names.
 const NAMED_MAX: usize = 30;
 const NAME_WIDTH_MAX: f64 = 90.0;
 /// The height of a graph on a screen.

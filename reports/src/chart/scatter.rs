@@ -105,7 +105,7 @@ struct Stop<'e> {
 pub(super) fn lines(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     let groups = plot.groups();
     let bounds = plot.bounds();
-    // Lines run along the key with the most values. The other keys that vary have a line for each of their values.
+    // Lines run along the key with most values. The other keys that vary have a line for each of their values.
     let mut keys = plot.pooled();
     keys.cold_sort_by_key(|key| plot.data.by_key(key, &plot.selected).len());
     let along_key = keys.pop().unwrap_or_default();

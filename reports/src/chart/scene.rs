@@ -117,7 +117,7 @@ impl Scene {
     }
 
     /// A line whose dashes and gaps alternate over the given lengths; solid without any, and if there would be
-    /// so many that nobody could see them.
+    /// too many for anybody to see them.
     pub(crate) fn line(&mut self, points: &[Point], width: f64, ink: Ink, dashes: &[f64]) {
         let rhythm: f64 = dashes.iter().sum();
         let is_solid = dashes.is_empty() || length(points) > rhythm * DASHES_MAX;

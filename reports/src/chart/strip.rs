@@ -11,7 +11,7 @@ use super::timeline::{Across, Field, NAMES_SHARE, fault_edge};
 use crate::rows::Fault;
 use seedbed_sort::ColdSort;
 
-/// The most rows of faults that show their whole names, and of faults by their kinds.
+/// The maximum number of rows of faults that show their whole names, and of faults by their kinds.
 const NAMED_ROWS_MAX: usize = 3;
 const KIND_ROWS_MAX: usize = 5;
 const ROW: f64 = 15.0;

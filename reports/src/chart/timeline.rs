@@ -14,7 +14,7 @@ use seedbed_sort::ColdSort;
 use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 
 const PANELS_MAX: usize = 4;
-/// The most lanes and spans of all panels together.
+/// The maximum number of lanes and spans of all panels together.
 const LANES_MAX: usize = 240;
 const SPANS_MAX: usize = 20_000;
 pub(super) const FAULTS_MAX: usize = 200;

@@ -6,9 +6,9 @@ use crate::grid::terminal_line;
 use crate::{CheckRole, CheckVerdict, Experiment, Role, Run, Value, Verdicts, Violation};
 
 const VIOLATIONS_MAX: usize = 3;
-/// Up to so many named checks that came out as they should have a line each.
+/// Up to N named checks that came out as they should have a line each.
 const OWN_LINES_MAX: usize = 4;
-/// Up to so many checks that were not exercised are listed. The page lists all.
+/// Up to N checks that were not exercised are listed. The page lists all.
 const NAMES_MAX: usize = 5;
 
 /// The named checks, the other safety checks, and how many came to each result.

@@ -11,7 +11,7 @@ use crate::rows::{Chart, ChartKind, Column, Role, Run};
 use crate::samples::Samples;
 use crate::scale::split_unit;
 
-/// So many charts are drawn; the rest is in the tables.
+/// The maximum number of charts; the rest is in the tables.
 pub(super) const CHARTS_MAX: usize = 60;
 /// The key that tells the sides apart.
 const SIDE: &str = "side";

@@ -18,7 +18,7 @@ use seedbed_sort::ColdSort;
 use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 use std::path::Path;
 
-/// The most folders that are compared at once: each is a column of the tables and a letter.
+/// The maximum number of folders that are compared at once: each is a column of the tables and a letter.
 const FOLDERS_MAX: usize = 12;
 
 /// Two experiments or more, and how far each is from the first.

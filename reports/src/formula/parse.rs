@@ -18,7 +18,7 @@ const DEPTH_MAX: usize = 50;
 pub(super) trait Vocabulary {
     type Number;
 
-    /// The most numbers and names in a formula.
+    /// The maximum number of numbers and names in a formula.
     const TERMS_MAX: usize;
     /// Whether `7 % -2` is refused. Otherwise it is seven percent minus two.
     const REFUSES_AMBIGUOUS_PERCENT: bool;

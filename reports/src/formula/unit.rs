@@ -50,7 +50,7 @@ impl Unit {
         if dimension == Dimension::Rate { 8.0 } else { 1.0 }
     }
 
-    /// The unit that is so many times as large.
+    /// The unit that is `times` as large.
     pub(crate) fn multiple(&self, name: &str, times: f64) -> Unit {
         Unit { name: name.into(), factor: self.factor * times, ..*self }
     }

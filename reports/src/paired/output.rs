@@ -39,7 +39,7 @@ const COLUMNS: [&str; 21] = [
     "violated_runs",
 ];
 
-/// The most rows that a terminal, a page and a sheet of paper all show.
+/// The maximum number of rows that a terminal, a page and a sheet of paper all show.
 const ROWS_MAX: usize = 40;
 const NO_VALUE: &str = "–";
 

@@ -8,7 +8,7 @@ use seedbed_sort::ColdSort;
 use super::{RequestMark, RequestResult, TimedRequest, window};
 use crate::rows::Chart;
 
-/// The most marks of successful requests, and of all others.
+/// The maximum number of marks of successful requests, and of all others.
 pub(super) const MARKS_MAX: usize = 1_500;
 /// The finest grid, whose cells are smaller than a mark.
 const COLUMNS: usize = 256;

@@ -1,6 +1,6 @@
 //! Confidence intervals of quantiles, by the ranks between which the true value lies.
 //!
-//! Of independent values, so many lie below the true quantile as a binomial distribution says. That gives exact
+//! The number of independent values below the true quantile is binomial. That gives exact
 //! intervals from order statistics (David and Nagaraja, "Order Statistics", 2003, section 7.1). Where no value lies
 //! far enough out, the interval is open: of 30 values, none is a bound for the 99th percentile.
 //!
@@ -35,7 +35,7 @@ pub(super) fn order_statistics(n: usize, p: f64) -> [Option<usize>; 2] {
     [Some(low).filter(|low| *low > 0), Some(high).filter(|high| *high <= n)]
 }
 
-/// The shares of values between which the share `p` lies, if each run has so many values, and so many of them at most
+/// The shares of values between which the share `p` lies, given the number of values in each run, and the number of them at most
 /// at the quantile. At least two runs.
 pub(super) fn shares(runs: &[(usize, usize)], p: f64) -> [f64; 2] {
     let count = runs.len() as f64;

@@ -6,7 +6,7 @@ use seedbed_reports::*;
 
 const SEEDS: u64 = 8;
 
-/// The tasks of each run: so many finished ones that take `time` on average, and the ages of those that are open at the end.
+/// The tasks of each run: a number of finished ones that take `time` on average, and the ages of those that are open at the end.
 struct Policy {
     name: &'static str,
     finished: usize,

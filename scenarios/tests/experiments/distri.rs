@@ -7,7 +7,7 @@ use seedbed_scenarios::run::{Experiment, Options, Registry, Request, run_all};
 
 type Numbers = BTreeMap<&'static str, f64>;
 
-/// What so many servers and clients come to, with three seeds.
+/// What these numbers of servers and clients come to, with three seeds.
 fn runs(name: &str, servers: u32, clients: u32, more: &str) -> Vec<Numbers> {
     let text = format!(
         "protocol = \"distri\"\nrun.duration = \"10min\"\ncluster.nodes = {}\n\

@@ -5,7 +5,7 @@ use std::path::Path;
 use seedbed_core::contract::Findings;
 use seedbed_scenarios::run::{Experiment, Options, Registry, Request};
 
-/// What a scenario comes to with each of so many seeds.
+/// What a scenario comes to with each of this number of seeds.
 fn runs(name: &str, seeds: u64, text: &str) -> Vec<Findings> {
     let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("districloud {name}.toml"));
     std::fs::write(&path, text).expect("a file of the test");

@@ -50,7 +50,7 @@ pub(in crate::commands) struct Hunt {
     out: PathBuf,
 }
 
-/// The most points of a sweep that one hunt goes through.
+/// The maximum number of points of a sweep that one hunt goes through.
 const POINTS_MAX: usize = 64;
 
 impl Hunt {

@@ -9,7 +9,7 @@ use seedbed_sort::ColdSort;
 use seedbed_sort::ordered::OrderedMap;
 
 const HATCHED_MAX: usize = 4_000;
-/// A bar that would not widen what is drawn by so much is not drawn again.
+/// A bar that would not widen what is drawn by this amount is not drawn again.
 const SEEN: f64 = 0.1;
 
 /// A bar over neighbouring lanes of a node.

@@ -180,7 +180,7 @@ fn is_down(fault: &Fault) -> bool {
     ["crash", "pause"].contains(&fault.kind.as_str())
 }
 
-/// What is drawn in which colour: what takes the most time has its own.
+/// What is drawn in which colour: what takes longest has its own.
 struct Groups<'e> {
     named: Vec<(&'e str, Ink)>,
     others: usize,

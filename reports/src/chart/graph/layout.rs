@@ -10,7 +10,7 @@ const SCALING_ROUNDS: usize = 60;
 const STRESS_ROUNDS: usize = 80;
 /// The angle between two seeds of a sunflower, which spreads any number of points evenly.
 const GOLDEN_ANGLE: f64 = 2.399_963_229_728_653;
-/// Nodes with the same neighbours begin so many hops apart, because nothing would part them otherwise.
+/// Nodes with the same neighbours begin N hops apart, because nothing would part them otherwise.
 const NUDGE: f64 = 0.05;
 /// Nodes of different components are placed as if this share of the diameter, and one more hop, lay between them.
 const APART: f64 = 0.7;

@@ -14,7 +14,7 @@ use crate::experiment::{Experiment, Point, charts};
 use crate::plan::metrics::EVERY_RUN;
 use crate::scenario::Rule;
 
-/// Up to so many checks are named. More are counted.
+/// Up to N checks are named. More are counted.
 const CHECKS_NAMED_MAX: usize = 3;
 const BYTES: &str = "B";
 

@@ -13,7 +13,7 @@ use crate::registry::programs;
 use crate::registry::summaries::Summary;
 use crate::scenario::{Arrivals, Scenario, Workload};
 
-/// The most ways of reading one file that its line names.
+/// The maximum number of ways of reading one file that its line names.
 const WAYS_MAX: usize = 4;
 
 /// One line for each file, and a warning for each trace that is cut short.
@@ -109,7 +109,7 @@ fn ways<'e>(
 }
 
 impl Way<'_> {
-    /// Adds a run whose workloads have sent so many commands.
+    /// Adds a run whose workloads have sent these numbers of commands.
     fn add(&mut self, name: &str, used: &RowsUsed, scenario: &Scenario, sent: &[u64]) {
         let rows = self.reading.rows;
         let workloads = scenario.workload.iter().zip(sent.iter().copied());
@@ -178,7 +178,7 @@ impl Way<'_> {
     }
 }
 
-/// What may have stopped a workload after so many commands.
+/// What may have stopped a workload after `sent` commands.
 fn limit(workload: &Workload, sent: u64) -> &'static str {
     match workload.stop {
         _ if sent >= workload.count => "`workload.count`",

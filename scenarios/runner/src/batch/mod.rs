@@ -52,7 +52,7 @@ use crate::plan::metrics::{Column, NOT_EXERCISED, UNCOUNTED};
 use crate::registry::mixed::Mix;
 use crate::scenario::Rule;
 
-/// The most values of one metric that are kept of one run. Fewer,
+/// The maximum number of values of one metric that are kept of one run. Fewer,
 /// where all runs together would come to more than the second number.
 const SAMPLES_MAX: usize = 10_000;
 const SAMPLES_ALL_MAX: usize = 8_000_000;

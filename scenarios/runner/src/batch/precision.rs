@@ -35,7 +35,7 @@ enum Width {
 
 /// The fewest seeds: with fewer, an interval can be narrow by chance.
 const SEEDS_FIRST: u64 = 30;
-/// A metric that has had one value with so many seeds is taken for constant. Without a limit, a true constant would never end.
+/// A metric that has had one value with N seeds is taken for constant. Without a limit, a true constant would never end.
 const SEEDS_CONSTANT: usize = 1_000;
 
 impl FromStr for Precision {
@@ -67,7 +67,7 @@ impl FromStr for Precision {
 }
 
 impl Precision {
-    /// The number of seeds of the first round, if the scenario asks for so many.
+    /// The number of seeds of the first round, if the scenario asks for this number.
     #[must_use]
     pub fn first(seeds: u64) -> u64 {
         seeds.max(SEEDS_FIRST)
@@ -110,7 +110,7 @@ impl Precision {
         Some(if high == low { 0.0 } else { (high - low) / 2.0 / most })
     }
 
-    /// The number of seeds of the first round that is not over, if there are runs of so many.
+    /// The number of seeds of the first round that is not over, if this number of seeds has runs.
     #[must_use]
     pub fn round(seeds: u64, done: u64) -> u64 {
         let rounds = std::iter::successors(Some(Self::first(seeds)), |seeds| Some(Self::next(*seeds)));
@@ -159,7 +159,7 @@ impl Width {
 /// What to tell after a round of `--until`: what equal values prove, and how far the end is if it is far.
 #[must_use]
 pub fn precision_remarks(precision: &Precision, runs: &Runs, experiment: &Experiment) -> Vec<String> {
-    /// An interval that is so many times too wide takes many more rounds.
+    /// An interval that is N times too wide takes many more rounds.
     const EXCESS_FAR: f64 = 3.0;
 
     let points = runs.values(experiment, &precision.metric);

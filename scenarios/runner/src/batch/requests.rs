@@ -10,7 +10,7 @@ use crate::common::monitor::RequestDetail;
 use crate::experiment::{Experiment, Point};
 use crate::scenario::ChartSpec;
 
-/// The report's own chart chooses among so many points, which are spread evenly over the sweep.
+/// The report's own chart chooses among at most N points, which are spread evenly over the sweep.
 const POINTS_MAX: usize = 64;
 
 /// Like timelines, these charts show the first run of a point.

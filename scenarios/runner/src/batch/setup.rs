@@ -11,7 +11,7 @@ use crate::common::engine::Engine;
 use crate::experiment::{Experiment, Point};
 use crate::scenario::{ClassSpec, Fault, Scenario};
 
-/// The most values of one key that are listed.
+/// The maximum number of values of one key that are listed.
 const VALUES_MAX: usize = 8;
 /// The longest value that is told whole, in characters.
 const VALUE_MAX: usize = 200;

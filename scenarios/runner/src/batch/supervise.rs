@@ -26,12 +26,12 @@ use crate::experiment::Point;
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How long a step may compute or be blocked, unless `run.step_limit` says it. Most take microseconds.
 const STEP_TIME_MAX: Duration = Duration::from_millis(if cfg!(test) { 500 } else { 10_000 });
-/// A guest ends its own step at `run.step_limit`, and can tell the line. It gets so much longer to do that.
+/// A guest ends its own step at `run.step_limit`, and can tell the line. It gets this extra time to do that.
 const GUEST_GRACE: Duration = Duration::from_secs(2);
-/// The time for the repetition that finds the input of a step that does not return: at least this, and that of so many steps.
+/// The time for the repetition that finds the input of a step that does not return: at least this, and that of N steps.
 const RETRACE_TIME_MIN: Duration = Duration::from_secs(60);
 const RETRACE_STEPS: u32 = 6;
-/// A step is starved if the real time is so many times its limit, and at least [`REAL_TIME_MAX`].
+/// A step is starved if the real time is N times its limit, and at least [`REAL_TIME_MAX`].
 const STARVED_FACTOR: u32 = 60;
 /// The longest input that is told, in bytes.
 const INPUT_MAX: usize = 500;

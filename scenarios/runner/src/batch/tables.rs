@@ -22,7 +22,7 @@ use crate::experiment::{Experiment, Point, charts, server_figures};
 use crate::plan::metrics::{self, Column};
 use crate::scenario::ChartSpec;
 
-/// The most violations that are listed; all are counted.
+/// The maximum number of violations that are listed; all are counted.
 const VIOLATIONS_MAX: usize = 1_000;
 
 pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> JudgedResults {

@@ -52,7 +52,7 @@ impl FinishedRun {
         samples.into_values().flatten().next().map(|(_, values)| values).unwrap_or_default()
     }
 
-    /// Keeps at most so many rows of each metric.
+    /// Keeps at most `most` rows of each metric.
     pub(super) fn thin(&mut self, most: usize) {
         if self.samples.len() > most {
             let counts = self.samples.chunk_by(|one, other| one.metric == other.metric);

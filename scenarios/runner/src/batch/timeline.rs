@@ -21,7 +21,7 @@ pub(crate) struct Timeline<'a> {
     pub(crate) point: u32,
     pub(crate) seed: u64,
     pub(crate) cluster: &'a Cluster,
-    /// The most stretches, and the most faults, that are kept.
+    /// The maximum number of stretches, and of faults, that are kept.
     pub(super) rows_max: usize,
 }
 

@@ -15,9 +15,9 @@ use crate::experiment::Experiment;
 use crate::plan::metrics::{ALSO_VIOLATED, JUDGED_OPERATIONS, NOT_EXERCISED, NOT_JUDGED, UNCOUNTED};
 use crate::scenario::Rule;
 
-/// The most runs that `run_verdicts.csv` lists for each check and outcome. `runs.csv` has all.
+/// The maximum number of runs that `run_verdicts.csv` lists for each check and outcome. `runs.csv` has all.
 const LISTED_MAX: usize = 1_000;
-/// The most different warnings of runs that are kept.
+/// The maximum number of different warnings of runs that are kept.
 const WARNINGS_MAX: usize = 50;
 /// The check that fails in strict mode.
 const STRICT: &str = "strict";

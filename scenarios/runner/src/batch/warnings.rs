@@ -19,9 +19,9 @@ use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::NO_EFFECT;
 use crate::scenario::{CpuOf, CpuSpec, Scenario};
 
-/// The most warnings that are told one by one.
+/// The maximum number of warnings that are told one by one.
 const WARNINGS_MAX: usize = 50;
-/// The most points that a warning names.
+/// The maximum number of points that a warning names.
 const POINTS_NAMED: usize = 3;
 
 /// All warnings of an experiment with these runs: those that the file alone shows, then those of the runs.

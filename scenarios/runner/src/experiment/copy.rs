@@ -57,9 +57,9 @@ pub const FOLDER: &str = "files";
 /// Stands between the scenario and what was asked in addition to it.
 const MARK: &str =
     "\n\n# `seedbed run` has added the rest: what the command asked beside the file.\n[request]\n";
-/// So many hexadecimal digits of a file's hash are part of its copy's name.
+/// The number of hexadecimal digits of a file's hash that are part of its copy's name.
 const DIGITS: usize = 32;
-/// The most characters of a file's own name that follow them. File systems allow 255 in all.
+/// The maximum number of characters of a file's own name that follow them. File systems allow 255 in all.
 const BASE_MAX: usize = 222;
 
 impl Asked {

@@ -6,7 +6,7 @@ use crate::common::memory_limit::MemoryLimit;
 /// Estimates are low: growing lists, replicas and the allocator may take this multiple.
 const HEADROOM: u64 = 3;
 
-/// A warning if the memory may not suffice for runs on so many threads.
+/// A warning if the memory may not suffice for runs on this number of threads.
 ///
 /// # Errors
 /// If it cannot suffice for a single run.

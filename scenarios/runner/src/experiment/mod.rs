@@ -577,7 +577,7 @@ fn seeds(
     Err(Problem::new(span, message).expected(format!("at most {RUNS_MAX} runs")))
 }
 
-/// The most runs of an experiment: what they came to is kept until all are done.
+/// The maximum number of runs of an experiment: what they came to is kept until all are done.
 pub const RUNS_MAX: u64 = 1_000_000;
 
 fn make(

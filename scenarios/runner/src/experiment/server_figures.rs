@@ -225,7 +225,7 @@ pub(crate) fn about(points: &[Point], columns: &[Column]) -> Vec<About> {
     rows
 }
 
-/// The most important one comes first.
+/// In descending importance.
 fn main_metrics(points: &[Point], columns: &[Column]) -> Vec<&'static str> {
     let measured: Vec<&str> = columns.iter().map(|column| column.metric().name).collect();
     let mut main = vec!["latency_ms", "answered", "failed"];

@@ -40,7 +40,7 @@ fn for_each_draw(property: impl Fn(&mut Draw<'_>)) {
     }
 }
 
-/// So many seeds, unless the environment asks for others.
+/// The `usual` number of seeds, unless the environment asks for others.
 fn seeds(usual: u64) -> Range<u64> {
     let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect("a number"));
     let first = number("LAW_SEED").unwrap_or(0);

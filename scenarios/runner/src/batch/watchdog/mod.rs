@@ -16,7 +16,7 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use crate::common::monitor::Monitor;
 
-/// A step that has neither returned nor used up its time after so much real time ends its run without a verdict.
+/// A step that has neither returned nor used up its time after this real time ends its run without a verdict.
 pub const REAL_TIME_MAX: Duration = Duration::from_secs(600);
 
 thread_local! {
@@ -156,7 +156,7 @@ mod tests {
         Usage { cpu: Duration::from_millis(milliseconds), is_runnable: true }
     }
 
-    /// The milliseconds that 100 looks charge, one a second. Each thread uses so much in each second, and the first has the step.
+    /// The milliseconds that 100 looks charge, one a second. Each thread uses the given time in each second, and the first has the step.
     fn charged(threads: &[Usage]) -> u128 {
         let mut time = StepTime::new(Thread(Some(0)));
         for look in 0..100 {

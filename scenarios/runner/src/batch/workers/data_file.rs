@@ -23,7 +23,7 @@ use crate::registry::guests;
 pub const MANIFEST: &str = "data-files.json";
 /// Of a larger file, results keep only the hash.
 const COPY_BYTES_MAX: u64 = 256 << 20;
-/// So many hexadecimal digits tell apart the folders of copies.
+/// The number of hexadecimal digits that tell apart the folders of copies.
 const FOLDER_DIGITS: usize = 16;
 
 /// The files that this process has read, and that no experiment has taken yet.

@@ -11,7 +11,7 @@ use crate::batch::supervise;
 use crate::common::monitor::FirstPart;
 use crate::execution::ready::Ready;
 
-/// So many seeds are compared for each place in the code.
+/// The number of seeds that are compared for each place in the code.
 const SEEDS_MAX: usize = 1000;
 
 /// The hashes of seeds, by the warning that names their place.

@@ -10,7 +10,7 @@ use crate::execution::trial::{Happening, Listener};
 
 /// Later steps are not noted.
 const STEPS_MAX: usize = 200_000;
-/// The most characters of a value in a message.
+/// The maximum number of characters of a value in a message.
 const SHOWN_MAX: usize = 150;
 
 const ADVICE: &str = "Look for `id()`, for `hash()` of objects, for a set that holds None or objects without a `__hash__` of \

@@ -45,7 +45,7 @@ impl Subject for Raft {
     fn declarations() -> Declarations<Self> {
         let mut declarations = Declarations::default().with_directions(directions_of::<Self>());
         declarations.footprint = |_, whole| Some(whole.without_short_log(super::RECORDS_MAX.into()));
-        declarations.fit_to_hardware = Some(|_, configs, _| {
+        declarations.fit_to_hardware = Some(|_, configs: &[&Config], _| {
             let mut remarks = ModelRemarks::default();
             let has_leases = configs.iter().any(|config| config.parameters.lease);
             remarks.inapplicable_checks.extend((!has_leases).then_some("no-two-leases"));

@@ -189,7 +189,7 @@ fn a_check_that_broke_as_expected_has_not_held() {
             format!("\"silent: broken, as expected\",\"a known flaw that must be seen: {seen}\",{counts}");
         fixture.write("out/checks.csv", format!("name,about,holds,violated\n{row}\n"));
         let told = fixture.seedbed(["report", "out"]);
-        assert!(told.out.contains(&format!("\n3 held, {said}, 1 not exercised\n")), "{seen}: {}", told.out);
+        assert!(told.out.contains(&format!("\n3 held, {said}\n")), "{seen}: {}", told.out);
     }
 }
 

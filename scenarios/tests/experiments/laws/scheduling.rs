@@ -233,7 +233,9 @@ fn data_wait_for_the_end_of_a_partition_or_of_total_loss() {
 #[test]
 fn a_worker_runs_its_line_without_a_pause() {
     for_each_draw(|draw| {
-        let (work, latency) = (work(draw), latency(draw));
+        let line = draw.one_of(&[LINES[0], LINES[1], "policy.workflow = 'heft'\nparams.plan_times = 1000"]);
+        // Plans know no latency. A task leaves its plan, with a warning, if round trips make it seconds late.
+        let (work, latency) = (work(draw), latency(draw).min(if line.contains("heft") { 0.3 } else { 2.0 }));
         let (cores, rounds) = (draw.number(1..=4), draw.number(2..=40));
         let input = draw.number(0..=1);
         let command = format!(
@@ -242,9 +244,8 @@ fn a_worker_runs_its_line_without_a_pause() {
             cores * rounds
         );
         let keys = format!(
-            "network.latency = {}\nparams.worker = [{{ cores = {cores} }}]\n{}\n{}",
+            "network.latency = {}\nparams.worker = [{{ cores = {cores} }}]\n{line}\n{}",
             duration(latency),
-            draw.one_of(&[LINES[0], LINES[1], "policy.workflow = 'heft'\nparams.plan_times = 1000"]),
             once("", &command),
         );
         let case = Case::run(2, &keys);

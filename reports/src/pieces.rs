@@ -4,19 +4,29 @@
 
 use std::path::{Path, PathBuf};
 
-use seedbed_sort::ordered::OrderedSet;
+use seedbed_sort::ordered::{OrderedMap, OrderedSet};
 
 use crate::chart::Figure;
 use crate::grid::{Grid, markdown_text};
 use crate::latex::Latex;
 use crate::preview::Preview;
 use crate::rows::Chart;
+use crate::stats::scrambled;
 use crate::{Error, Experiment, Result, markdown};
 
 const FOLDER: &str = "pieces";
 const KINDS: [&str; 3] = ["figure-", "table-", "number-"];
 /// File systems allow 255 bytes.
 const NAME_BYTES_MAX: usize = 200;
+const SIGNS: [(&str, &str); 7] = [
+    (" - ", " minus "),
+    ("= -", " minus "),
+    ("+", " plus "),
+    ("*", " times "),
+    ("/", " per "),
+    ("<", " below "),
+    (">", " above "),
+];
 const HAS_FAILED: &str = "a check of this experiment did not come out as expected: see its report";
 
 /// What a reader of any piece must know.
@@ -99,21 +109,34 @@ impl<'l> Pieces<'l> {
         )
     }
 
-    pub(crate) fn table(&mut self, table: &NamedGrid<'_>) -> Result<()> {
-        let name = self.free(format!("table-{}", file_name(table.name)));
-        let latex = self.latex.table(&format!("{name}.tex"), table);
-        self.write(&name, &latex, &(self.latex.cautions.markdown() + &table.grid.markdown_with_caption()))
+    pub(crate) fn tables(&mut self, tables: &[NamedGrid<'_>]) -> Result<()> {
+        for (table, name) in tables.iter().zip(file_names(tables.iter().map(|table| table.name))) {
+            let name = self.free(format!("table-{name}"));
+            let latex = self.latex.table(&format!("{name}.tex"), table);
+            self.write(
+                &name,
+                &latex,
+                &(self.latex.cautions.markdown() + &table.grid.markdown_with_caption()),
+            )?;
+        }
+        Ok(())
     }
 
-    pub(crate) fn number(&mut self, number: &Number) -> Result<()> {
-        let name = self.free(format!("number-{}", file_name(&number.formula)));
+    pub(crate) fn numbers(&mut self, numbers: &[Number]) -> Result<()> {
         let cautions = &self.latex.cautions;
-        let mut markdown = markdown_text(&number.text) + if cautions.is_preview { " (preview)" } else { "" };
-        for warning in cautions.warnings.iter().chain(&number.warnings) {
-            markdown += &format!(" (**warning:** {})", markdown::prose(warning.trim_end_matches('.')));
+        for (number, name) in
+            numbers.iter().zip(file_names(numbers.iter().map(|number| number.formula.as_str())))
+        {
+            let name = self.free(format!("number-{name}"));
+            let mut markdown =
+                markdown_text(&number.text) + if cautions.is_preview { " (preview)" } else { "" };
+            for warning in cautions.warnings.iter().chain(&number.warnings) {
+                markdown += &format!(" (**warning:** {})", markdown::prose(warning.trim_end_matches('.')));
+            }
+            // No line end, because it stands within a sentence.
+            self.write(&name, &self.latex.number(&format!("{name}.tex"), number), &markdown)?;
         }
-        // No line end, because it stands within a sentence.
-        self.write(&name, &self.latex.number(&format!("{name}.tex"), number), &markdown)
+        Ok(())
     }
 
     fn free(&mut self, name: String) -> String {
@@ -131,12 +154,24 @@ impl<'l> Pieces<'l> {
     }
 }
 
+/// Different texts with one name all get a hash. If one of them kept that name, another order would give it to another number.
+fn file_names<'t>(texts: impl Iterator<Item = &'t str> + Clone) -> Vec<String> {
+    let mut owners: OrderedMap<String, OrderedSet<&str>> = OrderedMap::new();
+    texts.clone().for_each(|text| _ = owners.entry(file_name(text).to_lowercase()).or_default().insert(text));
+    let distinct = |text: &str| match file_name(text) {
+        name if owners[&name.to_lowercase()].len() == 1 => name,
+        name => format!(
+            "{name}--{:08x}",
+            text.bytes().fold(0, |hash, byte| scrambled(hash ^ u64::from(byte))) as u32
+        ),
+    };
+    texts.map(distinct).collect()
+}
+
 /// The words of a name or a formula, joined by hyphens. LaTeX would take a dot for the start of an ending.
-pub(crate) fn file_name(text: &str) -> String {
+fn file_name(text: &str) -> String {
     let mut text = text.replace('.', "_");
-    for (sign, word) in
-        [(" - ", " minus "), ("= -", " minus "), ("+", " plus "), ("*", " times "), ("/", " per ")]
-    {
+    for (sign, word) in SIGNS {
         text = text.replace(sign, word);
     }
     let words =
@@ -157,5 +192,12 @@ mod tests {
         assert_eq!(file_name("p95: wait_s[queue = sjf, load = 0.5]"), "p95-wait_s-queue-sjf-load-0_5");
         assert_eq!(file_name("sent/commands - 1"), "sent-per-commands-minus-1");
         assert_eq!(file_name("../\\x{}%"), "__-per-x");
+        let [one, other] = ["a / (b + c)", "a / b + c"];
+        let names = file_names([one, other, "a"].into_iter());
+        assert_eq!(
+            file_names(["a", other, one].into_iter()),
+            [&names[2], &names[1], &names[0]].map(String::as_str)
+        );
+        assert!(names[0] != names[1] && names[2] == "a", "{names:?}");
     }
 }

@@ -184,8 +184,8 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let mut pieces = Pieces::begin(dir, &latex)?;
     rows.iter().zip(&figures).try_for_each(|(chart, figure)| pieces.figure(chart, figure))?;
     graphs.iter().try_for_each(|graph| pieces.figure(&Chart::default(), graph))?;
-    named.iter().try_for_each(|table| pieces.table(table))?;
-    answer::numbers(&data).iter().try_for_each(|number| pieces.number(number))?;
+    pieces.tables(&named)?;
+    pieces.numbers(&answer::numbers(&data))?;
     let winners = differences.iter().filter_map(|table| table.answer(&data)).collect();
     let opening = Opening::new(&data, &verdicts, &figures, answer.clone(), winners);
     let overlay = overlay::table(&data).map(|grid| grid.limited(RESULT_ROWS_MAX, "summary.csv"));

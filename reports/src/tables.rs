@@ -19,6 +19,7 @@ use crate::terms::Terms;
 use crate::{Error, Result};
 
 pub(crate) const MATRIX_SIDE_MAX: usize = 100;
+const CAPTION_FIGURES_MAX: usize = 3;
 
 /// One row per point: its keys, runs, and headline metrics with their intervals.
 pub(crate) fn results(data: &Data<'_>, summary: &[Summary], medium: Medium) -> Grid {
@@ -107,7 +108,12 @@ pub(crate) fn captioned(results: &Grid) -> Grid {
     let (keys, others) = results.header.split_at(results.keys);
     let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
     // The first of the others is the number of runs.
-    let subject = if others.len() > 1 { listed(&others[1..], "and") } else { "runs".into() };
+    let figures = &others[1..];
+    let subject = if (1..=CAPTION_FIGURES_MAX).contains(&figures.len()) {
+        listed(figures, "and")
+    } else {
+        "results".into()
+    };
     Grid { title: title_of(&subject, &keys), ..results.clone() }
 }
 

@@ -114,10 +114,7 @@ fn runs_made(out: &str) -> usize {
 
 #[track_caller]
 fn assert_same_files(fixture: &Fixture, one: &str, other: &str, context: &str) {
-    // A folder that is updated keeps the copies of earlier input files.
-    let [one, other] = [one, other].map(|dir| {
-        Vec::from_iter(fixture.files(dir).into_iter().filter(|(name, _)| !name.starts_with("files/")))
-    });
+    let [one, other] = [one, other].map(|dir| fixture.files(dir));
     let names = |files: &[(String, Vec<u8>)]| Vec::from_iter(files.iter().map(|(name, _)| name.clone()));
     assert_eq!(names(&one), names(&other), "{context}");
     for ((name, bytes), (_, fresh)) in one.iter().zip(&other) {
@@ -225,6 +222,36 @@ fn the_command_says_what_it_has_reused_or_why_nothing() {
 }
 
 #[test]
+fn runs_follow_their_keys_to_other_labels() {
+    let fixture = Fixture::new("reuse-labels");
+    let scenario = |axis: &str, [three, five]: [&str; 2]| {
+        format!(
+            "protocol = 'raft'\nrun = {{ duration = '2s', seeds = 2 }}\ncheck = [{{ metric = 'sent < 100' }}]\nsweep = [{{ name = '{axis}', \
+             cases = [{{ label = '{three}', set.cluster.nodes = 3 }}, {{ label = '{five}', set.cluster.nodes = 5 }}] }}]"
+        )
+    };
+    let edits = [
+        ("size", ["a", "b"], 4),
+        ("size", ["b", "a"], 0),
+        ("Size", ["few", "many"], 0),
+        ("unavailable_ms", ["a", "b"], 4),
+    ];
+    for (nth, (axis, labels, runs)) in edits.into_iter().enumerate() {
+        let fresh = format!("fresh-{nth}");
+        fixture.write("a.toml", scenario(axis, labels)).seedbed([
+            "run",
+            "a.toml",
+            "--no-report",
+            "--out",
+            &fresh,
+        ]);
+        let told = fixture.seedbed(["run", "a.toml", "--no-report", "--out", "kept", "--reuse", "kept"]);
+        assert_eq!(runs_made(&told.out), runs, "{told:?}");
+        assert_same_files(&fixture, "kept", &fresh, axis);
+    }
+}
+
+#[test]
 fn merged_parts_can_be_reused() {
     let fixture = Fixture::new("reuse-merged");
     fixture.write("small.toml", SMALL);
@@ -255,5 +282,6 @@ fn a_trial_never_replaces_the_folder_that_it_reuses() {
         assert!(files == fixture.files("thesis"), "{trial:?}");
     }
     assert_eq!(runs_made(&run(&["small.toml", "--seeds", "4"]).out), 3);
+    assert_eq!(run(&["small.toml"]).code, 2, "without the option, it would lose a seed");
     assert!(!fixture.has("results"), "`latest` stays where it is");
 }

@@ -81,7 +81,8 @@ impl Filling {
         }
         .map_err(anyhow::Error::msg)?;
         if is_update {
-            filling.begin(experiment, &name)?;
+            // The copy of the scenario stays that of the tables.
+            filling.begin_journal(experiment, &name)?;
         } else {
             filling.take_in(experiment, &name)?;
         }
@@ -179,8 +180,12 @@ impl Filling {
 
     /// Makes the folder ready for runs: from now on, an interruption loses only those under way.
     fn begin(&mut self, experiment: &Experiment, name: &str) -> Result<()> {
+        write_copy(experiment, self.folder.path())?;
+        self.begin_journal(experiment, name)
+    }
+
+    fn begin_journal(&mut self, experiment: &Experiment, name: &str) -> Result<()> {
         let dir = self.folder.path();
-        write_copy(experiment, dir)?;
         let journal = Journal::create(&dir.join(JOURNAL), &asked(experiment, name), self.runs.iter())
             .with_context(|| format!("cannot write to {}", dir.display()))?;
         self.journal = Some(journal);

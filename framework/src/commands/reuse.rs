@@ -102,12 +102,12 @@ impl Reuse {
             Update::SameCommand => return Ok(()),
             Update::OtherSettings if is_extension => return Ok(()),
             Update::OtherSettings => "other values of --set",
-            Update::FewerSeeds => "fewer seeds",
+            Update::FewerSeeds => "fewer seeds than they have",
             Update::Preview => "a preview",
             Update::OtherExperiment => "another scenario or engine",
         };
         bail!(
-            "the results in {} are not replaced by {what}: leave out --out for a trial, or remove the folder",
+            "the results in {} are not replaced by {what}: repeat their options, leave out --out for a trial, or remove the folder",
             self.shown.display()
         )
     }

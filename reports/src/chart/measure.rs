@@ -23,6 +23,8 @@ pub(crate) struct Measure<'e> {
     pub(crate) unit: Unit,
     /// Whether the scenario has asked for that unit.
     is_unit_fixed: bool,
+    /// Whether it shares its chart with other figures of a run, such as a p95 with a mean. Notes then name none.
+    is_among_others: bool,
     pub(crate) statistic: Statistic,
 }
 
@@ -50,6 +52,7 @@ impl<'e> Measure<'e> {
             usual_unit: unit.clone(),
             unit,
             is_unit_fixed: false,
+            is_among_others: false,
             statistic,
         }
     }
@@ -182,6 +185,11 @@ impl<'e> Measure<'e> {
         }
     }
 
+    /// Notes another measure of its chart.
+    pub(super) fn meet(&mut self, other: &Measure<'e>) {
+        self.is_among_others |= self.figure() != other.figure();
+    }
+
     /// Takes the unit and the statistic of the measure with which it shares an axis.
     pub(super) fn follow(&mut self, first: &Measure<'e>) {
         (self.unit, self.statistic) = (first.unit.clone(), first.statistic);
@@ -296,7 +304,10 @@ impl<'e> Measure<'e> {
                     "{marks} are means. Too few runs have finished values for a confidence interval."
                 );
             }
-            let of = self.figure().map_or(String::new(), |figure| format!(" of the runs' {figure}"));
+            let of = self
+                .figure()
+                .filter(|_| !self.is_among_others)
+                .map_or(String::new(), |figure| format!(" of the runs' {figure}"));
             return bounds.note(&format!("{marks} are means{of}; {interval}"), &means);
         }
         let over = if pools.iter().all(|pool| pool.is_one_per_run()) {

@@ -270,6 +270,7 @@ impl<'d, 'e> Plot<'d, 'e> {
             let other = measure_of(y)?;
             share_axis(&measure.unit, &other.unit)
                 .map_err(|problem| format!("y: `{y}` does not fit: {problem}"))?;
+            measure.meet(&other);
             further.push(other);
         }
         let references = Reference::all(chart, &measure.unit, data, &terms)?;

@@ -25,6 +25,8 @@ const WIDTH_MIN: f64 = 60.0;
 const BAR_LENGTH: f64 = 70.0;
 /// Rows may shrink to this share of their height.
 const ROW_SHRINK: f64 = 0.78;
+/// The share of a sheet that the name of a key may take beside panels.
+const KEY_SHARE: f64 = 0.25;
 const HEADING_LINES_MAX: usize = 4;
 const HEIGHT_MIN: f64 = 50.0;
 /// The height of a panel to its width.
@@ -134,7 +136,11 @@ struct Grid {
 
 impl Grid {
     fn new(sheet: Sheet, trials: &[Picture]) -> Grid {
-        let left = trials.iter().map(|trial| trial.left).fold(0.0, f64::max);
+        // The name of the key stands above the names of rows, which may be shorter.
+        let keys = trials.iter().filter(|trial| trial.has_rows).flat_map(|trial| &trial.y_label);
+        let for_key = |key: &String| sheet.margin() + text_width(key, sheet.tick().size, false) + GAP;
+        let for_keys = keys.map(|key| for_key(key).min(sheet.width * KEY_SHARE));
+        let left = trials.iter().map(|trial| trial.left).chain(for_keys).fold(0.0, f64::max);
         let (count, first) = (trials.len(), &trials[0]);
         let width = |columns: usize| (sheet.width - sheet.margin() - 8.0 - left + GAP) / columns as f64 - GAP;
         let easy = match (first.has_bands, sheet.is_narrow()) {

@@ -30,14 +30,11 @@ const CLASHES: &str = r"\providecommand\seedbedonce[1]{\ifcsname seedbed@\detoke
 
 /// Takes the name of this file, the way from it to the result folder, and the picture. All folders have the same names for their
 /// pictures, so a search along `\graphicspath` may find that of another one.
-const OWN_PICTURE: &str = r"\providecommand\seedbedpicture[3]{\edef\seedbedfile{\detokenize{#1}}%
-  \ifx\seedbedfile\CurrentFile
-    \edef\seedbedfile{\ifx\CurrentFilePath\empty\else\CurrentFilePath/\fi#2#3}%
-  \else
-    \PackageWarningNoLine{seedbed}{\seedbedfile\space may show the picture of another folder. Write its name in braces, with LaTeX of 2020 or later}%
-    \def\seedbedfile{#3}%
-  \fi
-  \includegraphics{\seedbedfile}}%
+const OWN_PICTURE: &str = r"\providecommand\seedbedpicture[3]{\edef\seedbedfile{\detokenize{#1}}\def\seedbedpath{./?}%
+  \ifx\seedbedfile\CurrentFile\edef\seedbedpath{\ifx\CurrentFilePath\empty.\else\CurrentFilePath\fi/#2#3}\fi
+  \IfFileExists{\seedbedpath}{}{\def\seedbedpath{#3}%
+    \PackageWarningNoLine{seedbed}{\seedbedfile\space may show the picture of another folder. Input it by its path, in braces}}%
+  \includegraphics{\seedbedpath}}%
 ";
 
 /// The row of `about.csv` with the beginning of all labels, if the scenario has chosen it.

@@ -31,8 +31,9 @@ const SURROUNDINGS: [&str; 9] =
 #[derive(Debug)]
 pub struct KeptRuns {
     origin: Origin,
-    /// The position of each point in `origin`, by its labels.
-    places: OrderedMap<Vec<(String, String)>, u32>,
+    /// The positions of the points in `origin`.
+    by_labels: OrderedMap<Vec<(String, String)>, u32>,
+    by_keys: OrderedMap<Fingerprint, u32>,
     runs: OrderedMap<(u32, u64), FinishedRun>,
 }
 
@@ -140,8 +141,9 @@ impl KeptRuns {
             runs.insert((run.run.point, run.run.seed), run);
             rest = &rest[length..];
         }
-        let places = origin.points.iter().map(|point| point.labels.clone()).zip(0..).collect();
-        Some(Self { origin, places, runs })
+        let by_labels = origin.points.iter().map(|point| point.labels.clone()).zip(0..).collect();
+        let by_keys = origin.points.iter().map(|point| point.keys.clone()).zip(0..).collect();
+        Some(Self { origin, by_labels, by_keys, runs })
     }
 
     /// Checks what all runs depend on. `folder` is the one that keeps them.
@@ -156,11 +158,12 @@ impl KeptRuns {
             let changed = known.into_iter().find_map(|(point, kept)| point.keys.changed_key(&kept.keys));
             return Err(changed.map_or_else(|| "it has other points of the sweep".into(), has_changed));
         }
+        let is_part = self.is_part_of(experiment);
         // Nothing says which point reads a file. So only new points explain a new file, and only lost points a lost one.
         let is_changed = |name: &&String| match (old.files.get(*name), new.files.get(*name)) {
             (Some(old), Some(new)) => old != new,
             (None, _) => shared == new.points.len(),
-            (_, None) => shared == old.points.len(),
+            (_, None) => is_part,
         };
         if let Some(name) = new.files.keys().chain(old.files.keys()).find(is_changed) {
             return Err(has_changed(name));
@@ -175,7 +178,7 @@ impl KeptRuns {
             return Err(has_changed(&name.display().to_string()));
         }
         let data_files = data_file::listed_in(folder)?;
-        if !data_files.is_empty() && shared < old.points.len() {
+        if !data_files.is_empty() && !is_part {
             return Err(
                 "points have changed, and it is not known which of them have read its data files".into()
             );
@@ -200,15 +203,19 @@ impl KeptRuns {
     /// Whether the experiment has all of its points, with the same keys.
     #[must_use]
     pub fn is_part_of(&self, experiment: &Experiment) -> bool {
-        let points = experiment.points.iter().map(KeptPoint::of);
-        let shared =
-            points.filter(|point| self.place_of(point).is_some_and(|(_, kept)| kept.keys == point.keys));
-        shared.count() == self.origin.points.len()
+        let keys: OrderedSet<&Fingerprint> =
+            experiment.points.iter().map(|point| &point.fingerprint).collect();
+        self.origin.points.iter().all(|point| keys.contains(&point.keys))
     }
 
+    /// The point with the same keys, whatever it was called. Without one, that with the same labels tells what has changed.
     fn place_of(&self, point: &KeptPoint) -> Option<(u32, &KeptPoint)> {
-        let place = *self.places.get(&point.labels)?;
-        Some((place, &self.origin.points[place as usize]))
+        let kept = |place: &u32| (*place, &self.origin.points[*place as usize]);
+        let named = self.by_labels.get(&point.labels).map(kept);
+        named
+            .filter(|(_, kept)| kept.keys == point.keys)
+            .or(self.by_keys.get(&point.keys).map(kept))
+            .or(named)
     }
 
     /// Takes the runs for these jobs. [`check`](Self::check) must have passed.
@@ -218,7 +225,12 @@ impl KeptRuns {
         let sources: Vec<Option<usize>> = new.cells.iter().map(place).collect();
         let mut reused = Reused::default();
         for &job in jobs {
-            let Some((place, _)) = self.place_of(&new.points[job.point]) else { continue };
+            let point = &new.points[job.point];
+            let Some((place, kept)) = self.place_of(point) else { continue };
+            if let Some(key) = point.keys.changed_key(&kept.keys) {
+                reused.reason.get_or_insert_with(|| has_changed(key));
+                continue;
+            }
             let Some(run) = self.runs.remove(&(place, job.seed)) else { continue };
             let change = Change { experiment, job, old: &self.origin, new: &new, sources: &sources };
             match change.apply(run) {
@@ -249,9 +261,6 @@ impl Change<'_> {
         const NOT_RECORDED: &str = "the report needs data that were not recorded";
         let Self { experiment, job, old, new, .. } = *self;
         let (before, now) = (&old.points[run.run.point as usize], &new.points[job.point]);
-        if let Some(key) = now.keys.changed_key(&before.keys) {
-            return Err(has_changed(key));
-        }
         if matches!(run.failed, Some(RunGuarantee::Machine | RunGuarantee::NoHang)) {
             return Err("a run had not ended in time".into());
         }
@@ -264,7 +273,11 @@ impl Change<'_> {
         let has_own_warnings =
             recorded.demand.is_first && !wanted.is_first || recorded.demand.is_audited && !wanted.is_audited;
         let lacks_chart = new.request_charts.iter().any(|chart| !old.request_charts.contains(chart));
-        if now.parts.iter().any(|part| !before.parts.contains(part))
+        // A metric gives way to an axis of its name.
+        let hides_metric = |(axis, _): &(String, String)| run.samples.iter().any(|row| row.metric == *axis);
+        let is_renamed = now.labels != before.labels;
+        if is_renamed && now.labels.iter().any(hides_metric)
+            || now.parts.iter().any(|part| !before.parts.contains(part))
             || wanted.has_request_charts && lacks_chart
             || has_own_warnings && !run.warnings.is_empty()
             || !recorded.cut_series.iter().all(has_same_warning)
@@ -302,6 +315,8 @@ impl Change<'_> {
     fn renumber(&self, run: &mut FinishedRun) {
         let (point, seed) = (self.job.point as u32, self.job.seed);
         run.run.point = point;
+        run.run.keys =
+            self.new.points[self.job.point].labels.iter().map(|(_, label)| label.clone()).collect();
         run.requests.place(point, seed);
         macro_rules! renumber {
             ($($table:ident),+) => { $(run.$table.iter_mut().for_each(|row| row.point = point);)+ };

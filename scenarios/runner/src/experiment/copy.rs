@@ -19,6 +19,7 @@ use super::{Experiment, Request};
 use crate::format::Document;
 use crate::registry::beside::Beside;
 use crate::registry::summaries;
+use crate::scenario::RunSpec;
 
 settings! {
     /// What the command asked in addition to the scenario file.
@@ -99,7 +100,7 @@ pub enum Update {
     SameCommand,
     /// It sets other values of keys that runs may depend on.
     OtherSettings,
-    /// Its `--seeds` leaves out some of the folder's.
+    /// It leaves out some of the folder's seeds, and not because the file has changed.
     FewerSeeds,
     /// Only this command has `--quick`.
     Preview,
@@ -113,7 +114,11 @@ impl Update {
     pub fn of(experiment: &Experiment, dir: &Path) -> Self {
         let Some(asked) = Asked::of_folder(dir) else { return Self::OtherExperiment };
         let file = experiment.copy_of.as_ref().unwrap_or(&experiment.path);
-        let is_same_file = Path::new(&asked.file).file_stem() == file.file_stem();
+        // The project may have moved, or the command may have run in another folder.
+        let is_same_file = match (Path::new(&asked.file).canonicalize(), file.canonicalize()) {
+            (Ok(old), Ok(new)) => old == new,
+            _ => Path::new(&asked.file).file_stem() == file.file_stem(),
+        };
         let (Ok(old), new) = (asked.then(&Request::default()), &experiment.request) else {
             return Self::OtherExperiment;
         };
@@ -122,7 +127,9 @@ impl Update {
             request.sets.iter().filter(|(key, _)| !is_of_report(key)).cloned().collect::<Vec<_>>()
         };
         let (seeds, had) = (&experiment.seeds, old.seeds.as_ref().map_or(0..0, |seeds| seeds.0.clone()));
-        let has_seeds = new.seeds.is_some() || of_runs(new) != of_runs(&old);
+        // Only the file may take seeds away, and only those that it has asked for.
+        let has_seeds =
+            new.seeds.is_some() || of_runs(new) != of_runs(&old) || had != (0..written_seeds(dir, &old));
         if !is_same_file || old.engine != new.engine {
             Self::OtherExperiment
         } else if old.is_quick {
@@ -137,6 +144,28 @@ impl Update {
             Self::SameCommand
         }
     }
+}
+
+/// The `run.seeds` of the scenario in a result folder.
+fn written_seeds(dir: &Path, request: &Request) -> u64 {
+    let set =
+        request.sets.iter().rfind(|(key, _)| key == "run.seeds").and_then(|(_, value)| value.parse().ok());
+    let written = || settings::read(Document::load(&dir.join(COPY)).ok()?.find("run.seeds")?).ok();
+    set.or_else(written).unwrap_or_else(|| RunSpec::default().seeds)
+}
+
+/// Removes the copies of earlier versions of the input files.
+fn remove_other_copies(dir: &Path, files: &[(&String, String)]) -> Result<(), (PathBuf, std::io::Error)> {
+    for entry in std::fs::read_dir(dir.join(FOLDER)).into_iter().flatten().flatten() {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let is_copy = name
+            .split_once('-')
+            .is_some_and(|(hash, _)| hash.len() == DIGITS && hash.bytes().all(|it| it.is_ascii_hexdigit()));
+        if is_copy && files.iter().all(|(_, copy)| *copy != format!("{FOLDER}/{name}")) {
+            std::fs::remove_file(entry.path()).map_err(|error| (entry.path(), error))?;
+        }
+    }
+    Ok(())
 }
 
 /// A text without the line ends of Windows. Editors and Git choose these, and no run depends on them.
@@ -296,9 +325,10 @@ impl Experiment {
         text += &format!("seeds = \"{}..{}\"\n", self.seeds.start, self.seeds.end);
         text += &format!("engine = \"{}\"\n", self.request.engine.name());
         text += &format!("quick = {}\n", self.request.is_quick);
-        for (name, copy) in files {
-            text += &format!("\n[[{KEY}.files]]\nname = {}\ncopy = {}\n", quoted(name), quoted(&copy));
+        for (name, copy) in &files {
+            text += &format!("\n[[{KEY}.files]]\nname = {}\ncopy = {}\n", quoted(name), quoted(copy));
         }
-        write(copy, &text)
+        write(copy, &text)?;
+        remove_other_copies(dir, &files)
     }
 }

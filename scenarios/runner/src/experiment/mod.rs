@@ -59,7 +59,9 @@ use crate::registry::entry::declarations;
 use crate::registry::guests::GuestName;
 use crate::registry::mixed::Mix;
 use crate::registry::policies::refuse_outside_simulator;
-use crate::scenario::{Additions, ComparisonSpec, RunSpec, SEEDS_MAX, Scenario, ScenarioFile, Unchecked};
+use crate::scenario::{
+    Additions, ComparisonSpec, Rule, RunSpec, SEEDS_MAX, Scenario, ScenarioFile, Unchecked,
+};
 
 /// Which seeds: `N` for 0 to N-1, or `A..B`.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -685,6 +687,13 @@ fn make(
         .filter_map(|(key, _)| Some((key.value.clone(), document.find(key)?.value.to_string())));
     let overlay = overlay.collect();
     let checks = named_check::named(&scenario, &declared, &*ready, &labels);
+    // Labels choose the checks of a point, and a formula may compute with them. Nothing else in a run depends on them.
+    let roles: Vec<_> = checks.iter().map(|check| (&check.label, check.role)).collect();
+    let left_out: Vec<&str> = unchecked.iter().map(|it| it.check.as_str()).collect();
+    let has_formula =
+        ready.rules().iter().any(|rule| matches!(rule, Rule::Metric(bound) if bound.has_formula()));
+    let of_labels = format!("{roles:?} {left_out:?} {:?}", has_formula.then_some(&labels));
+    let fingerprint = Fingerprint::of(document.root(), &of_labels);
     Ok(Point {
         labels,
         arguments,
@@ -694,7 +703,7 @@ fn make(
         unchecked,
         caveats: entry.caveats(),
         can_end_when_done: declared.conditions.iter().any(|condition| condition.name == "all-done"),
-        fingerprint: Fingerprint::of(document.root()),
+        fingerprint,
         scenario,
     })
 }

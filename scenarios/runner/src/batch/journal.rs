@@ -76,7 +76,7 @@ impl Journal {
     /// Whether no process writes to the file.
     #[must_use]
     pub fn is_free(path: &Path) -> bool {
-        File::open(path).is_ok_and(|file| file.try_lock_shared().is_ok())
+        File::open(path).is_ok_and(|file| file.try_lock_shared().inspect(|()| unlock(&file)).is_ok())
     }
 
     /// The experiment whose runs are in a file, if it is such a file.
@@ -88,11 +88,15 @@ impl Journal {
         Some(std::str::from_utf8(line).ok()?.strip_prefix(MAGIC)?.to_owned())
     }
 
-    fn write_to(file: File, kept: usize) -> io::Result<Self> {
+    fn write_to(mut file: File, kept: usize) -> io::Result<Self> {
         let (give, records) = channel();
         let kept = Arc::new(AtomicUsize::new(kept));
         let count = Arc::clone(&kept);
-        let write = move || write(file, &records, &count);
+        let write = move || {
+            let written = write(&mut file, &records, &count);
+            unlock(&file);
+            written
+        };
         let writer = std::thread::Builder::new().name("journal".into()).spawn(write)?;
         Ok(Self { give, writer, kept })
     }
@@ -137,7 +141,13 @@ fn lock(file: &File) -> io::Result<()> {
     }
 }
 
-fn write(mut file: File, records: &Receiver<Vec<u8>>, kept: &AtomicUsize) -> io::Result<()> {
+/// Closing the file would not be enough. While another thread starts a program, that process shares the file and its lock.
+fn unlock(file: &File) {
+    // Some file systems have no locks.
+    let _ = file.unlock();
+}
+
+fn write(file: &mut File, records: &Receiver<Vec<u8>>, kept: &AtomicUsize) -> io::Result<()> {
     while let Ok(first) = records.recv() {
         file.write_all(&first)?;
         let mut count = 1;

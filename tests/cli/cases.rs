@@ -16,11 +16,26 @@ fn printed(fixture: &Fixture, code: i32, line: &str) -> String {
 
 #[test]
 fn an_unused_feature_is_not_exercised_and_passes_in_strict_mode() {
+    let fixture = Fixture::new("no-deletions");
+    fixture.write(
+        "a.toml",
+        "protocol = 'documents'\nstrict = true\ncluster.nodes = 3\nrun = { duration = '5s', heal = '1s', seeds = 2 }\n\
+         workload = { kind = 'constant', every = '1s', command = { puts = 1.0, updates = 0.0 } }\n",
+    );
+    for line in [RUN, HUNT, REPLAY] {
+        let said = printed(&fixture, 0, line);
+        let is_named = |line: &str| line.contains("not exercised: ") && line.contains("no-resurrection");
+        assert!(said.lines().any(is_named) && !said.contains("warning"), "{said}");
+    }
+}
+
+#[test]
+fn a_check_that_cannot_apply_is_only_in_the_table_of_verdicts() {
     let fixture = Fixture::new("not-exercised");
     fixture.write("a.toml", RAFT);
     for line in [&format!("{RUN} --out whole"), HUNT, REPLAY] {
         let said = printed(&fixture, 0, line);
-        assert!(said.contains("not exercised: no-two-leases\n") && !said.contains("warning"), "{said}");
+        assert!(!said.contains("no-two-leases") && !said.contains("warning"), "{said}");
     }
     let verdicts = fixture.table("whole/verdicts.csv");
     let leases = verdicts.iter().find(|row| row.get("check") == "no-two-leases").unwrap();

@@ -14,39 +14,36 @@ const EDITS_IN_A_ROW: u64 = 6;
 #[derive(Clone, Copy, PartialEq)]
 enum Cost {
     /// Only the runs that the folder has not had.
-    NewRuns,
+    New,
     /// Also some runs that have not recorded enough.
-    SomeRuns,
-    AllRuns,
+    Several,
+    All,
 }
 
 /// A part of a scenario with its variants.
 struct Part(Cost, &'static [&'static str]);
 
 const COMMON: [Part; 8] = [
-    Part(Cost::NewRuns, &["", "title = 'One'", "title = 'Two'\nnotes = ['Why.'] # A comment."]),
-    Part(Cost::NewRuns, &["run.seeds = 2", "run.seeds = 1", "run.seeds = 3"]),
+    Part(Cost::New, &["", "title = 'One'", "title = 'Two'\nnotes = ['Why.'] # A comment."]),
+    Part(Cost::New, &["run.seeds = 2", "run.seeds = 1", "run.seeds = 3"]),
+    Part(Cost::New, &["", "table = [{ name = 't', rows = 'a', cell = 'sent' }]", "answer = 'It is {sent}.'"]),
+    Part(Cost::New, &["", "comparison = [{ axis = 'a', metric = 'sent' }]"]),
     Part(
-        Cost::NewRuns,
-        &["", "table = [{ name = 't', rows = 'a', cell = 'sent' }]", "answer = 'It is {sent}.'"],
-    ),
-    Part(Cost::NewRuns, &["", "comparison = [{ axis = 'a', metric = 'sent' }]"]),
-    Part(
-        Cost::AllRuns,
+        Cost::All,
         &["run.duration = '3s'", "run.duration = '4s'", "run.duration = '3s'\nrun.warmup = '1s'"],
     ),
-    Part(Cost::AllRuns, &["", "disk.sync = '2ms'", "network.loss = 0.1"]),
-    Part(Cost::AllRuns, &["", "fault = [{ kind = 'crash', target = '1', at = '1s', lasts = '1s' }]"]),
+    Part(Cost::All, &["", "disk.sync = '2ms'", "network.loss = 0.1"]),
+    Part(Cost::All, &["", "fault = [{ kind = 'crash', target = '1', at = '1s', lasts = '1s' }]"]),
     Part(
-        Cost::AllRuns,
+        Cost::All,
         &["", "check = [{ metric = 'sent < 100' }]", "check = [{ metric = 'sent < 2 * sent[a = x]' }]"],
     ),
 ];
 
 const ELECTIONS: [Part; 3] = [
-    Part(Cost::AllRuns, &["protocol = 'raft'"]),
+    Part(Cost::All, &["protocol = 'raft'"]),
     Part(
-        Cost::NewRuns,
+        Cost::New,
         &[
             "sweep = [{ name = 'a', cases = [{ label = 'x', set = {} }, { label = 'y', set.cluster.nodes = 3 }] }]",
             "sweep = [{ name = 'a', cases = [{ label = 'z', set.protocol = 'swim' }, { label = 'x', set = {} }] }]",
@@ -54,7 +51,7 @@ const ELECTIONS: [Part; 3] = [
         ],
     ),
     Part(
-        Cost::NewRuns,
+        Cost::New,
         &[
             "",
             "chart = [{ name = 'c', kind = 'timeline' }]",
@@ -64,7 +61,7 @@ const ELECTIONS: [Part; 3] = [
 ];
 
 const SWEEPS: Part = Part(
-    Cost::NewRuns,
+    Cost::New,
     &[
         "sweep = [{ name = 'a', cases = [{ label = 'x', set = {} }, { label = 'y', set.cluster.nodes = 3 }] }]",
         "sweep = [{ name = 'a', cases = [{ label = 'z', set.cluster.nodes = 4 }, { label = 'y', set.cluster.nodes = 3 }, { label = 'x', set = {} }] }]",
@@ -73,14 +70,14 @@ const SWEEPS: Part = Part(
 
 const TASKS: [Part; 3] = [
     Part(
-        Cost::AllRuns,
+        Cost::All,
         &[
             "protocol = 'tasks'\npolicy.trust = 'none'\nworkload = { name = 'w', kind = 'trace', file = 'times.csv', command.work = '300ms' }",
         ],
     ),
     SWEEPS,
     Part(
-        Cost::SomeRuns,
+        Cost::Several,
         &[
             "",
             "chart = [{ name = 'c', kind = 'gantt' }]",
@@ -91,10 +88,10 @@ const TASKS: [Part; 3] = [
 ];
 
 const STORE: [Part; 3] = [
-    Part(Cost::AllRuns, &["protocol = 'kv'\nworkload = { name = 'w', kind = 'trace', file = 'times.csv' }"]),
+    Part(Cost::All, &["protocol = 'kv'\nworkload = { name = 'w', kind = 'trace', file = 'times.csv' }"]),
     SWEEPS,
     Part(
-        Cost::SomeRuns,
+        Cost::Several,
         &[
             "",
             "chart = [{ name = 'c', kind = 'line', x = 't_s', y = 'answered', group = 'a' }]",
@@ -164,10 +161,10 @@ fn drawn_edits_give_the_results_of_a_fresh_run() {
             let new = runs.iter().filter(|run| !known.contains(*run)).count();
             let is_unread = at == 0 && !text.contains("times.csv");
             let expected = match cost {
-                Cost::AllRuns if !is_unread => runs.len()..=runs.len(),
-                Cost::SomeRuns => new..=runs.len(),
+                Cost::All if !is_unread => runs.len()..=runs.len(),
+                Cost::Several => new..=runs.len(),
                 // A Gantt chart, or one of requests, shows the first point.
-                _ if at == 1 && parts[2].0 == Cost::SomeRuns && chosen[2] > 0 => new..=new + 1,
+                _ if at == 1 && parts[2].0 == Cost::Several && chosen[2] > 0 => new..=new + 1,
                 _ => new..=new,
             };
             assert!(expected.contains(&runs_made(&reused.out)), "expected {expected:?} runs {context}");

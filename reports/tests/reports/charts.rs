@@ -173,7 +173,7 @@ fn a_metric_along_x_has_a_dot_for_each_run_or_a_line_through_the_points() {
     assert_eq!(heights(&line).len(), fixture::TIMEOUTS.len());
     assert!(texts(&line).contains(&"messages divided by 10".to_owned()), "{line}");
     assert!(
-        line.contains("Lines follow the values of election.timeout") && !line.contains("pooled"),
+        line.contains("Lines follow the values of election timeout") && !line.contains("pooled"),
         "{line}"
     );
 }

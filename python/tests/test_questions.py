@@ -119,7 +119,7 @@ workload = { kind = "constant", every = "1s", command.work = "2s" }
     [
         ('y = "response_s", reference = "5 s"', "response (s)", "6*"),
         ('y = "response_s", statistic = "p5"', "response, 5th (s)", "2*"),
-        ('y = "validated / submitted"', "validated / submitted", "0.4737"),
+        ('y = "validated / submitted"', "validated divided by submitted", "0.4737"),
     ],
 )
 def test_the_table_begins_with_what_the_chart_shows(tmp_path, chart, title, cell):
@@ -128,5 +128,5 @@ def test_the_table_begins_with_what_the_chart_shows(tmp_path, chart, title, cell
     text = (results.folder / "tables.md").read_text().replace("\\", "")
     header, _, row = (line.split("|")[3].strip() for line in text.splitlines() if line.startswith("|"))
     assert [header, row] == [title, cell]
-    assert "To let open work finish" in text
+    assert ("To let open work finish" in text) == cell.endswith("*")
     assert chart.split('"')[1] in {row["metric"] for row in results.rows("summary")}

@@ -24,6 +24,7 @@ def update(folder, *arguments, scenario="mine.toml"):
 
 def test_a_class_its_modules_and_its_data_make_runs_again(folder, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(folder.path / "elsewhere"))
+    monkeypatch.syspath_prepend(folder.path / "elsewhere")
     folder.protocol(SOURCE)
     folder.write("helper.py", "TENS = 10")
     folder.write("elsewhere/library.py", "HUNDREDS = 100")

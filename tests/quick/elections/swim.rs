@@ -125,7 +125,8 @@ proptest! {
     }
 
     /// A suspicion lasts at least four periods here. A node that is back after two refutes it, and everybody hears
-    /// of that in the other two.
+    /// of that in the other two, because news go to all nodes here. With the default gossip, they can miss the suspected node
+    /// itself, which is the reason for Lifeguard's buddy system.
     #[test]
     fn a_node_that_is_back_in_time_never_counts_as_dead(
         [awareness, dogpile, buddy] in any::<[bool; 3]>(),
@@ -133,7 +134,7 @@ proptest! {
         seed: u64,
         pauses in prop::collection::vec((0..10_000u64, 0..2_000u64), 1..6),
     ) {
-        let parameters = Parameters { awareness, dogpile, buddy, ..Parameters::default() };
+        let parameters = Parameters { awareness, dogpile, buddy, fanout: 100, retransmit: 100, ..Parameters::default() };
         let mut bench = Bench::new(&parameters, setup(nodes, seed));
         for (before, lasts) in pauses {
             bench.run_for(ms(before) + secs(8));

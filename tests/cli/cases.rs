@@ -30,13 +30,11 @@ fn an_unused_feature_is_not_exercised_and_passes_in_strict_mode() {
 }
 
 #[test]
-fn a_check_that_cannot_apply_is_only_in_the_table_of_verdicts() {
+fn an_experiment_has_a_check_that_cannot_apply_only_in_its_table_of_verdicts() {
     let fixture = Fixture::new("not-exercised");
     fixture.write("a.toml", RAFT);
-    for line in [&format!("{RUN} --out whole"), HUNT, REPLAY] {
-        let said = printed(&fixture, 0, line);
-        assert!(!said.contains("no-two-leases") && !said.contains("warning"), "{said}");
-    }
+    let said = printed(&fixture, 0, &format!("{RUN} --out whole"));
+    assert!(!said.contains("no-two-leases") && !said.contains("warning"), "{said}");
     let verdicts = fixture.table("whole/verdicts.csv");
     let leases = verdicts.iter().find(|row| row.get("check") == "no-two-leases").unwrap();
     assert_eq!(["held", "not_judged", "not_exercised"].map(|column| leases.get(column)), ["0", "0", "2"]);

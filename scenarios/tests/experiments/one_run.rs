@@ -51,3 +51,11 @@ fn after_a_long_cut_the_task_ends_with_its_later_run() {
         (2.0, 1_146.0)
     );
 }
+
+/// `SOAK_SEED=441193221` found this.
+#[test]
+fn a_late_registration_of_a_dead_life_is_no_restart() {
+    let late = "{ kind = 'slow', from = '1', to = '0', by = '20s', at = '0s', lasts = '1s' }";
+    let restart = "{ kind = 'crash', target = '1', at = '1s', lasts = '1s' }";
+    assert_eq!(runs(&format!("{late}, {restart}"), &[("cluster.nodes", "2")]), (1.0, 1_000.0));
+}

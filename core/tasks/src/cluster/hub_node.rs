@@ -20,12 +20,13 @@ use super::machine::{Change, HubLog, ReplicatedHub};
 use super::messages::{AssignedCopy, Job, JobOutcome, Message, Notice, Record, Refusal, Timer};
 use super::modules::Modules;
 use super::parameters::Config;
+use super::restarts::Restarts;
 use super::shipping::{Orders, assignment};
 use super::signal::Arrived;
 use super::worker::Worker;
 use super::{Cluster, Cx, store};
 use crate::call::{Call, Service};
-use crate::hub::{self, CopyId, Event, Hub, NO_LEASE, Output, TaskId, TaskStage, Watch};
+use crate::hub::{self, Capacity, CopyId, Event, Hub, NO_LEASE, Output, TaskId, TaskStage, Watch};
 use crate::program::Failure;
 use crate::trust::{Comparator, Identity, TaskAnswer, Validation};
 
@@ -55,6 +56,8 @@ pub struct HubNode {
     watch: Watch,
     /// The workers that have sent a heartbeat since then. Each learns again who leads, because the first message may be lost.
     greeted: OrderedSet<NodeId>,
+    #[serde(skip_serializing_if = "Restarts::is_empty")]
+    restarts: Restarts,
     /// When the timer for silent workers fires.
     looks_at: Option<Time>,
     /// The difference between the wall clock and the log's clock, as the log has it.
@@ -134,6 +137,7 @@ impl HubNode {
             upgraded_to: 0,
             watch: Watch::default(),
             greeted: OrderedSet::new(),
+            restarts: Restarts::default(),
             looks_at: None,
             epoch: Time::ZERO,
             next_task: TaskId(0),
@@ -363,6 +367,7 @@ impl HubNode {
         self.upgraded_to = 0;
         self.may_await_revoked = true;
         self.greeted.clear();
+        self.restarts = Restarts::default();
         self.looks_at = None;
         let hub = self.log.machine().hub();
         self.epoch = hub.epoch();
@@ -453,10 +458,7 @@ impl HubNode {
                 cx.send_now(from, Message::Refused { worker, is_barred: false });
             }
             Message::Join { worker, begun, capacity } if is_own(worker) => {
-                match self.log.machine().begun(worker) == Some(begun) {
-                    true => cx.send_now(from, Message::Welcome { begun }),
-                    false => self.write(Change::Join { worker, begun, capacity }, cx),
-                }
+                self.join(worker, begun, capacity, cx)
             }
             Message::Leave { worker } if is_own(worker) => {
                 self.change(vec![Event::WorkerLeft { worker }], cx);
@@ -467,7 +469,24 @@ impl HubNode {
         }
     }
 
+    fn join(&mut self, worker: Identity, begun: u64, capacity: Capacity, cx: &mut Cx<'_>) {
+        let is_registered = self.log.machine().begun(worker) == Some(begun);
+        let ends_programs = !is_registered
+            && self.hub().lost_life(worker) != Some(begun)
+            && self.hub().has_native_runs(worker);
+        if ends_programs && !self.restarts.confirm(worker, begun, cx.now, self.config.parameters.heartbeat) {
+            return;
+        }
+        self.restarts.forget(worker);
+        if is_registered {
+            cx.send_now(node(worker), Message::Welcome { begun });
+        } else {
+            self.write(Change::Join { worker, begun, capacity }, cx);
+        }
+    }
+
     fn beat(&mut self, worker: Identity, running: Vec<CopyId>, cx: &mut Cx<'_>) {
+        self.restarts.forget(worker);
         let hub = self.log.machine().hub();
         if !hub.has_worker(worker) {
             // No revocation has reached it since it was given up. In earlier versions, it registers again only when it is idle.

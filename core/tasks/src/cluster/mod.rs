@@ -33,6 +33,7 @@ mod modules;
 mod parameters;
 pub(crate) mod policies;
 mod questions;
+mod restarts;
 mod shipping;
 pub(crate) mod signal;
 mod store;

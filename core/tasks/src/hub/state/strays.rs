@@ -8,6 +8,7 @@ use super::trail::Run;
 use super::waiting::names;
 use super::{SlotState, State, Task};
 use crate::hub::{CopyId, Hub, TaskId};
+use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Strays {
@@ -115,6 +116,14 @@ impl State {
 }
 
 impl Hub {
+    /// Whether a worker, registered or lost, may be running a program that must not overlap with another run.
+    pub(crate) fn has_native_runs(&self, who: Identity) -> bool {
+        let mut copies = self.state.workers.worker(who).into_iter().flat_map(|worker| worker.copies.iter());
+        self.rules.tracks_strays()
+            && (copies.any(|copy| self.state.has_effects(*copy))
+                || self.state.strays.by_task.values().flatten().any(|stray| stray.run.worker == who))
+    }
+
     /// Whether a worker must be left to finish a copy whose result the hub no longer needs.
     pub(crate) fn is_spared(&self, copy: CopyId) -> bool {
         self.state.strays.is_spared(copy)

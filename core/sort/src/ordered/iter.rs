@@ -141,8 +141,8 @@ pub struct IntoIter<K, V> {
 }
 
 impl<K, V> IntoIter<K, V> {
-    pub(super) fn new(runs: Vec<Vec<(K, V)>>) -> Self {
-        Self { front: Vec::new().into_iter(), runs: runs.into_iter(), back: Vec::new().into_iter() }
+    pub(super) fn new(front: Vec<(K, V)>, runs: Vec<Vec<(K, V)>>) -> Self {
+        Self { front: front.into_iter(), runs: runs.into_iter(), back: Vec::new().into_iter() }
     }
 }
 

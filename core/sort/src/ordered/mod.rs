@@ -7,6 +7,7 @@
 
 mod iter;
 mod map;
+mod runs;
 mod search;
 mod set;
 mod shared;

@@ -53,7 +53,7 @@ proptest! {
         for step in steps {
             act(&mut map, &mut model, step);
             prop_assert_eq!(map.len(), model.len());
-            prop_assert!(map.runs.iter().all(|run| !run.is_empty()));
+            prop_assert!(map.runs.all().iter().all(|run| !run.is_empty()));
             prop_assert_eq!(map.first_key_value(), model.first_key_value());
             prop_assert_eq!(map.last_key_value(), model.last_key_value());
         }
@@ -78,7 +78,7 @@ fn they_read_back_what_the_standard_library_has_written() {
 #[test]
 fn entries_that_come_in_order_fill_their_runs() {
     let map: OrderedMap<u64, u64> = (0..100_000).map(|key| (key, key)).collect();
-    assert!(map.runs.len() <= 100_000 / 200, "{} runs", map.runs.len());
+    assert!(map.runs.all().len() <= 100_000 / 200, "{} runs", map.runs.all().len());
     assert_eq!(map.get(&99_999), Some(&99_999));
 }
 
@@ -86,5 +86,10 @@ fn entries_that_come_in_order_fill_their_runs() {
 fn descending_keys_after_a_full_run_share_their_runs() {
     let map: OrderedMap<u32, ()> = (0..256).chain((256..10_000).rev()).map(|key| (key, ())).collect();
     assert!(map.keys().copied().eq(0..10_000));
-    assert!(map.runs.len() < 100, "{} runs", map.runs.len());
+    assert!(map.runs.all().len() < 100, "{} runs", map.runs.all().len());
+}
+
+#[test]
+fn a_small_map_is_as_small_as_a_list() {
+    assert_eq!(size_of::<OrderedMap<u64, u64>>(), size_of::<Vec<u64>>());
 }

@@ -145,7 +145,7 @@ impl Replica {
     fn record_clock(&mut self, of: NodeId, wall_ms: u64, now: Time) {
         let clock = wall_ms.saturating_sub(now.0 / MILLI);
         let before = self.clocks.insert(of, clock);
-        let is_peer = self.peers().binary_search(&of).is_ok();
+        let is_peer = self.peers().contains(of);
         if is_peer {
             self.sorted_clocks.replace(before, Some(clock));
         }
@@ -173,9 +173,9 @@ impl Replica {
 
     /// The known clocks of all other peers.
     fn clocks_except(&self, except: &OrderedSet<NodeId>) -> SortedClocks {
-        let is_wanted = |member| !except.contains(member) && self.peers().binary_search(member).is_ok();
+        let is_wanted = |member: &NodeId| !except.contains(member) && self.peers().contains(*member);
         SortedClocks::new(
-            self.clocks.iter().filter(|(member, _)| is_wanted(*member)).map(|(_, clock)| *clock).collect(),
+            self.clocks.iter().filter(|(member, _)| is_wanted(member)).map(|(_, clock)| *clock).collect(),
         )
     }
 

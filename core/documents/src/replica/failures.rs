@@ -59,7 +59,7 @@ impl Replica {
 
     /// For each member, the number of collections whose syncs keep failing.
     pub(crate) fn failure_gauges(&self) -> impl Iterator<Item = Gauge> {
-        let mut failing: OrderedMap<NodeId, u64> = self.others.iter().map(|peer| (*peer, 0)).collect();
+        let mut failing: OrderedMap<NodeId, u64> = self.others.iter().map(|peer| (peer, 0)).collect();
         for (name, _) in self.store.collections() {
             for (peer, count) in &mut failing {
                 let failures = self.failures.0.get(&(*peer, name.clone())).copied().unwrap_or_default();

@@ -16,6 +16,7 @@ use seedbed_contract::{Context, Dice, Duration, NodeId};
 use serde::Serialize;
 
 use super::clocks::HOLD;
+use super::node_set::NodeSet;
 use super::{Replica, Timer};
 
 /// A replica with more peers than this draws samples of them.
@@ -116,9 +117,9 @@ impl Replica {
             .iter()
             .filter(|(_, clock)| self.is_ahead(Some(**clock), cx))
             .map(|(member, _)| *member);
-        let presumed = if self.is_ahead(self.presumed_clock, cx) { self.peers() } else { &[] };
-        let unheard = presumed.iter().copied().filter(|member| !self.clocks.contains_key(member));
-        told.filter(|member| self.peers().binary_search(member).is_ok()).chain(unheard).collect()
+        let presumed = self.is_ahead(self.presumed_clock, cx).then(|| self.peers().iter());
+        let unheard = presumed.into_iter().flatten().filter(|member| !self.clocks.contains_key(member));
+        told.filter(|member| self.peers().contains(*member)).chain(unheard).collect()
     }
 
     fn clock_of(&self, member: NodeId) -> Option<u64> {
@@ -130,13 +131,13 @@ impl Replica {
     }
 
     fn greet_all(&self, cx: &mut Context<'_, Self>) {
-        self.peers().iter().for_each(|member| self.tell_clock(*member, true, cx));
+        self.peers().iter().for_each(|member| self.tell_clock(member, true, cx));
     }
 }
 
 /// Draws different members without a look at all. They may be half of the members at most, so that few draws are in vain.
 pub(super) fn sample(
-    members: &[NodeId],
+    members: &NodeSet,
     count: usize,
     except: Option<NodeId>,
     dice: &mut Dice<'_>,
@@ -144,7 +145,7 @@ pub(super) fn sample(
     assert!(2 * count <= members.len(), "the sample is small");
     let mut drawn = Vec::with_capacity(count);
     while drawn.len() < count {
-        let member = members[dice.below(members.len() as u64) as usize];
+        let member = members.nth(dice.below(members.len() as u64) as usize);
         if Some(member) != except && !drawn.contains(&member) {
             drawn.push(member);
         }

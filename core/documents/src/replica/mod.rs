@@ -43,6 +43,7 @@ mod footprint;
 mod greeting;
 mod merging;
 mod messages;
+mod node_set;
 mod packed;
 mod parameters;
 mod quorum;
@@ -73,6 +74,7 @@ use self::anti_entropy::sessions::OpenRequest;
 use self::clocks::StampLead;
 use self::flow::channel::{Channel, MarkNumber};
 use self::greeting::Greeting;
+use self::node_set::NodeSet;
 use self::quorum::copies::{Part, PendingWrite};
 use self::quorum::quorum_reads::PendingRead;
 use self::readiness::FirstSync;
@@ -107,8 +109,8 @@ pub struct Replica {
     #[serde(skip)]
     config: Arc<Config>,
     pub(crate) me: NodeId,
-    /// All other members, in ascending order.
-    others: Vec<NodeId>,
+    /// All other members.
+    others: NodeSet,
     /// Whether the driver tells the replica the members, as that of a deployed node does. Only then can one leave and return.
     #[serde(skip)]
     are_members_told: bool,
@@ -120,7 +122,7 @@ pub struct Replica {
     reviews: Reviews,
     /// The members that are neighbours of this replica, if the scenario has an overlay.
     #[serde(skip)]
-    neighbours: Option<Vec<NodeId>>,
+    neighbours: Option<NodeSet>,
     pub(crate) store: Store,
     /// The indexes that sessions compare, by collection. Computed from the store.
     #[serde(skip)]
@@ -200,7 +202,7 @@ pub struct Replica {
     copied_tombstones: OrderedMap<(Name, u32), u64>,
     /// The flow control for each member. It counts the sizes of messages, which digests do not cover.
     #[serde(skip)]
-    channels: OrderedMap<NodeId, Channel>,
+    channels: OrderedMap<NodeId, Box<Channel>>,
     /// The number of marks in this life.
     #[serde(skip)]
     marks: u64,
@@ -279,7 +281,7 @@ impl Protocol for Replica {
         Self {
             config: Arc::clone(config),
             me,
-            others: (0..config.nodes).map(NodeId).filter(|&other| other != me).collect(),
+            others: NodeSet::all_others(config.nodes, me),
             are_members_told: false,
             is_upgraded: false,
             reviews: Reviews::default(),
@@ -384,7 +386,7 @@ impl Replica {
     /// The other members, in ascending order.
     #[must_use]
     pub fn others(&self) -> &[NodeId] {
-        &self.others
+        self.others.as_slice()
     }
 
     /// The index of a collection that sessions compare.
@@ -477,27 +479,25 @@ impl Replica {
         let all = members.voters.iter().chain(members.others.iter()).copied();
         let others = all.filter(|&member| member != self.me).collect();
         let before = std::mem::replace(&mut self.others, others);
-        self.others.sort_unstable();
-        self.others.dedup();
         self.find_neighbours(cx);
         self.sort_clocks();
         self.indexes.values_mut().for_each(|index| index.met_in_a_row = 0);
-        if before != self.others {
+        if before.iter().ne(self.others.iter()) {
             // A new member has acknowledged nothing, and a former one may have left writes with any other.
             self.indexes.values_mut().for_each(|index| index.laps = Laps::default());
         }
-        if before.iter().any(|member| self.others.binary_search(member).is_err()) {
+        if before.iter().any(|member| !self.others.contains(member)) {
             self.forget_former_members();
         }
-        self.acknowledged.retain(|(_, member), _| self.others.binary_search(member).is_ok());
-        self.doubted.retain(|(_, member)| self.others.binary_search(member).is_ok());
-        self.synced.retain(|member, _| self.others.binary_search(member).is_ok());
-        self.waiting.retain(|(member, _)| self.others.binary_search(member).is_ok());
-        self.drop_exchanges(|_, exchange, others| !others.contains(&exchange.peer), cx);
-        self.reviews.retain(&self.others);
+        self.acknowledged.retain(|(_, member), _| self.others.contains(*member));
+        self.doubted.retain(|(_, member)| self.others.contains(*member));
+        self.synced.retain(|member, _| self.others.contains(*member));
+        self.waiting.retain(|(member, _)| self.others.contains(*member));
+        self.drop_exchanges(|_, exchange, others| !others.contains(exchange.peer), cx);
+        self.reviews.retain(self.others.as_slice());
         let is_first = !std::mem::replace(&mut self.are_members_told, true);
-        for member in self.others.clone() {
-            if is_first || before.binary_search(&member).is_err() {
+        for member in self.others.to_vec() {
+            if is_first || !before.contains(member) {
                 self.review(member, cx);
             }
         }
@@ -507,15 +507,15 @@ impl Replica {
 
     /// Whether a node that has written is not a member.
     fn is_former(&self, node: NodeId) -> bool {
-        node != self.me && self.others.binary_search(&node).is_err()
+        node != self.me && !self.others.contains(node)
     }
 
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
-        if self.others.binary_search(&from).is_err() {
+        if !self.others.contains(from) {
             return;
         }
         let decoded = wire::decode(&message);
-        self.channel(from).on_message(matches!(decoded, Decoded::Announcement), cx.now);
+        self.note_received(from, matches!(decoded, Decoded::Announcement), cx.now);
         if self.reviews.block(from, &message) || !self.screen(from, &message, cx) {
             if let Decoded::Ordinary(Message::Open { session, .. }) = decoded {
                 self.decline(from, *session, cx);

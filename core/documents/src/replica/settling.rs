@@ -56,7 +56,7 @@ impl Replica {
     pub(super) fn count_for_lap(&mut self, exchange: &Exchange, cx: &mut Context<'_, Self>) {
         let collection = &exchange.collection;
         let Some(laps) = self.indexes.get_mut(collection).map(|index| &mut index.laps) else { return };
-        debug_assert!(self.others.binary_search(&exchange.peer).is_ok(), "only members have sessions");
+        debug_assert!(self.others.contains(exchange.peer), "only members have sessions");
         if exchange.is_of_present_lap {
             laps.visited.insert(exchange.peer);
         }
@@ -87,9 +87,9 @@ impl Replica {
         // The present lap has begun before the latest removals.
         let is_first = std::mem::replace(&mut index.laps.hurried, LAPS + 1) == 0;
         // A busy member may have declined its session, so each patch asks again, unless the lap waits for an absent one.
-        let is_in_reach = |member: &NodeId| {
-            index.laps.visited.contains(member)
-                || self.synced.get(member).is_some_and(|last| cx.now.since(*last) < PRESENT)
+        let is_in_reach = |member: NodeId| {
+            index.laps.visited.contains(&member)
+                || self.synced.get(&member).is_some_and(|last| cx.now.since(*last) < PRESENT)
         };
         if is_first || self.others.iter().all(is_in_reach) {
             self.visit_the_rest(collection, cx);
@@ -99,7 +99,7 @@ impl Replica {
     fn visit_the_rest(&mut self, collection: &Name, cx: &mut Context<'_, Self>) {
         let Some(index) = self.indexes.get(collection) else { return };
         let rest: Vec<NodeId> =
-            self.peers().iter().copied().filter(|peer| !index.laps.visited.contains(peer)).collect();
+            self.peers().iter().filter(|peer| !index.laps.visited.contains(peer)).collect();
         for member in rest {
             self.ask_soon(member, collection.clone());
         }

@@ -56,7 +56,7 @@ impl Replica {
             return;
         }
         let known =
-            |member: &NodeId| self.acknowledged.get(&(collection.clone(), *member)).copied().unwrap_or(0);
+            |member: NodeId| self.acknowledged.get(&(collection.clone(), member)).copied().unwrap_or(0);
         let known = self.others.iter().map(known);
         let by_all = match self.config.parameters.flaw {
             Flaw::CollectEarly => known.max(),

@@ -5,6 +5,7 @@
 
 use seedbed_contract::{Context, NodeId, View};
 
+use crate::replica::node_set::NodeSet;
 use crate::replica::{Replica, Tombstones};
 
 const STRANDED_TOMBSTONES: &str = "tombstones stay for ever: their removal needs a session with every member, but with an \
@@ -34,7 +35,7 @@ fn is_connected(replicas: &[&Replica]) -> bool {
     let mut open = vec![NodeId(0)];
     while let Some(NodeId(node)) = open.pop() {
         if !std::mem::replace(&mut is_reached[node as usize], true) {
-            open.extend(replicas[node as usize].peers());
+            open.extend(replicas[node as usize].peers().iter());
         }
     }
     !is_reached.contains(&false)
@@ -42,14 +43,14 @@ fn is_connected(replicas: &[&Replica]) -> bool {
 
 impl Replica {
     pub(in crate::replica) fn find_neighbours(&mut self, cx: &Context<'_, Self>) {
-        let is_member = |node: &NodeId| self.others.binary_search(node).is_ok();
+        let is_member = |node: &NodeId| self.others.contains(*node);
         self.neighbours =
             cx.has_overlay().then(|| cx.neighbours().iter().copied().filter(is_member).collect());
     }
 
-    /// The members that this replica gossips with, in ascending order.
-    pub(in crate::replica) fn peers(&self) -> &[NodeId] {
-        self.neighbours.as_deref().unwrap_or(&self.others)
+    /// The members that this replica gossips with.
+    pub(in crate::replica) fn peers(&self) -> &NodeSet {
+        self.neighbours.as_ref().unwrap_or(&self.others)
     }
 
     pub(in crate::replica) const fn has_overlay(&self) -> bool {

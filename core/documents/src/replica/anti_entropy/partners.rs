@@ -65,7 +65,7 @@ impl Replica {
         }
         self.rounds += 1;
         let Some(chooser) = &self.chooser else { return Some(self.built_in_partner(cx)) };
-        let peer = |&id: &NodeId| Peer {
+        let peer = |id: NodeId| Peer {
             id,
             since_synced: self.synced.get(&id).map(|at| cx.now.since(*at)),
             since_chosen: chooser.chosen.get(&id).map(|at| cx.now.since(*at)),
@@ -79,13 +79,13 @@ impl Replica {
         let count = self.peers().len() as u64;
         let chosen = match self.config.parameters.peers {
             Peers::Neighbours if !self.rounds.is_multiple_of(FAR_EVERY) => {
-                let after = self.peers().partition_point(|&other| other < self.me) as u64;
+                let after = self.peers().rank_of(self.me) as u64;
                 // The next node in the ring of ids, then the previous one.
                 if self.rounds.is_multiple_of(2) { after % count } else { (after + count - 1) % count }
             }
             // A random member: to learn what every member has, a replica needs a session with each of them.
             _ => cx.dice.below(count),
         };
-        self.peers()[chosen as usize]
+        self.peers().nth(chosen as usize)
     }
 }

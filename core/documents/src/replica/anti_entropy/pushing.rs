@@ -152,8 +152,7 @@ impl Replica {
         if self.peers().len() > FEW_PEERS_MAX && 2 * count <= self.peers().len() {
             return sample(self.peers(), count, except, &mut cx.dice);
         }
-        let mut members: Vec<NodeId> =
-            self.peers().iter().copied().filter(|&other| Some(other) != except).collect();
+        let mut members: Vec<NodeId> = self.peers().iter().filter(|&other| Some(other) != except).collect();
         if count < members.len() {
             cx.dice.shuffle(&mut members);
             members.truncate(count);

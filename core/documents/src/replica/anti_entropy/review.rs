@@ -250,9 +250,9 @@ impl Replica {
             let reachable = Horizon { time: versions.latest().time.min(*time), ..horizon.clone() };
             let is_missed = !self.indexes.contains_key(collection) || self.was_away_at(&reachable);
             let is_later = self.reviews.borrowed.get(collection).is_none_or(|known| known.time < *time);
-            if is_missed && is_later && self.others.contains(owner) {
+            if is_missed && is_later && self.others.contains(*owner) {
                 self.reviews.borrowed.insert(collection.clone(), horizon.clone());
-                for member in self.others.clone().into_iter().filter(|member| member != owner) {
+                for member in self.others.to_vec().into_iter().filter(|member| member != owner) {
                     self.review(member, cx);
                 }
             }

@@ -13,6 +13,7 @@ use seedbed_contract::{Context, Duration, NodeId};
 use super::exchange::{Exchange, SessionStart};
 use crate::reconcile::{self, Adviser, Method, Session, SessionOutcome, WRITERS_MAX};
 use crate::replica::messages::{Message, Notice, SessionId, Timer};
+use crate::replica::node_set::NodeSet;
 use crate::replica::{Replica, SyncIndex};
 use crate::store::{Change, Record};
 use crate::{Name, Stamp, VersionVector};
@@ -130,11 +131,11 @@ impl Replica {
     /// Handles a connection that came up or went down. Its sessions are lost. When it is up again, new
     /// sessions start at once, instead of in some later round.
     pub(in crate::replica) fn connected(&mut self, peer: NodeId, up: bool, cx: &mut Context<'_, Self>) {
-        if self.peers().binary_search(&peer).is_err() {
+        if !self.peers().contains(peer) {
             return;
         }
         let me = self.me;
-        let is_lost = |id: &SessionId, exchange: &Exchange, _: &[NodeId]| {
+        let is_lost = |id: &SessionId, exchange: &Exchange, _: &NodeSet| {
             exchange.peer == peer && (!up || exchange.is_fresh && id.opener == me)
         };
         self.drop_exchanges(is_lost, cx);
@@ -456,10 +457,10 @@ impl Replica {
         }
     }
 
-    /// Ends the sessions for which `is_lost` returns true. It also gets the list of members.
+    /// Ends the sessions for which `is_lost` returns true. It also gets the other members.
     pub(in crate::replica) fn drop_exchanges(
         &mut self,
-        is_lost: impl Fn(&SessionId, &Exchange, &[NodeId]) -> bool,
+        is_lost: impl Fn(&SessionId, &Exchange, &NodeSet) -> bool,
         cx: &mut Context<'_, Self>,
     ) {
         let lost = self.exchanges.iter().filter(|(id, exchange)| is_lost(id, exchange, &self.others));
@@ -532,8 +533,7 @@ impl Replica {
         let is_credible = |upto: &Stamp| upto.writer != me && upto.time <= latest;
         for upto in exchange.peer_version.iter().filter(is_credible) {
             let node = upto.writer.node();
-            let is_known =
-                node == self.me || self.others.binary_search(&node).is_ok() || before.0.time(upto.writer) > 0;
+            let is_known = node == self.me || self.others.contains(node) || before.0.time(upto.writer) > 0;
             if !is_known {
                 if room == 0 || !index.set.has_writes_of(upto.writer) {
                     continue;
@@ -547,9 +547,9 @@ impl Replica {
         }
         index.met.insert(exchange.peer);
         index.met_in_a_row +=
-            self.others[index.met_in_a_row..].iter().take_while(|other| index.met.contains(*other)).count();
+            self.others.iter_from(index.met_in_a_row).take_while(|other| index.met.contains(other)).count();
         let has_met_all = index.met_in_a_row == self.others.len();
-        debug_assert_eq!(has_met_all, self.others.iter().all(|other| index.met.contains(other)));
+        debug_assert_eq!(has_met_all, self.others.iter().all(|other| index.met.contains(&other)));
         if has_met_all {
             // What is left of the earlier lives of this replica is here.
             let is_own = |upto: &Stamp| upto.writer.node() == self.me && !upto.writer.is_unlisted();

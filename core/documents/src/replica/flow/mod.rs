@@ -9,7 +9,7 @@
 
 pub(super) mod channel;
 
-use seedbed_contract::{Context, NodeId, Wire};
+use seedbed_contract::{Context, NodeId, Time, Wire};
 
 use super::{Message, Replica, wire};
 use channel::{Channel, LONG, MarkNumber, Position};
@@ -17,6 +17,15 @@ use channel::{Channel, LONG, MarkNumber, Position};
 impl Replica {
     pub(super) fn channel(&mut self, member: NodeId) -> &mut Channel {
         self.channels.entry(member).or_default()
+    }
+
+    /// Most members of a large cluster only ever tell their clocks. An ordinary message leaves a new channel as it is, so it makes none.
+    pub(super) fn note_received(&mut self, from: NodeId, is_announcement: bool, now: Time) {
+        if is_announcement {
+            self.channel(from).on_message(true, now);
+        } else if let Some(channel) = self.channels.get_mut(&from) {
+            channel.on_message(false, now);
+        }
     }
 
     /// Sends a message that may be long, and returns its end.

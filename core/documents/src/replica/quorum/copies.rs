@@ -100,7 +100,7 @@ impl Replica {
         };
         let parts = split(changes).into_iter().map(|changes| self.queue_part(id, changes, cx.now)).collect();
         self.pending.insert(id, PendingWrite { reply, copies, parts, proves });
-        for member in self.others.clone() {
+        for member in self.others.to_vec() {
             self.send_parts(member, cx);
         }
         cx.set(Timer::Copies(id), TICK);
@@ -108,7 +108,7 @@ impl Replica {
 
     /// Whether a new write would have to wait for too long.
     fn is_overloaded(&self, copies: u32, now: Time) -> bool {
-        let is_crowded = |member: &&NodeId| {
+        let is_crowded = |member: &NodeId| {
             let Some(channel) = self.channels.get(member) else { return false };
             let oldest = channel.queue.first().and_then(|number| self.parts.get(number));
             oldest.is_some_and(|part| now.since(part.created) > QUEUED_MAX)
@@ -123,8 +123,8 @@ impl Replica {
 
     fn queue_part(&mut self, write: CommandId, changes: Vec<Change>, now: Time) -> MarkNumber {
         let number = self.next_mark();
-        let deliveries = Deliveries::to(&self.others);
-        for &member in &self.others {
+        let deliveries = Deliveries::to(self.others.as_slice());
+        for member in self.others.iter() {
             self.channels.entry(member).or_default().queue.insert(number);
         }
         self.parts.insert(number, Part { write, changes, created: now, deliveries });
@@ -156,7 +156,7 @@ impl Replica {
             let have = self.abandon(&write);
             return cx.reply(id, Reply::FewerCopies { have, copies });
         }
-        for member in self.others.clone() {
+        for member in self.others.to_vec() {
             self.send_parts(member, cx);
             self.probe(member, cx);
         }
@@ -242,12 +242,12 @@ impl Replica {
 
     /// Stops sending to those who have left, and counting their copies.
     pub(in crate::replica) fn forget_former_members(&mut self) {
-        self.channels.retain(|member, _| self.others.binary_search(member).is_ok());
+        self.channels.retain(|member, _| self.others.contains(*member));
         for part in self.parts.values_mut() {
-            part.deliveries.retain(&self.others);
+            part.deliveries.retain(self.others.as_slice());
         }
         for read in self.reads.values_mut() {
-            read.deliveries.retain(&self.others);
+            read.deliveries.retain(self.others.as_slice());
         }
         self.copied_tombstones.clear();
     }

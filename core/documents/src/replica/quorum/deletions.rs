@@ -80,7 +80,7 @@ impl Replica {
     fn copied_up_to(&self, collection: &Name, copies: u32) -> u64 {
         let by_deletions = self.copied_tombstones.get(&(collection.clone(), copies)).copied().unwrap_or(0);
         let acknowledged = |member| self.acknowledged.get(&(collection.clone(), member)).copied();
-        let mut arrivals: Vec<u64> = self.others.iter().copied().filter_map(acknowledged).collect();
+        let mut arrivals: Vec<u64> = self.others.iter().filter_map(acknowledged).collect();
         // This replica has one of the copies.
         let needed = (copies as usize).saturating_sub(1).max(1);
         arrivals.sort_unstable();

@@ -60,7 +60,7 @@ impl Replica {
         }
         // No other life has this number, so each answer to it was sent after the read began.
         let read = SessionId { opener: self.me, number: self.next_mark() };
-        let members = self.others.clone();
+        let members = self.others.to_vec();
         let deliveries = Deliveries::to(&members);
         self.reads.insert(
             read,

@@ -75,6 +75,10 @@ impl Folder {
     }
 
     fn add_slice(&mut self, bytes: &[u8]) {
+        // Most numbers are small.
+        if let [byte] = *bytes {
+            return self.add(byte.into(), 1);
+        }
         let (words, rest) = bytes.as_chunks();
         words.iter().for_each(|word| self.add(u64::from_le_bytes(*word), 8));
         self.add(rest.iter().rfold(0, |word, byte| word << 8 | u64::from(*byte)), rest.len() as u64);

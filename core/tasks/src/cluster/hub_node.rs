@@ -488,7 +488,8 @@ impl HubNode {
     fn beat(&mut self, worker: Identity, running: Vec<CopyId>, cx: &mut Cx<'_>) {
         self.restarts.forget(worker);
         let hub = self.log.machine().hub();
-        if !hub.has_worker(worker) {
+        let is_up_to_date = hub.is_up_to_date(worker, &running);
+        if !is_up_to_date && !hub.has_worker(worker) {
             // No revocation has reached it since it was given up. In earlier versions, it registers again only when it is idle.
             let copies: Vec<CopyId> = running.into_iter().filter(|copy| hub.is_useless(*copy)).collect();
             if !copies.is_empty() {
@@ -500,7 +501,15 @@ impl HubNode {
         if self.greeted.insert(node(worker)) {
             cx.send_now(node(worker), Message::Leads);
         }
-        let has: OrderedSet<CopyId> = running.into_iter().collect();
+        // Most heartbeats tell nothing new.
+        if !is_up_to_date || !self.assignments_in_flight.is_empty() {
+            self.repair_copies(worker, running.into_iter().collect(), cx);
+        }
+    }
+
+    /// Makes up for the lost messages about the copies of a worker, which has told those that it has.
+    fn repair_copies(&mut self, worker: Identity, has: OrderedSet<CopyId>, cx: &mut Cx<'_>) {
+        let hub = self.log.machine().hub();
         let mut outbox = Outbox::default();
         let mut events = Vec::new();
         for copy in hub.assignments(worker).filter(|copy| !has.contains(copy)) {
@@ -520,7 +529,7 @@ impl HubNode {
         let is_wanted = if hub.rules().tracks_incidents() { Hub::is_current } else { Hub::is_wanted };
         let unwanted = has.into_iter().filter(|copy| !is_wanted(hub, *copy) && !hub.is_spared(*copy));
         let unwanted: Vec<CopyId> = unwanted.collect();
-        // Most heartbeats need no answer. Each order of data comes with an assignment.
+        // Each order of data comes with an assignment.
         if !unwanted.is_empty() || !outbox.assign.is_empty() {
             outbox.revoke.insert(node(worker), unwanted);
             self.send(outbox, cx);

@@ -53,6 +53,9 @@ impl Workflows {
             return;
         }
         self.seen = end;
+        if count == 1 && hub.profile(TaskId(first)).is_none() {
+            return;
+        }
         let ids = (first..end).map(TaskId);
         let mut edges = Vec::new();
         let mut tasks = Vec::new();

@@ -176,6 +176,16 @@ impl Hub {
         copies.filter(is_mine).filter(|copy| self.is_wanted(*copy)).chain(self.state.ahead.copies_at(who))
     }
 
+    /// Whether a worker is registered, and `running` lists in ascending order just the copies that it should have, all under a lease.
+    pub(crate) fn is_up_to_date(&self, who: Identity, running: &[CopyId]) -> bool {
+        let is_leased = |copy| {
+            self.state.copies.get(copy).is_some_and(|it| it.worker == who && it.slot == SlotState::Live)
+        };
+        self.state.workers.worker(who).is_some_and(|worker| worker.copies.iter().eq(running))
+            && running.iter().all(is_leased)
+            && self.state.ahead.copies_at(who).next().is_none()
+    }
+
     /// The copies that the hub gave up, and that their worker no longer has if it has only those in `running`.
     #[must_use]
     pub fn dropped(&self, who: Identity, running: &OrderedSet<CopyId>) -> Vec<CopyId> {

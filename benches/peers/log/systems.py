@@ -8,7 +8,7 @@ import shutil
 import time
 from typing import Any
 
-from bed import HOST, ROOT, Missing, Process, Processes, Program, ask, call, free_port, wait_for
+from bed import ALLOCATOR, HOST, ROOT, Missing, Process, Processes, Program, ask, call, free_port, wait_for
 
 CLUSTER = ROOT / "scenarios/clusters/kv.toml"
 NODES = 3
@@ -125,9 +125,7 @@ class Seedbed(System):
 
     def start(self, node: int) -> Process:
         file = self.home / f"n{node}/NODE.toml"
-        # As `up` starts it: with its settings for the allocator.
-        environment = {**os.environ, "MIMALLOC_ALLOW_THP": "0", "MIMALLOC_PURGE_DELAY": "10", "MIMALLOC_GENERIC_COLLECT": "50"}
-        return self.place.processes.start(self.program, "node", file, log=self.log, env=environment)
+        return self.place.processes.start(self.program, "node", file, log=self.log, env=os.environ | ALLOCATOR)
 
     def leader(self) -> int | None:
         leaders = {self.told(port) for port in self.ports}

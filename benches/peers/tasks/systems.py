@@ -10,7 +10,7 @@ import signal
 import tempfile
 import time
 
-from bed import HOST, ROOT, Environment, Missing, Process, Processes, Program, ask, call, free_port, listens, wait_for
+from bed import ALLOCATOR, HOST, ROOT, Environment, Missing, Process, Processes, Program, ask, call, free_port, listens, wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
 CLUSTER = ROOT / "scenarios/clusters/compute.toml"
@@ -231,7 +231,7 @@ class Seedbed(System):
         self.port = int(re.findall(r"http://\S+:(\d+)", said)[0])
         self.token = (self.home / "token").read_text().strip()
         # As `up` starts them: for the first time, and with its settings for the allocator.
-        environment = {**os.environ, "MIMALLOC_ALLOW_THP": "0", "MIMALLOC_PURGE_DELAY": "10", "MIMALLOC_GENERIC_COLLECT": "50"}
+        environment = os.environ | ALLOCATOR
         self.nodes = []
         for node in range(WORKERS + self.replicas):
             shutil.rmtree(self.home / f"n{node}" / "data", ignore_errors=True)

@@ -16,7 +16,8 @@ use crate::trust::Identity;
 pub(super) struct Machines {
     /// The copies on their way to a worker. When one begins, its hub may be down, or may have dropped it.
     sent: OrderedMap<(NodeId, CopyId), Order>,
-    running: OrderedMap<(NodeId, CopyId), RunningCopy>,
+    /// Boxed, because each beginning and end moves the entries beside it.
+    running: OrderedMap<(NodeId, CopyId), Box<RunningCopy>>,
     lanes: Lanes,
     pub(super) utilisation: Utilisation,
     /// How often a copy has taken cores of a worker.
@@ -155,7 +156,7 @@ impl Machines {
             computed_on,
             order,
         };
-        self.running.insert((node, copy), running);
+        self.running.insert((node, copy), Box::new(running));
         let (cores, ram) = self.copies_on(node).fold((0_u64, 0_u64), |(cores, ram), (_, running)| {
             (cores + u64::from(running.order.cores), ram.saturating_add(running.order.ram))
         });
@@ -235,7 +236,7 @@ impl Machines {
 
     fn copies_on(&self, node: NodeId) -> impl Iterator<Item = (CopyId, &RunningCopy)> {
         let copies = self.running.range((node, CopyId(0))..=(node, CopyId(u64::MAX)));
-        copies.map(|((_, copy), running)| (*copy, running))
+        copies.map(|((_, copy), running)| (*copy, &**running))
     }
 }
 

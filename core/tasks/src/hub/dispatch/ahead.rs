@@ -100,7 +100,7 @@ impl Ahead {
 impl State {
     /// A copy that the hub has started, or sent ahead.
     pub(in crate::hub) fn assignment(&self, copy: CopyId) -> Option<&Assignment> {
-        self.copies.get(&copy).or_else(|| self.ahead.copies.get(&copy))
+        self.copies.get(&copy).map(Box::as_ref).or_else(|| self.ahead.copies.get(&copy))
     }
 
     /// The next task that a worker will get, of those that were not sent ahead: from its line, or else from its plans.
@@ -238,7 +238,7 @@ impl Transition<'_> {
     /// Renews the lease of a copy that cannot compute yet, or whose output is on its way.
     pub(in crate::hub) fn renew(&mut self, copy: CopyId) {
         let leased = self.state.copies.get(&copy).filter(|it| it.slot == SlotState::Live);
-        let Some(&Assignment { task, worker: who, ref right, .. }) = leased else { return };
+        let Some(&Assignment { task, worker: who, ref right, .. }) = leased.map(Box::as_ref) else { return };
         if right.is_none() && self.await_homes(task) {
             return;
         }

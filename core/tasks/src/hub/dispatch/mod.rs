@@ -467,7 +467,7 @@ impl Transition<'_> {
             state.extras.parts.insert(copy, others);
         }
         self.outputs.push(assignment.output(copy, lease));
-        state.copies.insert(copy, assignment);
+        state.copies.insert(copy, Box::new(assignment));
         copy
     }
 }

@@ -4,7 +4,7 @@
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use crate::hub::builtin::node::share_in_use;
-use crate::hub::state::workers::Worker;
+use crate::hub::state::workers::{Worker, WorkerMap};
 use crate::trust::Identity;
 
 /// The number by which a node policy compares workers. The lowest is best.
@@ -74,18 +74,14 @@ impl Ranking {
         self.update(who, worker);
     }
 
-    pub(in crate::hub) fn nth(
-        &mut self,
-        rank: usize,
-        all: &OrderedMap<Identity, Worker>,
-    ) -> Option<Identity> {
+    pub(in crate::hub) fn nth(&mut self, rank: usize, all: &WorkerMap) -> Option<Identity> {
         if self.names.is_empty() {
             self.names.extend(all.keys());
         }
         self.names.get(rank).copied()
     }
 
-    pub(in crate::hub) fn rank_by(&mut self, score: Score, all: &OrderedMap<Identity, Worker>) {
+    pub(in crate::hub) fn rank_by(&mut self, score: Score, all: &WorkerMap) {
         if self.scores.as_ref().is_none_or(|scores| scores.score != score) {
             self.scores = Some(Scores::of(score, all));
         }
@@ -97,14 +93,14 @@ impl Ranking {
     }
 
     /// Whether the indexes match the workers.
-    pub(in crate::hub) fn is_sound(&self, all: &OrderedMap<Identity, Worker>) -> bool {
+    pub(in crate::hub) fn is_sound(&self, all: &WorkerMap) -> bool {
         (self.names.is_empty() || self.names.iter().eq(all.keys()))
             && self.scores.as_ref().is_none_or(|scores| scores.ranked == Scores::of(scores.score, all).ranked)
     }
 }
 
 impl Scores {
-    fn of(score: Score, all: &OrderedMap<Identity, Worker>) -> Self {
+    fn of(score: Score, all: &WorkerMap) -> Self {
         let of: OrderedMap<Identity, u128> =
             all.iter().map(|(who, worker)| (*who, score.of(worker))).collect();
         Self { score, ranked: of.iter().map(|(who, score)| (*score, *who)).collect(), of }

@@ -367,7 +367,7 @@ impl Transition<'_> {
                 state.restart_shared_copies(assignment.worker);
             }
         }
-        Some(assignment)
+        Some(*assignment)
     }
 
     /// Ends the lease of a copy. The seat in the votes stays.

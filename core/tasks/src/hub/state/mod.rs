@@ -53,7 +53,8 @@ pub struct State {
     pub(super) now: Time,
     pub(super) book: TrustBook,
     pub(super) tasks: Tasks,
-    pub(super) copies: OrderedMap<CopyId, Assignment>,
+    /// Boxed like the [workers](workers::WorkerMap).
+    pub(super) copies: OrderedMap<CopyId, Box<Assignment>>,
     pub(super) workers: Workers,
     pub(super) queue: Queue,
     pub(super) alarms: SharedSet<(Time, Alarm)>,

@@ -49,7 +49,7 @@ enum Place {
 #[derive(Clone, Debug, Default)]
 pub struct HubLoader {
     tasks: Tasks,
-    copies: OrderedMap<CopyId, Assignment>,
+    copies: OrderedMap<CopyId, Box<Assignment>>,
     alarms: SharedSet<(Time, Alarm)>,
     queue: Vec<(LaneId, Key, TaskId)>,
     done: Finished,

@@ -108,10 +108,13 @@ impl Worker {
     }
 }
 
+/// With boxes, the keys lie close together, so that a search among many workers rarely waits for memory.
+pub(in crate::hub) type WorkerMap = OrderedMap<Identity, Box<Worker>>;
+
 /// All registered workers, by their identities and by their free capacity.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Workers {
-    all: OrderedMap<Identity, Worker>,
+    all: WorkerMap,
     /// The workers with a free core, by the number of free cores.
     by_room: OrderedSet<(u32, Identity)>,
     with_room: OrderedSet<Identity>,
@@ -143,21 +146,21 @@ impl Workers {
     }
 
     pub(in crate::hub) fn worker(&self, who: Identity) -> Option<&Worker> {
-        self.all.get(&who)
+        self.all.get(&who).map(Box::as_ref)
     }
 
     pub(in crate::hub) fn iter(&self) -> impl Iterator<Item = (Identity, &Worker)> {
-        self.all.iter().map(|(who, worker)| (*who, worker))
+        self.all.iter().map(|(who, worker)| (*who, &**worker))
     }
 
     pub(in crate::hub) fn insert(&mut self, who: Identity, worker: Worker) {
         self.index(who, worker.free_cores, !worker.is_barred);
         self.ranking.update_members(who, Some(&worker));
-        self.all.insert(who, worker);
+        self.all.insert(who, Box::new(worker));
     }
 
     pub(in crate::hub) fn remove(&mut self, who: Identity) -> Option<Worker> {
-        let worker = self.all.remove(&who)?;
+        let worker = *self.all.remove(&who)?;
         self.index(who, worker.free_cores, false);
         self.ranking.update_members(who, None);
         Some(worker)
@@ -298,7 +301,7 @@ impl Workers {
 
     /// The workers with a free core, in descending order of their free cores.
     pub(in crate::hub) fn idlest(&self) -> impl Iterator<Item = (Identity, &Worker)> {
-        self.by_room.iter().rev().filter_map(|(_, who)| Some((*who, self.all.get(who)?)))
+        self.by_room.iter().rev().filter_map(|(_, who)| Some((*who, self.worker(*who)?)))
     }
 
     /// The workers with room for these needs.
@@ -319,7 +322,7 @@ impl Workers {
         };
         let by_room = tight.into_iter().flatten().chain(loose.into_iter().flatten()).map(|(_, who)| who);
         let all = by_room.chain(around.into_iter().flatten());
-        let found = all.filter_map(|who| Some((*who, self.all.get(who)?)));
+        let found = all.filter_map(|who| Some((*who, self.worker(*who)?)));
         found.filter(|(_, worker)| worker.has_room(needs))
     }
 
@@ -336,7 +339,7 @@ impl Workers {
         };
         let all = self.all.range(first..).chain(self.all.range(..first));
         let found = all.filter(|(_, worker)| worker.could_take(needs) && !worker.has_room(needs));
-        found.map(|(who, worker)| (*who, worker))
+        found.map(|(who, worker)| (*who, &**worker))
     }
 
     /// The first identity after the worker that was chosen last.

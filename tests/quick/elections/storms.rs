@@ -21,6 +21,9 @@ use crate::situations::config;
 
 /// How long a world runs. A storm is over as soon as it is seen.
 const LENGTH: u64 = 10;
+/// A world that has exceeded the rate runs on until then. On links of a second, a ring with hops of milliseconds repeats each token
+/// until it has learnt their time. That burst ends, and a storm does not (`PROPTEST_RNG_SEED=441193621`).
+const LENGTH_AFTER_BURST: u64 = 30;
 /// Messages of one node in a second, on the average: at most seven nodes, a heartbeat and a campaign every 50 ms at
 /// most, up to three attempts, and a network that doubles some.
 const RATE_MAX: u64 = 500;
@@ -119,15 +122,20 @@ fn rate<P: Subjected>(
     setup: Setup,
     faults: Vec<Timed>,
 ) -> (u64, BTreeMap<&'static str, u64>) {
-    let allowed = RATE_MAX * u64::from(setup.nodes) * LENGTH;
     let nodes = u64::from(setup.nodes);
     let mut bench: Bench<P> = Bench::new(parameters, setup);
     bench.world.set_faults(Schedule::concrete(faults));
     let sent = |bench: &Bench<P>| bench.eyes.probe.sent_of(&[Class::Ask, Class::Answer, Class::Heartbeat]);
-    while bench.world.now() < Time::ZERO + secs(LENGTH) && sent(&bench) <= allowed {
-        bench.run_for(ms(10));
-    }
-    let rate = sent(&bench) / nodes / LENGTH;
+    let mut rate_until = |length: u64| {
+        while bench.world.now() < Time::ZERO + secs(length) && sent(&bench) <= RATE_MAX * nodes * length {
+            bench.run_for(ms(10));
+        }
+        sent(&bench) / nodes / length
+    };
+    let rate = match rate_until(LENGTH) {
+        calm @ ..RATE_MAX => calm,
+        _ => rate_until(LENGTH_AFTER_BURST),
+    };
     (rate, bench.finish().violated)
 }
 

@@ -60,6 +60,7 @@ pub mod document;
 mod experiment;
 mod id;
 mod limits;
+mod node_set;
 mod pointer;
 pub mod policy;
 pub mod reconcile;

@@ -16,8 +16,8 @@ use seedbed_contract::{Context, Dice, Duration, NodeId};
 use serde::Serialize;
 
 use super::clocks::HOLD;
-use super::node_set::NodeSet;
 use super::{Replica, Timer};
+use crate::node_set::NodeSet;
 
 /// A replica with more peers than this draws samples of them.
 pub(super) const FEW_PEERS_MAX: usize = 63;

@@ -5,7 +5,7 @@
 
 use seedbed_contract::{Context, NodeId, View};
 
-use crate::replica::node_set::NodeSet;
+use crate::node_set::NodeSet;
 use crate::replica::{Replica, Tombstones};
 
 const STRANDED_TOMBSTONES: &str = "tombstones stay for ever: their removal needs a session with every member, but with an \

@@ -11,9 +11,9 @@
 use seedbed_contract::{Context, Duration, NodeId};
 
 use super::exchange::{Exchange, SessionStart};
+use crate::node_set::NodeSet;
 use crate::reconcile::{self, Adviser, Method, Session, SessionOutcome, WRITERS_MAX};
 use crate::replica::messages::{Message, Notice, SessionId, Timer};
-use crate::replica::node_set::NodeSet;
 use crate::replica::{Replica, SyncIndex};
 use crate::store::{Change, Record};
 use crate::{Name, Stamp, VersionVector};

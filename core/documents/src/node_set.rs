@@ -1,4 +1,8 @@
 //! The other members of a replica, or its neighbours.
+#![expect(
+    clippy::disallowed_types,
+    reason = "the lazy list follows from the other fields, so no step can notice it"
+)]
 
 use std::sync::OnceLock;
 
@@ -7,7 +11,7 @@ use serde::{Serialize, Serializer};
 
 /// Nodes in ascending order. It is encoded as their list.
 #[derive(Clone, Debug)]
-pub(super) enum NodeSet {
+pub(crate) enum NodeSet {
     /// If each replica of a large simulation had a list of all others, searches in these would take much of the time.
     AllOthers {
         /// The number of nodes in the set.
@@ -22,23 +26,23 @@ pub(super) enum NodeSet {
 
 impl NodeSet {
     /// The nodes with numbers below `nodes`, except for one.
-    pub(super) fn all_others(nodes: u32, except: NodeId) -> Self {
+    pub(crate) fn all_others(nodes: u32, except: NodeId) -> Self {
         Self::AllOthers { len: nodes - u32::from(except.0 < nodes), except, listed: OnceLock::new() }
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         match self {
             Self::AllOthers { len, .. } => *len as usize,
             Self::Listed(nodes) => nodes.len(),
         }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
     /// The node with this rank, which must be less than the length.
-    pub(super) fn nth(&self, rank: usize) -> NodeId {
+    pub(crate) fn nth(&self, rank: usize) -> NodeId {
         debug_assert!(rank < self.len());
         match self {
             Self::AllOthers { except, .. } => NodeId(rank as u32 + u32::from(rank as u32 >= except.0)),
@@ -47,31 +51,31 @@ impl NodeSet {
     }
 
     /// The number of nodes with a lower number than this one.
-    pub(super) fn rank_of(&self, node: NodeId) -> usize {
+    pub(crate) fn rank_of(&self, node: NodeId) -> usize {
         match self {
             Self::AllOthers { len, except, .. } => (node.0 - u32::from(node > *except)).min(*len) as usize,
             Self::Listed(nodes) => nodes.partition_point(|other| *other < node),
         }
     }
 
-    pub(super) fn contains(&self, node: NodeId) -> bool {
+    pub(crate) fn contains(&self, node: NodeId) -> bool {
         let rank = self.rank_of(node);
         rank < self.len() && self.nth(rank) == node
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = NodeId> + Clone {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = NodeId> + Clone {
         self.iter_from(0)
     }
 
-    pub(super) fn iter_from(&self, rank: usize) -> impl Iterator<Item = NodeId> + Clone {
+    pub(crate) fn iter_from(&self, rank: usize) -> impl Iterator<Item = NodeId> + Clone {
         (rank..self.len()).map(|rank| self.nth(rank))
     }
 
-    pub(super) fn to_vec(&self) -> Vec<NodeId> {
+    pub(crate) fn to_vec(&self) -> Vec<NodeId> {
         self.iter().collect()
     }
 
-    pub(super) fn as_slice(&self) -> &[NodeId] {
+    pub(crate) fn as_slice(&self) -> &[NodeId] {
         match self {
             Self::AllOthers { listed, .. } => listed.get_or_init(|| self.to_vec()),
             Self::Listed(nodes) => nodes,

@@ -149,7 +149,12 @@ impl Replica {
             && let Some(mine) = self.store.state(collection.as_str(), id)
         {
             let seen = mine.seen();
-            writes.retain(|write| !seen.covers(*write));
+            // A deletion that had seen a write would have ended the earlier ones of its writer, too. If one of these stands, the write
+            // is only late: it may count as confirmed because it was lost with a disk.
+            let standing = if self.is_upgraded { mine.undeleted_writes() } else { Vec::new() };
+            writes.retain(|write| {
+                !seen.covers(*write) && standing.iter().all(|own| own.writer != write.writer)
+            });
         }
         writes
     }

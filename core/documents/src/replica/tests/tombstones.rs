@@ -71,3 +71,24 @@ fn who_lost_its_disk_gets_back_what_it_wrote() {
         assert!((0..3).all(|node| net.holds(node, 1) && net.holds(node, 2)), "{method:?}");
     }
 }
+
+/// `PROPTEST_RNG_SEED=483029966` found this.
+#[test]
+fn a_late_patch_from_a_lost_disk_does_not_delete_its_document() {
+    let mut net = Net::new(3, &Parameters { updates_win: true, ..parameters(Method::Auto) });
+    let push = |net: &Net| Message::Push {
+        changes: net.nodes[A].store().changed_since(0).pop().into_iter().collect(),
+    };
+    net.put(A, 1, r#"{"x":1}"#);
+    (0..6).for_each(|nth| net.round(nth % 3));
+    net.patch(A, 1, r#"{"x":2}"#);
+    let late = push(&net);
+    net.put(A, 2, "{}");
+    net.step(B, Input::Message { from: NodeId(A as u32), message: push(&net), blob: None });
+    net.logs[A].clear();
+    net.restart(A);
+    (0..20).for_each(|nth| net.round(nth % 3));
+    net.step(A, Input::Message { from: NodeId(B as u32), message: late, blob: None });
+    (0..20).for_each(|nth| net.round(nth % 3));
+    assert!((0..3).all(|node| net.holds(node, 1)));
+}

@@ -251,6 +251,12 @@ pub fn has_entries<M: Machine>(group: &Group<M>) -> bool {
     group.log.last().index > 0
 }
 
+/// Whether the machine's state lacks the effects of entries that are in the log.
+#[must_use]
+pub fn has_unapplied_entries<M: Machine>(group: &Group<M>) -> bool {
+    group.log.last().index > group.state.at.index
+}
+
 /// The index of the last committed entry in the log. After a loss of writes, [`Group::committed`] is higher.
 #[must_use]
 pub const fn commit_index<M: Machine>(group: &Group<M>) -> u64 {

@@ -98,6 +98,6 @@ pub use subject::MachineSubject;
 pub mod __private {
     pub use crate::disk::without_kept_entries;
     pub use crate::follower::received_bytes;
-    pub use crate::group::{commit_index, following, has_entries};
+    pub use crate::group::{commit_index, following, has_entries, has_unapplied_entries};
     pub use crate::signals::SIGNAL;
 }

@@ -37,7 +37,7 @@ fn after_ten_minutes_without_the_hub_a_worker_has_time_to_report() {
 }
 
 #[test]
-fn a_worker_that_is_gone_is_replaced_after_the_wait_and_one_that_restarts_at_once() {
+fn a_worker_that_is_gone_is_replaced_after_the_wait_and_one_that_restarts_without_it() {
     let gone = "{ kind = 'crash', target = '1', at = '105s' }";
     assert_eq!(runs(gone, &[]), (2.0, 1_146.0));
     assert_eq!(runs(gone, &[("params.worker.0.tags", "['program:p', 'twice:p']")]), (2.0, 1_101.0));
@@ -58,4 +58,13 @@ fn a_late_registration_of_a_dead_life_is_no_restart() {
     let late = "{ kind = 'slow', from = '1', to = '0', by = '20s', at = '0s', lasts = '1s' }";
     let restart = "{ kind = 'crash', target = '1', at = '1s', lasts = '1s' }";
     assert_eq!(runs(&format!("{late}, {restart}"), &[("cluster.nodes", "2")]), (1.0, 1_000.0));
+}
+
+#[test]
+fn nor_is_one_that_arrives_while_the_hub_writes_that_of_the_living_one() {
+    // The first request of each life leaves at its start. They arrive 1 ms apart, and the task waits in the queue.
+    let late = "{ kind = 'slow', from = '1', to = '0', by = '10001ms', at = '0s', lasts = '1s' }";
+    let restart = "{ kind = 'crash', target = '1', at = '1s', lasts = '9s' }";
+    let settings = [("cluster.nodes", "2"), ("network.latency", "1ms"), ("disk.sync", "20ms")];
+    assert_eq!(runs(&format!("{late}, {restart}"), &settings), (1.0, 1_005.0));
 }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Blob, CommandId, Context, Duration, Input, InputOf, NodeId, Time};
+use seedbed_core_log::__private::has_unapplied_entries;
 use seedbed_core_log::{self as replication, Embedded, Origin, Stepped};
 use serde::{Serialize, Serializer};
 
@@ -470,10 +471,15 @@ impl HubNode {
     }
 
     fn join(&mut self, worker: Identity, begun: u64, capacity: Capacity, cx: &mut Cx<'_>) {
-        let is_registered = self.log.machine().begun(worker) == Some(begun);
+        let registered = self.log.machine().begun(worker);
+        let is_registered = registered == Some(begun);
+        let offers_programs = self.hub().rules().tracks_strays() && capacity.offers_programs();
+        let has_other_life = registered.is_some() || self.restarts.has_admitted_other(worker, begun);
+        // The entries before this request may yet give a program to that life.
+        let may_get_programs = offers_programs && has_other_life && has_unapplied_entries(&self.log);
         let ends_programs = !is_registered
             && self.hub().lost_life(worker) != Some(begun)
-            && self.hub().has_native_runs(worker);
+            && (may_get_programs || self.hub().has_native_runs(worker));
         if ends_programs && !self.restarts.confirm(worker, begun, cx.now, self.config.parameters.heartbeat) {
             return;
         }
@@ -481,6 +487,9 @@ impl HubNode {
         if is_registered {
             cx.send_now(node(worker), Message::Welcome { begun });
         } else {
+            if offers_programs {
+                self.restarts.admit(worker, begun);
+            }
             self.write(Change::Join { worker, begun, capacity }, cx);
         }
     }

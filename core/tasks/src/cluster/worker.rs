@@ -21,7 +21,7 @@ use super::upgrade::{BUSY_WORKERS_RETURN, ONE_RUN_AT_A_TIME};
 use super::{Cluster, Cx, HUB};
 use crate::call::{Service, stand_in};
 use crate::hub::{Capacity, CopyId};
-use crate::program::{ProgramCall, TAG_PREFIX, awaits_end, end_of_run};
+use crate::program::{ProgramCall, awaits_end, end_of_run};
 use crate::trust::{Fixed, Identity};
 use line::Line;
 use supply::Supply;
@@ -182,8 +182,7 @@ impl Worker {
 
     /// Whether its end now could cut off a native program, or lose the result of one.
     pub(super) fn has_unfinished_programs(&self) -> bool {
-        let offers_programs = || self.capacity.tags.iter().any(|tag| tag.starts_with(TAG_PREFIX));
-        !self.programs.is_empty() || !self.results.is_empty() && offers_programs()
+        !self.programs.is_empty() || !self.results.is_empty() && self.capacity.offers_programs()
     }
 
     fn is_ending(&self, copy: CopyId) -> bool {

@@ -447,6 +447,10 @@ impl Capacity {
         self.tags.iter().any(|tag| tag.strip_prefix(IDEMPOTENT_PREFIX) == Some(program))
     }
 
+    pub(crate) fn offers_programs(&self) -> bool {
+        self.tags.iter().any(|tag| tag.starts_with(TAG_PREFIX))
+    }
+
     /// The time that one core of this worker needs for `work`.
     #[must_use]
     pub fn takes(&self, work: Duration) -> Duration {

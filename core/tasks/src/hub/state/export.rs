@@ -11,7 +11,7 @@ use crate::call::Call;
 use crate::cluster::hub_node::node;
 use crate::hub::Hub;
 use crate::hub::entry::{Capacity, Needs, TaskId};
-use crate::program::{LACKS_PREFIX, ProgramCall, TAG_PREFIX};
+use crate::program::{LACKS_PREFIX, ProgramCall};
 use crate::trust::{Identity, Seat};
 
 /// What a job table needs beyond the status of a task.
@@ -135,9 +135,7 @@ impl Hub {
         let is_resting = self.state.workers.iter().any(|(_, worker)| !worker.rests.is_empty());
         let mut facts = Vec::new();
         let mut warnings = Vec::from_iter(self.lacking_programs());
-        let offers_program =
-            |capacity: &Capacity| capacity.tags.iter().any(|tag| tag.starts_with(TAG_PREFIX));
-        if !self.rules.tracks_strays() && self.state.known_capacities().any(offers_program) {
+        if !self.rules.tracks_strays() && self.state.known_capacities().any(Capacity::offers_programs) {
             warnings.push(
                 "a short cut can start a program twice until each member has been up with this release, or is revoked".into(),
             );

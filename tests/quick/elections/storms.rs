@@ -21,7 +21,7 @@ use crate::situations::config;
 
 /// How long a world runs. A storm is over as soon as it is seen.
 const LENGTH: u64 = 10;
-/// A world that has exceeded the rate runs on until then. On links of a second, a ring with hops of milliseconds repeats each token
+/// A ring that has exceeded the rate runs on until then. On links of a second, one with hops of milliseconds repeats each token
 /// until it has learnt their time. That burst ends, and a storm does not (`PROPTEST_RNG_SEED=441193621`).
 const LENGTH_AFTER_BURST: u64 = 30;
 /// Messages of one node in a second, on the average: at most seven nodes, a heartbeat and a campaign every 50 ms at
@@ -121,6 +121,7 @@ fn rate<P: Subjected>(
     parameters: &P::Settings,
     setup: Setup,
     faults: Vec<Timed>,
+    longest: u64,
 ) -> (u64, BTreeMap<&'static str, u64>) {
     let nodes = u64::from(setup.nodes);
     let mut bench: Bench<P> = Bench::new(parameters, setup);
@@ -134,18 +135,18 @@ fn rate<P: Subjected>(
     };
     let rate = match rate_until(LENGTH) {
         calm @ ..RATE_MAX => calm,
-        _ => rate_until(LENGTH_AFTER_BURST),
+        _ => rate_until(longest),
     };
     (rate, bench.finish().violated)
 }
 
 macro_rules! is_bounded {
-    ($name:ident, $protocol:ty, $parameters:expr) => {
+    ($name:ident, $protocol:ty, $parameters:expr, $longest:expr) => {
         proptest! {
             #![proptest_config(config(1_000))]
             #[test]
             fn $name(parameters in $parameters, setup in world(), faults in faults()) {
-                let (rate, violated) = rate::<$protocol>(&parameters, setup, faults);
+                let (rate, violated) = rate::<$protocol>(&parameters, setup, faults, $longest);
                 prop_assert!(rate < RATE_MAX, "{rate} messages of a node in a second");
                 prop_assert_eq!(violated, BTreeMap::new());
             }
@@ -153,9 +154,9 @@ macro_rules! is_bounded {
     };
 }
 
-is_bounded!(bully_does_not_storm, Bully, bully());
-is_bounded!(ring_does_not_storm, Ring, ring());
-is_bounded!(raft_does_not_storm, Raft, raft());
+is_bounded!(bully_does_not_storm, Bully, bully(), LENGTH);
+is_bounded!(ring_does_not_storm, Ring, ring(), LENGTH_AFTER_BURST);
+is_bounded!(raft_does_not_storm, Raft, raft(), LENGTH);
 
 /// Where the storm was first seen: five regions up to 155 ms apart, and the ring as it is by default, with 50 ms for a
 /// hop. It elects, too: after the first late acknowledgements hops are given the time that they take.

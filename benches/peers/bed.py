@@ -57,12 +57,12 @@ def call(*command: object, cwd: pathlib.Path | None = None, env: Environment | N
 def cargo(*examples: str) -> pathlib.Path:
     """Builds the command and these bench programs; their folder."""
     need("cargo", "install Rust from https://rustup.rs")
-    say("building Seedbed with whole-program optimisation...")
+    say("building Seedbed in release...")
     words = [word for example in examples for word in ("--example", example)]
     packages = ["-p", "seedbed", "-p", "seedbed-benches", "--features", "seedbed-benches/harnesses"]
-    call("cargo", "build", "--profile", "dist", *packages, "--bin", "seedbed", *words, cwd=ROOT)
+    call("cargo", "build", "--release", *packages, "--bin", "seedbed", *words, cwd=ROOT)
     metadata = json.loads(call("cargo", "metadata", "--no-deps", "--format-version", "1", cwd=ROOT))
-    return pathlib.Path(metadata["target_directory"]) / "dist"
+    return pathlib.Path(metadata["target_directory"]) / "release"
 
 
 def debian(scratch: pathlib.Path, package: str, program: str) -> Program:

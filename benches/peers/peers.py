@@ -106,9 +106,9 @@ class Seedbed:
     def node_file(self, node: int) -> pathlib.Path:
         return self.home / f"n{node}" / "NODE.toml"
 
-    def start(self, node: int) -> None:
+    def start(self, node: int, *options: str) -> None:
         log = self.home / f"n{node}" / "log"
-        self.running[node] = self.bench.processes.start(self.program, "node", self.node_file(node), log=log)
+        self.running[node] = self.bench.processes.start(self.program, "node", self.node_file(node), *options, log=log)
 
     def ready(self, node: int) -> None:
         def is_ready() -> bool:

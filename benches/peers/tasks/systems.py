@@ -228,7 +228,8 @@ class Seedbed(System):
         words = [word for setting in settings for word in ("--set", setting)]
         said = call(program, "up", CLUSTER, "--dir", self.home, *words, "--detach")
         call(program, "down", CLUSTER, "--dir", self.home)
-        self.port = int(re.findall(r"http://\S+:(\d+)", said)[0])
+        self.hub_ports = [int(port) for port in re.findall(r"http://\S+:(\d+)", said)[: self.replicas]]
+        self.port = self.hub_ports[0]
         self.token = (self.home / "token").read_text().strip()
         # As `up` starts them: for the first time, and with its settings for the allocator.
         environment = os.environ | ALLOCATOR
@@ -261,6 +262,8 @@ class ThreeHubs(DurableSeedbed):
     def begin(self) -> Process:
         hub = super().begin()
         wait_for("three voters", lambda: self.voters() == 3)
+        # A standby may learn only from the next heartbeat that a task has ended.
+        (self.port,) = [port for port in self.hub_ports if ask(port, "GET", "/api/v1/status")[1]["role"] == "hub"]
         return hub
 
     def voters(self) -> int:

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 use seedbed_contract::{Json, NodeId, Time, View};
 use seedbed_core_documents::replica::{Command, Parameters};
-use seedbed_core_documents::{Deletes, DocumentId, FieldKind, Name, Schema};
-use seedbed_sim::Loss;
+use seedbed_core_documents::{Deletes, DocumentId, FieldKind, Name, Schema, Stamp};
 use seedbed_sim::fault::{Action, Schedule, Timed};
+use seedbed_sim::{Loss, Setup};
 
 use crate::bench::Bench;
 use crate::ground::{ms, secs};
@@ -62,6 +62,27 @@ fn command() -> impl Strategy<Value = Command> {
             |(collection, id)| Command::GetDocument { collection, id }
         ),
     ]
+}
+
+/// `PROPTEST_RNG_SEED=803923173` found this false alarm.
+#[test]
+fn a_deleted_write_is_not_lost_although_another_schema_has_won() {
+    let parameters = Parameters { preload: 0, differ: 0, ..Parameters::default() };
+    let mut bench = Bench::new(&parameters, Setup { nodes: 3, ..Setup::default() });
+    let (collection, id): (Name, _) = ("two".parse().unwrap(), DocumentId::numbered(1));
+    let create =
+        |deletes| Command::CreateCollection { collection: collection.clone(), schema: schema(deletes) };
+    let put =
+        Command::PutDocument { collection: collection.clone(), id, document: json("{}"), expected: None };
+    bench.command_at(ms(1), 0, create(Deletes::Win));
+    bench.command_at(ms(1), 2, create(Deletes::YieldToUpdates));
+    bench.command_at(ms(1), 0, put.clone());
+    bench.command_at(secs(5), 0, Command::DeleteDocument { collection, id, expected: None });
+    bench.command_at(secs(60), 0, put);
+    bench.run_for(secs(70));
+    let replica = View::state(&bench.world, NodeId(0)).unwrap();
+    assert_eq!(replica.store().state("two", id).unwrap().epoch(), Stamp::ZERO);
+    assert_eq!(bench.finish().violated, BTreeMap::new());
 }
 
 proptest! {

@@ -72,7 +72,8 @@ impl DocumentState {
     pub fn put(old: Option<&Self>, body: &Json, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
         let text = check_text(body, writing.limits)?;
         let mut parts = old.map(Self::parts).unwrap_or_default();
-        if !parts.is_alive() && writing.schema.deletes() == Deletes::Win {
+        // If updates win, a tombstone with an epoch stems from a schema that has lost against a concurrent one.
+        if !parts.is_alive() && (writing.schema.deletes() == Deletes::Win || parts.epoch != Stamp::ZERO) {
             parts.begin(writing.stamp);
         }
         let mut write = writing.over(&[], true);
@@ -409,6 +410,7 @@ impl<'a> Parts<'a> {
     fn join(mut one: Self, mut other: Self) -> Self {
         let mut seen = one.seen.clone();
         seen.join(&other.seen);
+        (one.epoch, other.epoch) = (one.epoch_beside(other.epoch), other.epoch_beside(one.epoch));
         if one.epoch != other.epoch {
             return Self { seen, ..if one.epoch > other.epoch { one } else { other } };
         }
@@ -419,6 +421,19 @@ impl<'a> Parts<'a> {
         deleted.join(&other.deleted);
         let registers = merge((one.registers, &one.seen), (other.registers, &other.seen));
         Self { epoch: one.epoch, seen, deleted, registers, collected }
+    }
+
+    /// The epoch with which this state meets one of the epoch `other`.
+    ///
+    /// Only one of them has an epoch if two creations of the collection have disagreed on deletions. The state without one then
+    /// counts from its `put`. Otherwise, the tombstone of an earlier life would end it.
+    fn epoch_beside(&self, other: Stamp) -> Stamp {
+        if self.epoch != Stamp::ZERO || other == Stamp::ZERO {
+            return self.epoch;
+        }
+        let began = self.put_at();
+        let is_same_life = began == other;
+        if self.is_alive() || is_same_life { began } else { Stamp::ZERO }
     }
 
     /// Starts an empty epoch. Has no effect if the clock has not seen the current one.

@@ -534,9 +534,17 @@ impl ReplicaProbe {
             let deleting = self.deleting.get(&(receipt.collection.clone(), receipt.id));
             !self.replaced.is_empty() && deleting.is_some_and(|it| it.latest > Some(receipt.stamp))
         };
-        store
-            .holds(receipt)
-            .map_or_else(|| self.may_be_deleted(receipt), |is_held| is_held || may_have_returned())
+        // A concurrent schema in which updates win has replaced that of the write. So a later life has no epoch that would show it.
+        let may_be_later_life = || {
+            let state = store.state(receipt.collection.as_str(), receipt.id);
+            state.is_some_and(|state| state.epoch() == Stamp::ZERO && state.put_at() > receipt.stamp)
+                && receipt.epoch != Stamp::ZERO
+                && self.may_be_deleted(receipt)
+        };
+        store.holds(receipt).map_or_else(
+            || self.may_be_deleted(receipt),
+            |is_held| is_held || may_have_returned() || may_be_later_life(),
+        )
     }
 
     /// Checks all acknowledged writes.

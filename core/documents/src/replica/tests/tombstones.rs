@@ -92,3 +92,27 @@ fn a_late_patch_from_a_lost_disk_does_not_delete_its_document() {
     (0..20).for_each(|nth| net.round(nth % 3));
     assert!((0..3).all(|node| net.holds(node, 1)));
 }
+
+/// `PROPTEST_RNG_SEED=803923173` led to this.
+#[test]
+fn an_id_can_be_used_again_after_two_creations_of_its_collection_have_disagreed_on_deletions() {
+    for (rounds, writer) in (0..12).flat_map(|rounds| [A, B, 2].map(|writer| (rounds, writer))) {
+        let mut net = Net::new(3, &Parameters { collections: Vec::new(), ..parameters(Method::Auto) });
+        for (node, deletes) in [(A, crate::Deletes::Win), (B, crate::Deletes::YieldToUpdates)] {
+            net.pass(1_000_000);
+            let schema = crate::Schema::new(deletes, []).unwrap();
+            assert_eq!(net.ask(node, Command::CreateCollection { collection: name(), schema }), Reply::Done);
+        }
+        net.put(A, 1, r#"{"old":1}"#);
+        (0..9).for_each(|nth| net.round(nth % 3));
+        net.delete(writer, 1);
+        // The replicas remove the tombstone one after the other.
+        (0..rounds).for_each(|nth| net.round(nth % 3));
+        net.put(writer, 1, r#"{"new":1}"#);
+        (0..20).for_each(|nth| net.round(nth % 3));
+        for replica in &net.nodes {
+            let body = replica.store().get("documents", DocumentId::numbered(1)).map(|it| it.body().value());
+            assert_eq!(body.map(|body| body["new"] == 1), Ok(true), "{rounds} rounds, writer {writer}");
+        }
+    }
+}

@@ -410,7 +410,9 @@ impl<'a> Parts<'a> {
     fn join(mut one: Self, mut other: Self) -> Self {
         let mut seen = one.seen.clone();
         seen.join(&other.seen);
-        (one.epoch, other.epoch) = (one.epoch_beside(other.epoch), other.epoch_beside(one.epoch));
+        let first_epoch = one.epoch;
+        one.adopt_epochs(other.epoch);
+        other.adopt_epochs(first_epoch);
         if one.epoch != other.epoch {
             return Self { seen, ..if one.epoch > other.epoch { one } else { other } };
         }
@@ -423,17 +425,23 @@ impl<'a> Parts<'a> {
         Self { epoch: one.epoch, seen, deleted, registers, collected }
     }
 
-    /// The epoch with which this state meets one of the epoch `other`.
+    /// Prepares this state to meet one of the epoch `other`.
     ///
-    /// Only one of them has an epoch if two creations of the collection have disagreed on deletions. The state without one then
-    /// counts from its `put`. Otherwise, the tombstone of an earlier life would end it.
-    fn epoch_beside(&self, other: Stamp) -> Stamp {
+    /// Only one of them has an epoch if two creations of the collection have disagreed on deletions. The state without one then gets
+    /// the epoch that it would have if deletions won. Otherwise, the tombstone of an earlier life would end it.
+    fn adopt_epochs(&mut self, other: Stamp) {
         if self.epoch != Stamp::ZERO || other == Stamp::ZERO {
-            return self.epoch;
+            return;
         }
-        let began = self.put_at();
-        let is_same_life = began == other;
-        if self.is_alive() || is_same_life { began } else { Stamp::ZERO }
+        if self.is_alive() {
+            self.epoch = self.put_at();
+        } else if self.put_at() >= other && self.seen.covers(other) {
+            // Any other deletion knew nothing of that life, and must not end it.
+            let deletion = self.seen.latest();
+            let name = self.name().map(|name| Register { stamp: deletion, ..name.clone() });
+            self.begin(deletion);
+            self.registers.extend(name);
+        }
     }
 
     /// Starts an empty epoch. Has no effect if the clock has not seen the current one.

@@ -93,26 +93,67 @@ fn a_late_patch_from_a_lost_disk_does_not_delete_its_document() {
     assert!((0..3).all(|node| net.holds(node, 1)));
 }
 
+/// Document 1 is created where deletions win. Then a concurrent schema in which updates win replaces that one, and `writer` deletes the
+/// document and creates it again. In the rounds between, the replicas remove the tombstone one after the other.
+fn used_again_after_conflicting_schemas(rounds: usize, writer: usize) -> Net {
+    let mut net = Net::new(3, &Parameters { collections: Vec::new(), ..parameters(Method::Auto) });
+    for (node, deletes) in [(A, crate::Deletes::Win), (B, crate::Deletes::YieldToUpdates)] {
+        net.pass(1_000_000);
+        let schema = crate::Schema::new(deletes, []).unwrap();
+        assert_eq!(net.ask(node, Command::CreateCollection { collection: name(), schema }), Reply::Done);
+    }
+    net.put(A, 1, r#"{"old":1}"#);
+    (0..9).for_each(|nth| net.round(nth % 3));
+    net.delete(writer, 1);
+    (0..rounds).for_each(|nth| net.round(nth % 3));
+    net.put(writer, 1, r#"{"new":1}"#);
+    net
+}
+
+fn rounds_and_writers() -> impl Iterator<Item = (usize, usize)> {
+    (0..12).flat_map(|rounds| [A, B, 2].map(|writer| (rounds, writer)))
+}
+
 /// `PROPTEST_RNG_SEED=803923173` led to this.
 #[test]
-fn an_id_can_be_used_again_after_two_creations_of_its_collection_have_disagreed_on_deletions() {
-    for (rounds, writer) in (0..12).flat_map(|rounds| [A, B, 2].map(|writer| (rounds, writer))) {
-        let mut net = Net::new(3, &Parameters { collections: Vec::new(), ..parameters(Method::Auto) });
-        for (node, deletes) in [(A, crate::Deletes::Win), (B, crate::Deletes::YieldToUpdates)] {
-            net.pass(1_000_000);
-            let schema = crate::Schema::new(deletes, []).unwrap();
-            assert_eq!(net.ask(node, Command::CreateCollection { collection: name(), schema }), Reply::Done);
-        }
-        net.put(A, 1, r#"{"old":1}"#);
-        (0..9).for_each(|nth| net.round(nth % 3));
-        net.delete(writer, 1);
-        // The replicas remove the tombstone one after the other.
-        (0..rounds).for_each(|nth| net.round(nth % 3));
-        net.put(writer, 1, r#"{"new":1}"#);
+fn an_id_can_be_used_again_after_conflicting_schemas() {
+    for (rounds, writer) in rounds_and_writers() {
+        let mut net = used_again_after_conflicting_schemas(rounds, writer);
         (0..20).for_each(|nth| net.round(nth % 3));
         for replica in &net.nodes {
             let body = replica.store().get("documents", DocumentId::numbered(1)).map(|it| it.body().value());
             assert_eq!(body.map(|body| body["new"] == 1), Ok(true), "{rounds} rounds, writer {writer}");
+        }
+    }
+}
+
+#[test]
+fn such_a_document_can_be_deleted_again() {
+    let push = |net: &mut Net, from: usize| {
+        for to in (0..3).filter(|to| *to != from) {
+            let changes = net.nodes[from].store().changed_since(0).pop().into_iter().collect();
+            net.step(
+                to,
+                Input::Message { from: NodeId(from as u32), message: Message::Push { changes }, blob: None },
+            );
+        }
+    };
+    for (rounds, writer) in rounds_and_writers() {
+        for is_replaced_first in [false, true] {
+            let mut net = used_again_after_conflicting_schemas(rounds, writer);
+            push(&mut net, writer);
+            if is_replaced_first {
+                net.put(writer, 1, "{}");
+            }
+            net.delete(writer, 1);
+            push(&mut net, writer);
+            for nth in 0..20 {
+                assert!(
+                    !(0..3).any(|node| net.holds(node, 1)),
+                    "{rounds} rounds, writer {writer}, then {nth}"
+                );
+                net.round(nth % 3);
+            }
         }
     }
 }

@@ -79,6 +79,22 @@ fn results_with_thinned_samples_give_a_report() {
 }
 
 #[test]
+fn results_of_format_6_give_the_same_figures_and_their_cache_is_not_reused() {
+    let fixture = with("7af6e75", "results");
+    let computed = ["results/summary.csv", "results/differences.csv"];
+    let before = computed.map(|file| fixture.read(file));
+    for file in computed {
+        fs::remove_file(fixture.path(file)).unwrap();
+    }
+    let told = fixture.seedbed(["report", "results"]);
+    assert_eq!(told.code, 0, "{told:?}");
+    assert_eq!(computed.map(|file| fixture.read(file)), before);
+    let told = fixture.seedbed(["run", "results/scenario.toml", "--reuse", "results", "--out", "again"]);
+    assert!(told.code == 0 && format!("{told:?}").contains("another build"), "{told:?}");
+    assert_eq!(fixture.table("again/runs.csv").len(), 6);
+}
+
+#[test]
 fn a_journal_has_all_its_whole_runs() {
     let fixture = Fixture::new("released-journal");
     let path = fixture.path("runs.journal");
@@ -125,4 +141,13 @@ fn full_recordings_replay_and_say_that_they_are_full() {
         assert!(told.code == 0 && told.out.contains(part), "{part}: {told:?}");
     }
     assert_eq!(told.out.matches("has reached `record_max`").count(), 2, "{told:?}");
+}
+
+#[cfg(feature = "real")]
+#[test]
+fn recorded_hubs_that_compare_their_checkpoints_do_the_same_again() {
+    let told = with("7af6e75", "recording").seedbed(["replay", "recording"]);
+    for part in ["identical 169/169", "identical 141/141", "identical 280/280", "351 matched"] {
+        assert!(told.code == 0 && told.out.contains(part), "{part}: {told:?}");
+    }
 }

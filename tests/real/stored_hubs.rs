@@ -1,0 +1,35 @@
+//! Three hubs of release 7af6e75 whose checkpoints differ. `tests/stored/README.md` says how they were made.
+
+use std::process::Command;
+
+use seedbed::scenarios::run::Registry;
+
+use crate::fixture::{Fixture, within};
+
+const STORED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/stored/7af6e75/hubs.tar.xz");
+const STORED_TASKS: u64 = 400;
+
+fn unpacked(name: &str) -> Fixture {
+    let fixture = Fixture::of(name, "hubs", Registry::ours());
+    let tar = Command::new("tar").args(["-xJf", STORED, "-C"]).arg(fixture.path("")).status();
+    assert!(tar.expect("tar runs").success());
+    fixture.write_cluster("hubs.toml", &fixture.read("hubs.toml"));
+    fixture
+}
+
+fn await_validated(fixture: &Fixture, tasks: u64) {
+    for hub in 0..3 {
+        within(&format!("{tasks} validated tasks at n{hub}"), || {
+            let status = fixture.status(hub)?;
+            assert_ne!(status["role"], "halted", "n{hub}");
+            (status["facts"]["tasks validated"].as_str()?.parse() == Ok(tasks)).then_some(())
+        });
+    }
+}
+
+#[test]
+fn each_hub_has_all_tasks() {
+    let fixture = unpacked("stored-hubs");
+    fixture.succeed(&["up", "hubs.toml", "--dir", "hubs", "--detach"]);
+    await_validated(&fixture, STORED_TASKS);
+}

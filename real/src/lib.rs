@@ -29,8 +29,11 @@ pub mod __private {
     pub use crate::deploy::embedded::{
         Application, EmbeddedOptions, LogSink, NODE_FILE, create_cluster, serve_embedded, with_fixed_port,
     };
+    pub use crate::deploy::owner::is_asked_to_stop;
     pub use crate::deploy::programs::{
-        JobNeeds, LocalPrograms, OfferPrograms, Program, ProgramJobs, ProgramList, ValueKind, write_programs,
+        CLEANUPS, JobNeeds, LifeHooks, LocalPrograms, OfferPrograms, Program, ProgramHooks, ProgramJobs,
+        ProgramList, ValueKind, write_programs,
     };
+    pub use crate::deploy::site::drain;
     pub use crate::registration::with_programs;
 }

@@ -15,7 +15,7 @@ use seedbed_runtime::host::JobRunner;
 use seedbed_runtime::http::Resources;
 use seedbed_runtime::recording::{self, Messages, RecordingError, Recordings, ReplayReport};
 
-use crate::deploy::programs::{JobNeeds, LocalPrograms, OfferPrograms, ProgramJobs};
+use crate::deploy::programs::{JobNeeds, LocalPrograms, ProgramHooks, ProgramJobs, folder_of_runs};
 use crate::deploy::{LogHook, NodePlan, NodeRunner, Operations, Plain};
 use crate::{engine, recorded, recorder};
 
@@ -27,7 +27,7 @@ pub struct Registration<P: Subject> {
     resources: Option<Resources<P>>,
     jobs: JobRunner<P>,
     /// How a deployed node runs the programs of its `programs.toml`. Neither engine does.
-    offer_programs: Option<OfferPrograms<P>>,
+    programs: Option<ProgramHooks<P>>,
     operations: &'static dyn Operations,
     /// The log of the registration of the same type that this one has replaced.
     inherited_log: Option<&'static dyn LogHook>,
@@ -47,7 +47,7 @@ impl<P: Subject> Default for Registration<P> {
         Self {
             resources: None,
             jobs: JobRunner::registered(),
-            offer_programs: None,
+            programs: None,
             operations: &Plain,
             inherited_log: None,
             views: "",
@@ -108,8 +108,8 @@ impl<P: Subject> Registration<P> {
 
 /// Lets the deployed nodes of a protocol run the programs of their `programs.toml`.
 #[must_use]
-pub fn with_programs<P: Subject>(registration: Registration<P>, offer: OfferPrograms<P>) -> Registration<P> {
-    Registration { offer_programs: Some(offer), ..registration }
+pub fn with_programs<P: Subject>(registration: Registration<P>, hooks: ProgramHooks<P>) -> Registration<P> {
+    Registration { programs: Some(hooks), ..registration }
 }
 
 /// What is known of a protocol without its type, in a program with the real engine.
@@ -184,7 +184,7 @@ type Checked = Option<Result<(), Problems>>;
 
 fn check_programs_of<P: Subject>(entry: &dyn Any, params: &Node, programs: &LocalPrograms) -> Checked {
     let entry = entry.downcast_ref::<driver::Registration<P>>()?;
-    let offer = registered(entry).offer_programs?;
+    let offer = registered(entry).programs.as_ref()?.offer;
     let settings = entry.description.read_params(params);
     Some(settings.and_then(|mut settings| offer(&mut settings, programs.clone()).map(drop)))
 }
@@ -286,12 +286,15 @@ impl<P: Subject> Entry for driver::Registration<P> {
         seedbed_library::opaque::check_deployment().map_err(|why| Problem::new(params.span, why))?;
         let mut settings = self.description.read_params(params)?;
         P::adapt(&mut settings, &plan.place());
-        let Registration { resources, jobs, offer_programs, operations, .. } = registered(self);
+        let Registration { resources, jobs, programs: hooks, operations, .. } = registered(self);
         // Before the settings are recorded, because a replay needs the worker's tags and cores.
-        let ProgramJobs { jobs, needs } = match offer_programs.zip(plan.programs.clone()) {
-            Some((offer, programs)) => offer(&mut settings, programs)?,
+        let ProgramJobs { jobs, needs } = match hooks.as_ref().zip(plan.programs.clone()) {
+            Some((hooks, programs)) => (hooks.offer)(&mut settings, programs)?,
             None => ProgramJobs { jobs: jobs.clone(), needs: JobNeeds::default() },
         };
+        if let Some(hooks) = hooks {
+            (hooks.recall)(&mut settings, &folder_of_runs(plan));
+        }
         let policies = self.description.policies().deployed();
         let config = configure::<P>(&settings, nodes, &policies)
             .map_err(|message| Problem::new(params.span, message))?;
@@ -301,7 +304,7 @@ impl<P: Subject> Entry for driver::Registration<P> {
             params: recorded::policies::after_params(written(&settings), &policies),
         };
         Ok(NodeRunner::new::<P>(config, policies, about, *resources, jobs, *operations, plan)
-            .with_job_needs(needs))
+            .with_programs(needs, hooks.as_ref().map(|hooks| hooks.life)))
     }
 
     fn operations(&self) -> &'static dyn Operations {

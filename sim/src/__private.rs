@@ -4,7 +4,7 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use seedbed_contract::__private::Footprint;
-use seedbed_contract::{Keys, NodeId, Protocol, Subject};
+use seedbed_contract::{Keys, NodeId, Protocol, Subject, Time};
 use serde::Serialize;
 
 pub use crate::fault::targets::Starts;
@@ -42,6 +42,11 @@ pub fn meter<P: Protocol>(world: &World<P>) -> Option<crate::network::Meter> {
 /// While this is set, messages take no bandwidth.
 pub const fn set_preloading<P: Protocol>(world: &mut World<P>, is_preloading: bool) {
     world.is_preloading = is_preloading;
+}
+
+/// Lets all nodes speak an earlier version of their protocol until a time, as if one member were not upgraded before.
+pub fn upgrade_at<P: Protocol>(world: &mut World<P>, from: u16, at: Time) {
+    world.upgrade_at(from, at);
 }
 
 /// Sets the log that a node finds on a new disk.

@@ -115,6 +115,26 @@ fn a_log_owes_no_leader_beyond_its_documented_limits() {
 }
 
 #[test]
+fn only_a_second_log_excuses_a_history() {
+    let fixture = Fixture::new("claims-history");
+    let workload = "workload = { kind = 'poisson', every = '20ms', command.keys = 1 }";
+    fixture.write("limit.toml", format!("protocol = 'kv'\n{workload}{SECOND_FOUNDING}"));
+    for (disk, line) in
+        [("everything", "? linearizable: not judged: a majority of empty"), ("unsynced", "✓ linearizable")]
+    {
+        let output = fixture.seedbed([
+            "replay",
+            "limit.toml",
+            "--seed",
+            "0",
+            "--set",
+            &format!("fault.1.disk={disk}"),
+        ]);
+        assert!(output.code == 0 && output.out.contains(line), "{output:?}");
+    }
+}
+
+#[test]
 fn conditions_are_judged_without_the_nodes_that_stay_down() {
     let fixture = Fixture::new("claims-left-down");
     for (protocol, condition, down, code) in

@@ -10,7 +10,7 @@ use std::path::Path;
 use crate::fixture::Fixture;
 
 /// The model version that the digests belong to.
-const MODEL_VERSION: u32 = 24;
+const MODEL_VERSION: u32 = 25;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 12] = [
@@ -27,17 +27,17 @@ const GOLDEN: [(&str, &[&str]); 12] = [
         &["ecdfbe1cac1c03c8", "7de6d4d6c96582b5", "efb8cb5c011c7207", "f92ad1921be95801", "6b42a87fce6638cb"],
     ),
     ("kv", &["6abaea111195a8ef", "4bc2ba1863963e4e"]),
-    ("hubs", &["4632124e392d2fdf", "d657340c15ad451a"]),
+    ("hubs", &["28061087c5d43aba", "faecd9454e636572"]),
     (
         "scheduler",
         &[
-            "c75d68b2870841f8",
-            "22b62187c1f88900",
-            "aef122ba5bd6bfb9",
-            "f0cf7deddf36b10d",
-            "6aa3e01f96db7a3c",
-            "dc9a1f4880fae194",
-            "7bbd85fb7c5b7991",
+            "7b11b1d8448fd97a",
+            "57035a8d54308b0e",
+            "aed7579a680f3afb",
+            "716679ab5f599845",
+            "30e951ef84d4e1a0",
+            "7d697df7aa87af0e",
+            "e892159841de043f",
         ],
     ),
 ];

@@ -61,14 +61,15 @@ fn voters_and_nodes_change_in_the_file_only_after_they_have_in_the_logs() {
     for service in SERVICES {
         repeat_until_done(&admin, &format!("members add n3 --service {service}"));
     }
-    // Otherwise, the chunk of a replaced version could move there.
     within("the new node in the store", || (health()["nodes"][3]["state"] == "up").then_some(()));
-    within("a chunk on the new node", || {
-        within("a written file", || {
-            (admin.send("PUT /api/v1/files/a", &"a".repeat(5000)).0 < 300).then_some(())
-        });
-        let chunks = within("the health of the store", || health()["nodes"][3]["chunks"].as_u64());
-        (chunks > 0).then_some(())
+    // So the only copy is on the new node, and stays there.
+    for node in 0..3 {
+        repeat_until_done(&admin, &format!("files node n{node} --weight 0"));
+    }
+    within("a written file", || (admin.send("PUT /api/v1/files/a", &"a".repeat(5000)).0 < 300).then_some(()));
+    within("chunks on the new node alone", || {
+        let health = health();
+        (0..4).all(|node| (health["nodes"][node]["chunks"] == 0) == (node < 3)).then_some(())
     });
     down(&fixture);
     is_refused(&fixture, &[], "the log of `access` has n0 n1 n2 n3");
@@ -84,6 +85,7 @@ fn voters_and_nodes_change_in_the_file_only_after_they_have_in_the_logs() {
     is_refused(&fixture, &["epoch=3"], r#"without n3, 1 file ("a") would lose the last copy"#);
 
     starts(&fixture, &four);
+    repeat_until_done(&admin, "files node n0 --weight 1");
     repeat_until_done(&admin, "files node n3 --weight 0");
     within("an empty node", || (health()["nodes"][3]["chunks"] == 0).then_some(()));
     down(&fixture);

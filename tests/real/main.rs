@@ -26,6 +26,7 @@ mod released_paths;
 mod requests;
 mod services;
 mod shares;
+mod stops;
 mod stored_hubs;
 mod tasks;
 mod tls;

@@ -11,7 +11,7 @@ use crate::cloud::{ADMIN, Client};
 use crate::command::signal;
 use crate::fixture::{Fixture, within};
 
-const FARM: &str = r#"
+pub(crate) const FARM: &str = r#"
 name = "farm"
 protocol = "tasks"
 nodes = 3
@@ -65,9 +65,9 @@ command = ["/bin/sh", "-c", '''
 cleanup = ["/bin/sh", "-c", "rm -f FOLDER/held/part; : >FOLDER/cleaned/{@run}"]
 "#;
 
-const TOKEN: &str = "farm/token";
+pub(crate) const TOKEN: &str = "farm/token";
 
-fn up(name: &str, cluster: &'static str, file: &str) -> Fixture {
+pub(crate) fn up(name: &str, cluster: &'static str, file: &str) -> Fixture {
     let fixture = Fixture::of(name, cluster, Registry::ours());
     for folder in ["held", "cleaned"] {
         fs::create_dir(fixture.path(folder)).expect("a folder of the test");
@@ -79,7 +79,7 @@ fn up(name: &str, cluster: &'static str, file: &str) -> Fixture {
 }
 
 /// Waits until there are `count` workers, and returns them.
-fn workers(client: &Client<'_>, count: usize) -> Vec<Value> {
+pub(crate) fn workers(client: &Client<'_>, count: usize) -> Vec<Value> {
     within("the workers", || {
         let (_, answer) = client.send("GET /api/v1/workers", "");
         answer["workers"].as_array().filter(|workers| workers.len() == count).cloned()
@@ -87,7 +87,7 @@ fn workers(client: &Client<'_>, count: usize) -> Vec<Value> {
 }
 
 /// The files in a folder of the test that have this start, by their names.
-fn files(fixture: &Fixture, folder: &str, start: &str) -> Vec<String> {
+pub(crate) fn files(fixture: &Fixture, folder: &str, start: &str) -> Vec<String> {
     let entries = fs::read_dir(fixture.path(folder)).expect("a folder of the test");
     let names = entries.map(|entry| entry.expect("a file").file_name().to_string_lossy().into_owned());
     let mut names: Vec<String> = names.filter(|name| name.starts_with(start)).collect();
@@ -551,4 +551,21 @@ fn no_join_backup_or_scenario_supplies_a_list() {
     fixture.write_cluster("farm.toml", FARM);
     fixture.succeed(&["up", "farm.toml", "--dir", "farm", "--only"]);
     assert!(!fixture.path("farm/n1/programs.toml").exists());
+}
+
+#[test]
+fn each_hub_runs_a_task_again_that_it_has_just_cancelled() {
+    let fixture =
+        up("programs-standby", "farm", &format!("{}replicas = 3\n", FARM.replace("nodes = 3", "nodes = 4")));
+    fixture.ready(&[0, 1, 2]);
+    // This waits until the hubs have their latest rules.
+    assert_eq!(Client::of(&fixture, 0, TOKEN).send("POST /api/v1/reruns", r#"{"tasks": [0]}"#).0, 404);
+    for hub in (0..9).map(|nth| Client::of(&fixture, nth % 3, TOKEN)) {
+        // No worker has this tag, so the task waits.
+        let task =
+            hub.send("POST /api/v1/tasks", r#"{"service": "sha256", "tags": ["absent"]}"#).1["first"].clone();
+        assert_eq!(hub.status(&format!("DELETE /api/v1/tasks/{task}")), 204);
+        let (status, answer) = hub.send("POST /api/v1/reruns", &format!(r#"{{"tasks": [{task}]}}"#));
+        assert_eq!(status, 201, "{answer}");
+    }
 }

@@ -3,7 +3,9 @@
 use std::process::Command;
 
 use seedbed::scenarios::run::Registry;
+use serde_json::json;
 
+use crate::cloud::Client;
 use crate::fixture::{Fixture, within};
 
 const STORED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/stored/7af6e75/hubs.tar.xz");
@@ -32,4 +34,23 @@ fn each_hub_has_all_tasks() {
     let fixture = unpacked("stored-hubs");
     fixture.succeed(&["up", "hubs.toml", "--dir", "hubs", "--detach"]);
     await_validated(&fixture, STORED_TASKS);
+}
+
+/// With 7af6e75, these steps halt n1.
+#[test]
+fn hubs_that_differ_become_equal_and_none_halts() {
+    let fixture = unpacked("stored-hubs-differ");
+    // So two hubs have the same state, and would outvote the third.
+    std::fs::remove_dir_all(fixture.path("hubs/n2/data")).expect("a folder of the test");
+    fixture.succeed(&["up", "hubs.toml", "--dir", "hubs", "--detach"]);
+    await_validated(&fixture, STORED_TASKS);
+    let task =
+        |name: u32| json!({ "name": name.to_string(), "service": "sha256", "argument": "a".repeat(1_000) });
+    let job = json!((0..10).map(task).collect::<Vec<_>>()).to_string();
+    let hub = Client::of(&fixture, 0, "hubs/token");
+    for _ in 0..40 {
+        let (status, answer) = hub.send("POST /api/v1/tasks", &job);
+        assert_eq!(status, 201, "{answer}");
+    }
+    await_validated(&fixture, STORED_TASKS + 400);
 }

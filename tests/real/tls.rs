@@ -41,3 +41,22 @@ fn users_need_tls_beyond_loopback() {
     assert_eq!(up("plain", "service.access.protocol = 'access'\napi_plain = true"), (Some(0), false));
     assert_eq!(up("warned", "protocol = 'kv'"), (Some(0), true));
 }
+
+#[test]
+fn an_expired_certificate_is_named_in_the_log_and_by_the_command() {
+    let fixture = Fixture::new("tls-expired");
+    let mut terms = rcgen::CertificateParams::new([fixture.host().to_string()]).unwrap();
+    terms.not_after = rcgen::date_time_ymd(2020, 1, 1);
+    let key = rcgen::KeyPair::generate().unwrap();
+    fixture.write("cert.pem", &terms.self_signed(&key).unwrap().pem());
+    fixture.write("key.pem", &key.serialize_pem());
+    fixture.write_cluster(
+        "five.toml",
+        "protocol = 'kv'\nnodes = 1\napi_cert = 'cert.pem'\napi_key = 'key.pem'\n",
+    );
+    fixture.succeed(&["up", "five.toml", "--dir", "five", "--detach"]);
+    within("the line", || fixture.read("five/n0/log").contains("HTTP API has expired").then_some(()));
+    let api = format!("https://{}", fixture.api(0).expect("an HTTP API"));
+    let told = fixture.seedbed(["status", "--api", &api, "--ca-file", "cert.pem"]).err;
+    assert!(told.contains("renew the certificate") && !told.contains("--ca-file"), "{told}");
+}

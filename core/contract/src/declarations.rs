@@ -103,6 +103,12 @@ pub struct Declarations<P: Protocol> {
     /// The metrics that a scenario can ask for by workload or by class. The probe gets `RunEvent::PartsAsked` then.
     #[doc(hidden)]
     pub splittable: fn() -> Vec<Splittable>,
+    /// The oldest version that simulated nodes may speak before `run.upgrade`. Hunts draw such runs. By default, there are none.
+    #[doc(hidden)]
+    pub oldest_simulated_version: fn(&P::Config) -> u16,
+    /// Whether a reason of the probe for not judging `linearizable` also excuses a violation of it.
+    #[doc(hidden)]
+    pub may_excuse_history: bool,
 }
 
 impl<P: Protocol> Default for Declarations<P> {
@@ -130,6 +136,8 @@ impl<P: Protocol> Default for Declarations<P> {
             whole_run_metrics: &[],
             readers: |_, _| None,
             splittable: Vec::new,
+            oldest_simulated_version: |_| P::VERSION,
+            may_excuse_history: false,
         }
     }
 }

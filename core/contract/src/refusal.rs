@@ -31,7 +31,10 @@ pub enum Refusal {
     #[error("the request was carried out before, and its answer is forgotten")]
     Repeated,
     /// The state of this replica differs from that of the others.
-    #[error("the state of this replica differs from that of the others, so it has stopped")]
+    #[error(
+        "the state of this replica differs from that of the others, so it has stopped. To get theirs, stop this node, move the data \
+         of this service away, and start it. See \"A replica has diverged\" in docs/cloud/troubleshooting.md"
+    )]
     Diverged,
     /// The node cannot read its own log.
     #[error("the node cannot read its own log: it was written by another version, or is damaged")]

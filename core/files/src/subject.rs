@@ -130,6 +130,7 @@ impl Subject for Files {
             .with_directions(probe::directions())
             .with_following(|node: &Self| replication::__private::following(&node.log));
         declarations.fit_to_hardware = Some(zones::fit);
+        declarations.may_excuse_history = true;
         declarations.whole_run_metrics = &["files_lost", "files_with_lost_chunks", "new_bytes"];
         declarations.readers = Config::readers;
         declarations.request_kinds = REQUEST_KINDS;

@@ -75,7 +75,7 @@ pub(super) struct Disk<M: Machine> {
     /// The last checkpoint that is complete.
     checkpoint: Checkpoint,
     /// The last checkpoint that this life has saved itself.
-    checked: Option<Checked>,
+    pub(super) checked: Option<Checked>,
 }
 
 /// A state on disk, which the paper calls a snapshot.
@@ -89,9 +89,9 @@ struct Checkpoint {
 
 /// The hash of the state at a checkpoint, which the leader compares with those of the other replicas.
 #[derive(Clone, Copy, Debug, Serialize)]
-struct Checked {
-    index: u64,
-    hash: [u8; 32],
+pub(super) struct Checked {
+    pub(super) index: u64,
+    pub(super) hash: [u8; 32],
 }
 
 /// A state that is being saved.
@@ -335,6 +335,7 @@ impl<M: Machine> Group<M> {
     /// The disk has the whole checkpoint.
     fn end_saving(&mut self, saving: Saving<M>, cx: &mut Cx<'_, M>) {
         let (at, hash) = (saving.state.at, *saving.hash.finalize().as_bytes());
+        let is_compared = (self.is_compared)(&saving.state.machine);
         self.retired.add(Some(saving.state));
         self.note_all(cx);
         if self.has(Flaw::VotesCleared) {
@@ -345,7 +346,7 @@ impl<M: Machine> Group<M> {
         self.disk.checked = Some(Checked { index: at.index, hash });
         self.forget_entries(0, cx.now);
         cx.notify(Notice::Checkpoint { index: at.index, pages: self.disk.pages });
-        if let Some(leader) = self.leader() {
+        if let Some(leader) = self.leader().filter(|_| is_compared) {
             cx.send_now(leader, Message::Checked { index: at.index, hash });
         }
     }

@@ -49,7 +49,7 @@ pub struct Embedded<M: Machine, W> {
     group: Group<M>,
     /// The waiters, by the numbers of their requests.
     waiters: OrderedMap<u64, W>,
-    /// The latest entry that an answer has named in this life. Only observers read it.
+    /// The latest entry that an answer has named in this life. No step reads it.
     #[serde(skip)]
     answered: u64,
 }
@@ -176,10 +176,17 @@ impl<M: Machine, W> Embedded<M, W> {
     pub const fn group(&self) -> &Group<M> {
         &self.group
     }
+}
 
-    pub(super) const fn answered(&self) -> u64 {
-        self.answered
-    }
+/// Lets the replicas compare their checkpoints only in some states: those in which no released version has made them differ.
+pub fn compare_only<M: Machine, W>(log: &mut Embedded<M, W>, is_compared: fn(&M) -> bool) {
+    log.group.is_compared = is_compared;
+}
+
+/// The latest entry that an answer has named in this life. The node may not have applied it yet.
+#[must_use]
+pub const fn answered<M: Machine, W>(log: &Embedded<M, W>) -> u64 {
+    log.answered
 }
 
 impl<M: Machine, W> Deref for Embedded<M, W> {

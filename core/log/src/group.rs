@@ -92,6 +92,9 @@ pub struct Group<M: Machine> {
     pub(super) local_reads: LocalReads<M>,
     /// Why the node does nothing any more.
     pub(super) halted: Option<Refusal>,
+    /// Whether the replicas compare their checkpoints of this state.
+    #[serde(skip)]
+    pub(super) is_compared: fn(&M) -> bool,
     #[serde(skip)]
     pub(super) retired: Retired<M>,
     /// What the protocol around this one must do, as long as this node leads.
@@ -186,6 +189,7 @@ impl<M: Machine> Protocol for Group<M> {
             long_answers: LongAnswers::default(),
             local_reads: LocalReads::default(),
             halted: None,
+            is_compared: |_| true,
             retired: Retired::new(),
             outputs: Vec::new(),
             last_index_at_start: 0,

@@ -97,7 +97,10 @@ pub use subject::MachineSubject;
 #[doc(hidden)]
 pub mod __private {
     pub use crate::disk::without_kept_entries;
+    pub use crate::embedding::{answered, compare_only};
     pub use crate::follower::received_bytes;
     pub use crate::group::{commit_index, following, has_entries, has_unapplied_entries};
+    pub use crate::log_probe::has_second_founding;
+    pub use crate::probe::SECOND_LOG;
     pub use crate::signals::SIGNAL;
 }

@@ -101,6 +101,12 @@ impl<M: Machine> LogProbe<M> {
     }
 }
 
+/// Whether a majority of empty disks has founded a second log. It lacks what the first one has acknowledged.
+#[must_use]
+pub fn has_second_founding<M: Machine>(log: &LogProbe<M>) -> bool {
+    log.watched.as_ref().is_some_and(|watched| watched.probe.losses.has_second_founding())
+}
+
 impl<M: Machine> Watched<M> {
     /// Begins to watch, if this node has a log that can be checked.
     fn of<P: EmbedsLog<Machine = M>>(node: NodeId, view: &dyn View<P>) -> Option<Self> {
@@ -142,7 +148,7 @@ impl<M: Machine> Watched<M> {
         // The log answers the protocol, not the client. So its answers are not events of the run, and the node's state tells them.
         let Some(node) = node else { return };
         let answered =
-            view.state(node).and_then(|state| state.embedded_log()).map_or(0, |log| log.answered());
+            view.state(node).and_then(|state| state.embedded_log()).map_or(0, super::embedding::answered);
         let before = std::mem::replace(&mut self.answered[node.0 as usize], answered);
         if answered > before {
             self.probe.answered(node, answered, &logs, &mut self.findings);

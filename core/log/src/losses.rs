@@ -18,6 +18,8 @@ pub(super) struct Losses {
     disks: Vec<Durable>,
     /// The members of the latest leader.
     members: Membership,
+    /// The first members. An empty disk knows no others.
+    founders: Membership,
     /// The nodes that have lost data, and have not stored as much again.
     lagging: OrderedMap<NodeId, Loss>,
     /// Whether one of the two cases has forked the history. Raft guarantees nothing across a fork.
@@ -63,6 +65,7 @@ impl Losses {
         let disks = vec![Durable::default(); nodes as usize];
         Self {
             disks,
+            founders: members.clone(),
             members,
             lagging: OrderedMap::new(),
             is_forked: false,
@@ -73,6 +76,8 @@ impl Losses {
 
     /// Whether a violated safety property of Raft is the result of a fork that the group cannot prevent.
     pub(super) fn excuses(&mut self, check: &'static str, now: Time) -> bool {
+        // A holder of the first log may return at any time.
+        self.is_forked |= self.has_second_founding;
         self.is_forked |= self.lagging.values().any(|loss| loss.is_excused(now));
         if self.is_forked {
             self.excused.insert(check);
@@ -80,7 +85,7 @@ impl Losses {
         self.is_forked
     }
 
-    /// Whether a wiped node has helped a majority of empty disks to found a log.
+    /// Whether a wiped node has helped a majority of empty disks to found a log, although there may be one.
     pub(super) const fn has_second_founding(&self) -> bool {
         self.has_second_founding
     }
@@ -150,7 +155,7 @@ impl Losses {
         }
         let is_empty =
             |voter: NodeId| self.disks.get(voter.0 as usize).is_none_or(|disk| disk.last.index == 0);
-        if self.members.electorate().is_quorum(is_empty) {
+        if [&self.members, &self.founders].iter().any(|members| members.electorate().is_quorum(is_empty)) {
             self.lagging.values_mut().for_each(|loss| loss.is_among_empty = true);
         }
     }
@@ -172,7 +177,10 @@ impl Losses {
     pub(super) fn back(&mut self, node: NodeId, has_seen_log: bool, now: Time) {
         if let Some(loss) = self.lagging.get_mut(&node) {
             loss.is_founder |= !has_seen_log;
-            self.has_second_founding |= loss.is_founder && loss.is_among_empty && !loss.is_old_copy;
+            // The probe may not know yet of the entries that a leader has stored.
+            let had_log = self.disks.iter().chain([&loss.before]).any(|disk| disk.term > 0);
+            self.has_second_founding |=
+                had_log && loss.is_founder && loss.is_among_empty && !loss.is_old_copy;
             loss.back_at.get_or_insert(now);
         }
     }

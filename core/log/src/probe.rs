@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use seedbed_contract::__private::Leadership;
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
     Check, CommandId, Findings, Machine, Metric, NodeId, Observation, Probe, Stopwatch, Time, View,
 };
@@ -12,6 +13,7 @@ use seedbed_core_elections::raft::{self, Position};
 
 use super::cases::Cases;
 use super::conditions::{self, CachedConditions};
+use super::disk::Checked;
 use super::embedding::MessageOf;
 use super::entry::Shared;
 use super::group::Group;
@@ -46,6 +48,9 @@ const fn check(name: &'static str, about: &'static str) -> Check {
     Check { name, about }
 }
 
+/// Why nothing is owed that rests on what a log has acknowledged.
+pub const SECOND_LOG: &str = "a majority of empty disks has founded a second log";
+
 /// The safety properties of every group.
 pub const PROMISES: &[Check] = &[
     check("election-safety", "in each term, at most one node becomes leader"),
@@ -59,7 +64,10 @@ pub const PROMISES: &[Check] = &[
         "if two logs have an entry of the same index and term, they are the same up to there",
     ),
     check("leader-completeness", "each leader has all committed entries in its log"),
-    check("state-machine-safety", "no two nodes apply different entries at the same index"),
+    check(
+        "state-machine-safety",
+        "no two nodes apply different entries at the same index, or save different states",
+    ),
     check(
         "nothing-lost",
         "what a client was told is committed, and no node drops what it knows as committed",
@@ -84,13 +92,15 @@ pub struct GroupProbe<M: Machine> {
     entries: OrderedMap<(u64, u64), Known<M::Entry>>,
     /// The terms of committed entries, by index, each with the term of the node that was the first to commit it.
     committed: OrderedMap<u64, (u64, u64)>,
+    /// The hash of the state at each checkpoint, by its index, with the node that was the first to save it.
+    states: OrderedMap<u64, (NodeId, [u8; 32])>,
     /// The last entry that a client knows of.
     told: u64,
     /// The last entry that was ever committed. It may have been lost with all its disks.
     ever_committed: u64,
     /// What answers add to the index of an entry, at most.
     offset: u64,
-    losses: Losses,
+    pub(super) losses: Losses,
     /// For each node, the last entry that it knows as committed in this life.
     kept: Vec<Option<Kept<M::Entry>>>,
     /// For each node, what it must still know after a restart.
@@ -249,6 +259,7 @@ impl<M: Machine> GroupProbe<M> {
             votes: OrderedMap::new(),
             entries: OrderedMap::new(),
             committed: OrderedMap::new(),
+            states: OrderedMap::new(),
             told: 0,
             ever_committed: 0,
             offset: 0,
@@ -337,7 +348,7 @@ impl<M: Machine> GroupProbe<M> {
         }
         // No node can prevent that fork. It is right that the holders of different logs refuse each other.
         if self.losses.has_second_founding() && live(view).any(|(_, state)| has_met_other_history(state)) {
-            self.waive_conditions("a majority of empty disks has founded a second log");
+            self.waive_conditions(SECOND_LOG);
         }
     }
 
@@ -367,6 +378,9 @@ impl<M: Machine> GroupProbe<M> {
         if self.losses.has_excused(check) {
             return Some("an old copy of a disk, or a majority of empty ones, has forked the log".into());
         }
+        if check == LINEARIZABLE.name && self.losses.has_second_founding() {
+            return Some(SECOND_LOG.into());
+        }
         self.cases.why_none(check).or_else(|| self.unjudged.get(check).copied()).map(String::from)
     }
 
@@ -386,7 +400,10 @@ impl<M: Machine> GroupProbe<M> {
                 self.leader = None
             }
             Notice::Election(election::Notice::Campaigning { .. }) => findings.add("elections", 1.0),
-            Notice::Checkpoint { .. } => findings.add("checkpoints", 1.0),
+            Notice::Checkpoint { .. } => {
+                findings.add("checkpoints", 1.0);
+                self.match_state(node, view, findings);
+            }
             Notice::Installed { .. } => findings.add("installed", 1.0),
             // No fault changes a record in silence, so the node itself has left its log in this state.
             Notice::Unreadable => {
@@ -513,6 +530,7 @@ impl<M: Machine> GroupProbe<M> {
             self.unjudged.insert("nothing-lost", "faults have destroyed all copies of a committed entry");
             self.told = self.told.min(index - 1);
         }
+        self.states.retain(|index, _| self.committed.last_key_value().is_some_and(|(last, _)| index <= last));
         let latest = self.losses.latest_term();
         self.leaders.retain(|term, _| *term <= latest);
         self.votes.retain(|(term, _), _| *term <= latest);
@@ -664,6 +682,23 @@ impl<M: Machine> GroupProbe<M> {
             if self.committed.len() > ENTRIES_MAX {
                 self.committed.pop_first();
             }
+        }
+    }
+
+    /// Compares the checkpoint that a node has just saved with those of others. The replicas do that, too, but they halt only a node
+    /// that differs from a majority.
+    fn match_state(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
+        let Some(Checked { index, hash }) = view.state(node).and_then(|state| state.disk.checked) else {
+            return;
+        };
+        let (first, known) = *self.states.entry(index).or_insert((node, hash));
+        if known != hash && !self.losses.excuses("state-machine-safety", view.now()) {
+            findings.violation("state-machine-safety", view.now(), || {
+                format!("{node} has diverged from {first}: their states differ after entry {index}")
+            });
+        }
+        if self.states.len() > ENTRIES_MAX {
+            self.states.pop_first();
         }
     }
 

@@ -140,6 +140,7 @@ impl<M: MachineSubject> Subject for Group<M> {
         ]);
         let mut declarations =
             Declarations::default().with_directions(directions).with_following(crate::group::following);
+        declarations.may_excuse_history = true;
         declarations.whole_run_metrics = &["committed"];
         declarations.readers = |config: &Self::Config, key| {
             // The leader orders checkpoints, and refuses the entries that exceed the `size` of a machine.

@@ -52,6 +52,9 @@ pub mod trust;
 /// Plumbing between the crates of Seedbed. It may change in any version.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::cluster::hub_node::last_answered;
+    pub use crate::cluster::shutdown::{AFTER_SHUTDOWN, drain_command};
+    pub use crate::hub::entry::WORKER_TAGS_MAX;
     pub use crate::hub::rerun::{Rerun, RerunError, rerun};
     pub use crate::hub::state::export::{
         TaskDetails, TaskRecord, WorkerDetails, knows_tag, manages_batches, takes_programs, task_details,

@@ -7,14 +7,15 @@ use seedbed_contract::distribution::Files;
 use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::{
-    Answer, Check, Declarations, Dice, Duration, FaultKind, Gauge, Metric, NodeId, NodeTariff, Store,
-    Subject, Turn, UnusedKey, View,
+    Answer, Check, Declarations, Dice, Duration, FaultKind, Gauge, Metric, NodeId, NodeTariff, Protocol,
+    Store, Subject, Turn, UnusedKey, View,
 };
 use seedbed_core_log as replication;
 
 use crate::call::stand_in;
 use crate::cluster::{
-    Cluster, ClusterProbe, Command, Config, How, Job, JobOutcome, Load, Notice, Parameters, Refusal, Reply,
+    Cluster, ClusterProbe, Command, Config, HUB, How, Job, JobOutcome, Load, Notice, Parameters, Refusal,
+    Reply,
 };
 use crate::experiment::raw::ClusterWriter;
 use crate::experiment::workload::recorded;
@@ -77,6 +78,9 @@ impl Subject for Cluster {
         declarations.fit_to_hardware = Some(crate::experiment::offers::fit);
         declarations.whole_run_metrics = &["makespan_s", "open"];
         declarations.splittable = crate::experiment::probe::splittable;
+        // No deployed cluster has simulated transfers, and earlier versions know none.
+        declarations.oldest_simulated_version =
+            |config: &Config| if config.is_networked(HUB) { Self::VERSION } else { Self::OLDEST };
         declarations.readers = |config, key| Some(crate::experiment::unused::readers(config, key));
         declarations.job_demands = Some(JobDemands {
             cores: |node: &Self, job| node.worker().and_then(|worker| worker.cores_of(job.copy)).unwrap_or(1),

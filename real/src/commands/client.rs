@@ -41,7 +41,7 @@ pub struct Credentials {
 #[derive(Args, Debug)]
 pub struct Endpoint {
     /// Address of the node's HTTP API, such as `http://127.0.0.1:7200`. Of several, separated by commas, the first one that
-    /// answers is used.
+    /// is ready is used.
     #[arg(
         long,
         value_name = "URL",
@@ -79,7 +79,16 @@ impl Endpoint {
         let mut clients = clients.collect::<anyhow::Result<Vec<Client>>>()?;
         let first = match clients.len() {
             1 => 0,
-            _ => clients.iter().position(Client::is_up).unwrap_or_default(),
+            _ => {
+                let mut first_up = None;
+                let is_ready = |(at, client): (usize, &Client)| {
+                    let readiness = client.readiness();
+                    first_up = first_up.or(readiness.map(|_| at));
+                    readiness == Some(true)
+                };
+                // A node that is not ready can still say why.
+                clients.iter().enumerate().position(is_ready).or(first_up).unwrap_or_default()
+            }
         };
         Ok(clients.swap_remove(first))
     }
@@ -336,10 +345,10 @@ impl Client {
         self.value(self.asked(Method::GET, path, &[], &[])?)
     }
 
-    /// Whether the node answers at all.
-    fn is_up(&self) -> bool {
-        let answer = self.send(Method::GET, "/livez", &[], "");
-        answer.map_or_else(|error| error.status.is_some(), |_| true)
+    /// Whether the node is ready. None if it does not answer at all.
+    fn readiness(&self) -> Option<bool> {
+        let answer = self.send(Method::GET, "/readyz", &[], "");
+        answer.map_or_else(|error| error.status.map(|_| false), |_| Some(true))
     }
 
     /// Asks for something to be done.
@@ -402,6 +411,9 @@ impl Client {
             other => other.to_string(),
         };
         let tls_help = match &cause {
+            text if text.contains("certificate") && text.to_lowercase().contains("expired") => {
+                Some("renew the certificate of the node, or correct the clock of this machine")
+            }
             text if text.contains("certificate") => {
                 Some("name the certificate to trust with --ca-file, and use a host name that it has")
             }

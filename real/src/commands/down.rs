@@ -9,6 +9,7 @@ use seedbed_runner::run::Registry;
 
 use super::up::{STOP, StatusPoller, home_of, told};
 use super::{Done, Verdict, print};
+use crate::deploy::programs::time_to_drain;
 use crate::deploy::{Home, NodePlan, Process};
 
 /// Stop a local cluster, and keep its keys, data and logs.
@@ -37,7 +38,8 @@ impl Down {
             refuse_strangers(&home, &nodes, *index, process)?;
         }
         running.iter().for_each(|(_, process)| process.ask_to_stop());
-        let end = Instant::now() + STOP;
+        let drain = nodes.iter().map(|node| time_to_drain(&node.path(""))).max();
+        let end = Instant::now() + STOP + drain.unwrap_or_default();
         let mut told = String::new();
         for (index, process) in &running {
             if !process.wait(end.saturating_duration_since(Instant::now())) {

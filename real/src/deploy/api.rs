@@ -6,7 +6,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use seedbed_contract::settings::{Problem, Problems, Spanned};
-use seedbed_runtime::__private::raise_file_limit;
+use seedbed_runtime::__private::{has_expired, raise_file_limit};
 use seedbed_runtime::http::{Certificate, HttpServer, Inside, Settings, Token};
 
 use super::log::Log;
@@ -169,12 +169,12 @@ fn token(path: &Path) -> Result<Token, ServeError> {
 
 /// Takes a renewed certificate as soon as both of its files are there.
 pub(super) async fn renew(certificate: Certificate, log: Log) {
-    let mut told = None;
+    let (mut told, mut was_expired) = (None, false);
     loop {
-        tokio::time::sleep(RELOAD).await;
         // The files may be on a disk that hangs.
         let reloading = certificate.clone();
-        let Ok(reloaded) = tokio::task::spawn_blocking(move || reloading.reload()).await else { return };
+        let look = move || (reloading.reload(), has_expired(&reloading));
+        let Ok((reloaded, is_expired)) = tokio::task::spawn_blocking(look).await else { return };
         match &reloaded {
             Ok(true) => log.info("the HTTP API has a new certificate"),
             Err(error) if told.as_ref() != Some(error) => {
@@ -182,6 +182,10 @@ pub(super) async fn renew(certificate: Certificate, log: Log) {
             }
             _ => {}
         }
-        told = reloaded.err();
+        if is_expired && (!was_expired || reloaded == Ok(true)) {
+            log.warn("the certificate of the HTTP API has expired, so clients refuse it: replace its files");
+        }
+        (told, was_expired) = (reloaded.err(), is_expired);
+        tokio::time::sleep(RELOAD).await;
     }
 }

@@ -465,6 +465,11 @@ fn unpack(entries: tar::Entries<'_, &File>, folder: &Path, archive: &Path) -> Re
         if name.file_name().is_some_and(|name| name.eq_ignore_ascii_case(super::programs::PROGRAMS_FILE)) {
             return Err(invalid("it holds a list of programs"));
         }
+        if name.iter().zip(name.iter().skip(1)).any(|(folder, part)| {
+            folder.eq_ignore_ascii_case("programs") && part.eq_ignore_ascii_case(super::programs::CLEANUPS)
+        }) {
+            return Err(invalid("it holds cleanup commands"));
+        }
         let path = folder.join(name);
         match entry.header().entry_type() {
             tar::EntryType::Directory => make(&path)?,

@@ -27,7 +27,7 @@ mod memory;
 mod node;
 pub(crate) mod node_backup;
 mod operations;
-mod owner;
+pub(crate) mod owner;
 mod policies;
 mod ports;
 pub mod private_files;
@@ -41,7 +41,7 @@ mod runner;
 mod running;
 mod serve;
 mod service;
-mod site;
+pub(crate) mod site;
 mod stored;
 mod written;
 

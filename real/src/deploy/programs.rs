@@ -8,6 +8,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 
 use seedbed_contract::settings::{Bytes, Node, Problem, Problems, Span, Spanned};
 use seedbed_contract::{Duration, NodeId, Subject, settings, variants};
@@ -16,7 +17,7 @@ use seedbed_runner::run::Registry;
 use seedbed_runtime::host::JobRunner;
 
 use super::private_files::{failed, replace};
-use super::{ClusterFile, ClusterPlan, HomeError, NodePlan, Run, written};
+use super::{ClusterFile, ClusterPlan, HomeError, NodePlan, Run, Site, written};
 
 /// The name of the list, in the folder of a node's file.
 pub(super) const PROGRAMS_FILE: &str = "programs.toml";
@@ -83,6 +84,9 @@ variants! {
     }
 }
 
+/// The folder of the cleanups that are due, in that of the runs.
+pub const CLEANUPS: &str = "cleanups";
+
 /// The list of a node, and its place.
 #[derive(Clone, Debug)]
 pub struct LocalPrograms {
@@ -118,28 +122,46 @@ pub struct JobNeeds {
 pub type OfferPrograms<P> =
     fn(&mut <P as Subject>::Settings, LocalPrograms) -> Result<ProgramJobs<P>, Problems>;
 
+/// How a protocol takes part in the programs of a node. Each path is [their folder](LocalPrograms::folder), even without a list.
+#[derive(Debug)]
+pub struct ProgramHooks<P: Subject> {
+    /// Only for a node with a list.
+    pub offer: OfferPrograms<P>,
+    /// Tells the parameters how the last life has ended. The node does not own its data yet.
+    pub recall: fn(&mut P::Settings, &Path),
+    /// For the start and the end of a life.
+    pub life: LifeHooks,
+}
+
+/// The part of [`ProgramHooks`] without the protocol's types.
+#[derive(Clone, Copy, Debug)]
+pub struct LifeHooks {
+    /// Finishes what the last life has left, before the protocol starts. It gets the longest `grace` of the list.
+    pub recover: fn(&Path, Duration),
+    /// Ends the runs, and awaits their cleanups. No run begins afterwards.
+    pub drain: fn(Site, PathBuf) -> Pin<Box<dyn Future<Output = ()> + Send>>,
+}
+
+/// The folder for the runs of a node.
+pub(crate) fn folder_of_runs(plan: &NodePlan) -> PathBuf {
+    let folder = plan.path(&plan.file.data).join("programs");
+    std::path::absolute(&folder).unwrap_or(folder)
+}
+
+/// The time that the node in this folder may need to end its runs: one `grace` until SIGKILL, and one for the cleanup.
+pub(crate) fn time_to_drain(folder: &Path) -> std::time::Duration {
+    let list =
+        Document::load(&folder.join(PROGRAMS_FILE)).and_then(|document| document.read::<ProgramList>());
+    list.map_or(Duration::ZERO, |list| list.longest_grace() * 2).into()
+}
+
+impl ProgramList {
+    pub(super) fn longest_grace(&self) -> Duration {
+        self.program.values().map(|program| program.grace).max().unwrap_or_default()
+    }
+}
+
 impl LocalPrograms {
-    /// The file on which each run holds a shared lock until its processes and its cleanup have ended, even if the node dies.
-    #[must_use]
-    pub fn lock_of_runs(&self) -> PathBuf {
-        self.folder.join("runs.lock")
-    }
-
-    /// Waits for what is left of the runs of the node's last life. The hub takes a restart as proof that they have ended.
-    pub(super) fn await_earlier_runs(&self) {
-        /// A cleanup begins a second after the node's death, and its limit is rounded up to seconds.
-        const SPARE: Duration = Duration::from_secs(3);
-        const LOOK: std::time::Duration = std::time::Duration::from_millis(10);
-        let Ok(lock) = std::fs::File::open(self.lock_of_runs()) else { return };
-        let grace = self.list.program.values().map(|program| program.grace).max().unwrap_or_default();
-        let end = std::time::Instant::now() + (grace + SPARE).into();
-        while matches!(lock.try_lock(), Err(std::fs::TryLockError::WouldBlock))
-            && std::time::Instant::now() < end
-        {
-            std::thread::sleep(LOOK);
-        }
-    }
-
     /// Reads and checks the list beside the file of a node, if there is one.
     pub(super) fn load(plan: &NodePlan, registry: &Registry) -> Result<Option<Self>, Report> {
         let path = plan.path(PROGRAMS_FILE);
@@ -152,13 +174,11 @@ impl LocalPrograms {
         if path.metadata().is_ok_and(|found| found.permissions().mode() & WRITABLE_BY_ALL != 0) {
             return Err(refuse("every user may change this list of programs: run `chmod o-w` on it".into()));
         }
-        let folder = std::path::absolute(plan.path(&plan.file.data).join("programs"))
-            .map_err(|error| refuse(format!("cannot find the folder of the node: {error}")))?;
         let programs = Self {
             list: document.read()?,
             node: NodeId(*plan.file.node),
             is_in_cloud: plan.is_cloud(),
-            folder,
+            folder: folder_of_runs(plan),
         };
         check(&programs, span, plan.file.protocols(), registry)
             .map_err(|problems| document.report(problems))?;

@@ -23,7 +23,7 @@ use super::background::{Revoked, follow, log_damage, log_readiness, members_of, 
 use super::format::DataFormat;
 use super::log::Log;
 use super::policies::AgreedPolicies;
-use super::programs::JobNeeds;
+use super::programs::{JobNeeds, LifeHooks};
 use super::{NodePlan, ServeError, flaws, service};
 
 /// A protocol that is ready to run.
@@ -46,6 +46,7 @@ pub(super) struct Runner {
     policies: AgreedPolicies,
     /// What its programs need of the limits for jobs.
     pub(super) job_needs: JobNeeds,
+    pub(super) hooks: Option<LifeHooks>,
 }
 
 /// Begins a life. This alone depends on the protocol's types; all else in this file is compiled once for all
@@ -118,6 +119,7 @@ impl Runner {
             revoked: Revoked::Stay,
             policies: agreed,
             job_needs: JobNeeds::default(),
+            hooks: None,
         }
     }
 

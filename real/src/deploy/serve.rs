@@ -40,11 +40,12 @@ use super::log::Log;
 use super::node_backup::missing_certificate;
 use super::owner::{OwnProcess, Owner};
 use super::policies::protocol_in_hello;
+use super::programs::{JobNeeds, LifeHooks, folder_of_runs};
 use super::reconfigure::reconfigured;
 use super::refusals::Refusals;
 use super::returning::{self, OnOldCopy};
 use super::runner::{Opened, Runner, Shared};
-use super::site::{Hosts, Site, extension_of};
+use super::site::{Hosts, Site, drain, extension_of};
 use super::{Address, NodePlan, Operations, Proxy, ProxyError, api, duplicate};
 
 /// Runs a node until it is asked to stop: see [`Entry::host`](crate::Entry::host).
@@ -83,9 +84,9 @@ impl NodeRunner {
         }
     }
 
-    /// Raises the limits for its jobs.
-    pub(crate) fn with_job_needs(mut self, needs: super::programs::JobNeeds) -> Self {
-        self.services.iter_mut().for_each(|runner| runner.job_needs = needs);
+    /// Raises the limits for its jobs, and lets it look after their runs.
+    pub(crate) fn with_programs(mut self, needs: JobNeeds, hooks: Option<LifeHooks>) -> Self {
+        self.services.iter_mut().for_each(|runner| (runner.job_needs, runner.hooks) = (needs, hooks));
         self
     }
 
@@ -99,9 +100,6 @@ impl NodeRunner {
 
     /// The same. With a registry, the node adopts no configuration whose policies it could not start with.
     pub(crate) fn serve_with(self, registry: Option<&Registry>) -> Result<(), ServeError> {
-        if let Some(programs) = &self.plan.programs {
-            programs.await_earlier_runs();
-        }
         // With pages of 2 MiB, buffers that come and go take three times the memory.
         #[cfg(target_os = "linux")]
         let _ = rustix::thread::disable_transparent_huge_pages(true);
@@ -249,7 +247,7 @@ pub(super) async fn live(
     let mut outdated = None;
     let ended = tokio::select! {
         ended = lives.ended() => ended,
-        never = end_proxies_if_retired(&plan, &roster_service, &mut proxies) => match never {},
+        never = end_work_if_retired(&lives.site, &mut proxies) => match never {},
         member = until_refused_as_duplicate(&roster_service) => {
             outdated = Some(duplicate::refused_by(member));
             lives.stop().await
@@ -266,7 +264,7 @@ pub(super) async fn live(
                     ended
                 }
                 // Then the node does not start again.
-                () = owner.stop_requested() => lives.ended().await,
+                () = owner.stop_requested() => lives.stop().await,
             }
         }
         () = owner.stop_requested() => {
@@ -275,7 +273,7 @@ pub(super) async fn live(
                 ended = lives.stop() => ended,
                 () = owner.stop_requested() => {
                     log.warn("stopping at once, after a second signal");
-                    lives.0.iter().for_each(LifeHandle::kill);
+                    lives.handles().for_each(|life| life.kill());
                     lives.ended().await
                 }
             }
@@ -307,16 +305,13 @@ pub(crate) fn require_files_for_members(members: usize) -> io::Result<()> {
     require_open_files(OWN + PER_MEMBER * members as u64, &format!("a node in a cluster of {members}"))
 }
 
-/// A retired node of a cloud serves no data, not even from its cache.
-async fn end_proxies_if_retired(
-    plan: &NodePlan,
-    roster_service: &RosterService,
-    proxies: &mut Vec<Proxy>,
-) -> Infallible {
-    let mut changes = roster_service.roster().changes();
+/// A retired node of a cloud serves no data, not even from its cache. Others will run its tasks again.
+async fn end_work_if_retired(site: &Site, proxies: &mut Vec<Proxy>) -> Infallible {
+    let mut changes = site.roster_service.roster().changes();
     loop {
-        if is_retired(plan, roster_service) {
+        if is_retired(&site.plan, &site.roster_service) {
             proxies.clear();
+            drain(site).await;
         }
         changes.next().await;
     }
@@ -338,13 +333,19 @@ struct Running {
 }
 
 /// The lives of a node's protocols.
-struct Lives(Vec<LifeHandle>);
+struct Lives {
+    site: Site,
+}
 
 impl Lives {
+    fn handles(&self) -> impl Iterator<Item = LifeHandle> {
+        self.site.services().into_iter().map(|(_, service)| service.life.clone())
+    }
+
     /// Waits until all have ended. Returns the first reason that is not a graceful stop.
     async fn ended(&self) -> ExitReason {
         let mut reason = ExitReason::Stopped;
-        for life in &self.0 {
+        for life in self.handles() {
             let ended = life.ended().await;
             if matches!(reason, ExitReason::Stopped) {
                 reason = ended;
@@ -354,7 +355,9 @@ impl Lives {
     }
 
     async fn stop(&self) -> ExitReason {
-        for life in self.0.clone() {
+        // First, because the worker needs its connections to tell the hub.
+        drain(&self.site).await;
+        for life in self.handles() {
             tokio::spawn(async move { life.stop().await });
         }
         self.ended().await
@@ -466,6 +469,7 @@ async fn start(
     let NodeRunner { services, operations, views, ref plan } = node;
     let file = &plan.file;
     let versions = if plan.is_cloud() { (CLOUD_VERSION, CLOUD_VERSION) } else { services[0].versions };
+    let hooks = services.iter().find_map(|runner| runner.hooks);
     let data = Data::open(plan, versions, services)?;
     owner.opened(&plan.path(""));
     if plan.alone {
@@ -489,6 +493,11 @@ async fn start(
     }
     let settings = api::settings(plan, log).await?;
     let listener = listen(&file.listen).await?;
+    if let Some(hooks) = hooks {
+        // This late, because a start that fails must not forget how the last life has ended. No peer waits for this node yet.
+        let grace = plan.programs.as_ref().map(|programs| programs.list.longest_grace());
+        (hooks.recover)(&folder_of_runs(plan), grace.unwrap_or_default());
+    }
     let Connections { link, lanes, acceptor, api_for_members, bulk_runtime } =
         Connections::start(plan, &data, listener, versions.1, log)?;
     let events = data.events()?;
@@ -508,7 +517,6 @@ async fn start(
     for Proxy { name, address, .. } in &proxies {
         log.info(format_args!("the {name} is at http://{address}"));
     }
-    let lives = Lives(hosted.iter().map(|service| service.life.clone()).collect());
     let hosts = match plan.is_cloud() {
         true => Hosts::Cloud(Arc::new(Cloud {
             services: file.service.keys().cloned().zip(hosted).collect(),
@@ -521,7 +529,9 @@ async fn start(
         roster_service: roster_service.clone(),
         hosts,
         log: log.clone(),
+        hooks,
     };
+    let lives = Lives { site: site.clone() };
     let monitor = Monitor::new(site.clone(), shared.peers.clone());
     tokio::spawn(monitor.map_err(|error| ServeError::System(error.to_string()))?.run());
     let roster = roster_service.clone();

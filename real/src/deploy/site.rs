@@ -7,6 +7,7 @@ use seedbed_runtime::identity::RosterService;
 
 use super::NodePlan;
 use super::log::Log;
+use super::programs::{LifeHooks, folder_of_runs};
 
 /// A running node. Clones are the same.
 #[derive(Clone, Debug)]
@@ -17,6 +18,8 @@ pub struct Site {
     pub roster_service: RosterService,
     pub(super) hosts: Hosts,
     pub(super) log: Log,
+    /// If one of its protocols runs programs.
+    pub(super) hooks: Option<LifeHooks>,
 }
 
 /// The protocols of a running node.
@@ -54,6 +57,13 @@ impl Site {
             Hosts::Single(node) => node.clone(),
             Hosts::Cloud(cloud) => cloud.clone(),
         }
+    }
+}
+
+/// Ends the runs of a node, and awaits their cleanups. It takes no task until it starts again.
+pub async fn drain(site: &Site) {
+    if let Some(hooks) = site.hooks {
+        (hooks.drain)(site.clone(), folder_of_runs(&site.plan)).await;
     }
 }
 

@@ -7,6 +7,7 @@ mod aliases;
 mod built_in;
 mod by_workload;
 mod cached_verdicts;
+mod checkpoints;
 mod churn;
 mod core_layout;
 mod directions;

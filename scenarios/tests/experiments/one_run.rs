@@ -68,3 +68,40 @@ fn nor_is_one_that_arrives_while_the_hub_writes_that_of_the_living_one() {
     let settings = [("cluster.nodes", "2"), ("network.latency", "1ms"), ("disk.sync", "20ms")];
     assert_eq!(runs(&format!("{late}, {restart}"), &settings), (1.0, 1_005.0));
 }
+
+#[test]
+fn the_task_of_a_worker_that_stops_in_order_moves_at_once() {
+    let drain = [("command", "[{ at = '105s', to = 1, what.Log.ReadLocal = 'Workers' }]")];
+    assert_eq!(runs("{ kind = 'crash', target = '1', at = '106s' }", &drain), (2.0, 1_100.0));
+    // The worker repeats its news.
+    assert_eq!(
+        runs("{ kind = 'partition', sides = ['1'], at = '100s', lasts = '10s' }", &drain),
+        (2.0, 1_105.0)
+    );
+}
+
+#[test]
+fn a_task_outlasts_a_hundred_orderly_restarts_but_not_four_crashes() {
+    let validated = |restarts: u32, tags: &str, is_drained: bool| {
+        let crash = |nth| format!("{{ kind = 'crash', target = '1', at = '{nth}1s', lasts = '2s' }}");
+        let fault = format!("[{}]", (1..=restarts).map(crash).collect::<Vec<_>>().join(", "));
+        let drain = |nth| format!("{{ at = '{nth}0s', to = 1, what.Log.ReadLocal = 'Workers' }}");
+        let commands =
+            format!("[{}]", (1..=restarts).filter(|_| is_drained).map(drain).collect::<Vec<_>>().join(", "));
+        let sets = [
+            ("cluster.nodes", "2"),
+            ("fault", &*fault),
+            ("command", &*commands),
+            ("params.worker.0.tags", tags),
+        ];
+        let findings = findings(FARM, &sets);
+        assert_eq!(findings.numbers["validated"] + findings.numbers["failed_tasks"], 1.0);
+        findings.numbers["validated"] == 1.0
+    };
+    let (plain, marked) = ("['program:p']", "['program:p', 'seedbed:after-shutdown']");
+    assert_eq!([3, 4].map(|crashes| validated(crashes, plain, false)), [true, false]);
+    // The hub hears of a stop from the old life, from the new one, or from both.
+    for (tags, is_drained) in [(plain, true), (marked, false), (marked, true)] {
+        assert_eq!([103, 104].map(|restarts| validated(restarts, tags, is_drained)), [true, false], "{tags}");
+    }
+}

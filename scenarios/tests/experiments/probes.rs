@@ -227,3 +227,55 @@ fn nothing_holds_after_the_loss_of_all_disks() {
         );
     }
 }
+
+#[test]
+fn repair_is_not_judged_if_too_few_nodes_can_take_chunks() {
+    let text = r#"protocol = "files"
+cluster.nodes = 4
+params = { timeout = "500ms", repair_after = "1s" }
+run = { duration = "2s", heal = "20s", leave_down = "1" }
+command = [
+    { at = "1s", to = 0, what = '{"Upload":["b/f",1,65536]}' },
+    { at = "1500ms", to = 0, what = '{"Log":{"Change":{"entry":{"Assign":[3,{"capacity":null,"weight":0,"zone":"z"}]},"key":null}}}' },
+]
+check = [{ eventually = "repaired" }]"#;
+    let is_judged = |nodes| {
+        let findings = findings(text, &[("cluster.nodes", nodes)]);
+        assert!(findings.violations.is_empty(), "{:?}", findings.violations);
+        !unjudged::of(&findings).contains_key("repaired")
+    };
+    assert_eq!(["4", "5"].map(is_judged), [false, true]);
+}
+
+#[test]
+fn acknowledged_tasks_are_not_judged_after_a_second_founding() {
+    let text = r#"protocol = "scheduler"
+params.replicas = 3
+network.latency = "1ms"
+run.duration = "3s"
+workload = { kind = "constant", every = "1s", start = "10ms", count = 1, to = "1" }
+fault = [
+    { kind = "partition", sides = ["0"], at = "0s", lasts = "1700ms" },
+    { kind = "crash", target = "1", disk = "everything", at = "1500ms", lasts = "10ms" },
+    { kind = "partition", sides = ["2"], at = "1500ms" },
+]"#;
+    let is_judged = |disk| {
+        let findings = findings(text, &[("fault.1.disk", disk)]);
+        assert!(findings.violations.is_empty(), "{:?}", findings.violations);
+        !unjudged::of(&findings).contains_key("nothing-acknowledged-is-lost")
+    };
+    assert_eq!(["everything", "unsynced"].map(is_judged), [false, true]);
+}
+
+#[test]
+fn an_offloaded_task_ends_although_the_receipt_of_its_output_is_lost() {
+    let text = r#"protocol = "scheduler"
+cluster.nodes = 2
+policy.trust = "none"
+run.duration = "1min"
+network = { latency = "5ms", bandwidth = "100Mbit/s" }
+workload = { kind = "constant", every = "1s", count = 1, to = "0", command = { offload = true, input = "100kB", output = "100kB" } }
+message = [{ from = 0, to = 1, kind = "Returned", nth = 1, fate = "lose" }]"#;
+    let findings = findings(text, &[]);
+    assert_eq!(["dropped", "validated"].map(|name| findings.numbers[name]), [1.0, 1.0]);
+}

@@ -144,8 +144,13 @@ impl<P: Protocol> World<P> {
         let step = slot.steps;
         slot.steps += 1;
         self.tally.steps += 1;
-        let cx =
+        let mut cx =
             Context::new(now, wall, me, Dice::new(&self.keys, node, slot.life(), step), &mut self.effects);
+        if let Some((from, at)) = self.modes.upgrade
+            && self.now < at.0
+        {
+            cx.version = from;
+        }
         slot.state.step(input, &mut cx.in_overlay(self.network.overlay()).among(&self.roster));
         step
     }

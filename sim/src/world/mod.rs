@@ -62,7 +62,7 @@ pub use usage::Usage;
 
 /// The version of the simulator's model. Every change that moves a random draw or the order of events raises
 /// it. With the same model version, scenario and seed, a run has the same digest.
-pub const MODEL_VERSION: u32 = 24;
+pub const MODEL_VERSION: u32 = 25;
 
 /// The description of a world: its nodes, network, disks, clocks, CPUs, and its seed.
 #[derive(Clone, Debug, Default)]
@@ -208,6 +208,8 @@ struct Modes {
     is_audit: bool,
     shuffles_ties: bool,
     timers_are_late: bool,
+    /// The version that all nodes speak until a time, if it is an earlier one.
+    upgrade: Option<(u16, Time)>,
 }
 
 /// Counts events of a world, besides those of the network. See [`Traffic`] for the latter.
@@ -244,6 +246,7 @@ impl<P: Protocol> World<P> {
             is_audit: setup.is_audit,
             shuffles_ties: setup.shuffles_ties,
             timers_are_late: setup.clocks.slack.is_some(),
+            upgrade: None,
         };
         let slot = |node| Slot::new(P::boot(&config, NodeId(node)), &keys, NodeId(node));
         let mut world = Self {
@@ -302,6 +305,11 @@ impl<P: Protocol> World<P> {
     /// Sets the custom policies that each node gets when it starts: see [`Protocol::equip`].
     pub fn set_policies(&mut self, policies: Policies) {
         self.policies = policies;
+    }
+
+    pub(crate) fn upgrade_at(&mut self, from: u16, at: Time) {
+        self.modes.upgrade = Some((from, at));
+        self.review_modes();
     }
 
     /// The configuration with which a node starts.

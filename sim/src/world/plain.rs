@@ -19,10 +19,17 @@ use crate::watch::{Drop, Watch, tell_true_kind};
 impl<P: Protocol> World<P> {
     /// Decides anew whether the world is plain. Must follow each change of a mode or of the network.
     pub(super) fn review_modes(&mut self) {
-        let Modes { is_plain: _, has_unusual_steps, is_wire, is_audit, shuffles_ties, timers_are_late } =
-            self.modes;
+        let Modes {
+            is_plain: _,
+            has_unusual_steps,
+            is_wire,
+            is_audit,
+            shuffles_ties,
+            timers_are_late,
+            upgrade,
+        } = self.modes;
         let has_mode = has_unusual_steps || is_wire || is_audit || shuffles_ties || timers_are_late;
-        self.modes.is_plain = !has_mode && self.network.has_fast_path();
+        self.modes.is_plain = !has_mode && upgrade.is_none() && self.network.has_fast_path();
     }
 
     /// Handles the next event before `stop` in a plain world. Returns false if there is none.

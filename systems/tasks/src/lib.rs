@@ -34,7 +34,7 @@ static LOG: LazyLock<ReplicatedLog> = LazyLock::new(|| {
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
 pub fn register(registry: Registry) -> Registry {
-    seedbed_real::__private::with_programs(Registration::default(), programs::offer)
+    seedbed_real::__private::with_programs(Registration::default(), programs::HOOKS)
         .resources(rest::resources())
         .views(VIEWS)
         .jobs(rest::services())

@@ -32,12 +32,14 @@ pub mod __private {
     pub use crate::durable::{create_folder, replace_file};
     pub use crate::host::handle::{command_transfer, disk_activities};
     pub use crate::http::admission::{Admission, Admitted};
+    pub use crate::http::clocks::Clocks;
     pub use crate::http::events::observer::set_findings;
     pub use crate::http::events::open_spooled_events;
     pub use crate::http::health::{Findings, Room};
     pub use crate::http::pace::{MIN_CLIENT_RATE, is_too_slow, paced};
     pub use crate::http::process::room;
-    pub use crate::http::resources::{ask_transfer, command_timeout};
+    pub use crate::http::resources::{ask_transfer, clocks, command_timeout};
+    pub use crate::http::tls::has_expired;
     pub use crate::identity::addresses::{address_of_copy, follow_joined_addresses};
     pub use crate::identity::frames::ProgressDeadline;
     pub use crate::identity::member_link::{

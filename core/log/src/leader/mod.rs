@@ -500,7 +500,8 @@ impl<M: Machine> Group<M> {
 
     /// A replica has saved its state at a checkpoint. Whoever differs from a majority must stop.
     pub(super) fn on_checked(&mut self, from: NodeId, index: u64, hash: [u8; 32], cx: &mut Cx<'_, M>) {
-        let Some(leading) = &mut self.leading else { return };
+        let is_compared = (self.is_compared)(&self.state.machine);
+        let Some(leading) = self.leading.as_mut().filter(|_| is_compared) else { return };
         if !leading.checks.contains_key(&index) && leading.checks.len() >= CHECKS_MAX {
             leading.checks.pop_first();
         }

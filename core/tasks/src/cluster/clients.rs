@@ -15,8 +15,10 @@ use super::machine::{Change, ReplicatedHub};
 use super::messages::{Command, Query, Refusal, Reply};
 use super::shipping::{Forwarded, claim_origin};
 use super::signal::Signal;
+use super::upgrade::JOBS_ALWAYS_SAVED;
 use super::{Cx, questions};
 use crate::call::MODULE_BYTES_MAX;
+use crate::hub::state::jobs::KEEPS_JOB;
 use crate::hub::{Event, Hub, TaskId, TaskStage};
 
 /// The maximum number of clients that wait for tasks to end.
@@ -72,16 +74,18 @@ impl HubNode {
         if let Some(refusal) = self.unavailable().filter(|_| !is_for_log) {
             return self.reply(id, Reply::Refused(refusal), cx);
         }
+        let is_early = cx.version >= JOBS_ALWAYS_SAVED && !self.hub().rules().sends_ahead();
+        let mark = if is_early { KEEPS_JOB } else { NOBODY };
         match command {
             Command::Submit { user, tasks, edges, wait } => {
-                self.submit(id, Event::Submit { command: NOBODY, user, tasks, edges }, wait, cx);
+                self.submit(id, Event::Submit { command: mark, user, tasks, edges }, wait, cx);
             }
             Command::SubmitProfiled { user, tasks, edges, profiles, wait } => {
-                let event = Event::SubmitProfiled { command: NOBODY, user, tasks, edges, profiles };
+                let event = Event::SubmitProfiled { command: mark, user, tasks, edges, profiles };
                 self.submit(id, event, wait, cx);
             }
             Command::SubmitOnce { user, key, tasks, edges } => {
-                self.submit(id, Event::SubmitOnce { command: NOBODY, user, key, tasks, edges }, false, cx);
+                self.submit(id, Event::SubmitOnce { command: mark, user, key, tasks, edges }, false, cx);
             }
             Command::Cancel { user, task } => {
                 self.submit(id, Event::Cancel { command: NOBODY, user, task }, false, cx);

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Blob, CommandId, Context, Duration, Input, InputOf, NodeId, Time};
-use seedbed_core_log::__private::has_unapplied_entries;
+use seedbed_core_log::__private::{answered, compare_only, has_unapplied_entries};
 use seedbed_core_log::{self as replication, Embedded, Origin, Stepped};
 use serde::{Serialize, Serializer};
 
@@ -24,6 +24,7 @@ use super::parameters::Config;
 use super::restarts::Restarts;
 use super::shipping::{Orders, assignment};
 use super::signal::Arrived;
+use super::upgrade::JOBS_ALWAYS_SAVED;
 use super::worker::Worker;
 use super::{Cluster, Cx, store};
 use crate::call::{Call, Service};
@@ -95,6 +96,9 @@ pub struct HubNode {
     /// The worker on the same node, while it computes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) worker: Option<Box<Worker>>,
+    /// Whether the node is about to stop, and so starts no worker.
+    #[serde(skip)]
+    pub(super) is_draining: bool,
 }
 
 /// The waiters add nothing to the state: the log's own requests name the same commands.
@@ -117,6 +121,12 @@ struct Outbox {
 /// The node of a worker.
 pub(crate) const fn node(who: Identity) -> NodeId {
     NodeId(who.0 as u32)
+}
+
+/// The latest entry that a reply of this hub has reflected.
+#[must_use]
+pub const fn last_answered(hub_node: &HubNode) -> u64 {
+    answered(&hub_node.log)
 }
 
 /// The number of assignments that go into the next message.
@@ -155,6 +165,7 @@ impl HubNode {
             members: None,
             may_await_revoked: false,
             worker: None,
+            is_draining: false,
         }
     }
 
@@ -247,6 +258,11 @@ impl HubNode {
             // Other policies would make other decisions from the same entries.
             self.stopped = Some(Refusal::Unreadable);
             return;
+        }
+        if cx.program_version >= JOBS_ALWAYS_SAVED {
+            compare_only(&mut self.log, |machine| !machine.hub().rules().may_differ_in_jobs());
+        } else {
+            self.log = Embedded::boot(&self.config.log_of_earlier_release(), cx.me);
         }
         let (mut own, mut early) = (Vec::new(), Vec::new());
         for record in log {

@@ -148,7 +148,10 @@ impl HubNode {
     fn start_or_stop_worker(&mut self, cx: &mut Cx<'_>) {
         let must_finish =
             |worker: &Worker| cx.version >= ONE_RUN_AT_A_TIME && worker.has_unfinished_programs();
-        if self.computes() == self.worker.is_some() || self.worker.as_deref().is_some_and(must_finish) {
+        if self.is_draining
+            || self.computes() == self.worker.is_some()
+            || self.worker.as_deref().is_some_and(must_finish)
+        {
             return;
         }
         match self.worker.take() {

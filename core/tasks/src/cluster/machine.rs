@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::messages::{Query, Refusal, Reply};
 use super::questions;
+use super::shutdown::AFTER_SHUTDOWN;
 use crate::hub::{self, BUDGET, Capacity, CopyId, Event, Hub, HubLoader, Output, Rules, SlicedEvent};
 use crate::trust::Identity;
 
@@ -90,6 +91,22 @@ impl ReplicatedHub {
         self.begun.get(&worker).copied().filter(|_| self.hub.has_worker(worker))
     }
 
+    /// The random number of a worker that is registered, or lost and may return.
+    pub(super) fn life(&self, worker: Identity) -> Option<u64> {
+        self.begun(worker).or_else(|| self.hub.lost_life(worker))
+    }
+
+    /// Applies an event in one step.
+    fn decide_all(
+        &mut self,
+        moment: Moment,
+        event: &Event,
+        outputs: &mut Vec<Output>,
+        progress: &mut Progress,
+    ) {
+        while !self.decide((moment.now, moment.draw), event, outputs, (progress, &mut { usize::MAX })) {}
+    }
+
     /// Continues with an event. Returns whether it is done.
     fn decide(
         &mut self,
@@ -109,6 +126,9 @@ impl ReplicatedHub {
         }
         if is_done {
             progress.event = SlicedEvent::default();
+            if let Some((worker, _)) = event.stopped_life() {
+                self.hub.note_lost_life(worker, None);
+            }
         }
         is_done
     }
@@ -126,8 +146,11 @@ impl ReplicatedHub {
             let when = (moment.now, moment.draw.wrapping_add(progress.done as u64));
             let refusal =
                 (!progress.event.has_begun()).then(|| questions::refusal(&self.hub, event)).flatten();
+            let is_of_other_life = |(worker, begun)| self.life(worker) != Some(begun);
             if let Some(refusal) = refusal {
                 progress.reply = Some(Reply::Refused(refusal));
+            } else if !progress.event.has_begun() && event.stopped_life().is_some_and(is_of_other_life) {
+                // The report is repeated or late, and must not end the next life.
             } else if budget == 0 || !self.decide(when, event, outputs, (progress, &mut budget)) {
                 return false;
             } else if let Event::Result { worker, copy, .. } = *event {
@@ -210,15 +233,24 @@ impl Machine for ReplicatedHub {
             Change::Events(events) => machine.take(moment, events, outputs, progress),
             Change::Join { worker, begun, .. } if machine.begun(*worker) == Some(*begun) => true,
             Change::Join { worker, begun, capacity } => {
-                let event = Event::Registered { worker: *worker, capacity: capacity.clone() };
+                let mut capacity = capacity.clone();
+                let follows_shutdown = capacity.tags.extract_if(.., |tag| tag == AFTER_SHUTDOWN).count() > 0;
+                let last_life = machine.life(*worker).filter(|life| life != begun);
+                if let Some(life) =
+                    last_life.filter(|_| follows_shutdown && machine.hub.rules().counts_shutdowns())
+                {
+                    machine.decide_all(moment, &Event::shutdown(*worker, life), outputs, progress);
+                    // That would tell the new life that it is not registered.
+                    outputs.retain(|output| *output != Output::Unwelcome { worker: *worker });
+                }
                 progress.event.is_return = machine.hub.lost_life(*worker) == Some(*begun);
                 // In one step, because the node welcomes the worker with its number.
-                while !machine.decide(
-                    (moment.now, moment.draw),
-                    &event,
+                machine.decide_all(
+                    moment,
+                    &Event::Registered { worker: *worker, capacity },
                     outputs,
-                    (progress, &mut { usize::MAX }),
-                ) {}
+                    progress,
+                );
                 if machine.hub.has_worker(*worker) {
                     machine.begun.insert(*worker, *begun);
                 }

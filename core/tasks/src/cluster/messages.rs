@@ -134,9 +134,20 @@ impl Wire for Message {
     }
 
     fn true_kinds() -> &'static [&'static str] {
-        const ALL: [&str; 8] = {
-            let [ship, data, returned, progress, resupply, forward, reply] = Signal::KINDS;
-            [replication::__private::SIGNAL, ship, data, returned, progress, resupply, forward, reply]
+        const ALL: [&str; 10] = {
+            let [ship, data, returned, progress, resupply, forward, reply, ask, shutdown] = Signal::KINDS;
+            [
+                replication::__private::SIGNAL,
+                ship,
+                data,
+                returned,
+                progress,
+                resupply,
+                forward,
+                reply,
+                ask,
+                shutdown,
+            ]
         };
         &ALL
     }

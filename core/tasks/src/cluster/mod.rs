@@ -35,6 +35,7 @@ pub(crate) mod policies;
 mod questions;
 mod restarts;
 mod shipping;
+pub(crate) mod shutdown;
 pub(crate) mod signal;
 mod store;
 mod upgrade;
@@ -108,7 +109,7 @@ impl Cluster {
 }
 
 impl Protocol for Cluster {
-    const VERSION: u16 = 8;
+    const VERSION: u16 = 9;
     const OLDEST: u16 = 3;
     type Config = Config;
     type Message = Message;
@@ -135,6 +136,11 @@ impl Protocol for Cluster {
             && let Some(signal) = Signal::of(message)
         {
             return self.on_signal(*from, signal, blob.as_ref(), cx);
+        }
+        if let Input::Command { id, command } = &input
+            && shutdown::is_drain(command)
+        {
+            return self.drain(*id, cx);
         }
         match self {
             Self::Hub(hub_node) => hub_node.step_with_worker(input, cx),

@@ -255,6 +255,15 @@ impl Config {
         Ok(())
     }
 
+    /// The configuration of the log for the replay of an earlier release's recording.
+    pub(super) fn log_of_earlier_release(&self) -> Arc<replication::Config<Rules>> {
+        let mut rules = Rules::clone(&self.rules);
+        rules.topology.keeps_unsaved_jobs = true;
+        Arc::new(
+            log_config(&self.parameters, self.nodes, &rules).expect("the same parameters were valid before"),
+        )
+    }
+
     /// The behaviour of a node, if it is a saboteur.
     #[must_use]
     pub fn saboteur(&self, node: NodeId) -> Option<&Saboteur> {

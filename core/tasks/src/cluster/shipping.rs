@@ -148,7 +148,9 @@ impl Cluster {
 
     pub(super) fn on_signal(&mut self, from: NodeId, signal: Signal, blob: Option<&Blob>, cx: &mut Cx<'_>) {
         // A deployed worker must not be able to submit tasks, or to make others send anything.
-        if !self.config().is_networked(cx.me) && !matches!(signal, Signal::Progress(_)) {
+        if !self.config().is_networked(cx.me)
+            && !matches!(signal, Signal::Progress(_) | Signal::Shutdown { .. })
+        {
             return;
         }
         match (signal, &mut *self) {
@@ -162,6 +164,14 @@ impl Cluster {
                     _ => origin.worker_mut().into_iter().for_each(|worker| worker.note_arrival(id)),
                 }
                 cx.send_now(from, Signal::Returned { task, copy }.into_message());
+            }
+            (Signal::AskReceipt { task, copy }, origin) => {
+                if !origin.lacks_data(DataId::Output { task, copy }) {
+                    cx.send_now(from, Signal::Returned { task, copy }.into_message());
+                }
+            }
+            (Signal::Shutdown { worker, begun }, Self::Hub(hub_node)) => {
+                hub_node.on_shutdown(from, worker, begun, cx)
             }
             (Signal::Progress(progress), Self::Hub(hub_node)) => hub_node.on_progress(from, progress, cx),
             (Signal::Forward { id, command }, Self::Hub(hub_node)) => {
@@ -178,10 +188,18 @@ impl Cluster {
 
     /// See `Protocol::wants_stream`.
     pub(super) fn lacks(&self, message: &Message) -> bool {
-        let Some(Signal::Data(Cargo { piece, .. })) = Signal::of(message) else { return true };
-        match (self, piece.id) {
-            (Self::Hub(hub_node), DataId::Output { .. }) => !hub_node.outputs.contains(piece.id),
-            _ => self.worker().is_some_and(|worker| worker.wants_data(piece.id)),
+        match Signal::of(message) {
+            Some(Signal::Data(Cargo { piece, .. })) => self.lacks_data(piece.id),
+            // While the output is under way, the question must take none of its bandwidth.
+            Some(Signal::AskReceipt { task, copy }) => !self.lacks_data(DataId::Output { task, copy }),
+            _ => true,
+        }
+    }
+
+    fn lacks_data(&self, id: DataId) -> bool {
+        match (self, id) {
+            (Self::Hub(hub_node), DataId::Output { .. }) => !hub_node.outputs.contains(id),
+            _ => self.worker().is_some_and(|worker| worker.wants_data(id)),
         }
     }
 }

@@ -41,6 +41,10 @@ pub(crate) enum Signal {
     Forward { id: CommandId, command: Box<Command> },
     /// The hub's reply to that.
     ForwardReply { id: CommandId, reply: Reply },
+    /// To an origin that has the output of a copy: its receipt may be lost.
+    AskReceipt { task: TaskId, copy: CopyId },
+    /// To the hub: this life of a worker has ended its runs, and stops.
+    Shutdown { worker: Identity, begun: u64 },
 }
 
 /// Data with their receiver.
@@ -72,8 +76,17 @@ pub(crate) struct Progress {
 
 impl Signal {
     /// In the order of the variants.
-    pub(super) const KINDS: [&'static str; 7] =
-        ["Ship", "Data", "Returned", "Progress", "Resupply", "Forward", "ForwardReply"];
+    pub(super) const KINDS: [&'static str; 9] = [
+        "Ship",
+        "Data",
+        "Returned",
+        "Progress",
+        "Resupply",
+        "Forward",
+        "ForwardReply",
+        "AskReceipt",
+        "Shutdown",
+    ];
 
     /// A signal is the result of a worker that does not exist.
     pub(crate) fn into_message(self) -> Message {
@@ -129,7 +142,8 @@ impl Signal {
             Self::Returned { copy, .. } => itself([4, copy.0, 0]),
             Self::Forward { id, .. } => itself([5, id.0, 0]),
             Self::ForwardReply { id, .. } => itself([6, id.0, 0]),
-            Self::Ship(_) | Self::Progress(_) | Self::Resupply { .. } => None,
+            Self::AskReceipt { copy, .. } => itself([7, copy.0, 0]),
+            Self::Ship(_) | Self::Progress(_) | Self::Resupply { .. } | Self::Shutdown { .. } => None,
         }
     }
 }

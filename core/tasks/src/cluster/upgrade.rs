@@ -21,6 +21,12 @@ pub(super) const BUSY_WORKERS_RETURN: u16 = 6;
 pub(super) const ONE_RUN_AT_A_TIME: u16 = 7;
 /// The version of the protocol from which tasks wait at their workers.
 pub(super) const LINES_AT_WORKERS: u16 = 8;
+/// The version of the protocol from which checkpoints have the jobs under any decisions.
+pub(super) const JOBS_ALWAYS_SAVED: u16 = 9;
+/// The version of the protocol from which a worker tells of its orderly stop.
+pub(super) const ORDERLY_SHUTDOWN: u16 = 9;
+/// The version of the protocol from which a worker asks again for the receipt of an output.
+pub(super) const REPEATED_RECEIPTS: u16 = 9;
 
 impl HubNode {
     /// Logs the rules that must not wait for a loss.

@@ -1,5 +1,6 @@
 //! A worker: runs the copies that the hub assigns, and repeats each result until the hub confirms it.
 
+mod drain;
 mod line;
 mod supply;
 
@@ -16,13 +17,15 @@ use super::in_flight::InFlight;
 use super::messages::{AssignedCopy, How, Job, JobOutcome, Message, Notice, Refusal, Reply, Timer};
 use super::parameters::{Config, WorkerSpec};
 use super::shipping::claim_origin;
+use super::shutdown::AFTER_SHUTDOWN;
 use super::signal::Signal;
-use super::upgrade::{BUSY_WORKERS_RETURN, ONE_RUN_AT_A_TIME};
+use super::upgrade::{BUSY_WORKERS_RETURN, ONE_RUN_AT_A_TIME, ORDERLY_SHUTDOWN};
 use super::{Cluster, Cx, HUB};
 use crate::call::{Service, stand_in};
 use crate::hub::{Capacity, CopyId};
 use crate::program::{ProgramCall, awaits_end, end_of_run};
 use crate::trust::{Fixed, Identity};
+use drain::Drain;
 use line::Line;
 use supply::Supply;
 
@@ -92,6 +95,8 @@ pub struct Worker {
     /// Whether its own node is a hub.
     #[serde(skip)]
     pub(super) is_inside_hub: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    drain: Option<Drain>,
 }
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -133,6 +138,7 @@ impl Worker {
             has: OrderedSet::new(),
             nodes: None,
             is_inside_hub: false,
+            drain: None,
         }
     }
 
@@ -281,6 +287,9 @@ impl Worker {
     }
 
     fn end_step(&mut self, cx: &mut Cx<'_>) {
+        if self.is_draining() {
+            self.continue_drain(cx);
+        }
         if !self.supply.unrequested.is_empty() {
             self.request_data(cx);
         }
@@ -312,8 +321,12 @@ impl Worker {
     }
 
     fn join(&mut self, cx: &mut Cx<'_>) {
+        if self.is_draining() {
+            return;
+        }
         self.joined_at = cx.now;
-        let (worker, begun, capacity) = (self.me, self.begun, self.capacity.clone());
+        let (worker, begun, mut capacity) = (self.me, self.begun, self.capacity.clone());
+        capacity.tags.retain(|tag| cx.version >= ORDERLY_SHUTDOWN || tag != AFTER_SHUTDOWN);
         for hub in self.hubs() {
             cx.send_now(hub, Message::Join { worker, begun, capacity: capacity.clone() });
         }
@@ -338,7 +351,10 @@ impl Worker {
 
     /// Sends a heartbeat, and repeats everything that the hub has not confirmed. Whoever leads hears it.
     fn report(&mut self, cx: &mut Cx<'_>) {
-        if !self.is_welcome && self.running.is_empty() {
+        if self.announce_shutdown(cx) {
+            return;
+        }
+        if !self.is_welcome && self.running.is_empty() && !self.is_draining() {
             return self.join(cx);
         }
         let mut running: Vec<CopyId> = self.running.iter().chain(self.results.keys()).copied().collect();
@@ -369,7 +385,7 @@ impl Worker {
                 self.is_welcome = false;
                 self.rejoin(cx);
             }
-            Message::Refused { worker, .. } if worker == self.me => self.is_welcome = false,
+            Message::Refused { worker, .. } if worker == self.me => self.on_refused(),
             // Others are for an earlier life, which may have had another capacity.
             Message::Assign { begun, assignments } if begun == self.begun => self.take(assignments, cx),
             // A late registration of an earlier life may have replaced this one. If not, the hub only repeats its welcome.
@@ -396,6 +412,9 @@ impl Worker {
     }
 
     fn take(&mut self, assignments: Vec<AssignedCopy>, cx: &mut Cx<'_>) {
+        if self.is_draining() {
+            return;
+        }
         for assignment in assignments {
             let copy = assignment.copy;
             let is_known = self.running.contains(&copy) || self.results.contains_key(&copy);
@@ -515,6 +534,10 @@ impl Worker {
             self.supply.forget(copy);
         }
         self.running.remove(&copy);
+        if self.is_draining() && how == How::Stopped {
+            // The hub would take it for a copy that this worker cannot compute. It is lost with the worker instead.
+            return None;
+        }
         self.results.insert(copy, outcome.clone());
         self.done.insert(copy);
         if self.done.len() > DONE_MAX {

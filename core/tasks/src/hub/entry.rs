@@ -16,7 +16,7 @@ use crate::trust::{Fixed, Identity, Judgement, TaskAnswer, Validation};
 /// The maximum number of tags of a task or a worker.
 pub const TAGS_MAX: usize = 16;
 /// The same for a worker. A program with declared values has a second tag, and an idempotent one a third.
-pub(crate) const WORKER_TAGS_MAX: usize = 3 * TAGS_MAX;
+pub const WORKER_TAGS_MAX: usize = 3 * TAGS_MAX;
 /// The maximum length of a tag, in bytes.
 pub const TAG_BYTES_MAX: usize = 64;
 /// The maximum number of cores of a task or a worker.

@@ -49,7 +49,7 @@
 mod builtin;
 mod custom;
 mod dispatch;
-mod entry;
+pub(crate) mod entry;
 mod lifecycle;
 mod planning;
 mod rules;

@@ -104,7 +104,10 @@ settings! {
 ///   workers rest. Failed tasks can be run again. Other finished tasks lose their input.
 /// - 8: a native program has one run at a time. Cancelled tasks can be run again. No task waits for a revoked worker.
 /// - 9: the tasks of a line wait at their worker, whose reports renew leases.
-const DECISIONS: u32 = 9;
+/// - 10: the jobs of decisions 9 are dropped. Orderly stops of workers have a limit of their own. Only compared programs are judged.
+pub(super) const DECISIONS: u32 = 10;
+/// The decisions of hubs that speak version 8 of the protocol.
+const AHEAD_DECISIONS: u32 = 9;
 /// The decisions of hubs that speak version 7 of the protocol. A program that drives a [`Hub`](super::Hub) by itself has them, too,
 /// because its workers expect only copies for which they have room.
 const STRAY_DECISIONS: u32 = 8;
@@ -155,6 +158,8 @@ pub(crate) struct Topology {
     pub(crate) paths: Option<Bandwidths>,
     /// How many workers there should be.
     pub(crate) workers: usize,
+    /// Whether the hubs keep jobs that their checkpoints lack. Only for the replay of a recording of release 0.2.4, which did.
+    pub(crate) keeps_unsaved_jobs: bool,
 }
 
 impl Rules {
@@ -199,6 +204,7 @@ impl Rules {
             5 => PROGRAM_DECISIONS,
             6 => INCIDENT_DECISIONS,
             7 => STRAY_DECISIONS,
+            8 => AHEAD_DECISIONS,
             _ => DECISIONS,
         };
         Self { decisions, ..self.clone() }
@@ -240,6 +246,21 @@ impl Rules {
     /// Whether the state has the copies that are sent [`Ahead`](super::dispatch::ahead::Ahead).
     pub(crate) const fn sends_ahead(&self) -> bool {
         self.decisions >= 9
+    }
+
+    /// Whether hubs may differ in their [jobs](super::state::jobs). Release 0.2.4 has kept some that its earlier checkpoints lack.
+    pub(crate) const fn may_differ_in_jobs(&self) -> bool {
+        self.decisions == AHEAD_DECISIONS
+    }
+
+    /// Whether the state counts the [orderly stops](super::lifecycle::shutdown) of workers.
+    pub(crate) const fn counts_shutdowns(&self) -> bool {
+        self.decisions >= 10
+    }
+
+    /// Whether the runs of a program are judged only if their outputs must be equal.
+    pub(super) const fn judges_only_compared_runs(&self) -> bool {
+        self.decisions >= 10
     }
 
     /// Whether a waiting task keeps workers from later ones under `fifo`. Before, that was what `first-fit` is now.

@@ -84,6 +84,9 @@ impl SlicedEvent {
                     hub.state.now = hub.state.now.max(at);
                     hub.state.strays.since = hub.state.wall();
                 }
+                if hub.rules.may_differ_in_jobs() && !rules.may_differ_in_jobs() {
+                    hub.state.jobs = Default::default();
+                }
                 hub.rules = Arc::new(rules);
                 if let Some(custom) = &mut hub.custom {
                     custom.index_alarms(&hub.rules, &hub.state);
@@ -209,6 +212,11 @@ impl Transition<'_> {
             Event::Rules { .. } => self.review_queue(),
             Event::Registered { worker, capacity } if is_return => self.take_back(*worker, capacity),
             Event::Registered { worker, capacity } => self.register(*worker, capacity),
+            Event::Dropped { worker, .. }
+                if self.rules.counts_shutdowns() && event.stopped_life().is_some() =>
+            {
+                self.shut_down(*worker);
+            }
             Event::Dropped { worker, copies } if copies.is_empty() => self.forget_absence(*worker),
             Event::Dropped { worker, copies } => self.drop_copies(*worker, copies),
             Event::Led => self.begin_watch(),

@@ -140,6 +140,15 @@ impl Votes {
         self.seats.insert(Identity::HUB, Seat::Answered { answer, judged: true });
     }
 
+    /// Keeps the answers of all other workers from being judged.
+    pub(crate) fn exempt_all_but(&mut self, who: Identity) {
+        for (_, seat) in self.seats.iter_mut().filter(|(other, _)| *other != who) {
+            if let Seat::Answered { judged, .. } = seat {
+                *judged = true;
+            }
+        }
+    }
+
     /// Records that a worker whose seat has lapsed still has the task.
     pub(crate) fn resume(&mut self, who: Identity) {
         self.seats.insert(who, Seat::Asked);

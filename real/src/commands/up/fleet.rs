@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use seedbed_framework::embedding::this_command;
 
+use crate::deploy::programs::time_to_drain;
 use crate::deploy::{NodeFolder, Process};
 
 /// The allocator reads these variables when a process begins. A node is small: pages of 2 MiB, each hardly used, would be
@@ -84,7 +85,8 @@ impl Fleet {
     pub(super) fn stop(mut self, mut hurry: impl FnMut() -> bool) -> Vec<u32> {
         let running = self.members.iter().filter_map(Member::process);
         running.for_each(|process| process.ask_to_stop());
-        let end = Instant::now() + STOP;
+        let drain = self.members.iter().map(|member| time_to_drain(&member.folder.folder)).max();
+        let end = Instant::now() + STOP + drain.unwrap_or_default();
         while !self.is_over() && Instant::now() < end && !hurry() {
             self.look();
             std::thread::sleep(LOOK);

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use seedbed_contract::__private::{MetricPart, RolesTable};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
     BlobId, CommandId, Declared, EffectOf, Findings, InputOf, Keys, Life, Metric, NodeId, Observation, Probe,
     RunEvent, Subject, Time, View, expect_role,
@@ -348,6 +349,9 @@ impl<P: Subject> Observer<P> {
         if is_end {
             self.leave_out_overtime();
             self.probe.note_gaps(&self.checks_and_conditions, view, &mut self.findings);
+            if let Some(recorder) = self.recorder.as_mut().filter(|_| P::declarations().may_excuse_history) {
+                recorder.is_excused = self.probe.not_judged(LINEARIZABLE.name, view).is_some();
+            }
             if let Some(raw) = &self.raw.0 {
                 raw.note_end(view.now());
             }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use seedbed_contract::__private::ModelRemarks;
-use seedbed_contract::{Subject, UnusedKey};
+use seedbed_contract::{Subject, Time, UnusedKey};
 use seedbed_sim::__private::{apply_job_limits, set_initial_log};
 use seedbed_sim::fault::{Schedule, Timed};
 use seedbed_sim::network::Meter;
@@ -153,6 +153,9 @@ impl<P: Subject> PreparedRun<P> {
         world.set_policies(self.description.policies());
         apply_job_limits(&mut world);
         set_initial_log(&mut world, self.initial_log.clone());
+        if let Some((from, at)) = plan.additions.upgrade {
+            seedbed_sim::__private::upgrade_at(&mut world, from, Time::ZERO + at);
+        }
         world.expect_newcomers(&plan.newcomers);
         let duration = trial.map_or(plan.duration, |trial| trial.duration);
         let mut faults = match options.faults.take() {

@@ -1,5 +1,6 @@
 //! A prepared run without the type of its protocol. All later modules start runs through this trait.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use seedbed_contract::__private::ModelRemarks;
@@ -61,6 +62,11 @@ pub trait Ready: Send + Sync {
     /// Maximum number of nodes that crash, if the scenario or else the protocol names the fault model crash-stop.
     fn crash_stop(&self) -> Option<u32> {
         None
+    }
+    /// The versions that `run.upgrade` may begin with.
+    #[doc(hidden)]
+    fn earlier_versions(&self) -> Range<u16> {
+        0..0
     }
     /// The protocol's parameters as they are in force, those left to their defaults included.
     fn parameters(&self) -> &str;
@@ -234,6 +240,10 @@ impl<P: Subject> Ready for PreparedRun<P> {
             .or_else(|| self.description.crash_stop(&self.config, self.plan.setup.nodes))
     }
 
+    fn earlier_versions(&self) -> Range<u16> {
+        (P::declarations().oldest_simulated_version)(&self.config)..P::VERSION
+    }
+
     fn policies(&self) -> Policies {
         self.description.policies()
     }
@@ -285,6 +295,9 @@ impl<P: Subject> Ready for PreparedRun<P> {
             return Err(
                 "a run with an `[overlay]` cannot be recorded, because a recording has no neighbours".into(),
             );
+        }
+        if self.plan.additions.upgrade.is_some() {
+            return Err("a run with `run.upgrade` cannot be recorded".into());
         }
         if let Some(table) = self.plan.workload.spec().kind().simulation_only_table() {
             return Err(format!("a run with `[{table}]` cannot be recorded"));

@@ -602,6 +602,7 @@ fn make(
         label_prefix: _,
         end_when,
         step_limit,
+        upgrade,
     } = file;
     let protocol = &scenario.protocol;
     let Some(entry) = registry.entry_of(&scenario) else {
@@ -637,6 +638,17 @@ fn make(
     checks::refuse_unknown(&unchecked, &scenario, &declared)?;
     if let Some(condition) = &end_when {
         checks::refuse_end_when(condition, &scenario, &declared)?;
+    }
+    let versions = ready.earlier_versions();
+    if let Some(upgrade) = upgrade.as_ref().filter(|upgrade| !versions.contains(&upgrade.pair().0)) {
+        let problem =
+            Problem::new(upgrade.span, format!("this scenario cannot run as version {}", upgrade.from));
+        return Err(match versions.is_empty() {
+            true => problem.help("only `tasks` can, unless the data of its tasks cross the network").into(),
+            false => {
+                problem.expected(format!("`from` between {} and {}", versions.start, versions.end - 1)).into()
+            }
+        });
     }
     let listed = metrics::columns(&declared, Measured::of(&scenario));
     TakenNames { listed: &listed, labels: &point.labels, of_earlier_points: columns }
@@ -676,6 +688,7 @@ fn make(
         policy,
         end_when,
         step_limit,
+        upgrade: upgrade.map(|upgrade| upgrade.pair()),
         latencies,
         splits,
     });

@@ -34,7 +34,7 @@ use crate::experiment::{Experiment, Point};
 use crate::format::Document;
 use crate::plan::checks::BOUNDED_STATE;
 use crate::registry::{Registry, summaries};
-use crate::scenario::{Check, CrashSpec, Expect, Fault, NodeDice, Rule, Scenario};
+use crate::scenario::{Additions, Check, CrashSpec, Expect, Fault, NodeDice, Rule, Scenario};
 
 /// One point of a scenario, with all that it takes to vary it.
 #[derive(Debug)]
@@ -294,10 +294,19 @@ impl<'a> Target<'a> {
 
     /// The case with another scenario, if that is valid.
     pub(super) fn changed(&self, case: &Case, change: impl FnOnce(&mut Scenario)) -> Option<Case> {
+        self.amended(case, case.ready.additions(), change)
+    }
+
+    /// The same with other additions.
+    pub(super) fn amended(
+        &self,
+        case: &Case,
+        additions: Additions,
+        change: impl FnOnce(&mut Scenario),
+    ) -> Option<Case> {
         let mut scenario = (*case.scenario).clone();
         change(&mut scenario);
         scenario.script = line::split(&case.lines).0;
-        let additions = case.ready.additions();
         let bound = self.registry.bind(self.registry.entry_of(&scenario)?, &additions.policy()).ok()?;
         let mut ready = bound.entry().prepare(&scenario, scenario.params.as_ref()?, &self.files).ok()?;
         ready.amend(&additions);

@@ -10,6 +10,7 @@
 //! - Without a heal time, some runs are shortened, because short runs are cheaper.
 //! - A third of the fresh runs have randomised settings. Each failing one is tried again with the settings of the file, and a run
 //!   that fails with those is preferred.
+//! - If the protocol can simulate its earlier versions, a quarter of the fresh runs begin with one of them.
 //! - Among the first 256 runs, every other one has a steady mixture of all fault kinds. Many bugs need no more than that.
 //!
 //! **Branches** are three quarters of the other runs. A branch repeats an earlier run up to a moment, and continues with other

@@ -26,6 +26,8 @@ const RUNS_PER_RUN_OF_ROUND: u64 = 8;
 const LINES_MAX: usize = 600;
 /// The number of variants of the scenario among which fresh runs choose. Most of them are the scenario itself.
 const VARIANTS: u32 = 48;
+/// One variant in N begins with an earlier version of the protocol.
+const ONE_UPGRADE_IN: u32 = 4;
 /// The seeds of runs are below this bound.
 pub(super) const SEEDS: u64 = 1 << 32;
 
@@ -183,10 +185,13 @@ impl Search {
     pub fn new(target: &Target<'_>, seed: u64) -> Self {
         let keys = Keys::from_seed(seed);
         let dice = &mut Dice::new(&keys, NodeId(1), Life(0), 0);
-        let variant = |nth| {
+        let variant = |nth: u32| {
             let one_in = target.case.strategy.one_varied_in;
             let varied = if nth % one_in == 0 { target.varied(&target.case, dice) } else { None };
-            varied.unwrap_or_else(|| target.case.clone())
+            let case = varied.unwrap_or_else(|| target.case.clone());
+            let dice = &mut Dice::new(&keys, NodeId(7), Life(0), nth.into());
+            let upgraded = if nth % ONE_UPGRADE_IN == 1 { target.with_upgrade(&case, dice) } else { None };
+            upgraded.unwrap_or(case)
         };
         Self {
             file: Some(target.case.clone()),

@@ -7,7 +7,7 @@ use seedbed_sim::distribution::DistributionSpec;
 use super::swarm::{Odds, spread};
 use super::{Case, Line, Target};
 use crate::registry::servers::VARIED_KEYS;
-use crate::scenario::{Check, ClockSpec, DiskSpec, NetworkSpec, NodeDice, Scenario, Ties};
+use crate::scenario::{Additions, Check, ClockSpec, DiskSpec, NetworkSpec, NodeDice, Scenario, Ties};
 
 /// With fewer nodes, one fault is a majority.
 pub(super) const FEW_NODES: u32 = 3;
@@ -29,6 +29,7 @@ pub(super) enum Invented {
     },
     /// A parameter of servers that the hunt has set to true.
     Switch(&'static str),
+    Upgrade,
 }
 
 type Delay = Option<Spanned<DistributionSpec>>;
@@ -107,10 +108,27 @@ impl Target<'_> {
         Some(Case { invented, ..case })
     }
 
+    /// The case with nodes that begin with an earlier version, if the protocol has one. The upgrade ends before the run heals, so
+    /// conditions are judged as usual.
+    pub(super) fn with_upgrade(&self, case: &Case, dice: &mut Dice<'_>) -> Option<Case> {
+        let (versions, additions) = (case.ready.earlier_versions(), case.ready.additions());
+        if versions.is_empty() || additions.upgrade.is_some() || !case.scenario.hunt.params {
+            return None;
+        }
+        let from = versions.start + dice.below(versions.len() as u64) as u16;
+        let at = Duration::from_millis(dice.below(case.duration.as_millis().max(1)));
+        let mut case = self.amended(case, Additions { upgrade: Some((from, at)), ..additions }, |_| ())?;
+        case.invented.push(Invented::Upgrade);
+        Some(case)
+    }
+
     /// The case with the file's own value in the place of an invented one.
     pub(super) fn reverted(&self, case: &Case, setting: &Invented) -> Option<Case> {
         let file = &self.case.scenario;
-        let mut case = self.changed(case, |it| match setting {
+        let mut additions = case.ready.additions();
+        additions.upgrade.take_if(|_| *setting == Invented::Upgrade);
+        let mut case = self.amended(case, additions, |it| match setting {
+            Invented::Upgrade => {}
             Invented::Nodes => it.cluster.clone_from(&file.cluster),
             Invented::Latency => it.network.latency.clone_from(&file.network.latency),
             Invented::Sync => it.disk.sync.clone_from(&file.disk.sync),
@@ -142,6 +160,7 @@ impl Target<'_> {
             Invented::Sync => {
                 format!("disk.sync from {} to {}", delay(&file.disk.sync), delay(&own.disk.sync))
             }
+            Invented::Upgrade => "run.upgrade, which the file does not set".into(),
             Invented::Switch(name) => format!("params.{name} from false to true"),
             Invented::Parameter { name, usual, other } => {
                 format!("params.{name} from \"{usual}\" to \"{other}\"")

@@ -50,6 +50,9 @@ pub(crate) fn refuse(scenario: &Scenario, root: &Node, registry: &Registry) -> R
         let help = "remove the key: in real time, no two events happen at exactly the same moment";
         cannot(&["run", "ties"], "cannot draw the order of simultaneous events", help);
     }
+    if root.table().and_then(|root| root.find("run")?.table()?.find("upgrade")).is_some() {
+        cannot(&["run", "upgrade"], "runs only the present version", "run the scenario with `--engine sim`");
+    }
     if scenario.cpu.step.is_some() {
         let help = "remove the key: a step takes the time that this machine needs";
         cannot(&["cpu", "step"], "cannot make a step slower", help);

@@ -31,6 +31,8 @@ pub struct Additions {
     pub(crate) end_when: Option<String>,
     /// How long a step may compute or be blocked, if the scenario says it.
     pub(crate) step_limit: Option<Duration>,
+    /// The earlier version with which the nodes begin, and the time at which they leave it.
+    pub(crate) upgrade: Option<(u16, Duration)>,
     /// The metrics that have the latencies of some requests only.
     pub(crate) latencies: Vec<LatencyPart>,
     /// The parts of the protocol's metrics that the scenario names.
@@ -88,6 +90,23 @@ pub struct ScenarioFile {
     pub(crate) label_prefix: String,
     pub(crate) end_when: Option<Spanned<String>>,
     pub(crate) step_limit: Option<Duration>,
+    pub(crate) upgrade: Option<Spanned<Upgrade>>,
+}
+
+settings! {
+    /// The end of a rolling upgrade.
+    pub(crate) struct Upgrade {
+        /// The earlier version of the protocol.
+        pub(crate) from: u32, in 1..=65_535;
+        /// The time at which the last member has the present one.
+        pub(crate) at: Duration;
+    }
+}
+
+impl Upgrade {
+    pub(crate) const fn pair(&self) -> (u16, Duration) {
+        (self.from as u16, self.at)
+    }
 }
 
 settings! {
@@ -158,6 +177,8 @@ settings! {
         /// The real time for which one step in Rust or Python may compute or be blocked. A longer one violates `no-hang`. Default: 10 s,
         /// and 8 s for a call of Python code.
         step_limit: Option<Duration> = None, in STEP_LIMIT_MIN..=STEP_LIMIT_MAX;
+        /// With `tasks`: lets all nodes behave as in an earlier version for a while, as deployed ones do during a rolling upgrade.
+        upgrade: Option<Spanned<Upgrade>> = None;
     }
 }
 
@@ -237,6 +258,7 @@ impl Setting for ScenarioFile {
         scenario.hunt = grown.hunt.map(|keys| keys.hunt).unwrap_or_default();
         let end_when = grown.run.as_ref().and_then(|keys| keys.end_when.clone());
         let step_limit = grown.run.as_ref().and_then(|keys| keys.step_limit);
+        let upgrade = grown.run.as_ref().and_then(|keys| keys.upgrade.clone());
         scenario.run = grown.run.map(|keys| keys.run).unwrap_or_default();
         Some(Self {
             scenario,
@@ -249,6 +271,7 @@ impl Setting for ScenarioFile {
             label_prefix,
             end_when,
             step_limit,
+            upgrade,
         })
     }
 
@@ -264,6 +287,7 @@ impl Setting for ScenarioFile {
             label_prefix,
             end_when,
             step_limit,
+            upgrade,
         } = self.clone();
         let Value::Table(mut root) =
             RootKeys { scenario, strict, unchecked, policy, comparison, label_prefix }.write()?
@@ -271,7 +295,8 @@ impl Setting for ScenarioFile {
             return None;
         };
         let end_when = end_when.map(|condition| condition.value);
-        Additions { crash_stop, crash_at_most, end_when, step_limit, ..Additions::default() }
+        let upgrade = upgrade.map(|upgrade| upgrade.pair());
+        Additions { crash_stop, crash_at_most, end_when, step_limit, upgrade, ..Additions::default() }
             .write_into(&mut root);
         Some(Value::Table(root))
     }
@@ -325,6 +350,9 @@ impl Additions {
         }
         if let Some(limit) = self.step_limit.and_then(|limit| limit.write()) {
             put_below(root, "run", "step_limit", limit);
+        }
+        if let Some(upgrade) = self.upgrade.and_then(|(from, at)| Upgrade { from: from.into(), at }.write()) {
+            put_below(root, "run", "upgrade", upgrade);
         }
         if let Some(Node { value: Value::Table(cpu), .. }) = root.find_mut("cpu") {
             CpuSpec::remove_defaults(cpu);

@@ -37,6 +37,8 @@ pub struct Recorder<P: Subject> {
     cases: u64,
     /// Whether the scenario names the check. A history that is too large for a verdict then fails its run.
     is_named: bool,
+    /// Whether faults have gone beyond what the protocol promises. The probe has said why.
+    pub(crate) is_excused: bool,
     /// Kept if clients repeat commands, although the guarantee covers only commands that are sent once.
     repeats: Option<Repeats<P>>,
 }
@@ -118,6 +120,7 @@ impl<P: Subject> Recorder<P> {
             succeeded: 0,
             cases: 0,
             is_named: true,
+            is_excused: false,
             repeats: None,
         }
     }
@@ -186,6 +189,9 @@ impl<P: Subject> Recorder<P> {
     pub(crate) fn finish(mut self, findings: &mut Findings) -> Option<RunFailure> {
         let name = LINEARIZABLE.name;
         findings.numbers.entry(JUDGED_OPERATIONS.name).or_insert(self.succeeded as f64);
+        if self.is_excused {
+            return None;
+        }
         let mut verdict = self.history.judge();
         // Writes without an answer make the search slow, so they are added only if the history needs them.
         if matches!(verdict, Verdict::Violation(_))

@@ -144,7 +144,7 @@ fn each_key_and_kind_has_a_pair_or_a_reason() {
     }
     let Shape::Table(root) = Scenario::shape() else { panic!("a scenario is a table") };
     // `RunSpec` is frozen, so its shape lacks the later keys.
-    let mut keys = BTreeSet::from(["run.end_when".into(), "run.step_limit".into()]);
+    let mut keys = BTreeSet::from(["run.end_when".into(), "run.step_limit".into(), "run.upgrade".into()]);
     for section in root.plain.iter().filter(|field| SECTIONS.contains(&field.name.as_str())) {
         add_keys(&section.name, &section.shape, &mut keys);
     }

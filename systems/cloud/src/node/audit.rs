@@ -45,8 +45,12 @@ pub(crate) struct Line {
 }
 
 impl Line {
-    pub(super) fn of(AuditRecord { user, action, detail, status }: AuditRecord, node: String) -> Self {
-        let time = humantime::format_rfc3339_micros(SystemTime::now()).to_string();
+    pub(super) fn of(
+        AuditRecord { user, action, detail, status }: AuditRecord,
+        node: String,
+        time: SystemTime,
+    ) -> Self {
+        let time = humantime::format_rfc3339_micros(time).to_string();
         Self { time, node, user, action, detail, status: status.as_u16() }
     }
 

@@ -24,7 +24,7 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use seedbed_contract::NodeId;
 use seedbed_real::deploy::{CloudExtension, NodePlan, Site};
-use seedbed_runtime::__private::Spool;
+use seedbed_runtime::__private::{Clocks, Spool};
 use seedbed_runtime::http::{AuditRecord, Extension, Inside, Problem};
 use seedbed_system_files::health::{Machine, describe_machines};
 
@@ -140,7 +140,10 @@ impl CloudNode {
     }
 
     pub(crate) fn record(&self, record: AuditRecord) {
-        let line = audit::Line::of(self.with_names(record), self.name());
+        // With the time of a clock that is far behind, the record would be removed as an old one.
+        let clocks = Clocks::of(&self.inside.node().cluster());
+        let time = clocks.agreed().unwrap_or_else(|| clocks.latest());
+        let line = audit::Line::of(self.with_names(record), self.name(), time);
         let bytes = size_of_val(&line) + line.action.len() + line.detail.len();
         match self.audit_spool.push(line, bytes) {
             Ok(()) => self.audit_spool.flush(),

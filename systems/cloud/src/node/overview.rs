@@ -8,6 +8,7 @@ use futures_util::future::{join, join_all};
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_real::deploy::Address;
+use seedbed_runtime::__private::Clocks;
 use seedbed_runtime::http::{Health, HostedNode};
 use seedbed_system_files::__private::{Usage, usage};
 use serde::{Deserialize, Serialize};
@@ -59,6 +60,9 @@ pub(crate) struct NodeState {
     pub(crate) revoked: bool,
     /// The address of a second copy of it that the members have just refused.
     pub(crate) duplicate: Option<String>,
+    /// Whether its clock differs from most others.
+    #[serde(skip)]
+    pub(super) has_wrong_clock: bool,
     /// Whether it is not up, although its connection has not timed out yet. It may be frozen or overloaded.
     #[serde(default)]
     pub(crate) unresponsive: bool,
@@ -214,6 +218,7 @@ impl CloudNode {
         let services: Vec<_> =
             logs.map(|(name, service)| service_state(name, &service.about.protocol, &told)).collect();
         let summaries = self.inside.node().cluster();
+        let clocks = Clocks::of(&summaries);
         let mut nodes = Vec::new();
         for member in self.site.roster_service.roster().members() {
             let (node, own) = (member.node, told.get(&member.node));
@@ -243,6 +248,7 @@ impl CloudNode {
                 outdated,
                 unresponsive: !up && summary.is_some(),
                 revoked: member.keys.is_empty(),
+                has_wrong_clock: clocks.is_wrong(node.0),
                 duplicate: summary.and_then(|summary| summary["duplicate"].as_str()).map(Into::into),
             };
             if !state.revoked || !state.votes.is_empty() || node == self.me() {

@@ -10,6 +10,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use futures_util::future::join_all;
 use seedbed_contract::{NodeId, users};
+use seedbed_real::__private::drain;
 use seedbed_runtime::http::rest::schema::{boolean, natural, text};
 use seedbed_runtime::http::rest::{self, NO_REPLY, NODE_DOWN};
 use seedbed_runtime::http::{
@@ -21,7 +22,7 @@ use serde_json::{Value, json};
 use super::audit::is_file_name;
 use super::members::Change;
 use super::overview::NodeState;
-use super::peers::GLANCE;
+use super::peers::{GLANCE, PATIENCE};
 use super::verdict::Verdict;
 use super::{CloudNode, failed};
 use crate::backup::{self, BACKUP};
@@ -47,6 +48,8 @@ const JSON: &[Answer] = &[(200, "The answer.", Body::AnyJson), NODE_DOWN, NO_REP
 const BYTES: &[Answer] =
     &[(200, "The bytes.", Body::Bytes("application/octet-stream")), (404, "There are none.", Body::Problem)];
 const DONE: &[Answer] = &[(204, "It is done.", Body::Nothing), NODE_DOWN, NO_REPLY];
+const CLOSING: &[Answer] =
+    &[DONE[0], (202, "Runs are still ending: ask again.", Body::AnyJson), NODE_DOWN, NO_REPLY];
 const SEARCH: Parameter =
     Parameter { name: "search", place: Place::Query, about: "A text that the records have.", schema: text };
 const BEFORE: Parameter =
@@ -128,7 +131,7 @@ const OF_THE_CLUSTER: &[Route<Arc<CloudNode>>] = &[
         handler: || post(settle),
     },
     Route {
-        operation: Operation::write("post", CLOSE, "For other nodes: refuses the changes of clients for a minute.", DONE),
+        operation: Operation::write("post", CLOSE, "For other nodes: ends all runs, and refuses the changes of clients for a minute.", CLOSING),
         handler: || post(close),
     },
 ];
@@ -275,7 +278,11 @@ async fn settle(node: Node, wanted: Result<Json<Settlement>, JsonRejection>) -> 
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-async fn close(node: Node) -> StatusCode {
+async fn close(node: Node) -> Answered {
+    // Once its key is revoked, the hub could not learn that its runs have ended.
+    if tokio::time::timeout(PATIENCE / 2, drain(&node.site)).await.is_err() {
+        return Ok((StatusCode::ACCEPTED, rest::json(&json!({ "draining": true }))).into_response());
+    }
     node.inside.close_for(CLOSED);
-    StatusCode::NO_CONTENT
+    Ok(StatusCode::NO_CONTENT.into_response())
 }

@@ -193,7 +193,10 @@ impl<'a> Steps<'a> {
         }
         if node.up {
             // Documents and the audit log are first on the node that has taken them.
-            self.post(node.node, CLOSE, &json!({})).await?;
+            self.record_once().await?;
+            if !self.cloud.post(node.node, CLOSE, &json!({})).await?.is_empty() {
+                return Ok(Some(format!("{} is ending its programs", node.name)));
+            }
             let others =
                 self.overview.nodes.iter().filter(|it| it.up && it.node != node.node && !it.votes.is_empty());
             let body = json!({ "from": node.node });

@@ -105,6 +105,7 @@ impl Verdict {
             .chain(of_storage)
             .chain(of_nodes)
             .chain(of_duplicates)
+            .chain(Self::of_clocks(overview))
             .reduce(Self::and)
             .unwrap_or_else(|| Self::good(overview))
     }
@@ -118,6 +119,13 @@ impl Verdict {
             stall.describe(node.node, name_of)
         );
         Some(Self { level: Level::Bad, text })
+    }
+
+    fn of_clocks(overview: &Overview) -> Option<Self> {
+        let wrong: Vec<&NodeState> = overview.nodes.iter().filter(|node| node.has_wrong_clock).collect();
+        let text =
+            format!("Check the clock of {}: it is more than 10 minutes off the others.", names(&wrong));
+        (!wrong.is_empty()).then_some(Self { level: Level::Warning, text })
     }
 
     fn of_duplicate(node: &NodeState) -> Option<Self> {

@@ -1,5 +1,7 @@
 //! Shares. A node sends no byte of a view before the log has counted it.
 
+use std::time::UNIX_EPOCH;
+
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, RawQuery, Request, State};
 use axum::http::{HeaderMap, Method, StatusCode};
@@ -7,6 +9,7 @@ use axum::response::IntoResponse;
 use data_encoding::HEXLOWER;
 use seedbed_contract::users::{Level, User};
 use seedbed_core_files::{Answer, Entry, FileError, Query, Share, VIEWS_MAX, Viewer};
+use seedbed_runtime::__private::clocks;
 use seedbed_runtime::http::{Caller, Problem, rest};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -41,6 +44,11 @@ fn number(id: &str) -> Result<u64, Problem> {
     u64::from_str_radix(id, 16).map_err(|_| super::problem(FileError::NoShare))
 }
 
+/// The time by most clocks of the cluster.
+fn agreed_seconds(api: &Api) -> Option<u64> {
+    Some(clocks(api).agreed()?.duration_since(UNIX_EPOCH).ok()?.as_secs())
+}
+
 async fn find(api: &Api, id: u64) -> Result<Option<Found>, Problem> {
     let Answer::Shares(mut found, _) = ask(api, Query::Shares([id; 2], None)).await? else {
         return Err(Problem::unexpected_reply());
@@ -68,7 +76,11 @@ pub(super) async fn add(State(api): State<Api>, name: Named, caller: Caller, req
         Some(user) => (Viewer::User(person(&api.find_user(&user).await?)), format!("{id:016x}")),
         None => (Viewer::Link(blake3::hash(secret.as_bytes()).into()), secret),
     };
-    let (object, since) = (download::open(&api, &file).await?.0.object, unix_seconds() + 1);
+    let object = download::open(&api, &file).await?.0.object;
+    // The catalogue removes the shares that are old at this time.
+    let since = 1 + agreed_seconds(&api).ok_or_else(|| {
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "the clocks of the nodes disagree: correct them")
+    })?;
     let found = (
         id,
         Share {
@@ -163,8 +175,10 @@ async fn view(api: Api, found: Option<Found>, method: &Method, headers: &HeaderM
         }
         None => random()?,
     };
-    let opened = match download::open(&api, &share.file).await {
-        _ if unix_seconds() >= share.until => return Err(super::problem(FileError::ShareEnded)),
+    let opened = download::open(&api, &share.file).await;
+    let now = agreed_seconds(&api).unwrap_or_else(unix_seconds);
+    let opened = match opened {
+        _ if now >= share.until => return Err(super::problem(FileError::ShareEnded)),
         Ok(opened) if opened.0.object == share.object => opened,
         Err(problem) if problem.status != StatusCode::NOT_FOUND => return Err(problem),
         _ => return Err(Problem::new(StatusCode::GONE, "the shared file was deleted, renamed or replaced")),
@@ -175,9 +189,7 @@ async fn view(api: Api, found: Option<Found>, method: &Method, headers: &HeaderM
         // It would give away short content.
         response.headers_mut().remove(CHECKSUM);
     } else if response.status().is_success() {
-        let Answer::Viewed(rest) =
-            ask(&api, Entry::View(id, u64::from_le_bytes(view), unix_seconds())).await?
-        else {
+        let Answer::Viewed(rest) = ask(&api, Entry::View(id, u64::from_le_bytes(view), now)).await? else {
             return Err(Problem::unexpected_reply());
         };
         left = rest;

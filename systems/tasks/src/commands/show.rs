@@ -108,7 +108,10 @@ pub(super) fn lines(value: &Value) -> String {
     let pairs = value.as_object().into_iter().flatten();
     // The values of a program may have spaces, so they keep their quotes.
     let text = |value: &Value| if value.is_object() { value.to_string() } else { words(value) };
-    pairs.map(|(name, value)| format!("{} {}\n", plain(name), plain(&text(value)))).collect()
+    let line = |(name, value): (&String, &Value)| {
+        format!("{} {}\n", plain(name), plain(text(value).trim_end_matches(['\r', '\n'])))
+    };
+    pairs.map(line).collect()
 }
 
 /// The tags of a worker that have this prefix, without it.

@@ -3,6 +3,7 @@
 //! ```text
 //! work/COPY-RANDOM/     while the program runs
 //! /tmp/seedbed-RANDOM/  its `TMPDIR`
+//! cleanups/COPY-RANDOM  until its cleanup has run
 //! logs/PROGRAM-COPY.log the latest runs
 //! ```
 
@@ -20,7 +21,9 @@ use seedbed_runtime::__private::note_background_error;
 
 /// Maximum number of logs that a worker keeps. It keeps as many empty ones, so quiet runs do not push out the log of a failure.
 pub(super) const LOGS_MAX: usize = 1_000;
-const WORK: &str = "work";
+pub(super) const WORK: &str = "work";
+/// Each run holds a shared lock on this file until its processes and its cleanup have ended, even if the node dies.
+pub(super) const LOCK: &str = "runs.lock";
 const LOGS: &str = "logs";
 const FOR_OWNER: u32 = 0o700;
 /// The path of a Unix socket has at most 103 bytes on some systems, and programs add about 50 to their `TMPDIR`.
@@ -29,7 +32,7 @@ const TEMPORARY_ROOT_MAX: usize = 24;
 const RANDOM_DIGITS: usize = 12;
 
 pub(super) struct Folders {
-    root: PathBuf,
+    pub(super) root: PathBuf,
     temporary_root: PathBuf,
     /// They are read at the first run, when the node is sure to own its data.
     logs: OnceLock<Mutex<Logs>>,
@@ -130,7 +133,7 @@ impl Drop for RunFolders {
     }
 }
 
-fn make_private(folder: &Path) -> io::Result<()> {
+pub(super) fn make_private(folder: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(FOR_OWNER).create(folder)
 }
 

@@ -6,6 +6,7 @@
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
@@ -35,14 +36,16 @@ done
 kill -9 0"#;
 
 /// If the node has died without a word, the other guardian needs a moment to end the program, and this one must limit the
-/// command's time itself: `$0` has the seconds. A service manager may send SIGTERM to all processes of the node.
+/// command's time itself: `$0` has the seconds. A service manager may send SIGTERM to all processes of the node. `$1` is
+/// the record of the cleanup, which is emptied unless SIGHUP, SIGINT, SIGKILL or SIGTERM has ended the command.
 const CLEANUP_SCRIPT: &str = r#"trap '' TERM
 exec 9>&1 >/dev/null
-read _ && { trap - TERM; exec "$@"; }
-sleep 1
-{ sleep "$0"; kill -9 0; } &
-(trap - TERM; exec "$@")
-kill -9 0"#;
+read _ || { sleep 1; { sleep "$0"; kill -9 0; } & }
+(trap - TERM; shift; exec "$@")
+code=$?
+case $code in 129 | 130 | 137 | 143) ;; *) true >"$1" ;; esac
+[ -z "$!" ] || kill -9 0
+exit $code"#;
 
 /// Leads the process group of a run. Until it is dropped, the number of the group cannot pass to other processes.
 pub(super) struct GroupGuardian(Child);
@@ -78,7 +81,7 @@ impl Drop for GroupGuardian {
     }
 }
 
-/// Becomes the cleanup command of a run.
+/// Runs the cleanup command of a run.
 pub(super) struct CleanupGuardian(Child);
 
 impl CleanupGuardian {
@@ -86,6 +89,7 @@ impl CleanupGuardian {
     pub(super) fn start(
         cleanup: &CommandLine,
         time: Duration,
+        record: &Path,
         lock: &File,
         prepare: impl FnOnce(&mut Command),
     ) -> io::Result<Self> {
@@ -93,6 +97,7 @@ impl CleanupGuardian {
         prepare(
             command
                 .arg(time.as_millis().div_ceil(1_000).to_string())
+                .arg(record)
                 .arg(&cleanup.executable)
                 .args(&cleanup.arguments),
         );

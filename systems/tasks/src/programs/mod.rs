@@ -2,9 +2,12 @@
 //!
 //! In a cloud, any member can send an assignment. So the worker trusts nothing in a call: it checks the name, every value and the
 //! limits itself. `template` makes the command, `process` runs it, `guardian` ends what is left of it, and `folders` keeps its logs.
+//! `cleanup` records what must follow a run, and `life` looks after the runs when the node stops and starts.
 
+mod cleanup;
 mod folders;
 mod guardian;
+mod life;
 mod process;
 mod scripts;
 mod startable;
@@ -15,7 +18,6 @@ mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use seedbed_contract::settings::{Problem, Problems, Span};
@@ -27,7 +29,10 @@ use seedbed_core_tasks::__private::{
 use seedbed_core_tasks::call::Service;
 use seedbed_core_tasks::cluster::{Cluster, Job, JobOutcome, Parameters};
 use seedbed_core_tasks::hub::{CopyId, TAGS_MAX};
-use seedbed_real::__private::{JobNeeds, LocalPrograms, Program, ProgramJobs, ProgramList, ValueKind};
+use seedbed_real::__private::{
+    JobNeeds, LifeHooks, LocalPrograms, Program, ProgramHooks, ProgramJobs, ProgramList, ValueKind,
+    is_asked_to_stop,
+};
 use seedbed_runtime::__private::note_background_error;
 use seedbed_runtime::host::JobRunner;
 
@@ -43,11 +48,14 @@ const SPARE: Duration = Duration::from_secs(600);
 /// Between two looks at a cancelled run.
 const LOOK: std::time::Duration = std::time::Duration::from_millis(5);
 
+pub(crate) const HOOKS: ProgramHooks<Cluster> = ProgramHooks {
+    offer,
+    recall: life::recall,
+    life: LifeHooks { recover: life::recover, drain: life::drain },
+};
+
 /// Gives the node's worker the tags and the capacity of its list, and returns the jobs that run the programs.
-pub(crate) fn offer(
-    parameters: &mut Parameters,
-    local: LocalPrograms,
-) -> Result<ProgramJobs<Cluster>, Problems> {
+fn offer(parameters: &mut Parameters, local: LocalPrograms) -> Result<ProgramJobs<Cluster>, Problems> {
     let programs = Programs::new(&local)?;
     let list = &local.list;
     let span = list.program.values().next().map_or_else(Span::default, |program| program.command.span);
@@ -76,7 +84,8 @@ pub(crate) fn offer(
     let others = crate::rest::services();
     let jobs =
         JobRunner::none().with("perform", move |config, job: &Job, store| match ProgramCall::of(&job.call) {
-            Some(call) => Some(programs.run(job, &call, store)),
+            // The signal may have reached the program, too, so its exit code says nothing.
+            Some(call) => Some(programs.run(job, &call, store)).filter(|_| !is_asked_to_stop()),
             None if awaits_end(&job.call) => Some(programs.await_end(job.copy, store)),
             None => others.perform(config, job, store),
         });
@@ -120,7 +129,6 @@ struct Programs {
     listed: BTreeMap<String, Listed>,
     node: NodeId,
     folders: Folders,
-    lock_of_runs: PathBuf,
     running: Mutex<BTreeSet<CopyId>>,
 }
 
@@ -158,7 +166,6 @@ impl Programs {
             listed,
             node: local.node,
             folders: Folders::at(local.folder.clone()),
-            lock_of_runs: local.lock_of_runs(),
             running: Mutex::default(),
         })
     }
@@ -185,8 +192,12 @@ impl Programs {
             sentence(what)
         };
         self.running().insert(job.copy);
-        let answer = self.answer(job, call, store);
+        let counted = life::CountedRun::in_folder(&self.folders.root);
+        // Only now, because nobody waits for a run before it is noted.
+        let answer = (!store.is_cancelled()).then(|| self.answer(job, call, store));
+        drop(counted);
         self.running().remove(&job.copy);
+        let Some(answer) = answer else { return JobOutcome::Stopped };
         JobOutcome::Failed(match answer {
             Ok(answer) => return JobOutcome::Answered(answer.into()),
             Err(Failure::Refused(what)) => refusal(&logged(&what)),
@@ -207,7 +218,7 @@ impl Programs {
             .folders
             .make(job.copy)
             .map_err(|error| Failure::NotStarted(format!("it got no working folder: {error}")))?;
-        let lock = File::create(&self.lock_of_runs)
+        let lock = File::create(self.folders.root.join(folders::LOCK))
             .map_err(|error| Failure::NotStarted(format!("it got no lock: {error}")))?;
         // A file system without locks only costs the wait after a restart.
         let _ = lock.try_lock_shared();
@@ -221,6 +232,7 @@ impl Programs {
             folder: &folders.work,
             temporary: &folders.temporary,
             lock: &lock,
+            root: &self.folders.root,
             input: call.input.clone(),
             output_max: program.answer.then_some(output_max),
             time: program.time.min(job.call.limits.time),

@@ -1,6 +1,7 @@
 //! One run of a program, from its start until none of its processes is left.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::fmt;
 use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::process::ExitStatusExt;
@@ -16,9 +17,11 @@ use rustix::io::{Errno, retry_on_intr};
 use rustix::process::{
     Pid, Signal, WaitId, WaitIdOptions, getpgid, kill_process, kill_process_group, waitid,
 };
+use serde::{Deserialize, Serialize};
 
 use super::Failure;
-use super::guardian::{CleanupGuardian, GroupGuardian, PATH, RUN_VARIABLE};
+use super::cleanup::{Cleanup, Pending};
+use super::guardian::{GroupGuardian, PATH, RUN_VARIABLE};
 use super::template::CommandLine;
 
 /// A log keeps the last N bytes of a stream.
@@ -42,11 +45,29 @@ pub(super) struct Launch<'a> {
     pub(super) temporary: &'a Path,
     /// The guardians keep it open.
     pub(super) lock: &'a std::fs::File,
+    /// The folder of all runs.
+    pub(super) root: &'a Path,
     pub(super) input: Bytes,
     /// The limit of the standard output, if that is the answer.
     pub(super) output_max: Option<usize>,
     pub(super) time: seedbed_contract::Duration,
     pub(super) grace: seedbed_contract::Duration,
+}
+
+/// Where a program and its cleanup run.
+#[derive(Deserialize, Serialize)]
+pub(super) struct Place {
+    pub(super) folder: OsString,
+    pub(super) temporary: OsString,
+    env: BTreeMap<String, String>,
+}
+
+impl Place {
+    /// Nothing of the node's environment reaches a program: it may hold the API token.
+    pub(super) fn prepare(&self, command: &mut Command) {
+        command.current_dir(&self.folder).env_clear();
+        command.env("PATH", PATH).env("HOME", &self.folder).env("TMPDIR", &self.temporary).envs(&self.env);
+    }
 }
 
 /// What came of a run.
@@ -89,17 +110,12 @@ impl fmt::Display for Ending {
 impl Launch<'_> {
     /// Runs the program, and then its cleanup command.
     pub(super) fn run(&self, is_cancelled: &dyn Fn() -> bool) -> Result<Ran, Failure> {
-        let cleanup = self
-            .cleanup
-            .as_ref()
-            .map(|line| CleanupGuardian::start(line, self.grace.into(), self.lock, |it| self.prepare(it)));
-        let cleanup = cleanup.transpose().map_err(not_started)?;
+        let cleanup =
+            self.cleanup.clone().map(|command| Cleanup { command, place: self.place(), grace: self.grace });
+        let pending = cleanup.map(|cleanup| cleanup.record(self.root, self.run, self.lock));
+        let pending = pending.transpose().map_err(not_started)?;
         let ran = self.run_program(is_cancelled);
-        let failed_cleanup = cleanup.and_then(|cleanup| match cleanup.run(self.grace.into()) {
-            Some(status) if status.success() => None,
-            Some(status) => Some(Ending::Exited(status)),
-            None => Some(Ending::OutOfTime(self.grace)),
-        });
+        let failed_cleanup = pending.and_then(Pending::run);
         Ok(Ran { failed_cleanup, ..ran? })
     }
 
@@ -115,16 +131,14 @@ impl Launch<'_> {
         [head.as_bytes(), b"--- stdout\n", stdout, b"\n--- stderr\n", &ran.stderr].concat()
     }
 
-    /// Nothing of the node's environment reaches a program: it may hold the API token.
-    fn prepare(&self, command: &mut Command) {
-        command.current_dir(self.folder).env_clear();
-        command.env("PATH", PATH).env("HOME", self.folder).env("TMPDIR", self.temporary).envs(self.env);
+    fn place(&self) -> Place {
+        Place { folder: self.folder.into(), temporary: self.temporary.into(), env: self.env.clone() }
     }
 
     fn run_program(&self, is_cancelled: &dyn Fn() -> bool) -> Result<Ran, Failure> {
         let guardian = GroupGuardian::start(self.run, self.lock).map_err(not_started)?;
         let mut command = Command::new(&self.command.executable);
-        self.prepare(command.args(&self.command.arguments));
+        self.place().prepare(command.args(&self.command.arguments));
         command.env(RUN_VARIABLE, self.run).stdout(Stdio::piped()).stderr(Stdio::piped());
         command.stdin(if self.input.is_empty() { Stdio::null() } else { Stdio::piped() });
         guardian.adopt(&mut command);

@@ -47,7 +47,7 @@ pub(super) struct Blanks<'a> {
 }
 
 /// A command that is ready to start.
-#[derive(Debug)]
+#[derive(Clone, Debug, serde::Deserialize, serde::Serialize)]
 pub(super) struct CommandLine {
     pub(super) executable: OsString,
     pub(super) arguments: Vec<OsString>,

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use seedbed_core_tasks::__private::{task_details, worker_details};
-use seedbed_core_tasks::cluster::{Cluster, TaskStatus, WorkerStatus};
+use axum::http::StatusCode;
+use seedbed_core_tasks::__private::{last_answered, task_details, worker_details};
+use seedbed_core_tasks::cluster::{Cluster, Command, Reply, TaskStatus, WorkerStatus};
 use seedbed_core_tasks::hub::Hub;
 use seedbed_runtime::http::{ApiState, Problem};
 use serde_json::Value;
 
-use super::answers;
+use super::{answers, errors};
 
 /// How long a reply waits for a hub that is behind the leading one. Then it goes without the details.
 const CATCH_UP: Duration = Duration::from_secs(2);
@@ -30,6 +31,26 @@ pub(super) async fn await_hub(
         tokio::time::sleep(LOOK).await;
     }
     Ok(true)
+}
+
+/// Waits until this node's hub has applied all that the leader had when this was called.
+pub(super) async fn catch_up(api: &ApiState<Cluster>) -> Result<(), Problem> {
+    if let refusal @ Reply::Refused(_) = api.ask(Command::Summary).await? {
+        return Err(errors::unexpected(refusal));
+    }
+    let answered = api.inspect(|node| node.hub().map_or(0, last_answered)).await?;
+    let end = Instant::now() + CATCH_UP;
+    while api.inspect(move |node| node.hub().is_some_and(|node| node.log().applied() < answered)).await? {
+        if Instant::now() >= end {
+            return Err(behind());
+        }
+        tokio::time::sleep(LOOK).await;
+    }
+    Ok(())
+}
+
+pub(super) fn behind() -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "this hub is behind the leading one: try again")
 }
 
 /// Tasks in the form that `tell` gives them, with their details.

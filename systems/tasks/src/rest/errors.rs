@@ -19,9 +19,10 @@ fn status(refusal: &Refusal) -> StatusCode {
         Refusal::NoTask(_) => StatusCode::NOT_FOUND,
         Refusal::NotYours(_) => StatusCode::CONFLICT,
         Refusal::NotTheHub => StatusCode::MISDIRECTED_REQUEST,
-        Refusal::Crowded | Refusal::Busy(_) => StatusCode::SERVICE_UNAVAILABLE,
+        Refusal::Crowded | Refusal::Busy(_) | Refusal::Unreadable | Refusal::FewerHubs(_) => {
+            StatusCode::SERVICE_UNAVAILABLE
+        }
         Refusal::Full => StatusCode::INSUFFICIENT_STORAGE,
-        Refusal::Unreadable | Refusal::FewerHubs(_) => StatusCode::INTERNAL_SERVER_ERROR,
         Refusal::Log(refusal) => Problem::from(*refusal).status,
     }
 }

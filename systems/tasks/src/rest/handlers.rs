@@ -108,6 +108,10 @@ pub(super) async fn require_upgrade(api: &ApiState<Cluster>, feature: &str) -> R
     if details::await_hub(api, UPGRADE_WAIT, manages_batches).await? {
         return Ok(());
     }
+    details::catch_up(api).await?;
+    if details::await_hub(api, Duration::ZERO, manages_batches).await? {
+        return Ok(());
+    }
     Err(Problem::bad_request(format!(
         "the hub takes {feature} once all nodes have started with this release"
     )))
@@ -127,6 +131,9 @@ async fn check_strict_values(api: &ApiState<Cluster>, tasks: &[Spec]) -> Result<
         let is_strict = move |node: &Cluster| {
             node.hub().is_some_and(|node| knows_tag(node.hub(), &listed) && !knows_tag(node.hub(), &declared))
         };
+        if api.inspect(is_strict.clone()).await? {
+            details::catch_up(api).await?;
+        }
         if api.inspect(is_strict).await? {
             return Err(Problem::bad_request(format!(
                 "task {at}: the value `{name}` is `{}`: expected {VALUE_FORM}; for others, declare `values.{name}` in `programs.toml`",
@@ -257,17 +264,20 @@ pub(super) async fn jobs(State(api): State<ApiState<Cluster>>, caller: Caller, u
     };
     // The leader has answered. What a status lacks comes from this hub's own state, which must have come as far.
     let wanted: Vec<_> = statuses.iter().map(|status| (status.task, status.stage)).collect();
-    let records = api.inspect(move |node| {
+    let read = move |node: &Cluster| {
         let hub = node.hub()?.hub();
         let record = |(task, stage): (TaskId, TaskStage)| {
             let is_behind = stage.is_final() && hub.stage(task) != Some(stage);
             if is_behind { None } else { task_record(hub, task) }
         };
         wanted.into_iter().map(record).collect::<Option<Vec<_>>>()
-    });
-    let records = records.await?.ok_or_else(|| {
-        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "this hub is behind the leading one: try again")
-    })?;
+    };
+    let mut records = api.inspect(read.clone()).await?;
+    if records.is_none() {
+        details::catch_up(&api).await?;
+        records = api.inspect(read).await?;
+    }
+    let records = records.ok_or_else(details::behind)?;
     let tasks: Vec<Value> =
         statuses.iter().zip(&records).map(|(status, record)| answers::job(status, record)).collect();
     Ok(rest::json(&json!({ "tasks": tasks, "next": next.map(|next| next.0) })))

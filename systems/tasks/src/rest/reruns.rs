@@ -13,7 +13,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::handlers::{owner, require_programs, require_upgrade};
-use super::{SUBMITTED_MAX, errors, routes, submission};
+use super::{SUBMITTED_MAX, details, errors, routes, submission};
 
 /// The longest body, in bytes.
 pub(super) const BODY_MAX: usize = 1 << 20;
@@ -34,6 +34,8 @@ pub(super) async fn create(
     require_upgrade(&api, "reruns").await?;
     let caller = caller.confirmed().await?;
     let user = owner(&caller, &uri)?;
+    // Not only a refusal depends on the state: so does the choice of the run that is repeated.
+    details::catch_up(&api).await?;
     let prepared = api.inspect(move |node| Some(rerun(node.hub()?.hub(), user, &failed))).await?;
     let prepared = prepared.ok_or_else(|| errors::unexpected(Reply::Refused(Refusal::NotTheHub)))?;
     let Rerun { key, tasks, edges } = prepared.map_err(|error| {

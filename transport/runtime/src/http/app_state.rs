@@ -59,6 +59,10 @@ impl AppState {
             .map(|(service, _)| &**service)
     }
 
+    pub(super) fn cluster(&self) -> Vec<serde_json::Value> {
+        self.0.node.get().map(|node| node.cluster()).unwrap_or_default()
+    }
+
     pub(super) fn access(&self) -> Option<&dyn super::Node> {
         self.0.node.get()?.service(seedbed_contract::users::SERVICE)
     }

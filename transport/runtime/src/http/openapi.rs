@@ -156,6 +156,7 @@ fn schemas() -> Schemas {
         ("unheard", nullable("array")),
         ("disk_size_bytes", natural()),
         ("disk_available_bytes", natural()),
+        (super::clocks::KEY, natural()),
         ("disk_hangs", boolean()),
         ("stalls", stalls()),
         ("link_busy", boolean()),

@@ -87,8 +87,9 @@ impl From<Refusal> for Problem {
             Refusal::TooLarge => StatusCode::PAYLOAD_TOO_LARGE,
             Refusal::Repeated | Refusal::Members(_) | Refusal::TooNew => StatusCode::CONFLICT,
             Refusal::NoLeader | Refusal::Busy => StatusCode::SERVICE_UNAVAILABLE,
+            // This node has halted and has not carried out the request. So a client may ask another one.
             Refusal::Diverged | Refusal::Unreadable | Refusal::Contradicted | Refusal::OtherLog => {
-                StatusCode::INTERNAL_SERVER_ERROR
+                StatusCode::SERVICE_UNAVAILABLE
             }
         };
         Self::new(status, refusal.to_string())

@@ -236,3 +236,9 @@ pub async fn ask_transfer<P: Subject>(api: &ApiState<P>, command: P::Command) ->
 pub fn command_timeout<P: Subject>(api: &ApiState<P>) -> std::time::Duration {
     api.0.handle.bounded(api.0.app.limits().command)
 }
+
+/// The clocks of the node's cluster.
+#[must_use]
+pub fn clocks<P: Subject>(api: &ApiState<P>) -> super::clocks::Clocks {
+    super::clocks::Clocks::of(&api.0.app.cluster())
+}

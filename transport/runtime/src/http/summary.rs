@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::clocks;
 use super::health::Health;
 use super::node::{Node, Status};
 use crate::link::SUMMARY_MAX;
@@ -30,6 +31,7 @@ pub fn of(status: &Status, api: Option<&str>) -> Value {
         "disk_size_bytes": status.disk.size_bytes,
         // In steps of 16 MiB, because the node tells every change.
         "disk_available_bytes": status.disk.available_bytes >> 24 << 24,
+        clocks::KEY: clocks::own_minute(),
     })
 }
 

@@ -5,9 +5,11 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use rustls::ServerConfig;
+use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{RootCertStore, ServerConfig};
 use tokio_rustls::TlsAcceptor;
 
 /// Maximum number of bytes that are read of a file.
@@ -62,6 +64,19 @@ impl Certificate {
     pub(super) fn acceptor(&self) -> TlsAcceptor {
         Arc::clone(&self.loaded.lock().unwrap_or_else(PoisonError::into_inner).0).into()
     }
+}
+
+/// Whether the first certificate in the file has expired.
+#[must_use]
+pub fn has_expired(certificate: &Certificate) -> bool {
+    use rustls::CertificateError::{Expired, ExpiredContext};
+    let Ok(text) = read(&certificate.files[0]) else { return false };
+    let Ok(first) = CertificateDer::from_pem_slice(&text) else { return false };
+    // The dates are checked before the issuer, so no root is needed.
+    let checked = ParsedCertificate::try_from(&first).and_then(|parsed| {
+        verify_server_cert_signed_by_trust_anchor(&parsed, &RootCertStore::empty(), &[], UnixTime::now(), &[])
+    });
+    matches!(checked, Err(rustls::Error::InvalidCertificate(Expired | ExpiredContext { .. })))
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, CertificateError> {

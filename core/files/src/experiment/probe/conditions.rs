@@ -41,9 +41,11 @@ pub(super) fn is_met(name: &str, view: World<'_>) -> bool {
         }
         // The first pass takes any placement for right, because a custom policy may be slow.
         Some(Condition::Repaired) => {
-            chunks().all(|chunk| is_repaired(&chunk, catalogue, view, Nodes::clone))
-                && chunks()
-                    .all(|chunk| is_repaired(&chunk, catalogue, view, |_| catalogue.chunks.targets(&chunk)))
+            lacks_nodes(view)
+                || chunks().all(|chunk| is_repaired(&chunk, catalogue, view, Nodes::clone))
+                    && chunks().all(|chunk| {
+                        is_repaired(&chunk, catalogue, view, |_| catalogue.chunks.targets(&chunk))
+                    })
         }
         Some(Condition::NoOrphans) => {
             catalogue.expiring.is_empty()
@@ -54,9 +56,22 @@ pub(super) fn is_met(name: &str, view: World<'_>) -> bool {
     }
 }
 
+/// Whether fewer nodes can take chunks than each needs, so that no repair can end.
+pub(super) fn lacks_nodes(view: World<'_>) -> bool {
+    let Some(leader) = leader(view) else { return false };
+    let layout = leader.log.machine().layout();
+    let has_weight = |node: &NodeId| layout.nodes.get(node).is_none_or(|known| known.assignment.weight > 0);
+    let usable = (0..view.nodes()).map(NodeId).filter(|node| !view.is_left_down(*node)).filter(has_weight);
+    usable.count() < usize::from(layout.copies)
+}
+
 /// What is known of each [`Condition`].
 #[derive(Clone, Debug, Default)]
-pub(super) struct Conditions([Cached; 3]);
+pub(super) struct Conditions {
+    cached: [Cached; 3],
+    /// Whether `repaired` has passed only because the store [lacks nodes](lacks_nodes).
+    pub(super) has_waived_repair: bool,
+}
 
 #[derive(Clone, Debug, Default)]
 struct Cached {
@@ -82,7 +97,7 @@ struct Progress {
 impl Conditions {
     pub(super) fn on_blob_changed(&mut self, id: BlobId) {
         for condition in [Condition::Whole, Condition::Repaired] {
-            if let Cached { verdict, progress: Some(progress) } = &mut self.0[condition as usize]
+            if let Cached { verdict, progress: Some(progress) } = &mut self.cached[condition as usize]
                 && progress.needed.chunks.contains_key(&id)
             {
                 progress.unchecked.insert(id);
@@ -94,7 +109,7 @@ impl Conditions {
     /// See [`Probe::holds_again`](seedbed_contract::Probe::holds_again). `None` for a condition of the log.
     pub(super) fn holds(&mut self, name: &str, stepped: Option<&[NodeId]>, view: World<'_>) -> Option<bool> {
         let condition = Condition::named(name)?;
-        let Cached { verdict, progress } = &mut self.0[condition as usize];
+        let Cached { verdict, progress } = &mut self.cached[condition as usize];
         if let (None, Some(progress)) = (stepped, &mut *progress) {
             progress.is_all_unchecked = true;
         }
@@ -112,7 +127,10 @@ impl Conditions {
             let Some(leader) = leader(view) else { return Scan::Fails };
             let followed = progress.take().and_then(|progress| progress.follow(condition, leader));
             let progress = progress.insert(followed.unwrap_or_else(|| Progress::new(leader)));
-            if progress.holds(condition, leader.log.machine(), view) { Scan::Holds } else { Scan::Fails }
+            let holds = progress.holds(condition, leader.log.machine(), view);
+            let is_waived = !holds && condition == Condition::Repaired && lacks_nodes(view);
+            self.has_waived_repair |= is_waived;
+            if holds || is_waived { Scan::Holds } else { Scan::Fails }
         }))
     }
 }

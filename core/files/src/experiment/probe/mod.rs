@@ -18,6 +18,7 @@ use seedbed_contract::{
     BlobId, BlobState, Check, CommandId, Directions, Findings, Metric, NodeId, Observation, Probe, RunEvent,
     Stopwatch, Time, View,
 };
+use seedbed_core_log::__private::{SECOND_LOG, has_second_founding};
 use seedbed_core_log::LogProbe;
 
 use self::availability::Availability;
@@ -428,10 +429,14 @@ impl Probe<Files> for FilesProbe {
         {
             return Some(reason);
         }
+        if check == "repaired" && (self.conditions.has_waived_repair || conditions::lacks_nodes(view)) {
+            return Some("fewer nodes with a weight are left than a chunk needs".into());
+        }
         let Some(counted) = self.cases.of(check) else { return self.log.not_judged(check) };
         let reason = match check {
             "no-file-lost" if self.has_destroyed_file => DESTROYED,
             _ if counted.cases == 0 => counted.missing,
+            "downloads-are-right" if has_second_founding(&self.log) => SECOND_LOG,
             "downloads-are-right" if self.cases.real_reads > 0 => {
                 "the probe cannot follow the downloads of a real gateway"
             }
@@ -637,7 +642,10 @@ impl FilesProbe {
             (Command::Download(name) | Command::DownloadAs(name, _), &Reply::Downloaded(seed, digest)) => {
                 self.cases.downloads += 1;
                 let mut sizes = self.sizes.get(&(name.clone(), seed)).into_iter().flat_map(OrderedSet::iter);
-                if !sizes.any(|size| self.content(seed, *size).digest() == digest) {
+                // Two catalogues give the same numbers to different contents.
+                if !sizes.any(|size| self.content(seed, *size).digest() == digest)
+                    && !has_second_founding(&self.log)
+                {
                     findings.violation("downloads-are-right", view.now(), || {
                         format!("nobody has uploaded this content as {name}")
                     });

@@ -9,7 +9,8 @@ use super::{REPORT, Worker};
 use crate::cluster::Cx;
 use crate::cluster::messages::AssignedCopy;
 use crate::cluster::signal::{Progress, Signal, Terms};
-use crate::cluster::upgrade::LINES_AT_WORKERS;
+use crate::cluster::upgrade::{LINES_AT_WORKERS, REPEATED_RECEIPTS};
+use crate::hub::state::data::DataId;
 use crate::hub::{CopyId, report_period};
 
 /// A worker reports no more often, whatever the lease.
@@ -132,6 +133,13 @@ impl Worker {
             Progress { delayed, computed, shortages: supply.requested(), ..Progress::default() },
             cx,
         );
+        for output in supply.returning.keys().map(|copy| supply.outputs[copy]) {
+            if let DataId::Output { task, copy } = output.cargo.piece.id
+                && cx.version >= REPEATED_RECEIPTS
+            {
+                cx.send_now(output.to, Signal::AskReceipt { task, copy }.into_message());
+            }
+        }
         self.plan_report(period, cx);
     }
 

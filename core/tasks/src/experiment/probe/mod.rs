@@ -24,11 +24,14 @@ use seedbed_contract::__private::{CachedCondition, Scan, Summary};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Findings, NodeId, Observation, Probe, RunEvent, Time, View};
 use seedbed_core_elections as election;
+use seedbed_core_log::__private::{SECOND_LOG, has_second_founding};
 use seedbed_core_log::{self as replication, LogProbe};
 
 use crate::cluster::hub_node::node;
 use crate::cluster::signal::{Signal, Terms};
-use crate::cluster::{AssignedCopy, Cluster, Config, How, HubNode, Message, Notice, ReplicatedHub, Reply};
+use crate::cluster::{
+    AssignedCopy, Cluster, Config, How, HubNode, Message, Notice, ReplicatedHub, Reply, Worker,
+};
 use crate::hub::{CopyId, Hub, TaskId, TaskStage};
 use crate::trust::Identity;
 use bills::Bills;
@@ -134,8 +137,9 @@ impl Probe<Cluster> for ClusterProbe {
     }
 
     fn observe(&mut self, what: Observation<'_, Cluster>, view: WorldView<'_>, findings: &mut Findings) {
-        self.log.observe(&what, view, findings);
+        // If a custom policy has made the hubs diverge, this violation has the better advice, so it comes first.
         self.policies.observe(&what, &self.config, view, findings);
+        self.log.observe(&what, view, findings);
         match what {
             Observation::Sent { from, to, message } => self.sent(from, to, message, view, findings),
             Observation::Notice { node, notice: &Notice::Began { copy } } => {
@@ -150,7 +154,10 @@ impl Probe<Cluster> for ClusterProbe {
             }
             Observation::Notice { node, notice: &Notice::Ended { copy, how } } => {
                 if !self.overlaps.is_empty() {
-                    self.overlaps.ended(copy, how, hub(&self.config, view));
+                    // A worker that stops in order ends its runs, whatever the hub thinks of their tasks.
+                    let is_draining =
+                        view.state(node).and_then(Cluster::worker).is_some_and(Worker::is_draining);
+                    self.overlaps.ended(copy, how, hub(&self.config, view).filter(|_| !is_draining));
                 }
                 if how == How::Stopped
                     && !self.config.offers.is_time_shared
@@ -410,7 +417,10 @@ impl ClusterProbe {
             }
             Notice::Resumed { .. } if self.deposed.contains(&node_id) => {}
             Notice::Resumed { .. } => self.resumed(hub, view, findings),
-            Notice::Accepted { first, count } => self.workflows.arrive(*first, *count, hub, now, findings),
+            Notice::Accepted { first, count } => {
+                self.model_warnings.extend(warnings::of_job(hub, *first, *count));
+                self.workflows.arrive(*first, *count, hub, now, findings);
+            }
             Notice::Task { task, stage } => self.moved(*task, *stage, hub, now, findings),
             Notice::Assigned { attempt: None, .. } => findings.add("spot_checks", 1.0),
             Notice::Assigned { task, attempt: Some(attempt), copy, worker } => {
@@ -443,7 +453,7 @@ impl ClusterProbe {
         // A hub reports only what is committed. So only one that keeps nothing on disk may take an end back.
         if let Some(task) = self.tasks.reopened(hub) {
             if self.config.parameters.durable {
-                findings.violation("accepted-once", now, || {
+                self.report_loss("accepted-once", now, findings, || {
                     format!("task {} had ended, and the hub that begins to lead does not know that", task.0)
                 });
             } else {
@@ -466,7 +476,9 @@ impl ClusterProbe {
             if self.config.is_replicated() && self.ended.get(&task) == Some(&stage) {
                 return;
             }
-            findings.violation("accepted-once", now, || format!("task {} ends twice: {stage:?}", task.0));
+            self.report_loss("accepted-once", now, findings, || {
+                format!("task {} ends twice: {stage:?}", task.0)
+            });
         }
         if self.config.is_replicated() && stage.is_final() {
             self.ended.insert(task, stage);
@@ -482,7 +494,8 @@ impl ClusterProbe {
             self.workflows.ended(task, stage, &self.roster, now, findings);
         }
         if self.tasks.is_wrong(task) && self.roster.saboteurs.is_empty() {
-            findings.violation("accepted-answers-are-right", now, || {
+            // A second log uses the numbers of copies again.
+            self.report_loss("accepted-answers-are-right", now, findings, || {
                 format!("the accepted answer of task {} is wrong, although no worker lies", task.0)
             });
         }
@@ -522,7 +535,7 @@ impl ClusterProbe {
             if stage.is_final()
                 && let Some(before) = self.told.insert(task, stage).filter(|before| *before != stage)
             {
-                findings.violation("nothing-acknowledged-is-lost", now, || {
+                self.report_loss("nothing-acknowledged-is-lost", now, findings, || {
                     format!("clients were told two ends of task {}: {before:?} and {stage:?}", task.0)
                 });
             }
@@ -537,18 +550,33 @@ impl ClusterProbe {
         }
     }
 
+    /// The hubs lack or contradict what they have decided. No hub can prevent that if a majority of their disks was empty.
+    fn report_loss(
+        &mut self,
+        check: &'static str,
+        now: Time,
+        findings: &mut Findings,
+        message: impl FnOnce() -> String,
+    ) {
+        if has_second_founding(&self.log) {
+            self.unjudged.insert(check, SECOND_LOG);
+        } else {
+            findings.violation(check, now, message);
+        }
+    }
+
     /// Compares the hub's state with the replies that clients received.
-    fn compare(&self, hub: &Hub, now: Time, findings: &mut Findings) {
+    fn compare(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
         if hub.submitted() < self.acknowledged {
-            findings.violation("nothing-acknowledged-is-lost", now, || {
-                let (told, known) = (self.acknowledged, hub.submitted());
+            let (told, known) = (self.acknowledged, hub.submitted());
+            self.report_loss("nothing-acknowledged-is-lost", now, findings, || {
                 format!("clients were told of {told} tasks, and the hub knows of {known}")
             });
         }
         let differs =
             |(task, stage): &(&TaskId, &TaskStage)| hub.stage(**task).is_some_and(|now| now != **stage);
-        if let Some((task, stage)) = self.told.iter().find(differs) {
-            findings.violation("nothing-acknowledged-is-lost", now, || {
+        if let Some((&task, &stage)) = self.told.iter().find(differs) {
+            self.report_loss("nothing-acknowledged-is-lost", now, findings, || {
                 format!("a client was told that task {} is {}, but it is not", task.0, stage.name())
             });
         }

@@ -4,7 +4,7 @@ use seedbed_contract::NodeCpu;
 
 use super::tasks::Tasks;
 use crate::cluster::{Config, WorkerSpec};
-use crate::hub::QueuePolicy;
+use crate::hub::{Hub, QueuePolicy, TaskId};
 
 /// A copy was stopped on this worker. Its job goes on, which matters only if the worker's jobs compete for the CPU.
 pub(super) fn of_revoked_copy(worker: &WorkerSpec, cpu: NodeCpu) -> Option<&'static str> {
@@ -12,6 +12,13 @@ pub(super) fn of_revoked_copy(worker: &WorkerSpec, cpu: NodeCpu) -> Option<&'sta
         "a revoked copy has kept computing and may have delayed others, because `[cpu]` or a class has fewer `cores` than \
          `params.worker` offers: set only `params.worker`",
     )
+}
+
+/// A submission has come while the nodes spoke an earlier version.
+pub(super) fn of_job(hub: &Hub, first: TaskId, count: u32) -> Option<&'static str> {
+    let is_split = hub.stage(first).is_some() && hub.end_of_job(first).0 < first.0 + u64::from(count);
+    is_split
+        .then_some("before `run.upgrade`, the hub keeps no jobs, so their metrics have counted single tasks")
 }
 
 /// Fair sharing among one user.

@@ -5,14 +5,13 @@ use seedbed_contract::Duration;
 use super::cascade::Cascade;
 use super::failures::PROGRAM_FAILED;
 use super::stage::{TaskFailure, TaskStage};
-use super::stranded::LOST_MAX;
 use crate::hub::Transition;
 use crate::hub::builtin::queue::{Key, QueuePolicy};
 use crate::hub::dispatch::overrides::Override;
 use crate::hub::entry::{CopyId, CopyOutcome, Output, TaskId};
 use crate::hub::state::{Alarm, Assignment, SlotState};
 use crate::policy::Outcome;
-use crate::trust::{AcceptedAnswer, Identity, Reason, Seat, Verdict, Votes};
+use crate::trust::{AcceptedAnswer, Identity, Reason, Seat, Validation, Verdict, Votes};
 
 impl Transition<'_> {
     /// Queues a task whose dependencies are all validated.
@@ -136,6 +135,11 @@ impl Transition<'_> {
         let custom_judged = self.custom_settle(id, accepted);
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
+        let is_uncompared = task.spec.call.is_program() && task.spec.validation == Some(Validation::None);
+        if is_uncompared && self.rules.judges_only_compared_runs() {
+            // Another run is one that seemed lost, and its output may rightly differ.
+            task.votes.exempt_all_but(accepted.answer);
+        }
         let policy = self.rules.policy(task.spec.validation);
         let judged = custom_judged.unwrap_or_else(|| {
             policy.settle(&mut state.book, &mut task.votes, accepted, &self.rules.comparator)
@@ -167,9 +171,12 @@ impl Transition<'_> {
 
     /// The same if workers have lost the task. That costs no retry.
     pub(super) fn end_lost_attempt(&mut self, id: TaskId, failure: TaskFailure) -> Option<Cascade> {
-        let cascade = self.end_attempt(id, failure, LOST_MAX + self.state.unstarted_attempts(id));
+        let failure = if self.state.shutdowns.contains_key(&id) { TaskFailure::Unclaimed } else { failure };
+        let cascade = self.end_attempt(id, failure, self.state.attempts_for_losses(id));
         if cascade.is_none() {
             self.note_free_attempt(id);
+        } else if failure == TaskFailure::Unclaimed && self.rules.counts_shutdowns() {
+            self.explain_losses(id);
         }
         cascade
     }
@@ -186,7 +193,8 @@ impl Transition<'_> {
         if task.attempt >= task.spec.retries.saturating_add(more) {
             return Some(Cascade::give_up(id, TaskStage::Failed(failure)));
         }
-        let doubled = self.rules.hub.backoff * 1_u64.checked_shl(task.attempt).unwrap_or(u64::MAX);
+        let doublings = task.attempt.saturating_sub(self.state.attempts_for_shutdowns(id));
+        let doubled = self.rules.hub.backoff * 1_u64.checked_shl(doublings).unwrap_or(u64::MAX);
         self.rest(id, doubled);
         None
     }
@@ -215,6 +223,7 @@ impl Transition<'_> {
             self.state.drop_input(id);
         }
         let state = &mut *self.state;
+        state.shutdowns.remove(&id);
         if !matches!(stage, TaskStage::Validated(_)) {
             // The answer is no longer needed.
             state.reference_run.take_if(|reference_run| reference_run.task == id);

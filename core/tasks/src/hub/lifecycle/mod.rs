@@ -11,6 +11,7 @@ pub(super) mod life;
 pub(crate) mod rerun;
 mod rests;
 mod review;
+pub(crate) mod shutdown;
 pub(super) mod stage;
 pub(super) mod stranded;
 mod strays;

@@ -89,8 +89,7 @@ impl Transition<'_> {
         let state = &*self.state;
         let Some(task) = state.tasks.get(&id) else { return false };
         // In its last attempt, a task waits for a new worker until its review, or until `patience` is over.
-        let has_attempt_left =
-            task.attempt - state.unstarted_attempts(id) < task.spec.retries.saturating_add(LOST_MAX);
+        let has_attempt_left = task.attempt < task.spec.retries.saturating_add(state.attempts_for_losses(id));
         if !task.stage.is_ready() || !task.has_lost || task.wanted == 0 || !has_attempt_left {
             return false;
         }
@@ -140,6 +139,11 @@ impl Transition<'_> {
 }
 
 impl State {
+    /// The attempts that a task may have beyond its `retries`, if it is lost.
+    pub(super) fn attempts_for_losses(&self, id: TaskId) -> u32 {
+        LOST_MAX + self.unstarted_attempts(id) + self.attempts_for_shutdowns(id)
+    }
+
     /// Whether a worker is registered, and could compute the task in a new attempt.
     pub(in crate::hub) fn is_suitable(&self, who: Identity, id: TaskId, task: &Task) -> bool {
         let needs = &task.spec.needs;

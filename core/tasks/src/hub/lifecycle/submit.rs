@@ -16,7 +16,7 @@ use crate::hub::planning::crowd::Submitted;
 use crate::hub::planning::plan::Planning;
 use crate::hub::state::Task;
 use crate::hub::state::history::TaskHistory;
-use crate::hub::state::jobs::Homes;
+use crate::hub::state::jobs::{Homes, KEEPS_JOB};
 use crate::hub::state::profile::Profile;
 use crate::trust::Votes;
 
@@ -112,7 +112,10 @@ impl Transition<'_> {
             Phase::Accept(graph) => {
                 self.state.next_task += u64::from(count);
                 self.state.open += count;
-                self.state.jobs.add(first, count, Homes::among(profiles, tasks.len()));
+                if self.rules.sends_ahead() || command == KEEPS_JOB || self.rules.topology.keeps_unsaved_jobs
+                {
+                    self.state.jobs.add(first, count, Homes::among(profiles, tasks.len()));
+                }
                 *self.state.users.entry(user).or_default() += count;
                 if let Some(failed) = self.predecessors(key, tasks.len()) {
                     self.link_successors(&failed, first);

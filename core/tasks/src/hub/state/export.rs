@@ -44,14 +44,15 @@ pub fn task_record(hub: &Hub, id: TaskId) -> Option<TaskRecord> {
     let call = &task.spec.call;
     let seats = || task.votes.seats().filter(|(who, _)| *who != Identity::HUB);
     let lapsed = seats().filter(|(_, seat)| **seat == Seat::Lapsed).count();
+    let is_overlapped = hub.state.strays.overlapped.contains_key(&id);
     let ends = hub.dependencies(id).filter_map(|(other, _)| Some(hub.task(other)?.history.ended));
     Some(TaskRecord {
         program: ProgramCall::of(call).map_or_else(|| call.service.name().into(), |program| program.name),
         needs: task.spec.needs.clone(),
         priority: task.spec.priority,
         ready: ends.fold(task.history.submitted, Time::max),
-        is_retried: task.attempt > 0 || (lapsed > 0 && seats().count() > 1),
-        is_replicated: seats().count() - lapsed > 1,
+        is_retried: task.attempt > 0 || is_overlapped || (lapsed > 0 || task.has_lost) && seats().count() > 1,
+        is_replicated: !is_overlapped && seats().count() - lapsed > 1,
     })
 }
 

@@ -1,15 +1,21 @@
 //! Jobs: the tasks of one submission, and the nodes at which their inputs lie.
+//!
+//! Releases before 0.2.4 cannot read a checkpoint with jobs, and a hub must keep nothing that its checkpoints lack. So decisions
+//! before 9 keep only the jobs of submissions with the mark [`KEEPS_JOB`].
 
 use std::sync::Arc;
 
 use seedbed_contract::ordered::SharedMap;
-use seedbed_contract::{Duration, NodeId};
+use seedbed_contract::{CommandId, Duration, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::profile::Profile;
 use crate::cluster::hub_node::node;
 use crate::hub::{Hub, TaskId};
 use crate::trust::Identity;
+
+/// The command of a submission that was made when all members could read jobs. It may precede the entry with the latest rules.
+pub(crate) const KEEPS_JOB: CommandId = CommandId(u64::MAX);
 
 /// Where the inputs of a submission lie from the start. Without any such node, they come from the hub.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -57,25 +63,16 @@ impl Homes {
 }
 
 /// The jobs with several tasks or with homes, by their last tasks.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(in crate::hub) struct Jobs(pub(super) SharedMap<TaskId, Job>);
 
-#[derive(Clone, Debug, Deserialize, Serialize)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct Job {
     first: TaskId,
     /// The number of its tasks that the hub has not forgotten.
     remembered: u32,
     homes: Option<Homes>,
 }
-
-/// Snapshots of earlier decisions lack the jobs, which none of those decisions needs.
-impl PartialEq for Jobs {
-    fn eq(&self, _: &Self) -> bool {
-        true
-    }
-}
-
-impl Eq for Jobs {}
 
 impl Jobs {
     pub(in crate::hub) fn add(&mut self, first: TaskId, count: u32, homes: Option<Homes>) {

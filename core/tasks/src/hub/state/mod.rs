@@ -97,6 +97,9 @@ pub struct State {
     pub(super) jobs: Jobs,
     #[serde(skip)]
     pub(super) ahead: Ahead,
+    /// For open tasks, how many of their copies have ended by the orderly stop of a worker.
+    #[serde(skip)]
+    pub(super) shutdowns: OrderedMap<TaskId, u32>,
 }
 
 /// A task and its progress.
@@ -268,6 +271,7 @@ impl State {
             strays: Strays::default(),
             jobs: Jobs::default(),
             ahead: Ahead::default(),
+            shutdowns: OrderedMap::new(),
         }
     }
 

@@ -96,9 +96,10 @@ impl Hub {
     pub fn page(&self, place: &[u8], rest: impl FnOnce() -> Bytes) -> Page {
         let state = &self.state;
         let place = postcard::from_bytes(place).unwrap_or(Place::Tasks(TaskId(0)));
-        // Earlier releases cannot read a page of jobs.
-        let first_job = if self.rules.sends_ahead() { state.jobs.0.first_key().copied() } else { None };
-        let after_trails = first_job.map_or(Place::Rest(0), Place::Jobs);
+        // Earlier releases cannot read a page of jobs, and there are none while such a member is left.
+        let saves_jobs = self.rules.sends_ahead() || !self.rules.topology.keeps_unsaved_jobs;
+        let after_trails =
+            state.jobs.0.first_key().copied().filter(|_| saves_jobs).map_or(Place::Rest(0), Place::Jobs);
         let (bytes, next) = match place {
             Place::Tasks(from) => {
                 let tasks = state.tasks.range(from..).map(|(id, task)| (id, (id, task, &task.history)));
@@ -173,7 +174,14 @@ impl Hub {
             if self.rules.tracks_strays() {
                 bytes = postcard::to_extend(&self.state.strays, bytes)?;
             }
-            if self.rules.sends_ahead() { postcard::to_extend(&self.state.ahead, bytes) } else { Ok(bytes) }
+            if self.rules.sends_ahead() {
+                bytes = postcard::to_extend(&self.state.ahead, bytes)?;
+            }
+            if self.rules.counts_shutdowns() {
+                postcard::to_extend(&self.state.shutdowns, bytes)
+            } else {
+                Ok(bytes)
+            }
         };
         let mut bytes = encode().unwrap_or_default();
         bytes.extend(self.save_policies());
@@ -235,7 +243,7 @@ impl HubLoader {
         let ((epoch, mut state), rest): ((Time, State), _) = postcard::take_from_bytes(rest).ok()?;
         let Event::Rules { decisions, hub, trust } = &rules else { return None };
         let rules = Rules::restore(*decisions, hub, trust, factories, topology)?;
-        (state.tasks, state.alarms, state.done) = (tasks, alarms, done);
+        (state.tasks, state.alarms, state.done, state.jobs) = (tasks, alarms, done, jobs);
         (state.copies, state.submissions, state.epoch) = (copies, submissions, epoch);
         queue.into_iter().for_each(|(lane, key, id)| state.queue.push(lane, key, id));
         let (extras, mut policies) = postcard::take_from_bytes(rest).ok()?;
@@ -254,7 +262,9 @@ impl HubLoader {
         }
         if rules.sends_ahead() {
             (state.ahead, policies) = postcard::take_from_bytes(policies).ok()?;
-            state.jobs = jobs;
+        }
+        if rules.counts_shutdowns() {
+            (state.shutdowns, policies) = postcard::take_from_bytes(policies).ok()?;
         }
         let mut hub = Hub::resume(rules.into(), state);
         hub.load_policies(policies)?;
@@ -293,6 +303,7 @@ impl State {
             strays: Strays::default(),
             jobs: Jobs::default(),
             ahead: Ahead::default(),
+            shutdowns: OrderedMap::new(),
         }
     }
 }

@@ -49,6 +49,13 @@ impl Bench {
         bench
     }
 
+    fn of_version(version: u16, workers: u64) -> Self {
+        let mut bench =
+            Self::with(Arc::new(rules(&Parameters::default(), Validation::None).of_version(version)));
+        (1..=workers).for_each(|worker| bench.boot(worker));
+        bench
+    }
+
     fn boot(&mut self, worker: u64) {
         self.jobs.retain(|_, job| job.worker != Identity(worker));
         self.apply(Event::Registered { worker: Identity(worker), capacity: offer() });
@@ -383,4 +390,45 @@ fn a_task_that_crashes_its_workers_does_not_wait_for_a_removed_one() {
     }
     bench.pass(MINUTE);
     assert_eq!(bench.stage(0), TaskStage::Failed(TaskFailure::Unclaimed));
+}
+
+#[test]
+fn the_late_run_of_a_program_is_not_judged_and_makes_its_task_a_retried_one() {
+    let mut bench = Bench::of_version(9, 2);
+    bench.array(1, 0);
+    let first = *bench.jobs.keys().next().unwrap();
+    bench.cut_off(1);
+    (0..50).for_each(|_| bench.pass(SECOND));
+    let second = *bench.jobs.keys().next_back().unwrap();
+    bench.reconnect(1);
+    for (worker, copy) in [(1, first), (2, second)] {
+        let outcome = CopyOutcome::Answered(TaskAnswer::Bytes(vec![worker as u8].into()));
+        bench.apply(Event::Result { worker: Identity(worker), copy, outcome });
+    }
+    assert!(matches!(bench.stage(0), TaskStage::Validated(_)));
+    assert_eq!([1, 2].map(|worker| bench.hub.book().standing(Identity(worker)).invalid), [0, 0]);
+    let record = crate::hub::state::export::task_record(&bench.hub, TaskId(0)).unwrap();
+    assert_eq!((record.is_retried, record.is_replicated), (true, false));
+}
+
+#[test]
+fn the_reason_of_a_failure_tells_restarts_from_crashes() {
+    let reason = |shutdowns: u32, crashes: u32| {
+        let mut bench = Bench::of_version(9, 1);
+        bench.array(1, 0);
+        for nth in 0..shutdowns + crashes {
+            if nth < shutdowns {
+                bench.apply(Event::shutdown(Identity(1), 0));
+            }
+            bench.boot(1);
+            (0..5).for_each(|_| bench.pass(SECOND));
+        }
+        bench.hub.task(TaskId(0)).unwrap().history.error.as_deref().map(String::from)
+    };
+    assert_eq!(reason(5, 3), None);
+    assert_eq!(
+        reason(5, 4).unwrap(),
+        "it was interrupted in 9 attempts, with 5 orderly restarts of its workers"
+    );
+    assert_eq!(reason(0, 4).unwrap(), "its workers have crashed or were lost in 4 attempts");
 }

@@ -249,6 +249,12 @@ fn a_task_whose_plan_expires_may_go_to_its_planned_worker() {
     assert_eq!([3, 4].map(overlooked), [Some((TaskId(6), Identity(4))), None]);
 }
 
+fn pages(hub: &Hub) -> Vec<bytes::Bytes> {
+    let page = |place: &[u8]| hub.page(place, || hub.rest(&()));
+    let all = std::iter::successors(Some(page(&[])), |last| last.next.as_deref().map(page));
+    all.map(|page| page.bytes).collect()
+}
+
 /// The hub, after it was saved page by page and loaded again.
 pub(super) fn paged(hub: &Hub) -> Hub {
     let (mut loader, mut place) = (HubLoader::with_policies_of(hub.rules()), Vec::new());
@@ -280,6 +286,39 @@ proptest! {
         given_once(&bench.outputs)?;
         prop_assert!(bench.stages.values().all(|stage| stage.is_final()));
         prop_assert_eq!(bench.stages.len() as u64, bench.hub.state().next_task);
+    }
+
+    /// The other machines have this property in `scenarios/tests/experiments/checkpoints.rs`.
+    #[test]
+    fn a_loaded_copy_keeps_equal_pages_across_switches_of_the_decisions(
+        (parameters, validation) in parameters(),
+        deeds in deeds(),
+        switches in prop::collection::vec((any::<prop::sample::Index>(), 0..=super::rules::DECISIONS), 1..4),
+        first in 0..=super::rules::DECISIONS,
+    ) {
+        let logged = |decisions| {
+            let mut rules = Arc::unwrap_or_clone(rules(&parameters, validation));
+            rules.decisions = decisions;
+            rules.event()
+        };
+        let mut bench = Bench::new(&parameters, validation);
+        bench.apply_unseen(logged(first));
+        let mut copies = Vec::new();
+        for (nth, deed) in deeds.iter().enumerate() {
+            copies.push(paged(&bench.hub));
+            let switch = switches.iter().find(|(at, _)| at.index(deeds.len()) == nth);
+            let event = switch.map_or_else(|| bench.event(*deed), |(_, decisions)| logged(*decisions));
+            // A copy that was sent ahead is assigned twice.
+            let known = std::mem::take(&mut bench.jobs);
+            let outputs = bench.apply_unseen(event);
+            bench.jobs.extend(known);
+            let (at, entry) = bench.log.last().expect("it was just applied");
+            for (cut, copy) in copies.iter_mut().enumerate() {
+                prop_assert_eq!(&copy.apply(*at, entry), &outputs, "the copy from before deed {}", cut);
+            }
+        }
+        let differing = copies.iter().position(|copy| pages(copy) != pages(&bench.hub));
+        prop_assert_eq!(differing, None);
     }
 
     #[test]

@@ -1,0 +1,66 @@
+//! Workers that stop in order. Their runs have ended for certain, and their tasks have not made them crash.
+
+use crate::hub::state::State;
+use crate::hub::{CopyId, Event, Output, TaskId, Transition};
+use crate::trust::Identity;
+
+/// A task gets a further attempt for each of this many orderly stops. One that restarts its own worker must end, too.
+pub(in crate::hub) const SHUTDOWNS_MAX: u32 = 100;
+/// No copy has this number.
+const MARK: CopyId = CopyId(u64::MAX);
+
+impl Event {
+    /// The life of a worker that has drawn `begun` ends in order. [`Event`] is frozen, so this is a report of no real copies.
+    pub(crate) fn shutdown(worker: Identity, begun: u64) -> Self {
+        Self::Dropped { worker, copies: vec![MARK, CopyId(begun)] }
+    }
+
+    /// Undoes [`shutdown`](Self::shutdown).
+    pub(crate) fn stopped_life(&self) -> Option<(Identity, u64)> {
+        let Self::Dropped { worker, copies } = self else { return None };
+        if let [MARK, CopyId(begun)] = copies[..] { Some((*worker, begun)) } else { None }
+    }
+}
+
+impl State {
+    /// The attempts that a task has gained by orderly stops.
+    pub(super) fn attempts_for_shutdowns(&self, id: TaskId) -> u32 {
+        self.shutdowns.get(&id).map_or(0, |count| SHUTDOWNS_MAX.min(*count))
+    }
+}
+
+impl Transition<'_> {
+    /// Removes a registered or absent worker for which no run has to be awaited.
+    pub(in crate::hub) fn shut_down(&mut self, who: Identity) {
+        let state = &mut *self.state;
+        let registered = state.workers.worker(who).into_iter().flat_map(|worker| worker.copies.iter());
+        let absent = state.incidents.absences.get(&who).into_iter().flat_map(|absence| &absence.copies);
+        for assignment in registered.chain(absent).filter_map(|copy| state.copies.get(copy)) {
+            let task = state.tasks.get(&assignment.task).filter(|_| assignment.right.is_none());
+            if task.is_some_and(|task| task.stage.is_ready() && task.attempt == assignment.attempt) {
+                *state.shutdowns.entry(assignment.task).or_default() += 1;
+            }
+        }
+        self.lose(who);
+        if let Some(absence) = self.state.incidents.absences.get_mut(&who) {
+            absence.copies.clear();
+        }
+        self.end_strays_of(who);
+        self.outputs.push(Output::Unwelcome { worker: who });
+    }
+
+    /// Says why a task fails whose workers have lost it too often.
+    pub(super) fn explain_losses(&mut self, id: TaskId) {
+        let state = &mut *self.state;
+        let losses = state.free_attempts(id) - state.unstarted_attempts(id) + 1;
+        let reason = match state.shutdowns.get(&id) {
+            Some(count) => format!(
+                "it was interrupted in {losses} attempts, with {count} orderly restarts of its workers"
+            ),
+            None => format!("its workers have crashed or were lost in {losses} attempts"),
+        };
+        if let Some(task) = state.tasks.get_mut(&id) {
+            task.history.fail(&reason);
+        }
+    }
+}

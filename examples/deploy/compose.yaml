@@ -18,7 +18,7 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   volumes: ["./cluster:/cluster"]
-  stop_grace_period: 15s
+  stop_grace_period: 30s
   restart: on-failure
 
 services:

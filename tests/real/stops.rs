@@ -120,6 +120,22 @@ fn a_cleanup_that_died_with_its_node_is_made_up_once_as_it_was_recorded() {
     assert!(files(&fixture, "farm/n1/data/programs/cleanups", "").is_empty());
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn a_cleanup_that_gets_the_signal_just_before_its_node_is_made_up() {
+    let signalled_once =
+        "[ -e FOLDER/held/signalled ] || { touch FOLDER/held/signalled; kill $$; }; echo cleaned";
+    let farm = FARM.replace("nodes = 3", "nodes = 2") + &PROGRAM.replace("echo cleaned", signalled_once);
+    let mut fixture = up("stops-early-signal", "farm", &farm);
+    workers(&Client::of(&fixture, 0, TOKEN), 1);
+    fixture.write("open", "");
+    Client::of(&fixture, 0, TOKEN).done(SUBMIT);
+    within("the signal", || fixture.path("held/signalled").exists().then_some(()));
+    fixture.stop(1);
+    fixture.restart(1);
+    assert!(events(&fixture).starts_with("began, ended, cleaned up 7"), "{}", events(&fixture));
+}
+
 #[test]
 fn a_retirement_ends_the_runs_of_its_machine_first() {
     let cloud = "nodes = 5\nvoters = [0, 1, 2]\n[service.access]\n[service.tasks]\nreplicas = 3\nheartbeat = '200ms'\n";

@@ -133,11 +133,13 @@ pub struct ProgramHooks<P: Subject> {
     pub life: LifeHooks,
 }
 
+type Recover = fn(&Path, Duration, &dyn Fn(&str));
+
 /// The part of [`ProgramHooks`] without the protocol's types.
 #[derive(Clone, Copy, Debug)]
 pub struct LifeHooks {
-    /// Finishes what the last life has left, before the protocol starts. It gets the longest `grace` of the list.
-    pub recover: fn(&Path, Duration),
+    /// Finishes what the last life has left, before the protocol starts. It gets the longest `grace` of the list, and the log.
+    pub recover: Recover,
     /// Ends the runs, and awaits their cleanups. No run begins afterwards.
     pub drain: fn(Site, PathBuf) -> Pin<Box<dyn Future<Output = ()> + Send>>,
 }

@@ -496,7 +496,7 @@ async fn start(
     if let Some(hooks) = hooks {
         // This late, because a start that fails must not forget how the last life has ended. No peer waits for this node yet.
         let grace = plan.programs.as_ref().map(|programs| programs.list.longest_grace());
-        (hooks.recover)(&folder_of_runs(plan), grace.unwrap_or_default());
+        (hooks.recover)(&folder_of_runs(plan), grace.unwrap_or_default(), &|line| log.info(line));
     }
     let Connections { link, lanes, acceptor, api_for_members, bulk_runtime } =
         Connections::start(plan, &data, listener, versions.1, log)?;

@@ -187,7 +187,7 @@ impl Search {
         let dice = &mut Dice::new(&keys, NodeId(1), Life(0), 0);
         let variant = |nth: u32| {
             let one_in = target.case.strategy.one_varied_in;
-            let varied = if nth % one_in == 0 { target.varied(&target.case, dice) } else { None };
+            let varied = if nth.is_multiple_of(one_in) { target.varied(&target.case, dice) } else { None };
             let case = varied.unwrap_or_else(|| target.case.clone());
             let dice = &mut Dice::new(&keys, NodeId(7), Life(0), nth.into());
             let upgraded = if nth % ONE_UPGRADE_IN == 1 { target.with_upgrade(&case, dice) } else { None };

@@ -5,16 +5,21 @@
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 
 use seedbed_contract::Duration;
 use seedbed_real::__private::{CLEANUPS, is_asked_to_stop};
 use seedbed_runtime::__private::{create_folder, note_background_error, replace_file};
 use serde::{Deserialize, Serialize};
 
+use super::LOOK;
 use super::folders::make_private;
 use super::guardian::CleanupGuardian;
 use super::process::{Ending, Place};
 use super::template::CommandLine;
+
+/// A service manager that signals all processes of a node may reach a cleanup this long before the node.
+const SIGNAL_DELAY: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// The content of a record, as JSON. An empty record is that of a cleanup that has run.
 #[derive(Deserialize, Serialize)]
@@ -97,7 +102,7 @@ impl Pending {
         let status = self.guardian.run(self.grace.into());
         // The signal that stops the node may have cut the command short. The next life repeats it then.
         let is_cut_short = status.is_some() && fs::metadata(&self.record).is_ok_and(|found| found.len() > 0);
-        if !(is_cut_short && is_asked_to_stop()) {
+        if !(is_cut_short && is_stop_following()) {
             let _ = fs::remove_file(&self.record);
         }
         match status {
@@ -106,4 +111,13 @@ impl Pending {
             None => Some(Ending::OutOfTime(self.grace)),
         }
     }
+}
+
+/// Whether the node gets a signal to stop within [`SIGNAL_DELAY`].
+fn is_stop_following() -> bool {
+    let end = Instant::now() + SIGNAL_DELAY;
+    while !is_asked_to_stop() && Instant::now() < end {
+        std::thread::sleep(LOOK);
+    }
+    is_asked_to_stop()
 }

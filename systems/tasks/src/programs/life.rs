@@ -95,13 +95,14 @@ pub(super) fn recall(parameters: &mut Parameters, root: &Path) {
 }
 
 /// Kills what is left of earlier runs, and makes up for their cleanups. The hub takes a registration as proof that they are over.
-pub(super) fn recover(root: &Path, listed_grace: seedbed_contract::Duration) {
+pub(super) fn recover(root: &Path, listed_grace: seedbed_contract::Duration, log: &dyn Fn(&str)) {
     let _ = fs::remove_file(root.join(STOPPED));
     let earlier: Vec<_> = fs::read_dir(root.join(WORK)).into_iter().flatten().flatten().collect();
     let grace = Cleanup::due(root).iter().map(|(_, cleanup)| cleanup.grace).max();
     if earlier.is_empty() && grace.is_none() {
         return;
     }
+    log("the node starts after it has cleaned up after its earlier runs");
     let lock = match File::create(root.join(LOCK)) {
         Ok(lock) => lock,
         Err(error) => return note_background_error(format!("cannot clean up after earlier runs: {error}")),

@@ -72,6 +72,12 @@ def discarded(run: Run) -> float:
     return _count(run, unheard - _buried(run))
 
 
+def overruled(run: Run) -> float:
+    """Acknowledged writes and deletions that lose to a write which was acknowledged before they began."""
+    made = _acknowledged(run)
+    return int((made.write.isin(_overruled(run).keys()) & (made.acknowledged_ns >= run.warmup_ns)).sum())
+
+
 def conflicts(run: Run) -> float:
     """Distinct merges of two states of a document of which neither covers the other.
 
@@ -481,11 +487,54 @@ def _superseded(run: Run) -> set[str]:
     return {it.write for it in _meetings(run) if not all(_covers(_seen_by(run, it, winner), it.write) for winner in _winners(it))}
 
 
+def _is_within(path: str, above: str) -> bool:
+    return f"{path}/".startswith(f"{above}/")
+
+
+def _lost_paths(write: Any, missed: list[Any]) -> list[tuple[str, str]]:
+    """The paths that a write loses to earlier ones that it has not seen, each with the winner."""
+    latest = max(missed, key=lambda it: (it.epoch, it.write))
+    paths = json.loads(write.paths)
+    if latest.epoch > write.epoch or (write.kind == "delete" and write.epoch == NO_EPOCH):
+        return [] if write.kind == latest.kind == "delete" else [(paths[0] if paths else "", latest.write)]
+    # A null for a field that the replica does not show writes nothing.
+    unwritten = [own for own in json.loads(_registers(write)) if max(_holders(write.stamps, json.dumps([own]))) < write.write]
+    rivals = [(theirs, it.write) for it in missed if it.epoch == write.epoch for theirs in json.loads(_registers(it))]
+    return [
+        (max(own, theirs, key=len), winner)
+        for theirs, winner in rivals
+        for own in paths
+        if (_is_within(theirs, own) and (winner > write.write or own in unwritten))
+        or (_is_within(own, theirs) and winner > write.write)
+    ]
+
+
+@lru_cache(1)
+def _overruled(run: Run) -> dict[str, list[tuple[str, str]]]:
+    made = _acknowledged(run)
+    arrivals = made.drop(columns="node").merge(run["arrivals"], on="write", suffixes=("", "_there"))
+    awaited = defaultdict(list)
+    for it in _rows(arrivals):
+        awaited[it.node, it.collection, it.document].append(it)
+    lost = {}
+    for write in _rows(made):
+        earlier = (it for it in awaited[write.node, write.collection, write.document] if it.acknowledged_ns < write.began_ns)
+        missed = [it for it in earlier if not it.order_there <= write.order and not _covers(write.seen, it.write)]
+        if missed and (paths := _lost_paths(write, missed)):
+            lost[write.write] = paths
+    return lost
+
+
 class _Write(NamedTuple):
     """A write that a read should have."""
 
     stamp: str
     paths: str = "[]"
+    # False for one that a client has only read.
+    is_acknowledged: bool = False
+    is_deletion: bool = False
+    # In a session, the client's earlier writes. Only a loss to those counts there.
+    earlier: str | None = None
 
 
 class _Reading(NamedTuple):
@@ -495,8 +544,21 @@ class _Reading(NamedTuple):
     # The writes that any tombstone had merged by the time of the answer.
     deleted: str
     overwrites: bool
+    # The latest epoch of those tombstones.
+    deleted_epoch: str
+    overruled: dict[str, list[tuple[str, str]]]
+
+    def shows_winner(self, write: _Write) -> bool:
+        """Whether a write was overruled, and nothing has replaced its winner since."""
+        lost = self.overruled.get(write.stamp, []) if write.is_acknowledged else []
+        lost = [(path, winner) for path, winner in lost if write.earlier is None or _covers(write.earlier, winner)]
+        if self.shown is None:
+            return not write.is_deletion and any(NO_EPOCH < self.deleted_epoch <= winner for _, winner in lost)
+        return any(max(_holders(self.shown.stamps, json.dumps([path]))) <= winner for path, winner in lost)
 
     def lacks(self, write: _Write) -> bool:
+        if self.shows_winner(write):
+            return True
         is_deleted = _covers(self.deleted, write.stamp)
         if self.shown is None:
             return not is_deleted
@@ -523,7 +585,13 @@ def _reading(run: Run, answer: Any) -> _Reading:
     """Of a row of `reads` or `answers`."""
     states = [it for it in _histories(run)[answer.collection, answer.document] if it.order < answer.order]
     shown = next((it for it in states if it.version == answer.version), None)
-    return _Reading(shown, " ".join(it.seen for it in states if it.state == "deleted"), _overwrites(run))
+    deleted = [it for it in states if it.state == "deleted"]
+    epoch = max((it.epoch for it in deleted), default=NO_EPOCH)
+    return _Reading(shown, " ".join(it.seen for it in deleted), _overwrites(run), epoch, _overruled(run))
+
+
+def _as_acknowledged(row: Any) -> _Write:
+    return _Write(row.write, _registers(row), is_acknowledged=True, is_deletion=row.kind == "delete")
 
 
 @lru_cache(1)
@@ -531,7 +599,7 @@ def _ages(run: Run) -> list[float | None]:
     """For each read of a single document, its age if it is stale."""
     made = defaultdict(list)
     for it in _rows(_acknowledged(run).sort_values("acknowledged_ns")):
-        made[it.collection, it.document].append((it.acknowledged_ns, _Write(it.write, _registers(it))))
+        made[it.collection, it.document].append((it.acknowledged_ns, _as_acknowledged(it)))
     ages = []
     for read in _rows(_measured(run, "reads").dropna(subset="began_ns")):
         reading = _reading(run, read)
@@ -559,14 +627,15 @@ def _session_reads(run: Run) -> list[_SessionRead]:
     """The reads of the workloads in which some client asks more than once."""
     requests = run["requests"][["request", "workload", "client", "began_ns"]]
     closed = requests[requests.workload.isin(requests.workload[requests.duplicated(["workload", "client"])])]
-    paths = {it.write: _registers(it) for it in _rows(_acknowledged(run))}
+    made = {it.write: _as_acknowledged(it) for it in _rows(_acknowledged(run))}
     written: dict[Any, set[_Write]] = defaultdict(set)
     read: dict[Any, set[_Write]] = defaultdict(set)
     reads = []
     for it in _rows(run["answers"].merge(closed).sort_values("order")):
         session = (it.workload, it.client, it.collection, it.document)
         if it.kind == "write":
-            written[session].add(_Write(it.write, paths.get(it.write, "[]")))
+            earlier = " ".join(own.stamp for own in written[session])
+            written[session].add(made.get(it.write, _Write(it.write))._replace(earlier=earlier))
             continue
         reading = _reading(run, it)
         if it.began_ns >= run.warmup_ns:

@@ -151,3 +151,12 @@ fn recorded_hubs_that_compare_their_checkpoints_do_the_same_again() {
         assert!(told.code == 0 && told.out.contains(part), "{part}: {told:?}");
     }
 }
+
+#[cfg(feature = "real")]
+#[test]
+fn recorded_replicas_merge_by_the_rules_of_their_release() {
+    let told = with("7af6e75", "documents").seedbed(["replay", "documents"]);
+    for part in ["identical 139/139", "identical 99/99", "identical 96/96", "266 matched"] {
+        assert!(told.code == 0 && told.out.contains(part), "{part}: {told:?}");
+    }
+}

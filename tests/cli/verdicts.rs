@@ -132,3 +132,54 @@ fn retries_hide_no_stale_read_and_raise_no_false_alarm() {
     run(&fixture, "sound", &[&retries[..], &["--set", "params.flaw=none"]].concat());
     assert_eq!(verdict(&fixture, "sound", "linearizable", "unnamed").get("held"), "4");
 }
+
+/// The writer's disk is replaced. The only other copy is in the memory of a node that crashes before it syncs.
+const DESTROYED: &str = r#"
+protocol = "documents"
+params = { every = "150ms", patience = "300ms", method = "riblt", push = 1 }
+run = { duration = "3.5s", heal = "40s", seeds = 1, dice = "staggered" }
+cluster.nodes = 4
+network.latency = "9ms"
+fault = [
+    { kind = "restore", target = "2", at = "1.9s", lasts = "400ms" },
+    { kind = "disk-stall", target = "0", at = "2.2s", lasts = "300ms" },
+    { kind = "crash", target = "0", at = "2.4s", lasts = "20ms" },
+]
+check = [{ check = "nothing-acknowledged-is-lost" }]
+
+[[command]]
+at = "2.2s"
+to = 2
+what = '{"PutDocument":{"collection":"documents","document":"{\"f0\":1}","expected":null,"id":[0,0,0,0,0,0,112,0,128,0,0,0,0,0,0,0]}}'
+"#;
+
+#[test]
+fn a_write_that_no_disk_has_left_is_destroyed_and_not_lost() {
+    let fixture = Fixture::new("destroyed");
+    let told = run(fixture.write("a.toml", DESTROYED), "out", &[]);
+    assert_eq!(told.code, 0, "{told:?}");
+    let runs = fixture.table("out/runs.csv");
+    assert_eq!([runs[0].get("destroyed"), runs[0].get("lost")], ["1", "0"]);
+}
+
+#[test]
+fn only_writes_without_a_majority_are_overruled() {
+    let scenario = r#"
+        protocol = "documents"
+        run = { duration = "20s", heal = "5s", seeds = 1 }
+        cluster.nodes = 3
+        network.latency = { distribution = "exponential", mean = "10ms" }
+        workload = { kind = "closed", clients = 1, think = "1ms", stop = "20s" }
+        sweep = [{ key = "workload.command.write_copies", values = [1, 2] }]
+    "#;
+    let command = "command = { documents = 1, fields = 1, puts = 0.35, updates = 0.0, deletes = 0.15, read_copies = 3 }";
+    let fixture = Fixture::new("overruled");
+    let told =
+        run(fixture.write("a.toml", scenario.replace("stop =", &format!("{command}, stop ="))), "out", &[]);
+    assert_eq!(told.code, 0, "{told:?}");
+    let runs = fixture.table("out/runs.csv");
+    // Each read asks all replicas, so only an overruled write can make it stale.
+    for metric in ["overruled", "stale_reads", "missed_own_writes"] {
+        assert!(runs[0].get(metric) != "0" && runs[1].get(metric) == "0", "{metric}");
+    }
+}

@@ -444,6 +444,15 @@ fn a_quorum_read_has_the_writes_of_others_or_fails() {
     let get =
         |fixture: &Fixture, copies: &str| docs(fixture, 0, &["get", "people", "anna", "--copies", copies]);
     assert_eq!(done(get(&fixture, "3")), "{\"_id\":\"anna\",\"age\":37,\"city\":\"Bonn\"}\n");
+    // A condition does not fail for what only this replica still shows.
+    done(docs(&fixture, 0, &["put", "people", "ben", "{}", "--copies", "3"]));
+    done(docs(&fixture, 1, &["delete", "people", "ben"]));
+    let url = format!("http://{}/api/v1/collections/people/documents/ben?copies=3", fixture.api(0).unwrap());
+    let create = agent().put(url).header("Authorization", format!("Bearer {}", fixture.token()));
+    assert_eq!(
+        create.header("If-None-Match", "*").content_type("application/json").send("{}").unwrap().status(),
+        201
+    );
     let too_many = get(&fixture, "4");
     assert!(too_many.code == Some(2) && too_many.err.contains("has 3 replicas"), "{too_many:?}");
 

@@ -293,7 +293,7 @@ impl Fixture {
     }
 
     #[track_caller]
-    fn await_readiness(&self, node: u32, path: &str, expected: &str) {
+    pub(crate) fn await_readiness(&self, node: u32, path: &str, expected: &str) {
         within_showing(&format!("{expected:?} from {path} of n{node}"), || {
             let answer = self.any_answer(node, path, REQUEST_LIMIT);
             if answer.contains(expected) { Ok(()) } else { Err(answer) }

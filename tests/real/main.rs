@@ -9,6 +9,7 @@ mod documents;
 mod elections;
 mod files;
 mod fixture;
+mod founders;
 mod hub_mishaps;
 mod hubs;
 mod join;

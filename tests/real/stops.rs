@@ -124,7 +124,7 @@ fn a_cleanup_that_died_with_its_node_is_made_up_once_as_it_was_recorded() {
 #[test]
 fn a_cleanup_that_gets_the_signal_just_before_its_node_is_made_up() {
     let signalled_once =
-        "[ -e FOLDER/held/signalled ] || { touch FOLDER/held/signalled; kill $$; }; echo cleaned";
+        "if [ ! -e FOLDER/held/signalled ]; then touch FOLDER/held/signalled; kill $$; fi; echo cleaned";
     let farm = FARM.replace("nodes = 3", "nodes = 2") + &PROGRAM.replace("echo cleaned", signalled_once);
     let mut fixture = up("stops-early-signal", "farm", &farm);
     workers(&Client::of(&fixture, 0, TOKEN), 1);
@@ -133,7 +133,7 @@ fn a_cleanup_that_gets_the_signal_just_before_its_node_is_made_up() {
     within("the signal", || fixture.path("held/signalled").exists().then_some(()));
     fixture.stop(1);
     fixture.restart(1);
-    assert!(events(&fixture).starts_with("began, ended, cleaned up 7"), "{}", events(&fixture));
+    within("the cleanup", || events(&fixture).starts_with("began, ended, cleaned up 7").then_some(()));
 }
 
 #[test]

@@ -109,6 +109,18 @@ pub struct Declarations<P: Protocol> {
     /// Whether a reason of the probe for not judging `linearizable` also excuses a violation of it.
     #[doc(hidden)]
     pub may_excuse_history: bool,
+    /// What a deployed node should log. It asks several times a second, and logs the lines that were not there the last time.
+    #[doc(hidden)]
+    pub log_lines: Option<fn(&P) -> Vec<LogLine>>,
+}
+
+/// A line for the log of a deployed node.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct LogLine {
+    /// A sentence, without a full stop.
+    pub text: String,
+    /// Otherwise, it is information.
+    pub is_warning: bool,
 }
 
 impl<P: Protocol> Default for Declarations<P> {
@@ -138,6 +150,7 @@ impl<P: Protocol> Default for Declarations<P> {
             splittable: Vec::new,
             oldest_simulated_version: |_| P::VERSION,
             may_excuse_history: false,
+            log_lines: None,
         }
     }
 }

@@ -120,7 +120,7 @@ pub mod __private {
     pub use seedbed_settings::__private::*;
 
     pub use crate::cached_condition::{CachedCondition, Scan, Summary};
-    pub use crate::declarations::{Base, IsQuorum, VoteIn, all_checks};
+    pub use crate::declarations::{Base, IsQuorum, LogLine, VoteIn, all_checks};
     pub use crate::footprint::{AdjustFootprint, Footprint};
     pub use crate::hardware::{
         Bandwidths, FitToHardware, Fitting, Hardware, JobDemands, ModelRemarks, NodeClass, NodeHardware,

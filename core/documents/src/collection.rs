@@ -273,9 +273,8 @@ impl From<Schema> for StoredSchema {
 
 /// The state of a collection that replicas exchange, without its documents.
 ///
-/// A collection lives in *epochs*. A deletion starts the next epoch, and discards everything that belongs to
-/// an earlier one, even if it was written concurrently. Replicas that create the collection in the same epoch
-/// create the same one; the latest schema wins.
+/// A collection lives in *epochs*. A deletion starts the next epoch, and discards the creations and the documents with earlier
+/// stamps, even concurrent ones. All later creations create the same collection; the latest schema wins.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct CollectionState {
     /// The stamp of the deletion that started this epoch; zero in the first epoch.
@@ -287,6 +286,15 @@ pub struct CollectionState {
 impl CollectionState {
     /// Merges another replica's state into this one. Returns whether this one changed.
     pub fn join(&mut self, other: &Self) -> bool {
+        let epoch = self.epoch.max(other.epoch);
+        let latest = self.created.as_ref().max(other.created.as_ref());
+        let created = latest.filter(|(stamp, _)| *stamp > epoch || epoch == Stamp::ZERO).cloned();
+        let joined = Self { epoch, created };
+        std::mem::replace(self, joined) != *self
+    }
+
+    /// The join of version 5 of the protocol, in which a deletion also discards the later creations that had not seen it.
+    pub(crate) fn join_as_before(&mut self, other: &Self) -> bool {
         let changed = (other.epoch, &other.created) > (self.epoch, &self.created);
         if changed {
             self.clone_from(other);

@@ -6,8 +6,8 @@ use seedbed_contract::policy::{Decision, EndHooks, Key, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::settings::{Problem, Span};
 use seedbed_contract::{
-    Answer, Check, Declarations, Dice, FaultKind, Gauge, Metric, NodeId, Place, Subject, Time, Turn,
-    UnusedKey, View, WorkloadKeys,
+    Answer, Check, Declarations, Dice, FaultKind, Gauge, Metric, NodeId, Place, Protocol, Subject, Time,
+    Turn, UnusedKey, View, WorkloadKeys,
 };
 
 use crate::Refusal;
@@ -141,6 +141,9 @@ impl Subject for Replica {
                 must_agree: true,
             })
         };
+        declarations.log_lines = Some(Self::log_lines);
+        // Replicas of still earlier versions differ only in what scenarios do not do.
+        declarations.oldest_simulated_version = |_| Self::VERSION - 1;
         declarations.request_kinds = REQUEST_KINDS;
         declarations.footprint = |replica: &Self, whole| Some(replica.adjust_footprint(whole));
         declarations
@@ -206,7 +209,9 @@ impl Subject for Replica {
             ("documents", (entries - tombstones).to_string()),
             ("tombstones", tombstones.to_string()),
         ];
-        facts.into_iter().chain(self.unreported_refusals().map(|text| ("trouble", text))).collect()
+        let troubles: Vec<String> = self.unreported_refusals().into_iter().chain(self.held_back()).collect();
+        let sentences = [("trouble", troubles.join("; ")), ("warning", self.warnings().join("; "))];
+        facts.into_iter().chain(sentences.into_iter().filter(|(_, text)| !text.is_empty())).collect()
     }
 
     fn unready(&self) -> Option<String> {

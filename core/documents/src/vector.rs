@@ -16,6 +16,10 @@ use super::{Stamp, Writer};
 #[serde(try_from = "Vec<(Writer, u64)>")]
 pub struct VersionVector<const LIVES: usize = LIVES_LISTED>(Entries);
 
+/// A version vector that never shortens itself. The entry for unlisted lives also covers lives that were lost with a disk, so only
+/// a replica that has all its earlier lives may [add it](VersionVector::shorten).
+pub(super) type ExactVector = VersionVector<{ usize::MAX }>;
+
 /// Most documents have one or two writers.
 type Entries = SmallVec<[(Writer, u64); 2]>;
 
@@ -88,6 +92,25 @@ impl<const LIVES: usize> VersionVector<LIVES> {
         if self.lives(stamp.writer) > LIVES || stamp.writer.is_unlisted() {
             self.0 = listed(std::mem::take(&mut self.0), LIVES);
         }
+    }
+
+    /// Converts the vector to one that lists another number of lives.
+    pub(super) fn listing<const N: usize>(self) -> VersionVector<N> {
+        VersionVector(if N >= LIVES { self.0 } else { listed(self.0, N) })
+    }
+
+    /// Lists no more than [`LIVES_LISTED`] lives of one replica.
+    pub(super) fn shorten(&mut self, node: NodeId) {
+        let writer = Writer::unlisted(node);
+        if self.lives(writer) > LIVES_LISTED {
+            let short: VersionVector = self.clone().listing();
+            self.add(Stamp { time: short.listed_time(writer), writer });
+        }
+    }
+
+    /// Whether some replica has an entry for unlisted lives.
+    pub(super) fn has_unlisted(&self) -> bool {
+        self.0.iter().any(|(writer, _)| writer.is_unlisted())
     }
 
     /// The number of entries of a writer's replica.

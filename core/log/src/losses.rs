@@ -46,6 +46,8 @@ struct Loss {
     is_disturbed: bool,
     /// Whether a majority of the disks has been empty since.
     is_among_empty: bool,
+    /// Whether all voters have lost their data at once. Then no first log is left, and clients have lost their writes.
+    is_total: bool,
     /// Whether the node has taken part without having heard of a log.
     is_founder: bool,
     /// When it began to take part.
@@ -129,7 +131,9 @@ impl Losses {
         for other in (0..view.nodes()).map(NodeId).filter(|other| view.lost_data(*other)) {
             let Some(disk) = self.disks.get_mut(other.0 as usize) else { continue };
             let mut before = std::mem::take(disk);
+            let mut is_total = self.members.electorate().ids().iter().all(|voter| view.lost_data(*voter));
             if let Some(earlier) = self.lagging.get(&other) {
+                is_total |= earlier.is_total;
                 before = Durable {
                     last: before.last.max(earlier.before.last),
                     term: before.term.max(earlier.before.term),
@@ -141,6 +145,7 @@ impl Losses {
                 is_old_copy,
                 is_disturbed: false,
                 is_among_empty: false,
+                is_total,
                 is_founder: false,
                 back_at: None,
             };
@@ -180,7 +185,7 @@ impl Losses {
             // The probe may not know yet of the entries that a leader has stored.
             let had_log = self.disks.iter().chain([&loss.before]).any(|disk| disk.term > 0);
             self.has_second_founding |=
-                had_log && loss.is_founder && loss.is_among_empty && !loss.is_old_copy;
+                had_log && loss.is_founder && loss.is_among_empty && !loss.is_old_copy && !loss.is_total;
             loss.back_at.get_or_insert(now);
         }
     }

@@ -71,9 +71,9 @@ pub enum Error {
     #[cfg(feature = "documents")]
     #[error(transparent)]
     Refused(#[from] crate::Refusal),
-    /// Too few replicas have confirmed a write in time. The write stays, and the others get it later.
+    /// Too few replicas have confirmed a write in time. It is not undone, and may still take effect.
     #[cfg(feature = "documents")]
-    #[error("the write is on the disks of {confirmed} replicas, not of {wanted}: the others get it later")]
+    #[error("only {confirmed} replicas have confirmed the write, not {wanted}: it may still take effect")]
     #[non_exhaustive]
     FewerCopies {
         /// The number of replicas that are known to have it.

@@ -17,6 +17,10 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
 
 use super::Operations;
+use seedbed_contract::__private::LogLine;
+use seedbed_contract::Protocol;
+use seedbed_runtime::host::Handle;
+
 use super::format::DataFormat;
 use super::log::Log;
 use super::refusals::Refusals;
@@ -57,6 +61,18 @@ pub(super) async fn log_readiness(mut unready: watch::Receiver<Option<String>>, 
             None => log.info("ready again"),
         }
         told = why;
+    }
+}
+
+/// Logs each line of a protocol when it appears.
+pub(super) async fn log_lines<P: Protocol>(handle: Handle<P>, lines_of: fn(&P) -> Vec<LogLine>, log: Log) {
+    let mut told = Vec::new();
+    while let Some(lines) = handle.inspect(lines_of).await {
+        for LogLine { text, is_warning } in lines.iter().filter(|line| !told.contains(*line)) {
+            if *is_warning { log.warn(text) } else { log.info(text) }
+        }
+        told = lines;
+        tokio::time::sleep(SUMMARY_EVERY).await;
     }
 }
 

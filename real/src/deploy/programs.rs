@@ -134,6 +134,7 @@ pub struct ProgramHooks<P: Subject> {
 }
 
 type Recover = fn(&Path, Duration, &dyn Fn(&str));
+type Drain = fn(Site, PathBuf) -> Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// The part of [`ProgramHooks`] without the protocol's types.
 #[derive(Clone, Copy, Debug)]
@@ -141,7 +142,7 @@ pub struct LifeHooks {
     /// Finishes what the last life has left, before the protocol starts. It gets the longest `grace` of the list, and the log.
     pub recover: Recover,
     /// Ends the runs, and awaits their cleanups. No run begins afterwards.
-    pub drain: fn(Site, PathBuf) -> Pin<Box<dyn Future<Output = ()> + Send>>,
+    pub drain: Drain,
 }
 
 /// The folder for the runs of a node.

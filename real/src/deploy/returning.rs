@@ -7,14 +7,17 @@
 //! | :-- | :-- | :-- |
 //! | was restored, or has lost a store | the node recovers | the node needs `--alone` |
 //! | is an old copy that was put back by hand | the node stops, and keeps its data | the node cannot know |
+//!
+//! Outside a cloud, such a node is a *founder*. It starts at once, and has a copy of its roster beside its key.
 
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use seedbed_contract::NodeId;
-use seedbed_runtime::identity::{AcceptedConnection, PeerAcceptor, RosterService};
+use seedbed_runtime::__private::open_founder;
+use seedbed_runtime::identity::{AcceptedConnection, PeerAcceptor, RosterService, SecretKey};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -30,6 +33,9 @@ use super::{HomeError, NodePlan, ServeError, StoredService, mark_store_restored}
 const LONG_WAIT: Duration = Duration::from_secs(10);
 /// How long a node listens for members that it does not know, if it can start without them.
 const SHORT_WAIT: Duration = Duration::from_secs(2);
+
+/// How long after its restore a founder lets the members tell it of revocations.
+const RECENT_RESTORE: Duration = Duration::from_secs(30 * 86_400);
 
 /// A file in the data of a node that casts doubt on them, until a start has resolved it.
 #[derive(Clone, Copy, Debug)]
@@ -80,6 +86,28 @@ fn data_of(plan: &NodePlan) -> PathBuf {
 
 fn system(error: impl ToString) -> ServeError {
     ServeError::System(error.to_string())
+}
+
+/// Whether the node is the only voter of a cluster that is not a cloud.
+pub(super) fn is_founder(plan: &NodePlan) -> bool {
+    !plan.is_cloud() && voters(&plan.file) == [*plan.file.node]
+}
+
+pub(super) fn open_own_roster(
+    plan: &NodePlan,
+    key: SecretKey,
+    data: &Path,
+) -> Result<RosterService, ServeError> {
+    let (node, file) = (plan.identity(key), data.join("roster.json"));
+    if !is_founder(plan) {
+        return Ok(RosterService::open(node, &file)?);
+    }
+    // The store refuses a damaged mark later.
+    let restore = super::restored::read(data).ok().flatten();
+    let age =
+        restore.map(|restore| (UNIX_EPOCH + Duration::from_micros(restore.id)).elapsed().unwrap_or_default());
+    let copy = plan.path(&format!("{}.roster", plan.file.key));
+    Ok(open_founder(node, &file, &copy, age.is_some_and(|age| age < RECENT_RESTORE))?)
 }
 
 /// Decides whether the node may start, before it opens or creates any store.

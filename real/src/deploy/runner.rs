@@ -19,7 +19,7 @@ use seedbed_runtime::store::OpenedStore;
 use seedbed_runtime::store::log::{Log as StoreLog, Options};
 use seedbed_runtime::store::pack::{self, Pack};
 
-use super::background::{Revoked, follow, log_damage, log_readiness, members_of, upgrade};
+use super::background::{Revoked, follow, log_damage, log_lines, log_readiness, members_of, upgrade};
 use super::format::DataFormat;
 use super::log::Log;
 use super::policies::AgreedPolicies;
@@ -63,6 +63,7 @@ struct Foundation {
     observer: Observer,
     recorder: Option<Recorder>,
     version: u16,
+    log: Log,
 }
 
 /// A protocol with its store.
@@ -100,10 +101,14 @@ impl Runner {
         let agreed = AgreedPolicies::of(&policies, &P::decisions());
         let warning = (P::declarations().warning_for_operator)(&config);
         let begin = move |foundation| {
-            let Foundation { me, members, limits, link, opened, observer, recorder, version } = foundation;
+            let Foundation { me, members, limits, link, opened, observer, recorder, version, log } =
+                foundation;
             let setup = Setup::new(me, Arc::new(config));
             let setup = Setup { members: Some(members), limits, services, version, ..setup };
             let handle = host::start_with_policies(setup, &policies, link, opened, (observer, recorder));
+            if let Some(lines) = P::declarations().log_lines {
+                tokio::spawn(log_lines(handle.clone(), lines, log));
+            }
             (handle.life().clone(), typed_api(handle, resources))
         };
         Self {
@@ -254,6 +259,7 @@ impl Opened {
             opened: store,
             observer: observer.of_service(name.clone(), is_first),
             version: format.agreed,
+            log: log.clone(),
         };
         let (life, api) = match &name {
             Some(name) if !has_short_steps => on_own_thread(name, begin, foundation)

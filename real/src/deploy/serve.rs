@@ -446,7 +446,7 @@ impl Connections {
             membership(roster_service.clone(), Arc::clone(&api_for_members), refusals.clone(), log.clone());
         let tls = tls.with_others(others);
         let (lanes, acceptor) = (Lanes::default(), tls.acceptor());
-        if plan.is_cloud() {
+        if plan.is_cloud() || returning::is_founder(plan) {
             acceptor.accept_introductions();
         }
         let events = LinkLog::new(log.clone(), lanes.clone(), roster_service.clone(), refusals);
@@ -608,7 +608,7 @@ pub(super) fn roster_service(
     let members = plan.members();
     let mine = members.iter().find(|member| member.node.0 == *plan.file.node);
     let is_mine = mine.is_some_and(|mine| mine.keys.iter().any(|validity| validity.key == key.public()));
-    let roster_service = RosterService::open(plan.identity(key.clone()), &data.join("roster.json"))?;
+    let roster_service = returning::open_own_roster(plan, key.clone(), data)?;
     if plan.is_cloud() {
         roster_service.trust_every_member();
         roster_service.follow_addresses(AddressBook::open(data)?);

@@ -64,8 +64,9 @@ fn a_read_is_stale_while_the_push_of_another_replica_is_on_its_way() {
         cluster.nodes = 3
         run = { duration = "20s", warmup = "2s" }
         network.latency = "45ms"
-        disk.sync = "0ms"
-        params = { push = 2, linger = "5ms", every = "24h", preload = 4 }
+        # Otherwise, a put can lose to an acknowledged one of the same millisecond, and is then missed for longer.
+        disk.sync = "1ms"
+        params = { push = 2, linger = "6ms", every = "24h", preload = 4 }
         workload = [
             { kind = "poisson", every = "50ms", command = { documents = 4, puts = 1.0, updates = 0.0 } },
             { kind = "poisson", every = "20ms", command = { documents = 4, puts = 0.0, updates = 0.0 } },

@@ -2,6 +2,8 @@
 //!
 //! There is no network and no protocol here, so a case is cheap. The test itself carries each state from one store to another,
 //! and therefore knows which writes each store has.
+//!
+//! No write here outlives a deletion of its collection that it has not seen. `histories/` has those.
 
 use std::collections::BTreeMap;
 
@@ -213,6 +215,9 @@ impl Cluster {
     }
 
     fn write(&mut self, at: usize, key: Key, operation: &Operation) -> TestCaseResult {
+        if self.misses_deletion(at) {
+            return Ok(());
+        }
         let subject = Subject::Document(self.epoch(at), key);
         let has_collection = self.schema(at).is_some();
         let history = self.documents.entry(subject).or_insert_with(|| History::new(key, self.deletes));
@@ -241,6 +246,9 @@ impl Cluster {
     }
 
     fn create_collection(&mut self, at: usize) -> TestCaseResult {
+        if self.misses_deletion(at) {
+            return Ok(());
+        }
         // A field that nobody writes tells the schemas of the replicas apart.
         let common = schema(self.deletes);
         let fields = common.fields().map(|(path, kind)| (path.clone(), kind));
@@ -258,8 +266,12 @@ impl Cluster {
     }
 
     fn delete_collection(&mut self, at: usize) -> TestCaseResult {
+        let latest = self.replicas.iter().map(|replica| replica.store.clock()).max().unwrap();
         let Replica { ref mut store, wall, .. } = self.replicas[at];
         let stamp = store.next_stamp(wall);
+        if stamp.time <= latest.time {
+            return Ok(());
+        }
         let result = store.delete_collection(COLLECTION, wall);
         prop_assert_eq!(result.is_ok(), self.schema(at).is_some());
         let Ok(record) = result else { return Ok(()) };
@@ -402,6 +414,10 @@ impl Cluster {
             }
         }
         Ok(self.situations)
+    }
+
+    fn misses_deletion(&self, at: usize) -> bool {
+        (0..REPLICAS).any(|other| self.epoch(other) > self.epoch(at))
     }
 
     fn epoch(&self, at: usize) -> Epoch {

@@ -8,8 +8,10 @@ use seedbed_contract::NodeId;
 use crate::host::LifeHandle;
 use crate::link::{Peers, ServiceVersions};
 
-/// Between two looks at the versions of the members.
-const LOOK: Duration = Duration::from_millis(500);
+/// Between two looks at the versions of the members. It is short, because a new cluster follows the oldest rules until then.
+const LOOK: Duration = Duration::from_millis(20);
+/// The pause after a version could not be stored.
+const RETRY: Duration = Duration::from_millis(500);
 
 /// Raises the version that the node uses as soon as all members read a later one, up to `newest`. `keep` stores the version
 /// before that, because a node that has gone ahead cannot go back. Returns when the node uses the newest version.
@@ -32,6 +34,8 @@ pub async fn agree<F: Future<Output = bool>>(
             agreed = common;
             peers.require(protocol, agreed);
             life.speak(agreed);
+        } else if common > agreed {
+            tokio::time::sleep(RETRY).await;
         }
     }
 }

@@ -45,6 +45,7 @@ pub mod __private {
     pub use crate::identity::member_link::{
         refused_as_duplicate, start_member_link, until_refused_as_duplicate,
     };
+    pub use crate::identity::roster_service::open_founder;
     pub use crate::link::excuse::{Excuse, MemberEvents};
     pub use crate::open_files::{raise_file_limit, require_open_files};
     pub use crate::recording::bound::{bounded_recorder, has_removed_lives, is_cut_short};

@@ -7,6 +7,7 @@
 //! replaced.
 //!
 //! Since version 4 of the protocol, a leaf may be an object, and the time of the latest collected removal follows, if there is one.
+//! Since version 6, the exact vectors follow that time if they list more lives than the vectors in front.
 
 use std::borrow::Cow;
 
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::super::pointer::MARK;
+use super::super::vector::{ExactVector, LIVES_LISTED};
 use super::super::{Stamp, VersionVector, Writer};
 use super::name::is_name;
 use super::register::{Content, Register, merge};
@@ -26,9 +28,9 @@ pub(super) struct Parts<'a> {
     /// the deletion.
     pub(super) epoch: Stamp,
     /// All writes that the state has merged, even if later ones replaced them.
-    pub(super) seen: VersionVector,
+    pub(super) seen: ExactVector,
     /// If updates win: the writes that deletions have seen.
-    pub(super) deleted: VersionVector,
+    pub(super) deleted: ExactVector,
     pub(super) registers: Vec<Register<'a>>,
     /// The time of the latest removal whose register was dropped in this epoch; 0 if there is none.
     pub(super) collected: u64,
@@ -110,7 +112,7 @@ impl Head {
         Some(Self { epoch: epoch.stamp(&stamps)?, seen_beyond, deleted, stamps, has_root })
     }
 
-    /// See [`Parts::seen`].
+    /// [`Parts::seen`], with only the latest lives of each replica listed.
     pub(super) fn seen(&self) -> VersionVector {
         let stamps = self.stamps.iter().map(|&(writer, time)| Stamp { time, writer });
         let mut seen = implied(self.epoch, &self.deleted, stamps);
@@ -146,11 +148,20 @@ impl<'a> Parts<'a> {
     /// Decodes a state that this module has encoded.
     pub(super) fn decode(bytes: &'a [u8]) -> Option<Self> {
         let (layout, rest) = postcard::take_from_bytes::<Layout<'a>>(bytes).ok()?;
-        let collected = if rest.is_empty() { 0 } else { postcard::from_bytes(rest).ok()? };
+        let (collected, rest) =
+            if rest.is_empty() { (0, rest) } else { postcard::take_from_bytes(rest).ok()? };
         let stamp = |(writer, time)| Stamp { time, writer };
         let epoch = layout.epoch.stamp(&layout.stamps)?;
-        let mut seen = implied(epoch, &layout.deleted, layout.stamps.iter().copied().map(stamp));
-        seen.join(&layout.seen_beyond);
+        let stamps = layout.stamps.iter().copied().map(stamp);
+        let (seen, deleted) = if rest.is_empty() {
+            let mut seen = implied(epoch, &layout.deleted, stamps);
+            seen.join(&layout.seen_beyond);
+            (seen.listing(), layout.deleted.listing())
+        } else {
+            let (mut seen, deleted): (ExactVector, ExactVector) = postcard::from_bytes(rest).ok()?;
+            seen.join(&implied(epoch, &deleted, stamps));
+            (seen, deleted)
+        };
         let mut registers = Vec::with_capacity(layout.registers.len());
         for (path, nth, slot) in layout.registers {
             let stamp = layout.stamps.get(nth as usize).copied().map(stamp)?;
@@ -165,16 +176,20 @@ impl<'a> Parts<'a> {
             };
             registers.push(Register { path: Cow::Borrowed(path), stamp, content });
         }
-        Some(Self { epoch, seen, deleted: layout.deleted, registers, collected })
+        Some(Self { epoch, seen, deleted, registers, collected })
     }
 
     /// The only valid encoding of the state.
     pub(super) fn encode(&self) -> Vec<u8> {
         let stamps = self.stamps();
-        let mut implied = implied(self.epoch, &self.deleted, stamps.iter().copied());
-        let seen_beyond = self.seen.iter().filter(|stamp| !implied.covers(*stamp)).collect();
-        implied.join(&self.seen);
-        debug_assert_eq!(implied, self.seen, "a state has seen all that it holds");
+        let [seen, deleted]: [VersionVector; 2] = [&self.seen, &self.deleted].map(|it| it.clone().listing());
+        let implied = implied(self.epoch, &deleted, stamps.iter().copied());
+        let seen_beyond = seen.iter().filter(|stamp| !implied.covers(*stamp)).collect();
+        debug_assert!(seen.includes(&implied), "a state has seen all that it holds");
+        let is_short = |exact: &ExactVector, short: &VersionVector| {
+            exact.len() <= LIVES_LISTED || exact.iter().eq(short.iter())
+        };
+        let are_short = is_short(&self.seen, &seen) && is_short(&self.deleted, &deleted);
         let registers = self.registers.iter().map(|register| {
             let nth = stamps.binary_search(&register.stamp).unwrap_or_default();
             (&*register.path, nth as u32, Slot::from(&register.content))
@@ -182,7 +197,7 @@ impl<'a> Parts<'a> {
         let layout = Layout {
             epoch: Epoch::of(self.epoch, &stamps),
             seen_beyond,
-            deleted: self.deleted.clone(),
+            deleted,
             registers: registers.collect(),
             stamps: stamps.iter().map(|stamp| (stamp.writer, stamp.time)).collect(),
         };
@@ -190,7 +205,9 @@ impl<'a> Parts<'a> {
         let room = 64 + self.registers.iter().map(register).sum::<usize>();
         // Writing to memory fails only if there is none left.
         let bytes = postcard::to_extend(&layout, Vec::with_capacity(room)).unwrap_or_default();
-        if self.collected == 0 {
+        if !are_short {
+            postcard::to_extend(&(self.collected, &self.seen, &self.deleted), bytes).unwrap_or_default()
+        } else if self.collected == 0 {
             bytes
         } else {
             postcard::to_extend(&self.collected, bytes).unwrap_or_default()
@@ -225,7 +242,7 @@ impl<'a> Parts<'a> {
             && registers.all(|register| register.path.starts_with(MARK))
             && self.registers.iter().all(is_sound)
             && self.registers.is_sorted_by(|one, next| one.place(next).is_lt())
-            && merge((self.registers.clone(), &self.seen), (Vec::new(), &VersionVector::default()))
+            && merge((self.registers.clone(), &self.seen), (Vec::new(), &ExactVector::default()))
                 == self.registers
             && self.seen.includes(&self.deleted)
             && self.collected <= self.seen.latest().time
@@ -262,8 +279,12 @@ impl<'a> From<&'a Content<'_>> for Slot<'a> {
 }
 
 /// The writes that must have been seen, given the other parts.
-fn implied(epoch: Stamp, deleted: &VersionVector, stamps: impl Iterator<Item = Stamp>) -> VersionVector {
-    let mut implied: VersionVector = stamps.chain([epoch]).collect();
+fn implied<const LIVES: usize>(
+    epoch: Stamp,
+    deleted: &VersionVector<LIVES>,
+    stamps: impl Iterator<Item = Stamp>,
+) -> VersionVector<LIVES> {
+    let mut implied: VersionVector<LIVES> = stamps.chain([epoch]).collect();
     implied.join(deleted);
     implied
 }

@@ -20,8 +20,12 @@
 //!
 //! If updates win over deletions, there is only one epoch. A deletion records the writes that it has seen.
 //! The document exists as long as it holds a write that no deletion has seen.
+//!
+//! `epochs.rs` has the states of both kinds in one collection, and those that outlive the deletion of their collection.
 
+mod correction;
 mod encoding;
+mod epochs;
 mod fixed;
 mod name;
 mod patch;
@@ -41,6 +45,7 @@ use self::encoding::{Head, Parts};
 use self::patch::Write;
 use self::register::{Content, Register, merge};
 use super::pointer::is_within;
+use super::vector::ExactVector;
 use super::{Deletes, DocumentId, Limits, Pointer, Refusal, Schema, Stamp, VersionVector};
 
 /// The state of a document, alive or deleted, in canonical form: equal states have equal bytes.
@@ -64,6 +69,15 @@ pub struct WriteContext<'s> {
     pub has_past: bool,
 }
 
+/// What a write needs beyond its [`WriteContext`], which is frozen.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Rules<'s> {
+    /// Whether they are those of version 5 of the protocol.
+    pub(crate) are_earlier: bool,
+    /// The schema that a concurrent creation of the collection has replaced.
+    pub(crate) replaced: Option<&'s Schema>,
+}
+
 impl DocumentState {
     /// Creates a document, or replaces the content of an existing one as a whole.
     ///
@@ -76,7 +90,7 @@ impl DocumentState {
         if !parts.is_alive() && (writing.schema.deletes() == Deletes::Win || parts.epoch != Stamp::ZERO) {
             parts.begin(writing.stamp);
         }
-        let mut write = writing.over(&[], true);
+        let mut write = writing.over(&[], true, Rules::default());
         write.writes.push(Register::new("", writing.stamp, Content::Object));
         write.members(&mut String::new(), 0..0, text)?;
         let writes = write.writes;
@@ -84,7 +98,7 @@ impl DocumentState {
             return Err(Refusal::BadId);
         }
         // The root's new stamp covers all earlier registers.
-        let nothing = VersionVector::default();
+        let nothing = ExactVector::default();
         parts.registers = merge((parts.registers, &nothing), (writes, &nothing));
         parts.finish(writing)
     }
@@ -94,7 +108,7 @@ impl DocumentState {
     /// # Errors
     /// If the document is deleted, or if the patch is not an object, exceeds a limit, or does not fit the schema.
     pub fn patch(&self, patch: &Json, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
-        self.collect_and_patch(0, patch, writing)
+        self.collect_and_patch(0, patch, writing, Rules::default())
     }
 
     /// Like [`patch`](Self::patch), but first drops the fields that were removed up to the time `settled`.
@@ -103,6 +117,7 @@ impl DocumentState {
         settled: u64,
         patch: &Json,
         writing: &WriteContext<'_>,
+        rules: Rules<'_>,
     ) -> Result<Self, Refusal> {
         let text = check_text(patch, writing.limits)?;
         let mut parts = self.parts();
@@ -110,12 +125,12 @@ impl DocumentState {
             return Err(Refusal::NoSuchDocument);
         }
         parts.collect_removals(settled);
-        let mut write = writing.over(&parts.registers, false);
+        let mut write = writing.over(&parts.registers, false, rules);
         write.members(&mut String::new(), 0..parts.registers.len(), text)?;
         let Write { writes, dropped, .. } = write;
         let kept = parts.registers.into_iter().enumerate().filter(|(nth, _)| !dropped.contains(nth));
         let kept = kept.map(|(_, register)| register).collect();
-        let nothing = VersionVector::default();
+        let nothing = ExactVector::default();
         parts.registers = merge((kept, &nothing), (writes, &nothing));
         parts.finish(writing)
     }
@@ -125,16 +140,29 @@ impl DocumentState {
     /// # Errors
     /// If it is already deleted.
     pub fn delete(&self, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
-        self.delete_as_of(writing.stamp, writing)
+        self.delete_under(Rules::default(), writing)
+    }
+
+    /// The same under these rules.
+    pub(crate) fn delete_under(&self, rules: Rules<'_>, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+        // A life with an epoch also absorbs the writes of states without one. Those must not keep it alive.
+        let has_epoch = !rules.are_earlier && self.epoch() != Stamp::ZERO;
+        let begins_epoch = has_epoch || writing.schema.deletes() == Deletes::Win;
+        self.delete_as_of(begins_epoch.then_some(writing.stamp), writing)
     }
 
     /// Deletes a document that has come back with an old copy of a disk, after its tombstone was removed.
     ///
     /// A client may have created the document anew since its deletion, on a replica that this one has not heard yet. So the
-    /// tombstone must end this epoch and no later one: its own epoch follows directly.
-    pub(super) fn delete_again(&self, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+    /// tombstone must end this epoch and no later one: its own epoch follows directly. A life without an epoch gets a tombstone
+    /// without one.
+    pub(super) fn delete_again(&self, rules: Rules<'_>, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+        let begins_epoch = match rules.are_earlier {
+            true => writing.schema.deletes() == Deletes::Win,
+            false => self.epoch() != Stamp::ZERO,
+        };
         let next_epoch = Stamp { time: self.epoch().time.saturating_add(1), ..writing.stamp };
-        self.delete_as_of(next_epoch.min(writing.stamp), writing)
+        self.delete_as_of(begins_epoch.then(|| next_epoch.min(writing.stamp)), writing)
     }
 
     /// What the put that has made this state would have made with another stamp. `None` if the state has further writes.
@@ -142,16 +170,16 @@ impl DocumentState {
         encoding::restamp(&self.0, stamp).map(|bytes| Self(bytes.into()))
     }
 
-    /// Deletes the document. If deletions win, the tombstone begins the epoch with the stamp `epoch`.
-    fn delete_as_of(&self, epoch: Stamp, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+    /// Deletes the document. The tombstone begins this epoch. Without one, it yields to updates.
+    fn delete_as_of(&self, epoch: Option<Stamp>, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
         let mut parts = self.parts();
         if !parts.is_alive() {
             return Err(Refusal::NoSuchDocument);
         }
-        parts.seen.add(writing.stamp);
-        match writing.schema.deletes() {
-            Deletes::YieldToUpdates => parts.deleted = parts.seen.clone(),
-            Deletes::Win => {
+        parts.see(writing);
+        match epoch {
+            None => parts.deleted = parts.seen.clone(),
+            Some(epoch) => {
                 let name = parts.name().filter(|_| writing.id.is_of_name());
                 let name = name.map(|name| Register { stamp: writing.stamp, ..name.clone() });
                 parts.begin(epoch);
@@ -168,7 +196,12 @@ impl DocumentState {
         let Some(head) = Head::decode(&self.0).filter(|head| head.epoch == Stamp::ZERO) else {
             return Vec::new();
         };
-        head.seen().iter().filter(|write| !head.deleted.covers(*write)).collect()
+        let seen = head.seen();
+        if seen.has_unlisted() {
+            let Parts { seen, deleted, .. } = self.parts();
+            return seen.iter().filter(|write| !deleted.covers(*write)).collect();
+        }
+        seen.iter().filter(|write| !head.deleted.covers(*write)).collect()
     }
 
     /// Records that a deletion has seen these writes of the state, so that they do not keep the document alive.
@@ -187,6 +220,16 @@ impl DocumentState {
         let changed = joined != *self;
         *self = joined;
         changed
+    }
+
+    /// The state with short version vectors, which are the only ones in version 5 of the protocol.
+    pub(crate) fn shortened(self) -> Self {
+        if !self.seen().has_unlisted() {
+            return self;
+        }
+        let parts = self.parts();
+        let [seen, deleted]: [VersionVector; 2] = [parts.seen, parts.deleted].map(ExactVector::listing);
+        Parts { seen: seen.listing(), deleted: deleted.listing(), ..parts }.state()
     }
 
     /// Checks that a merged state can be sent to other replicas.
@@ -239,7 +282,12 @@ impl DocumentState {
     #[must_use]
     pub fn is_alive(&self) -> bool {
         Head::decode(&self.0).is_some_and(|head| {
-            head.has_root && (head.deleted.is_empty() || !is_deleted(&head.deleted, &head.seen()))
+            if !head.has_root || head.deleted.is_empty() {
+                return head.has_root;
+            }
+            // The vectors in the head may claim lives that the exact ones lack.
+            let seen = head.seen();
+            if seen.has_unlisted() { self.parts().is_alive() } else { !head.deleted.includes(&seen) }
         })
     }
 
@@ -315,11 +363,7 @@ impl DocumentState {
     /// The latest write of a value at a path or above it.
     #[must_use]
     pub fn written_last(&self, path: &Pointer) -> Stamp {
-        let parts = self.parts();
-        let registers = parts.registers.iter();
-        let above =
-            registers.filter(|register| register.is_value() && is_within(path.path(), &register.path));
-        above.map(|register| register.stamp).max().unwrap_or_default()
+        self.parts().written_last(path.path())
     }
 
     /// Whether the state holds this write, or a later one that replaced it. `epoch` is the document's epoch
@@ -348,11 +392,12 @@ impl DocumentState {
 }
 
 impl<'s> WriteContext<'s> {
-    fn over<'a>(&self, before: &'s [Register<'a>], null_is_value: bool) -> Write<'a, 's> {
+    fn over<'a>(&self, before: &'s [Register<'a>], null_is_value: bool, rules: Rules<'s>) -> Write<'a, 's> {
         let &Self { id, schema, limits, stamp, has_past } = self;
         Write {
             id,
             schema,
+            rules,
             limits,
             stamp,
             has_past,
@@ -378,14 +423,15 @@ fn check_text<'j>(body: &'j Json, limits: &Limits) -> Result<&'j str, Refusal> {
     }
 }
 
-fn is_deleted(deleted: &VersionVector, seen: &VersionVector) -> bool {
-    !deleted.is_empty() && deleted.includes(seen)
-}
-
 impl<'a> Parts<'a> {
     fn put_at(&self) -> Stamp {
         let root = self.registers.iter().find(|register| register.path.is_empty());
         root.map(|register| register.stamp).unwrap_or_default()
+    }
+
+    fn written_last(&self, path: &str) -> Stamp {
+        let above = self.registers.iter().filter(|it| it.is_value() && is_within(path, &it.path));
+        above.map(|register| register.stamp).max().unwrap_or_default()
     }
 
     fn holds(&self, schema: &Schema, epoch: Stamp, path: &Pointer, stamp: Stamp) -> bool {
@@ -404,15 +450,12 @@ impl<'a> Parts<'a> {
 
     fn is_alive(&self) -> bool {
         self.registers.first().is_some_and(|root| root.path.is_empty())
-            && !is_deleted(&self.deleted, &self.seen)
+            && (self.deleted.is_empty() || !self.deleted.includes(&self.seen))
     }
 
     fn join(mut one: Self, mut other: Self) -> Self {
         let mut seen = one.seen.clone();
         seen.join(&other.seen);
-        let first_epoch = one.epoch;
-        one.adopt_epochs(other.epoch);
-        other.adopt_epochs(first_epoch);
         if one.epoch != other.epoch {
             return Self { seen, ..if one.epoch > other.epoch { one } else { other } };
         }
@@ -425,22 +468,11 @@ impl<'a> Parts<'a> {
         Self { epoch: one.epoch, seen, deleted, registers, collected }
     }
 
-    /// Prepares this state to meet one of the epoch `other`.
-    ///
-    /// Only one of them has an epoch if two creations of the collection have disagreed on deletions. The state without one then gets
-    /// the epoch that it would have if deletions won. Otherwise, the tombstone of an earlier life would end it.
-    fn adopt_epochs(&mut self, other: Stamp) {
-        if self.epoch != Stamp::ZERO || other == Stamp::ZERO {
-            return;
-        }
-        if self.is_alive() {
-            self.epoch = self.put_at();
-        } else if self.put_at() >= other && self.seen.covers(other) {
-            // Any other deletion knew nothing of that life, and must not end it.
-            let deletion = self.seen.latest();
-            let name = self.name().map(|name| Register { stamp: deletion, ..name.clone() });
-            self.begin(deletion);
-            self.registers.extend(name);
+    /// Adds a write to the seen ones.
+    fn see(&mut self, writing: &WriteContext<'_>) {
+        self.seen.add(writing.stamp);
+        if writing.has_past {
+            self.seen.shorten(writing.stamp.writer.node());
         }
     }
 
@@ -454,7 +486,7 @@ impl<'a> Parts<'a> {
     /// The state after a write, if it is within the limits.
     fn finish(mut self, writing: &WriteContext<'_>) -> Result<DocumentState, Refusal> {
         let Limits { document_bytes, fields: fields_max, state_bytes, .. } = *writing.limits;
-        self.seen.add(writing.stamp);
+        self.see(writing);
         let fields = self.registers.len().saturating_sub(1) as u64;
         if fields > u64::from(fields_max) {
             return Err(Refusal::TooManyFields { fields, fields_max });

@@ -3,6 +3,9 @@
 //! A scalar, an array or an atomic object becomes the value of its path. An object that replaces another value becomes an empty
 //! object there, and its members follow below. A null in a patch removes the field. Fields of the schema have
 //! their own operations.
+//!
+//! A concurrent creation of the collection can replace the schema. An operation such as `$add` must not destroy a value then. So
+//! it follows what the field holds, and it continues from a plain number or array.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -14,12 +17,13 @@ use super::super::pointer::{MARK, is_within};
 use super::super::text::{elements, members, string};
 use super::super::{DocumentId, FieldKind, Limits, Pointer, Refusal, Schema, Stamp};
 use super::register::{Content, Register};
-use super::{fixed, name, render};
+use super::{Rules, fixed, name, render};
 
 /// A write in progress.
 pub(super) struct Write<'a, 's> {
     pub(super) id: DocumentId,
     pub(super) schema: &'s Schema,
+    pub(super) rules: Rules<'s>,
     pub(super) limits: &'s Limits,
     pub(super) stamp: Stamp,
     /// Whether the replica has all writes of its earlier lives.
@@ -34,7 +38,7 @@ pub(super) struct Write<'a, 's> {
     pub(super) dropped: OrderedSet<usize>,
 }
 
-impl<'a> Write<'a, '_> {
+impl<'a, 's> Write<'a, 's> {
     /// Writes the members of `object` into the object at `path`. `at` is the range of its registers in
     /// `before`.
     pub(super) fn members(
@@ -73,7 +77,7 @@ impl<'a> Write<'a, '_> {
 
     fn field(&mut self, path: &mut String, at: Range<usize>, text: &'a str) -> Result<(), Refusal> {
         let takes_away = text == "null" && !self.null_is_value;
-        match self.schema.kind(path) {
+        match self.kind(path, &at, text) {
             _ if takes_away => self.remove(path, at),
             Some(FieldKind::Counter) => return self.counter(path, at, text),
             Some(FieldKind::Set) => return self.set(path, at, text),
@@ -84,6 +88,54 @@ impl<'a> Write<'a, '_> {
             None => self.put(path, Content::Leaf(Cow::Borrowed(text))),
         }
         Ok(())
+    }
+
+    /// The kind of a field, for a write of this text.
+    fn kind(&self, path: &str, at: &Range<usize>, text: &str) -> Option<FieldKind> {
+        let declared = self.schema.kind(path);
+        if !self.continues_value(text) {
+            return declared;
+        }
+        let own = self.before[at.clone()].iter().take_while(|register| register.path.len() == path.len());
+        match own.last().map(|register| &register.content) {
+            Some(Content::Contribution(_)) => Some(FieldKind::Counter),
+            Some(Content::Set | Content::Element(_)) => Some(FieldKind::Set),
+            _ => {
+                declared.or_else(|| self.rules.replaced?.kind(path).filter(|it| *it != FieldKind::MultiValue))
+            }
+        }
+    }
+
+    /// Whether the text is an operation of a patch, which must not destroy the value of its field.
+    fn continues_value(&self, text: &str) -> bool {
+        text.starts_with("{\"$")
+            && !self.rules.are_earlier
+            && !self.null_is_value
+            && operations(text, ["$add", "$remove"]).is_some()
+    }
+
+    /// The plain value from which an operation continues, if the field has one. The error is a value of another type.
+    fn plain_start(&self, at: &Range<usize>, kind: FieldKind) -> Result<Option<&'s str>, ()> {
+        let fits = |content: &Content<'_>| match kind {
+            FieldKind::Counter => matches!(content, Content::Contribution(_)),
+            _ => matches!(content, Content::Set | Content::Element(_)),
+        };
+        let visible = self.before[at.clone()].iter().filter(|register| register.is_visible());
+        if self.rules.are_earlier
+            || self.null_is_value
+            || visible.clone().any(|register| fits(&register.content))
+        {
+            return Ok(None);
+        }
+        match visible.map(|register| &register.content).collect::<Vec<_>>()[..] {
+            [] => Ok(None),
+            [Content::Leaf(plain)] if plain == "null" => Ok(None),
+            [Content::Leaf(plain)] if kind == FieldKind::Counter && fixed::read(plain).is_some() => {
+                Ok(Some(plain))
+            }
+            [Content::Leaf(plain)] if kind == FieldKind::Set && plain.starts_with('[') => Ok(Some(plain)),
+            _ => Err(()),
+        }
     }
 
     fn object(&mut self, path: &mut String, at: Range<usize>, text: &'a str) -> Result<(), Refusal> {
@@ -145,12 +197,20 @@ impl<'a> Write<'a, '_> {
         let wrong = || Refusal::WrongKind { path: Pointer::from_path(path), kind: FieldKind::Counter };
         let overflow = || Refusal::CounterOverflow(Pointer::from_path(path));
         let own = &self.before[at.clone()];
+        let plain = self.plain_start(&at, FieldKind::Counter);
         let difference = if text.starts_with('{') {
+            plain.map_err(|()| wrong())?;
             operations(text, ["$add"]).and_then(|[number]| fixed::read(number?)).map(i128::from)
         } else {
-            fixed::read(text).map(|number| i128::from(number) - render::sum(own))
+            let shown =
+                plain.ok().flatten().and_then(fixed::read).map_or_else(|| render::sum(own), i128::from);
+            fixed::read(text).map(|number| i128::from(number) - shown)
         };
         let mut sum = difference.ok_or_else(wrong)?;
+        // The number stays in its register. As a contribution, it would count once for each replica that continues from it.
+        if matches!(plain, Ok(Some(_))) {
+            self.put(path, Content::Set);
+        }
         let writer = self.stamp.writer;
         for (nth, register) in at.zip(own) {
             let Content::Contribution(earlier) = register.content else { continue };
@@ -170,9 +230,9 @@ impl<'a> Write<'a, '_> {
     /// `$remove` change single elements.
     fn set(&mut self, path: &str, at: Range<usize>, text: &'a str) -> Result<(), Refusal> {
         let wrong = || Refusal::WrongKind { path: Pointer::from_path(path), kind: FieldKind::Set };
-        let mut added: OrderedSet<&'a str>;
+        let mut added: OrderedSet<Cow<'a, str>>;
         if text.starts_with('[') {
-            added = elements(text).collect();
+            added = elements(text).map(Cow::Borrowed).collect();
             self.drop_dots(
                 at.clone(),
                 |content| matches!(content, Content::Element(text) if !added.contains(&**text)),
@@ -187,20 +247,22 @@ impl<'a> Write<'a, '_> {
             if [add, remove].iter().flatten().any(|list| !list.starts_with('[')) {
                 return Err(wrong());
             }
-            added = add.map(elements).into_iter().flatten().collect();
+            added = add.map(elements).into_iter().flatten().map(Cow::Borrowed).collect();
+            let plain = self.plain_start(&at, FieldKind::Set).map_err(|()| wrong())?;
+            added.extend(plain.map(elements).into_iter().flatten().map(|text| Cow::Owned(text.to_owned())));
             let removed: OrderedSet<&str> = remove.map(elements).into_iter().flatten().collect();
             // An element that is added again gets a new dot, so that it stays even if the old dot is removed
             // concurrently.
             self.drop_dots(at.clone(), |content| {
                 matches!(content, Content::Element(text) if removed.contains(&**text) || added.contains(&**text))
             });
-            added.retain(|text| !removed.contains(text));
+            added.retain(|text| !removed.contains(&**text));
         }
         if !self.before[at].iter().any(|register| register.content == Content::Set) {
             self.put(path, Content::Set);
         }
         for text in added {
-            self.put(path, Content::Element(Cow::Borrowed(text)));
+            self.put(path, Content::Element(text));
         }
         Ok(())
     }

@@ -8,8 +8,9 @@
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
+use super::super::Stamp;
 use super::super::pointer::is_within;
-use super::super::{Stamp, VersionVector};
+use super::super::vector::ExactVector;
 
 /// A path in a document, with the content that was last written there, and its stamp.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -28,7 +29,7 @@ pub(super) enum Content<'a> {
     Object,
     /// A scalar, or an array or an atomic object as a whole.
     Leaf(Cow<'a, str>),
-    /// Marks a set, which may be empty.
+    /// Marks a set, which may be empty. Beside contributions, it says that the counter begins at the plain number of its path.
     Set,
     /// The sum that one replica added to a counter, in millionths.
     Contribution(i64),
@@ -125,8 +126,8 @@ impl Content<'_> {
 /// Merges the registers of two states. At each place, the later one stays. A dot that only one state holds is
 /// removed if the other state has seen it.
 pub(super) fn merge<'a>(
-    (ones, one_seen): (Vec<Register<'a>>, &VersionVector),
-    (others, other_seen): (Vec<Register<'a>>, &VersionVector),
+    (ones, one_seen): (Vec<Register<'a>>, &ExactVector),
+    (others, other_seen): (Vec<Register<'a>>, &ExactVector),
 ) -> Vec<Register<'a>> {
     let mut merged = Vec::with_capacity(ones.len().max(others.len()));
     let (mut ones, mut others) = (ones.into_iter().peekable(), others.into_iter().peekable());

@@ -135,8 +135,10 @@ fn push_id(out: &mut String, first: usize, id: Option<DocumentId>) {
 
 /// The value of a counter, in millionths.
 pub(super) fn sum(own: &[Register<'_>]) -> i128 {
-    let contributions = own.iter().map(|register| match register.content {
-        Content::Contribution(sum) => i128::from(sum),
+    let begins_at_number = own.iter().any(|register| register.content == Content::Set);
+    let contributions = own.iter().map(|register| match &register.content {
+        Content::Contribution(sum) => i128::from(*sum),
+        Content::Leaf(text) if begins_at_number => fixed::read(text).map_or(0, i128::from),
         _ => 0,
     });
     contributions.sum()

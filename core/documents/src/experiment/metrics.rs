@@ -150,6 +150,11 @@ pub(crate) fn replaceable() -> Vec<Metric> {
             "",
             "superseded writes whose document lost as a whole, because another replica created the same name",
         ),
+        Metric::total(
+            "overruled",
+            "",
+            "acknowledged writes and deletions that lose to a write which was acknowledged before they began",
+        ),
         STATE_BYTES,
         RESIDUE,
         Metric::total("inexact_sessions", "", "sessions whose method missed a difference"),
@@ -181,6 +186,7 @@ pub(crate) fn directions() -> Directions {
             "state_bytes",
             "inexact_sessions",
             "discarded",
+            "overruled",
             "superseded",
         ])
         .higher(&["converged"])

@@ -45,7 +45,7 @@ impl Replica {
                 if cx.version < ATOMIC_SINCE && schema.atomic_fields().next().is_some() {
                     return Err(Refusal::BadJson(NOT_UPGRADED.into()));
                 }
-                let record = self.store.create_collection(&collection, schema, wall)?;
+                let record = self.create_collection(&collection, schema, wall)?;
                 self.commit(record, cx);
                 Ok(Reply::Done)
             }
@@ -63,8 +63,15 @@ impl Replica {
             Command::UpdateDocument { collection, id, patch, expected } => {
                 let expected = expected.as_ref().map(|version| &version.0);
                 let settled = self.settled(&collection, cx);
-                let written =
-                    self.store.collect_and_update(settled, collection.as_str(), id, &patch, expected, wall);
+                let replaced = self.conflicts.replaced_schema(&collection);
+                let written = self.store.collect_and_update(
+                    (settled, replaced),
+                    collection.as_str(),
+                    id,
+                    &patch,
+                    expected,
+                    wall,
+                );
                 let reply = written.map(|written| self.written(written, cx));
                 // Also after a refusal, so that the next attempt finds room.
                 self.hurry_if_crowded(&collection, id, cx);
@@ -165,7 +172,7 @@ impl Replica {
         Reply::Deleted { ids, stamp }
     }
 
-    fn commit(&mut self, record: Record, cx: &mut Context<'_, Self>) {
+    pub(super) fn commit(&mut self, record: Record, cx: &mut Context<'_, Self>) {
         self.log(record, cx);
         self.compact(cx);
     }
@@ -186,7 +193,8 @@ impl Replica {
             self.write(super::Record::Version(self.db_version), cx);
         }
         let Some(change) = change else { return };
-        if matches!(change, Change::Collection { .. }) {
+        if let Change::Collection { name, state } = &change {
+            self.compare_schemas(name, state);
             self.catalogue = self.fingerprint();
         }
         // Sent after the disk, so that this replica cannot forget what others have received.

@@ -18,7 +18,7 @@ impl MergedReplicas {
     /// Reads the records of one replica, oldest first.
     #[must_use]
     pub fn of(config: &Arc<Config>, node: NodeId, records: Vec<Record>) -> Self {
-        let mut replica = Replica { is_upgraded: true, ..Replica::boot(config, node) };
+        let mut replica = Replica { is_upgraded: true, is_mended: true, ..Replica::boot(config, node) };
         replica.replay(records);
         Self(replica)
     }
@@ -46,8 +46,15 @@ impl MergedReplicas {
     fn merge_collection(&mut self, other: &Replica, name: &Name, epoch: Stamp) -> Vec<Refusal> {
         let mut refusals = Vec::new();
         if self.0.indexes.get(name).is_none_or(|index| index.epoch != epoch) {
-            // The collection was deleted after the other replica had stopped.
-            return refusals;
+            // The other replica has missed a deletion of the collection. The store takes only the documents from after that.
+            let entries = other.store.entries(name.as_str());
+            let change = |(id, state): (DocumentId, &DocumentState)| Change::Document {
+                collection: name.clone(),
+                epoch,
+                id,
+                state: state.clone(),
+            };
+            return entries.map(change).filter_map(|change| self.apply(&change).err()).collect();
         }
         let undecidable = |judge: &Replica, disk: &Replica| {
             disk.store
@@ -80,7 +87,11 @@ impl MergedReplicas {
         refusals.extend(marked.iter().filter_map(|change| self.apply(change).err()));
         for (id, state) in other.store.entries(name.as_str()) {
             if !self.0.has_returned(name, id, state) {
-                let state = self.0.with_removed_deletions(name, id, state).unwrap_or_else(|| state.clone());
+                let adjusted = self
+                    .0
+                    .reconcile_lives(name, id, state)
+                    .or_else(|| self.0.with_removed_deletions(name, id, state));
+                let state = adjusted.unwrap_or_else(|| state.clone());
                 refusals.extend(self.apply(&change(id, state)).err());
             }
         }

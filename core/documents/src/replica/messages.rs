@@ -441,7 +441,7 @@ pub enum Reply {
     Refused(Refusal),
     /// The schema of the collection.
     Schema(Schema),
-    /// Fewer replicas have answered than the client asked for. A write stays; a read has no result.
+    /// Fewer replicas have answered than the client asked for. A write may still take effect; a read has no result.
     FewerCopies {
         /// The number of replicas that are known to have the write, or that have answered the read.
         have: u32,

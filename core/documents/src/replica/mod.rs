@@ -35,8 +35,8 @@
 
 pub(crate) mod anti_entropy;
 mod clocks;
+mod collections;
 mod commands;
-mod coverage;
 mod failures;
 mod flow;
 mod footprint;
@@ -60,7 +60,7 @@ use std::sync::Arc;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::policy::{Instance, Policies};
 use seedbed_contract::{
-    CommandId, Context, Duration, Input, InputOf, Members, Never, NodeId, Protocol, Time,
+    CommandId, Context, Duration, Input, InputOf, Members, Never, NodeId, Occasion, Protocol, Time,
 };
 use serde::Serialize;
 
@@ -71,6 +71,7 @@ use self::anti_entropy::pushing::FreshWrite;
 use self::anti_entropy::review::Reviews;
 use self::anti_entropy::sessions::OpenRequest;
 use self::clocks::StampLead;
+use self::collections::Conflicts;
 use self::flow::channel::{Channel, MarkNumber};
 use self::greeting::Greeting;
 use self::quorum::copies::{Part, PendingWrite};
@@ -81,12 +82,12 @@ use self::sorted_clocks::SortedClocks;
 use self::wire::Decoded;
 use super::reconcile::{CollectionKey, Entry, EntrySet, Method, Options};
 use super::store::{self, Change, Store};
-use super::{ClockAheadError, Limits, Name, Refusal, Stamp, VersionVector, Writer};
+use super::{ClockAheadError, DocumentId, Limits, Name, Refusal, Stamp, VersionVector, Writer};
 use crate::node_set::NodeSet;
 use crate::policy::ReconcilePolicy;
 
 pub use crate::experiment::probe::ReplicaProbe;
-pub use coverage::Coverage;
+pub use anti_entropy::coverage::Coverage;
 pub use merging::MergedReplicas;
 pub use messages::{
     Command, DocumentView, Message, Notice, Record, Reply, SessionId, Timer, Version, VersionError,
@@ -101,6 +102,11 @@ const PROVED_EVERY: u64 = 8;
 const CHECKPOINT_MIN: u64 = 10_000;
 /// The first version of the protocol in which members review each other.
 const REVIEWS_SINCE: u16 = 5;
+/// The first version with the present merge, which waits until all members have it. A replica that runs it also ends borrowed
+/// horizons at once, and repairs writes of majorities as far as the members tell it what it has missed.
+const MENDED_SINCE: u16 = 6;
+/// For this long after a restore, a replica expects members that its backup does not know.
+const UNKNOWN_MEMBERS_FOR: Duration = Duration::from_secs(30 * 86_400);
 
 /// The state of a replica.
 #[derive(Clone, Debug, Serialize)]
@@ -117,8 +123,16 @@ pub struct Replica {
     /// It then acts as those releases did.
     #[serde(skip)]
     is_upgraded: bool,
+    /// The same for [`MENDED_SINCE`].
+    #[serde(skip)]
+    is_mended: bool,
     #[serde(skip)]
     reviews: Reviews,
+    #[serde(skip)]
+    conflicts: Conflicts,
+    /// The wall time of the restore that has brought back its disk.
+    #[serde(skip)]
+    restored: Option<Time>,
     /// The members that are neighbours of this replica, if the scenario has an overlay.
     #[serde(skip)]
     neighbours: Option<NodeSet>,
@@ -231,8 +245,8 @@ pub(crate) struct SyncIndex {
     /// The number of leading other members that are known to be in `met`.
     met_in_a_row: usize,
     laps: Laps,
-    /// The time of the latest removed field whose marker is gone, in the documents up to a change of the store.
-    latest_collected_field: u64,
+    /// The time of the latest removed field whose marker is gone, in the documents up to a change of the store, and its document.
+    latest_collected_field: (u64, DocumentId),
     scanned_up_to: u64,
 }
 
@@ -261,7 +275,7 @@ impl SyncIndex {
 }
 
 impl Protocol for Replica {
-    const VERSION: u16 = REVIEWS_SINCE;
+    const VERSION: u16 = MENDED_SINCE;
     const OLDEST: u16 = 3;
     type Config = Config;
     type Message = Message;
@@ -283,7 +297,10 @@ impl Protocol for Replica {
             others: NodeSet::all_others(config.nodes, me),
             are_members_told: false,
             is_upgraded: false,
+            is_mended: false,
             reviews: Reviews::default(),
+            conflicts: Conflicts::default(),
+            restored: None,
             neighbours: None,
             store: if has_own_clock { store.with_own_clock() } else { store },
             indexes: OrderedMap::new(),
@@ -333,8 +350,16 @@ impl Protocol for Replica {
         self.reconciler = policies.factory().map(|factory| Box::new(factory.instance()));
     }
 
+    /// [`Record`] is frozen. No store writes a life of an unlisted writer, so such a one carries the time of the restore.
+    fn start_record(occasion: Occasion) -> Option<Record> {
+        let lives = vec![(Writer::unlisted(NodeId(0)), occasion.restore?.version_floor)];
+        Some(Record::Store(store::Record::Lives { lives }))
+    }
+
     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
         self.is_upgraded = cx.program_version >= REVIEWS_SINCE;
+        self.is_mended = cx.program_version >= MENDED_SINCE;
+        self.store.has_earlier_rules = cx.version < MENDED_SINCE;
         match input {
             Input::Start { log } => self.start(log, cx),
             Input::Timer { timer: Timer::Save } => self.save(cx),
@@ -399,11 +424,23 @@ impl Replica {
         self.held.as_ref().map_or(0, Vec::len)
     }
 
-    fn start(&mut self, log: Vec<Record>, cx: &mut Context<'_, Self>) {
+    /// Whether it knows no members, but its backup may be older than they are. It then forgets nothing that they might need.
+    fn expects_members(&self, wall: Time) -> bool {
+        // The simulator dates a restore from the start of the run, and a machine from 1970.
+        let is_recent = |at: Time| wall.since(at.min(wall)).min(at.since(Time::ZERO)) < UNKNOWN_MEMBERS_FOR;
+        self.others.is_empty() && !self.config.parameters.alone && self.restored.is_some_and(is_recent)
+    }
+
+    fn start(&mut self, mut log: Vec<Record>, cx: &mut Context<'_, Self>) {
+        self.restored = log.last().and_then(time_of_restore).inspect(|_| drop(log.pop()));
         self.find_neighbours(cx);
         self.replay(log);
         let is_empty = self.store.collections().next().is_none();
         self.begin_first_sync(is_empty, cx.now);
+        // If the driver names members, `admit` takes this back.
+        if self.others.is_empty() && !self.expects_members(cx.wall) {
+            self.indexes.keys().for_each(|name| self.store.complete(name));
+        }
         self.begin_life(cx);
         if self.store.incarnation() == 0 {
             let incarnation = 1 + cx.dice.below(u64::from(u32::MAX)) as u32;
@@ -424,6 +461,10 @@ impl Replica {
             match record {
                 Record::Store(record) => {
                     self.note_logged(&record);
+                    if let store::Record::Changed { change: Change::Collection { name, state }, .. } = &record
+                    {
+                        self.compare_schemas(name, state);
+                    }
                     self.store.restore(&record);
                 }
                 Record::Replaced { collection, documents } => self.replace(&collection, documents),
@@ -449,9 +490,6 @@ impl Replica {
         let before = self.store.writer();
         let names: Vec<Name> = self.indexes.keys().cloned().collect();
         for name in names {
-            if self.others.is_empty() {
-                self.store.complete(&name);
-            }
             let Some(index) = self.indexes.get_mut(&name) else { continue };
             // All lives before there were numbers were one writer, which may have lost its disk in between.
             let is_whole = before != Writer::first(self.me) || index.confirmed.time(before) > 0;
@@ -495,6 +533,15 @@ impl Replica {
         self.drop_exchanges(|_, exchange, others| !others.contains(exchange.peer), cx);
         self.reviews.retain(self.others.as_slice());
         let is_first = !std::mem::replace(&mut self.are_members_told, true);
+        if self.is_mended && self.others.iter().any(|member| !before.contains(member)) {
+            // To a replica with an old disk, a member may only seem new, and have writes of its earlier lives.
+            self.store.doubt_completeness();
+            if is_first && before.is_empty() {
+                // The start knew only the configuration, which lacks the members that have joined.
+                self.begin_first_sync(self.first_sync.was_empty, cx.now);
+                self.hold_writes(cx);
+            }
+        }
         for member in self.others.to_vec() {
             if is_first || !before.contains(member) {
                 self.review(member, cx);
@@ -528,7 +575,10 @@ impl Replica {
                 self.on_former_writes(from, session, collection, body, cx);
             }
             Decoded::QuorumRead(request) => self.on_quorum_read(from, request, cx),
-            Decoded::QuorumAnswer { read, body } => self.on_quorum_answer(from, read, body, cx),
+            Decoded::QuorumAnswer { read, body } if self.reads.contains_key(&read) => {
+                self.on_quorum_answer(from, read, body, cx);
+            }
+            Decoded::QuorumAnswer { read, body } => self.on_unseen_writes(from, read.number, body, cx),
             Decoded::LinkProbe(number) => cx.send(from, Message::Kept { write: CommandId(number) }),
             Decoded::Announcement => {}
             Decoded::Ordinary(_) => self.receive_ordinary(from, message, cx),
@@ -539,7 +589,7 @@ impl Replica {
         match message {
             Message::Push { changes } => self.on_push(from, changes, cx),
             Message::Keep { write, changes } => self.on_keep(from, write, changes, cx),
-            Message::Kept { write } => self.on_kept(from, write.0, cx),
+            Message::Kept { write } => self.on_kept(from, wire::mark_of(write), cx),
             Message::Open { session, collection, epoch, catalogue, versions, body } => {
                 self.reviews.on_session(from);
                 self.send_catalogue(from, catalogue, cx);
@@ -574,16 +624,22 @@ impl Replica {
 
     /// Merges a change of another replica. Returns whether anything is new.
     pub(crate) fn apply(&mut self, change: &Change, cx: &mut Context<'_, Self>) -> Result<bool, Refusal> {
-        if let Change::Document { collection, epoch, id, state } = change {
-            if self.has_returned(collection, *id, state) {
-                return Ok(false);
-            }
-            if let Some(state) = self.with_removed_deletions(collection, *id, state) {
-                let (collection, epoch, id) = (collection.clone(), *epoch, *id);
-                return self.merge_change(&Change::Document { collection, epoch, id, state }, cx);
-            }
+        let (collection, epoch, id, state) = match change {
+            Change::Collection { name, state } => return self.merge_collection(name, state, cx),
+            Change::Document { collection, epoch, id, state } => (collection, *epoch, *id, state),
+        };
+        if self.has_returned(collection, id, state) {
+            return Ok(false);
         }
-        self.merge_change(change, cx)
+        let adjusted = self
+            .reconcile_lives(collection, id, state)
+            .or_else(|| self.with_removed_deletions(collection, id, state));
+        match adjusted {
+            Some(state) => {
+                self.merge_change(&Change::Document { collection: collection.clone(), epoch, id, state }, cx)
+            }
+            None => self.merge_change(change, cx),
+        }
     }
 
     /// Merges a change that undoes no deletion. Returns whether anything is new.
@@ -640,7 +696,8 @@ impl Replica {
     }
 
     fn checkpoint(&mut self, cx: &mut Context<'_, Self>) {
-        let mut records: Vec<Record> = self.store.snapshot().map(Record::Store).collect();
+        let replaced = self.replaced_creations().map(|change| store::Record::Changed { arrival: 0, change });
+        let mut records: Vec<Record> = replaced.chain(self.store.snapshot()).map(Record::Store).collect();
         records.push(Record::Version(self.db_version));
         records.extend(self.indexes.iter().map(|(name, index)| index.knowledge(name.clone())));
         (self.logged, self.logged_bytes) = (records.len() as u64, self.store.memory());
@@ -670,7 +727,7 @@ impl Replica {
             }
             store::Record::Changed { change: Change::Collection { name, state }, .. } => {
                 if self.indexes.get(name).is_none_or(|index| index.epoch != state.epoch) {
-                    self.indexes.insert(name.clone(), self.fresh_index(name, state.epoch));
+                    self.indexes.insert(name.clone(), self.build_index(name, state.epoch));
                     self.acknowledged.retain(|(collection, _), _| collection != name);
                 }
             }
@@ -703,15 +760,19 @@ impl Replica {
         let states: Vec<(Name, Stamp)> =
             self.store.collection_states().map(|(name, state)| (name.clone(), state.epoch)).collect();
         for (name, epoch) in states {
-            let mut index = self.fresh_index(&name, epoch);
-            for (id, state) in self.store.entries(name.as_str()) {
-                let seen = state.seen();
-                let origins: Vec<Stamp> = seen.writes().collect();
-                let hash = index.key.hash(id, state.as_bytes());
-                index.set.insert(&Entry { id, version: seen.latest(), hash }, &origins);
-            }
-            self.indexes.insert(name, index);
+            self.indexes.insert(name.clone(), self.build_index(&name, epoch));
         }
+    }
+
+    fn build_index(&self, name: &Name, epoch: Stamp) -> SyncIndex {
+        let mut index = self.fresh_index(name, epoch);
+        for (id, state) in self.store.entries(name.as_str()) {
+            let seen = state.seen();
+            let origins: Vec<Stamp> = seen.writes().collect();
+            let hash = index.key.hash(id, state.as_bytes());
+            index.set.insert(&Entry { id, version: seen.latest(), hash }, &origins);
+        }
+        index
     }
 
     fn fresh_index(&self, name: &Name, epoch: Stamp) -> SyncIndex {
@@ -732,7 +793,7 @@ impl Replica {
             met: OrderedSet::new(),
             met_in_a_row: 0,
             laps: Laps::default(),
-            latest_collected_field: 0,
+            latest_collected_field: Default::default(),
             scanned_up_to: 0,
         }
     }
@@ -753,4 +814,11 @@ impl Replica {
             index.claim(upto);
         }
     }
+}
+
+/// Reads the record of [`Protocol::start_record`].
+fn time_of_restore(record: &Record) -> Option<Time> {
+    let Record::Store(store::Record::Lives { lives }) = record else { return None };
+    let (_, micros) = lives.first().filter(|(writer, _)| writer.is_unlisted())?;
+    Some(Time(micros.saturating_mul(1_000)))
 }

@@ -28,7 +28,7 @@ const LOG_MIN: u64 = 64 << 20;
 pub(super) struct FirstSync {
     pub(super) is_done: bool,
     /// Whether the replica started without data.
-    was_empty: bool,
+    pub(super) was_empty: bool,
     began: Time,
     /// For each member, the fingerprint of its collections.
     catalogues: OrderedMap<NodeId, u64>,

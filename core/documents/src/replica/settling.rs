@@ -43,7 +43,7 @@ pub(super) struct Laps {
 impl Replica {
     /// The time up to which all writes are settled; 0 if nothing may be collected.
     pub(super) fn settled(&self, collection: &Name, cx: &Context<'_, Self>) -> u64 {
-        if !self.may_settle(cx) {
+        if !self.may_settle(cx) || self.expects_members(cx.wall) {
             0
         } else if self.others.is_empty() {
             self.store.clock().time

@@ -32,7 +32,7 @@ impl Replica {
             match self.config.parameters.tombstones {
                 Tombstones::Kept => {}
                 Tombstones::Ttl => self.collect_old(&collection, cx),
-                Tombstones::Acknowledged if self.has_overlay() => {}
+                Tombstones::Acknowledged if self.has_overlay() || self.expects_members(cx.wall) => {}
                 Tombstones::Acknowledged => {
                     if self.due.remove(&collection) || self.others.is_empty() {
                         self.collect_acknowledged(&collection, cx);
@@ -209,7 +209,7 @@ impl Replica {
     }
 
     /// Whether a missing document was here, and its tombstone was removed.
-    fn was_collected(&self, collection: &Name, id: DocumentId, state: &DocumentState) -> bool {
+    pub(super) fn was_collected(&self, collection: &Name, id: DocumentId, state: &DocumentState) -> bool {
         let Some(SyncIndex { confirmed, .. }) = self.indexes.get(collection) else { return false };
         // An old copy of this replica's disk may lack a second deletion that it has made. The others keep that tombstone until its
         // writer confirms it, which the writer can do only after it has taken the tombstone back.

@@ -6,6 +6,8 @@
 //! | quorum read, and its answer | `Open` and `Step`, with a kind of body that no session has | refuses it, and does not count |
 //! | review, and the writes of former members | `Open`, for an epoch that no collection has | declines it |
 //! | answer to a review | `Step`, with a kind of body that no session has | never gets it |
+//! | write of a majority | `Keep`, with the highest bit of its number set | confirms it as usual |
+//! | confirmation with unseen writes | the answer to a quorum read, with the number of that `Keep` | never gets it |
 //! | link probe | `Keep` without changes | answers it |
 //! | announcement | `Push` without changes | ignores it |
 
@@ -30,6 +32,9 @@ pub(super) const KINDS: &[&str] =
     &[QUORUM_READ, QUORUM_ANSWER, LINK_PROBE, ANNOUNCEMENT, REVIEW_REQUEST, REVIEW_ANSWER, FORMER_WRITES];
 
 const NO_EPOCH: Stamp = Stamp { time: u64::MAX, ..Stamp::ZERO };
+
+/// Set in the number of a `Keep` whose sender asks for the writes that it has not seen. No mark has this bit.
+const ASKS_FOR_UNSEEN: u64 = 1 << 63;
 
 /// What a message means.
 pub(crate) enum Decoded<'a> {
@@ -207,6 +212,18 @@ fn without_session(session: SessionId, collection: Name, catalogue: u64, body: V
         versions: VersionVector::default(),
         body,
     }
+}
+
+pub(super) const fn keep(number: MarkNumber, changes: Vec<Change>, asks_for_unseen: bool) -> Message {
+    Message::Keep {
+        write: CommandId(if asks_for_unseen { number | ASKS_FOR_UNSEEN } else { number }),
+        changes,
+    }
+}
+
+/// The mark in the number of a `Keep` or `Kept`.
+pub(super) const fn mark_of(write: CommandId) -> MarkNumber {
+    write.0 & !ASKS_FOR_UNSEEN
 }
 
 pub(super) const fn link_probe(number: MarkNumber) -> Message {

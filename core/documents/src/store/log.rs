@@ -56,7 +56,8 @@ pub enum Record {
     },
     /// A change of a collection or document.
     Changed {
-        /// The number of the change in this store, from 1.
+        /// The number of the change in this store, from 1. If documents outlive the deletion of their collection, they take the
+        /// numbers before that of the deletion. So a gap tells this deletion from one under earlier rules, which left none.
         arrival: u64,
         /// The new state.
         change: Change,
@@ -130,19 +131,24 @@ impl Store {
                 let mut joined =
                     self.collections.get(name).map(|stored| stored.state.clone()).unwrap_or_default();
                 // An empty state changes nothing, and creates no collection.
-                joined.join(state).then(|| Change::Collection { name: name.clone(), state: joined })
+                let has_changed =
+                    if self.has_earlier_rules { joined.join_as_before(state) } else { joined.join(state) };
+                has_changed.then(|| Change::Collection { name: name.clone(), state: joined })
             }
             Change::Document { collection, epoch, id, state } => {
                 let stored = self.collections.get(collection).filter(|stored| stored.state.epoch >= *epoch);
                 let stored = stored.ok_or(Refusal::NoSuchCollection)?;
-                if stored.state.epoch > *epoch {
-                    return Ok(None);
-                }
+                let Some(state) = &self.in_present_epoch(collection, *epoch, state) else { return Ok(None) };
+                let epoch = &stored.state.epoch;
                 if !state.fits(*id) {
                     return Err(Refusal::BadId);
                 }
                 let joined = match stored.index.get(*id) {
                     None => Some(state.clone()),
+                    Some(entry) if self.has_earlier_rules => {
+                        let mut joined = entry.state.clone();
+                        joined.join_as_before(state).then_some(joined)
+                    }
                     Some(entry) => {
                         let mut joined = entry.state.clone();
                         joined.join(state).then_some(joined)
@@ -166,24 +172,54 @@ impl Store {
         Ok(Some(self.take(taken)))
     }
 
+    /// What is left of a document that was written in this epoch of its collection.
+    pub(crate) fn in_present_epoch(
+        &self,
+        name: &Name,
+        epoch: Stamp,
+        state: &DocumentState,
+    ) -> Option<DocumentState> {
+        match self.collection_state(name)?.epoch {
+            present if present <= epoch => Some(state.clone()),
+            _ if self.has_earlier_rules => None,
+            present => state.after_deletion_of_collection(present),
+        }
+    }
+
+    /// The documents and tombstones that outlive a change, if it brings a deletion of their collection.
+    pub(crate) fn survivors(&self, change: &Change) -> Vec<(DocumentId, DocumentState)> {
+        let Change::Collection { name, state } = change else { return Vec::new() };
+        let stored = self.collections.get(name).filter(|stored| stored.state.epoch < state.epoch);
+        let entries = stored.into_iter().flat_map(|stored| stored.index.arrived_after(0));
+        entries
+            .filter_map(|(id, it)| Some((id, it.state.after_deletion_of_collection(state.epoch)?)))
+            .collect()
+    }
+
     /// Applies a change, and numbers it.
     pub(super) fn take(&mut self, change: Change) -> Record {
-        self.arrivals += 1;
-        self.set(&change, self.arrivals);
+        let survivors = if self.has_earlier_rules { Vec::new() } else { self.survivors(&change) };
+        self.arrivals += 1 + survivors.len() as u64;
+        self.set(&change, self.arrivals, survivors);
         if cfg!(debug_assertions) {
             self.assert_invariants(&change);
         }
         Record::Changed { arrival: self.arrivals, change }
     }
 
-    fn set(&mut self, change: &Change, arrival: u64) {
+    fn set(&mut self, change: &Change, arrival: u64, survivors: Vec<(DocumentId, DocumentState)>) {
         match change {
             Change::Collection { name, state } => {
                 let stored = self.collections.entry(name.clone()).or_default();
-                // Documents of an earlier epoch are discarded; a deleted collection keeps none.
                 if stored.state.epoch != state.epoch {
                     self.memory -= stored.index.memory();
                     (stored.index, stored.is_complete) = (CollectionIndex::default(), false);
+                    for (arrival, (id, state)) in
+                        (arrival.saturating_sub(survivors.len() as u64)..).zip(survivors)
+                    {
+                        stored.index.put(id, state, arrival);
+                    }
+                    self.memory += stored.index.memory();
                 }
                 (stored.state, stored.arrival) = (state.clone(), arrival);
             }
@@ -236,7 +272,8 @@ impl Store {
                 self.arrivals = self.arrivals.max(*arrivals);
             }
             Record::Changed { arrival, change } => {
-                self.set(change, *arrival);
+                let has_gap = arrival.saturating_sub(self.arrivals) > 1;
+                self.set(change, *arrival, if has_gap { self.survivors(change) } else { Vec::new() });
                 self.arrivals = self.arrivals.max(*arrival);
                 let version = change.version();
                 if !self.has_own_clock || version.writer.node() == self.node {

@@ -19,7 +19,7 @@ use self::index::CollectionIndex;
 pub use self::log::{Change, Record};
 pub use self::query::{Feed, FeedItem, Filter, Order, Page, Query, Test};
 use super::collection::{CollectionState, ID_FIELD, Name};
-use super::document::{DocumentState, WriteContext};
+use super::document::{DocumentState, Rules, WriteContext};
 use super::text::{members, string};
 use super::{Clock, DocumentId, FieldKind, Limits, Pointer, Refusal, Schema, Stamp, VersionVector, Writer};
 use seedbed_contract::{Json, NodeId, Time};
@@ -33,6 +33,8 @@ pub struct Store {
     limits: Limits,
     clock: Clock,
     has_own_clock: bool,
+    /// Whether it writes and merges as in version 5 of the protocol, because some member knows nothing else.
+    pub(crate) has_earlier_rules: bool,
     /// Tells this store apart from earlier ones of the replica, before it lost its disk; 0 if it is not set
     /// yet.
     incarnation: u32,
@@ -134,6 +136,7 @@ impl Store {
             limits,
             clock,
             has_own_clock: false,
+            has_earlier_rules: false,
             incarnation: 0,
             arrivals: 0,
             memory: 0,
@@ -153,8 +156,8 @@ impl Store {
     /// An empty store with the same settings.
     #[must_use]
     pub fn emptied(&self) -> Self {
-        let &Self { writer, has_own_clock, incarnation, .. } = self;
-        Self { writer, has_own_clock, incarnation, ..Self::new(self.node, self.limits) }
+        let &Self { writer, has_own_clock, has_earlier_rules, incarnation, .. } = self;
+        Self { writer, has_own_clock, has_earlier_rules, incarnation, ..Self::new(self.node, self.limits) }
     }
 
     /// The number that tells this store apart from earlier ones of the replica; 0 if it is not set yet.
@@ -221,8 +224,25 @@ impl Store {
     /// If it does not exist.
     pub fn delete_collection(&mut self, name: &str, wall: Time) -> Result<Record, Refusal> {
         let (name, _) = self.stored_mut(name)?;
+        Ok(self.begin_epoch(name, wall))
+    }
+
+    /// Deletes a collection, whether it exists or not.
+    pub(crate) fn begin_epoch(&mut self, name: Name, wall: Time) -> Record {
         let state = CollectionState { epoch: self.clock.tick(wall, self.writer), created: None };
-        Ok(self.take(Change::Collection { name, state }))
+        self.take(Change::Collection { name, state })
+    }
+
+    /// Gives a collection any schema. Its creation gets a stamp of this writer.
+    pub(crate) fn set_schema(&mut self, name: &Name, schema: Schema, writer: Writer, wall: Time) -> Record {
+        let epoch = self.collection_state(name).map_or(Stamp::ZERO, |state| state.epoch);
+        let created = Some((self.clock.tick(wall, writer), schema));
+        self.take(Change::Collection { name: name.clone(), state: CollectionState { epoch, created } })
+    }
+
+    /// The state of a collection, even of a deleted one.
+    pub(crate) fn collection_state(&self, name: &Name) -> Option<&CollectionState> {
+        self.collections.get(name).map(|stored| &stored.state)
     }
 
     /// The existing collections, in the order of their names.
@@ -257,11 +277,7 @@ impl Store {
         body: &Json,
         wall: Time,
     ) -> Result<WriteResult, Refusal> {
-        let own = members(body.as_str()).find(|(name, _)| name == ID_FIELD);
-        let id = match own {
-            None => fresh,
-            Some((_, text)) => string(text).and_then(|text| text.parse().ok()).ok_or(Refusal::BadId)?,
-        };
+        let id = own_id(body)?.unwrap_or(fresh);
         self.write(name, id, wall, |old, writing| match old {
             Some(state) if state.is_alive() => Err(Refusal::DocumentExists),
             old => DocumentState::put(old, body, writing),
@@ -302,24 +318,59 @@ impl Store {
         expected: Option<&[u8; 32]>,
         wall: Time,
     ) -> Result<WriteResult, Refusal> {
-        self.collect_and_update(0, name, id, patch, expected, wall)
+        self.collect_and_update((0, None), name, id, patch, expected, wall)
     }
 
-    /// The same, but also drops the fields of the document that were removed up to the time `settled`.
+    /// The same, but also drops the fields of the document that were removed up to the time `settled`. Operations also follow
+    /// a `replaced` schema.
     pub(crate) fn collect_and_update(
         &mut self,
-        settled: u64,
+        (settled, replaced): (u64, Option<&Schema>),
         name: &str,
         id: DocumentId,
         patch: &Json,
         expected: Option<&[u8; 32]>,
         wall: Time,
     ) -> Result<WriteResult, Refusal> {
+        let rules = Rules { replaced, ..self.rules() };
         self.write(name, id, wall, |old, writing| {
             let old = old.ok_or(Refusal::NoSuchDocument)?;
             check(Some(old), expected)?;
-            old.collect_and_patch(settled, patch, writing)
+            old.collect_and_patch(settled, patch, writing, rules)
         })
+    }
+
+    /// What a patch would make of a state. It stores nothing.
+    pub(crate) fn try_patch(
+        &self,
+        (name, id): (&Name, DocumentId),
+        state: &DocumentState,
+        patch: &Json,
+        replaced: Option<&Schema>,
+    ) -> Result<DocumentState, Refusal> {
+        let (_, schema) = self.index(name.as_str())?.0.created.as_ref().ok_or(Refusal::NoSuchCollection)?;
+        let stamp = Stamp { time: self.clock().max(state.version()).time + 1, writer: self.writer };
+        let writing = WriteContext { id, schema, limits: &self.limits, stamp, has_past: false };
+        state.collect_and_patch(0, patch, &writing, Rules { replaced, ..self.rules() })
+    }
+
+    /// Deletes a document that has outlived its collection.
+    pub(crate) fn delete_leftover(&mut self, name: &Name, id: DocumentId, wall: Time) -> Option<Record> {
+        let stored = self.collections.get(name)?;
+        let stamp = self.clock.tick(wall, self.writer);
+        let schema = &Schema::default();
+        let writing = WriteContext { id, schema, limits: &self.limits, stamp, has_past: false };
+        let tombstone = stored.index.get(id)?.state.delete_again(Rules::default(), &writing).ok()?;
+        Some(self.take(Change::Document {
+            collection: name.clone(),
+            epoch: stored.state.epoch,
+            id,
+            state: tombstone,
+        }))
+    }
+
+    const fn rules(&self) -> Rules<'static> {
+        Rules { are_earlier: self.has_earlier_rules, replaced: None }
     }
 
     /// Deletes a document. If `expected` is given, the document's current state must have this hash.
@@ -333,10 +384,11 @@ impl Store {
         expected: Option<&[u8; 32]>,
         wall: Time,
     ) -> Result<WriteResult, Refusal> {
+        let rules = self.rules();
         self.write(name, id, wall, |old, writing| {
             let old = old.ok_or(Refusal::NoSuchDocument)?;
             check(Some(old), expected)?;
-            old.delete(writing)
+            old.delete_under(rules, writing)
         })
     }
 
@@ -353,7 +405,8 @@ impl Store {
         wall: Time,
     ) -> Result<WriteResult, Refusal> {
         self.clock.see(state.version(), wall, self.limits.clock_ahead_ms)?;
-        self.write(name, id, wall, |_, writing| state.delete_again(writing))
+        let rules = self.rules();
+        self.write(name, id, wall, |_, writing| state.delete_again(rules, writing))
     }
 
     /// Records that the collection has the writes of all earlier lives of this replica, as far as any replica
@@ -362,6 +415,11 @@ impl Store {
         if let Some(stored) = self.collections.get_mut(name) {
             stored.is_complete = true;
         }
+    }
+
+    /// Takes back [`complete`](Self::complete) for all collections.
+    pub(crate) fn doubt_completeness(&mut self) {
+        self.collections.values_mut().for_each(|stored| stored.is_complete = false);
     }
 
     /// Deletes every document that equals `body`. Ids are compared only if `body` has an `_id`. Examines all
@@ -433,11 +491,11 @@ impl Store {
         deletions.map(|(_, deletion)| deletion.stamp.time).max().unwrap_or(0)
     }
 
-    /// The time of the latest removed field whose marker is gone, in the documents after this change; 0 if there is none.
-    pub(crate) fn latest_collected_field(&self, name: &Name, after: u64) -> u64 {
+    /// The time of the latest removed field whose marker is gone, in the documents after this change, and its document.
+    pub(crate) fn latest_collected_field(&self, name: &Name, after: u64) -> (u64, DocumentId) {
         let changed =
             self.collections.get(name).into_iter().flat_map(|stored| stored.index.arrived_after(after));
-        changed.map(|(_, entry)| entry.state.collected_up_to()).max().unwrap_or(0)
+        changed.map(|(id, entry)| (entry.state.collected_up_to(), id)).max().unwrap_or_default()
     }
 
     /// The memory that the documents and tombstones take, in bytes. An estimate that is rather too high.
@@ -553,6 +611,7 @@ impl Store {
         let writing = WriteContext { id, schema, limits: &self.limits, stamp, has_past };
         let old = stored.index.get(id).map(|entry| &entry.state);
         let state = change(old, &writing)?;
+        let state = if self.has_earlier_rules { state.shortened() } else { state };
         let is_new = state.is_alive() && old.is_none_or(|old| !old.is_alive());
         let change = Change::Document { collection: name.clone(), epoch: stored.state.epoch, id, state };
         self.clock = clock;
@@ -570,6 +629,12 @@ impl Store {
         let stored = self.collections.get_mut(&name).filter(|stored| stored.state.created.is_some());
         stored.map(|stored| (name, stored)).ok_or(Refusal::NoSuchCollection)
     }
+}
+
+/// The id that a body names, if it has an `_id`.
+pub(crate) fn own_id(body: &Json) -> Result<Option<DocumentId>, Refusal> {
+    let own = members(body.as_str()).find(|(name, _)| name == ID_FIELD);
+    own.map(|(_, text)| string(text).and_then(|text| text.parse().ok()).ok_or(Refusal::BadId)).transpose()
 }
 
 /// Checks that a document is in the state that its writer expects.

@@ -350,7 +350,7 @@ impl<P: Subject> Observer<P> {
             self.leave_out_overtime();
             self.probe.note_gaps(&self.checks_and_conditions, view, &mut self.findings);
             if let Some(recorder) = self.recorder.as_mut().filter(|_| P::declarations().may_excuse_history) {
-                recorder.is_excused = self.probe.not_judged(LINEARIZABLE.name, view).is_some();
+                recorder.excuse = self.probe.not_judged(LINEARIZABLE.name, view);
             }
             if let Some(raw) = &self.raw.0 {
                 raw.note_end(view.now());

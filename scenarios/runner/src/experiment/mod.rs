@@ -644,7 +644,9 @@ fn make(
         let problem =
             Problem::new(upgrade.span, format!("this scenario cannot run as version {}", upgrade.from));
         return Err(match versions.is_empty() {
-            true => problem.help("only `tasks` can, unless the data of its tasks cross the network").into(),
+            true => problem
+                .help("only `documents` can, and `tasks` unless the data of its tasks cross the network")
+                .into(),
             false => {
                 problem.expected(format!("`from` between {} and {}", versions.start, versions.end - 1)).into()
             }

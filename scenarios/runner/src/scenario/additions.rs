@@ -177,7 +177,7 @@ settings! {
         /// The real time for which one step in Rust or Python may compute or be blocked. A longer one violates `no-hang`. Default: 10 s,
         /// and 8 s for a call of Python code.
         step_limit: Option<Duration> = None, in STEP_LIMIT_MIN..=STEP_LIMIT_MAX;
-        /// With `tasks`: lets all nodes behave as in an earlier version for a while, as deployed ones do during a rolling upgrade.
+        /// With `tasks` or `documents`: lets all nodes behave as in an earlier version for a while, as deployed ones do during a rolling upgrade.
         upgrade: Option<Spanned<Upgrade>> = None;
     }
 }

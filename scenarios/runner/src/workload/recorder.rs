@@ -37,8 +37,8 @@ pub struct Recorder<P: Subject> {
     cases: u64,
     /// Whether the scenario names the check. A history that is too large for a verdict then fails its run.
     is_named: bool,
-    /// Whether faults have gone beyond what the protocol promises. The probe has said why.
-    pub(crate) is_excused: bool,
+    /// How faults have gone beyond what the protocol promises, if they have.
+    pub(crate) excuse: Option<String>,
     /// Kept if clients repeat commands, although the guarantee covers only commands that are sent once.
     repeats: Option<Repeats<P>>,
 }
@@ -120,7 +120,7 @@ impl<P: Subject> Recorder<P> {
             succeeded: 0,
             cases: 0,
             is_named: true,
-            is_excused: false,
+            excuse: None,
             repeats: None,
         }
     }
@@ -189,7 +189,8 @@ impl<P: Subject> Recorder<P> {
     pub(crate) fn finish(mut self, findings: &mut Findings) -> Option<RunFailure> {
         let name = LINEARIZABLE.name;
         findings.numbers.entry(JUDGED_OPERATIONS.name).or_insert(self.succeeded as f64);
-        if self.is_excused {
+        if let Some(why) = self.excuse {
+            note_gaps(findings, vec![(name, Gap::Doubt(why))]);
             return None;
         }
         let mut verdict = self.history.judge();

@@ -91,7 +91,8 @@ impl Import {
         let client = self.endpoint.client()?;
         let (mut file, converter) = dump::open(file).with_context(unreadable)?;
         let schema = exported_schema(file.fill_buf().with_context(unreadable)?);
-        if self.create {
+        // A creation could also restore a replaced schema, which is the owner's choice.
+        if self.create && client.send(Method::GET, &collection(&self.collection, ""), &[], "").is_err() {
             let kind = [("Content-Type", "application/json")];
             let body = schema.as_ref().map(ToString::to_string).unwrap_or_default();
             let kind: &[_] = if body.is_empty() { &[] } else { &kind };

@@ -54,9 +54,16 @@ impl Write<'_> {
         if let Some(known) = known {
             return Ok((known, self.copies.ask(self.api, command(known)?).await?));
         }
-        for _ in 0..ATTEMPTS_MAX {
+        for attempt in 0..ATTEMPTS_MAX {
             let current = found(self.api, self.collection, self.id).await?.map(|found| found.version);
-            self.conditions.check_write(current.map(Validators::of_version).as_ref())?;
+            let verdict = self.conditions.check_write(current.map(Validators::of_version).as_ref());
+            if verdict.is_err() && attempt == 0 && self.copies.are_several() {
+                // This replica may only lack a write that the others have.
+                let read = Command::GetDocument { collection: self.collection.clone(), id: self.id };
+                self.copies.ask(self.api, read).await?;
+                continue;
+            }
+            verdict?;
             let unchanged = current.map_or(Precondition::Absence, Precondition::Version);
             match self.copies.ask(self.api, command(unchanged)?).await? {
                 // Somebody has changed the document since the look.

@@ -30,6 +30,10 @@ impl Copies {
         }
     }
 
+    pub(super) const fn are_several(self) -> bool {
+        self.0 > 1
+    }
+
     /// Gives the node a command.
     pub(super) async fn ask(self, api: &ApiState<Replica>, command: Command) -> Result<Reply, Problem> {
         if self.0 == 1 {
@@ -45,8 +49,7 @@ impl Copies {
             }
             Reply::FewerCopies { have, copies } => {
                 let detail = format!(
-                    "the write is on the disks of {have} replicas, not of {copies}: it stays, and the others get it when they \
-                     can be reached"
+                    "only {have} replicas have confirmed the write, not {copies}: it is not undone, and may still take effect"
                 );
                 Err(Problem::new(StatusCode::GATEWAY_TIMEOUT, detail))
             }

@@ -7,7 +7,7 @@ use seedbed_core_documents::Schema;
 use super::{WriteId, Writes};
 
 /// The latest deletion of the collection, if there is one. Only the documents of that epoch count, so a deletion also discards
-/// writes that it has not seen.
+/// earlier writes that it has not seen. The model does not cover later ones.
 pub(crate) type Epoch = Option<WriteId>;
 
 /// All creations and deletions of one collection, by any replica.

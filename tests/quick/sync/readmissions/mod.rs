@@ -4,7 +4,6 @@
 //! the replica must be refused, and no document may change. An empty member that starts with it may take its documents before
 //! anyone has refused them, and is then refused, too.
 
-mod cluster;
 mod history;
 
 use std::collections::BTreeMap;
@@ -16,8 +15,8 @@ use seedbed_contract::{Duration, Json};
 use seedbed_core_documents::replica::{Command, Reply};
 use seedbed_core_documents::{Deletes, DocumentId, DocumentState, Schema};
 
-use self::cluster::{Cluster, DELETIONS_MAX};
 use self::history::{Content, Edit, Write, outcomes};
+use crate::cluster::{Cluster, DELETIONS_MAX};
 use crate::ground::{ms, secs};
 use crate::situations::{Situations, check_cases};
 

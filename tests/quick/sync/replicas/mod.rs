@@ -103,7 +103,9 @@ impl Run {
         run.run_for(ms(DELAY_MAX_MS))?;
         run.wait_until("the replicas never agree", Self::is_converged)?;
         if case.tombstones == Tombstones::Acknowledged {
-            let has_no_tombstones = |store: &Store| store.tombstones(COLLECTION).next().is_none();
+            let has_no_tombstones = |store: &Store| {
+                store.collections().next().is_none() || store.tombstones(COLLECTION).next().is_none()
+            };
             run.wait_until("a tombstone stays for ever", |run| run.stores().all(has_no_tombstones))?;
         }
         run.witness.finish(&run.world)?;
@@ -168,9 +170,11 @@ impl Run {
 
     fn is_converged(&self) -> bool {
         let first = store(&self.world, NodeId(0));
+        // Documents that have outlived their collection spread only when it is created again.
+        let is_deleted = first.collections().next().is_none();
         self.stores().all(|other| {
             other.collection_states().eq(first.collection_states())
-                && other.entries(COLLECTION).eq(first.entries(COLLECTION))
+                && (is_deleted || other.entries(COLLECTION).eq(first.entries(COLLECTION)))
         })
     }
 }

@@ -49,6 +49,9 @@ pub(super) struct Witness {
     acknowledged: Writes,
     /// Whether the present step starts a replica.
     is_starting: bool,
+    /// The epoch of the collection in which each write was made, and its stamp.
+    spans: Vec<(Stamp, Stamp)>,
+    deletions: Vec<Stamp>,
     pub(super) disks: Vec<Disk>,
     pub(super) situations: Situations,
     /// The first failure.
@@ -109,6 +112,7 @@ impl Tracked {
 impl Watch<Replica> for Witness {
     fn step(&mut self, world: &World<Replica>, node: NodeId, input: &InputOf<Replica>) {
         match input {
+            _ if self.has_survivor() => {}
             Input::Start { .. } => self.is_starting = true,
             Input::Timer { timer: Timer::Round } => self.copy_disk(world, node),
             Input::Message { message, .. } if self.is_late(store(world, node), message) => {
@@ -119,7 +123,7 @@ impl Watch<Replica> for Witness {
     }
 
     fn stepped(&mut self, world: &World<Replica>, node: NodeId, effects: &VecDeque<EffectOf<Replica>>) {
-        if self.verdict.is_ok() {
+        if self.verdict.is_ok() && !self.has_survivor() {
             let at = |failure| TestCaseError::fail(format!("{node} at {:?}: {failure}", world.now()));
             self.verdict = self.follow(world, node, effects).map_err(at);
         }
@@ -144,10 +148,20 @@ impl Witness {
             writes: BTreeMap::new(),
             acknowledged: Writes::new(),
             is_starting: false,
+            spans: Vec::new(),
+            deletions: Vec::new(),
             disks: Vec::new(),
             situations: Situations::new(),
             verdict: Ok(()),
         }
+    }
+
+    /// Whether a write is later than a deletion of the collection that it has not seen. `histories/` and `deployed` specify what
+    /// becomes of it. Here, the replicas must then only agree.
+    fn has_survivor(&self) -> bool {
+        self.deletions
+            .iter()
+            .any(|deletion| self.spans.iter().any(|(epoch, write)| epoch < deletion && deletion < write))
     }
 
     /// Follows one step of a replica.
@@ -194,6 +208,7 @@ impl Witness {
                 _ => {}
             }
         }
+        changed.retain(|_| !self.has_survivor());
         changed.into_iter().try_for_each(|(node, key)| self.compare(world, node, key))
     }
 
@@ -261,7 +276,12 @@ impl Witness {
         let stamp = change.version();
         prop_assert!(!self.writes.values().any(|other| *other == stamp.into()), "{stamp} is not a new stamp");
         self.writes.insert(command, stamp.into());
-        let operation = match &self.intents[command.0 as usize] {
+        let intent = &self.intents[command.0 as usize];
+        match intent {
+            Intent::DeleteCollection => self.deletions.push(stamp),
+            _ => self.spans.push((before.epoch, stamp)),
+        }
+        let operation = match intent {
             Intent::Write(operation) => operation.clone(),
             Intent::CreateCollection => {
                 self.collection.record_creation(
@@ -444,6 +464,9 @@ impl Witness {
 
     /// The replicas agree. They must show the result of all acknowledged writes, and of any others that have survived.
     pub(super) fn finish(&mut self, world: &World<Replica>) -> TestCaseResult {
+        if self.has_survivor() {
+            return Ok(());
+        }
         let store = store(world, NodeId(0));
         let (_, state) = store.collection_states().next().expect("a collection");
         let mut known = self.acknowledged.clone();

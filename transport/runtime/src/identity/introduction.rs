@@ -1,4 +1,4 @@
-//! How a node of a cloud recognises a member that it has never heard of.
+//! How a node of a cloud, or a founder, recognises a member that it has never heard of.
 //!
 //! A node that was restored, or was down for long, may know none of today's members. They know it, and call it with all their
 //! statements. Among these is a chain of signatures from a key that the node trusts to the key of the caller.

@@ -26,6 +26,10 @@ use super::{
     ALPN_API, ALPN_ROSTER, JoinError, Member, PublicKey, RosterService, SecretKey, SignedStatement,
     StatementError, peer_key,
 };
+use crate::background_errors::note_background_error;
+
+/// How long a founder listens to the members that it has forgotten, before it admits any.
+const HEARING: Duration = Duration::from_secs(3);
 
 /// A connection about membership that waits for its answer: see [`RosterService::run`].
 pub struct MembershipExchange<IO> {
@@ -156,9 +160,25 @@ impl RosterService {
         let told = if is_member() { read.await? } else { timeout(PATIENCE, read).await?? };
         let invalid = || io::Error::other("the key of the other node is unknown or invalid");
         let was_member = is_member();
-        let is_welcome = was_member || self.is_cloud() && self.is_introduced(key, &told.statements);
+        let is_welcome =
+            was_member || self.takes_introductions() && self.is_introduced(key, &told.statements);
         if !is_welcome {
             return Err(invalid());
+        }
+        if !was_member && let Some(called_for) = self.called_for() {
+            // The caller may be revoked, and only the others know that. They all call within this time, and then again.
+            if called_for < HEARING {
+                let (service, mut revoked) = (self.clone(), told.revoked);
+                revoked.retain(|key| self.roster().node_of(key) != Some(self.node()));
+                tokio::task::spawn_blocking(move || service.revoke(&revoked))
+                    .await?
+                    .map_err(io::Error::other)?;
+                return Err(invalid());
+            }
+            note_background_error(format!(
+                "this node had forgotten the member with the key {key}, and admits it again. Check `seedbed key list`, and repeat \
+                 any revocation that is missing"
+            ));
         }
         let refuses_duplicate = self.is_from_duplicate(key, &told).await;
         let heard = if refuses_duplicate { Ok(0) } else { deadline.limit(self.hear(key, told)).await? };
@@ -276,13 +296,18 @@ impl RosterService {
             self.copy_check().send_replace(CopyCheck::Outdated);
             return Err(StatementError::Unkept);
         }
+        let has_old_disk = self.has_old_disk(&statements);
         let find_sender = || self.roster().node_of(from).and_then(|node| self.roster().member(node));
         let known_sender = find_sender();
         let learnt = self.learn(statements);
         // The statements may have introduced the sender, or ended its key.
         let Some(sender) = known_sender.or_else(find_sender) else { return learnt };
         // Whatever becomes of statements: who is revoked is out.
-        let heeded = if self.may_revoke(sender.node) { self.revoke(&revoked) } else { Ok(0) };
+        if !self.may_revoke(sender.node) {
+            let is_of_other = |key: &PublicKey| self.roster().node_of(key) != Some(self.node());
+            revoked.retain(|key| has_old_disk && is_of_other(key));
+        }
+        let heeded = self.revoke(&revoked);
         let moved = self.learn_addresses(addresses);
         // After the addresses, so that the move of a voter does not look like a new configuration.
         if sender.votes && !configuration.members.is_empty() {

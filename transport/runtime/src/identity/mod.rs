@@ -14,7 +14,7 @@ mod key;
 pub(crate) mod member_link;
 mod membership_exchange;
 mod roster;
-mod roster_service;
+pub(crate) mod roster_service;
 mod spreading;
 mod statement;
 mod tls;

@@ -12,8 +12,8 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
+use std::time::{Duration, Instant};
 
 use seedbed_contract::NodeId;
 use seedbed_sort::ColdSort;
@@ -54,6 +54,12 @@ struct Inner {
     configurations: watch::Sender<BTreeMap<NodeId, Configuration>>,
     /// See [`RosterService::trust_every_member`].
     trusts_all: AtomicBool,
+    /// See [`open_founder`].
+    is_founder: bool,
+    /// Whether this founder may have forgotten revocations.
+    has_old_disk: AtomicBool,
+    /// When a forgotten member has first called this founder.
+    first_introduction: OnceLock<Instant>,
     /// See [`RosterService::follow_addresses`].
     address_book: Mutex<Option<AddressBook>>,
     copy_check: watch::Sender<CopyCheck>,
@@ -82,6 +88,8 @@ pub struct Node {
 /// What must outlive the process.
 struct Ledger {
     file: PathBuf,
+    /// See [`open_founder`].
+    copy: Option<PathBuf>,
     kept: SavedRoster,
 }
 
@@ -114,12 +122,22 @@ impl RosterService {
     /// If the file is damaged or another cluster's: nothing is forgotten silently. If the members contradict
     /// each other.
     pub fn open(this: Node, file: &Path) -> Result<Self, RosterServiceError> {
+        Self::open_with_copy(this, file, None)
+    }
+
+    fn open_with_copy(this: Node, file: &Path, copy: Option<&Path>) -> Result<Self, RosterServiceError> {
         let broken = |error| RosterServiceError::Members { error };
         let roster = Roster::new(this.members.iter().cloned()).map_err(broken)?;
-        let kept = SavedRoster::load(file, &this.cluster)?;
+        let mut kept = SavedRoster::load(file, &this.cluster)?;
+        if let Some(copy) = copy {
+            kept.add(SavedRoster::load(copy, &this.cluster)?);
+        }
         let (revoked, key) = (kept.revoked.clone(), RwLock::new(this.key.clone()));
-        let ledger =
-            Mutex::new(Ledger { file: file.into(), kept: SavedRoster { statements: Vec::new(), ..kept } });
+        let ledger = Mutex::new(Ledger {
+            file: file.into(),
+            copy: copy.map(Path::to_owned),
+            kept: SavedRoster { statements: Vec::new(), ..kept },
+        });
         let places = [Semaphore::new(EXCHANGES_MAX), Semaphore::new(EXCHANGES_MAX)];
         let (told, closed) = (watch::Sender::default(), watch::Sender::default());
         let configurations = watch::Sender::default();
@@ -135,6 +153,9 @@ impl RosterService {
             closed,
             configurations,
             trusts_all: AtomicBool::new(false),
+            is_founder: copy.is_some(),
+            has_old_disk: AtomicBool::new(false),
+            first_introduction: OnceLock::new(),
             address_book: Mutex::default(),
             copy_check: watch::Sender::default(),
             callbacks: Callbacks::default(),
@@ -158,6 +179,22 @@ impl RosterService {
 
     pub(super) fn is_cloud(&self) -> bool {
         self.0.trusts_all.load(Ordering::Relaxed)
+    }
+
+    /// Whether a caller with an unknown key may prove that it is a member.
+    pub(super) fn takes_introductions(&self) -> bool {
+        self.is_cloud() || self.0.is_founder
+    }
+
+    /// The time for which forgotten members have been calling, if this is a founder. Only their calls ask for it.
+    pub(super) fn called_for(&self) -> Option<Duration> {
+        self.0.is_founder.then(|| self.0.first_introduction.get_or_init(Instant::now).elapsed())
+    }
+
+    /// Whether this is a founder with an old disk, as it has been told, or as these statements prove.
+    pub(super) fn has_old_disk(&self, statements: &[SignedStatement]) -> bool {
+        let is_proved = self.0.is_founder && self.has_forgotten(statements);
+        self.0.has_old_disk.fetch_or(is_proved, Ordering::Relaxed) || is_proved
     }
 
     pub(super) fn address_book(&self) -> MutexGuard<'_, Option<AddressBook>> {
@@ -530,13 +567,52 @@ impl fmt::Debug for RosterService {
 impl Ledger {
     fn save(&mut self) -> io::Result<()> {
         // The callers pass on only that it has failed, and often to another node.
-        self.kept.save(&self.file).inspect_err(|error| {
-            note_background_error(format!("cannot save {}: {error}", self.file.display()))
-        })
+        let save = |file: &Path| {
+            self.kept.save(file).inspect_err(|error| {
+                note_background_error(format!("cannot save {}: {error}", file.display()))
+            })
+        };
+        save(&self.file)?;
+        // The key may be on a disk that is mounted for reading only.
+        self.copy.iter().for_each(|copy| drop(save(copy)));
+        Ok(())
     }
 }
 
+/// Opens the roster of a *founder*: the only voter of a cluster that is not a cloud. No configuration names its members.
+///
+/// So it keeps a `copy` of its file outside its data, and lets forgotten members introduce themselves. If it `is_restored`, or such a
+/// member has called, it also takes revocations from the members: no other voter can tell it those that it has forgotten.
+///
+/// # Errors
+/// As [`RosterService::open`].
+pub fn open_founder(
+    this: Node,
+    file: &Path,
+    copy: &Path,
+    is_restored: bool,
+) -> Result<RosterService, RosterServiceError> {
+    let service = RosterService::open_with_copy(this, file, Some(copy))?;
+    service.0.has_old_disk.store(is_restored, Ordering::Relaxed);
+    let mut ledger = service.ledger();
+    if !ledger.kept.statements.is_empty() || !ledger.kept.revoked.is_empty() {
+        // Either file may have been missing or old. A failure is logged, and the node can run without.
+        let _ = ledger.save();
+    }
+    drop(ledger);
+    Ok(service)
+}
+
 impl SavedRoster {
+    /// Adds what another file of the same node has.
+    fn add(&mut self, mut other: Self) {
+        other.statements.retain(|signed| !self.statements.contains(signed));
+        other.revoked.retain(|key| !self.revoked.contains(key));
+        self.statements.extend(other.statements);
+        self.revoked.extend(other.revoked);
+        self.used.extend(other.used);
+    }
+
     /// Of this cluster; empty if there is no file.
     fn load(path: &Path, cluster: &str) -> Result<Self, RosterServiceError> {
         let failed = |error| RosterServiceError::Failed { path: path.into(), error };

@@ -19,7 +19,7 @@ const TELLING_MAX: usize = 8;
 /// The first pause before another attempt to tell a member. It doubles up to [`PAUSE_MAX`].
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
-/// The longest pause in a cloud. A node that has forgotten the members waits for their calls at its start.
+/// The longest pause in a cloud, or towards a founder. A node that has forgotten the members waits for their calls at its start.
 const CLOUD_PAUSE_MAX: Duration = Duration::from_secs(1);
 /// In a cloud, members repeat their exchange after this time, since one of them may have been restored or upgraded unnoticed.
 const CLOUD_REFRESH: Duration = Duration::from_secs(30);
@@ -73,8 +73,9 @@ impl RosterService {
                 must_ask = false;
             }
             let is_due = must_ask || self.is_behind(node);
+            let may_be_awaited = self.is_cloud() || *self.roster().membership().voters == [node];
             let pause_max =
-                if self.is_cloud() && self.refusal().is_none() { CLOUD_PAUSE_MAX } else { PAUSE_MAX };
+                if may_be_awaited && self.refusal().is_none() { CLOUD_PAUSE_MAX } else { PAUSE_MAX };
             tokio::select! {
                 () = changes.next() => pause = PAUSE_MIN,
                 _ = closed.wait_for(|closed| closed.contains(&node)) => {}

@@ -149,7 +149,7 @@ fn ignores_tombstones(view: WorldView<'_>) -> bool {
 
 fn has_same_fingerprints(one: &Replica, other: &Replica) -> bool {
     let total = |replica: &Replica, name: &Name| replica.entries(name).map(|set| set.total());
-    one.store().collection_states().all(|(name, _)| total(one, name) == total(other, name))
+    one.store().collections().all(|(name, _)| total(one, name) == total(other, name))
         && one.store().collection_states().eq(other.store().collection_states())
 }
 
@@ -167,7 +167,7 @@ fn has_same_live_documents(one: &Store, other: &Store) -> bool {
 /// Whether a store has the document that last changed in `source`, if that one exists.
 fn has_last_change_of(store: &Store, source: &Store) -> bool {
     source.changed_since(source.arrivals().saturating_sub(1)).iter().all(|change| match change {
-        Change::Document { collection, id, state, .. } if state.is_alive() => {
+        Change::Document { collection, id, state, .. } if source.get(collection.as_str(), *id).is_ok() => {
             store.state(collection.as_str(), *id) == Some(state)
         }
         _ => true,

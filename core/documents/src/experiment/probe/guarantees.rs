@@ -233,6 +233,13 @@ impl Sessions {
     fn add(&mut self, client: Client, access: Access, marks: Vec<Mark>) {
         for mark in marks {
             let places = self.places(client);
+            // A write that loses to another client's breaks no guarantee of the session.
+            let is_own = |winner| {
+                self.0[places.clone()].iter().any(|it| it.access == access && it.mark.covers(winner))
+            };
+            if !mark.winner().is_none_or(is_own) {
+                continue;
+            }
             let is_same = |known: &&mut Known| known.access == access && known.mark.lane == mark.lane;
             match self.0[places.clone()].iter_mut().find(is_same) {
                 Some(before) => before.mark.time = before.mark.time.max(mark.time),

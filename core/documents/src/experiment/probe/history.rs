@@ -44,10 +44,16 @@ struct PastStep {
     seen: VersionVector,
 }
 
+/// What the tombstones of a document have had, on any replica.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Deleted {
+    pub(super) writes: VersionVector,
+    pub(super) latest_epoch: Stamp,
+}
+
 #[derive(Clone, Debug, Default)]
 struct Deletions {
-    /// The writes that any tombstone has merged.
-    merged: VersionVector,
+    merged: Deleted,
     /// The writes in tombstones that a replica had removed when it created the document anew. The new document comes after
     /// them, although its version vector cannot say so.
     removed: VersionVector,
@@ -77,6 +83,11 @@ impl History {
         !is_write && !self.note_inner_write(seen) && seen.len() > 1
     }
 
+    /// Whether the probe has seen the step of this write.
+    pub(super) fn has_write(&self, stamp: Stamp) -> bool {
+        self.written.covers(stamp)
+    }
+
     /// Identifies the writes that a state has merged, or comes after.
     pub(super) fn version(&self, seen: &VersionVector) -> u64 {
         let Some(deletions) = &self.deletions else { return fingerprint(seen) };
@@ -85,8 +96,7 @@ impl History {
         fingerprint(&seen)
     }
 
-    /// The writes that any tombstone has merged.
-    pub(super) fn deleted(&self) -> Option<&VersionVector> {
+    pub(super) fn deleted(&self) -> Option<&Deleted> {
         self.deletions.as_ref().map(|deletions| &deletions.merged)
     }
 
@@ -186,7 +196,8 @@ impl History {
         }
         if !state.is_alive() {
             let deletions = self.deletions.get_or_insert_default();
-            deletions.merged.join(seen);
+            deletions.merged.writes.join(seen);
+            deletions.merged.latest_epoch = deletions.merged.latest_epoch.max(state.epoch());
             deletions.tombstones.push((node, state.clone()));
         }
     }

@@ -4,6 +4,7 @@ mod acknowledged;
 mod agreement;
 mod guarantees;
 mod history;
+mod overruled;
 mod preloaded;
 mod reading;
 mod reads;
@@ -31,7 +32,7 @@ use crate::reconcile::{SessionOutcome, WRITERS_MAX};
 use crate::replica::anti_entropy::overlay;
 use crate::replica::{Command, Config, Notice, Replica, Reply};
 use crate::store::{Receipt, Store};
-use crate::{Deletes, DocumentId, Name, Refusal, Stamp};
+use crate::{Deletes, DocumentId, Name, Refusal, Stamp, Writer};
 
 type WorldView<'a> = &'a dyn View<Replica>;
 
@@ -99,6 +100,8 @@ pub struct ReplicaProbe {
     shown: Shown,
     /// The nodes whose disks a fault has replaced.
     replaced: OrderedSet<NodeId>,
+    /// The lives that wrote to those disks. Their writes may exist only in the memory of another node.
+    orphaned: OrderedSet<Writer>,
     doubts: Vec<Doubt>,
     /// The acknowledged writes that only replaced disks had.
     destroyed: Vec<PackedReceipt>,
@@ -138,6 +141,7 @@ impl Probe<Replica> for ReplicaProbe {
             deleting_matches: OrderedMap::new(),
             shown: Shown::default(),
             replaced: OrderedSet::new(),
+            orphaned: OrderedSet::new(),
             doubts: Vec::new(),
             destroyed: Vec::new(),
             starting: None,
@@ -190,6 +194,7 @@ impl Probe<Replica> for ReplicaProbe {
             }
             Observation::Down { node } => {
                 self.divergences += 1;
+                self.doubt_orphans(node, view);
                 if let Some(spreading) = &mut self.spreading {
                     spreading.on_down(node);
                 }
@@ -306,7 +311,7 @@ impl ReplicaProbe {
         {
             self.shown.on_quorum_read(node, id, collection, *document);
         }
-        let command = command.without_copies();
+        let (asked, command) = (command, command.without_copies());
         if command.is_read() {
             return;
         }
@@ -316,7 +321,7 @@ impl ReplicaProbe {
             *unanswered += 1;
         }
         if let Some(spreading) = &mut self.spreading {
-            spreading.on_command(node, id, command);
+            spreading.on_command(node, id, asked, view.now());
         }
     }
 
@@ -356,8 +361,12 @@ impl ReplicaProbe {
         {
             *unanswered -= 1;
         }
-        let steps =
-            self.spreading.as_mut().map(|spreading| spreading.take_steps(node, id)).unwrap_or_default();
+        let stamp = match (command, reply) {
+            (_, Reply::Written { stamp, .. })
+            | (Command::DeleteDocument { .. }, Reply::Deleted { stamp, .. }) => *stamp,
+            _ => Stamp::ZERO,
+        };
+        let steps = self.spreading.as_mut().map(|it| it.take_steps(node, id, stamp)).unwrap_or_default();
         for write in Acknowledged::all(command, reply) {
             self.has_written = true;
             let key = (write.id, write.collection.clone());
@@ -365,10 +374,16 @@ impl ReplicaProbe {
             let receipt = if let (Some(spreading), Some(step)) = (&mut self.spreading, steps.get(&key)) {
                 let receipt = receipt_of(step);
                 spreading.on_acknowledged(receipt.clone(), write.content, step, view, findings);
+                let marks =
+                    |replica| overruled::marks(&receipt, write.content, &step.state, &step.missed, replica);
+                let overruled = view.state(node).map(marks).unwrap_or_default();
+                if !overruled.is_empty() {
+                    findings.add("overruled", 1.0);
+                }
                 if let Some(reads) = &mut self.reads {
                     reads.on_acknowledged(
                         (node, id),
-                        &receipt,
+                        (&receipt, overruled),
                         is_of_one_document(command, reply),
                         spreading,
                         view,
@@ -454,6 +469,8 @@ impl ReplicaProbe {
             .filter_map(|other| view.state(other).map(Replica::store))
             .collect();
         self.replaced.insert(node);
+        let stamps = self.receipts.iter().map(PackedReceipt::stamp).chain(self.deleted.values().copied());
+        self.orphaned.extend(stamps.map(|stamp| stamp.writer).filter(|writer| writer.node() == node));
         self.witnesses.on_disk_replaced(node);
         let (receipts, doubted_receipts) =
             std::mem::take(&mut self.receipts).into_iter().partition::<Vec<_>, _>(|receipt| {
@@ -485,6 +502,35 @@ impl ReplicaProbe {
         if let Some(spreading) = &mut self.spreading {
             spreading.on_disk_replaced(node);
         }
+    }
+
+    /// A node has stopped. If only its memory had a write from a replaced disk, it had promised nothing yet.
+    fn doubt_orphans(&mut self, node: NodeId, view: WorldView<'_>) {
+        if self.orphaned.is_empty() {
+            return;
+        }
+        let is_running = |other: &NodeId| *other != node && view.is_up(*other);
+        let running: Vec<NodeId> = nodes(view).filter(is_running).collect();
+        let others: Vec<&Store> =
+            running.iter().filter_map(|it| view.state(*it).map(Replica::store)).collect();
+        let is_doubted = |receipt: &mut PackedReceipt| {
+            self.orphaned.contains(&receipt.stamp().writer)
+                && !others.iter().any(|store| store.holds(&receipt.unpack()) == Some(true))
+        };
+        let receipts = self.receipts.extract_if(.., is_doubted).collect();
+        let mut deleted = Vec::new();
+        self.deleted.retain(|life, stamp| {
+            let is_doubted = self.orphaned.contains(&stamp.writer)
+                && !others.iter().any(|it| has_deletion(it, life, *stamp));
+            // A replica that has had the deletion, and lacks its tombstone, has removed it. So all had it on disk.
+            let is_doubted = is_doubted && !running.iter().any(|other| self.witnesses.has(*stamp, *other));
+            deleted.extend(is_doubted.then(|| (life.clone(), *stamp)));
+            !is_doubted
+        });
+        let unseen = nodes(view).filter(|other| !is_running(other)).collect();
+        // It may have lost a deletion that it was seen to have.
+        deleted.iter().for_each(|(_, stamp)| self.witnesses.forget(*stamp));
+        self.doubts.push(Doubt { unseen, receipts, deleted });
     }
 
     /// A node has read its disk. What it has there must survive, although another disk was replaced meanwhile.

@@ -1,5 +1,6 @@
 //! Whether the answer to a read has a certain write.
 
+use super::history::Deleted;
 use crate::reconcile::Method;
 use crate::replica::Replica;
 use crate::{DocumentState, Name, Pointer, Stamp, VersionVector, Writer};
@@ -9,8 +10,7 @@ use crate::{DocumentState, Name, Pointer, Stamp, VersionVector, Writer};
 pub(super) struct Reading<'a> {
     /// The document and its version vector; none for "no such document".
     document: Option<(&'a DocumentState, VersionVector)>,
-    /// The writes that the tombstones of any replica have merged.
-    deleted: Option<&'a VersionVector>,
+    deleted: Option<&'a Deleted>,
 }
 
 /// Writes of a document of which each implies the earlier ones: an answer that has one has those, too.
@@ -20,6 +20,14 @@ pub(super) struct Lane {
     /// None for all writes of the writer. With `overwrite`, a version vector may cover a write that was discarded. So the
     /// writes of each path have a lane as well.
     path: Option<Box<Pointer>>,
+    overruled: Option<Overruled>,
+}
+
+/// The kind of an [overruled](super::overruled) write. Its lane has the stamps of the winners, which an answer must have replaced.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Overruled {
+    Write,
+    Deletion,
 }
 
 /// A write in one of its lanes.
@@ -31,7 +39,7 @@ pub(super) struct Mark {
 
 impl<'a> Reading<'a> {
     /// The answer of a replica with this state.
-    pub(super) fn new(state: Option<&'a DocumentState>, deleted: Option<&'a VersionVector>) -> Self {
+    pub(super) fn new(state: Option<&'a DocumentState>, deleted: Option<&'a Deleted>) -> Self {
         Self { document: state.filter(|state| state.is_alive()).map(|state| (state, state.seen())), deleted }
     }
 
@@ -39,8 +47,15 @@ impl<'a> Reading<'a> {
     /// deleted write. The answer then must only show nothing from before that write.
     pub(super) fn has(&self, lane: &Lane, time: u64) -> bool {
         let stamp = Stamp { time, writer: lane.writer };
-        let is_deleted = || self.deleted.is_some_and(|deleted| deleted.covers(stamp));
+        let is_deleted = || self.deleted.is_some_and(|deleted| deleted.writes.covers(stamp));
         match (&self.document, &lane.path) {
+            (None, _) if lane.overruled.is_some() => {
+                let epoch = self.deleted.map_or(Stamp::ZERO, |deleted| deleted.latest_epoch);
+                lane.overruled == Some(Overruled::Deletion) || epoch == Stamp::ZERO || epoch > stamp
+            }
+            (Some((state, _)), Some(path)) if lane.overruled.is_some() => {
+                state.written_last(path) > stamp || state.collected_up_to() > time
+            }
             (None, _) => is_deleted(),
             (Some((state, seen)), None) => seen.covers(stamp) || is_deleted() && state.put_at() > stamp,
             (Some((state, _)), Some(path)) => {
@@ -75,8 +90,25 @@ impl Mark {
         marks
     }
 
+    /// The mark of a write that has lost this path to an earlier one.
+    pub(super) fn of_overruled(winner: Stamp, path: Pointer, is_deletion: bool) -> Self {
+        let mut mark = Self::new(winner, Some(path));
+        mark.lane.overruled = Some(if is_deletion { Overruled::Deletion } else { Overruled::Write });
+        mark
+    }
+
+    /// For the mark of an overruled write, the write that has won.
+    pub(super) fn winner(&self) -> Option<Stamp> {
+        self.lane.overruled.map(|_| Stamp { time: self.time, writer: self.lane.writer })
+    }
+
+    /// Whether it marks this write, or a later one of its writer.
+    pub(super) fn covers(&self, write: Stamp) -> bool {
+        self.lane.overruled.is_none() && self.lane.writer == write.writer && self.time >= write.time
+    }
+
     fn new(Stamp { time, writer }: Stamp, path: Option<Pointer>) -> Self {
-        Self { lane: Lane { writer, path: path.map(Box::new) }, time }
+        Self { lane: Lane { writer, path: path.map(Box::new), overruled: None }, time }
     }
 }
 
@@ -85,7 +117,7 @@ fn overwrites(replica: &Replica) -> bool {
 }
 
 /// Whether stamps decide the value at a path. In the fields of a schema, they do not.
-fn is_register(path: &Pointer, collection: &Name, replica: &Replica) -> bool {
+pub(super) fn is_register(path: &Pointer, collection: &Name, replica: &Replica) -> bool {
     let found = replica.store().collections().find(|(name, _)| *name == collection);
     found.is_none_or(|(_, schema)| schema.kind(path.path()).is_none())
 }

@@ -126,13 +126,15 @@ impl Reads {
     pub(super) fn on_acknowledged(
         &mut self,
         (node, number): (NodeId, CommandId),
-        receipt: &Receipt,
+        (receipt, overruled): (&Receipt, Vec<Mark>),
         is_single: bool,
         spreading: &Spreading,
         view: WorldView<'_>,
     ) {
         let Some(replica) = view.state(node) else { return };
-        let marks = Mark::of_write(receipt.stamp, &receipt.paths, &receipt.collection, replica);
+        let mut marks = Mark::of_write(receipt.stamp, &receipt.paths, &receipt.collection, replica);
+        // The marks of one lane must ascend.
+        marks.extend(overruled.into_iter().rev());
         let life = (receipt.collection.clone(), receipt.collection_epoch, receipt.id);
         if self.staleness.on_acknowledged(&life, &marks, view.now()) {
             self.prune(&life, spreading, view);

@@ -33,6 +33,10 @@ struct Shape {
 }
 
 impl PackedReceipt {
+    pub(super) const fn stamp(&self) -> Stamp {
+        self.stamp
+    }
+
     pub(super) fn unpack(&self) -> Receipt {
         Receipt {
             collection: self.shape.collection.clone(),

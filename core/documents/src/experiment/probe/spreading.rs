@@ -6,7 +6,8 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{CommandId, Findings, NodeId, Time};
 
 use super::acknowledged::Content;
-use super::history::{Defeat, History};
+use super::history::{Defeat, Deleted, History};
+use super::overruled::Missed;
 use super::receipts::{PackedReceipt, Packer};
 use super::{DocumentLife, RECEIPTS_MAX, WorldView, nodes};
 use crate::experiment::metrics::LEFT_FROM_WARM_UP;
@@ -50,10 +51,23 @@ struct NodeProgress {
     arrivals: Option<u64>,
     /// [`Store::memory`] after its last step. It shows the removal of a tombstone, which is no arrival.
     memory: u64,
-    /// The writes that it has not carried out yet, oldest first, each with its document if the command names one.
-    waiting: Vec<(CommandId, Option<DocumentId>)>,
+    /// The writes that it has not carried out yet, oldest first.
+    waiting: Vec<OpenWrite>,
+    /// The writes that wait for other replicas. A later step may carry them out, or repair them.
+    replicating: Vec<OpenWrite>,
     /// The writes with lower numbers were acknowledged before a fault last replaced its disk.
     first_on_disk: u64,
+}
+
+/// A command that writes, and has no reply yet.
+#[derive(Clone, Copy, Debug)]
+struct OpenWrite {
+    id: CommandId,
+    /// None if the command names none.
+    document: Option<DocumentId>,
+    began: Time,
+    has_copies: bool,
+    may_remove_fields: bool,
 }
 
 /// What is known of one document.
@@ -62,7 +76,8 @@ struct Document {
     history: History,
     /// The length of the history when it was last pruned.
     pruned_to: usize,
-    unanswered: OrderedMap<(NodeId, CommandId), WriteStep>,
+    /// The steps that may have carried out each unanswered command, oldest first.
+    unanswered: OrderedMap<(NodeId, CommandId), Vec<WriteStep>>,
     awaited: OrderedSet<Awaited>,
 }
 
@@ -80,7 +95,9 @@ struct Awaited {
 pub(super) struct WriteStep {
     at: Time,
     collection_epoch: Stamp,
-    state: DocumentState,
+    pub(super) state: DocumentState,
+    /// The writes that may overrule it.
+    pub(super) missed: Vec<Missed>,
     /// The last write of the step. A replica that has held writes back carries them out in one step.
     pub(super) last: Stamp,
     /// The first states of other nodes before the reply, by the time up to which they had the writes of this writer.
@@ -90,7 +107,9 @@ pub(super) struct WriteStep {
 #[derive(Clone, Debug)]
 struct Write {
     receipt: Receipt,
+    is_deletion: bool,
     at: Time,
+    acknowledged: Time,
     last_arrival: Time,
     /// The number of replicas that lack it.
     lacking: usize,
@@ -135,7 +154,8 @@ impl Spreading {
     }
 
     /// A command that writes has reached a node.
-    pub(super) fn on_command(&mut self, node: NodeId, id: CommandId, command: &Command) {
+    pub(super) fn on_command(&mut self, node: NodeId, id: CommandId, asked: &Command, now: Time) {
+        let command = asked.without_copies();
         let document = match command {
             Command::PutDocument { id, .. }
             | Command::UpdateDocument { id, .. }
@@ -143,7 +163,13 @@ impl Spreading {
             _ => None,
         };
         self.has_writers = true;
-        self.nodes[node.0 as usize].waiting.push((id, document));
+        self.nodes[node.0 as usize].waiting.push(OpenWrite {
+            id,
+            document,
+            began: now,
+            has_copies: matches!(asked, Command::WriteCopies { .. }),
+            may_remove_fields: matches!(command, Command::UpdateDocument { patch, .. } if patch.as_str().contains("null")),
+        });
     }
 
     /// Looks at the documents that a step has changed. Returns whether the store has changed.
@@ -171,11 +197,16 @@ impl Spreading {
             let seen = state.seen();
             if let Some(last) = seen.writes().find(|stamp| stamp.writer == store.writer()) {
                 let document = self.documents.entry(key.clone()).or_default();
-                for (command, _) in
-                    carried_out.iter().filter(|(_, named)| named.is_none_or(|named| named == id))
-                {
-                    document.unanswered.insert((node, *command), WriteStep::new(now, epoch, &state, last));
-                    self.unanswered.entry((node, *command)).or_default().push(key.clone());
+                let may_write = |write: &&OpenWrite| write.document.is_none_or(|named| named == id);
+                let is_repair = !document.history.has_write(last)
+                    && !carried_out.iter().filter(may_write).any(|it| it.began == now);
+                let earlier = if is_repair { &self.nodes[node.0 as usize].replicating[..] } else { &[] };
+                for write in earlier.iter().chain(&carried_out).filter(may_write) {
+                    let mut missed = document.missed_by(write, last, &seen, &self.writes);
+                    missed.retain(|it| it.receipt.collection_epoch == epoch);
+                    let step = WriteStep { missed, ..WriteStep::new(now, epoch, &state, last) };
+                    document.unanswered.entry((node, write.id)).or_default().push(step);
+                    self.unanswered.entry((node, write.id)).or_default().push(key.clone());
                 }
             }
             let Some(document) = self.documents.get_mut(&key) else { continue };
@@ -197,16 +228,25 @@ impl Spreading {
                 self.prune(&key);
             }
         }
+        self.nodes[node.0 as usize].replicating.extend(carried_out.into_iter().filter(|it| it.has_copies));
         true
     }
 
-    /// A command has ended. Returns its step for each document that it may have written.
-    pub(super) fn take_steps(&mut self, node: NodeId, id: CommandId) -> OrderedMap<DocumentKey, WriteStep> {
-        self.nodes[node.0 as usize].waiting.retain(|(waiting, _)| *waiting != id);
+    /// A command has ended. Returns its step for each document that it may have written: the first, or the one with this stamp.
+    pub(super) fn take_steps(
+        &mut self,
+        node: NodeId,
+        id: CommandId,
+        stamp: Stamp,
+    ) -> OrderedMap<DocumentKey, WriteStep> {
+        let progress = &mut self.nodes[node.0 as usize];
+        progress.waiting.retain(|write| write.id != id);
+        progress.replicating.retain(|write| write.id != id);
         let keys = self.unanswered.remove(&(node, id)).unwrap_or_default();
         let take = |key: DocumentKey| {
-            let step = self.documents.get_mut(&key)?.unanswered.remove(&(node, id))?;
-            Some((key, step))
+            let mut steps = self.documents.get_mut(&key)?.unanswered.remove(&(node, id))?;
+            let nth = steps.iter().position(|step| step.last.time >= stamp.time).unwrap_or(0);
+            Some((key, steps.swap_remove(nth)))
         };
         keys.into_iter().filter_map(take).collect()
     }
@@ -244,7 +284,16 @@ impl Spreading {
         self.copies += if is_measured { others.len() + 1 } else { 0 };
         self.writes.insert(
             number,
-            Write { receipt, at: step.at, last_arrival: step.at, lacking: others.len(), is_measured, fate },
+            Write {
+                receipt,
+                is_deletion,
+                at: step.at,
+                acknowledged: view.now(),
+                last_arrival: step.at,
+                lacking: others.len(),
+                is_measured,
+                fate,
+            },
         );
         if others.is_empty() {
             self.complete(number, findings);
@@ -275,7 +324,7 @@ impl Spreading {
             return;
         }
         let spreading = document.awaited.iter().map(|awaited| self.writes[&awaited.number].at);
-        let oldest = spreading.chain(document.unanswered.values().map(|step| step.at)).min();
+        let oldest = spreading.chain(document.unanswered.values().flatten().map(|step| step.at)).min();
         document.history.forget_before(oldest.unwrap_or(Time::MAX));
         document.pruned_to = document.history.len();
     }
@@ -284,10 +333,11 @@ impl Spreading {
     pub(super) fn on_down(&mut self, node: NodeId) {
         let open = self.unanswered.range((node, CommandId(0))..=(node, CommandId(u64::MAX)));
         for id in open.map(|((_, id), _)| *id).collect::<Vec<_>>() {
-            self.take_steps(node, id);
+            self.take_steps(node, id, Stamp::ZERO);
         }
         let progress = &mut self.nodes[node.0 as usize];
         progress.waiting.clear();
+        progress.replicating.clear();
         progress.arrivals = None;
     }
 
@@ -300,8 +350,8 @@ impl Spreading {
         self.documents.get(key)?.history.seen_by_deletion(stamp)
     }
 
-    /// The writes that any tombstone of a document has merged.
-    pub(super) fn deleted(&self, (collection, _, id): &DocumentLife) -> Option<&VersionVector> {
+    /// What the tombstones of a document have had.
+    pub(super) fn deleted(&self, (collection, _, id): &DocumentLife) -> Option<&Deleted> {
         self.documents.get(&(*id, collection.clone()))?.history.deleted()
     }
 
@@ -363,6 +413,7 @@ impl Spreading {
         }
         findings.add("buried", 0.0);
         findings.add("conflicts", 0.0);
+        findings.add("overruled", 0.0);
         self.report("superseded", superseded, findings);
         self.report("discarded", discarded, findings);
         self.report("outdated", outdated, findings);
@@ -385,7 +436,7 @@ impl Spreading {
                 is_collection_deleted
                     || state_of(store, receipt).is_some_and(|state| state.seen().covers(stamp))
             };
-            if self.document_of(receipt).history.deleted().is_some_and(|deleted| deleted.covers(stamp))
+            if self.document_of(receipt).history.deleted().is_some_and(|deleted| deleted.writes.covers(stamp))
                 || stores.iter().any(|(_, store)| is_accounted_for(store))
             {
                 continue;
@@ -472,6 +523,38 @@ impl Fate {
 }
 
 impl Document {
+    /// The writes that were acknowledged before a command began, and that its step has not seen. Of those before its stamp, only the
+    /// latest of each writer can overrule it, unless it removes fields.
+    fn missed_by(
+        &self,
+        command: &OpenWrite,
+        stamp: Stamp,
+        seen: &VersionVector,
+        writes: &OrderedMap<u64, Write>,
+    ) -> Vec<Missed> {
+        let node = stamp.writer.node();
+        let first_of = |writer| Awaited { node, writer, time: 0, number: 0 };
+        let last = Awaited { node, writer: Writer::unlisted(NodeId(u32::MAX)), time: 0, number: 0 };
+        let (mut missed, mut end) = (Vec::new(), last);
+        while let Some(&Awaited { writer, .. }) =
+            self.awaited.range(first_of(Writer::default())..end).next_back()
+        {
+            let of_writer =
+                self.awaited.range(first_of(writer)..end).rev().map(|awaited| &writes[&awaited.number]);
+            let earlier =
+                of_writer.filter(|it| it.acknowledged < command.began && !seen.covers(it.receipt.stamp));
+            let matters = |(nth, it): &(usize, &Write)| {
+                *nth == 0 || it.receipt.stamp > stamp || command.may_remove_fields
+            };
+            let earlier = earlier.enumerate().take_while(matters);
+            missed.extend(
+                earlier.map(|(_, it)| Missed { receipt: it.receipt.clone(), is_deletion: it.is_deletion }),
+            );
+            end = first_of(writer);
+        }
+        missed
+    }
+
     /// A node has a new state of the document. Returns the numbers of the acknowledged writes that have reached it with that.
     fn on_change(
         &mut self,
@@ -481,7 +564,7 @@ impl Document {
         is_held: impl Fn(u64) -> bool,
         now: Time,
     ) -> Vec<u64> {
-        for step in self.unanswered.values_mut().filter(|step| step.last.writer.node() != node) {
+        for step in self.unanswered.values_mut().flatten().filter(|step| step.last.writer.node() != node) {
             let upto = seen.time(step.last.writer).min(step.last.time);
             step.early_arrivals.entry((node, upto)).or_insert_with(|| (now, state.clone()));
         }
@@ -526,7 +609,14 @@ impl Document {
 
 impl WriteStep {
     fn new(at: Time, collection_epoch: Stamp, state: &DocumentState, last: Stamp) -> Self {
-        Self { at, collection_epoch, state: state.clone(), last, early_arrivals: OrderedMap::new() }
+        Self {
+            at,
+            collection_epoch,
+            state: state.clone(),
+            missed: Vec::new(),
+            last,
+            early_arrivals: OrderedMap::new(),
+        }
     }
 
     /// Stands in for a step that the probe has not seen.

@@ -57,6 +57,14 @@ impl Witnesses {
         self.seen.retain(|(_, witness)| *witness != node);
     }
 
+    pub(super) fn has(&self, stamp: Stamp, witness: NodeId) -> bool {
+        self.seen.contains(&(stamp, witness))
+    }
+
+    pub(super) fn forget(&mut self, deletion: Stamp) {
+        self.seen.retain(|(stamp, _)| *stamp != deletion);
+    }
+
     /// Whether a deletion has reached a replica that has kept its disk since.
     pub(super) fn has_any(&self, stamp: Stamp) -> bool {
         self.seen.range((stamp, NodeId(0))..=(stamp, NodeId(u32::MAX))).next().is_some()

@@ -28,8 +28,7 @@ macro_rules! table {
 }
 use table;
 
-const WRITES: RawTable =
-    table!("writes": "collection" "document" "write" "kind" "paths" "seen" "acknowledged_ns" "declared");
+const WRITES: RawTable = table!("writes": "collection" "document" "write" "kind" "paths" "seen" "acknowledged_ns" "declared" "began_ns");
 const ARRIVALS: RawTable = table!("arrivals": "write");
 const STATES: RawTable =
     table!("states": "collection" "document" "state" "version" "epoch" "seen" "stamps" "dots" "bytes");
@@ -294,6 +293,7 @@ impl ReplicaTables {
                     Cell::Text(&seen_text(state)),
                     view.now().into(),
                     Cell::Text(&Value::from(declared).to_string()),
+                    open.began.into(),
                 ],
                 rows,
             );

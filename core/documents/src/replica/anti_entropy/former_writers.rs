@@ -31,7 +31,9 @@ impl Replica {
         exchange: &Exchange,
         cx: &mut Context<'_, Self>,
     ) {
-        if !self.expects_returns() {
+        // This message ends a loan, so a replica that still borrows must not pass it on.
+        let borrows = self.reviews.lender(&exchange.collection).is_some_and(|lender| lender != exchange.peer);
+        if !self.expects_returns() || self.is_mended && borrows {
             return;
         }
         let Some(index) = self.indexes.get(&exchange.collection) else { return };
@@ -43,7 +45,8 @@ impl Replica {
         let claimed = exchange.local_version.iter().filter(is_absent).collect();
         let collection = exchange.collection.clone();
         // Even empty lists tell a peer with a borrowed horizon that it lacks nothing.
-        if self.channel(exchange.peer).knows_former_writes.insert(collection.clone()) {
+        let channel = self.channel(exchange.peer);
+        if channel.knows_former_writes.insert(collection.clone()) || channel.may_have_lent {
             let writes = FormerWrites { epoch: exchange.epoch, claimed, confirmed };
             cx.send(exchange.peer, wire::former_writes(id, collection, self.catalogue, &writes));
         }

@@ -193,8 +193,22 @@ impl Replica {
                 refused = self.delete_again((from, &collection), document, &state, cx).err().or(refused);
                 continue;
             }
+            let lacked_epoch = !self.store.has_earlier_rules
+                && self
+                    .store
+                    .state(collection.as_str(), document)
+                    .is_some_and(|mine| mine.epoch() == Stamp::ZERO);
+            let epoch_sent = state.epoch();
             let change = Change::Document { collection: collection.clone(), epoch, id: document, state };
             refused = self.apply(&change, cx).err().or(refused);
+            // If `reconcile_lives` has begun a later epoch, the peer must get that before it removes its tombstone.
+            let is_later = |mine: &DocumentState| mine.epoch() > epoch_sent;
+            if lacked_epoch
+                && self.store.state(collection.as_str(), document).is_some_and(is_later)
+                && let Some(exchange) = self.exchanges.get_mut(&id)
+            {
+                exchange.is_whole = false;
+            }
         }
         if let Some(refusal) = refused {
             if matches!(refusal, Refusal::NoMemory { .. }) {

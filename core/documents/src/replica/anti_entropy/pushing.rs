@@ -83,6 +83,10 @@ impl Replica {
                 && state.created.is_some()
             {
                 self.ask_soon(from, name.clone());
+                // Then a later deletion by any member shows whether that one was cut off: see `collections.rs`.
+                if self.is_mended && self.are_members_told && self.peers().len() <= FEW_PEERS_MAX {
+                    self.peers().to_vec().into_iter().for_each(|member| self.ask_soon(member, name.clone()));
+                }
             }
         }
         self.push(collections, Some(from), cx);

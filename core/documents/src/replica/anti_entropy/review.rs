@@ -16,6 +16,11 @@
 //! An empty member has nothing to show, and no horizon of its own. It could pass, and then relay the documents of the one that has
 //! returned. So whoever has missed a horizon *borrows* it, and reviews all other members with it. It cannot judge their documents,
 //! and waits for those that show any: until they have synced elsewhere, or until it has [all that the lender knows](super::former_writers).
+//! The lender is the member that has named the horizon, which may have borrowed it itself. Three rules keep members from waiting for ever:
+//!
+//! - A replica that is still catching up lends nothing. All members would seem to have missed its horizon.
+//! - A loan ends when the lender is out of reach. The lender reviews the borrower again on their next connection.
+//! - A replica takes each horizon at second hand only once, so loans form no cycle.
 //!
 //! A scenario never changes the members, so its replicas review nobody.
 
@@ -33,6 +38,11 @@ pub const REFUSED_BY_MEMBERS: &str = "this replica does not sync: the others hav
     Run `seedbed docs export` here, then `seedbed docs compare` at another member, and import what you choose. The documents \
     here stay as they are. See \"Readmit a replica\" in docs/cloud/documents.md";
 
+/// The owner of a horizon that nobody may borrow. No release borrows from a node that is not a member.
+const NO_LENDER: NodeId = NodeId(u32::MAX);
+/// A member that has had to wait in N rounds appears in the status.
+const WAITS_REPORTED: u32 = 3;
+
 /// The reviews by this replica, and of it.
 #[derive(Clone, Debug, Default)]
 pub(in crate::replica) struct Reviews {
@@ -40,7 +50,9 @@ pub(in crate::replica) struct Reviews {
     /// The members that run an earlier release.
     declined: OrderedSet<NodeId>,
     /// For each collection, the latest horizon of another replica that this one has missed.
-    borrowed: OrderedMap<Name, Horizon>,
+    borrowed: OrderedMap<Name, Loan>,
+    /// For each collection, the time of the latest horizon that this life has borrowed.
+    once_borrowed: OrderedMap<Name, u64>,
     /// The members that review this replica, or have done so, each with its latest request.
     reviewers: OrderedMap<NodeId, SessionId>,
     /// Those of them that refuse it.
@@ -48,10 +60,18 @@ pub(in crate::replica) struct Reviews {
 }
 
 #[derive(Clone, Debug)]
+struct Loan {
+    horizon: Horizon,
+    lender: NodeId,
+}
+
+#[derive(Clone, Debug)]
 struct Review {
     /// Identifies the latest request.
     id: SessionId,
     stage: Stage,
+    /// How often the member has shown documents that this replica cannot judge yet.
+    waits: u32,
 }
 
 #[derive(Clone, Debug)]
@@ -60,6 +80,13 @@ enum Stage {
     Reading(Option<(Name, DocumentId)>),
     /// A document of this collection is not.
     Refused(Name),
+}
+
+impl Loan {
+    /// Whether a member is reviewed with this horizon.
+    fn concerns(&self, member: NodeId) -> bool {
+        member != self.lender && member != self.horizon.owner
+    }
 }
 
 impl Reviews {
@@ -96,7 +123,7 @@ impl Reviews {
 
     /// The replica whose horizon this one has borrowed for a collection.
     pub(super) fn lender(&self, collection: &Name) -> Option<NodeId> {
-        self.borrowed.get(collection).map(|horizon| horizon.owner)
+        self.borrowed.get(collection).map(|loan| loan.lender)
     }
 
     /// This replica knows as much as the lender now, and judges by itself.
@@ -112,13 +139,14 @@ impl Reviews {
     /// The member may return with an empty disk, and then knows no reason to refuse this replica.
     pub(in crate::replica) fn on_link_changed(&mut self, member: NodeId) {
         self.reviewers.remove(&member);
+        self.open.get_mut(&member).into_iter().for_each(|review| review.waits = 0);
     }
 
     /// Forgets all but these members, which are in ascending order.
     pub(in crate::replica) fn retain(&mut self, members: &[NodeId]) {
         self.open.retain(|member, _| members.binary_search(member).is_ok());
         self.declined.retain(|member| members.binary_search(member).is_ok());
-        self.borrowed.retain(|_, horizon| members.binary_search(&horizon.owner).is_ok());
+        self.borrowed.retain(|_, loan| members.binary_search(&loan.lender).is_ok());
         self.reviewers.retain(|member, _| members.binary_search(member).is_ok());
         self.refused_by.retain(|member| members.binary_search(member).is_ok());
     }
@@ -146,6 +174,29 @@ impl Replica {
         })
     }
 
+    /// Names all members that this replica refuses.
+    pub(in crate::replica) fn refused_members(&self) -> impl Iterator<Item = String> + '_ {
+        self.reviews.open.iter().filter_map(|(member, review)| {
+            let Stage::Refused(collection) = &review.stage else { return None };
+            Some(format!(
+                "no sync with {member}: its review has found writes in `{collection}` that may be older than a forgotten removal. \
+                 See \"Readmit a replica\" in docs/cloud/documents.md"
+            ))
+        })
+    }
+
+    /// Names the members that wait for a borrowed horizon.
+    pub(crate) fn held_back(&self) -> Option<String> {
+        let waiting = self.reviews.open.iter().filter(|(_, review)| review.waits >= WAITS_REPORTED);
+        let members: Vec<String> = waiting.map(|(member, _)| member.to_string()).collect();
+        let lender = self.reviews.borrowed.values().next().filter(|_| !members.is_empty())?.lender;
+        let me = self.me;
+        Some(format!(
+            "a review holds back the sync of {me} with {}, until {me} has caught up with {lender}",
+            members.join(", ")
+        ))
+    }
+
     /// Whether members can leave and return.
     pub(super) fn expects_returns(&self) -> bool {
         self.are_members_told && self.is_upgraded
@@ -162,6 +213,9 @@ impl Replica {
 
     /// Repeats the requests that have no answer yet.
     pub(in crate::replica) fn continue_reviews(&mut self, cx: &mut Context<'_, Self>) {
+        if self.is_mended {
+            self.check_loans(cx);
+        }
         let members: Vec<NodeId> = self.reviews.open.keys().copied().collect();
         for member in members {
             if !self.channel(member).is_delayed(0, cx.now) {
@@ -170,14 +224,26 @@ impl Replica {
         }
     }
 
+    /// Ends the loans whose lenders are out of reach, and asks the other lenders for a session.
+    fn check_loans(&mut self, cx: &mut Context<'_, Self>) {
+        for (collection, Loan { lender, .. }) in self.reviews.borrowed.clone() {
+            if self.channel(lender).is_moving(cx.now) {
+                self.probe(lender, cx);
+                self.ask_soon(lender, collection);
+            } else {
+                self.reviews.give_back(&collection);
+            }
+        }
+    }
+
     fn enter_stage(&mut self, member: NodeId, stage: Stage, cx: &mut Context<'_, Self>) {
         let id = SessionId { opener: self.me, number: self.next_mark() };
-        self.reviews.open.insert(member, Review { id, stage });
+        self.reviews.open.insert(member, Review { id, stage, waits: 0 });
         self.send_review(member, cx);
     }
 
     fn send_review(&mut self, member: NodeId, cx: &mut Context<'_, Self>) {
-        let Some(Review { id, stage }) = self.reviews.open.get(&member).cloned() else { return };
+        let Some(Review { id, stage, .. }) = self.reviews.open.get(&member).cloned() else { return };
         let mut horizons = self.horizons(member);
         let Some(collection) = horizons.first().map(|horizon| horizon.collection.clone()) else {
             return self.end_review(member, cx);
@@ -189,6 +255,7 @@ impl Replica {
                 ReviewRequest { horizons, after: None, is_refused: true }
             }
         };
+        self.channel(member).may_have_lent = self.is_mended;
         cx.send_now(member, wire::review(id, collection, self.catalogue, &request));
     }
 
@@ -201,17 +268,34 @@ impl Replica {
             index.scanned_up_to = self.store.arrivals();
             let documents =
                 index.uncertain_up_to().map_or(0, |time| time.max(self.store.latest_deletion(name)));
-            let time = index.latest_collected_field.max(documents);
+            let (fields, document) = index.latest_collected_field;
+            let time = fields.max(documents);
             if time > 0 {
                 let (collection, versions) = (name.clone(), index.set.versions().clone());
-                let horizon = Horizon { owner: self.me, collection, epoch: index.epoch, time, versions };
+                // A replica that has only copied the document claims none of the writes since the removal.
+                let is_claimed = |write: Stamp| {
+                    let is_former =
+                        write.writer.node() != self.me && !self.others.contains(write.writer.node());
+                    write.time >= fields && (versions.time(write.writer) >= fields || is_former)
+                };
+                let is_copied = |state: &DocumentState| !state.seen().iter().any(is_claimed);
+                let is_catching_up =
+                    fields > documents && self.store.state(name.as_str(), document).is_some_and(is_copied);
+                let owner = if self.is_mended && (is_catching_up || versions.is_empty()) {
+                    NO_LENDER
+                } else {
+                    self.me
+                };
+                let horizon = Horizon { owner, collection, epoch: index.epoch, time, versions };
                 horizons.insert(name.clone(), horizon);
             }
         }
         // A later removal has waited for this replica, so it has caught up.
-        self.reviews.borrowed.retain(|name, it| horizons.get(name).is_none_or(|own| own.time <= it.time));
-        for (name, horizon) in self.reviews.borrowed.iter().filter(|(_, horizon)| horizon.owner != member) {
-            horizons.insert(name.clone(), horizon.clone());
+        self.reviews
+            .borrowed
+            .retain(|name, it| horizons.get(name).is_none_or(|own| own.time <= it.horizon.time));
+        for (name, loan) in self.reviews.borrowed.iter().filter(|(_, loan)| loan.concerns(member)) {
+            horizons.insert(name.clone(), loan.horizon.clone());
         }
         horizons.into_values().collect()
     }
@@ -227,7 +311,7 @@ impl Replica {
         let Some(ReviewRequest { horizons, after, is_refused }) = body.read() else {
             return self.note_refusal(from, "a malformed request for a review".into(), cx);
         };
-        self.borrow_missed(&horizons, cx);
+        self.borrow_missed(from, &horizons, cx);
         let is_repeated = self.reviews.reviewers.insert(from, id) == Some(id);
         let mut missed = horizons.iter().filter(|horizon| self.was_away_at(horizon));
         if is_refused && missed.clone().next().is_some() {
@@ -243,16 +327,23 @@ impl Replica {
     }
 
     /// Reviews the other members anew if this replica has missed one of these horizons.
-    fn borrow_missed(&mut self, horizons: &[Horizon], cx: &mut Context<'_, Self>) {
+    fn borrow_missed(&mut self, from: NodeId, horizons: &[Horizon], cx: &mut Context<'_, Self>) {
         for horizon in horizons {
             let Horizon { collection, owner, time, versions, .. } = horizon;
             // If a former member made the last write, even the owner claims none that is as late as the horizon.
             let reachable = Horizon { time: versions.latest().time.min(*time), ..horizon.clone() };
             let is_missed = !self.indexes.contains_key(collection) || self.was_away_at(&reachable);
-            let is_later = self.reviews.borrowed.get(collection).is_none_or(|known| known.time < *time);
-            if is_missed && is_later && self.others.contains(*owner) {
-                self.reviews.borrowed.insert(collection.clone(), horizon.clone());
-                for member in self.others.to_vec().into_iter().filter(|member| member != owner) {
+            let is_later =
+                self.reviews.borrowed.get(collection).is_none_or(|known| known.horizon.time < *time);
+            let is_returning = from != *owner && self.reviews.once_borrowed.get(collection) >= Some(time);
+            // Earlier releases lend even before their first session.
+            let is_void = self.is_mended && (is_returning || versions.is_empty());
+            if is_missed && is_later && !is_void && self.others.contains(*owner) {
+                let loan =
+                    Loan { horizon: horizon.clone(), lender: if self.is_mended { from } else { *owner } };
+                self.reviews.borrowed.insert(collection.clone(), loan.clone());
+                self.reviews.once_borrowed.insert(collection.clone(), *time);
+                for member in self.others.to_vec().into_iter().filter(|member| loan.concerns(*member)) {
                     self.review(member, cx);
                 }
             }
@@ -299,14 +390,19 @@ impl Replica {
         body: Body<'_>,
         cx: &mut Context<'_, Self>,
     ) {
-        let Some(review) = self.reviews.open.get(&from).filter(|review| review.id == id) else { return };
+        let Some(review) = self.reviews.open.get_mut(&from).filter(|review| review.id == id) else { return };
         let stage = match body.read::<Option<ReviewPage>>() {
             None => return self.note_refusal(from, "a malformed answer to a review".into(), cx),
             // The member has synced that collection with another one. The later collections are still unread.
             Some(None) if matches!(review.stage, Stage::Refused(_)) => Stage::Reading(None),
             Some(None) => return self.end_review(from, cx),
             // This replica cannot judge yet, and asks again in each round.
-            Some(Some(page)) if self.reviews.lender(&page.collection).is_some_and(|it| it != from) => return,
+            Some(Some(page))
+                if self.reviews.borrowed.get(&page.collection).is_some_and(|it| it.concerns(from)) =>
+            {
+                review.waits = review.waits.saturating_add(1);
+                return;
+            }
             Some(Some(ReviewPage { collection, documents })) => {
                 if !documents
                     .iter()

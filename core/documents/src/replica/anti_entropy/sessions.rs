@@ -145,6 +145,8 @@ impl Replica {
         self.reviews.on_link_changed(peer);
         if up {
             self.tell_clock(peer, true, cx);
+            self.resend_attempts(peer, cx);
+            self.tell_replaced_schemas(peer, cx);
             self.review(peer, cx);
         }
         if up && cx.now >= self.holds_off_until {

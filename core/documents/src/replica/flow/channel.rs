@@ -68,6 +68,8 @@ pub(in crate::replica) struct Channel {
     pub(in crate::replica) compared: OrderedMap<Name, Time>,
     /// The collections for which this connection has carried the writes of former members.
     pub(in crate::replica) knows_former_writes: OrderedSet<Name>,
+    /// Whether this connection has carried a horizon, which the member may have borrowed.
+    pub(in crate::replica) may_have_lent: bool,
     /// The end of the last catalogue.
     pub(in crate::replica) catalogue_end: Position,
     /// The end of the last long answer to a quorum read or a review.
@@ -100,6 +102,10 @@ impl Channel {
         }
         self.copy_bytes += copy_bytes;
         self.marks.push_back(Mark { number, position: self.sent, copy_bytes });
+    }
+
+    pub(in crate::replica) fn has_mark(&self, number: MarkNumber) -> bool {
+        self.marks.iter().any(|mark| mark.number == number)
     }
 
     /// Handles the answer to a mark.

@@ -46,7 +46,7 @@ impl Replica {
             channel.writes_end = end;
         }
         if let Message::Keep { write, .. } = &message {
-            channel.mark(write.0, bytes, cx.now);
+            channel.mark(wire::mark_of(*write), bytes, cx.now);
         }
         if !is_blocked {
             cx.send(to, message);

@@ -3,17 +3,21 @@
 //! The replica sends the write to all members, in parts, as their windows allow. They confirm each part when they have synced
 //! it. A part is retransmitted only when it has left the link without a confirmation. If too few members make progress, the
 //! client learns how many replicas have the write. The write stays in any case.
+//!
+//! A write of a majority must also take effect on top of all such writes before it: see [`repair`](super::repair).
 
 use seedbed_contract::{CommandId, Context, Duration, NodeId, Time};
 use serde::Serialize;
 
 use super::deletions::{CopiedTombstones, Target};
-use super::delivery::{Deliveries, Delivery, TICK};
+use super::delivery::{Deliveries, Delivery, Stage, TICK};
+use super::repair::{Attempt, document_of};
 use crate::Refusal;
-use crate::replica::Replica;
+use crate::reconcile::Method;
 use crate::replica::anti_entropy::handover::{BATCH_BYTES, BATCH_MAX};
 use crate::replica::flow::channel::{MarkNumber, PATIENCE};
 use crate::replica::messages::{Command, Message, Reply, Timer};
+use crate::replica::{Replica, wire};
 use crate::store::Change;
 
 /// The maximum number of clients that wait for other replicas.
@@ -33,6 +37,9 @@ pub(in crate::replica) struct PendingWrite {
     parts: Vec<MarkNumber>,
     /// What is known once all parts have their copies.
     proves: Option<CopiedTombstones>,
+    /// Set while a write of a majority may still need a repair.
+    #[serde(skip)]
+    attempt: Option<Box<Attempt>>,
 }
 
 /// The changes of a write that travel in one message.
@@ -74,6 +81,21 @@ impl Replica {
         if let Some(refusal) = refusal {
             return cx.reply_now(id, Reply::Refused(refusal));
         }
+        self.carry_out(id, command, copies, false, cx);
+    }
+
+    /// Executes a write, and sends it to the members. `has_fetched` says that a majority was just asked for its document.
+    pub(super) fn carry_out(
+        &mut self,
+        id: CommandId,
+        command: Command,
+        copies: u32,
+        has_fetched: bool,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let is_majority = 2 * copies as usize > self.others.len() + 1;
+        let is_repaired = is_majority && self.is_mended && self.config.parameters.method != Method::Overwrite;
+        let mut attempt = is_repaired.then(|| Box::new(Attempt::of(&command, &self.store)));
         let target = Target::of(&command);
         let earlier = target.as_ref().map(|target| self.earlier_deletions(target, copies));
         self.unsent = Some(earlier.unwrap_or_default());
@@ -81,6 +103,17 @@ impl Replica {
         let changes = self.unsent.take().unwrap_or_default();
         let reply = match outcome {
             Ok(reply) => reply,
+            // This replica may only lack a write that a majority has.
+            Err(
+                Refusal::NoSuchDocument
+                | Refusal::NoSuchCollection
+                | Refusal::HasChanged
+                | Refusal::DocumentExists
+                | Refusal::CollectionExists,
+            ) if !has_fetched && let Some(attempt) = attempt.take() => {
+                let document = document_of(&attempt.command);
+                return self.fetch_for(id, document, Some(attempt.command), copies, cx);
+            }
             // These tell a client that nothing is left to delete.
             Err(gone @ (Refusal::NoSuchDocument | Refusal::NoSuchCollection | Refusal::HasChanged))
                 if target.is_some() =>
@@ -98,8 +131,20 @@ impl Replica {
             }
             _ => None,
         };
+        let mut attempt = attempt.filter(|_| !matches!(reply, Reply::Refused(_)));
+        attempt.iter_mut().for_each(|attempt| attempt.written.clone_from(&changes));
+        self.replicate(id, PendingWrite { reply, copies, parts: Vec::new(), proves, attempt }, changes, cx);
+    }
+
+    fn replicate(
+        &mut self,
+        id: CommandId,
+        write: PendingWrite,
+        changes: Vec<Change>,
+        cx: &mut Context<'_, Self>,
+    ) {
         let parts = split(changes).into_iter().map(|changes| self.queue_part(id, changes, cx.now)).collect();
-        self.pending.insert(id, PendingWrite { reply, copies, parts, proves });
+        self.pending.insert(id, PendingWrite { parts, ..write });
         for member in self.others.to_vec() {
             self.send_parts(member, cx);
         }
@@ -136,10 +181,24 @@ impl Replica {
         while self.channel(member).has_room_for_copy(cx.now)
             && let Some(number) = self.channel(member).queue.pop_first()
         {
-            let changes = self.parts.get(&number).expect("a queue holds only open parts").changes.clone();
-            let end = self.transmit(member, Message::Keep { write: CommandId(number), changes }, cx);
+            let part = self.parts.get(&number).expect("a queue holds only open parts");
+            let is_attempt = self.pending.get(&part.write).is_some_and(|write| write.attempt.is_some());
+            let end = self.transmit(member, wire::keep(number, part.changes.clone(), is_attempt), cx);
             let delivery = self.delivery(number, member).expect("the part was queued for this member");
             delivery.on_sent(end, cx.now);
+        }
+    }
+
+    /// Sends the open attempts over a new connection, ahead of its sessions. A member that has merged one from a session can no
+    /// longer tell what that has replaced.
+    pub(in crate::replica) fn resend_attempts(&mut self, member: NodeId, cx: &mut Context<'_, Self>) {
+        let attempts = self.pending.values().filter(|write| write.attempt.is_some());
+        let numbers: Vec<MarkNumber> = attempts.flat_map(|write| &write.parts).copied().collect();
+        for number in numbers {
+            if self.delivery(number, member).is_some_and(|it| it.stage != Stage::Confirmed) {
+                self.channel(member).queue.insert(number);
+                self.send_parts(member, cx);
+            }
         }
     }
 
@@ -187,8 +246,32 @@ impl Replica {
         cx: &mut Context<'_, Self>,
     ) {
         // The sender gives these changes to all members itself, so nobody passes them on.
-        if self.merge_changes(from, changes, cx).is_whole {
+        if wire::mark_of(write) != write.0 && self.is_mended {
+            self.keep_attempt(from, write, changes, cx);
+        } else if self.merge_changes(from, changes, cx).is_whole {
             cx.send(from, Message::Kept { write });
+        }
+    }
+
+    /// Handles a confirmation that comes with states which this replica had not seen.
+    pub(in crate::replica) fn on_unseen_writes(
+        &mut self,
+        from: NodeId,
+        number: MarkNumber,
+        body: wire::Body<'_>,
+        cx: &mut Context<'_, Self>,
+    ) {
+        if let Some(id) = self.parts.get(&number).map(|part| part.write) {
+            // What this replica cannot merge may be the very write that its own must exceed.
+            let Some(unseen) = body.read::<Vec<Change>>() else { return };
+            if !self.merge_changes(from, unseen.clone(), cx).is_whole {
+                return;
+            }
+            let attempt = self.pending.get_mut(&id).and_then(|write| write.attempt.as_mut());
+            attempt.into_iter().for_each(|attempt| attempt.unseen.extend_from_slice(&unseen));
+        }
+        if self.channel(from).has_mark(number) || self.parts.contains_key(&number) {
+            self.on_kept(from, number, cx);
         }
     }
 
@@ -211,14 +294,20 @@ impl Replica {
             return;
         }
         write.parts.retain(|other| *other != number);
-        if write.parts.is_empty()
-            && let Some(write) = self.pending.remove(&id)
-        {
-            write.proves.into_iter().for_each(|copied| self.note_copied(copied));
+        let is_complete = write.parts.is_empty();
+        self.close_part(number);
+        if is_complete && let Some(mut write) = self.pending.remove(&id) {
+            write.proves.take().into_iter().for_each(|copied| self.note_copied(copied));
+            if let Some(attempt) = write.attempt.take().filter(|attempt| !attempt.unseen.is_empty()) {
+                match self.repair(&attempt, &mut write.reply, cx) {
+                    None => write.reply = Reply::FewerCopies { have: 1, copies },
+                    Some(changes) if changes.is_empty() => {}
+                    Some(changes) => return self.replicate(id, write, changes, cx),
+                }
+            }
             cx.cancel(Timer::Copies(id));
             cx.reply(id, write.reply);
         }
-        self.close_part(number);
     }
 
     /// Forgets a part. The members that have not got it catch up by a session.

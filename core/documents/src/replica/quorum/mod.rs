@@ -4,3 +4,4 @@ pub(super) mod copies;
 pub(super) mod deletions;
 pub(super) mod delivery;
 pub(super) mod quorum_reads;
+mod repair;

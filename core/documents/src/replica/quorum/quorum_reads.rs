@@ -27,6 +27,9 @@ pub(in crate::replica) struct PendingRead {
     copies: u32,
     began: Time,
     pub(super) deliveries: Deliveries,
+    /// The write that is tried again in the place of the read.
+    #[serde(skip)]
+    write: Option<Box<Command>>,
 }
 
 impl PendingRead {
@@ -55,6 +58,18 @@ impl Replica {
             let reason = "replicas with `method = \"overwrite\"` do not merge, so they have no quorum reads";
             return cx.reply_now(id, unsupported(reason));
         }
+        self.fetch_for(id, (collection, document), None, copies, cx);
+    }
+
+    /// Asks the members for a document. Then it reads that, or tries a refused write again.
+    pub(super) fn fetch_for(
+        &mut self,
+        id: CommandId,
+        (collection, document): (Name, DocumentId),
+        write: Option<Command>,
+        copies: u32,
+        cx: &mut Context<'_, Self>,
+    ) {
         if self.reads.len() >= WAITING_MAX {
             return cx.reply_now(id, Reply::Refused(Refusal::Busy));
         }
@@ -64,7 +79,15 @@ impl Replica {
         let deliveries = Deliveries::to(&members);
         self.reads.insert(
             read,
-            PendingRead { command: id, collection, document, copies, began: cx.now, deliveries },
+            PendingRead {
+                command: id,
+                collection,
+                document,
+                copies,
+                began: cx.now,
+                deliveries,
+                write: write.map(Box::new),
+            },
         );
         self.fetch(read, &members, cx);
         cx.set(Timer::Answer(read), TICK);
@@ -149,9 +172,13 @@ impl Replica {
         }
         self.reads.get_mut(&read).expect("merging ends no read").deliveries.confirm(from);
         if self.reads.get(&read).is_some_and(|pending| pending.answers() >= pending.copies)
-            && let Some(PendingRead { command, collection, document, .. }) = self.reads.remove(&read)
+            && let Some(PendingRead { command, collection, document, copies, write, .. }) =
+                self.reads.remove(&read)
         {
             cx.cancel(Timer::Answer(read));
+            if let Some(write) = write {
+                return self.carry_out(command, *write, copies, true, cx);
+            }
             let found = self.read(Command::GetDocument { collection, id: document });
             // Also "no such document" waits for the disk: it may rest on a tombstone that has just arrived.
             cx.reply(command, found.unwrap_or_else(Reply::Refused));
@@ -183,12 +210,17 @@ impl Replica {
         // A member that was silent before the read may be back in a moment.
         let is_hopeless = silent.is_empty() || cx.now.since(pending.began) >= PATIENCE;
         if possible < pending.copies && is_hopeless {
-            cx.reply_now(
-                pending.command,
-                Reply::FewerCopies { have: pending.answers(), copies: pending.copies },
-            );
-            self.reads.remove(&read);
-            return;
+            let have = pending.answers();
+            let Some(PendingRead { command, copies, write, .. }) = self.reads.remove(&read) else { return };
+            return match write.map(|write| *write) {
+                // The members answer, but not to this: they may run a release without quorum reads.
+                Some(write) if silent.is_empty() => self.carry_out(command, write, copies, true, cx),
+                // Nothing is written, and the refusal may be wrong. A deletion may repeat one that this replica has.
+                Some(write) if !write.is_deletion() => {
+                    cx.reply_now(command, Reply::FewerCopies { have: 0, copies })
+                }
+                _ => cx.reply_now(command, Reply::FewerCopies { have, copies }),
+            };
         }
         if !lost.is_empty() {
             self.fetch(read, &lost, cx);

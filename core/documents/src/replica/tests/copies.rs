@@ -24,7 +24,10 @@ fn with_copies(net: &mut Net, command: Command, copies: u32, tamper: Tamper<'_>)
             return reply;
         }
         net.pass(250_000_000);
-        net.step(A, Input::Timer { timer: Timer::Copies(WRITE) });
+        let reads: Vec<SessionId> = net.nodes[A].reads.keys().copied().collect();
+        for timer in reads.into_iter().map(Timer::Answer).chain([Timer::Copies(WRITE)]) {
+            net.step(A, Input::Timer { timer });
+        }
     }
     panic!("the write has no answer");
 }

@@ -113,10 +113,11 @@ fn documents_that_match_are_deleted() {
 }
 
 #[test]
-fn a_collection_that_is_created_anew_has_nothing_of_the_old_one() {
+fn a_collection_that_is_created_anew_has_nothing_from_before_its_deletion() {
     let (mut one, mut other) = (store(0), store(1));
     tell(&one, &mut other);
-    other.add(BOOKS, id(1), &json("{}"), wall(900)).unwrap();
+    other.add(BOOKS, id(1), &json("{}"), wall(9)).unwrap();
+    other.add(BOOKS, id(4), &json("{}"), wall(900)).unwrap();
     one.delete_collection(BOOKS, wall(10)).unwrap();
     assert_eq!(one.add(BOOKS, id(2), &json("{}"), wall(11)), Err(Refusal::NoSuchCollection));
     let schema = Schema::new(Deletes::YieldToUpdates, []).unwrap();
@@ -131,7 +132,7 @@ fn a_collection_that_is_created_anew_has_nothing_of_the_old_one() {
     tell(&other, &mut one);
     tell(&one, &mut other);
     for store in [&one, &other] {
-        assert_eq!(store.entries(BOOKS).map(|(id, _)| id).collect::<Vec<_>>(), [id(3)]);
+        assert_eq!(store.entries(BOOKS).map(|(id, _)| id).collect::<Vec<_>>(), [id(3), id(4)]);
         assert_eq!(store.collections().map(|(_, schema)| schema).collect::<Vec<_>>(), [&schema]);
     }
 }

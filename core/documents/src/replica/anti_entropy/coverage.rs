@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Replica;
 use crate::collection::CollectionState;
+use crate::replica::Replica;
 use crate::{Name, VersionVector};
 
 /// The collections of a replica, and the writes that it has in each.
@@ -14,7 +14,7 @@ pub struct Coverage(Vec<Covered>);
 struct Covered {
     name: Name,
     state: CollectionState,
-    /// None if the collection is deleted.
+    /// None if the collection is deleted, and no document has outlived it.
     versions: Option<VersionVector>,
 }
 
@@ -25,7 +25,11 @@ impl Replica {
         let covered = |(name, state): (&Name, &CollectionState)| Covered {
             name: name.clone(),
             state: state.clone(),
-            versions: self.indexes.get(name).map(|index| index.set.versions().clone()),
+            versions: self
+                .indexes
+                .get(name)
+                .filter(|_| state.created.is_some() || self.count_documents(name) > 0)
+                .map(|index| index.set.versions().clone()),
         };
         Coverage(self.store.collection_states().map(covered).collect())
     }
@@ -38,7 +42,10 @@ impl Replica {
             let Ok(place) = own.binary_search_by(|own| own.name.cmp(&theirs.name)) else { return false };
             let own = &own[place];
             let has_writes = match (&own.versions, &theirs.versions) {
-                _ if own.state.epoch > theirs.state.epoch => true,
+                // Later writes may outlive the deletion. The other replica tells which, once it has heard of that.
+                (_, Some(versions)) if own.state.epoch > theirs.state.epoch => {
+                    versions.latest() < own.state.epoch
+                }
                 (Some(own), Some(theirs)) => own.includes(theirs),
                 (_, theirs) => theirs.is_none(),
             };

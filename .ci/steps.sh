@@ -601,6 +601,14 @@ step_tutorial() {
     fi
 }
 
+step projects "each kind of project that seedbed new writes, with the commands that it prints"
+step_projects() {
+    in_full "everything, because it builds 22 crates, and runs whole experiments" || return 0
+    [ -d "$scratch/wheel" ] || need_wheel
+    python3 tests/tutorial/projects.py "$python_bin/seedbed" python
+    "${outside_builds[@]}" python3 tests/tutorial/projects.py "$seedbed" rust
+}
+
 step thesis "the chapter of examples/thesis, and result folders in one LaTeX document"
 step_thesis() {
     in_full "everything, because it needs LaTeX" || return 0

@@ -202,7 +202,7 @@ class Description:
             raise LoadError("if one class derives from `seedbed.SyncProtocol`, the `protocol` of each `[[class]]` must do so")
         if not issubclass(self.node, _sync_protocol.SyncProtocol):
             return None
-        return _sync_protocol.declared(self.node, list(self.declarations))
+        return _sync_protocol.declared(self.node, list(self.declarations), [it.node for it in self.companions.values()])
 
     def _declared_params(self) -> dict[str, object]:
         return {

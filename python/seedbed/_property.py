@@ -35,7 +35,8 @@ def property_test(
 
     Args:
         protocol: The class.
-        runs: The runs for each size in `nodes`. As many get drawn settings, many commands, and quick changes of leaders.
+        runs: The runs for each size in `nodes`. As many get drawn settings, many commands, several keys, and each pattern
+            of faults around the leader.
         nodes: The sizes of the clusters.
         eventually: The conditions that must hold after the faults. By default, those that the class declares,
             "converged" for a `Crdt` or a `SyncProtocol`, "progress" for a `Consensus`, and "one-leader" for an election.
@@ -62,6 +63,9 @@ def property_test(
         "is_election": issubclass(protocol, Election) and not overrides(protocol, Election, "on_command"),
         "bears_delays": bears("slow"),
         "bears_partitions": bears("partition"),
+        "bears_cuts": bears("cut"),
+        "bears_crashes": bears("crash"),
+        "has_followers": "follower" in map(role_name, protocol.roles),
         "set_keys": list(set or {}),
     }
     text = _native.property_scenario(

@@ -31,7 +31,7 @@ class Change(NamedTuple):
 class SyncProtocol(Node):
     """A replica that syncs in any way, such as by deltas or rumours. It gets the workload, metrics and checks of a `Crdt`.
 
-    Write `on_update` and `read` instead of `on_command`. Seedbed answers reads.
+    Write `on_update` and `read` instead of `on_command`. Seedbed answers reads, unless you write `on_client_read`.
 
     Attributes:
         applied: The updates that `read` reflects. Seedbed looks at it after each step. Add to it with `|=`.
@@ -53,12 +53,24 @@ class SyncProtocol(Node):
         """The present value of a key."""
         raise NotImplementedError
 
+    def holds_key(self, key: int) -> bool:
+        """Whether this node keeps a copy of the key. Convergence and the metrics of spreading count only those that do."""
+        return True
+
+    def on_client_read(self, cx: Context, id: int, key: int) -> Any:
+        """Handles the read of a client. `reply_to_read` answers it, now or later, such as after a quorum has answered."""
+        self.reply_to_read(cx, id, self.read(key), self.applied)
+
+    def reply_to_read(self, cx: Context, id: int, value: Any, ids: UpdateIds) -> None:
+        """Answers a read with a value as `read` returns it, and the updates that it reflects. The answer waits for the disk."""
+        cx.reply(id, ids._reply(value))
+
     @staticmethod
     def draw(turn: Turn) -> Any:
         """Draws the operation of a client, with `turn.random`. By default, clients send the `operations`."""
 
 
-def declared(cls: type[SyncProtocol], declarations: Sequence[str]) -> dict[str, object]:
+def declared(cls: type[SyncProtocol], declarations: Sequence[str], companions: Sequence[Any]) -> dict[str, object]:
     """As `DeclaredOperations` in `operations.rs` reads it."""
     name = cls.__name__
     for method in ("on_update", "read"):
@@ -69,7 +81,11 @@ def declared(cls: type[SyncProtocol], declarations: Sequence[str]) -> dict[str, 
             raise LoadError(f"`{name}.{unused}` would have no effect\nwrite `on_update`, `read` and `draw` instead")
     for taken in (it for it in declarations if it in _BUILT_IN):
         raise LoadError(f"Seedbed itself has `{taken}`: give `{name}.{taken}` another name")
-    return declared_operations(cls, draws=cls.draw is not SyncProtocol.draw)
+    return {
+        **declared_operations(cls, draws=cls.draw is not SyncProtocol.draw),
+        "is_partial": any(it.holds_key is not SyncProtocol.holds_key for it in (cls, *companions)),
+        "answers_reads": any(it.on_client_read is not SyncProtocol.on_client_read for it in (cls, *companions)),
+    }
 
 
 class ReportedUpdate(Update):

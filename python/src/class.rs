@@ -5,11 +5,11 @@ use std::sync::{Arc, Weak};
 
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
-use seedbed_contract::__private::{ONE_VOTE_PER_TERM, RequestKind};
+use seedbed_contract::__private::{Base, ONE_VOTE_PER_TERM, RequestKind};
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{self, Node, Problem, Problems, Setting, Shape, Span, Table, Value};
 use seedbed_contract::{Check, Dice, Directions, FaultKind, Metric, Turn};
-use seedbed_core_crdt::__private::{Load, REQUEST_KINDS, judge};
+use seedbed_core_crdt::__private::{Load, REQUEST_KINDS, judge, with_staleness};
 use seedbed_library::__private::READY_CHECKS;
 use seedbed_library::library::{Command, Description};
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker};
@@ -204,9 +204,9 @@ impl Class {
         add_directions(built_in, &self.declared.metrics)
     }
 
-    /// Those that it gets from its base class.
-    const fn built_in_metrics(&self) -> &'static [Metric] {
-        if self.is_sync() { &judge::METRICS } else { &[] }
+    /// Without those that it gets from its base class.
+    pub(crate) fn own_metrics(&self) -> Vec<Metric> {
+        self.declared.metrics.iter().map(DeclaredMetric::metric).collect()
     }
 
     pub(crate) fn about(&self) -> &'static str {
@@ -336,17 +336,22 @@ impl Definition for Class {
         self.declared.has_quorums
     }
 
+    fn base(&self) -> Option<Base> {
+        self.is_sync().then_some(Base::Sync).or(self.declared.is_consensus.then_some(Base::Consensus))
+    }
+
     fn request_kinds(&self) -> &'static [RequestKind] {
         if self.is_sync() { REQUEST_KINDS } else { &[] }
     }
 
     fn metrics(&self) -> Vec<Metric> {
-        let own = self.declared.metrics.iter().map(DeclaredMetric::metric);
-        self.built_in_metrics().iter().copied().chain(own).collect()
+        if self.is_sync() { with_staleness(&judge::METRICS, &self.own_metrics()) } else { self.own_metrics() }
     }
 
     fn directions(&self) -> Directions {
-        let built_in: Vec<&'static str> = self.built_in_metrics().iter().map(|metric| metric.name).collect();
+        let own = self.own_metrics();
+        let built_in: Vec<&'static str> =
+            self.metrics().iter().filter(|metric| !own.contains(metric)).map(|metric| metric.name).collect();
         self.with_own_directions(Directions::new().lower(&built_in))
     }
 

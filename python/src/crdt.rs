@@ -75,7 +75,9 @@ impl Description<Replica<Guest>> for Registered {
     }
 
     fn metrics(&self) -> Vec<Metric> {
-        [Replica::<Guest>::metrics(), self.class.metrics()].concat()
+        let own = self.class.metrics();
+        let is_free = |metric: &Metric| own.iter().all(|own| own.name != metric.name);
+        Replica::<Guest>::metrics().into_iter().filter(is_free).chain(own.iter().copied()).collect()
     }
 
     fn directions(&self) -> Directions {

@@ -20,7 +20,7 @@ use crate::interpreter::{call, inspect};
 use crate::names::interned;
 use crate::rules::describe_step;
 use crate::scope::{LentOracle, ORACLE, Rare, STEP, Step, with_step};
-use crate::sync_protocol;
+use crate::sync_protocol::{self, Taken};
 use crate::tasks::{SLEEP_TIMER, TIMEOUT_TIMER, expire, run_ready, take_answer};
 use crate::timers::name_in_python;
 use crate::values::{Envelope, decode, decode_data, describe, encode_data, encode_state, tree};
@@ -110,10 +110,11 @@ impl Handlers<'_, '_> {
 
     fn command(&self, id: CommandId, command: &Command) -> PyResult<()> {
         if self.class.is_sync() {
-            let Some(change) = sync_protocol::take_command(self.class, self.node, id, command)? else {
-                return Ok(());
+            return match sync_protocol::take_command(self.class, self.node, id, command)? {
+                Taken::Answered => Ok(()),
+                Taken::Update(change) => handle!(self, "on_update", id.0, change),
+                Taken::Read(key) => handle!(self, "on_client_read", id.0, key),
             };
-            return handle!(self, "on_update", id.0, change);
         }
         // A wrong command that reached the log would end each node that applies it, again after each restart.
         if is_deployed() && self.class.is_plain_store() && !is_read_or_write(command) {

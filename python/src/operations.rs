@@ -24,6 +24,12 @@ pub(crate) struct DeclaredOperations {
     operations: Vec<String>,
     draws: bool,
     pub(crate) has_unordered_reads: bool,
+    /// Whether a sync protocol overrides `holds_key`.
+    #[serde(default)]
+    pub(crate) is_partial: bool,
+    /// Whether it overrides `on_client_read`.
+    #[serde(default)]
+    pub(crate) answers_reads: bool,
 }
 
 #[derive(Clone, Copy, Deserialize)]

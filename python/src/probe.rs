@@ -196,6 +196,7 @@ impl PythonProbe {
                 nodes,
                 class.model(),
                 operations.has_unordered_reads || operations.has_model_of_sets(),
+                &class.own_metrics(),
             ))
         });
         Self {
@@ -324,12 +325,9 @@ impl Onlooker for PythonProbe {
 
     fn on_event(&mut self, event: RunEvent<'_, Opaque>, view: &dyn View<Opaque>, findings: &mut Findings) {
         let Some(sync) = &mut self.sync else { return };
-        match event {
-            RunEvent::Began { measured_from } => sync.begin(measured_from),
-            RunEvent::Stepped { node } => {
-                InView { class: &self.setup.class, view }.report_step(node, sync, findings)
-            }
-            _ => {}
+        sync.on_event(&event);
+        if let RunEvent::Stepped { node } = event {
+            InView { class: &self.setup.class, view }.report_step(node, sync, findings);
         }
     }
 

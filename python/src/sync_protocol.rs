@@ -2,15 +2,17 @@
 
 use std::sync::Arc;
 
+use data_encoding::HEXLOWER;
 use pyo3::exceptions::PyTypeError;
 use pyo3::intern;
 use pyo3::prelude::*;
+use pyo3::types::PyDict;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{self, Node, Problem, Problems};
 use seedbed_contract::{CommandId, Dice, Findings, NodeId, Turn, View};
 use seedbed_core_crdt::__private::{
-    self as crdt, Disagreement, Intake, Json, Load, ModelKind, Operations, Replicas, SyncJudge, command_kind,
-    ids_contain, resolve_edit,
+    self as crdt, Disagreement, Intake, Json, Load, ModelKind, Operations, Replicas, SyncJudge, Told,
+    command_kind, ids_contain, ids_from_bytes, ids_to_bytes, resolve_edit,
 };
 use seedbed_core_crdt::custom;
 use seedbed_core_crdt::models::Event;
@@ -54,6 +56,17 @@ impl UpdateIds {
         Self(self.0.clone())
     }
 
+    /// The reply to a read whose value reflects these updates. Nobody judges the reads of a deployed node.
+    fn _reply<'py>(&self, value: Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>> {
+        if is_deployed() {
+            return Ok(value);
+        }
+        let reply = PyDict::new(value.py());
+        reply.set_item("value", value)?;
+        reply.set_item("update_ids", HEXLOWER.encode(&ids_to_bytes(&self.0)))?;
+        Ok(reply.into_any())
+    }
+
     fn _contains(&self, writer: u64, number: u64) -> bool {
         ids_contain(&self.0, writer, number)
     }
@@ -76,23 +89,33 @@ pub(crate) fn begin_life() -> PyResult<()> {
     })
 }
 
-/// Answers a read, or refuses a wrong command. For an update, it returns the `seedbed.Change`.
+/// What is left to do for a command.
+pub(crate) enum Taken<'py> {
+    Answered,
+    /// With the `seedbed.Change`.
+    Update(Bound<'py, PyAny>),
+    /// With its key.
+    Read(u64),
+}
+
+/// Refuses a wrong command, and answers a read unless the class does so itself.
 pub(crate) fn take_command<'py>(
     class: &Class,
     node: &Bound<'py, PyAny>,
     id: CommandId,
     command: &Command,
-) -> PyResult<Option<Bound<'py, PyAny>>> {
+) -> PyResult<Taken<'py>> {
     let py = node.py();
     let read = |key: u64| node.call_method1(intern!(py, "read"), (key,));
     let refuse = |why: String| with_step(|step| step.io.reply_now(id, Reply::Error(Data::of(&why.into()))));
     let (key, asked) = match parse(command) {
         Ok(crdt::Command::Update { key, operation }) => (key, operation),
+        Ok(crdt::Command::Read { key }) if class.operations().answers_reads => return Ok(Taken::Read(key)),
         Ok(crdt::Command::Read { key }) => {
             let value = encode_data(&read(key)?, "value")?;
-            return with_step(|step| step.io.reply(id, Reply::Data(value))).map(|()| None);
+            return with_step(|step| step.io.reply(id, Reply::Data(value))).map(|()| Taken::Answered);
         }
-        Err(why) => return refuse(why).map(|()| None),
+        Err(why) => return refuse(why).map(|()| Taken::Answered),
     };
     let operation = match class.model() {
         ModelKind::Sequence => resolve_edit(&asked, &json_of(&read(key)?, "value")?),
@@ -100,14 +123,14 @@ pub(crate) fn take_command<'py>(
     };
     let operation = match operation {
         Ok(operation) => operation,
-        Err(why) => return refuse(why).map(|()| None),
+        Err(why) => return refuse(why).map(|()| Taken::Answered),
     };
     let custom::Change { operation, origin, ids, .. } = with_step(|step| {
         let intake = step.rare.as_mut().and_then(|rare| rare.intake.as_mut()).expect("the life has begun");
         intake.accept(key, &asked, operation, step.io.wall)
     })?;
     let arguments = (key, in_python(py, &operation)?, origin.writer, origin.time.0, UpdateIds(ids));
-    class.source.bind(py).call_method1(intern!(py, "change"), arguments).map(Some)
+    class.source.bind(py).call_method1(intern!(py, "change"), arguments).map(Taken::Update)
 }
 
 /// The clients of one workload.
@@ -137,6 +160,10 @@ impl Commands for Clients {
 
     fn are_users_own(&self) -> bool {
         self.load.is_of_type()
+    }
+
+    fn keys_per_read(&self) -> u32 {
+        self.load.keys_per_read()
     }
 
     fn with_files(&self, _: &dyn Files, _: &mut Problems) -> Arc<dyn Commands> {
@@ -206,8 +233,30 @@ impl Replicas<Opaque> for InView<'_> {
         self.with_read(node, key, |value| self.class.disagreement(value, &expected))?
     }
 
-    fn update_in(&self, command: &Command) -> Option<(u64, Json)> {
-        let Ok(crdt::Command::Update { key, operation }) = parse(command) else { return None };
-        Some((key, operation))
+    fn holds(&self, node: NodeId, key: u64) -> Option<bool> {
+        if !self.class.operations().is_partial {
+            return self.view.state(node).map(|_| true);
+        }
+        let object = self.node(node)?.object.as_ref()?;
+        let occasion = || format!("the probe asks whether {node} holds the key {key}");
+        Some(call(&self.class.source, occasion, |py| {
+            object.bind(py).call_method1(intern!(py, "holds_key"), (key,))?.is_truthy()
+        }))
+    }
+
+    fn command(&self, command: &Command) -> Option<crdt::Command> {
+        parse(command).ok()
+    }
+
+    fn told(&self, reply: &Reply) -> Told {
+        if !self.class.operations().answers_reads {
+            return Told::Local;
+        }
+        let Reply::Data(data) = reply else { return Told::Nothing };
+        let fields = data.value();
+        let ids = fields["update_ids"]
+            .as_str()
+            .and_then(|hex| ids_from_bytes(&HEXLOWER.decode(hex.as_bytes()).ok()?));
+        ids.map_or(Told::Nothing, |ids| Told::Value(Json::of(&fields["value"]), ids))
     }
 }

@@ -64,3 +64,55 @@ def test_reads_alone_are_no_progress(folder):
         with pytest.raises(seedbed.HuntFailure, match="progress"):
             seedbed.property_test(Deaf, runs=2)
     """)
+
+
+def test_the_first_command_holds_with_the_same_client_on_both_sides(project):
+    """With the seed 3, a repeated write of `kv` used to take effect twice."""
+    said = project.seedbed("run", "mine.toml", "--seeds", 4, "--no-report")
+    assert "warning" not in said and "repeat a write" not in said
+
+
+def test_a_shrunk_run_has_its_commands_and_its_story_begins_with_the_entry(project):
+    source = project.path / "mine.py"
+    # Truncated entries return after a restart.
+    source.write_text(source.read_text().replace("self.log[index:] = [entry]", "self.log[index : index + 1] = [entry]", 1))
+    project.script("""
+        import re
+        import pytest
+        from mine import Mine
+
+        with pytest.raises(seedbed.HuntFailure) as failure:
+            seedbed.property_test(Mine, nodes=[3])
+        finding = failure.value.findings[0]
+        assert "[workload]" not in finding.path.read_text()
+        position = re.search(r"entry (\\d+)", finding.message)[1]
+        story = rf"stores value A as entry {position}\\b.*commits value . as entry {position}\\b"
+        assert re.search(story, str(failure.value), re.S)
+    """)
+
+
+PRIMARY = """
+    class Mine(seedbed.Consensus):
+        def on_command(self, cx, id, command):
+            if cx.me == 0:
+                cx.reply(id, None)
+            else:
+                cx.redirect(id, 0)
+"""
+FAR_CLIENT = """
+    network.link = [{ from = "2", to = "0", latency = "40ms" }]
+    workload = { kind = "constant", every = "500ms", count = 3, to = "2", attempts = 2, timeout = "1s", command.reads = 1.0 }
+"""
+
+
+def test_a_redirect_costs_the_way_from_the_first_node_and_back(folder):
+    folder.protocol(PRIMARY, FAR_CLIENT, duration="3s")
+    for engine, slack in ("sim", 0.01), ("real", 1000):
+        folder.seedbed("run", "mine.toml", "--engine", engine, "--seeds", 1, "--no-report", "--out", engine)
+        [run] = folder.rows(f"{engine}/runs.csv")
+        assert 80 <= float(run["latency_ms.mean"]) < 80 + slack
+
+
+def test_a_redirect_does_not_cross_a_partition(folder):
+    folder.protocol(PRIMARY, FAR_CLIENT + 'fault = [{ kind = "partition", sides = ["2"], at = "0s" }]', duration="3s")
+    assert {(run["answered"], run["failed"]) for run in folder.run().rows("runs")} == {("0", "3")}

@@ -66,6 +66,7 @@ pub const SCENARIOS: &[Builtin] = texts![
     ]
     "../recipes/" as "recipe-": [
     "chunk-size"
+    "commit-by-size"
     "election-loss"
     "election-partition"
     "election-timeouts"

@@ -360,3 +360,17 @@ fn files_that_would_fill_the_disk_are_refused() {
     let refusal = load("huge-files", &FILES.replace("1100kB", "3GiB")).unwrap_err();
     assert!(refusal.contains("at most 2GiB"), "{refusal}");
 }
+
+#[test]
+fn links_that_retransmit_lose_nothing() {
+    let text = r#"
+        protocol = "kv"
+        cluster.nodes = 3
+        run.duration = "2s"
+        network = { latency = "1ms", loss = 0.1, retransmit = true }
+    "#;
+    let (_, outcome) = run_until("retransmit", text, |outcome| number(outcome, "delivered") > 60.0);
+    assert!(number(&outcome, "delivered") > 60.0);
+    // Only messages that are sent before their connection stands can be dropped. The loss would take a tenth.
+    assert!(number(&outcome, "dropped") < 0.03 * number(&outcome, "sent"), "{:?}", outcome.findings.numbers);
+}

@@ -4,13 +4,13 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use seedbed_contract::__private::Footprint;
-use seedbed_contract::{Keys, NodeId, Protocol, Subject, Time};
+use seedbed_contract::{Duration, Keys, NodeId, Protocol, Roll, Subject, Time};
 use serde::Serialize;
 
 pub use crate::fault::targets::Starts;
 use crate::fault::targets::Targets;
 use crate::fault::{Action, Lasting, Scene, Schedule};
-use crate::network::{self, Network};
+use crate::network::{self, Network, Passage};
 use crate::{Watch, World};
 
 /// A probability of loss of 1.
@@ -25,6 +25,51 @@ pub fn variant_name(value: &impl Serialize) -> Option<&'static str> {
 #[must_use]
 pub fn carries_messages(network: &Network, from: NodeId, to: NodeId) -> bool {
     network.carries_messages(from, to)
+}
+
+/// Lets the links send lost messages again, as connections do.
+pub const fn begin_to_retransmit(network: &mut Network) {
+    network.begin_to_retransmit();
+}
+
+/// Says when all faults will end, so that they lose no later retransmission.
+pub const fn plan_healing<P: Protocol>(world: &mut World<P>, at: Time) {
+    world.plan_healing(at);
+}
+
+/// The same for the network of another engine, and for one fault of links that has just begun.
+pub fn plan_end_of_fault(network: &mut Network, number: u64, faults: &Schedule, healing: Time) {
+    network.heals_at = healing.0;
+    network.plan_end(number, faults);
+}
+
+/// A node of another engine has stopped.
+pub fn close_connections(network: &mut Network, node: NodeId, now: Time) {
+    network.close_connections(node, now.0);
+}
+
+/// Whether a message that has just been sent is a retransmission, or waits for one.
+#[must_use]
+pub fn is_held(network: &Network, passage: &Passage, delay: u64) -> bool {
+    network.held_until(passage) >= passage.at.saturating_add(delay)
+}
+
+/// See `View::chance_of_drop`.
+#[must_use]
+pub fn chance_of_drop(network: &Network, from: NodeId, to: NodeId) -> f64 {
+    network.chance_of_drop(from, to)
+}
+
+/// The time that a message takes between a client at one node and another node. `None` if it is lost.
+#[must_use]
+pub fn client_way(
+    network: &Network,
+    roll: &Roll,
+    draw: u64,
+    [from, to]: [NodeId; 2],
+    now: Time,
+) -> Option<Duration> {
+    network.client_way(roll, draw, from, to, now.0).map(Duration::from_nanos)
 }
 
 /// Lets the world's CPUs follow [`Subject::jobs_max`].

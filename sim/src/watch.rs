@@ -23,6 +23,10 @@ pub trait Watch<P: Protocol> {
     #[doc(hidden)]
     fn cuts_step(&mut self) {}
 
+    /// The effects of that step from `first_lost` on will not happen.
+    #[doc(hidden)]
+    fn loses_effects(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, first_lost: usize) {}
+
     /// If messages are encoded: the sender's life and the ordinal of the one that arrives next. The world also
     /// calls this before it drops a message that has waited for the bandwidth of a node.
     #[inline]
@@ -100,6 +104,9 @@ macro_rules! forward {
         }
         fn cuts_step(&mut $self) {
             $($to.cuts_step();)+
+        }
+        fn loses_effects(&mut $self, node: NodeId, effects: &VecDeque<EffectOf<P>>, first_lost: usize) {
+            $($to.loses_effects(node, effects, first_lost);)+
         }
         fn decoded(&mut $self, life: Life, ordinal: u64) {
             $($to.decoded(life, ordinal);)+

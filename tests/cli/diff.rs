@@ -59,3 +59,19 @@ fn what_cannot_be_compared_is_refused_and_nothing_is_written() {
     assert!(told.err.contains("runs.csv, line 1: expected the header"), "{}", told.err);
     assert!(!fixture.has("d") && fixture.read("a/run.json") == before);
 }
+
+#[test]
+fn the_median_stands_in_for_a_mean_that_is_open() {
+    let scenario = r#"protocol = "kv"
+run = { duration = "5s", heal = "11s", seeds = 6 }
+network.latency = { distribution = "uniform", from = "9ms", to = "11ms" }
+workload = { kind = "poisson", every = "50ms", start = "1s", stop = "5s", to = "leader", loss = 0.03 }"#;
+    let fixture = Fixture::new("diff-median");
+    fixture.write("lossy.toml", scenario).run("lossy.toml", "a", &["--no-report"]);
+    fixture.run("lossy.toml", "b", &["--no-report", "--set", "network.latency=20ms"]);
+    let told = fixture.seedbed(["diff", "a", "b", "--out", "d"]).out;
+    let row =
+        |start: &str| told.lines().find(|line| line.starts_with(start)).unwrap_or_else(|| panic!("{told}"));
+    assert!(row("latency (ms)").contains("open") && row("latency, median").contains(" ["), "{told}");
+    assert!(fixture.read("d/diff.html").contains("] ms. B: distance"));
+}

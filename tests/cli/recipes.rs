@@ -153,11 +153,19 @@ fn the_recipes_of_elections_show_what_their_page_says() {
     summary.assert_rises("failover_ms", "protocol=raft,nodes=15", "protocol=raft,nodes=3");
     summary.assert_rises("failover_ms", "protocol=ring,nodes=3", "protocol=ring,nodes=15");
 
-    Summary::of("election-loss").assert_rises(
+    let summary = Summary::of("election-loss");
+    summary.assert_rises(
         "leader_changes",
-        "loss=0.3,pre_vote=true",
-        "loss=0.3,pre_vote=false",
+        "loss=0.3,pre_vote=true,tcp=false",
+        "loss=0.3,pre_vote=false,tcp=false",
     );
+
+    // Little's law, for 16 clients that never think.
+    let summary = Summary::of("commit-by-size");
+    for point in ["nodes=3", "nodes=15"] {
+        summary.assert_near("throughput", point, 16_000.0 / summary.mean("latency_ms", point), 0.02);
+    }
+    summary.assert_rises("latency_ms", "nodes=3", "nodes=15");
 
     // The probability that a majority is up.
     let up = 0.8_f64;
@@ -198,7 +206,9 @@ fn the_recipes_of_sync_follow_their_formulas() {
         summary.assert_near("stale_reads", &format!("interval={seconds}s"), stale, 0.2);
     }
 
-    Summary::of("sync-loss").assert_rises("spread_ms", "loss=0.0", "loss=0.3");
+    let summary = Summary::of("sync-loss");
+    summary.assert_rises("spread_ms", "loss=0.0,tcp=true", "loss=0.3,tcp=true");
+    summary.assert_rises("spread_ms", "loss=0.3,tcp=true", "loss=0.3,tcp=false");
     Summary::of("sync-traffic").assert_rises("traffic_bytes", "nodes=4", "nodes=32");
 }
 

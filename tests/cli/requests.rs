@@ -90,3 +90,20 @@ fn a_large_workload_does_not_hide_a_small_one_that_fails() {
     let told = fixture.write("a.toml", scenario).run("a.toml", "out", &["--no-report"]);
     assert!(told.out.contains("of `workload.1` failed (most often: timed out)."), "{}", told.out);
 }
+
+#[test]
+fn failures_of_the_warm_up_are_not_counted() {
+    let scenario = r#"protocol = "raft"
+run = { duration = "4s", warmup = "2s", seeds = 1 }
+cluster.nodes = 1
+workload = { kind = "constant", every = "100ms", start = "50ms", to = "0" }
+fault = [{ kind = "crash", target = "0", at = "0s", lasts = "1s" }]"#;
+    let fixture = Fixture::new("failed-in-warm-up");
+    let told = fixture.write("a.toml", scenario).run("a.toml", "out", &["--no-report"]);
+    assert!(!told.out.contains("of the commands"), "{}", told.out);
+    let counts = fixture.table("out/request_counts.csv");
+    assert_eq!(
+        counts.iter().map(|row| (row.get("reason"), row.get("requests"))).collect::<Vec<_>>(),
+        [("", "20")]
+    );
+}

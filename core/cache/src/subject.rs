@@ -82,9 +82,11 @@ impl Subject for Cache {
     fn declarations() -> Declarations<Self> {
         let directions =
             Directions::new().lower(&["purge_ms"]).higher(&["offload"]).neither(&["origin_fetches"]);
-        Declarations::default()
+        let mut declarations = Declarations::default()
             .with_directions(directions)
-            .with_following(|node: &Self| replication::__private::following(&node.log))
+            .with_following(|node: &Self| replication::__private::following(&node.log));
+        declarations.retries.is_definite_failure = |reply| matches!(reply, Reply::Log(replication::Outcome::Refused(refusal)) if refusal.is_certain());
+        declarations
     }
 
     fn checks() -> Vec<Check> {
@@ -163,6 +165,10 @@ impl Subject for Cache {
         } else {
             Command::Get(path)
         })
+    }
+
+    fn may_repeat(command: &Command) -> bool {
+        !matches!(command, Command::Purge(_))
     }
 
     fn command_kind(command: &Command) -> Option<&'static str> {

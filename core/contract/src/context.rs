@@ -13,6 +13,45 @@ use super::{
 /// that it can ask for.
 ///
 /// Effects are carried out after the step, in the order in which the step asked for them.
+///
+/// # Example
+/// A node stores each number that it gets. Its answer leaves only when the record is on the disk:
+///
+/// ```
+/// use seedbed_contract::testing::Bench;
+/// use seedbed_contract::{Context, Duration, Effect, Input, InputOf, Never, NodeId, Protocol};
+///
+/// # #[derive(Clone, Debug, Eq, Hash, PartialEq, serde::Deserialize, serde::Serialize)]
+/// # struct Number(u64);
+/// # impl seedbed_contract::Wire for Number {}
+/// # #[derive(Clone, serde::Serialize)]
+/// # struct Keeper;
+/// # impl Protocol for Keeper {
+/// #     const VERSION: u16 = 1;
+/// #     type Config = ();
+/// #     type Message = Number;
+/// #     type Timer = ();
+/// #     type Command = u64;
+/// #     type Reply = u64;
+/// #     type Record = u64;
+/// #     type Notice = Never;
+/// #     type Job = Never;
+/// #     type Outcome = Never;
+/// #     fn boot(_: &std::sync::Arc<()>, _: NodeId) -> Self {
+/// #         Self
+/// #     }
+/// fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
+///     if let Input::Message { from, message, .. } = input {
+///         cx.persist(message.0);
+///         cx.send(from, message);
+///         cx.set((), Duration::from_secs(1));
+///     }
+/// }
+/// # }
+///
+/// let effects = Bench::<Keeper>::new((), 0).hear(1, Number(7));
+/// assert!(matches!(effects[1], Effect::Send { to: NodeId(1), message: Number(7), durable: true, .. }));
+/// ```
 #[derive(Debug)]
 pub struct Context<'a, P: Protocol> {
     /// The node's steady clock. Use it for intervals. Each life has a new origin, and the clock may run a
@@ -57,27 +96,6 @@ impl<'a, P: Protocol> Context<'a, P> {
             population: None,
             effects,
         }
-    }
-
-    /// Returns the context for members that read only this version of messages and records.
-    #[inline]
-    #[must_use]
-    pub fn speaking(self, version: u16) -> Self {
-        Self { version, ..self }
-    }
-
-    /// Returns the context for a node of this overlay.
-    #[inline]
-    #[must_use]
-    pub fn in_overlay(self, overlay: Option<&'a Overlay>) -> Self {
-        Self { overlay, ..self }
-    }
-
-    /// Returns the context for a node among these others.
-    #[inline]
-    #[must_use]
-    pub fn among(self, population: &'a (dyn Population + Sync)) -> Self {
-        Self { population: Some(population), ..self }
     }
 
     /// The number of the node's present life: 0 until it restarts for the first time.
@@ -354,6 +372,27 @@ impl<'a, P: Protocol> Context<'a, P> {
     fn grow(&mut self) {
         // An embedded protocol gets a new list in each step, and allocators are fastest for small blocks.
         self.effects.reserve(4);
+    }
+
+    /// Returns the context for members that read only this version of messages and records.
+    #[inline]
+    #[must_use]
+    pub fn speaking(self, version: u16) -> Self {
+        Self { version, ..self }
+    }
+
+    /// Returns the context for a node of this overlay.
+    #[inline]
+    #[must_use]
+    pub fn in_overlay(self, overlay: Option<&'a Overlay>) -> Self {
+        Self { overlay, ..self }
+    }
+
+    /// Returns the context for a node among these others.
+    #[inline]
+    #[must_use]
+    pub fn among(self, population: &'a (dyn Population + Sync)) -> Self {
+        Self { population: Some(population), ..self }
     }
 }
 

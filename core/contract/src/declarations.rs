@@ -10,6 +10,7 @@ use crate::raw::RawWriter;
 use crate::ready::Vote;
 use crate::ready::votes::ONE_VOTE_PER_TERM;
 use crate::request_kind::RequestKind;
+use crate::retries::Retries;
 use crate::split::Splittable;
 use crate::step::StepRule;
 use crate::unused_key::Readers;
@@ -73,6 +74,9 @@ pub struct Declarations<P: Protocol> {
     /// Whether the commands of a `Subject::Load` are special to the user's type, so that no built-in protocol gets them.
     #[doc(hidden)]
     pub has_own_commands: fn(&dyn Any) -> bool,
+    /// The number of consecutive keys that a read of a `Subject::Load` stands for, such as the fields of a document.
+    #[doc(hidden)]
+    pub keys_per_read: fn(&dyn Any) -> u32,
     /// Lets the protocol's parameters default to the machines of a scenario.
     #[doc(hidden)]
     pub fit_to_hardware: Option<FitToHardware<P>>,
@@ -112,6 +116,12 @@ pub struct Declarations<P: Protocol> {
     /// What a deployed node should log. It asks several times a second, and logs the lines that were not there the last time.
     #[doc(hidden)]
     pub log_lines: Option<fn(&P) -> Vec<LogLine>>,
+    /// How clients can repeat its commands.
+    #[doc(hidden)]
+    pub retries: Retries<P>,
+    /// Whether it gets the metric `throughput`. Each consensus protocol does.
+    #[doc(hidden)]
+    pub has_throughput: bool,
 }
 
 /// A line for the log of a deployed node.
@@ -138,6 +148,7 @@ impl<P: Protocol> Default for Declarations<P> {
             base: None,
             encoding: Some("Rust"),
             has_own_commands: |_| false,
+            keys_per_read: |_| 1,
             fit_to_hardware: None,
             job_demands: None,
             request_kinds: &[],
@@ -151,6 +162,8 @@ impl<P: Protocol> Default for Declarations<P> {
             oldest_simulated_version: |_| P::VERSION,
             may_excuse_history: false,
             log_lines: None,
+            retries: Retries::default(),
+            has_throughput: false,
         }
     }
 }

@@ -51,6 +51,7 @@ pub mod refusal;
 pub mod rendezvous;
 mod request_kind;
 pub mod reserved;
+mod retries;
 mod run_event;
 mod speed;
 mod split;
@@ -144,6 +145,7 @@ pub mod __private {
     pub use crate::ready::judge::{ready_cases, ready_holds_again};
     pub use crate::ready::votes::{ONE_VOTE_PER_TERM, Votes};
     pub use crate::request_kind::RequestKind;
+    pub use crate::retries::Retries;
     pub use crate::run_event::Sender;
     pub use crate::split::{Group, MetricPart, SplitBy, Splittable};
     pub use crate::step::{StepRule, last_step};

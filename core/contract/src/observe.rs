@@ -72,6 +72,12 @@ pub trait View<P: Protocol> {
         let _ = node;
         None
     }
+    /// The share of its messages that a link loses by chance, and does not retransmit. A total loss counts as a cut, and gives 0.
+    #[doc(hidden)]
+    fn chance_of_drop(&self, from: NodeId, to: NodeId) -> f64 {
+        let _ = (from, to);
+        0.0
+    }
     /// The faults that have begun and not ended. The call takes time for each node.
     fn faults(&self) -> Vec<ActiveFault> {
         (0..self.nodes()).map(NodeId).filter(|node| !self.is_up(*node)).map(ActiveFault::Down).collect()

@@ -78,6 +78,12 @@ pub enum RunEvent<'a, P: Protocol> {
 pub struct Sender {
     /// The position of the client's `[[workload]]`, from 0.
     pub workload: u32,
+    /// The request of which the command is an attempt.
+    pub request: crate::CommandId,
+    /// Whether the client is one of a closed workload, and so has further requests.
+    pub has_session: bool,
+    /// The number of consecutive keys that a read of this workload stands for.
+    pub keys_per_read: u32,
     /// The time that the command has taken from the client to its node.
     pub way_there: Duration,
     /// The time that a reply takes from the node to the client.

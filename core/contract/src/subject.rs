@@ -18,6 +18,48 @@ use crate::settings::{Problem, Setting};
 ///
 /// Required are the parameters ([`Settings`](Self::Settings) and [`config`](Self::config)), a line about the
 /// protocol, and the types `Load` and `Probe`, which may both be `()`. Everything else has a default.
+///
+/// # Example
+/// Clients send random numbers to a protocol without parameters:
+///
+/// ```
+/// use seedbed_contract::{Context, Dice, InputOf, Never, NodeId, Protocol, Subject, Turn};
+///
+/// # #[derive(Clone, serde::Serialize)]
+/// # struct Echo;
+/// # impl Protocol for Echo {
+/// #     const VERSION: u16 = 1;
+/// #     type Config = ();
+/// #     type Message = Never;
+/// #     type Timer = ();
+/// #     type Command = u64;
+/// #     type Reply = u64;
+/// #     type Record = u64;
+/// #     type Notice = Never;
+/// #     type Job = Never;
+/// #     type Outcome = Never;
+/// #     fn boot(_: &std::sync::Arc<()>, _: NodeId) -> Self {
+/// #         Self
+/// #     }
+/// #     fn step(&mut self, _: InputOf<Self>, _: &mut Context<'_, Self>) {}
+/// # }
+/// impl Subject for Echo {
+///     type Settings = ();
+///     type Load = ();
+///     type Probe = ();
+///     const ABOUT: &'static str = "answers each number with itself";
+///
+///     fn config(_: &(), nodes: u32) -> Result<(), String> {
+///         if nodes < 2 { Err("`cluster.nodes` must be at least 2".into()) } else { Ok(()) }
+///     }
+///
+///     fn command(_: &(), _: Turn, dice: &mut Dice<'_>) -> Option<u64> {
+///         Some(dice.below(100))
+///     }
+/// }
+///
+/// assert!(Echo::config(&(), 1).is_err());
+/// ```
 pub trait Subject: Protocol {
     /// The parameters that a scenario or cluster file sets in `[params]`. Declare them with
     /// [`settings!`](crate::settings!), or use `()` if there are none.
@@ -579,6 +621,21 @@ impl Metric {
 }
 
 /// Declares a check or a condition: see [`Subject::checks`] and [`Subject::conditions`].
+///
+/// # Example
+/// A probe reports a violation by the name of its check:
+///
+/// ```
+/// use seedbed_contract::{Check, Findings, Time};
+///
+/// const NO_OVERDRAFT: Check = Check { name: "no-overdraft", about: "no balance falls below zero" };
+///
+/// let (mut findings, balance) = (Findings::default(), -5);
+/// if balance < 0 {
+///     findings.violation(NO_OVERDRAFT.name, Time::ZERO, || format!("the balance is {balance}"));
+/// }
+/// assert_eq!(findings.violations[0].check, "no-overdraft");
+/// ```
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Check {
     /// The name that a scenario uses in `[[check]]`, such as `one-leader`.

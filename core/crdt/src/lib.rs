@@ -109,14 +109,14 @@ pub mod __private {
     use crate::custom::ids::Dot;
     pub use crate::custom::intake::{Accepted, Intake};
     pub use crate::data_type::{DataType, Disagreement, Guest, ModelKind, Operations, shortened};
-    pub use crate::experiment::judge::{self, Replicas, SyncJudge};
+    pub use crate::experiment::judge::{self, Replicas, SyncJudge, Told};
     pub use crate::experiment::workload::Load;
     pub use crate::messages::{Command, Json};
     use crate::models::{Event, Past};
     pub use crate::native::typed_history;
     pub use crate::parameters::{Gossip, Parameters};
     pub use crate::sequence::resolve as resolve_edit;
-    pub use crate::subject::{REQUEST_KINDS, command_kind};
+    pub use crate::subject::{REQUEST_KINDS, command_kind, with_staleness};
 
     /// What the replica of an event had.
     #[derive(Debug)]

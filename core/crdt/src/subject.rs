@@ -5,11 +5,13 @@ use seedbed_contract::settings::Problem;
 use seedbed_contract::{
     Answer, Check, Declarations, Dice, Directions, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey,
 };
+use seedbed_core_documents::__private::STALENESS;
 
 use crate::Replica;
 use crate::data_type::Source;
 use crate::experiment::laws::CHECKS;
 use crate::experiment::probe::{CONVERGED, METRICS, ReplicaProbe};
+use crate::experiment::staleness::staleness_metrics;
 use crate::experiment::workload::Load;
 use crate::messages::{Command, Reply};
 use crate::parameters::{Config, Parameters};
@@ -24,12 +26,19 @@ pub const REQUEST_KINDS: &[RequestKind] = &[
 
 /// Those of a protocol with the workload [`Load`]. Low values of these metrics win.
 pub(crate) fn declarations<P: Subject>(base: Base, metrics: &[Metric]) -> Declarations<P> {
-    let names: Vec<&'static str> = metrics.iter().map(|metric| metric.name).collect();
+    let names: Vec<&'static str> = metrics.iter().chain(&STALENESS).map(|metric| metric.name).collect();
     let mut declarations = Declarations::default().with_directions(Directions::new().lower(&names));
     declarations.base = Some(base);
     declarations.request_kinds = REQUEST_KINDS;
     declarations.has_own_commands = |load| load.downcast_ref().is_some_and(Load::is_of_type);
+    declarations.keys_per_read = |load| load.downcast_ref().map_or(1, Load::keys_per_read);
     declarations
+}
+
+/// The built-in metrics, those of the user's type, and those of staleness.
+#[must_use]
+pub fn with_staleness(built_in: &[Metric], own: &[Metric]) -> Vec<Metric> {
+    built_in.iter().chain(own).copied().chain(staleness_metrics(own)).collect()
 }
 
 /// The name of a command in metrics.
@@ -59,11 +68,14 @@ impl<C: Source> Subject for Replica<C> {
     }
 
     fn metrics() -> Vec<Metric> {
-        METRICS.into_iter().chain(C::data_type().iter().flat_map(|data_type| data_type.metrics())).collect()
+        let own = C::data_type().map(|data_type| data_type.metrics()).unwrap_or_default();
+        with_staleness(&METRICS, &own)
     }
 
     fn declarations() -> Declarations<Self> {
-        declarations(Base::Crdt, &METRICS)
+        let mut declarations = declarations(Base::Crdt, &METRICS);
+        declarations.retries.is_definite_failure = |reply| matches!(reply, Reply::Refused(_));
+        declarations
     }
 
     fn checks() -> Vec<Check> {

@@ -89,7 +89,9 @@ pub use writer::Writer;
 /// For the other crates of this workspace only.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::experiment::metrics::{LEFT_FROM_WARM_UP, RESIDUE, SPREAD, STATE_BYTES, VISIBILITY};
+    pub use crate::experiment::metrics::{
+        LEFT_FROM_WARM_UP, RESIDUE, SPREAD, STALENESS, STATE_BYTES, VISIBILITY,
+    };
     pub use crate::experiment::workload::field::FieldChange;
     pub use crate::experiment::workload::for_crdts::{FieldCommand, FieldWorkload};
     pub use crate::replica::anti_entropy::review::REFUSED_BY_MEMBERS;

@@ -141,6 +141,7 @@ impl Subject for Replica {
                 must_agree: true,
             })
         };
+        declarations.retries.is_definite_failure = |reply| matches!(reply, Reply::Refused(_));
         declarations.log_lines = Some(Self::log_lines);
         // Replicas of still earlier versions differ only in what scenarios do not do.
         declarations.oldest_simulated_version = |_| Self::VERSION - 1;
@@ -283,6 +284,10 @@ impl Subject for Replica {
             Command::ReadCollection { .. } => Some("page"),
             _ => None,
         }
+    }
+
+    fn may_repeat(command: &Command) -> bool {
+        command.is_read()
     }
 
     fn answer(reply: &Reply) -> Answer {

@@ -131,6 +131,15 @@ impl Subject for Files {
             .with_following(|node: &Self| replication::__private::following(&node.log));
         declarations.fit_to_hardware = Some(zones::fit);
         declarations.may_excuse_history = true;
+        declarations.retries.with_key = |command, key| match command {
+            Command::Log(command) => Command::Log(replication::__private::with_key(command, key)),
+            other => other,
+        };
+        declarations.retries.key_of = |command| {
+            if let Command::Log(command) = command { replication::__private::key_of(command) } else { None }
+        };
+        declarations.retries.is_definite_failure =
+            |reply| matches!(reply, Reply::Refused(FileError::Log(refusal)) if refusal.is_certain());
         declarations.whole_run_metrics = &["files_lost", "files_with_lost_chunks", "new_bytes"];
         declarations.readers = Config::readers;
         declarations.request_kinds = REQUEST_KINDS;
@@ -271,6 +280,14 @@ impl Subject for Files {
 
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
         workload::command(load, 0, None, turn.number, dice)
+    }
+
+    fn may_repeat(command: &Command) -> bool {
+        match command {
+            Command::Log(command) => replication::__private::may_repeat(command),
+            Command::Write(..) | Command::Upload(..) | Command::UploadInParts { .. } => false,
+            Command::Read(_) | Command::Health | Command::Download(_) | Command::DownloadAs(..) => true,
+        }
     }
 
     fn workload_keys() -> Option<WorkloadKeys<Self>> {

@@ -48,9 +48,14 @@ impl Subject for FunctionNode {
 
     fn declarations() -> Declarations<Self> {
         let directions = Directions::new().lower(&["repeated"]).neither(&["server_completed"]);
-        Declarations::default()
+        let mut declarations = Declarations::default()
             .with_directions(directions)
-            .with_following(|node: &Self| replication::__private::following(&node.log))
+            .with_following(|node: &Self| replication::__private::following(&node.log));
+        declarations.retries.is_definite_failure = |reply| match reply {
+            Reply::Refused(CallError::Log(refusal)) => refusal.is_certain(),
+            other => matches!(other, Reply::Refused(CallError::Unknown | CallError::Busy)),
+        };
+        declarations
     }
 
     fn checks() -> Vec<Check> {
@@ -111,6 +116,15 @@ impl Subject for FunctionNode {
         let call = Call { name: name.into(), parameters: String::new() };
         let input = Blob::synthetic(Blob::new(dice.below(u64::MAX).to_le_bytes()).id(), load.input.0);
         load.calls.is_none_or(|calls| turn.nth < calls).then_some(Command::Call(call, input))
+    }
+
+    /// The gateway itself repeats the calls of a repeatable function.
+    fn may_repeat(command: &Command) -> bool {
+        match command {
+            Command::Log(command) => replication::__private::may_repeat(command),
+            Command::Call(..) => false,
+            Command::Status => true,
+        }
     }
 
     fn unreal(_: &Load) -> Option<(&'static str, String)> {

@@ -21,6 +21,48 @@ use serde::{Deserialize, Serialize};
 const LEADER: &str = "leader";
 
 /// The state of one node, which begins each life as its default. The types mean what those of [`Protocol`] mean.
+///
+/// # Example
+/// Node 0 alone keeps the values, and the others redirect their clients to it:
+///
+/// ```
+/// use std::collections::BTreeMap;
+///
+/// use seedbed_contract::testing::Bench;
+/// use seedbed_contract::{CommandId, Context, Effect, Input, InputOf, Never, NodeId, Subject};
+/// use seedbed_core_kv::custom::{Command, Config, Consensus, Node, Reply};
+///
+/// #[derive(Clone, Default, serde::Serialize)]
+/// struct Primary(BTreeMap<String, String>);
+///
+/// impl Consensus for Primary {
+///     type Params = ();
+///     type Message = Never;
+///     type Timer = ();
+///     type Record = (String, String);
+///
+///     fn step(&mut self, input: InputOf<Node<Self>>, _: &Config<()>, cx: &mut Context<'_, Node<Self>>) {
+///         match input {
+///             Input::Start { log } => {
+///                 self.0.extend(log);
+///                 cx.sync();
+///             }
+///             Input::Command { id, .. } if cx.me != NodeId(0) => cx.reply(id, Reply::Refused(Some(NodeId(0)))),
+///             Input::Command { id, command: Command::Read { key } } => cx.reply(id, Reply::Value(self.0.get(&key).cloned())),
+///             Input::Command { id, command: Command::Write { key, value } } => {
+///                 cx.persist((key.clone(), value.clone()));
+///                 self.0.insert(key, value);
+///                 cx.reply(id, Reply::Written);
+///             }
+///             _ => {}
+///         }
+///     }
+/// }
+///
+/// let mut bench = Bench::<Node<Primary>>::new(Node::<Primary>::config(&(), 3).unwrap(), 2);
+/// let effects = bench.step(Input::Command { id: CommandId(1), command: Command::Read { key: "tea".into() } });
+/// assert!(matches!(effects[..], [Effect::Reply { reply: Reply::Refused(Some(NodeId(0))), .. }]));
+/// ```
 pub trait Consensus: Clone + Default + Serialize + Send + 'static {
     /// Raise it after each change of the messages or the records.
     const VERSION: u16 = 1;
@@ -260,7 +302,7 @@ impl<C: Consensus> Subject for Node<C> {
 
     /// A full disk would refuse a record that the algorithm already counts on. A scenario can still ask for that fault.
     fn bears(_: &Self::Config) -> Vec<FaultKind> {
-        let mut kinds = FaultKind::usual_and(&[]);
+        let mut kinds = FaultKind::usual_and(&[FaultKind::MinorityDown]);
         kinds.retain(|kind| *kind != FaultKind::DiskFull);
         kinds
     }

@@ -103,4 +103,5 @@ pub mod __private {
     pub use crate::log_probe::has_second_founding;
     pub use crate::probe::SECOND_LOG;
     pub use crate::signals::SIGNAL;
+    pub use crate::subject::{key_of, may_repeat, with_key};
 }

@@ -141,6 +141,11 @@ impl<M: MachineSubject> Subject for Group<M> {
         let mut declarations =
             Declarations::default().with_directions(directions).with_following(crate::group::following);
         declarations.may_excuse_history = true;
+        declarations.has_throughput = true;
+        declarations.retries.with_key = with_key;
+        declarations.retries.key_of = key_of;
+        declarations.retries.is_definite_failure =
+            |reply| matches!(reply, Outcome::Refused(refusal) if refusal.is_certain());
         declarations.whole_run_metrics = &["committed"];
         declarations.readers = |config: &Self::Config, key| {
             // The leader orders checkpoints, and refuses the entries that exceed the `size` of a machine.
@@ -198,6 +203,10 @@ impl<M: MachineSubject> Subject for Group<M> {
         M::command(load, turn, dice)
     }
 
+    fn may_repeat(command: &Self::Command) -> bool {
+        may_repeat(command)
+    }
+
     fn operation(command: &Self::Command, reply: Option<&Self::Reply>) -> Option<Operation> {
         M::operation(command, reply)
     }
@@ -234,6 +243,24 @@ impl<M: MachineSubject> Subject for Group<M> {
             _ => Answer::Done,
         }
     }
+}
+
+/// Gives a change this idempotency key, unless it has one.
+pub fn with_key<E, Q>(command: Command<E, Q>, new: u64) -> Command<E, Q> {
+    match command {
+        Command::Change { entry, key } => Command::Change { entry, key: key.or(Some(new)) },
+        other => other,
+    }
+}
+
+/// The idempotency key of a change.
+pub const fn key_of<E, Q>(command: &Command<E, Q>) -> Option<u64> {
+    if let Command::Change { key, .. } = command { *key } else { None }
+}
+
+/// Whether a second effect of the command is impossible.
+pub const fn may_repeat<E, Q>(command: &Command<E, Q>) -> bool {
+    !matches!(command, Command::Change { key: None, .. } | Command::Members(_) | Command::Transfer(_))
 }
 
 /// The cause of a refusal, without the advice that its message gives to an operator.

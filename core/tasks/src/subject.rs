@@ -77,6 +77,17 @@ impl Subject for Cluster {
             Declarations::default().with_directions(crate::experiment::probe::directions());
         declarations.fit_to_hardware = Some(crate::experiment::offers::fit);
         declarations.whole_run_metrics = &["makespan_s", "open"];
+        // The hub takes no key for a submission that waits, or that has profiles.
+        declarations.retries.with_key = |command, key| match command {
+            Command::Submit { user, tasks, edges, wait: false } => {
+                Command::SubmitOnce { user, key: format!("{key:016x}"), tasks, edges }
+            }
+            other => other,
+        };
+        declarations.retries.is_definite_failure = |reply| match reply {
+            Reply::Refused(Refusal::Log(refusal)) => refusal.is_certain(),
+            other => matches!(other, Reply::Refused(_)),
+        };
         declarations.splittable = crate::experiment::probe::splittable;
         // No deployed cluster has simulated transfers, and earlier versions know none.
         declarations.oldest_simulated_version =
@@ -204,6 +215,10 @@ impl Subject for Cluster {
 
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
         load.command(turn, dice)
+    }
+
+    fn may_repeat(command: &Command) -> bool {
+        !matches!(command, Command::Submit { .. } | Command::SubmitProfiled { .. })
     }
 
     fn serving_nodes(config: &Config, _: &Load, _: u32) -> Option<Vec<NodeId>> {

@@ -66,6 +66,9 @@ impl Check {
             bears_duplicates: bears(FaultKind::Message),
             bears_delays: bears(FaultKind::Slow),
             bears_partitions: bears(FaultKind::Partition),
+            bears_cuts: bears(FaultKind::Cut),
+            bears_crashes: bears(FaultKind::Crash),
+            has_followers: P::roles().contains(&"follower"),
             sizes,
             set_keys: Vec::new(),
         };

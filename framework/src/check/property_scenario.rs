@@ -8,6 +8,13 @@ pub(super) const ONE_LEADER: &str = "one-leader";
 
 /// Each new leader is soon cut off, for about as long as the usual timeouts.
 const LEADER_CHANGES: &str = r#"{ kind = "partition", sides = ["leader"], every = { distribution = "exponential", mean = "80ms" }, lasts = { distribution = "uniform", from = "100ms", to = "400ms" } }"#;
+/// The leader loses one follower after the other, and so may go on without a quorum.
+const SINGLE_CUTS: &str = r#"{ kind = "cut", from = "leader", to = "follower", every = { distribution = "exponential", mean = "300ms" }, lasts = { distribution = "uniform", from = "100ms", to = "600ms" } }"#;
+/// A node is back before any timeout has passed, and has forgotten what it has promised for that time.
+const FOLLOWER_RESTARTS: &str = r#"{ kind = "crash", target = "follower", every = { distribution = "exponential", mean = "100ms" }, lasts = "1ms" }"#;
+const LEADER_RESTARTS: &str = r#"{ kind = "crash", target = "leader", every = { distribution = "exponential", mean = "2s" }, lasts = "1ms" }"#;
+/// Trees of hashes and limits on messages do nothing with a single key. Each further key makes the checks slower.
+const SEVERAL_KEYS: u32 = 4;
 /// Later messages overtake those of a short time. Unlike `network.reorder`, this ends when the run heals.
 const DELAYS: &str = r#"{ kind = "slow", from = "random(1)", both = false, by = "300ms", every = { distribution = "exponential", mean = "100ms" }, lasts = "30ms" }"#;
 /// This holds back single messages, so a duplicate can come long after its original.
@@ -36,6 +43,9 @@ pub struct PropertyTest {
     pub(super) is_election: bool,
     pub(super) bears_delays: bool,
     pub(super) bears_partitions: bool,
+    pub(super) bears_cuts: bool,
+    pub(super) bears_crashes: bool,
+    pub(super) has_followers: bool,
     /// The keys that the user sets. No case sets them, too.
     pub(super) set_keys: Vec<String>,
 }
@@ -127,6 +137,9 @@ cases = [
             .chain(self.busy())
             .chain(self.leader_changes())
             .chain(self.writes())
+            .chain(self.keys())
+            .chain(self.restarts())
+            .chain(self.few_faults())
             .collect()
     }
 
@@ -166,6 +179,55 @@ cases = [
         Some(self.for_safety(self.under_stress(case, true)))
     }
 
+    /// Several keys, in the smallest cluster.
+    fn keys(&self) -> Option<Case> {
+        let has_own_workload =
+            matches!(self.base, Some(Base::Sync | Base::Crdt)) && !self.is_set("workload.command");
+        let nodes = self.sizes.iter().min().filter(|_| has_own_workload)?;
+        Some(Case::new("keys").set("cluster.nodes", nodes).set("workload.command.keys", SEVERAL_KEYS))
+    }
+
+    /// Very short restarts and cuts of single links, in the smallest cluster. Commands are rare, so that a follower which is cut off
+    /// often keeps a log with which it can win.
+    fn restarts(&self) -> Option<Case> {
+        let is_borne = self.bears_cuts && self.bears_crashes && self.may_add_faults();
+        let nodes = self.sizes.iter().min().filter(|_| self.has_leader && self.has_followers && is_borne)?;
+        Some(self.with_patterns("restarts", *nodes, &[SINGLE_CUTS, FOLLOWER_RESTARTS, LEADER_RESTARTS]))
+    }
+
+    /// The same with quick changes of leaders, in each cluster.
+    fn few_faults(&self) -> Vec<Case> {
+        let case = |nodes: &u32| {
+            let faults = [LEADER_CHANGES, SINGLE_CUTS, FOLLOWER_RESTARTS];
+            let case = self.with_patterns(&format!("few-faults-{nodes}"), *nodes, &faults);
+            case.set("run.duration", quoted("2s")).set_if(
+                self.base == Some(Base::Consensus),
+                "workload.every",
+                quoted("40ms"),
+            )
+        };
+        let is_borne = self.restarts().is_some() && self.bears_partitions;
+        // The test of an election is so short that each further hunt shows in its time, and two others have the smallest size.
+        let is_covered = |nodes: &u32| self.is_election && self.sizes.iter().min() == Some(nodes);
+        self.sizes.iter().filter(|nodes| is_borne && !is_covered(nodes)).map(case).collect()
+    }
+
+    /// Only these faults strike. Those of a hunt would often disturb what they lead up to.
+    fn with_patterns(&self, label: &str, nodes: u32, faults: &[&str]) -> Case {
+        let case = Case::new(label)
+            .set("cluster.nodes", nodes)
+            .set("hunt.faults", "[]")
+            .set("hunt.params", false)
+            .set("fault", format!("[{}]", faults.join(", ")))
+            .set_if(self.base == Some(Base::Consensus) && self.reorders(), "network.reorder", LATE_MESSAGES)
+            .set_if(self.is_election, "run.heal", quoted("1s"));
+        self.for_safety(case)
+    }
+
+    fn reorders(&self) -> bool {
+        self.bears_delays && self.bears_duplicates && !self.is_set("network.ordered")
+    }
+
     /// Otherwise, one successful read would pass for progress.
     fn writes(&self) -> Option<Case> {
         let nodes = self.sizes.iter().min().filter(|_| self.base == Some(Base::Consensus))?;
@@ -173,7 +235,7 @@ cases = [
     }
 
     fn under_stress(&self, case: Case, changes_leaders: bool) -> Case {
-        let reorders = self.bears_delays && self.bears_duplicates && !self.is_set("network.ordered");
+        let reorders = self.reorders();
         let faults = [
             (changes_leaders && self.has_leader && self.bears_partitions).then_some(LEADER_CHANGES),
             (reorders && self.base.is_none()).then_some(DELAYS),

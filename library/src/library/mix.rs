@@ -67,6 +67,10 @@ impl Mix {
         self.own.as_ref().is_some_and(|own| own.are_users_own())
     }
 
+    pub(crate) fn keys_per_read(&self) -> u32 {
+        self.own.as_ref().map_or(1, |own| own.keys_per_read())
+    }
+
     pub(crate) fn serving_nodes(&self) -> Option<Vec<NodeId>> {
         self.own.as_ref()?.serving_nodes()
     }

@@ -53,6 +53,12 @@ pub trait Definition: Send + Sync + 'static {
         false
     }
 
+    /// The kind of algorithm that it is, if Seedbed supplies its workload and its checks.
+    #[doc(hidden)]
+    fn base(&self) -> Option<seedbed_contract::__private::Base> {
+        None
+    }
+
     /// Which kinds of its commands are reads, and which are writes.
     #[doc(hidden)]
     fn request_kinds(&self) -> &'static [RequestKind] {
@@ -188,6 +194,12 @@ pub trait Commands: Send + Sync {
     #[doc(hidden)]
     fn are_users_own(&self) -> bool {
         false
+    }
+
+    /// The number of consecutive keys that a read stands for.
+    #[doc(hidden)]
+    fn keys_per_read(&self) -> u32 {
+        1
     }
 
     /// See [`Subject::serving_nodes`](seedbed_contract::Subject::serving_nodes).

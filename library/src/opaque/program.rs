@@ -156,8 +156,15 @@ impl run::Description<Opaque> for Registered {
         declarations.leases = checks.contains(&NO_TWO_LEASES).then_some(Opaque::lease_end);
         declarations.has_rising_terms = checks.contains(&TERMS_NEVER_GO_BACK);
         declarations.request_kinds = self.definition.request_kinds();
+        declarations.base = self.definition.base();
+        if declarations.base == Some(seedbed_contract::__private::Base::Sync) {
+            declarations.retries.must_not_repeat = |command| command.kind() != "get";
+            declarations.retries.is_definite_failure =
+                |reply| !matches!(reply, crate::library::Reply::Unknown);
+        }
         declarations.encoding = self.definition.language();
         declarations.has_own_commands = |mix| mix.downcast_ref().is_some_and(Mix::has_users_own_commands);
+        declarations.keys_per_read = |mix| mix.downcast_ref().map_or(1, Mix::keys_per_read);
         // The encoding of a node is only a fingerprint.
         declarations.footprint = |_, _| None;
         declarations

@@ -30,7 +30,7 @@ pub(super) struct Cluster<P: Subject> {
     pub(super) members: Vec<Member<P>>,
     names: Vec<String>,
     regions: Vec<String>,
-    network: SimulatedNetwork,
+    pub(super) network: SimulatedNetwork,
     now: Time,
     /// What is to be done when: starts of nodes, and commands on their way.
     agenda: OrderedMap<(Time, u64), Due<P>>,
@@ -309,6 +309,7 @@ impl<P: Subject> Cluster<P> {
     }
 
     fn crash(&mut self, node: NodeId, loss: Loss, observer: &mut Observer<P>) {
+        self.network.with(|network| seedbed_sim::__private::close_connections(network, node, self.now));
         let draw = self.lives.keys.roll(Purpose::Disk).at(u64::from(node.0), !self.now.0);
         let store = self.lives.store(node);
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
@@ -477,6 +478,9 @@ impl<P: Subject> View<P> for Cluster<P> {
         let (clock, then) = self.members.get(node.0 as usize).map_or((self.now, self.now), |node| node.clock);
         clock + self.now.since(then)
     }
+    fn chance_of_drop(&self, from: NodeId, to: NodeId) -> f64 {
+        self.network.with(|network| seedbed_sim::__private::chance_of_drop(network, from, to))
+    }
     fn linked(&self, from: NodeId, to: NodeId) -> bool {
         self.network.with(|network| network.is_linked(from, to))
     }
@@ -565,6 +569,10 @@ impl<P: Subject> ClientTarget<P> for Cluster<P> {
     }
     fn command(&mut self, at: Time, node: NodeId, id: CommandId, command: P::Command) {
         self.schedule(at, Due::Command { node, id, command });
+    }
+    fn way(&self, draw: u64, ends: [NodeId; 2]) -> Option<seedbed_contract::Duration> {
+        let roll = self.lives.keys.roll(seedbed_contract::Purpose::Network);
+        self.network.with(|network| seedbed_sim::__private::client_way(network, roll, draw, ends, self.now))
     }
 }
 

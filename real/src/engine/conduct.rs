@@ -28,9 +28,9 @@ use seedbed_runtime::host::{ExitReason, Handle};
 use seedbed_runtime::recording::About;
 use seedbed_runtime::store::faulty::Settings;
 use seedbed_runtime::task;
-use seedbed_sim::__private::pop_fault;
+use seedbed_sim::__private::{plan_end_of_fault, pop_fault};
 use seedbed_sim::DiskModel;
-use seedbed_sim::fault::Schedule;
+use seedbed_sim::fault::{Action, Schedule};
 
 use super::cluster::{Cluster, Due, Phase};
 use super::fault_policy::SimulatedNetwork;
@@ -310,7 +310,14 @@ impl<'a, P: Subject> RealRun<'a, P> {
     /// Begins the next fault, or ends one.
     fn strike(&mut self) {
         for action in pop_fault(&mut self.faults, &self.cluster, &self.cluster.lives.keys) {
+            let disturbance = if let Action::Disturb { number, .. } = action { Some(number) } else { None };
             self.cluster.act(action, &mut self.observer);
+            if let Some(number) = disturbance {
+                let healing = Time::ZERO + self.prepared.plan.duration;
+                self.cluster
+                    .network
+                    .with(|network| plan_end_of_fault(network, number, &self.faults, healing));
+            }
         }
     }
 

@@ -10,6 +10,7 @@ use std::time::{Duration as Span, Instant};
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Keys, Lane, Life, NodeId, Purpose};
 use seedbed_runtime::link::fault_injection::{Fate, FaultPolicy, Passage};
+use seedbed_sim::__private::is_held;
 use seedbed_sim::Drop;
 use seedbed_sim::network::{self, Network, Traffic};
 
@@ -42,6 +43,8 @@ struct Expected {
     life: Life,
     ordinal: u64,
     fate: Fate,
+    /// Whether it is a retransmission, or waits for one.
+    is_held: bool,
 }
 
 impl SimulatedNetwork {
@@ -120,6 +123,7 @@ impl SimulatedFaults {
                     life,
                     ordinal,
                     fate,
+                    is_held: is_held(network, &passage, delay),
                 });
                 return true;
             }
@@ -137,9 +141,11 @@ impl FaultPolicy for SimulatedFaults {
         let position =
             expected.iter().position(|it| it.life == passage.life && it.ordinal == passage.ordinal)?;
         // A lane keeps its order, so those before it were lost with a connection.
-        let fate = expected.drain(..=position).next_back()?.fate;
-        if !network.link(passage.from, self.me).is_ordered {
-            return Some(fate);
+        let Expected { fate, is_held, .. } = expected.drain(..=position).next_back()?;
+        if !is_held && !network.link(passage.from, self.me).is_ordered {
+            // It must not overtake an earlier message that is still held.
+            let hold = last_due.map_or(Span::ZERO, |due| due.saturating_duration_since(passage.at));
+            return Some(Fate { delay: fate.delay.max(hold), ..fate });
         }
         // The delays keep the order only if all messages have spent the same time in the link.
         let mut in_order = |delay| {

@@ -103,6 +103,10 @@ impl Comparison {
         Ok(page)
     }
 
+    fn shown_rows(&self, is_whole: bool) -> Vec<&Row> {
+        if is_whole { self.rows.iter().collect() } else { self.main_rows() }
+    }
+
     /// The table; `is_whole` with medians, the numbers of values, and the figures of sampled metrics, too.
     fn grid(&self, is_whole: bool) -> Grid {
         let mut header: Vec<String> = self.keys.iter().cloned().chain(["metric".to_owned()]).collect();
@@ -117,7 +121,7 @@ impl Comparison {
             header.extend(letters.iter().map(|letter| format!("median {letter}")));
             header.extend(letters.iter().map(|letter| format!("values {letter}")));
         }
-        let rows = self.rows.iter().filter(|row| is_whole || !row.is_derived);
+        let rows = self.shown_rows(is_whole).into_iter();
         Grid {
             title: if is_whole { "All metrics".into() } else { self.heading() },
             header,
@@ -152,7 +156,7 @@ impl Comparison {
 
     /// How to read the table: above all, by which test.
     fn note(&self, is_whole: bool) -> String {
-        let rows = self.rows.iter().filter(|row| is_whole || !row.is_derived);
+        let rows = self.shown_rows(is_whole).into_iter();
         let tests = Evidence::note(&rows.flat_map(|row| row.evidence.clone()).collect::<Vec<_>>());
         let censored = self.censored.as_ref().map_or_else(String::new, |note| format!(" {MARK} {note}"));
         format!(

@@ -7,12 +7,16 @@ use crate::Experiment;
 use crate::chart::with_unit;
 use crate::data::Data;
 use crate::figures::{plain, probability, ranged};
+use crate::formula::Unit;
 use crate::rows::{Chart, ChartKind, Column, Role, Run};
 use crate::samples::Samples;
-use crate::scale::split_unit;
+use crate::scale::{Scale, split_unit};
 
 /// The maximum number of charts; the rest is in the tables.
 pub(super) const CHARTS_MAX: usize = 60;
+/// If a value is more than N times the medians, a linear axis would press most of the curves against its end.
+const LINEAR_RANGE_MAX: f64 = 20.0;
+const TIMES: [&str; 4] = ["ns", "µs", "ms", "s"];
 /// The key that tells the sides apart.
 const SIDE: &str = "side";
 
@@ -93,23 +97,34 @@ fn chart(row: &Row, keys: &[String], log_x: bool) -> Chart {
         keys.iter().zip(&row.keys).map(|(key, level)| format!("{key} {level}")).collect();
     let what = with_unit(&row.metric, "");
     let what = what.strip_suffix(&format!(" {}", row.unit)).unwrap_or(&what);
+    let medians = || row.sides.iter().filter_map(|side| side.median);
+    let scale = Scale::readable(&Unit::named(&row.unit), medians());
+    let is_wide = medians().all(|median| median > 0.0)
+        && medians().reduce(f64::max).is_some_and(|median| row.largest > LINEAR_RANGE_MAX * median);
     Chart {
         name: format!("{}-{}", stem.chars().take(80).collect::<String>(), row.place),
         kind: ChartKind::Cdf,
         title: if levels.is_empty() { what.to_owned() } else { format!("{what}: {}", levels.join(", ")) },
-        y: row.metric.clone(),
+        y: if is_wide && TIMES.contains(&scale.to.name()) {
+            // Otherwise, the largest value would decide on the unit.
+            format!("{} in {}", row.metric, scale.to.name())
+        } else {
+            row.metric.clone()
+        },
         group: SIDE.into(),
         filter: format!("point={}", row.place),
-        log_x,
-        caption: caption(row),
+        log_x: log_x || is_wide,
+        caption: caption(row, &scale),
         ..Chart::default()
     }
 }
 
 /// Where the sides lie, and whether that can be chance.
-fn caption(row: &Row) -> String {
+fn caption(row: &Row, scale: &Scale) -> String {
     let median = |side: &super::Center| {
-        side.median.map_or_else(|| "not reached".into(), |median| ranged(median, side.interval))
+        let Some(median) = side.median else { return "not reached".into() };
+        let figure = ranged(scale.value(median), scale.interval(side.interval));
+        format!("{figure} {}", scale.to.name()).trim_end().to_owned()
     };
     let medians: Vec<String> = row.sides.iter().map(median).collect();
     let tested = row.differences.iter().zip('B'..).map(|(found, letter)| {

@@ -61,6 +61,8 @@ pub struct Row {
     censored: Vec<Censored>,
     /// For each difference, what holds whatever becomes of them.
     evidence: Vec<Evidence>,
+    /// Of the values of all sides, censored ones included.
+    largest: f64,
 }
 
 /// Where one side lies.
@@ -212,6 +214,24 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
         joined_samples,
         is_identical,
     })
+}
+
+impl Comparison {
+    /// The rows of the metrics themselves. Where censored values leave the difference of the means open, that of the medians follows.
+    fn main_rows(&self) -> Vec<&Row> {
+        let mut main = Vec::new();
+        for of_metric in self.rows.chunk_by(|a, b| a.metric == b.metric).filter(|rows| !rows[0].is_derived) {
+            let median = format!("{}.p50", of_metric[0].metric);
+            let is_open = |place| {
+                of_metric
+                    .iter()
+                    .any(|row| row.place == place && row.evidence.iter().any(Evidence::is_withheld))
+            };
+            main.extend(of_metric);
+            main.extend(self.rows.iter().filter(|row| row.metric == median && is_open(row.place)));
+        }
+        main
+    }
 }
 
 /// The line that says so, if all folders of a comparison have the same runs.
@@ -382,6 +402,11 @@ fn row(metric: &Column, place: usize, at: &Match<'_>, pools: Vec<Pool>, data: &[
         sides: pools.iter().map(center).collect(),
         differences,
         evidence,
+        largest: pools
+            .iter()
+            .flat_map(|pool| pool.ascending().last().into_iter().chain(pool.unfinished().last()))
+            .copied()
+            .fold(0.0, f64::max),
         place,
         is_derived: is_derived(data[0].experiment, metric),
         censored: data.iter().zip(&at.runs).map(|(data, runs)| data.censored(&metric.name, runs).1).collect(),

@@ -22,7 +22,7 @@ impl Comparison {
         if let Some(sentence) = self.identity() {
             return vec![sentence];
         }
-        let rows: Vec<&Row> = self.rows.iter().filter(|row| !row.is_derived).collect();
+        let rows = self.main_rows();
         let standings =
             Evidence::standings(&rows.iter().flat_map(|row| row.evidence.clone()).collect::<Vec<_>>());
         let rows: Vec<_> = rows.into_iter().zip(standings.chunks(self.sides.len() - 1)).collect();

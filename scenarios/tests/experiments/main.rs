@@ -30,6 +30,7 @@ mod phases;
 mod probes;
 mod raft_options;
 mod reports;
+mod retries;
 #[cfg(feature = "real")]
 #[path = "../../../tests/support/slow_motion.rs"]
 mod slow_motion;

@@ -5,11 +5,11 @@ mod delta;
 #[path = "../../../framework/template/sync/rumour/algorithm.rs"]
 mod rumour;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed::contract::Wire;
-use seedbed_core_crdt::custom::{Envelope, Node, UpdateIds};
-use seedbed_core_crdt::models::SequenceOperation;
+use seedbed::contract::{CommandId, Context, Input, InputOf, Never, NodeId, Wire};
+use seedbed_core_crdt::custom::{Change, Config, Envelope, Node, Reply, SyncProtocol, UpdateIds};
+use seedbed_core_crdt::models::{self, CounterOperation, Event, SequenceOperation};
 use seedbed_core_crdt::{Crdt, Measure, Origin, Replica};
 use seedbed_runner::run::Registry;
 use serde::{Deserialize, Serialize};
@@ -137,4 +137,100 @@ fn the_model_of_sequences_accepts_a_sound_type_and_refuses_a_misplaced_character
     .seeds(0..1);
     let message = message_of(|| seedbed::check_str::<Replica<Text<false>>>(EDITS).seeds(0..1));
     assert!(message.contains("meaning") && message.contains(r#""ab""#), "{message}");
+}
+
+/// Each key lives on two of the nodes. Any node forwards an update to both, and a read to the first.
+#[derive(Clone, Default, Serialize)]
+struct Sharded {
+    me: u64,
+    sums: BTreeMap<u64, i64>,
+    applied: UpdateIds,
+}
+
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+enum ShardMessage {
+    Add { id: Option<CommandId>, key: u64, amount: i64, ids: UpdateIds },
+    Added(CommandId),
+    Get(CommandId, u64),
+    Got(CommandId, i64, UpdateIds),
+}
+
+const SHARDED_NODES: u64 = 5;
+
+impl SyncProtocol for Sharded {
+    const MODEL: Option<fn(&[Event<CounterOperation>]) -> i64> = Some(models::counter);
+    type Params = ();
+    type Message = ShardMessage;
+    type Timer = ();
+    type Record = Never;
+    type Operation = CounterOperation;
+    type Value = i64;
+
+    fn holds_key(&self, key: u64) -> bool {
+        [key, key + 1].map(|it| it % SHARDED_NODES).contains(&self.me)
+    }
+
+    fn on_update(
+        &mut self,
+        id: CommandId,
+        change: Change<CounterOperation>,
+        _: &Config<()>,
+        cx: &mut Context<'_, Node<Self>>,
+    ) {
+        let Change { key, operation: CounterOperation::Increment(amount), ids, .. } = change;
+        for (holder, id) in [(key, Some(id)), (key + 1, None)] {
+            let add = ShardMessage::Add { id, key, amount, ids: ids.clone() };
+            cx.send(NodeId((holder % SHARDED_NODES) as u32), add.into());
+        }
+    }
+
+    fn on_client_read(&mut self, id: CommandId, key: u64, _: &Config<()>, cx: &mut Context<'_, Node<Self>>) {
+        cx.send(NodeId((key % SHARDED_NODES) as u32), ShardMessage::Get(id, key).into());
+    }
+
+    fn step(&mut self, input: InputOf<Node<Self>>, _: &Config<()>, cx: &mut Context<'_, Node<Self>>) {
+        self.me = cx.me.0.into();
+        let Input::Message { from, message, .. } = input else { return };
+        match message.content {
+            ShardMessage::Add { id, key, amount, ids } => {
+                *self.sums.entry(key).or_default() += amount;
+                self.applied |= &ids;
+                id.into_iter().for_each(|id| cx.send(from, ShardMessage::Added(id).into()));
+            }
+            ShardMessage::Added(id) => cx.reply(id, Reply::Updated),
+            ShardMessage::Get(id, key) => {
+                cx.send(from, ShardMessage::Got(id, self.read(key), self.applied.clone()).into())
+            }
+            ShardMessage::Got(id, value, ids) => cx.reply(id, Reply::read(&value, ids)),
+        }
+    }
+
+    fn read(&self, key: u64) -> i64 {
+        self.sums.get(&key).copied().unwrap_or(0)
+    }
+
+    fn applied(&self) -> &UpdateIds {
+        &self.applied
+    }
+}
+
+#[test]
+fn a_sharded_counter_converges_among_its_holders_and_reads_nothing_stale() {
+    let scenario = r#"
+        protocol = "sharded"
+        strict = true
+        cluster.nodes = 5
+        network.latency = "10ms"
+        run = { duration = "5s", heal = "1s" }
+        workload = { kind = "poisson", every = "5ms", stop = "5s", command.keys = 7 }
+        check = [
+            { eventually = "converged" },
+            { check = "nothing-acknowledged-is-lost" },
+            { check = "meaning" },
+            { metric = "stale_reads == 0" },
+            { metric = "residue == 0" },
+            { metric = "spread_ms.max <= 10" },
+        ]
+    "#;
+    seedbed::check_str::<Node<Sharded>>(scenario).seeds(0..2);
 }

@@ -202,6 +202,16 @@ impl Schedule {
         self.next
     }
 
+    /// When the fault of links with this number ends. [`Time::MAX`] if it has no end of its own.
+    pub(crate) fn end_of_disturbance(&self, wanted: u64) -> Time {
+        let is_end = |due: &DueFault| match due {
+            DueFault::End { begun: Action::Disturb { number, .. }, .. }
+            | DueFault::Act(Action::Calm { number }) => *number == wanted,
+            _ => false,
+        };
+        self.due.iter().find(|(_, due)| is_end(due)).map_or(Time::MAX, |(moment, _)| moment.at)
+    }
+
     /// What each generator has done so far, in the order in which [`new`](Self::new) got them.
     #[must_use]
     pub fn impacts(&self) -> &[Impact] {

@@ -79,6 +79,8 @@ struct Active {
     from: NodeSet,
     to: NodeSet,
     how: Disturbance,
+    /// In nanoseconds, if the network has been told.
+    ends_at: u64,
 }
 
 impl Active {
@@ -96,7 +98,14 @@ impl Disturbances {
 
     pub(super) fn add(&mut self, number: u64, from: NodeSet, to: NodeSet, how: Disturbance) {
         self.cuts += usize::from(how == Disturbance::Cut);
-        self.active.push(Active { number, from, to, how });
+        self.active.push(Active { number, from, to, how, ends_at: u64::MAX });
+    }
+
+    pub(super) fn plan_end(&mut self, number: u64, at: u64) {
+        self.active
+            .iter_mut()
+            .filter(|active| active.number == number)
+            .for_each(|active| active.ends_at = at);
     }
 
     pub(super) fn remove(&mut self, number: u64) -> bool {
@@ -122,14 +131,14 @@ impl Disturbances {
         self.active.iter().any(|active| is_total(active.how) && active.concerns(from, to))
     }
 
-    /// The share of the messages that pass.
-    pub(super) fn delivery(&self, from: NodeId, to: NodeId) -> f64 {
-        let shares =
-            self.active.iter().filter(|active| active.concerns(from, to)).map(|active| match active.how {
-                Disturbance::Cut => 0.0,
-                Disturbance::Loss(share) => complement(share),
-                Disturbance::Delay(_) => 1.0,
-            });
+    /// The share of the messages that pass the faults which last beyond this time.
+    pub(super) fn delivery(&self, from: NodeId, to: NodeId, at: u64) -> f64 {
+        let lasting = self.active.iter().filter(|active| active.ends_at > at && active.concerns(from, to));
+        let shares = lasting.map(|active| match active.how {
+            Disturbance::Cut => 0.0,
+            Disturbance::Loss(share) => complement(share),
+            Disturbance::Delay(_) => 1.0,
+        });
         shares.product()
     }
 

@@ -139,7 +139,7 @@ impl Link {
         self.burst.is_some() || self.bandwidth.is_some() || self.is_ordered
     }
 
-    /// Decides how a message with the first random draw `draw` arrives. `extra` is added to its delay.
+    /// Decides how a message with the first random draw `draw` would arrive, and whether it is lost. `extra` is added to its delay.
     pub(super) fn pass(
         &self,
         roll: &Roll,
@@ -147,7 +147,8 @@ impl Link {
         extra: u64,
         passage: Passage,
         state: Option<&mut LinkState>,
-    ) -> Result<Fate, Drop> {
+        retransmits: bool,
+    ) -> Result<(Fate, bool), Drop> {
         let lost = roll.next(draw);
         let mut is_lost = lost < self.loss;
         let burst = roll.next(lost);
@@ -165,7 +166,7 @@ impl Link {
             let queueing = self.queueing(state, passage)?;
             delay = delay.saturating_add(queueing);
             second = second.saturating_add(queueing);
-            if self.is_ordered && !is_lost {
+            if self.is_ordered && (retransmits || !is_lost) {
                 let last = &mut state.lanes[passage.lane as usize].last_arrival;
                 let mut in_order = |delay: u64| {
                     *last = passage.at.saturating_add(delay).max(*last);
@@ -175,10 +176,7 @@ impl Link {
                 second = if is_doubled { in_order(second) } else { second };
             }
         }
-        if is_lost {
-            return Err(Drop::Lost);
-        }
-        Ok(Fate { delay, is_damaged: damaged < self.corrupt, again: is_doubled.then_some(second) })
+        Ok((Fate { delay, is_damaged: damaged < self.corrupt, again: is_doubled.then_some(second) }, is_lost))
     }
 
     /// The time for which `reorder` holds a message back, in nanoseconds.

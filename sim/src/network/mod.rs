@@ -5,12 +5,13 @@ mod cuts;
 mod kinds;
 mod link;
 mod meter;
+mod retransmission;
 mod scripted;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use seedbed_contract::{Duration, NodeId, Overlay, Roll};
+use seedbed_contract::{Duration, Lane, NodeId, Overlay, Roll};
 use serde::{Deserialize, Serialize};
 
 pub use access::{Access, Sharing};
@@ -25,6 +26,7 @@ pub use scripted::{MessageRule, names};
 use crate::__private::TOTAL_LOSS;
 use crate::class::Classes;
 use crate::distribution::Distribution;
+use crate::fault::Schedule;
 use crate::topology::Matrix;
 use crate::watch::Drop;
 use cuts::Disturbances;
@@ -54,6 +56,13 @@ pub struct Network {
     disturbances: Disturbances,
     scripted: scripted::Scripted,
     states: BTreeMap<(NodeId, NodeId), LinkState>,
+    is_retransmitting: bool,
+    /// Empty unless it retransmits.
+    connections: BTreeMap<(NodeId, NodeId, Lane), retransmission::Connection>,
+    /// The sender, receiver and arrival of messages whose connections were closed before their retransmission.
+    abandoned: BTreeSet<(NodeId, NodeId, u64)>,
+    /// When all faults will end, as far as is known.
+    pub(crate) heals_at: u64,
 }
 
 /// The region of each node, and the links between regions.
@@ -107,6 +116,10 @@ impl Network {
             disturbances: Disturbances::default(),
             states: BTreeMap::new(),
             scripted: Default::default(),
+            is_retransmitting: false,
+            connections: BTreeMap::new(),
+            abandoned: BTreeSet::new(),
+            heals_at: u64::MAX,
         }
     }
 
@@ -137,6 +150,10 @@ impl Network {
             disturbances: Disturbances::default(),
             states: BTreeMap::new(),
             scripted: Default::default(),
+            is_retransmitting: false,
+            connections: BTreeMap::new(),
+            abandoned: BTreeSet::new(),
+            heals_at: u64::MAX,
         }
     }
 
@@ -198,6 +215,19 @@ impl Network {
     #[must_use]
     pub fn classes(&self) -> &Classes {
         &self.classes
+    }
+
+    /// Lets the links send lost messages again.
+    pub(crate) const fn begin_to_retransmit(&mut self) {
+        self.is_retransmitting = true;
+        self.forgo_fast_path();
+    }
+
+    /// Notes when a fault of links will end, if that matters.
+    pub(crate) fn plan_end(&mut self, number: u64, faults: &Schedule) {
+        if self.is_retransmitting {
+            self.disturbances.plan_end(number, faults.end_of_disturbance(number).0);
+        }
     }
 
     /// From now on, each message needs a closer look.
@@ -366,18 +396,64 @@ impl Network {
         if passage.from == passage.to {
             return Ok(Fate { delay: LOOPBACK, is_damaged: false, again: None });
         }
-        let extra = self.disturbances.pass(roll, draw, passage.from, passage.to)?;
+        let retransmits = self.retransmits(passage.from, passage.to);
+        let (extra, is_lost_by_fault) = match self.disturbances.pass(roll, draw, passage.from, passage.to) {
+            Err(Drop::Lost) if retransmits => (self.disturbances.delay(passage.from, passage.to), true),
+            passed => (passed?, false),
+        };
         let (from, to) = (self.identity(passage.from), self.identity(passage.to));
         let extra = extra.saturating_add(self.delay_beside_link(roll, draw, from, to));
         let index = self.link_index(from, to);
         let link = &self.links[index];
-        let fate = if link.has_state() {
-            let state = self.states.entry((passage.from, passage.to)).or_default();
-            link.pass(roll, draw, extra, passage, Some(state))
-        } else {
-            link.pass(roll, draw, extra, passage, None)
+        let state = link.has_state().then(|| self.states.entry((passage.from, passage.to)).or_default());
+        let fate = match link.pass(roll, draw, extra, passage, state, retransmits)? {
+            (fate, is_lost) if retransmits => {
+                self.retransmit(roll, draw, &passage, fate, is_lost || is_lost_by_fault)?
+            }
+            (_, true) => return Err(Drop::Lost),
+            (fate, false) => fate,
         };
-        self.scripted.change(&passage, fate?)
+        self.scripted.change(&passage, fate)
+    }
+
+    /// The time that a client at one node needs to reach another one, or `None` if its message is lost. It takes no bandwidth, and
+    /// changes the fate of no other message.
+    pub(crate) fn client_way(
+        &self,
+        roll: &Roll,
+        draw: u64,
+        from: NodeId,
+        to: NodeId,
+        at: u64,
+    ) -> Option<u64> {
+        let latency = self.latency(roll, draw, from, to);
+        if !self.carries_messages(from, to) {
+            None
+        } else if self.gets_through(roll.next(draw), from, to, at) {
+            Some(latency)
+        } else if self.is_retransmitting {
+            Some(latency.saturating_add(self.time_to_retransmit(roll, draw, [from, to], at, None)?))
+        } else {
+            None
+        }
+    }
+
+    /// The time on the way between two different nodes, without any waiting.
+    fn latency(&self, roll: &Roll, draw: u64, from: NodeId, to: NodeId) -> u64 {
+        let slowness = self.disturbances.delay(from, to);
+        let (from, to) = (self.identity(from), self.identity(to));
+        let of_link = self.link(from, to).latency.draw(draw);
+        of_link.saturating_add(self.delay_beside_link(roll, draw, from, to)).saturating_add(slowness)
+    }
+
+    /// See `View::chance_of_drop`.
+    pub(crate) fn chance_of_drop(&self, from: NodeId, to: NodeId) -> f64 {
+        let (from, to) = (self.identity(from), self.identity(to));
+        if self.is_retransmitting || !self.carries_messages(from, to) {
+            0.0
+        } else {
+            1.0 - self.delivery(from, to)
+        }
     }
 
     /// The latency of the map and the overhead, in nanoseconds.
@@ -403,7 +479,11 @@ impl Network {
 
     /// The share of all messages from one node to another that arrive intact, in the long run.
     pub(crate) fn delivery(&self, from: NodeId, to: NodeId) -> f64 {
-        if from == to { 1.0 } else { self.link(from, to).delivery() * self.disturbances.delivery(from, to) }
+        if from == to {
+            1.0
+        } else {
+            self.link(from, to).delivery() * self.disturbances.delivery(from, to, 0)
+        }
     }
 
     /// Returns true if no partition stops messages from one node to the other.

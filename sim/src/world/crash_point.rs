@@ -91,6 +91,7 @@ impl<P: Protocol> World<P> {
             let mut counted =
                 self.effects.iter().enumerate().filter(|(_, effect)| CrashPoint::counts::<P>(effect));
             let first_lost = counted.nth(point.effects).map_or(usize::MAX, |(place, _)| place);
+            watch.loses_effects(node, &self.effects, first_lost);
             self.effects.truncate(first_lost);
             watch.cuts_step();
         }

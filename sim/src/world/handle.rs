@@ -62,6 +62,10 @@ impl<P: Protocol> World<P> {
             self.drop_message(from, to, Drop::Cut, watch);
             return false;
         }
+        if !has_waited && self.network.is_abandoned(from, to, self.now) {
+            self.drop_message(from, to, Drop::Lost, watch);
+            return false;
+        }
         if !self.slots[to.0 as usize].is_up {
             self.drop_message(from, to, Drop::Down, watch);
             if self.has_operating_system(to) {

@@ -74,6 +74,7 @@ impl<P: Protocol> World<P> {
 
     /// Stops a node. It loses its memory, and the data of its disk that `loss` names.
     pub(super) fn end_life(&mut self, node: NodeId, loss: Loss, why: Down, watch: &mut impl Watch<P>) {
+        self.network.close_connections(node, self.now);
         if !self.slots[node.0 as usize].is_up {
             let loses_data = match loss {
                 // The power may fail after the process has crashed.
@@ -242,6 +243,7 @@ impl<P: Protocol> World<P> {
                 let set = |nodes: &[NodeId]| nodes.iter().copied().filter(is_here).collect::<NodeSet>();
                 let (from, to) = (set(from), set(to));
                 self.network.disturb(*number, from, to, *how);
+                self.network.plan_end(*number, &self.faults);
                 self.review_streams();
             }
             Action::Calm { number } => {

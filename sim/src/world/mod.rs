@@ -141,6 +141,53 @@ impl<P: Subject> JobRunner<P> {
 ///
 /// A clone has the same future as the original, and neither affects the other. So a test can clone a world in
 /// the middle of a run, and continue both in different ways.
+///
+/// # Example
+/// Two nodes pass a number back and forth. In a copy of their world, one of them crashes:
+///
+/// ```
+/// use seedbed_contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Time};
+/// use seedbed_sim::fault::Action;
+/// use seedbed_sim::{JobRunner, Loss, Setup, World};
+///
+/// # #[derive(Clone, Debug, Eq, Hash, PartialEq, serde::Deserialize, serde::Serialize)]
+/// # struct Number(u64);
+/// # impl seedbed_contract::Wire for Number {}
+/// # #[derive(Clone, serde::Serialize)]
+/// # struct PingPong;
+/// # impl Protocol for PingPong {
+/// #     const VERSION: u16 = 1;
+/// #     type Config = ();
+/// #     type Message = Number;
+/// #     type Timer = ();
+/// #     type Command = u64;
+/// #     type Reply = u64;
+/// #     type Record = u64;
+/// #     type Notice = Never;
+/// #     type Job = Never;
+/// #     type Outcome = Never;
+/// #     fn boot(_: &std::sync::Arc<()>, _: NodeId) -> Self {
+/// #         Self
+/// #     }
+/// #     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
+/// #         match input {
+/// #             Input::Start { .. } if cx.me == NodeId(0) => cx.send(NodeId(1), Number(0)),
+/// #             Input::Message { from, message, .. } => cx.send(from, Number(message.0 + 1)),
+/// #             _ => {}
+/// #         }
+/// #     }
+/// # }
+/// let mut world = World::<PingPong>::new(().into(), Setup { nodes: 2, ..Setup::default() }, JobRunner::none());
+/// world.start(&mut ());
+/// let mut copy = world.clone();
+/// let end = Time::ZERO + Duration::from_secs(1);
+///
+/// world.run_until(end, &mut ());
+/// copy.run_until(Time::ZERO + Duration::from_millis(10), &mut ());
+/// copy.act(Action::Crash { node: NodeId(1), loss: Loss::Unsynced }, &mut ());
+/// copy.run_until(end, &mut ());
+/// assert_eq!((world.traffic().sent, copy.traffic().sent), (1_000, 11));
+/// ```
 pub struct World<P: Protocol> {
     config: Arc<P::Config>,
     /// If the world has a recorded past: what each node gets when it starts again.

@@ -7,6 +7,10 @@ use crate::fault::Action;
 use crate::watch::Watch;
 
 impl<P: Protocol> World<P> {
+    pub(crate) const fn plan_healing(&mut self, at: seedbed_contract::Time) {
+        self.network.heals_at = at.0;
+    }
+
     pub(crate) fn end_temporary_faults(&mut self, watch: &mut impl Watch<P>) {
         let is_end = |action: &Action| {
             matches!(action, Action::Restart { .. } | Action::Resume { .. } | Action::Calm { .. })

@@ -32,6 +32,9 @@ impl<P: Protocol> View<P> for World<P> {
         let (written, durable) = self.writes(node);
         Some(LogWrites { made: written + self.cached_records(node), durable })
     }
+    fn chance_of_drop(&self, from: NodeId, to: NodeId) -> f64 {
+        self.network.chance_of_drop(from, to)
+    }
     fn node_cpu(&self, node: NodeId) -> Option<NodeCpu> {
         let model = self.cpu_model(node);
         Some(NodeCpu::new(model.cores, model.speed.0 as f64 / Speed::ONE.0 as f64))

@@ -35,7 +35,10 @@ fn exactly_the_scenarios_that_it_can_run_are_built_in() {
     }
     for entry in fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios/recipes")).unwrap() {
         let file = entry.unwrap().path();
-        assert!(listed.contains(&format!(" recipe-{} ", file.file_stem().unwrap().display())), "{file:?}");
+        let can_run = Command::new(PROGRAM).arg("check").arg(&file).output().unwrap().status.success();
+        let name = format!(" recipe-{} ", file.file_stem().unwrap().display());
+        assert_eq!(listed.contains(&name), can_run, "{name}");
+        assert_eq!(can_run, name != " recipe-commit-by-size ", "only this recipe needs `kv`");
     }
 }
 

@@ -18,6 +18,7 @@ mod network_access;
 mod network_queue;
 mod overlaps;
 mod puppet;
+mod retransmission;
 mod roles;
 mod statistics;
 mod topology_data;

@@ -39,6 +39,24 @@ impl UpdateIds {
         self.ending_from(writer, number).next().is_some_and(|span| span.first <= number)
     }
 
+    /// The updates of a version vector.
+    pub(crate) fn of_counts(counts: impl Iterator<Item = (u64, u64)>) -> Self {
+        Vec::from_iter(counts.map(|(writer, last)| Span { writer, first: 1, last })).into()
+    }
+
+    /// The updates that the other set has, too.
+    pub(crate) fn within(&self, other: &Self) -> Self {
+        let common = |&Span { writer, first, last }: &Span| {
+            let overlapping = other.ending_from(writer, first).take_while(move |span| span.first <= last);
+            overlapping.map(move |span| Span {
+                writer,
+                first: span.first.max(first),
+                last: span.last.min(last),
+            })
+        };
+        Self(Arc::new(self.0.iter().flat_map(common).collect()))
+    }
+
     /// The updates that the other set lacks.
     pub(crate) fn without(&self, other: &Self) -> Vec<Dot> {
         let mut dots = Vec::new();

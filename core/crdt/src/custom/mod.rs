@@ -24,6 +24,60 @@ use crate::{Measure, Origin, sequence};
 
 /// The state of one node, which begins each life as its default. The items mean what those of [`Protocol`] and of
 /// [`Crdt`](crate::Crdt) mean.
+///
+/// # Example
+/// Counters whose increments go to all nodes, once. A property test would show that they survive neither a loss nor a crash.
+///
+/// ```
+/// use std::collections::BTreeMap;
+///
+/// use seedbed_contract::testing::Bench;
+/// use seedbed_contract::{CommandId, Context, Effect, Input, InputOf, Never, NodeId, Subject};
+/// use seedbed_core_crdt::custom::{Change, Config, Node, Reply, SyncProtocol, UpdateIds};
+/// use seedbed_core_crdt::models::CounterOperation;
+///
+/// #[derive(Clone, Default, serde::Serialize)]
+/// struct Counters {
+///     sums: BTreeMap<u64, i64>,
+///     applied: UpdateIds,
+/// }
+///
+/// impl SyncProtocol for Counters {
+///     type Params = ();
+///     type Message = (u64, i64, UpdateIds);
+///     type Timer = ();
+///     type Record = Never;
+///     type Operation = CounterOperation;
+///     type Value = i64;
+///
+///     fn on_update(&mut self, id: CommandId, change: Change<CounterOperation>, config: &Config<()>, cx: &mut Context<'_, Node<Self>>) {
+///         let CounterOperation::Increment(amount) = change.operation;
+///         (0..config.nodes).for_each(|node| cx.send(NodeId(node), (change.key, amount, change.ids.clone()).into()));
+///         cx.reply(id, Reply::Updated);
+///     }
+///
+///     fn step(&mut self, input: InputOf<Node<Self>>, _: &Config<()>, _: &mut Context<'_, Node<Self>>) {
+///         if let Input::Message { message, .. } = input {
+///             let (key, amount, ids) = message.content;
+///             *self.sums.entry(key).or_default() += amount;
+///             self.applied |= &ids;
+///         }
+///     }
+///
+///     fn read(&self, key: u64) -> i64 {
+///         self.sums.get(&key).copied().unwrap_or(0)
+///     }
+///
+///     fn applied(&self) -> &UpdateIds {
+///         &self.applied
+///     }
+/// }
+///
+/// let mut bench = Bench::<Node<Counters>>::new(Node::<Counters>::config(&(), 3).unwrap(), 0);
+/// let command = serde_json::from_str(r#"{"Update": {"operation": {"increment": 2}}}"#).unwrap();
+/// let effects = bench.step(Input::Command { id: CommandId(1), command });
+/// assert_eq!(effects.iter().filter(|effect| matches!(effect, Effect::Send { .. })).count(), 3);
+/// ```
 pub trait SyncProtocol: Clone + Default + Serialize + Send + 'static {
     /// Raise it after each change of the messages or the records.
     const VERSION: u16 = 1;
@@ -72,6 +126,25 @@ pub trait SyncProtocol: Clone + Default + Serialize + Send + 'static {
 
     /// The updates that [`read`](Self::read) reflects. Seedbed asks after each step.
     fn applied(&self) -> &UpdateIds;
+
+    /// Whether this node keeps a copy of the key. Convergence and the metrics of spreading count only those that do.
+    fn holds_key(&self, key: u64) -> bool {
+        let _ = key;
+        true
+    }
+
+    /// Handles the read of a client. [`Reply::read`] answers it, in this step or a later one, such as after a quorum has answered.
+    /// By default, the node answers with its own value, once all records are on the disk.
+    fn on_client_read(
+        &mut self,
+        id: CommandId,
+        key: u64,
+        config: &Config<Self::Params>,
+        cx: &mut Context<'_, Node<Self>>,
+    ) {
+        let _ = config;
+        cx.reply(id, Reply::Value(Json::of(&sorted(&self.read(key)))));
+    }
 
     /// Draws the operation of a client. By default, clients send those operations of [`models`](crate::models) that it takes.
     fn draw(turn: Turn, dice: &mut Dice<'_>) -> Option<Self::Operation> {
@@ -132,10 +205,26 @@ impl<Message: Data> Wire for Envelope<Message> {
 pub enum Reply {
     /// The update is acknowledged.
     Updated,
-    /// Seedbed answers each read with this, once all records are on the disk.
+    /// The value that the node had when the read arrived.
     Value(Json),
     /// Why the command has had no effect.
     Refused(String),
+    /// See [`Reply::read`].
+    #[non_exhaustive]
+    Read {
+        /// The value.
+        value: Json,
+        /// The updates that it reflects.
+        ids: UpdateIds,
+    },
+}
+
+impl Reply {
+    /// Answers a read with a value as [`SyncProtocol::read`] returns it, and the updates that it reflects.
+    #[must_use]
+    pub fn read(value: &impl Serialize, ids: UpdateIds) -> Self {
+        Self::Read { value: Json::of(&sorted(value)), ids }
+    }
 }
 
 /// What all nodes share.
@@ -199,7 +288,7 @@ impl<S: SyncProtocol> Protocol for Node<S> {
         self.intake.accepted = None;
         match &input {
             Input::Command { id, command: Command::Read { key } } => {
-                return cx.reply(*id, Reply::Value(self.read(*key)));
+                return self.state.on_client_read(*id, *key, &self.config, cx);
             }
             Input::Command { id, command: Command::Update { key, operation } } => {
                 return self

@@ -13,12 +13,16 @@ use seedbed_contract::{
 use super::{Config, Node, Reply, SyncProtocol};
 use crate::data_type::{Disagreement, ModelKind, Operations};
 use crate::encoding::sorted;
-use crate::experiment::judge::{CHECKS, CONVERGED, METRICS, Replicas, SyncJudge};
+use crate::experiment::judge::{CHECKS, CONVERGED, METRICS, Replicas, SyncJudge, Told};
 use crate::experiment::workload::Load;
 use crate::messages::{Command, Json};
 use crate::models::Event;
 use crate::native::{disagreement, typed_history};
-use crate::subject::{command_kind, declarations};
+use crate::subject::{command_kind, declarations, with_staleness};
+
+fn own_metrics<S: SyncProtocol>() -> Vec<Metric> {
+    S::METRICS.iter().map(|measure| measure.metric).collect()
+}
 
 struct Native<S>(PhantomData<fn() -> S>);
 
@@ -52,8 +56,20 @@ impl<S: SyncProtocol> Replicas<Node<S>> for InView<'_, S> {
         disagreement(&self.0.state(node)?.state.read(key), &S::MODEL?(&history))
     }
 
-    fn update_in(&self, command: &Command) -> Option<(u64, Json)> {
-        if let Command::Update { key, operation } = command { Some((*key, operation.clone())) } else { None }
+    fn holds(&self, node: NodeId, key: u64) -> Option<bool> {
+        Some(self.0.state(node)?.state.holds_key(key))
+    }
+
+    fn command(&self, command: &Command) -> Option<Command> {
+        Some(command.clone())
+    }
+
+    fn told(&self, reply: &Reply) -> Told {
+        match reply {
+            Reply::Value(_) => Told::Local,
+            Reply::Read { value, ids } => Told::Value(value.clone(), ids.clone()),
+            Reply::Updated | Reply::Refused(_) => Told::Nothing,
+        }
     }
 }
 
@@ -63,7 +79,7 @@ pub struct NodeProbe(SyncJudge);
 
 impl<S: SyncProtocol> Probe<Node<S>> for NodeProbe {
     fn new(_: &Config<S::Params>, nodes: u32) -> Self {
-        Self(SyncJudge::new(nodes, Native::<S>(PhantomData).model(), S::UNORDERED_READS))
+        Self(SyncJudge::new(nodes, Native::<S>(PhantomData).model(), S::UNORDERED_READS, &own_metrics::<S>()))
     }
 
     fn observe(&mut self, what: Observation<'_, Node<S>>, view: &dyn View<Node<S>>, findings: &mut Findings) {
@@ -77,12 +93,11 @@ impl<S: SyncProtocol> Probe<Node<S>> for NodeProbe {
     }
 
     fn on_event(&mut self, event: RunEvent<'_, Node<S>>, view: &dyn View<Node<S>>, findings: &mut Findings) {
-        match event {
-            RunEvent::Began { measured_from } => self.0.begin(measured_from),
-            RunEvent::Stepped { node } if let Some(Node { intake, state, .. }) = view.state(node) => {
-                self.0.on_step(node, intake.accepted.as_ref(), state.applied(), &InView(view), findings)
-            }
-            _ => {}
+        self.0.on_event(&event);
+        if let RunEvent::Stepped { node } = event
+            && let Some(Node { intake, state, .. }) = view.state(node)
+        {
+            self.0.on_step(node, intake.accepted.as_ref(), state.applied(), &InView(view), findings);
         }
     }
 
@@ -121,11 +136,13 @@ impl<S: SyncProtocol> Subject for Node<S> {
     }
 
     fn metrics() -> Vec<Metric> {
-        METRICS.into_iter().chain(S::METRICS.iter().map(|measure| measure.metric)).collect()
+        with_staleness(&METRICS, &own_metrics::<S>())
     }
 
     fn declarations() -> Declarations<Self> {
-        declarations(Base::Sync, &METRICS)
+        let mut declarations = declarations(Base::Sync, &METRICS);
+        declarations.retries.is_definite_failure = |reply| matches!(reply, Reply::Refused(_));
+        declarations
     }
 
     fn checks() -> Vec<Check> {

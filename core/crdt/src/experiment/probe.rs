@@ -10,9 +10,12 @@ use seedbed_core_documents::__private::{RESIDUE, SPREAD, STATE_BYTES, VISIBILITY
 use super::laws::{Laws, MEANING};
 use super::reads::Reads;
 use super::spreading::Spreading;
+use super::staleness::Staleness;
 use crate::Replica;
+use crate::custom::UpdateIds;
+use crate::custom::ids::Dot;
 use crate::data_type::{ModelKind, Source};
-use crate::messages::{Object, Reply, UpdateId};
+use crate::messages::{Command, Object, Reply, UpdateId};
 use crate::parameters::Config;
 use crate::replica::{Cause, Change, Objects};
 
@@ -37,6 +40,7 @@ pub(super) const UNSTEADY_READS: &str = "replicas with the same updates read val
 pub struct ReplicaProbe {
     laws: Laws,
     spreading: Spreading,
+    staleness: Staleness,
     promises: Vec<Promises>,
     updates: u64,
     /// The verdict on `converged`, until a state changes.
@@ -52,10 +56,13 @@ struct Promises {
 }
 
 impl<C: Source> Probe<Replica<C>> for ReplicaProbe {
+    const SEES_REQUESTS: bool = true;
+
     fn new(config: &Config, nodes: u32) -> Self {
         Self {
             laws: Laws::new(config.data_type.clone()),
             spreading: Spreading::default(),
+            staleness: Staleness::beside(&config.data_type.metrics()),
             promises: vec![Promises::default(); nodes as usize],
             updates: 0,
             converged: None,
@@ -72,7 +79,22 @@ impl<C: Source> Probe<Replica<C>> for ReplicaProbe {
             Observation::Sent { message, .. } => {
                 findings.add(GOSSIP_BYTES.name, (message.size() + HEADER_SIZE as u64) as f64)
             }
-            Observation::Reply { node, reply: &Reply::Updated(id), .. } => {
+            Observation::Command { node, id, command } => {
+                let read = if let Command::Read { key } = *command { Some(key) } else { None };
+                let local = |key| {
+                    let seen = objects(view, node)?.get(&key).into_iter().flat_map(|object| &object.seen.0);
+                    Some(UpdateIds::of_counts(seen.map(|(writer, count)| (*writer, *count))))
+                };
+                self.staleness.on_command(id, node, read, local, view.now());
+            }
+            Observation::Reply { id, reply: Reply::Value(_), .. } => {
+                self.staleness.on_value(id, None, findings)
+            }
+            Observation::Reply { id, reply: Reply::Refused(_), .. } => self.staleness.forget(id),
+            Observation::Down { node } => self.staleness.on_down(node),
+            Observation::Reply { node, id: command, reply: &Reply::Updated(id) } => {
+                let dot = Dot { writer: id.writer, number: id.number };
+                self.staleness.on_acknowledged(command, id.key, dot, view.now());
                 let promises = &mut self.promises[node.0 as usize];
                 if let Some(object) = promises.unanswered.remove(&id) {
                     promises.acknowledged.entry(id.key).or_default().insert(id.writer, object);
@@ -80,6 +102,7 @@ impl<C: Source> Probe<Replica<C>> for ReplicaProbe {
                 self.spreading.on_acknowledged(
                     id,
                     judged(view).filter(|other| *other != node).collect(),
+                    true,
                     view.now(),
                     findings,
                 );
@@ -101,6 +124,7 @@ impl<C: Source> Probe<Replica<C>> for ReplicaProbe {
         view: &dyn View<Replica<C>>,
         findings: &mut Findings,
     ) {
+        self.staleness.on_event(&event);
         if let RunEvent::Began { measured_from } = event {
             self.spreading.measured_from = measured_from;
         }
@@ -192,6 +216,7 @@ impl ReplicaProbe {
                 let id =
                     UpdateId { key: after.key, writer: origin.writer, number: after.seen.of(origin.writer) };
                 self.updates += 1;
+                self.staleness.on_accepted(id.key, Dot { writer: id.writer, number: id.number });
                 self.spreading.on_update(id, now);
                 self.promises[node.0 as usize].unanswered.insert(id, after.clone());
             }
@@ -215,6 +240,7 @@ impl ReplicaProbe {
 
     fn finish(&mut self, replicas: &[Option<&Objects>], now: Time, findings: &mut Findings) {
         self.spreading.finish(now, findings);
+        self.staleness.report(findings);
         findings.add(GOSSIP_BYTES.name, 0.0);
         if let Some(first) = replicas.iter().flatten().next() {
             findings.number(

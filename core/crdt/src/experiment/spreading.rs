@@ -46,12 +46,13 @@ impl Spreading {
         &mut self,
         id: UpdateId,
         others: OrderedSet<NodeId>,
+        is_own_copy: bool,
         now: Time,
         findings: &mut Findings,
     ) {
         let Some(update) = self.updates.get_mut(&id) else { return };
-        let (is_alone, is_measured) = (others.is_empty(), now >= self.measured_from);
-        self.copies += if is_measured { others.len() + 1 } else { 0 };
+        let (is_alone, is_measured) = (others.is_empty() && is_own_copy, now >= self.measured_from);
+        self.copies += if is_measured { others.len() + usize::from(is_own_copy) } else { 0 };
         if let Progress::Unacknowledged { arrivals } =
             std::mem::replace(&mut update.progress, Progress::Acknowledged { lacking: others, is_measured })
         {
@@ -95,6 +96,27 @@ impl Spreading {
                 }
             }
         }
+    }
+
+    /// A node has counted as a holder while it was down, or has given keys up. It need not get the updates of those that it lacks.
+    pub(super) fn excuse(
+        &mut self,
+        node: NodeId,
+        mut holds: impl FnMut(u64) -> bool,
+        findings: &mut Findings,
+    ) {
+        let mut completed = Vec::new();
+        for (id, update) in self.updates.iter_mut() {
+            if let Progress::Acknowledged { lacking, is_measured } = &mut update.progress
+                && lacking.contains(&node)
+                && !holds(id.key)
+            {
+                lacking.remove(&node);
+                self.copies -= usize::from(*is_measured);
+                completed.extend(lacking.is_empty().then_some(*id));
+            }
+        }
+        completed.into_iter().for_each(|id| self.complete(id, findings));
     }
 
     fn complete(&mut self, id: UpdateId, findings: &mut Findings) {

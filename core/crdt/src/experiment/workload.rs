@@ -1,9 +1,9 @@
-//! The commands of clients: those of `documents`, or else operations on a single object.
+//! The commands of clients: those of `documents`, or else the type's own operations.
 
 use std::sync::Arc;
 
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Span, Value};
-use seedbed_contract::{Dice, Turn};
+use seedbed_contract::{Dice, Turn, settings};
 use seedbed_core_documents::__private::{FieldChange, FieldCommand, FieldWorkload};
 
 use crate::data_type::{ModelKind, Operations};
@@ -15,11 +15,20 @@ const ELEMENTS: [&str; 3] = ["a", "b", "c"];
 const INCREMENT_MAX: u64 = 3;
 const ONE_READ_IN: u64 = 10;
 
+settings! {
+    /// The operations of the type itself.
+    struct OwnWorkload {
+        /// Without the other keys: the number of objects on which clients carry out the type's own operations.
+        keys: u64 = 1, in 1..=10_000_000;
+    }
+}
+
 /// The keys of `[workload.command]`.
 #[derive(Clone, Default)]
 #[expect(missing_debug_implementations, reason = "it holds the user's type")]
 pub struct Load {
     of_documents: Option<FieldWorkload>,
+    own: Option<OwnWorkload>,
     /// `None` until the load is fitted to a configuration.
     data_type: Option<Arc<dyn Operations>>,
     nodes: u32,
@@ -27,18 +36,36 @@ pub struct Load {
 
 impl Setting for Load {
     fn shape() -> Shape {
-        FieldWorkload::shape()
+        let mut shape = FieldWorkload::shape();
+        if let (Shape::Table(all), Shape::Table(own)) = (&mut shape, OwnWorkload::shape()) {
+            all.plain.extend(own.plain);
+        }
+        shape
     }
 
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
         if node.table().is_some_and(|table| table.entries().is_empty()) {
             return Some(Self::default());
         }
+        if let Some(table) = node.table()
+            && let Some(keys) = table.find("keys")
+        {
+            if table.entries().len() > 1 {
+                let problem =
+                    Problem::new(keys.span, "`keys` cannot be combined with the workload of `documents`");
+                problems.push(problem.help("with `field`, write `documents` instead"));
+                return None;
+            }
+            return Some(Self { own: Some(OwnWorkload::read(node, problems)?), ..Self::default() });
+        }
         Some(Self { of_documents: Some(FieldWorkload::read(node, problems)?), ..Self::default() })
     }
 
     fn write(&self) -> Option<Value> {
-        self.of_documents.as_ref()?.write()
+        match &self.own {
+            Some(own) => own.write(),
+            None => self.of_documents.as_ref()?.write(),
+        }
     }
 }
 
@@ -59,6 +86,12 @@ impl Load {
     #[must_use]
     pub const fn is_of_type(&self) -> bool {
         self.of_documents.is_none()
+    }
+
+    /// A read of `documents` has all fields of its document, and each of these is an object here.
+    #[must_use]
+    pub fn keys_per_read(&self) -> u32 {
+        self.of_documents.as_ref().map_or(1, FieldWorkload::fields)
     }
 
     pub(crate) fn fit(&mut self, data_type: Arc<dyn Operations>, nodes: u32) {
@@ -84,12 +117,14 @@ impl Load {
                 operation: Json::of(&change),
             });
         }
+        // A single key needs no draw.
+        let key = self.own.as_ref().filter(|own| own.keys > 1).map_or(0, |own| dice.below(own.keys));
         if dice.chance(1, ONE_READ_IN) {
-            return Command::Read { key: 0 };
+            return Command::Read { key };
         }
         let operation =
             data_type.draw(turn, nodes, dice).unwrap_or_else(|| usual_operation(data_type, turn, dice));
-        Command::Update { key: 0, operation }
+        Command::Update { key, operation }
     }
 }
 

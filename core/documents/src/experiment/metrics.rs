@@ -24,6 +24,30 @@ pub const STATE_BYTES: Metric = Metric::number(
     "size of the encoded states at the end, on the first replica that is up",
 );
 
+/// Custom CRDTs have them, too.
+pub const STALENESS: [Metric; 4] = [
+    Metric::number(
+        "stale_reads",
+        "",
+        "share of the reads of single documents that lack a write acknowledged before they began",
+    ),
+    Metric::samples(
+        "stale_age_ms",
+        "ms",
+        "from the acknowledgement of the oldest write that a stale read lacks until the read began",
+    ),
+    Metric::number(
+        "missed_own_writes",
+        "",
+        "share of the reads of closed clients that lack a write which the same client has made",
+    ),
+    Metric::number(
+        "backward_reads",
+        "",
+        "share of the reads of closed clients that lack a write which the same client has read before",
+    ),
+];
+
 pub(crate) fn all() -> Vec<Metric> {
     let (metric, total) = (Metric::number, Metric::total);
     let mut metrics = vec![
@@ -119,27 +143,7 @@ pub(crate) fn all() -> Vec<Metric> {
 
 /// Those that give way to a metric of a custom policy with the same name, because the policy may be older.
 pub(crate) fn replaceable() -> Vec<Metric> {
-    vec![
-        Metric::number(
-            "stale_reads",
-            "",
-            "share of the reads of single documents that lack a write acknowledged before they began",
-        ),
-        Metric::samples(
-            "stale_age_ms",
-            "ms",
-            "from the acknowledgement of the oldest write that a stale read lacks until the read began",
-        ),
-        Metric::number(
-            "missed_own_writes",
-            "",
-            "share of the reads of closed clients that lack a write which the same client has made",
-        ),
-        Metric::number(
-            "backward_reads",
-            "",
-            "share of the reads of closed clients that lack a write which the same client has read before",
-        ),
+    let further = [
         Metric::total(
             "conflicts",
             "",
@@ -158,7 +162,8 @@ pub(crate) fn replaceable() -> Vec<Metric> {
         STATE_BYTES,
         RESIDUE,
         Metric::total("inexact_sessions", "", "sessions whose method missed a difference"),
-    ]
+    ];
+    STALENESS.into_iter().chain(further).collect()
 }
 
 pub(crate) fn directions() -> Directions {

@@ -94,6 +94,8 @@ impl Subject for Chunks {
                 "stored_bytes",
             ]);
         let mut declarations = Declarations::default().with_directions(directions);
+        declarations.retries.is_definite_failure =
+            |reply| matches!(reply, Reply::Refused(refusal) if *refusal != Refusal::TimedOut);
         declarations.whole_run_metrics = &["silent_losses"];
         declarations
     }
@@ -152,6 +154,10 @@ impl Subject for Chunks {
         let length = load.sizes.get(number as usize % load.sizes.len().max(1))?.0;
         let file = if load.replace && number >= load.files { dice.below(load.files) } else { number };
         Some(Command::Upload { name: name(file), seed: number, length })
+    }
+
+    fn may_repeat(command: &Command) -> bool {
+        !matches!(command, Command::Upload { .. })
     }
 
     fn serving_nodes(_: &Config, _: &Load, _: u32) -> Option<Vec<NodeId>> {

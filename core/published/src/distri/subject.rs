@@ -210,6 +210,11 @@ impl Subject for Distri {
         Some(Command { client: u32::try_from(turn.client).ok()?, service })
     }
 
+    /// The node of the clients has timeouts and retries of its own.
+    fn may_repeat(_: &Command) -> bool {
+        false
+    }
+
     fn serving_nodes(config: &Config, _: &Load, _: u32) -> Option<Vec<NodeId>> {
         Some(vec![config.clients()])
     }

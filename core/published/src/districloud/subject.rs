@@ -129,6 +129,7 @@ impl Subject for DistriCloud {
                 "max_to_published",
             ]);
         let mut declarations = Declarations::default().with_directions(directions);
+        declarations.retries.is_definite_failure = |reply| matches!(reply, Reply::Refused(_));
         declarations.whole_run_metrics =
             &["open", "stuck", "makespan_s", "wait_min_s", "mean_to_published", "max_to_published"];
         declarations
@@ -185,6 +186,10 @@ impl Subject for DistriCloud {
 
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
         (turn.nth < load.tasks).then(|| Command::Submit(draw::spec(load, dice)))
+    }
+
+    fn may_repeat(command: &Command) -> bool {
+        !matches!(command, Command::Submit(_))
     }
 
     fn serving_nodes(_: &Config, _: &Load, _: u32) -> Option<Vec<NodeId>> {

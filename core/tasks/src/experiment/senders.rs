@@ -27,7 +27,9 @@ pub(super) struct Client {
 
 impl Senders {
     pub(super) fn note(&mut self, command: &Command, sender: Sender, now: Time) {
-        let (Command::Submit { user, tasks, .. } | Command::SubmitProfiled { user, tasks, .. }) = command
+        let (Command::Submit { user, tasks, .. }
+        | Command::SubmitOnce { user, tasks, .. }
+        | Command::SubmitProfiled { user, tasks, .. }) = command
         else {
             return;
         };

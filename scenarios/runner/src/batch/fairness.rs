@@ -4,7 +4,8 @@ use seedbed_contract::__private::{Leadership, by_roles};
 use seedbed_contract::Metric;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_reports::__private::{
-    definitions_row, listed, metrics_in, no_safety_row, not_judged_row, ranked_formulas, workloads_row,
+    definitions_row, listed, metrics_in, model_note, no_safety_row, not_judged_row, ranked_formulas,
+    workloads_row,
 };
 use seedbed_reports::About;
 
@@ -49,7 +50,9 @@ pub(super) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About>
         unlike(experiment, &rivals, &rival_of_point, &compared),
         missing(&rivals, &compared),
         unlike_workloads(experiment),
+        unlike_clients(experiment),
         unlike_encodings(experiment, &rivals, &compared),
+        messages_to_oneself(experiment, runs, &compared),
         safety,
     ]
     .concat()
@@ -122,6 +125,55 @@ fn unlike_workloads(experiment: &Experiment) -> Vec<About> {
     warnings.values().cloned().chain(row).collect()
 }
 
+/// A client that may repeat a write fails less often, and waits less for a node that has crashed.
+fn unlike_clients(experiment: &Experiment) -> Vec<About> {
+    let (mut repeating, mut others) = (OrderedSet::new(), OrderedSet::new());
+    let has_attempts = |point: &&Point| point.scenario.workload.iter().any(|workload| workload.attempts > 1);
+    for point in experiment.points.iter().filter(has_attempts) {
+        for repeats in point.ready.command_samples().iter().filter_map(|sample| sample.repeats_writes) {
+            let side = if repeats { &mut repeating } else { &mut others };
+            side.insert(format!("`{}`", point.scenario.protocol.value));
+        }
+    }
+    // A protocol on both sides has a sweep of `repeat_writes`.
+    let others: Vec<String> = others.iter().filter(|it| !repeating.contains(*it)).cloned().collect();
+    if repeating.is_empty() || others.is_empty() {
+        return Vec::new();
+    }
+    vec![model_note(&format!(
+        "The clients of {} repeat a write whose outcome is unknown, and those of {} do not. Under faults, that changes failures and \
+         latencies. `workload.repeat_writes = false` gives both sides the same client.",
+        listed(&repeating.into_iter().collect::<Vec<_>>(), "and"),
+        listed(&others, "and")
+    ))]
+}
+
+fn messages_to_oneself(
+    experiment: &Experiment,
+    runs: &[FinishedRun],
+    compared: &OrderedSet<String>,
+) -> Vec<About> {
+    let counts: Vec<String> = ["sent", "delivered"]
+        .into_iter()
+        .filter(|name| compared.contains(*name))
+        .map(|name| format!("`{name}`"))
+        .collect();
+    let protocol = |run: &FinishedRun| {
+        format!("`{}`", experiment.points[run.run.point as usize].scenario.protocol.value)
+    };
+    let senders: OrderedSet<String> =
+        runs.iter().filter(|run| run.has_messages_to_oneself).map(protocol).collect();
+    if counts.is_empty() || senders.is_empty() {
+        return Vec::new();
+    }
+    vec![model_note(&format!(
+        "For {}, messages of a node to itself count in {}. With `network.traffic = true`, `node_messages_out` has only those on the \
+         network.",
+        listed(&senders.into_iter().collect::<Vec<_>>(), "and"),
+        listed(&counts, "and")
+    ))]
+}
+
 fn commands_in_words(sample: &CommandSample) -> String {
     match (sample.own, sample.read_share) {
         (Some(_), _) => "gets commands of its own".into(),
@@ -151,7 +203,7 @@ fn unlike_encodings(
     let sides = users.iter().map(|(encoding, protocols)| {
         format!("{encoding} in {}", listed(&protocols.iter().cloned().collect::<Vec<_>>(), "and"))
     });
-    vec![About::caveat(format!(
+    vec![model_note(&format!(
         "The sides have different encodings: {}. That affects {}, so a difference in bytes may not be one between the algorithms.",
         sides.collect::<Vec<_>>().join("; "),
         listed(&names, "and")

@@ -434,6 +434,7 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
             .collect(),
         recorded: Some(recorded),
         idle_timers: remarks.idle_timers,
+        has_messages_to_oneself: remarks.has_messages_to_oneself,
         failed: outcome.failure.map(|failure| failure.owed),
     }
 }

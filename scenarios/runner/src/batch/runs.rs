@@ -41,6 +41,8 @@ pub struct FinishedRun {
     /// `None` if the run was read from tables, which lack some of its rows. Such a run is never reused.
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) recorded: Option<Recorded>,
+    #[serde(default, deserialize_with = "requests::read_if_there")]
+    pub(super) has_messages_to_oneself: bool,
 }
 
 /// The finished runs of an experiment, by point and seed.
@@ -236,6 +238,7 @@ impl Runs {
                     verdicts: Vec::new(),
                     warnings: Vec::new(),
                     idle_timers: None,
+                    has_messages_to_oneself: false,
                     run: reports::Run {
                         point,
                         keys: place.labels.iter().map(|(_, label)| label.clone()).collect(),

@@ -2,6 +2,7 @@
 
 pub(crate) mod description;
 pub(crate) mod engine;
+pub(crate) mod entry_claim;
 pub(crate) mod event_log;
 pub(crate) mod hidden_metrics;
 pub(crate) mod leaves;

@@ -35,6 +35,9 @@ pub(crate) struct Remarks {
     /// Which timers have made the run slow. That is no warning, because its results are right.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) idle_timers: Option<String>,
+    /// Whether `sent` includes messages that have used no link.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_messages_to_oneself: bool,
 }
 
 /// Why a check without a violation has not held in a run.
@@ -102,6 +105,10 @@ pub fn warn_of_overload(findings: &mut Findings, text: String) {
 
 pub(crate) fn note_idle_timers(findings: &mut Findings, text: String) {
     Remarks::change(findings, |remarks| remarks.idle_timers = Some(text));
+}
+
+pub(crate) fn note_messages_to_oneself(findings: &mut Findings) {
+    Remarks::change(findings, |remarks| remarks.has_messages_to_oneself = true);
 }
 
 /// Adds the warnings that a run has left in its context.

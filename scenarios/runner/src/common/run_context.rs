@@ -49,6 +49,8 @@ pub(crate) struct RunOutput {
     pub(crate) last_output: Vec<String>,
     /// For each violated check of a history, what is wrong, without the operations that show it.
     pub(crate) anomalies: OrderedMap<&'static str, String>,
+    /// For each violated check of a log, the position of its first violation.
+    pub(crate) positions: OrderedMap<&'static str, u64>,
 }
 
 impl RunContext {
@@ -129,6 +131,10 @@ pub fn leave_last_output(lines: Vec<String>) {
 /// The history of the run violates a check.
 pub(crate) fn note_anomaly(check: &'static str, violation: &Violation) {
     with(|context| _ = context.output.anomalies.entry(check).or_insert_with(|| violation.why.clone()));
+}
+
+pub(crate) fn note_position(check: &'static str, position: u64) {
+    with(|context| _ = context.output.positions.entry(check).or_insert(position));
 }
 
 /// Whether the log of the run on this thread shows system calls.

@@ -1,6 +1,7 @@
 //! A sample of the commands of a workload, by which a sweep tells whether its protocols get the same one.
 
 use seedbed_contract::__private::RequestKind;
+use seedbed_contract::history::Action;
 use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{Dice, Keys, Life, NodeId, Subject, Turn};
 
@@ -12,6 +13,8 @@ use crate::workload::generators::CommandSource;
 const SAMPLE_SIZE: u64 = 1024;
 /// Two samples of one mix differ in their shares of reads by less than this, which is 4.5 standard deviations or more.
 const READ_SHARE_TOLERANCE: f64 = 0.1;
+/// N commands tell what clients do with writes.
+const WRITE_TRIES: u64 = 128;
 const RUST: &str = "Rust";
 const READ: &str = "read";
 const WRITE: &str = "write";
@@ -27,6 +30,10 @@ pub struct CommandSample {
     pub(crate) own: Option<u64>,
     /// Nothing is known of the commands, so they may be those of any other protocol, in another language.
     is_unknown: bool,
+    /// Whether its clients repeat a write whose outcome is unknown. `None` without such clients, or without writes.
+    pub(crate) repeats_writes: Option<bool>,
+    /// Whether a history would show more writes if each attempt were an operation of its own.
+    pub(crate) needs_client: bool,
 }
 
 impl CommandSample {
@@ -49,7 +56,25 @@ pub(super) fn samples<P: Subject>(prepared: &PreparedRun<P>) -> Vec<CommandSampl
         };
         let sample = summarise(&draw, is_own, declarations.request_kinds);
         let is_unknown = !is_own && sample.read_share.is_none() && declarations.encoding == Some(RUST);
-        CommandSample { is_unknown, ..sample }
+        let (persistence, retries) = (plan.persistence, &declarations.retries);
+        let keys = Keys::from_seed(0);
+        let commands = (0..if persistence.needs_memory() { WRITE_TRIES } else { 0 }).filter_map(|number| {
+            let command =
+                source.command(turn(plan, number), &mut Dice::new(&keys, NodeId(0), Life(0), number))?;
+            Some(persistence.with_key(command, number, retries))
+        });
+        let writes: Vec<P::Command> =
+            commands.filter(|it| is_write::<P>(it, declarations.request_kinds)).collect();
+        let repeated = || writes.iter().filter(|write| persistence.may_repeat(*write, retries));
+        CommandSample {
+            is_unknown,
+            repeats_writes: (persistence.attempts > 1 && !writes.is_empty())
+                .then(|| repeated().next().is_some()),
+            needs_client: P::client(source.load).is_some()
+                || persistence.quorum > 1
+                || repeated().any(|write| (retries.key_of)(write).is_none()),
+            ..sample
+        }
     };
     let mut samples = Vec::new();
     prepared.description.around_run(&|| 0, &mut || {
@@ -57,6 +82,17 @@ pub(super) fn samples<P: Subject>(prepared: &PreparedRun<P>) -> Vec<CommandSampl
         samples = catch(|| sources.zip(&prepared.plan.clients).map(sample).collect()).unwrap_or_default();
     });
     samples
+}
+
+fn is_write<P: Subject>(command: &P::Command, kinds: &[RequestKind]) -> bool {
+    let kind = P::command_kind(command).unwrap_or_default();
+    match P::operation(command, None) {
+        Some(operation) => operation.action != Action::Read,
+        None => {
+            [WRITE, "submit"].contains(&kind)
+                || kinds.iter().any(|it| it.name == WRITE && it.includes.contains(&kind))
+        }
+    }
 }
 
 /// Clients that wait for replies take turns.
@@ -98,6 +134,6 @@ fn summarise(
         read_share: (has_reads_or_writes && drawn.len() as u64 == SAMPLE_SIZE)
             .then(|| reads as f64 / SAMPLE_SIZE as f64),
         own: is_special.then(|| fingerprint(&drawn.iter().map(|it| it.content).collect::<Vec<_>>())),
-        is_unknown: false,
+        ..CommandSample::default()
     }
 }

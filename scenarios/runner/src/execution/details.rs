@@ -1,6 +1,6 @@
 //! What a hunt must know of a run besides its [`RunOutcome`](crate::run::RunOutcome), which cannot grow.
 
-use seedbed_contract::{Subject, Time};
+use seedbed_contract::{NodeId, Subject, Time, View};
 
 use super::run::Run;
 use crate::common::run_context::RunOutput;
@@ -19,6 +19,8 @@ pub(crate) struct Details {
     pub(crate) has_used_disk: bool,
     /// When `run.end_when` has ended the time before healing.
     pub(crate) early_end: Option<Time>,
+    /// The nodes that stay down after the healing.
+    pub(crate) left_down: Vec<u32>,
 }
 
 impl Details {
@@ -36,6 +38,10 @@ impl Details {
             has_changed_message: run.world.network().applied_rules().contains(&true),
             has_used_disk: usage.has_used_disk(),
             early_end: run.early_end,
+            left_down: match run.trial.is_some_and(|trial| trial.leave_down.is_some()) {
+                true => (0..run.world.nodes()).filter(|node| run.world.is_left_down(NodeId(*node))).collect(),
+                false => Vec::new(),
+            },
         }
     }
 }

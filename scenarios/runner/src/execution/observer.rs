@@ -6,7 +6,7 @@ mod planned_end;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use seedbed_contract::__private::{MetricPart, RolesTable};
+use seedbed_contract::__private::{Base, MetricPart, RolesTable};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
@@ -27,11 +27,11 @@ use super::raw::{OnlyInOriginal, ProtocolTables};
 use super::ready::Ready;
 use super::request_log::RequestLog;
 use crate::common::monitor::{Monitor, RequestDetail};
-use crate::common::remarks::{add_warning, warn_of_results};
+use crate::common::remarks::{add_warning, note_messages_to_oneself, warn_of_results};
 use crate::common::run_context::take_raw_folder;
 use crate::common::run_failure::RunFailure;
 use crate::plan::checks::BOUNDED_STATE;
-use crate::plan::metrics::{EVERY_RUN, open_commands};
+use crate::plan::metrics::{EVERY_RUN, THROUGHPUT, open_commands};
 use crate::workload::agenda::FIRST_ID;
 use crate::workload::client_target::ClientTarget;
 use crate::workload::clients::Clients;
@@ -88,6 +88,7 @@ pub struct Observer<P: Subject> {
     has_begun: bool,
     pub(super) is_simulated: bool,
     has_ended: bool,
+    has_messages_to_oneself: bool,
 }
 
 /// What was known when the warm-up ended.
@@ -124,6 +125,7 @@ impl<P: Subject> Observer<P> {
             checks.push(BOUNDED_STATE);
             probe.growth = Some(Growth::new(!prepared.plan.clients.is_empty()).into());
         }
+        let declarations = description.declarations();
         let mut raw = OnlyInOriginal(None);
         if let Some(folder) = take_raw_folder() {
             raw.0 = Some(RunTables::new(&prepared.plan, folder.clone()).into());
@@ -142,8 +144,10 @@ impl<P: Subject> Observer<P> {
             }
             probe.raw.0 = writer.map(|writer| ProtocolTables::new(writer, folder).into());
         }
-        let mut workload = Workload::new(&prepared.plan.workload, keys, description.nature(config));
-        if P::Probe::SEES_REQUESTS || probe.raw.0.is_some() {
+        let mut workload =
+            Workload::new(&prepared.plan.workload, keys, description.nature(config), declarations.retries);
+        probe.sees_requests |= declarations.base == Some(Base::Sync);
+        if probe.sees_requests || probe.raw.0.is_some() {
             workload.keep_exchanges();
         }
         let (mut metrics, mut parts) = (prepared.metrics(), Vec::new());
@@ -162,9 +166,13 @@ impl<P: Subject> Observer<P> {
             recorder: prepared.plan.is_recorded(&checks).then(|| Recorder::new(&prepared.plan, &checks)),
             findings,
             workload,
-            clients: Some(&prepared.plan.clients)
-                .filter(|plans| !plans.is_empty())
-                .map(|plans| Clients::new(plans, keys).measuring(&prepared.plan.additions.latencies)),
+            clients: Some(&prepared.plan.clients).filter(|plans| !plans.is_empty()).map(|plans| {
+                let mut clients = Clients::new(plans, keys)
+                    .measuring(&prepared.plan.additions.latencies, Time::ZERO + prepared.plan.warmup);
+                clients.keys_per_read =
+                    prepared.loads.iter().map(|load| (declarations.keys_per_read)(load)).collect();
+                clients
+            }),
             contents: None,
             idle: IdleTimers::default(),
             warm_up: None,
@@ -184,6 +192,7 @@ impl<P: Subject> Observer<P> {
             has_begun: false,
             is_simulated: false,
             has_ended: false,
+            has_messages_to_oneself: false,
         }
     }
 
@@ -206,6 +215,7 @@ impl<P: Subject> Observer<P> {
             Some(WarmUp { numbers: findings.numbers, ratios: findings.ratios, samples, unfinished });
         self.probe.elections.iter_mut().for_each(|elections| elections.end_warm_up());
         self.workload.warm_up(self.clients.as_mut(), view.now());
+        self.request_log.end_warm_up();
     }
 
     /// What was found, with what every run counts; and what could not be found out.
@@ -239,6 +249,14 @@ impl<P: Subject> Observer<P> {
         if let Some(warm_up) = warm_up {
             warm_up
                 .leave_out(&mut findings, metrics.iter().chain(&EVERY_RUN).filter(|metric| metric.is_total));
+        }
+        if metrics.contains(&THROUGHPUT)
+            && let Some(throughput) = clients.as_ref().and_then(|clients| clients.throughput(end))
+        {
+            findings.number(THROUGHPUT.name, throughput);
+        }
+        if self.has_messages_to_oneself {
+            note_messages_to_oneself(&mut findings);
         }
         if let Some(later) = later {
             later.finish(end, &mut findings);
@@ -337,6 +355,7 @@ impl<P: Subject> Observer<P> {
                 policies.reader.end_life(node);
             }
         }
+        self.has_messages_to_oneself |= matches!(what, Observation::Sent { from, to, .. } if from == to);
         self.workload.observe(&what, view);
         let is_end = matches!(what, Observation::End);
         if is_end {
@@ -422,6 +441,9 @@ impl<P: Subject> Watch<P> for Observer<P> {
             self.follow_pause(node, world);
         }
         self.probe.begin_step(node, input, world);
+    }
+    fn loses_effects(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, first_lost: usize) {
+        self.probe.lose_effects(node, effects, first_lost);
     }
     fn cuts_step(&mut self) {
         self.probe.cut_off_step();

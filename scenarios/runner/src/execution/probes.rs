@@ -5,7 +5,7 @@ use std::hash::Hasher;
 use std::sync::Arc;
 
 use seedbed_contract::__private::ready_holds_again;
-use seedbed_contract::ready::Judge;
+use seedbed_contract::ready::{Judge, SAME_ENTRIES};
 use seedbed_contract::{
     Answer, Declared, EffectOf, Findings, InputOf, NodeId, Observation, Probe, RunEvent, Subject, View,
 };
@@ -18,6 +18,8 @@ use super::growth::Growth;
 use super::raw::{OnlyInOriginal, ProtocolTables};
 use super::rules::Rules;
 use crate::common::description::Description;
+use crate::common::entry_claim::EntryClaim;
+use crate::common::run_context::note_position;
 use crate::plan::byzantine::WithoutLiars;
 use crate::plan::checks::BOUNDED_STATE;
 
@@ -35,6 +37,8 @@ pub struct Probes<P: Subject> {
     /// They get the same events as `own`.
     pub(super) raw: OnlyInOriginal<ProtocolTables<P>>,
     has_liars: bool,
+    /// Whether `own` hears of the ends of requests.
+    pub(super) sees_requests: bool,
     pub(super) changes: Changes,
     /// Known from the end of the run on. It tells a built-in check from one of the probe with the same name.
     pub(crate) declared: Option<Arc<Declared>>,
@@ -56,6 +60,7 @@ impl<P: Subject> Probes<P> {
             growth: None,
             raw: OnlyInOriginal(None),
             has_liars: false,
+            sees_requests: P::Probe::SEES_REQUESTS,
             changes: Changes::default(),
             declared: None,
         }
@@ -120,7 +125,7 @@ impl<P: Subject> Probes<P> {
         {
             rules.look_at_lease(node, view, findings);
         }
-        if P::Probe::SEES_REQUESTS || !matches!(event, RunEvent::RequestEnded { .. }) {
+        if self.sees_requests || !matches!(event, RunEvent::RequestEnded { .. }) {
             self.own.on_event(event, view, findings);
         }
     }
@@ -140,6 +145,10 @@ impl<P: Subject> Probes<P> {
         if let Some(rules) = &mut self.rules {
             rules.steps.begin(node, input, world);
         }
+    }
+
+    pub(super) fn lose_effects(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, first_lost: usize) {
+        self.rules.iter_mut().for_each(|rules| rules.lose_effects(node, effects, first_lost));
     }
 
     pub(super) fn cut_off_step(&mut self) {
@@ -208,7 +217,11 @@ impl<P: Subject> Probes<P> {
                 if let Some(claim) = P::claim(notice) {
                     // On a slow CPU, a notice comes later than its step.
                     self.changes.note_step(node);
+                    let entry = EntryClaim::of(&claim);
                     self.ready.claim(Some(node), claim, view.now(), findings);
+                    if let Some(entry) = entry.filter(|_| findings.violated.contains_key(SAME_ENTRIES.name)) {
+                        note_position(SAME_ENTRIES.name, entry.position);
+                    }
                 }
             }
             Observation::Command { node, id, command, .. } if P::shows_progress(command) => {

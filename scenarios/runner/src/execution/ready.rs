@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use seedbed_contract::__private::ModelRemarks;
+use seedbed_contract::__private::{Base, ModelRemarks};
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{Directions, FaultKind, Metric, NodeId, Subject, UnusedKey};
 use seedbed_sim::Watch;
@@ -67,6 +67,16 @@ pub trait Ready: Send + Sync {
     #[doc(hidden)]
     fn earlier_versions(&self) -> Range<u16> {
         0..0
+    }
+    /// Whether its links send lost messages again.
+    #[doc(hidden)]
+    fn retransmits(&self) -> bool {
+        false
+    }
+    /// Whether its protocol may need other nodes than a majority, and even all.
+    #[doc(hidden)]
+    fn has_own_quorums(&self) -> bool {
+        false
     }
     /// The protocol's parameters as they are in force, those left to their defaults included.
     fn parameters(&self) -> &str;
@@ -242,6 +252,15 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn earlier_versions(&self) -> Range<u16> {
         (P::declarations().oldest_simulated_version)(&self.config)..P::VERSION
+    }
+
+    fn retransmits(&self) -> bool {
+        self.plan.additions.retransmit
+    }
+
+    fn has_own_quorums(&self) -> bool {
+        let declarations = self.description.declarations();
+        declarations.base == Some(Base::Consensus) || declarations.quorums.is_some()
     }
 
     fn policies(&self) -> Policies {

@@ -114,6 +114,9 @@ impl<P: Subject> Watch<P> for Referee<P> {
         self.follow_pause(node, world);
         self.probes.begin_step(node, input, world);
     }
+    fn loses_effects(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, first_lost: usize) {
+        self.probes.lose_effects(node, effects, first_lost);
+    }
     fn cuts_step(&mut self) {
         self.probes.cut_off_step();
     }

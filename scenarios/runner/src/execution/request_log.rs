@@ -68,6 +68,11 @@ impl RequestLog {
         }
     }
 
+    /// A request that has ended did not know that the warm-up would leave it out.
+    pub(crate) fn end_warm_up(&mut self) {
+        self.tallies.clear();
+    }
+
     fn tally(&mut self, workload: u32, kind: &'static str) -> &mut Tally {
         let known = self.tallies.iter().position(|tally| tally.workload == workload && tally.kind == kind);
         let place = known.unwrap_or_else(|| {

@@ -85,6 +85,7 @@ impl<P: Subject> Run<'_, P> {
     pub(super) fn play(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         let plan = &self.prepared.plan;
         let (healing, heal) = (Time::ZERO + self.duration, self.trial.map_or(plan.heal, |trial| trial.heal));
+        seedbed_sim::__private::plan_healing(&mut self.world, healing);
         // Between events nothing changes: to look at each beginning, and then after every event, is to look
         // always.
         let warmup = Time::ZERO + plan.warmup;

@@ -331,6 +331,12 @@ pub trait Listener {
         self.hear(now, node, Happening::Notice(notice));
     }
 
+    /// The last notice has made this claim. A coarse listener does not hear this.
+    #[doc(hidden)]
+    fn claims(&mut self, now: Time, node: NodeId, claim: &seedbed_contract::ready::Claim) {
+        let _ = (now, node, claim);
+    }
+
     /// Whether it hears nothing but roles, notices, risks and the ends of lives. That is faster.
     fn is_coarse(&self) -> bool {
         false
@@ -491,6 +497,9 @@ impl<P: Subject> Watch<P> for Relay<'_> {
 
     fn notice(&mut self, world: &World<P>, node: NodeId, notice: &P::Notice) {
         self.0.hear(world.now(), node, Happening::Notice(notice));
+        if let Some(claim) = P::claim(notice) {
+            self.0.claims(world.now(), node, &claim);
+        }
     }
 
     fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {

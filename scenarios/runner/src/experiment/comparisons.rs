@@ -60,6 +60,9 @@ fn declared_direction(ready: &dyn Ready, name: &str) -> Option<Better> {
         let is_latency = additions.latencies.iter().any(|part| part.metric == name);
         return if is_latency { Some(Better::Lower) } else { metrics::direction(name) };
     };
+    if metric == metrics::THROUGHPUT {
+        return Some(Better::Higher);
+    }
     // Users' elections get these from Seedbed.
     let (of_elections, directions) = election_metrics();
     let is_of_elections = of_elections.iter().any(|it| [*it, by_roles(*it)].contains(&metric));

@@ -284,7 +284,7 @@ impl Keys<'_> {
             self.key(&format!("draw.{index}"), draw.at >= end, &format!("the run ends at {end}"));
         }
         for (index, workload) in workload.iter().enumerate() {
-            for key in ["patience", "backoff"] {
+            for key in ["patience", "backoff", "repeat_writes"] {
                 // A single workload is a table, and not a list.
                 for key in [format!("workload.{key}"), format!("workload.{index}.{key}")] {
                     self.key(

@@ -603,6 +603,7 @@ fn make(
         end_when,
         step_limit,
         upgrade,
+        retransmit,
     } = file;
     let protocol = &scenario.protocol;
     let Some(entry) = registry.entry_of(&scenario) else {
@@ -691,6 +692,7 @@ fn make(
         end_when,
         step_limit,
         upgrade: upgrade.map(|upgrade| upgrade.pair()),
+        retransmit,
         latencies,
         splits,
     });

@@ -4,6 +4,7 @@ mod causes;
 mod diverge;
 mod event;
 mod exports;
+mod position;
 mod routine;
 mod story;
 #[cfg(test)]

@@ -10,11 +10,12 @@ use serde::{Deserialize, Serialize};
 
 use super::causes::Reason;
 use super::event::{Deed, DeedKind, Event, FaultShape, Sort};
+use super::position::{self, Claimed};
 use super::trace::Trace;
 use crate::common::text::cut;
 use crate::hunt::Failure;
 
-/// With the sentence on the violation, that makes ten.
+/// With the sentence on the violation, that makes ten. The history of a position takes some of their room.
 const CAUSES_MAX: usize = 9;
 /// Maximum number of faults that are told, however many there are, so that the steps keep some room.
 const FAULTS_MAX: usize = 4;
@@ -122,9 +123,20 @@ fn is_way_back(first: &Event, second: &Event) -> bool {
         && second.fault == FaultShape::Links { from: to, to: from, how }
 }
 
-/// Tells the main causes in their order, and then the violation.
-pub(super) fn tell(trace: &Trace, causes: OrderedMap<usize, Reason>, failure: &Failure) -> Vec<Sentence> {
+/// Tells the history of the violated position of a log if there is one, the main causes in their order, and then the violation.
+pub(super) fn tell(
+    trace: &Trace,
+    causes: OrderedMap<usize, Reason>,
+    entries: &[Claimed],
+    failure: &Failure,
+) -> Vec<Sentence> {
     let events = &trace.events;
+    let of_claim = |(Claimed { at, step, .. }, what): (Claimed, String)| Sentence {
+        text: format!("At {}, {what}.", time(at.0)),
+        event: step.checked_sub(trace.first).filter(|index| *index < events.len()),
+    };
+    let of_position = failure.position.into_iter().flat_map(|it| position::clauses(entries, it));
+    let of_position: Vec<Sentence> = of_position.map(of_claim).collect();
     let is_told_elsewhere = |index: usize| {
         let event = &events[index];
         event.sort == Sort::Fault
@@ -143,7 +155,7 @@ pub(super) fn tell(trace: &Trace, causes: OrderedMap<usize, Reason>, failure: &F
         faults += usize::from(*reason == Reason::Fault);
         *reason != Reason::Fault || faults <= FAULTS_MAX
     });
-    chosen.truncate(CAUSES_MAX);
+    chosen.truncate(CAUSES_MAX - of_position.len() / 2);
     chosen.cold_sort();
     let sentence = |(index, _): (usize, Reason)| {
         let event = &events[index];
@@ -155,5 +167,5 @@ pub(super) fn tell(trace: &Trace, causes: OrderedMap<usize, Reason>, failure: &F
     let message = line.trim_end_matches('.');
     let event = trace.focus.and_then(|focus| focus.checked_sub(trace.first));
     let last = Sentence { text: format!("This violates {}: {message}.", failure.check), event };
-    chosen.into_iter().map(sentence).chain([last]).collect()
+    of_position.into_iter().chain(chosen.into_iter().map(sentence)).chain([last]).collect()
 }

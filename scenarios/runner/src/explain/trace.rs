@@ -122,7 +122,7 @@ impl Trace {
             let roots = Roots::of(failure, &trace, &tracer.exchanges);
             let causes = causes::mark(&mut trace, &roots);
             trace.focus = roots.focus;
-            trace.story = story::tell(&trace, causes, failure);
+            trace.story = story::tell(&trace, causes, &tracer.entries, failure);
         }
         twins.relabel(&mut trace);
         Ok(trace)

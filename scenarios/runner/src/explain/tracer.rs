@@ -5,6 +5,7 @@ use std::fmt::Debug;
 use std::ops::Range;
 
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::ready::Claim;
 use seedbed_contract::{CommandId, Duration, Life, NodeId, Time};
 use seedbed_sim::__private::WithKind;
 use seedbed_sim::fault::{Action, Misbehaviour, end_of};
@@ -12,7 +13,9 @@ use seedbed_sim::network::{Disturbance, names};
 use seedbed_sim::{Digest, Down, Drop, Loss};
 
 use super::event::{Deed, DeedKind, Event, FaultShape, LostMessage, Sort};
+use super::position::Claimed;
 use super::trace::{Gist, Healing, MARKS_MAX, Trace};
+use crate::common::entry_claim::EntryClaim;
 use crate::common::text::cut;
 use crate::execution::trial::{Happening, Listener, StepEffect, Stepped};
 
@@ -84,6 +87,8 @@ pub(super) struct Tracer {
     window: Range<usize>,
     pub(super) trace: Trace,
     pub(super) exchanges: OrderedMap<CommandId, Exchange>,
+    /// The claims about the entries of a log.
+    pub(super) entries: Vec<Claimed>,
     /// The step that has begun and not ended.
     step: Option<Event>,
     /// The true kind of its message.
@@ -420,6 +425,11 @@ impl Listener for Tracer {
             }
             _ => {}
         }
+    }
+
+    fn claims(&mut self, at: Time, node: NodeId, claim: &Claim) {
+        let step = self.trace.marks.len().saturating_sub(1);
+        self.entries.extend(EntryClaim::of(claim).map(|entry| Claimed { at, node, step, entry }));
     }
 
     fn replied(&mut self, _: Time, node: NodeId, id: CommandId, reply: &dyn Debug) {

@@ -111,6 +111,8 @@ pub(crate) struct Ran<L> {
     pub(super) digest: Option<u64>,
     /// When `run.end_when` has ended the time before healing.
     pub(super) early_end: Option<Duration>,
+    /// The nodes that stay down after the healing.
+    pub(super) left_down: Vec<u32>,
 }
 
 const GUEST_COPIES_DIFFER: &str = "a node behaves differently when it gets the same inputs again, so this command would give wrong \
@@ -548,6 +550,7 @@ impl Case {
             reach,
             listener,
             early_end,
+            left_down: examined.details.left_down,
             faults: outcome.faults,
             is_undecided,
             digest: outcome.digest,

@@ -32,6 +32,8 @@ pub struct Failure {
     pub(crate) is_late: bool,
     /// The commands that show it, if the check names any.
     pub(crate) evidence: Vec<CommandId>,
+    /// The position of a log at which it shows, if the check names one.
+    pub(crate) position: Option<u64>,
     /// What a program has printed before its failure has ended the run.
     #[serde(default)]
     pub(crate) last_output: Vec<String>,
@@ -63,6 +65,7 @@ impl Failure {
             is_unnamed: false,
             is_late: false,
             evidence: Vec::new(),
+            position: None,
             last_output: Vec::new(),
             is_of_servers: false,
         }
@@ -81,6 +84,7 @@ impl Failure {
             is_unnamed: rule >= ready.named_rules(),
             is_late: !is_cut_short && outcome.failure.is_none(),
             evidence: outcome.findings.evidence.get(name).cloned().unwrap_or_default(),
+            position: details.output.positions.get(name).copied(),
             last_output: Vec::new(),
             is_of_servers,
         };

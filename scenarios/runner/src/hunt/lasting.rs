@@ -3,7 +3,9 @@
 use seedbed_contract::{Dice, Duration, FaultKind};
 use seedbed_sim::fault::Selector;
 
+use super::case::Ran;
 use super::failure::FailureKind;
+use super::liars::union;
 use super::line::left_down;
 use super::novelty::Sighting;
 use super::swarm::{EVEN, Odds, most_left_down, spread};
@@ -61,14 +63,22 @@ fn crash(nodes: Selector, at: Duration) -> Line {
     Line::Fault(What::Crash { target: nodes.into(), disk: DiskLoss::Unsynced }.into(), at, None)
 }
 
-/// Removes the failures of such a run that only show that the protocol needs the crashed nodes. Returns whether there were any.
-pub(super) fn excuse(case: &Case, failures: &mut Vec<Failure>) -> bool {
+/// Whether the protocol may rightly need any node that the hunt leaves down. What the file itself leaves down, it promises to survive.
+pub(super) fn may_need_any_node(file: &Case) -> bool {
+    file.ready.has_own_quorums() && left_down(&file.lines).is_none() && !file.is_crash_stop()
+}
+
+/// Removes the failures of a run that only show that the protocol needs the nodes that stay down. Returns whether there were any.
+pub(super) fn excuse<L>(case: &Case, Ran { failures, left_down: down, .. }: &mut Ran<L>) -> bool {
     let is_of_liveness = |failure: &Failure| {
         failure.is_about_progress() || case.check_of(failure).is_some_and(|check| check.eventually.is_some())
     };
     let Some(nodes) = left_down(&case.lines).filter(|_| failures.iter().any(is_of_liveness)) else {
         return false;
     };
+    // At the start of a run, a role would select no node.
+    let nodes =
+        if down.is_empty() { nodes } else { union(down.iter().copied().map(Selector::Index).collect()) };
     let mut without_them = case.calm();
     without_them.lines.push(crash(nodes.clone(), Duration::ZERO));
     without_them.leave_down(nodes);

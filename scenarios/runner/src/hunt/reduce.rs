@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rayon::prelude::*;
+use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::Probability;
 use seedbed_contract::{Dice, Duration, Keys, Life, NodeId, Time};
 use seedbed_sim::fault::Selector;
@@ -10,6 +11,7 @@ use seedbed_sort::ColdSort;
 
 use super::concrete::{self, Traffic};
 use super::crash_stop::has_restart;
+use super::lasting;
 use super::liars::union;
 use super::line::{Part, kind_of, left_down};
 use super::servers::with_earlier_crash;
@@ -155,7 +157,10 @@ impl<'a> Reducer<'a> {
     }
 
     fn try_out(&self, case: &Case) -> Tried {
-        let ran = case.run();
+        let mut ran = case.run();
+        if !ran.left_down.is_empty() && lasting::may_need_any_node(&self.target.case) {
+            lasting::excuse(case, &mut ran);
+        }
         let has_hung = ran.failures.iter().any(|it| it.ends_search() && !case.is_unjudged_by(it));
         if self.forbids_restarts && has_restart(&ran.faults) {
             return Tried { cost: ran.cost, has_hung, failure: None };
@@ -294,9 +299,14 @@ impl<'a> Reducer<'a> {
         self.case.scenario.workload_spec().client_groups() > 0
     }
 
-    /// Written commands have no client that joins its attempts into one operation.
+    /// Written commands have no client that tries again, and that joins its attempts into one operation. A run must not fail only for
+    /// lack of that.
     fn can_write_commands(&self) -> bool {
-        !(self.has_clients() && self.case.has_clients_with_memory())
+        if !(self.has_clients() && self.case.has_clients_with_memory()) {
+            return true;
+        }
+        let needs_clients = || self.case.ready.command_samples().iter().any(|sample| sample.needs_client);
+        !self.failure.is_about_progress() && (self.failure.check != LINEARIZABLE.name || !needs_clients())
     }
 
     fn replace_commands(&mut self, commands: Vec<Line>) -> bool {

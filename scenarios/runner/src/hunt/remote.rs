@@ -189,6 +189,7 @@ fn lost(cause: NoAnswer) -> Ran<Coverage> {
     let failure = Failure { is_late: true, ..Failure::of_run(owed, None, message) };
     Ran {
         early_end: None,
+        left_down: Vec::new(),
         failures: vec![failure],
         listener: None,
         faults: Vec::new(),

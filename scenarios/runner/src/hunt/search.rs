@@ -167,6 +167,7 @@ pub struct Search {
     crashes_in_sends: u64,
     /// The runs with a crash that lasts to the end.
     lasting_crashes: u64,
+    may_need_any_node: bool,
     servers: Guide,
     tally: Tally,
     machine_failure: Option<String>,
@@ -220,6 +221,7 @@ impl Search {
             sends: Moments::default(),
             crashes_in_sends: 0,
             lasting_crashes: 0,
+            may_need_any_node: lasting::may_need_any_node(&target.case),
             servers: Guide::default(),
             tally: Tally::default(),
             machine_failure: None,
@@ -270,7 +272,8 @@ impl Search {
             // In any sort of run, the nodes that the hunt leaves down may split an overlay.
             let may_be_split =
                 case.scenario.overlay.is_some() && self.file.as_ref().is_some_and(lasting::is_useful);
-            if (sort == Sort::LastingCrash || may_be_split) && lasting::excuse(&case, &mut ran.failures) {
+            let may_be_needed = sort == Sort::LastingCrash || may_be_split || self.may_need_any_node;
+            if may_be_needed && lasting::excuse(&case, &mut ran) {
                 self.tally.needed_nodes += 1;
             }
             if self.runs_with_verdict() == 1 && has_passed {

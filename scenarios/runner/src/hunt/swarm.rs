@@ -312,12 +312,12 @@ pub(super) fn fault(
         _ if nodes == 1 => return None,
         FaultKind::Partition => What::Partition { sides: vec![target] },
         FaultKind::Cut => What::Cut { from: target, to, both },
-        FaultKind::Lossy => What::Lossy {
-            from: target,
-            to,
-            both,
-            loss: Probability::of(spread(dice, LOSS_PERCENT_MAX) as f64 / 100.0),
-        },
+        FaultKind::Lossy => {
+            let partial = Probability::of(spread(dice, LOSS_PERCENT_MAX) as f64 / 100.0);
+            // Retransmissions would turn a partial loss into delays, and a hunt must lose messages.
+            let loss = if case.ready.retransmits() { Probability::ALWAYS } else { partial };
+            What::Lossy { from: target, to, both, loss }
+        }
         FaultKind::Slow => What::Slow { from: target, to, both, by },
         FaultKind::Message if case.scenario.network.ordered => return None,
         FaultKind::Message => {

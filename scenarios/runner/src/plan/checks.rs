@@ -91,12 +91,15 @@ impl Plan {
         self.rules.iter().any(|rule| matches!(rule, Rule::Promise(name) if is_bounded_state(name, own)))
     }
 
-    /// Removes the rules that are left out.
+    /// Applies the additions. That removes the rules that are left out.
     pub(crate) fn amend(&mut self, additions: &Additions) {
         assert_eq!(self.rules.len(), self.origins.len());
         let all = self.rules.drain(..).zip(self.origins.drain(..));
         let kept = all.filter(|(rule, _)| !additions.leaves_out(rule)).unzip();
         (self.rules, self.origins) = kept;
+        if additions.retransmit {
+            seedbed_sim::__private::begin_to_retransmit(&mut self.setup.network);
+        }
         self.additions = additions.clone();
     }
 

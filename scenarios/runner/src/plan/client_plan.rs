@@ -72,6 +72,7 @@ pub struct Persistence {
     pub(crate) patience: Duration,
     pub(crate) backoff: Duration,
     pub(crate) quorum: u32,
+    pub(crate) repeat_writes: bool,
 }
 
 impl Persistence {

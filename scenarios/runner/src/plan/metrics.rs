@@ -26,7 +26,7 @@ pub(crate) enum Column {
 
 /// What every run yields.
 pub(crate) const EVERY_RUN: [Metric; 6] = [
-    Metric::total("sent", "", "messages that nodes sent, of any kind"),
+    Metric::total("sent", "", "messages that nodes sent, of any kind, also to themselves"),
     Metric::total("delivered", "", "messages that nodes received"),
     Metric::total(
         "dropped",
@@ -37,6 +37,13 @@ pub(crate) const EVERY_RUN: [Metric; 6] = [
     Metric::total("halts", "", "nodes that stopped because their disk failed"),
     Metric::total("records_lost", "", "records lost in crashes before they were synced"),
 ];
+
+/// Of `kv` and of consensus protocols.
+pub(crate) const THROUGHPUT: Metric = Metric::number(
+    "throughput",
+    "1/s",
+    "commands that were answered as asked, per second from the end of the warm-up until the clients stop",
+);
 
 /// The parts of the scenario that had no effect in a run. See [`crate::execution::no_effect`].
 pub(crate) const NO_EFFECT: Metric = Metric::word(
@@ -126,6 +133,7 @@ const LATER_METRICS: &[&str] = &[
     "state_bytes",
     "terms",
     "terms_per_election",
+    "throughput",
     "unavailable_ms",
     "unavailable_total_ms",
     "unique_bytes",

@@ -26,7 +26,7 @@ use super::parts::Parts;
 use super::{Plan, byzantine};
 use crate::scenario::{
     Additions, Arrivals, ChartSpec, ClassSpec, ConductSpec, Exception, Fault, OverlayPlan, Rule, Scenario,
-    Threshold, Ties, What, Workload, distribution, members,
+    Threshold, Ties, What, distribution, members,
 };
 
 /// Collects problems while values are built.
@@ -77,7 +77,7 @@ pub(crate) fn prepare(
             Arrivals::Trace { file, .. } => row_times(position, file),
             _ => None,
         };
-        builder.clients(workload, times, scenario, declared, layout)
+        builder.clients(position, times, scenario, declared, layout)
     });
     let clients = clients.collect();
     let workload = WorkloadPlan::of(scenario, files, &mut builder.problems);
@@ -446,12 +446,13 @@ impl Builder<'_> {
 
     fn clients(
         &mut self,
-        workload: &Workload,
+        position: usize,
         row_times: RowTimes,
         scenario: &Scenario,
         declared: &Declarations,
         layout: &Layout<'_>,
     ) -> Option<ClientPlan> {
+        let workload = &scenario.workload[position];
         self.target(&workload.to, declared, layout);
         if workload.to.has(&|part| matches!(part, Selector::Twin(_))) {
             let message = "clients know only identities: each command reaches one of two twins at random";
@@ -521,6 +522,7 @@ impl Builder<'_> {
                 patience: workload.patience,
                 backoff: workload.backoff,
                 quorum: workload.quorum,
+                repeat_writes: scenario.workload.repeats_writes[position],
             },
         })
     }

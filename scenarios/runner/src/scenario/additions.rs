@@ -6,7 +6,9 @@ use seedbed_contract::settings::{Node, Problems, Setting, Shape, Span, Spanned, 
 use seedbed_contract::{Duration, settings};
 use serde::{Deserialize, Serialize};
 
-use super::{Check, ComparisonSpec, CpuSpec, HuntSpec, NODES_MAX, PolicySpec, Rule, RunSpec, Scenario};
+use super::{
+    Check, ComparisonSpec, CpuSpec, HuntSpec, NODES_MAX, NetworkSpec, PolicySpec, Rule, RunSpec, Scenario,
+};
 
 /// The watchdog looks four times a second, so it cannot keep a shorter limit.
 const STEP_LIMIT_MIN: Duration = Duration::from_secs(1);
@@ -33,6 +35,8 @@ pub struct Additions {
     pub(crate) step_limit: Option<Duration>,
     /// The earlier version with which the nodes begin, and the time at which they leave it.
     pub(crate) upgrade: Option<(u16, Duration)>,
+    /// Whether links send lost messages again.
+    pub(crate) retransmit: bool,
     /// The metrics that have the latencies of some requests only.
     pub(crate) latencies: Vec<LatencyPart>,
     /// The parts of the protocol's metrics that the scenario names.
@@ -91,6 +95,7 @@ pub struct ScenarioFile {
     pub(crate) end_when: Option<Spanned<String>>,
     pub(crate) step_limit: Option<Duration>,
     pub(crate) upgrade: Option<Spanned<Upgrade>>,
+    pub(crate) retransmit: bool,
 }
 
 settings! {
@@ -183,6 +188,17 @@ settings! {
 }
 
 settings! {
+    /// The network between the nodes.
+    struct NetworkKeys {
+        /// The keys of the frozen type.
+        network: NetworkSpec, flat;
+        /// Whether a lost message is sent again, as over TCP. It then arrives a round trip plus 200 ms later, or sooner on a busy
+        /// lane, and holds back the later messages of its lane. Each further loss of it doubles that wait.
+        retransmit: bool = false;
+    }
+}
+
+settings! {
     /// The tables that have more keys than their frozen types.
     struct GrownTables {
         /// As in [`Scenario`].
@@ -191,10 +207,12 @@ settings! {
         hunt: Option<HuntKeys> = None;
         /// As in [`Scenario`].
         run: Option<RunKeys> = None;
+        /// As in [`Scenario`].
+        network: Option<NetworkKeys> = None;
     }
 }
 
-const GROWN_TABLES: [&str; 3] = ["check", "hunt", "run"];
+const GROWN_TABLES: [&str; 4] = ["check", "hunt", "run", "network"];
 
 impl CheckKeys {
     fn consistent(&self) -> Result<(), (&'static str, String)> {
@@ -260,6 +278,8 @@ impl Setting for ScenarioFile {
         let step_limit = grown.run.as_ref().and_then(|keys| keys.step_limit);
         let upgrade = grown.run.as_ref().and_then(|keys| keys.upgrade.clone());
         scenario.run = grown.run.map(|keys| keys.run).unwrap_or_default();
+        let retransmit = grown.network.as_ref().is_some_and(|keys| keys.retransmit);
+        scenario.network = grown.network.map(|keys| keys.network).unwrap_or_default();
         Some(Self {
             scenario,
             strict,
@@ -272,6 +292,7 @@ impl Setting for ScenarioFile {
             end_when,
             step_limit,
             upgrade,
+            retransmit,
         })
     }
 
@@ -288,6 +309,7 @@ impl Setting for ScenarioFile {
             end_when,
             step_limit,
             upgrade,
+            retransmit,
         } = self.clone();
         let Value::Table(mut root) =
             RootKeys { scenario, strict, unchecked, policy, comparison, label_prefix }.write()?
@@ -296,8 +318,16 @@ impl Setting for ScenarioFile {
         };
         let end_when = end_when.map(|condition| condition.value);
         let upgrade = upgrade.map(|upgrade| upgrade.pair());
-        Additions { crash_stop, crash_at_most, end_when, step_limit, upgrade, ..Additions::default() }
-            .write_into(&mut root);
+        Additions {
+            crash_stop,
+            crash_at_most,
+            end_when,
+            step_limit,
+            upgrade,
+            retransmit,
+            ..Additions::default()
+        }
+        .write_into(&mut root);
         Some(Value::Table(root))
     }
 }
@@ -353,6 +383,9 @@ impl Additions {
         }
         if let Some(upgrade) = self.upgrade.and_then(|(from, at)| Upgrade { from: from.into(), at }.write()) {
             put_below(root, "run", "upgrade", upgrade);
+        }
+        if self.retransmit {
+            put_below(root, "network", "retransmit", Value::Bool(true));
         }
         if let Some(Node { value: Value::Table(cpu), .. }) = root.find_mut("cpu") {
             CpuSpec::remove_defaults(cpu);

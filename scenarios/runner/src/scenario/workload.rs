@@ -43,6 +43,17 @@ settings! {
     verify = Workload::consistent;
 }
 
+settings! {
+    /// The clients: which commands they send, how often, and to which nodes.
+    struct WorkloadKeys {
+        /// The keys of the frozen type.
+        workload: Workload, flat;
+        /// With `attempts`: whether a client may repeat a write whose outcome is unknown, if the protocol allows that. If not, it sends
+        /// no idempotency key, and tries again only after a definite failure.
+        repeat_writes: bool = true;
+    }
+}
+
 /// The maximum number of workloads of a scenario.
 const WORKLOADS_MAX: usize = 16;
 
@@ -52,9 +63,12 @@ pub struct Workloads {
     pub(crate) groups: Vec<Workload>,
     /// For each, whether the scenario writes `to`. The frozen [`Workload`] cannot tell its default from `to = "random(1)"`.
     pub(crate) names_target: Vec<bool>,
+    /// For each, its key `repeat_writes`.
+    pub(crate) repeats_writes: Vec<bool>,
 }
 
 const TARGET_KEY: &str = "to";
+const REPEAT_KEY: &str = "repeat_writes";
 
 impl std::ops::Deref for Workloads {
     type Target = [Workload];
@@ -65,35 +79,39 @@ impl std::ops::Deref for Workloads {
 
 impl Setting for Workloads {
     fn shape() -> Shape {
-        Shape::Either(vec![Workload::shape(), Vec::<Workload>::shape()])
+        Shape::Either(vec![WorkloadKeys::shape(), Vec::<WorkloadKeys>::shape()])
     }
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
-        let names_target = |node: &Node| node.table().is_some_and(|table| table.find(TARGET_KEY).is_some());
-        let Value::List(all) = &node.value else {
-            return Some(Self {
-                groups: vec![Workload::read(node, problems)?],
-                names_target: vec![names_target(node)],
-            });
+        let (all, keys) = match &node.value {
+            Value::List(all) if all.len() > WORKLOADS_MAX => {
+                let problem = Problem::new(node.span, format!("there are {} workloads", all.len()));
+                problems.push(problem.expected(format!("at most {WORKLOADS_MAX}")));
+                return None;
+            }
+            Value::List(all) => (&all[..], Vec::read(node, problems)?),
+            _ => (std::slice::from_ref(node), vec![WorkloadKeys::read(node, problems)?]),
         };
-        if all.len() > WORKLOADS_MAX {
-            let problem = Problem::new(node.span, format!("there are {} workloads", all.len()));
-            problems.push(problem.expected(format!("at most {WORKLOADS_MAX}")));
-            return None;
-        }
+        let names_target = |node: &Node| node.table().is_some_and(|table| table.find(TARGET_KEY).is_some());
         Some(Self {
-            groups: Vec::read(node, problems)?,
             names_target: all.iter().map(names_target).collect(),
+            repeats_writes: keys.iter().map(|keys| keys.repeat_writes).collect(),
+            groups: keys.into_iter().map(|keys| keys.workload).collect(),
         })
     }
     fn write(&self) -> Option<Value> {
-        let mut written =
-            self.groups.iter().zip(&self.names_target).filter_map(|(workload, names_target)| {
-                let mut value = workload.write()?;
-                if let (Value::Table(table), false) = (&mut value, names_target) {
+        let mut written = self.groups.iter().enumerate().filter_map(|(position, workload)| {
+            let repeat_writes = self.repeats_writes[position];
+            let mut value = WorkloadKeys { workload: workload.clone(), repeat_writes }.write()?;
+            if let Value::Table(table) = &mut value {
+                if !self.names_target[position] {
                     table.remove(TARGET_KEY);
                 }
-                Some(value)
-            });
+                if repeat_writes {
+                    table.remove(REPEAT_KEY);
+                }
+            }
+            Some(value)
+        });
         if self.len() > 1 {
             Some(Value::List(written.map(Node::unwritten).collect()))
         } else {

@@ -1,6 +1,6 @@
 //! The system that clients send commands to: a simulated world, or a real cluster.
 
-use seedbed_contract::{CommandId, Keys, NodeId, Purpose, Subject, Time};
+use seedbed_contract::{CommandId, Duration, Keys, NodeId, Purpose, Subject, Time};
 use seedbed_sim::World;
 use seedbed_sim::fault::Scene;
 
@@ -12,6 +12,12 @@ pub trait ClientTarget<P: Subject>: Scene {
     fn keys(&self) -> &Keys;
     /// Hands a command to a node at a time that is not past.
     fn command(&mut self, at: Time, node: NodeId, id: CommandId, command: P::Command);
+    /// The time that a message with this draw takes between a client at one node and another node. `None` if it is lost.
+    #[doc(hidden)]
+    fn way(&self, draw: u64, ends: [NodeId; 2]) -> Option<Duration> {
+        let _ = (draw, ends);
+        Some(Duration::ZERO)
+    }
     /// While the initial data of workloads are being stored, a simulated network carries them for free.
     #[doc(hidden)]
     fn set_preloading(&mut self, is_preloading: bool) {
@@ -22,6 +28,11 @@ pub trait ClientTarget<P: Subject>: Scene {
 impl<P: Subject> ClientTarget<P> for World<P> {
     fn set_preloading(&mut self, is_preloading: bool) {
         seedbed_sim::__private::set_preloading(self, is_preloading);
+    }
+
+    fn way(&self, draw: u64, ends: [NodeId; 2]) -> Option<Duration> {
+        let roll = self.keys().roll(Purpose::Network);
+        seedbed_sim::__private::client_way(self.network(), roll, draw, ends, self.now())
     }
 
     fn now(&self) -> Time {

@@ -36,6 +36,10 @@ pub struct Clients {
     preload: Option<Box<Preload>>,
     has_started_late: bool,
     latency_parts: Vec<LatencyPart>,
+    /// The end of the warm-up.
+    measured_from: Time,
+    /// For each workload. See `Declarations::keys_per_read`.
+    pub(crate) keys_per_read: Vec<u32>,
 }
 
 /// The commands in the recorded past of a run.
@@ -92,6 +96,10 @@ struct Measured {
     answered: u64,
     failed: u64,
     latencies: Latencies,
+    /// The successes that have reached their clients since the warm-up and before `stop`, whenever they were sent.
+    completed: u64,
+    /// When the last request has ended.
+    last_end: Time,
 }
 
 /// In which draws of a command's address: arrivals, delays and losses are apart.
@@ -100,6 +108,9 @@ const THERE: u64 = 1;
 const BACK: u64 = 2;
 const LOST_THERE: u64 = 3;
 const LOST_BACK: u64 = 4;
+/// The further replies of a stream continue after `LOST_BACK`, so these are far away.
+const LINKS_THERE: u64 = u64::MAX - 1;
+const LINKS_BACK: u64 = u64::MAX - 2;
 /// Keeps the addresses at which targets are drawn apart from those of commands.
 const TARGET: u64 = 1 << 62;
 /// Keeps the commands of stateful clients apart from the numbers of their operations.
@@ -178,6 +189,12 @@ impl Clients {
         keys.roll(Purpose::Workload).at(id.0, what) < self.groups[Self::group_of(id.0)].plan.loss
     }
 
+    /// The draw for the part of a way that leads over the links between two nodes.
+    pub(super) const fn draw_on_links(keys: &Keys, id: CommandId, way: Way) -> u64 {
+        keys.roll(Purpose::Workload)
+            .at(id.0, if matches!(way, Way::There) { LINKS_THERE } else { LINKS_BACK })
+    }
+
     /// The client of a command that a node handles now, as an attempt of `request`. None if no group has sent it.
     pub(crate) fn sender(&self, keys: &Keys, id: CommandId, request: u64, now: Time) -> Option<Sender> {
         let workload = Self::group_of(id.0);
@@ -186,7 +203,14 @@ impl Clients {
         // Earlier attempts and the wait for a paused or busy node are part of the way.
         let began = waiting.or_else(|| group.given_up.get(&id.0).copied());
         let way_there = began.map_or_else(|| group.access(keys, id.0, THERE), |began| now.since(began));
-        Some(Sender { workload: workload as u32, way_there, way_back: group.access(keys, id.0, BACK) })
+        Some(Sender {
+            workload: workload as u32,
+            request: CommandId(request),
+            has_session: !group.asked.is_empty(),
+            keys_per_read: self.keys_per_read.get(workload).copied().unwrap_or(1),
+            way_there,
+            way_back: group.access(keys, id.0, BACK),
+        })
     }
 
     pub(super) fn delay(&self, keys: &Keys, id: CommandId, way: Way) -> Duration {
@@ -233,12 +257,14 @@ impl Clients {
             preload: Preload::of(plans).map(Box::new),
             has_started_late: false,
             latency_parts: Vec::new(),
+            measured_from: Time::ZERO,
+            keys_per_read: Vec::new(),
         }
     }
 
     /// The same with further metrics.
-    pub(crate) fn measuring(self, parts: &[LatencyPart]) -> Self {
-        Self { latency_parts: parts.into(), ..self }
+    pub(crate) fn measuring(self, parts: &[LatencyPart], measured_from: Time) -> Self {
+        Self { latency_parts: parts.into(), measured_from, ..self }
     }
 
     /// Continues at this time, after the commands of a recorded past. No id comes twice.
@@ -356,6 +382,15 @@ impl Clients {
         }
     }
 
+    /// The successes per second of the time in which clients were at work. A backlog that is answered after `stop` does not count.
+    pub(crate) fn throughput(&self, end: Time) -> Option<f64> {
+        let start = self.groups.iter().map(|group| Time::ZERO + group.plan.start).min()?;
+        let stop = self.groups.iter().map(|group| group.end_of_work(end)).max()?;
+        let seconds = stop.since(start.max(self.measured_from).min(stop)).as_secs_f64();
+        let completed: u64 = self.groups.iter().map(|group| group.measured.completed).sum();
+        (seconds > 0.0).then(|| completed as f64 / seconds)
+    }
+
     /// Puts what was measured among the findings, for a run that is over at `end`. `open` names the metric that counts
     /// the commands that still wait.
     pub fn finish(self, end: Time, open: &'static str, findings: &mut Findings) {
@@ -450,6 +485,15 @@ impl Group {
         delay
     }
 
+    /// Clients that have run out of commands stop with their last request.
+    fn end_of_work(&self, end: Time) -> Time {
+        let is_trace = matches!(self.plan.arrivals, ArrivalPlan::Trace(_));
+        let has_run_out = self.waiting.is_empty()
+            && (self.sent >= self.plan.count || (is_trace && self.arrivals.is_empty()));
+        let end = if has_run_out { self.measured.last_end.min(end) } else { end };
+        Time::ZERO + self.plan.stop.min(end.since(Time::ZERO))
+    }
+
     fn is_done(&self) -> bool {
         let is_due = |(at, _): &(Time, u64)| at.since(Time::ZERO) < self.plan.stop;
         self.waiting.is_empty()
@@ -512,6 +556,8 @@ impl Group {
         let turn = self.turn(client, *number);
         // A protocol without commands has nothing for clients to do.
         let Some(command) = source.command(turn, &mut dice) else { return };
+        let persistence = self.plan.persistence;
+        let command = persistence.with_key(command, id, &sessions.retries);
         (self.sent, *number) = (self.sent + 1, *number + 1);
         self.measured.sent += 1;
         if let Some(asked) = self.asked.get_mut(client as usize) {
@@ -523,11 +569,14 @@ impl Group {
         }
         let kind = command_kind::<P>(&command);
         self.measured.latencies.kinds.insert(kind);
-        let persistence = self.plan.persistence;
         let with_memory = sessions
             .take_idle(Clients::group_of(id), client)
             .or_else(|| P::client(source.load))
-            .or_else(|| persistence.needs_memory().then(|| Box::new(Persistent::new(persistence)) as _));
+            .or_else(|| {
+                persistence
+                    .needs_memory()
+                    .then(|| Box::new(Persistent::new(persistence, sessions.retries)) as _)
+            });
         if let Some(with_memory) = with_memory {
             self.wait(id, turn, kind, None, now);
             return sessions.begin(id, with_memory, turn, command, now);
@@ -602,6 +651,8 @@ impl Group {
         self.deadlines.remove(&(began + self.plan.timeout, id));
         self.think(keys, client, id, at, if outcome.is_failure() { PAUSE_FAILED } else { PAUSE });
         let latency = |time: Duration| Latency { kind: waiting.kind, milliseconds: time.as_millis_f64() };
+        self.measured.completed += u64::from(!outcome.is_failure() && at.since(Time::ZERO) <= self.plan.stop);
+        self.measured.last_end = self.measured.last_end.max(at);
         if is_measured && outcome.is_failure() {
             self.measured.failed += 1;
             if outcome == RequestOutcome::TimedOut {

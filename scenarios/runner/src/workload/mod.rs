@@ -17,6 +17,7 @@ pub(crate) mod recorder;
 pub(crate) mod repeats;
 pub(crate) mod sessions;
 
+use seedbed_contract::__private::Retries;
 use seedbed_contract::ready::Judge;
 use seedbed_contract::settings::{Problem, Span};
 use seedbed_contract::{Answer, CommandId, Findings, Keys, NodeId, Observation, Subject, Time, View};
@@ -56,9 +57,9 @@ pub(crate) struct Context<'a, P: Subject> {
 
 impl<P: Subject> Workload<P> {
     /// Before the first moment of a run.
-    pub(crate) fn new(plan: &WorkloadPlan, keys: &Keys, nature: Nature) -> Self {
+    pub(crate) fn new(plan: &WorkloadPlan, keys: &Keys, nature: Nature, retries: Retries<P>) -> Self {
         match plan {
-            WorkloadPlan::Clients(_) => Self::Clients(Sessions::new()),
+            WorkloadPlan::Clients(_) => Self::Clients(Sessions::new(retries)),
             WorkloadPlan::Maelstrom(plan) => Self::Maelstrom(MaelstromRun::new(plan, keys, nature).into()),
         }
     }

@@ -20,13 +20,14 @@ const OPERATIONS_MAX: usize = 1_000_000;
 const MEMORY_MAX: usize = 256 << 20;
 /// The commands that are looked at to see whether a protocol names its operations.
 const SAMPLE: u64 = 100;
+const REPEATED_WRITE: &str = "a write that its client has repeated takes effect more than once: ";
 
 /// Records the operations of one run.
 #[derive(Clone)]
 pub struct Recorder<P: Subject> {
     history: History,
-    /// The commands whose clients wait for an answer, with the numbers of their operations.
-    waiting: OrderedMap<CommandId, (u32, P::Command)>,
+    /// The commands whose clients wait for an answer.
+    waiting: OrderedMap<CommandId, Waiting<P>>,
     /// The commands of each operation, with its number.
     commands: Vec<(u32, CommandId)>,
     /// Whether there were more operations than are recorded.
@@ -39,8 +40,29 @@ pub struct Recorder<P: Subject> {
     is_named: bool,
     /// How faults have gone beyond what the protocol promises, if they have.
     pub(crate) excuse: Option<String>,
-    /// Kept if clients repeat commands, although the guarantee covers only commands that are sent once.
-    repeats: Option<Repeats<P>>,
+    repeats: Repeats<P>,
+    /// Whether clients repeat commands, although the guarantee covers only commands that are sent once or with a key.
+    excuses_repeats: bool,
+    key_of: fn(&P::Command) -> Option<u64>,
+    /// The operations with an idempotency key, by that key.
+    keyed: OrderedMap<u64, Keyed>,
+}
+
+#[derive(Clone)]
+struct Waiting<P: Subject> {
+    /// That of its operation in the history.
+    number: u32,
+    called: Time,
+    command: P::Command,
+}
+
+/// An operation whose commands have one idempotency key.
+#[derive(Clone)]
+struct Keyed {
+    number: u32,
+    /// Its commands that have not failed for certain.
+    undecided: u32,
+    answer: Option<Outcome>,
 }
 
 impl Plan {
@@ -106,8 +128,8 @@ impl<P: Subject> Recorder<P> {
     pub(crate) fn new(plan: &Plan, checks: &[Check]) -> Self {
         let is_named = plan.rules[..plan.named_rules()].iter().any(is_asked);
         let has_repeats = plan.clients.iter().any(|clients| clients.persistence.needs_memory());
-        let repeats = (has_repeats && !is_named && !checks.contains(&LINEARIZABLE)).then(Repeats::new);
-        Self { is_named, repeats, ..Self::named() }
+        let excuses_repeats = has_repeats && !is_named && !checks.contains(&LINEARIZABLE);
+        Self { is_named, excuses_repeats, ..Self::named() }
     }
 
     /// For commands that are sent once, and a check that somebody has asked for.
@@ -121,7 +143,10 @@ impl<P: Subject> Recorder<P> {
             cases: 0,
             is_named: true,
             excuse: None,
-            repeats: None,
+            repeats: Repeats::new(),
+            excuses_repeats: false,
+            key_of: P::declarations().retries.key_of,
+            keyed: OrderedMap::new(),
         }
     }
 
@@ -133,50 +158,89 @@ impl<P: Subject> Recorder<P> {
     pub(crate) fn sent(&mut self, client: String, id: CommandId, at: Time, command: &P::Command) {
         let Some(operation) = P::operation(command, None) else { return };
         self.is_full |= self.history.len() >= OPERATIONS_MAX || self.history.memory() > MEMORY_MAX;
-        if !self.is_full {
-            let number = self.history.call(client, at, &operation);
-            self.waiting.insert(id, (number, command.clone()));
-            self.commands.push((number, id));
-            if let Some(repeats) = &mut self.repeats {
-                repeats.called(number, at, command, &operation);
-            }
+        if self.is_full {
+            return;
         }
+        let mut call = || self.history.call(client.as_str(), at, &operation);
+        let number = match (self.key_of)(command) {
+            None => call(),
+            Some(key) => {
+                let first = || Keyed { number: call(), undecided: 0, answer: None };
+                let keyed = self.keyed.entry(key).or_insert_with(first);
+                keyed.undecided += 1;
+                keyed.number
+            }
+        };
+        self.waiting.insert(id, Waiting { number, called: at, command: command.clone() });
+        self.commands.push((number, id));
     }
 
     /// A stateful client sends a command for the operation that it has begun under another number.
-    pub(super) fn attempted(&mut self, operation: CommandId, id: CommandId) {
-        let Some((number, _)) = self.waiting.get(&operation) else { return };
-        self.commands.push((*number, id));
-        if let Some(repeats) = &mut self.repeats {
-            repeats.attempted(*number, id);
+    pub(super) fn attempted(&mut self, operation: CommandId, id: CommandId, command: &P::Command) {
+        let Some(first) = self.waiting.get(&operation) else { return };
+        self.commands.push((first.number, id));
+        if *command == first.command {
+            self.repeats.attempted(first.number, id, first.called, command);
         }
     }
 
     /// Such a command has got a reply, or else has found no node.
     pub(crate) fn attempt_ended(&mut self, id: CommandId, reply: Option<&P::Reply>) {
-        if let Some(repeats) = &mut self.repeats {
-            repeats.ended(id, reply);
-        }
+        self.repeats.ended(id, reply);
     }
 
     /// The answer reaches the client.
     pub(crate) fn answered(&mut self, id: CommandId, at: Time, reply: &P::Reply) {
-        if let Some((number, command)) = self.waiting.remove(&id)
-            && let Some(operation) = P::operation(&command, Some(reply))
+        if let Some(waiting) = self.waiting.remove(&id)
+            && let Some(operation) = P::operation(&waiting.command, Some(reply))
         {
-            self.succeeded +=
-                u64::from(matches!(operation.outcome, Outcome::Value { .. } | Outcome::Done { .. }));
-            self.cases += u64::from(can_contradict(&operation));
-            self.history.answer(number, at, &operation);
+            self.end(&waiting, at, &operation);
         }
     }
 
     /// The client learns that no node has got the command.
     pub(crate) fn refused(&mut self, id: CommandId, at: Time) {
-        if let Some((number, command)) = self.waiting.remove(&id)
-            && let Some(operation) = P::operation(&command, None)
+        if let Some(waiting) = self.waiting.remove(&id)
+            && let Some(operation) = P::operation(&waiting.command, None)
         {
-            self.history.answer(number, at, &operation.with(Outcome::Failed));
+            self.end(&waiting, at, &operation.with(Outcome::Failed));
+        }
+    }
+
+    fn end(&mut self, waiting: &Waiting<P>, at: Time, operation: &Operation) {
+        let number = match (self.key_of)(&waiting.command) {
+            Some(key) => self.end_keyed(key, waiting, &operation.outcome),
+            None => Some(waiting.number),
+        };
+        let Some(number) = number else { return };
+        self.succeeded +=
+            u64::from(matches!(operation.outcome, Outcome::Value { .. } | Outcome::Done { .. }));
+        self.cases += u64::from(can_contradict(operation));
+        self.history.answer(number, at, operation);
+    }
+
+    /// An operation with a key ends with its first result, or when all its commands have failed. Returns the number of the operation
+    /// that ends.
+    fn end_keyed(&mut self, key: u64, waiting: &Waiting<P>, outcome: &Outcome) -> Option<u32> {
+        let keyed = self.keyed.get_mut(&key)?;
+        match (outcome, &keyed.answer) {
+            (Outcome::Unknown, _) | (Outcome::Failed, Some(_)) => None,
+            (Outcome::Failed, None) => {
+                keyed.undecided -= 1;
+                // A later command with this key is a new operation.
+                (keyed.undecided == 0).then(|| self.keyed.remove(&key))?.map(|keyed| keyed.number)
+            }
+            (_, None) => {
+                keyed.answer = Some(outcome.clone());
+                Some(keyed.number)
+            }
+            (_, Some(first)) if first == outcome => None,
+            // The system has forgotten the key, as it may after a long time.
+            (_, Some(_)) => {
+                keyed.answer = Some(outcome.clone());
+                let operation = P::operation(&waiting.command, None)?;
+                Some(self.history.call(format!("key {key}").as_str(), waiting.called, &operation))
+            }
         }
     }
 
@@ -194,15 +258,20 @@ impl<P: Subject> Recorder<P> {
             return None;
         }
         let mut verdict = self.history.judge();
+        let mut hint = "";
         // Writes without an answer make the search slow, so they are added only if the history needs them.
-        if matches!(verdict, Verdict::Violation(_))
-            && self.repeats.is_some_and(|repeats| repeats.add_to(&mut self.history))
-        {
-            verdict = self.history.judge();
+        if matches!(verdict, Verdict::Violation(_)) && self.repeats.add_to(&mut self.history) {
+            let with_repeats = self.history.judge();
+            // A key is the promise of a single effect.
+            if self.excuses_repeats && self.keyed.is_empty() {
+                verdict = with_repeats;
+            } else if matches!(with_repeats, Verdict::Linearizable) {
+                hint = REPEATED_WRITE;
+            }
         }
         let why = match verdict {
             Verdict::Violation(violation) => {
-                findings.violation(name, violation.at, || violation.line());
+                findings.violation(name, violation.at, || format!("{hint}{}", violation.line()));
                 note_anomaly(name, &violation);
                 findings.evidence.insert(name, commands_of(&violation, &self.history, &self.commands));
                 return None;

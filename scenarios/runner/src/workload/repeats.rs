@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_contract::history::{Action, History, Operation, Outcome};
+use seedbed_contract::history::{Action, History, Outcome};
 use seedbed_contract::{CommandId, Subject, Time};
 
 /// The attempts of writes that may have taken effect.
@@ -25,14 +25,9 @@ impl<P: Subject> Repeats<P> {
         Self { writes: BTreeMap::new(), attempts: BTreeMap::new() }
     }
 
-    pub(super) fn called(&mut self, number: u32, called: Time, command: &P::Command, operation: &Operation) {
-        if operation.action != Action::Read {
-            self.writes.insert(number, Write { called, command: command.clone() });
-        }
-    }
-
-    pub(super) fn attempted(&mut self, number: u32, attempt: CommandId) {
-        if self.writes.contains_key(&number) {
+    pub(super) fn attempted(&mut self, number: u32, attempt: CommandId, called: Time, command: &P::Command) {
+        if P::operation(command, None).is_some_and(|operation| operation.action != Action::Read) {
+            self.writes.entry(number).or_insert_with(|| Write { called, command: command.clone() });
             self.attempts.insert(attempt, number);
         }
     }

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_contract::__private::Retries;
 use seedbed_contract::history::Outcome;
 use seedbed_contract::ready::Claim;
 use seedbed_contract::{
@@ -27,6 +28,7 @@ pub(crate) struct Sessions<P: Subject> {
     /// Those of all requests, also of clients without a state, if an observer asks for them.
     pub(super) exchanges: Option<Exchanges<P>>,
     miss: fn(&str, &P::Reply) -> Option<&'static str>,
+    pub(super) retries: Retries<P>,
 }
 
 /// What does not depend on the protocol, and so is compiled once.
@@ -57,6 +59,8 @@ struct Operation<P: Subject> {
     turn: Turn,
     command: P::Command,
     sent: Vec<CommandId>,
+    /// The node at which the client is, once it has asked one. It reaches the others over that node's links.
+    home: Option<NodeId>,
     /// The replies on their way to the client, with the serial numbers under which they are due.
     replies: Vec<(u64, P::Reply)>,
     /// The serial number of the timer that counts.
@@ -75,6 +79,8 @@ struct Attempt {
 struct Due {
     operation: u64,
     what: Arrival,
+    /// Whether it has come back over the links, to the node at which its client is.
+    is_home: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -89,7 +95,7 @@ impl Book {
     /// Returns the serial number.
     fn schedule(&mut self, at: Time, operation: u64, what: Arrival) -> u64 {
         self.serial += 1;
-        self.due.insert((at, self.serial), Due { operation, what });
+        self.due.insert((at, self.serial), Due { operation, what, is_home: false });
         self.serial
     }
 
@@ -125,13 +131,14 @@ impl Book {
 }
 
 impl<P: Subject> Sessions<P> {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(retries: Retries<P>) -> Self {
         Self {
             places: Vec::new(),
             idle: Vec::new(),
             book: Book::default(),
             exchanges: None,
             miss: P::declarations().miss,
+            retries,
         }
     }
 
@@ -185,8 +192,15 @@ impl<P: Subject> Sessions<P> {
             self.places.push(None);
             self.places.len() - 1
         });
-        self.places[place] =
-            Some(Operation { client, turn, command, sent: Vec::new(), replies: Vec::new(), timer: None });
+        self.places[place] = Some(Operation {
+            client,
+            turn,
+            command,
+            sent: Vec::new(),
+            home: None,
+            replies: Vec::new(),
+            timer: None,
+        });
         self.book.places.insert(id, place);
         self.book.schedule(now, id, Arrival::Begin);
     }
@@ -228,8 +242,21 @@ impl<P: Subject> Sessions<P> {
     ) {
         let now = system.now();
         // A client that steps for ever without time must meet the run's limit on events, so this is not a loop.
-        let Some((serial, Due { operation: id, what }, place)) = self.book.pop(now) else { return };
+        let Some((serial, due @ Due { operation: id, what, is_home }, place)) = self.book.pop(now) else {
+            return;
+        };
         let Some(operation) = &mut self.places[place] else { return };
+        if let Arrival::Reply(command) | Arrival::Refusal(command) = what
+            && let node = self.book.attempts[&command].node
+            && let Some(home) =
+                operation.home.filter(|home| !is_home && *home != node && node.0 < system.nodes())
+        {
+            let draw = Clients::draw_on_links(system.keys(), command, Way::Back { nth: 0 });
+            if let Some(delay) = system.way(draw, [node, home]) {
+                self.book.due.insert((now + delay, serial), Due { is_home: true, ..due });
+            }
+            return;
+        }
         let input = match what {
             Arrival::Begin => ClientInput::Begin,
             Arrival::Timer if operation.timer == Some(serial) => ClientInput::Timer,
@@ -268,17 +295,27 @@ impl<P: Subject> Sessions<P> {
                     }
                     let attempt = clients.next_attempt(id, node);
                     operation.sent.push(attempt);
-                    recorder.iter_mut().for_each(|recorder| recorder.attempted(CommandId(id), attempt));
+                    recorder
+                        .iter_mut()
+                        .for_each(|recorder| recorder.attempted(CommandId(id), attempt, &command));
                     self.book.attempts.insert(attempt, Attempt { operation: id, node, has_failed: false });
                     if node.0 >= system.nodes() {
                         self.book.schedule(now + Duration::from_nanos(1), id, Arrival::Refusal(attempt));
-                    } else if !clients.is_lost(&keys, attempt, Way::There) {
-                        system.command(
-                            now + clients.delay(&keys, attempt, Way::There),
-                            node,
-                            attempt,
-                            command,
-                        );
+                        continue;
+                    }
+                    if clients.believes_one_reply(id) {
+                        operation.home.get_or_insert(node);
+                    }
+                    let on_links = match operation.home.filter(|home| *home != node) {
+                        Some(home) => {
+                            system.way(Clients::draw_on_links(&keys, attempt, Way::There), [home, node])
+                        }
+                        None => Some(Duration::ZERO),
+                    };
+                    if let Some(on_links) = on_links.filter(|_| !clients.is_lost(&keys, attempt, Way::There))
+                    {
+                        let at = now + clients.delay(&keys, attempt, Way::There) + on_links;
+                        system.command(at, node, attempt, command);
                     }
                 }
                 ClientEffect::SetTimer(after) => {

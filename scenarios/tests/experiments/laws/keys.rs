@@ -41,7 +41,8 @@ fn add_keys(path: &str, shape: &Shape, keys: &mut BTreeSet<String>) {
 #[test]
 fn each_key_of_the_schema_has_an_entry() {
     let Shape::Table(root) = Scenario::shape() else { panic!("a scenario is a table") };
-    let mut keys = BTreeSet::new();
+    // `NetworkSpec` is frozen, so its shape lacks the later key.
+    let mut keys = BTreeSet::from(["network.retransmit".into()]);
     for section in root.plain.iter().filter(|field| SECTIONS.contains(&field.name.as_str())) {
         add_keys(&section.name, &section.shape, &mut keys);
     }

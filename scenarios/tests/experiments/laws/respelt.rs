@@ -143,8 +143,10 @@ fn each_key_and_kind_has_a_pair_or_a_reason() {
         }
     }
     let Shape::Table(root) = Scenario::shape() else { panic!("a scenario is a table") };
-    // `RunSpec` is frozen, so its shape lacks the later keys.
-    let mut keys = BTreeSet::from(["run.end_when".into(), "run.step_limit".into(), "run.upgrade".into()]);
+    // `RunSpec` and `NetworkSpec` are frozen, so their shapes lack the later keys.
+    let mut keys = BTreeSet::from(
+        ["run.end_when", "run.step_limit", "run.upgrade", "network.retransmit"].map(String::from),
+    );
     for section in root.plain.iter().filter(|field| SECTIONS.contains(&field.name.as_str())) {
         add_keys(&section.name, &section.shape, &mut keys);
     }

@@ -72,6 +72,12 @@ impl Setting for FieldWorkload {
 }
 
 impl FieldWorkload {
+    /// The number of fields of a document.
+    #[must_use]
+    pub const fn fields(&self) -> u32 {
+        self.keys.load.fields
+    }
+
     /// One change of each form that it draws.
     #[must_use]
     pub fn examples(&self) -> Vec<FieldChange> {

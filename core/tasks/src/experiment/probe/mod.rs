@@ -4,6 +4,7 @@ mod bills;
 mod cases;
 mod expected;
 mod failures;
+mod heartbeat_waits;
 mod jobs;
 mod machines;
 mod overlaps;
@@ -36,6 +37,7 @@ use crate::hub::{CopyId, Hub, TaskId, TaskStage};
 use crate::trust::Identity;
 use bills::Bills;
 use failures::{Failures, Scene};
+use heartbeat_waits::HeartbeatWaits;
 use machines::Machines;
 use overlaps::Overlaps;
 use policies::PolicyProbe;
@@ -77,6 +79,7 @@ pub struct ClusterProbe {
     failures: Failures,
     overlaps: Overlaps,
     round_trips: RoundTrips,
+    heartbeat_waits: HeartbeatWaits,
     /// The copies that join the line of their worker, each with its task and the time at which it was first sent.
     lined_up: OrderedMap<(NodeId, CopyId), (TaskId, Time)>,
     model_warnings: OrderedSet<&'static str>,
@@ -124,6 +127,7 @@ impl Probe<Cluster> for ClusterProbe {
             failures: Failures::default(),
             overlaps: Overlaps::default(),
             round_trips: RoundTrips::default(),
+            heartbeat_waits: HeartbeatWaits::default(),
             lined_up: OrderedMap::new(),
             model_warnings: OrderedSet::new(),
             unjudged: OrderedMap::new(),
@@ -228,9 +232,9 @@ impl Probe<Cluster> for ClusterProbe {
     fn warnings(&self) -> Vec<String> {
         let mut warnings = self.policies.warnings(&self.config);
         warnings.extend(self.model_warnings.iter().copied().map(String::from));
-        warnings.extend(
-            self.round_trips.warning(self.machines.utilisation.all.busy_core_seconds).map(String::from),
-        );
+        // Waits for heartbeats fill the hub's queue, and only that makes the round trips count.
+        let round_trips = || self.round_trips.warning(self.machines.utilisation.all.busy_core_seconds);
+        warnings.extend(self.heartbeat_waits.warning().or_else(round_trips).map(String::from));
         warnings.extend(self.tasks.submissions.warnings().map(String::from));
         warnings.extend(self.machines.warnings.iter().cloned());
         warnings.extend(self.machines.utilisation.bills.warnings().map(String::from));
@@ -342,15 +346,26 @@ impl ClusterProbe {
             }
             Message::Taken { .. } => self.round_trips.result_confirmed(to, now),
             Message::Revoke { copies } => {
-                copies.iter().for_each(|copy| _ = self.lined_up.remove(&(to, *copy)))
+                for copy in copies {
+                    self.lined_up.remove(&(to, *copy));
+                    self.heartbeat_waits.ended(*copy, now);
+                }
             }
             Message::Assign { assignments, .. } => {
                 let Some(sender) = view.state(from).and_then(Cluster::hub) else { return };
-                assignments
-                    .iter()
-                    .for_each(|assignment| self.sent_copy(to, assignment, sender.hub(), now, findings));
+                let loss = view.chance_of_drop(from, to);
+                for assignment in assignments {
+                    self.sent_copy(to, assignment, sender.hub(), now, findings);
+                    if self.heartbeat_waits.assignment_sent(assignment.copy, loss, now) {
+                        self.round_trips.forget(assignment.copy);
+                    }
+                }
             }
             _ => match Signal::of(message) {
+                None if let Message::Results { results, .. } = message => {
+                    let loss = view.chance_of_drop(from, to);
+                    results.iter().for_each(|(copy, _)| self.heartbeat_waits.result_sent(*copy, loss, now));
+                }
                 Some(Signal::Returned { task, .. }) => self.tasks.submissions.returned(task, to, now),
                 Some(Signal::Resupply { copy, shortage }) => {
                     self.tasks.submissions.note_shortage(copy, &shortage)
@@ -430,7 +445,10 @@ impl ClusterProbe {
                     self.tasks.end_wait(*task, now, findings);
                 }
             }
-            Notice::Returned { worker, .. } => self.round_trips.result_received(node(*worker), now),
+            Notice::Returned { worker, copy, .. } => {
+                self.round_trips.result_received(node(*worker), now);
+                self.heartbeat_waits.ended(*copy, now);
+            }
             Notice::Joined { worker } => self.roster.joined(*worker, hub, view, findings),
             Notice::Lost { worker } => {
                 for part in self.machines.removed(node(*worker), now, findings) {

@@ -56,6 +56,11 @@ impl RoundTrips {
         }
     }
 
+    /// The copy is late because of a loss, and not because of the latency.
+    pub(super) fn forget(&mut self, copy: CopyId) {
+        self.replies.remove(&copy);
+    }
+
     /// The result is taken to have been as long on its way as the copy.
     pub(super) fn began(&mut self, copy: CopyId, now: Time) {
         if let Some(Reply { cores, sent, time_at_hub }) = self.replies.remove(&copy) {

@@ -11,7 +11,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use seedbed_contract::__private::{Belief, IsQuorum, RolesTable};
-use seedbed_contract::{Declarations, Findings, Following, NodeId, Observation, RunEvent, Subject, View};
+use seedbed_contract::{
+    Answer, Declarations, Findings, Following, NodeId, Observation, RunEvent, Subject, View,
+};
 use seedbed_reports::__private::listed;
 
 use self::links::Links;
@@ -70,8 +72,9 @@ impl<P: Subject> Elections<P> {
             Observation::Down { node } => self.change(node, None, view),
             Observation::Links => record.on_links(&Links { view, quorums: self.quorums }),
             Observation::Healed => record.on_healed(&Links { view, quorums: self.quorums }),
+            Observation::Reply { reply, .. } => record.has_served |= P::answer(reply) == Answer::Done,
             Observation::End => {
-                record.finish(&self.offer, !self.has_clients, view.now(), findings);
+                record.finish(&self.offer, self.has_clients, view.now(), findings);
                 self.raw.0.iter_mut().for_each(|raw| raw.table.finish(&mut raw.folder));
             }
             _ => {}

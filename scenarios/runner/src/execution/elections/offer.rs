@@ -1,11 +1,12 @@
 //! Which metrics and conditions of elections a protocol gets.
 
-use seedbed_contract::__private::{ELECTION_CONDITIONS, Leadership, Terms, by_roles};
+use seedbed_contract::__private::{Base, ELECTION_CONDITIONS, Leadership, Terms, by_roles};
 use seedbed_contract::settings::Shape;
 use seedbed_contract::{Check, Metric, Subject};
 
 use super::{LEADER, MAJORITY_LED, ONE_LEADER};
 use crate::common::description::Description;
+use crate::plan::metrics::THROUGHPUT;
 
 const METRICS: [Metric; 12] = [
     Leadership::UNAVAILABLE,
@@ -37,15 +38,23 @@ impl ElectionOffer {
             return Self::default();
         }
         let rules = [description.conditions(), description.checks()].concat();
+        let declarations = description.declarations();
         Self::beside(
             &description.metrics(),
             &rules,
             &description.params(),
-            description.declarations().following.is_some(),
+            declarations.following.is_some(),
+            (declarations.has_throughput || declarations.base == Some(Base::Consensus)).then_some(THROUGHPUT),
         )
     }
 
-    fn beside(own: &[Metric], own_rules: &[Check], params: &Shape, knows_followers: bool) -> Self {
+    fn beside(
+        own: &[Metric],
+        own_rules: &[Check],
+        params: &Shape,
+        knows_followers: bool,
+        of_clients: Option<Metric>,
+    ) -> Self {
         // The built-in elections and servers have probes that see more than roles.
         if own.contains(&Leadership::FAILOVER) || own.contains(&by_roles(Leadership::FAILOVER)) {
             return Self::default();
@@ -54,6 +63,7 @@ impl ElectionOffer {
             true => [&METRICS[..], &[Leadership::CAMPAIGNS], Terms::METRICS].concat(),
             false => METRICS.map(by_roles).into(),
         };
+        metrics.extend(of_clients);
         // In a formula, a metric would hide the parameter of its name.
         let is_parameter = |name: &str| matches!(params, Shape::Table(fields) if fields.plain.iter().any(|field| field.name == name));
         metrics.retain(|metric| own.iter().all(|own| own.name != metric.name) && !is_parameter(metric.name));

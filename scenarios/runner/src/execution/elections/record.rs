@@ -11,6 +11,7 @@ use super::links::LinksView;
 use super::offer::ElectionOffer;
 use super::{MAJORITY_LED, ONE_LEADER};
 use crate::common::remarks::warn_of_results;
+use crate::plan::metrics::THROUGHPUT;
 
 const CANDIDATE: &str = "candidate";
 const DOWN: &str = "down";
@@ -72,6 +73,9 @@ pub(super) struct ElectionRecord {
     terms: Terms,
     campaigns: u64,
     pub(super) victories: u64,
+    has_seen_candidate: bool,
+    /// Whether a command has succeeded.
+    pub(super) has_served: bool,
     successors: Successors,
     has_seen_follower: bool,
     /// Until the first follower: since when a leader has had a sound link to another node.
@@ -107,6 +111,8 @@ impl ElectionRecord {
             terms: Terms::default(),
             campaigns: 0,
             victories: 0,
+            has_seen_candidate: false,
+            has_served: false,
             successors: Successors::default(),
             has_seen_follower: false,
             in_reach_since: None,
@@ -165,6 +171,7 @@ impl ElectionRecord {
     fn on_belief(&mut self, node: NodeId, before: &Member, belief: Belief, view: LinksView<'_>) {
         let now = view.now();
         self.has_seen_follower |= !belief.leads && belief.leader.is_some();
+        self.has_seen_candidate |= belief.role == CANDIDATE;
         // A node may campaign and win in one step.
         if belief.term > before.term && (belief.leads || belief.role == CANDIDATE) {
             self.campaigns += 1;
@@ -391,7 +398,7 @@ impl ElectionRecord {
     pub(super) fn finish(
         &mut self,
         offer: &ElectionOffer,
-        warns_of_slow_links: bool,
+        has_clients: bool,
         now: Time,
         findings: &mut Findings,
     ) {
@@ -412,6 +419,11 @@ impl ElectionRecord {
                 .for_each(|(node, member)| add_span(node, member, now, &mut figures));
             findings.spans = figures.spans;
         }
+        // A store in which no node has ever sought the lead has no leaders, unless it has failed all its clients for lack of one.
+        let is_idle_store = !has_clients && !offer.fills_unavailable && offer.metrics.contains(&THROUGHPUT);
+        if (self.has_served || is_idle_store) && self.victories == 0 && !self.has_seen_candidate {
+            return;
+        }
         hand_over(figures.numbers, &mut findings.numbers, offer);
         hand_over(figures.ratios, &mut findings.ratios, offer);
         hand_over(figures.words, &mut findings.words, offer);
@@ -419,7 +431,7 @@ impl ElectionRecord {
         hand_over(figures.unfinished, &mut findings.unfinished, offer);
         hand_over(figures.series, &mut findings.series, offer);
         if self.census.is_some() && offer.has_metric(Leadership::UNAVAILABLE.name) {
-            if self.has_lost_degraded_leader && warns_of_slow_links {
+            if self.has_lost_degraded_leader && !has_clients {
                 warn_of_results(findings, Leadership::DEGRADED_WARNING.into());
             }
             if self.has_won_without_majority {

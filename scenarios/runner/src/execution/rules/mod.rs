@@ -19,6 +19,7 @@ use self::leases::Leases;
 use self::steps::Steps;
 use self::storage::{Cluster, Storage};
 use self::terms::{RisingTerms, TermStep};
+use crate::common::entry_claim::EntryClaim;
 
 /// The rules of a protocol that declares any.
 #[derive(Clone)]
@@ -94,6 +95,24 @@ impl<P: Subject> Rules<P> {
                 self.leases.down(*node);
             }
             _ => {}
+        }
+    }
+
+    /// A crash within a step may keep a record, and drop the claim that tells of it.
+    pub(super) fn lose_effects(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, first_lost: usize) {
+        let writes =
+            |effect: &EffectOf<P>| matches!(effect, Effect::Persist { .. } | Effect::Checkpoint { .. });
+        let Some(storage) = self.storage.as_mut().filter(|_| effects.iter().take(first_lost).any(writes))
+        else {
+            return;
+        };
+        for effect in effects.iter().skip(first_lost) {
+            if let Effect::Notify { notice } = effect
+                && let Some(EntryClaim { position, value, is_commit: false }) =
+                    P::claim(notice).as_ref().and_then(EntryClaim::of)
+            {
+                storage.note_possible_copy(node, position, value);
+            }
         }
     }
 

@@ -7,6 +7,8 @@ use seedbed_contract::ready::{Claim, STORED_BY_MAJORITY};
 use seedbed_contract::{Findings, NodeId, Time};
 use seedbed_reports::__private::listed;
 
+use crate::common::run_context::note_position;
+
 /// What the check asks of the nodes.
 #[derive(Clone, Copy)]
 pub(super) struct Cluster<'a> {
@@ -97,9 +99,12 @@ impl Storage {
                 }
                 let commit = Commit { value, voters, committer: node };
                 match known.shortfall(commit, cluster) {
-                    Some(few) => findings.violation(STORED_BY_MAJORITY.name, now, || {
-                        format!("{node} commits entry {position}, but {few}")
-                    }),
+                    Some(few) => violate(
+                        position,
+                        format!("{node} commits entry {position}, but {few}"),
+                        now,
+                        findings,
+                    ),
                     None => known.commit = Some(commit),
                 }
             }
@@ -121,9 +126,8 @@ impl Storage {
                 known.copies.insert((node, value));
                 if let Some(few) = replaced.and_then(|commit| known.shortfall(commit, cluster)) {
                     known.commit = None;
-                    findings.violation(STORED_BY_MAJORITY.name, now, || {
-                        format!("{node} has replaced the committed entry {position}, so {few}")
-                    });
+                    let message = format!("{node} has replaced the committed entry {position}, so {few}");
+                    violate(position, message, now, findings);
                 }
             }
             !unsynced.is_empty()
@@ -133,7 +137,16 @@ impl Storage {
     /// A crash may keep any of the unsynced records. Both the old and the new entry then count, so that no alarm is false.
     pub(super) fn down(&mut self, node: NodeId) {
         for Unsynced { position, value, .. } in self.unsynced.remove(&node).unwrap_or_default() {
-            self.positions.entry(position).or_default().copies.insert((node, value));
+            self.note_possible_copy(node, position, value);
         }
     }
+
+    pub(super) fn note_possible_copy(&mut self, node: NodeId, position: u64, value: u64) {
+        self.positions.entry(position).or_default().copies.insert((node, value));
+    }
+}
+
+fn violate(position: u64, message: String, now: Time, findings: &mut Findings) {
+    note_position(STORED_BY_MAJORITY.name, position);
+    findings.violation(STORED_BY_MAJORITY.name, now, || message);
 }

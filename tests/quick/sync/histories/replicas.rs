@@ -130,7 +130,8 @@ impl History {
 fn explore(kinds: &[Kind], ops: &[Op], events: &[Event]) {
     let count = History::new(kinds).explore(ops, events, 2 + extra_depth());
     println!("{count} histories");
-    assert!(count > 50);
+    // A seed keeps only a few of the first writes.
+    assert!(count > 50 || std::env::var_os("PROPTEST_RNG_SEED").is_some());
 }
 
 #[test]

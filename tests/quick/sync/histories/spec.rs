@@ -116,6 +116,22 @@ impl Spec {
         Some(fields.into_iter().filter_map(|(name, value)| Some((name.into(), value?))).collect())
     }
 
+    /// What else a replica may show. A life defeats the writes that have none, and a later deletion of the collection that discards
+    /// this life does not bring them back. So those that have not seen that deletion may be gone, depending on the order of merges.
+    pub(super) fn documents_after_defeats(&self, known: &Known) -> Vec<Option<Fields>> {
+        let Some(dropped) = self.latest(known, |write| write.op == Op::Drop) else { return Vec::new() };
+        let (life, left) = self.of_life(known);
+        let has_discarded_life =
+            known.iter().any(|write| self.0[*write].life.is_some() && !left.contains(write));
+        let is_exposed =
+            |write: &usize| life.is_none() && has_discarded_life && !self.0[*write].past.contains(&dropped);
+        let mut remains = vec![known.clone()];
+        for write in left.into_iter().filter(is_exposed) {
+            remains.extend(remains.clone().into_iter().map(|known| &known - &Known::from([write])));
+        }
+        remains[1..].iter().map(|known| self.document(known)).collect()
+    }
+
     /// Whether a replica takes this write. An addition without any counter is plain JSON, and is left out.
     pub(super) fn accepts(&self, known: &Known, op: Op) -> bool {
         let (schema, exists) = (self.schema(known), self.document(known).is_some());

@@ -93,7 +93,15 @@ impl History {
 
     fn check(&self, replica: &Replica, what: impl Fn() -> String) {
         let expected = (self.spec.schema(&replica.known), self.spec.document(&replica.known));
-        assert_eq!(shown(&replica.store), expected, "{} after {:?}", what(), self.steps);
+        let found = shown(&replica.store);
+        let is_defeated =
+            || found.0 == expected.0 && self.spec.documents_after_defeats(&replica.known).contains(&found.1);
+        assert!(
+            found == expected || is_defeated(),
+            "{}: {found:?}, and not {expected:?}, after {:?}",
+            what(),
+            self.steps
+        );
     }
 
     /// Checks the latest state alone, and in each order with two others.
@@ -161,6 +169,12 @@ impl History {
                 if let Some((nth, state)) = source {
                     merged.replicas[node].merge(state);
                     merged.steps.push(format!("n{node} merges state {nth}"));
+                }
+                let replica = &merged.replicas[node];
+                if shown(&replica.store).1 != merged.spec.document(&replica.known) {
+                    // The specification cannot tell what further writes do after such a defeat.
+                    merged.check(replica, || "the merge".into());
+                    continue;
                 }
                 for &op in ops.iter().filter(|op| merged.spec.accepts(&merged.replicas[node].known, **op)) {
                     let mut next = merged.clone();

@@ -534,3 +534,27 @@ fn body(key: u64, content: &Content) -> Option<Json> {
 fn padding(key: u64) -> String {
     "~".repeat(if LARGE.contains(&key) { LARGE_BYTES } else { 1 })
 }
+
+/// `SOAK_SEED=690232448` found this: the returning replica lent a borrowed horizon to an empty member, which then trusted it.
+#[test]
+fn a_returning_replica_lends_no_horizon() {
+    let link = |ends, micros| EarlyLink { ends, lead: Duration::from_micros(micros) };
+    let case = Case {
+        seed: 7_210_457_774_580_474_418,
+        deletes: Deletes::Win,
+        has_old_deletions: false,
+        while_cut_off: vec![Step::CatchUp(6_350)],
+        while_revoked: vec![Step::DeleteLatest, Step::Join, Step::Churn, Step::DeleteLatest],
+        restarts_all: true,
+        first_contact: (0, 1_969),
+        empty: vec![WIPED, NEWCOMER],
+        early_links: vec![
+            link((2, 2), 4_797),
+            link((1, 0), 9_534),
+            link((1, 2), 1_548_980),
+            link((0, 0), 23_837),
+        ],
+        after_refusal: None,
+    };
+    Run::through(&case).unwrap();
+}

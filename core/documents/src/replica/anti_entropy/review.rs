@@ -22,6 +22,8 @@
 //! - A loan ends when the lender is out of reach. The lender reviews the borrower again on their next connection.
 //! - A replica takes each horizon at second hand only once, so loans form no cycle.
 //!
+//! A borrower does not review its lender. So a replica that may be the returning one lends no horizon on.
+//!
 //! A scenario never changes the members, so its replicas review nobody.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
@@ -63,6 +65,9 @@ pub(in crate::replica) struct Reviews {
 struct Loan {
     horizon: Horizon,
     lender: NodeId,
+    /// A borrower trusts its lender. So a replica with unsynced writes from before the horizon, which may be the one that has
+    /// returned, does not lend it on.
+    may_lend: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -295,7 +300,8 @@ impl Replica {
             .borrowed
             .retain(|name, it| horizons.get(name).is_none_or(|own| own.time <= it.horizon.time));
         for (name, loan) in self.reviews.borrowed.iter().filter(|(_, loan)| loan.concerns(member)) {
-            horizons.insert(name.clone(), loan.horizon.clone());
+            let owner = if loan.may_lend { loan.horizon.owner } else { NO_LENDER };
+            horizons.insert(name.clone(), Horizon { owner, ..loan.horizon.clone() });
         }
         horizons.into_values().collect()
     }
@@ -333,14 +339,24 @@ impl Replica {
             // If a former member made the last write, even the owner claims none that is as late as the horizon.
             let reachable = Horizon { time: versions.latest().time.min(*time), ..horizon.clone() };
             let is_missed = !self.indexes.contains_key(collection) || self.was_away_at(&reachable);
-            let is_later =
-                self.reviews.borrowed.get(collection).is_none_or(|known| known.horizon.time < *time);
+            // The owner's word replaces a loan at second hand, whose lender has not been reviewed.
+            let is_nearer = |known: &Loan| from == *owner && known.lender != known.horizon.owner;
+            let is_later = self.reviews.borrowed.get(collection).is_none_or(|known| {
+                known.horizon.time < *time || known.horizon.time == *time && is_nearer(known)
+            });
             let is_returning = from != *owner && self.reviews.once_borrowed.get(collection) >= Some(time);
             // Earlier releases lend even before their first session.
             let is_void = self.is_mended && (is_returning || versions.is_empty());
             if is_missed && is_later && !is_void && self.others.contains(*owner) {
-                let loan =
-                    Loan { horizon: horizon.clone(), lender: if self.is_mended { from } else { *owner } };
+                // A later patch hides the earlier writes of its writer, but not the epoch.
+                let is_old =
+                    |write: Stamp| write != Stamp::ZERO && write.time <= *time && !versions.lists(write);
+                let is_suspect =
+                    |state: &DocumentState| state.seen().writes().chain([state.epoch()]).any(is_old);
+                let may_lend = !self.is_mended
+                    || !self.store.entries_after(collection, None).any(|(_, it)| is_suspect(it));
+                let lender = if self.is_mended { from } else { *owner };
+                let loan = Loan { horizon: horizon.clone(), lender, may_lend };
                 self.reviews.borrowed.insert(collection.clone(), loan.clone());
                 self.reviews.once_borrowed.insert(collection.clone(), *time);
                 for member in self.others.to_vec().into_iter().filter(|member| loan.concerns(*member)) {

@@ -249,6 +249,22 @@ def test_ctrl_c_ends_a_waiter(contest, terminal):
     assert terminal.exit_code() == 128 + signal.SIGINT
 
 
+def test_ctrl_z_does_not_stop_the_watchdog_while_it_is_part_of_the_job(contest, terminal):
+    """It leaves the job only after the command has started. If it were stopped in between, nobody would end the command."""
+    contest.enter(HOUR)
+    contest.wait_for_term(0)
+    terminal.type(f"lock {contest.name} -- true\n")
+
+    def watchdogs():
+        descendants = (pathlib.Path(f"/proc/{child}") for lock in children(terminal.shell.pid) for child in children(lock))
+        return [process for process in descendants if (process / "comm").read_text() == "lock-watchdog\n"]
+
+    wait_for("the watchdog", watchdogs)
+    terminal.type("\x1a")
+    assert terminal.exit_code() == 128 + signal.SIGTSTP
+    assert "(stopped)" not in (watchdogs()[0] / "status").read_text()
+
+
 def test_a_job_continues_after_a_short_ctrl_z(terminal):
     terminal.type(f"lock suspended --ttl {HOUR}s -- sh -c 'echo asking $$ .; read name; echo hello $name'\n")
     terminal.expect("asking")
@@ -265,7 +281,8 @@ def test_a_job_continues_after_a_short_ctrl_z(terminal):
 @pytest.mark.parametrize("inner", ["", "{program} kv lock inner --ttl 1h --"], ids=["alone", "nested"])
 def test_a_job_that_ctrl_z_stops_for_longer_than_its_lease_is_killed(store, contest, terminal, inner):
     script = 'trap "" TERM; echo running $$ .; read name'
-    terminal.type(f"lock '{contest.name}' --ttl {SHORT}s -- {inner.format(program=store.program)} sh -c '{script}'\n")
+    # The watchdog has a sixth of the lease to end the command, which must be enough on a busy machine.
+    terminal.type(f"lock '{contest.name}' --ttl {STURDY}s -- {inner.format(program=store.program)} sh -c '{script}'\n")
     terminal.expect("running")
     command = int(terminal.expect("."))
     terminal.type("\x1a")

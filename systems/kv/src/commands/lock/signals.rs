@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use seedbed_runner::__private::is_under_nohup;
 use serde::{Deserialize, Serialize};
-use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP};
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 use tokio::sync::broadcast;
@@ -49,10 +49,10 @@ pub(super) fn listen() -> io::Result<broadcast::Sender<Stop>> {
     Ok(channel)
 }
 
-/// Makes this process survive the signals. It uses handlers, because its children would inherit `SIG_IGN`.
+/// Makes this process survive the signals, and continue after Ctrl-Z. It uses handlers, because its children would inherit `SIG_IGN`.
 pub(super) fn disregard() -> io::Result<()> {
     stop_signals()
-        .chain([SIGQUIT])
+        .chain([SIGQUIT, SIGTSTP])
         .try_for_each(|signal| signal_hook::flag::register(signal, Arc::default()).map(drop))
 }
 

@@ -170,7 +170,7 @@ impl Watchdog {
             Err(error) => return Outcome::NotStarted { cause: error.to_string() },
         };
         if job.is_in_terminal {
-            // The command has inherited the group of the shell's job. Leave it, so that Ctrl-Z does not stop the watchdog.
+            // The command has inherited the group of the shell's job. Leave it, so that no signal to that job reaches the watchdog.
             rustix::process::setsid().expect("in a terminal, the watchdog leads no process group");
         }
         self.processes.set_command(process);

@@ -24,6 +24,7 @@ step_soak() {
         soak_part env LAW_SEED="$seed" LAW_DRAWS=$scenarios cargo test "${laws[@]}" -- laws::relations laws::respelt laws::scheduling checkpoints::
         soak_part env PROPTEST_RNG_SEED="$seed" cargo test "${libraries[@]}"
         soak_part env PROPTEST_RNG_SEED="$seed" cargo test "${clusters[@]}"
+        soak_part python3 tests/oracles/compare_data.py "$seedbed" --seed "$seed" --draws $scenarios
         soak_part scenarios/hunts/deployed/hunt.py "$seedbed" --seed "$seed" --runs 6 --no-shrink --out "$target/soak"
         soak_hunts "$seed" $(((SECONDS - round_began) / 2))
         seed=$((seed + scenarios))

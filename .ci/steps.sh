@@ -279,11 +279,12 @@ step_deployed() {
     scenarios/hunts/deployed/hunt.py "$seedbed" --runs $runs --strict --no-shrink --out "$scratch/found"
 }
 
-background_step oracles "each built-in policy of the scheduler against a plain model"
+background_step oracles "each built-in policy of the scheduler, and the ways of its data, against plain models"
 step_oracles() {
     need_programs
     need_python_tools
     "$python_bin/python" tests/oracles/compare.py "$seedbed" --workers 10 70
+    "$python_bin/python" tests/oracles/compare_data.py "$seedbed" --draws 30
 }
 
 background_step examples "a protocol in its own crate, the textbook, the small examples and the kernel's harness"

@@ -42,11 +42,11 @@ def open(run: Run) -> float:
 
 
 def makespan_s(run: Run) -> float | None:
-    """From the first submission, also in a warm-up, to the end of the last task. A lower bound while some are open."""
-    tasks = run["tasks"]
+    """From the start of the first response time, also in a warm-up, to the end of the last. A lower bound while tasks are open."""
+    tasks = _responses(run)
     if tasks.empty:
         return None
-    return float((run.end_ns if open(run) else tasks.ended_ns.max()) - tasks.submitted_ns.min()) / SECOND
+    return float((run.end_ns if open(run) else tasks.back_ns.max()) - tasks.began_ns.min()) / SECOND
 
 
 def throughput(run: Run) -> float | None:
@@ -54,18 +54,25 @@ def throughput(run: Run) -> float | None:
     makespan = makespan_s(run)
     if makespan is None:
         return None
-    in_warm_up = max(0, run.warmup_ns - run["tasks"].submitted_ns.min()) / SECOND
+    in_warm_up = max(0, run.warmup_ns - _responses(run).began_ns.min()) / SECOND
     return _ratio(validated(run), max(0, makespan - in_warm_up))
 
 
 def wait_s(run: Run) -> Samples:
     """From the moment when a task can run until it is sent to a worker, plus its time in that worker's line."""
-    tasks = run["tasks"].dropna(subset="ready_ns")
-    # The hub computes a few tasks itself, for spot-checks.
-    tasks = tasks[tasks.dispatched_ns.notna() | (tasks.outcome != "validated")]
-    until = tasks.dispatched_ns.fillna(tasks.ended_ns).fillna(run.end_ns)
-    waits = until - tasks.ready_ns + (tasks.line_to_ns - tasks.line_from_ns).fillna(0)
-    return _samples(run, waits / SECOND, tasks.line_to_ns.fillna(until), tasks.dispatched_ns.notna())
+    tasks = _waits(run)
+    waits = tasks.until_ns - tasks.ready_ns + (tasks.line_to_ns - tasks.line_from_ns).fillna(0)
+    return _samples(run, waits / SECOND, tasks.line_to_ns.fillna(tasks.until_ns), tasks.dispatched_ns.notna())
+
+
+def queue_length(run: Run) -> float | None:
+    """The mean over time of the tasks that wait, at the hub or in the line of a worker."""
+    return _ratio(_core_time(_waiting(run), run.warmup_ns), max(0, run.end_ns - run.warmup_ns) / SECOND)
+
+
+def queue_length_now(run: Run) -> pd.Series:
+    """The tasks that wait, at the hub or in the line of a worker."""
+    return _level(run, _waiting(run), "cores")
 
 
 def response_s(run: Run) -> Samples:
@@ -104,6 +111,13 @@ def late(run: Run) -> float:
     return len(_measured(run, tasks[is_late], "known_ns"))
 
 
+def late_share(run: Run) -> float | None:
+    """Of the tasks with a deadline that have ended or are late, the share that is `late`."""
+    tasks = _measured(run, _responses(run).dropna(subset="deadline_ns"), "ended_ns")
+    is_late = (tasks.response_ns > tasks.deadline_ns - tasks.submitted_ns) | ~tasks.outcome.isin(["validated", "open"])
+    return _ratio(is_late.sum(), (is_late | (tasks.outcome == "validated")).sum())
+
+
 def jain(run: Run) -> float | None:
     """Jain's fairness index of the users' mean slowdowns. It is unknown if a slowdown is censored."""
     tasks = _measured(run, _slowdowns(run), "ended_ns")
@@ -116,6 +130,13 @@ def jain(run: Run) -> float | None:
 def utilisation(run: Run) -> float | None:
     """Share of the core-seconds of live workers (up, not paused) that copies occupied."""
     busy, live = (_core_time(_unpaused(run, rows), run.warmup_ns) for rows in (_busy(run), run["workers"]))
+    return _ratio(busy, live)
+
+
+def memory_utilisation(run: Run) -> float | None:
+    """Share of the memory of live workers that copies occupied, over time."""
+    in_bytes = (run[name].assign(cores=run[name].ram_bytes) for name in ("attempts", "workers"))
+    busy, live = (_core_time(_unpaused(run, rows), run.warmup_ns) for rows in in_bytes)
     return _ratio(busy, live)
 
 
@@ -211,9 +232,9 @@ def messages_per_task(run: Run) -> float | None:
 
 
 def workflow_makespan_s(run: Run) -> Samples:
-    """From the submission of a workflow to its last accepted answer."""
+    """From the start of the response times of a workflow to the end of the last one."""
     flows = _workflows(run)
-    return _durations(run, flows.submitted_ns, flows.ended_ns, flows.is_done)
+    return _samples(run, flows.makespan_ns / SECOND, flows.ended_ns, flows.is_done)
 
 
 def slr(run: Run) -> Samples:
@@ -338,16 +359,33 @@ def _blacklistings(run: Run) -> pd.DataFrame:
     return run["blacklistings"].sort_values("at_ns").drop_duplicates("identity")
 
 
+def _waits(run: Run) -> pd.DataFrame:
+    """The tasks that have waited, with the end of their time at the hub."""
+    tasks = run["tasks"].dropna(subset="ready_ns")
+    # The hub computes a few tasks itself, for spot-checks.
+    tasks = tasks[tasks.dispatched_ns.notna() | (tasks.outcome != "validated")]
+    until = tasks.dispatched_ns.fillna(tasks.ended_ns).fillna(run.end_ns)
+    return tasks.assign(ready_ns=tasks.ready_ns + tasks.travel_ns.fillna(0), until_ns=until)
+
+
+def _waiting(run: Run) -> pd.DataFrame:
+    """The intervals in which a task waits. Each has the weight of one core."""
+    ends = [["ready_ns", "until_ns"], ["line_from_ns", "line_to_ns"]]
+    intervals = pd.concat(_waits(run)[pair].set_axis(["from_ns", "to_ns"], axis=1) for pair in ends).astype(float)
+    return intervals[intervals.from_ns < intervals.to_ns].assign(cores=1)
+
+
 def _responses(run: Run) -> pd.DataFrame:
     """The tasks with their response times, or the lower bounds of these."""
     tasks = run["tasks"].fillna({"ended_ns": run.end_ns})
     is_offloaded = tasks.origin.notna()
     began = tasks.sent_ns.where(is_offloaded).fillna(tasks.submitted_ns)
-    # With several copies, the output is of use only once the hub has chosen one.
-    is_only_copy = tasks.task.map(_copies(run).groupby("task").size()) == 1
-    at_client = tasks.returned_ns.where(is_only_copy).fillna(tasks.ended_ns) + tasks.way_back_ns.fillna(0)
-    has_returned = is_offloaded & (tasks.outcome == "validated") & ~tasks.task.isin(run["dependencies"].needs)
-    return tasks.assign(began_ns=began, response_ns=at_client.where(has_returned, tasks.ended_ns) - began)
+    # If several answers must agree, an output is of use only once the hub has compared them.
+    is_only_answer = tasks.task.map(run["supporters"].groupby("task").size()) == 1
+    at_client = tasks.returned_ns.where(is_only_answer).fillna(tasks.ended_ns) + tasks.way_back_ns.fillna(0)
+    has_output = tasks.returned_ns.notna() | ~tasks.task.isin(run["dependencies"].needs)
+    back = at_client.where(is_offloaded & (tasks.outcome == "validated") & has_output, tasks.ended_ns)
+    return tasks.assign(began_ns=began, back_ns=back, response_ns=back - began)
 
 
 def _slowdowns(run: Run) -> pd.DataFrame:
@@ -387,8 +425,8 @@ def _workflows(run: Run) -> pd.DataFrame:
     needs = run["dependencies"].groupby("task").needs.agg(list).to_dict()
     registered = run["registrations"].fillna({"to_ns": run.end_ns}).sort_values("from_ns")
     rows = []
-    for _, tasks in run["tasks"].groupby("workflow"):
-        began, ended = tasks.submitted_ns.min(), tasks.ended_ns.fillna(run.end_ns).max()
+    for _, tasks in _responses(run).groupby("workflow"):
+        began, ended = tasks.submitted_ns.min(), tasks.ended_ns.max()
         workers = registered[(registered.from_ns <= ended) & (registered.to_ns >= began)]
         workers = workers.drop_duplicates("node", keep="last")
         times = _run_times(run, tasks, workers)
@@ -397,8 +435,9 @@ def _workflows(run: Run) -> pd.DataFrame:
         for task in graphlib.TopologicalSorter({task: needs.get(task, []) for task in best}).static_order():
             path[task] = best[task] + max((path[needed] for needed in needs.get(task, [])), default=0)
         is_done = (tasks.outcome == "validated").all()
-        rows.append([began, ended, ended - began, max(path.values()), times.sum().min(), workers.cores.sum(), is_done])
-    columns = ["submitted_ns", "ended_ns", "makespan_ns", "path_ns", "serial_ns", "cores", "is_done"]
+        makespan = (tasks.back_ns.max() if is_done else ended) - tasks.began_ns.min()
+        rows.append([ended, makespan, max(path.values()), times.sum().min(), workers.cores.sum(), is_done])
+    columns = ["ended_ns", "makespan_ns", "path_ns", "serial_ns", "cores", "is_done"]
     return pd.DataFrame(rows, columns=columns, dtype=float).astype({"is_done": bool})
 
 

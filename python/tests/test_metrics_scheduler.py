@@ -95,6 +95,7 @@ work = {{ distribution = "exponential", mean = "{choice([1, 3, 12])}s" }}
 cores_to = {choice([1, 2])}
 users = {choice([1, 3])}
 retries = {choice([0, 2])}
+ram = "{choice([0, 3])}GiB"
 {sometimes(0.7, f'deadline = "{choice([4, 40])}s"')}
 """
     tariffs = ["idle_watts = 100\nbusy_watts = 250\nprice = 36", "busy_watts = 80\nprice = 7.2", "idle_watts = 30", ""]
@@ -104,7 +105,7 @@ retries = {choice([0, 2])}
 
 WORKLOADS = ["near", "far"]
 CLASSES = ["first", "rest"]
-BY_WORKLOAD = ["submitted", "late", "wait_s", "response_s", "job_response_s"]
+BY_WORKLOAD = ["submitted", "late", "late_share", "wait_s", "response_s", "job_response_s"]
 
 
 def draw_with_lines_and_data(dice):
@@ -203,6 +204,7 @@ def compare_draws(tmp_path, draw, by_hand=None, parts=None):
             (tmp_path / str(number) / name).write_text(text)
     by_hand = (by_hand or {}) | {"recomputed_tasks": test_lost_data_are_computed_again}
     by_hand |= dict.fromkeys(["jobs_formula", "error_formula"], test_formulas_take_the_share_of_whole_workers)
+    by_hand |= {"longest_line": test_the_longest_line_has_the_tasks_without_a_core}
     by_hand |= dict.fromkeys(OVERRIDES, test_decisions_that_pass_a_policy_by_are_counted)
     laws = [tasks_are_conserved, shares_are_shares, copies_have_one_row_each, tasks_know_their_workload]
     compare(tmp_path, "scheduler", draw, by_hand, laws, parts)
@@ -403,6 +405,11 @@ def test_a_job_frees_its_further_workers_when_the_hub_gives_it_up(tmp_path, paus
     results, _ = run_with_tables(tmp_path, scenario)
     assert not results.rows("violations")
     assert results.runs.utilisation[0] == approx((190 + 5) / (200 + 15))
+
+
+def test_the_longest_line_has_the_tasks_without_a_core(figures):
+    assert figures(cluster__nodes=2, params__binding="push", workload__command__tasks=7).longest_line == 6
+    assert figures(cluster__nodes=2, workload__command__tasks=7).longest_line == 0
 
 
 def test_decisions_that_pass_a_policy_by_are_counted(figures, tmp_path):

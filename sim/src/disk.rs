@@ -105,6 +105,8 @@ pub(crate) struct Disk<R> {
     pub(crate) is_rotten: bool,
     /// A fault replaced it while the node was down.
     pub(crate) is_replaced: bool,
+    /// The number of the node's starts that have found a replaced disk.
+    pub(crate) replacements: u32,
     /// That fault put back a copy by hand.
     pub(crate) is_old_copy: bool,
     /// The latest restore, of which each start is told.
@@ -183,6 +185,7 @@ impl<R> Default for Disk<R> {
             fails_next: false,
             is_rotten: false,
             is_replaced: false,
+            replacements: 0,
             is_old_copy: false,
             restore: None,
             copies: Vec::new(),
@@ -318,9 +321,17 @@ impl<R: Data> Disk<R> {
             Loss::Nothing => return self.outlive_process(measures_size),
             Loss::Everything => {
                 // Other faults keep their own ends.
-                let Self { operations, is_full, stalled_until, copies, .. } = std::mem::take(self);
-                *self =
-                    Self { operations, is_full, stalled_until, copies, is_replaced: true, ..Self::default() };
+                let Self { operations, is_full, stalled_until, copies, replacements, .. } =
+                    std::mem::take(self);
+                *self = Self {
+                    operations,
+                    is_full,
+                    stalled_until,
+                    copies,
+                    is_replaced: true,
+                    replacements,
+                    ..Self::default()
+                };
                 return;
             }
         };

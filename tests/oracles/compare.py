@@ -24,6 +24,7 @@ that of the plan itself.
 
 Other tests cover the rest:
 
+- `compare_data.py` follows the data of tasks. Here, ties go to the lowest number; `scenarios/tests` covers random ones.
 - `core/tasks/src/dag/tests` has the published schedules of HEFT, CPOP and PEFT.
 - `systems/tasks/tests/statistics` compares waiting times with the M/M/c queue.
 - `core/tasks/src/trust/tests` compares the trust policies with their formulas, as `jobs_formula` and
@@ -131,6 +132,7 @@ run = {{ duration = "300d", end_when = "all-done" }}
 cluster.nodes = {count + 1}
 network.latency = "1us"
 params.validation = "none"
+params.ties = "lowest"
 params.heartbeat = "1d"
 params.silence = "10d"
 params.patience = "300d"

@@ -5,7 +5,7 @@ use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
 use crate::settings::{Bytes, Node, Rate, Value};
-use crate::{NodeId, Protocol, UnusedKey};
+use crate::{Duration, NodeId, Protocol, UnusedKey};
 
 /// The machines of a scenario.
 #[derive(Debug)]
@@ -18,6 +18,8 @@ pub struct Hardware<'a> {
     pub is_time_shared: bool,
     /// The rates between the nodes. `None` if nothing limits a link or a node.
     pub bandwidths: Option<Bandwidths>,
+    /// The latencies between the nodes.
+    pub latencies: Latencies,
     /// Whether a node may receive faster from some nodes than from others.
     pub have_senders_unequal_rates: bool,
     /// The size of each disk.
@@ -71,28 +73,31 @@ impl NodeHardware<'_> {
     }
 }
 
-/// The rate of a transfer that has its path to itself.
+/// A property of the path from each node to each other.
 #[derive(Clone)]
-pub struct Bandwidths(Arc<dyn Fn(NodeId, NodeId) -> Option<Rate> + Send + Sync + RefUnwindSafe>);
+pub struct Paths<T>(Arc<dyn Fn(NodeId, NodeId) -> T + Send + Sync + RefUnwindSafe>);
 
-impl Bandwidths {
-    /// Wraps a function that gives the rate. It takes the sender and the receiver.
-    pub fn new(
-        between: impl Fn(NodeId, NodeId) -> Option<Rate> + Send + Sync + RefUnwindSafe + 'static,
-    ) -> Self {
+/// The rate of a transfer that has its path to itself. `None` without a limit.
+pub type Bandwidths = Paths<Option<Rate>>;
+/// The mean time of a short message, one way.
+pub type Latencies = Paths<Duration>;
+
+impl<T> Paths<T> {
+    /// Wraps a function that takes the sender and the receiver.
+    pub fn new(between: impl Fn(NodeId, NodeId) -> T + Send + Sync + RefUnwindSafe + 'static) -> Self {
         Self(Arc::new(between))
     }
 
-    /// The rate from one node to another. `None` without a limit.
+    /// The value from one node to another.
     #[must_use]
-    pub fn between(&self, from: NodeId, to: NodeId) -> Option<Rate> {
+    pub fn between(&self, from: NodeId, to: NodeId) -> T {
         self.0(from, to)
     }
 }
 
-impl fmt::Debug for Bandwidths {
+impl<T> fmt::Debug for Paths<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Bandwidths").finish_non_exhaustive()
+        f.debug_struct("Paths").finish_non_exhaustive()
     }
 }
 

@@ -124,8 +124,8 @@ pub mod __private {
     pub use crate::declarations::{Base, IsQuorum, LogLine, VoteIn, all_checks};
     pub use crate::footprint::{AdjustFootprint, Footprint};
     pub use crate::hardware::{
-        Bandwidths, FitToHardware, Fitting, Hardware, JobDemands, ModelRemarks, NodeClass, NodeHardware,
-        Reconfigure,
+        Bandwidths, FitToHardware, Fitting, Hardware, JobDemands, Latencies, ModelRemarks, NodeClass,
+        NodeHardware, Paths, Reconfigure,
     };
     pub use crate::leadership::census::{Belief, Census, Claimant};
     pub use crate::leadership::conditions::{

@@ -225,6 +225,14 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
         None
     }
 
+    /// The record that tells a simulated node how often its disk was replaced. It comes like a [`start_record`](Self::start_record).
+    /// A node needs it if it only pretends to store the data of [streams](Wire::stream).
+    #[doc(hidden)]
+    fn record_of_replaced_disks(count: u32) -> Option<Self::Record> {
+        let _ = count;
+        None
+    }
+
     /// Whether the node includes an operating system, which outlives the crash of its process. Only unmodified servers do.
     fn has_operating_system(&self) -> bool {
         false

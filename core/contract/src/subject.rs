@@ -316,6 +316,17 @@ pub trait Subject: Protocol {
         None
     }
 
+    /// Adapts a new command that names nodes to those that have joined the cluster, and have not left it.
+    #[doc(hidden)]
+    fn fit_to_members(
+        load: &Self::Load,
+        command: &mut Self::Command,
+        is_member: &dyn Fn(NodeId) -> bool,
+        dice: &mut Dice<'_>,
+    ) {
+        let _ = (load, command, is_member, dice);
+    }
+
     /// Whether a client may send this command again while it does not know what has become of an earlier attempt. If not, it
     /// tries again only after a reply whose [`operation`](Self::operation) has failed for certain. By default, it may.
     fn may_repeat(command: &Self::Command) -> bool {

@@ -217,6 +217,15 @@ impl Subject for Cluster {
         load.command(turn, dice)
     }
 
+    fn fit_to_members(
+        load: &Load,
+        command: &mut Command,
+        is_member: &dyn Fn(NodeId) -> bool,
+        dice: &mut Dice<'_>,
+    ) {
+        load.fit_to_members(command, is_member, dice);
+    }
+
     fn may_repeat(command: &Command) -> bool {
         !matches!(command, Command::Submit { .. } | Command::SubmitProfiled { .. })
     }

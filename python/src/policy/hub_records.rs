@@ -111,7 +111,9 @@ record! {
         /// The time that the task in question takes there, in seconds. Set only for `choose`.
         run_time / run_time_ns,
         /// The time to send it the data that it lacks for the task in question, in seconds. Set only for `choose`.
-        transfer_time / transfer_time_ns;
+        transfer_time / transfer_time_ns,
+        /// In a simulation, the mean latency from the origin of that task to it, one way, in seconds. Set only for `choose`.
+        latency / latency_ns;
 }
 
 record! {

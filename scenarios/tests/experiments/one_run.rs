@@ -5,7 +5,7 @@ use crate::probes::findings;
 const FARM: &str = r#"protocol = "tasks"
 cluster.nodes = 4
 run.duration = "40min"
-params = { heartbeat = "500ms", silence = "1500ms", patience = "30d", worker = [{ tags = ["program:p"] }] }
+params = { ties = "lowest", heartbeat = "500ms", silence = "1500ms", patience = "30d", worker = [{ tags = ["program:p"] }] }
 workload = { kind = "constant", every = "1s", start = "4s", count = 1, to = "0", command = { program = "p", work = "1000s" } }
 check = [{ always = "one-run-at-a-time" }]"#;
 

@@ -21,7 +21,8 @@ const EXCUSES: [&str; 8] = [
 fn busy(protocol: &str) -> &'static str {
     match protocol {
         "scheduler" => {
-            "policy.trust = 'none'\nworkload.command.work = '100ms'\nclass = [{ name = 'paid', busy_watts = 9, price = 900 }]"
+            "policy.trust = 'none'\nparams.binding = 'push'\nworkload.command = { work = '500ms', deadline = '1ms' }\n\
+             class = [{ name = 'paid', busy_watts = 9, price = 900 }]"
         }
         "documents" => {
             "workload.command.documents = 2\nparams.push = 0\nnetwork.link = [{ from = 'all', to = '0', loss = 1.0 }]"

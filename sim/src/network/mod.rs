@@ -426,7 +426,8 @@ impl Network {
         to: NodeId,
         at: u64,
     ) -> Option<u64> {
-        let latency = self.latency(roll, draw, from, to);
+        let hold = self.link(self.identity(from), self.identity(to)).hold(roll, roll.next(roll.next(draw)));
+        let latency = self.latency(roll, draw, from, to).saturating_add(hold);
         if !self.carries_messages(from, to) {
             None
         } else if self.gets_through(roll.next(draw), from, to, at) {
@@ -444,6 +445,17 @@ impl Network {
         let (from, to) = (self.identity(from), self.identity(to));
         let of_link = self.link(from, to).latency.draw(draw);
         of_link.saturating_add(self.delay_beside_link(roll, draw, from, to)).saturating_add(slowness)
+    }
+
+    /// The mean time that a short message takes from one node to another, without faults.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn mean_latency(&self, from: NodeId, to: NodeId) -> Duration {
+        if from == to {
+            return Duration::ZERO;
+        }
+        let overhead = self.overhead.as_ref().map_or(Duration::ZERO, |overhead| overhead.mean());
+        self.link(from, to).latency.mean() + self.map_latency(from, to) + overhead
     }
 
     /// See `View::chance_of_drop`.

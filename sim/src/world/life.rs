@@ -49,6 +49,11 @@ impl<P: Protocol> World<P> {
         if let Some(restore) = disk.and_then(|disk| disk.restore) {
             log.extend(P::start_record(Occasion { restore: Some(restore), is_alone: false }));
         }
+        let replacements = disk.map_or(0, |disk| disk.replacements + u32::from(disk.is_replaced));
+        if replacements > 0 {
+            log.extend(P::record_of_replaced_disks(replacements));
+            self.disk(node).replacements = replacements;
+        }
         self.digest.fold(self.now, u64::from(node.0) << 32 | u64::from(life.0));
         watch.up(self, node, life);
         if self.lost_data(node) {
@@ -62,6 +67,13 @@ impl<P: Protocol> World<P> {
         }
         if let Some(members) = members {
             self.other(self.now, node, Other::Members(members));
+        }
+    }
+
+    /// A node gets its disk when it first writes. But one that pretends to store the data of streams can lose a disk before that.
+    fn prepare_loss(&mut self, node: NodeId, loss: Loss) {
+        if loss == Loss::Everything && P::record_of_replaced_disks(1).is_some() {
+            self.disk(node);
         }
     }
 
@@ -83,6 +95,7 @@ impl<P: Protocol> World<P> {
                 Loss::Nothing => false,
             };
             if loses_data {
+                self.prepare_loss(node, loss);
                 self.crash_disk(node, loss);
             }
             return self.crash_operating_system(node, loss, watch);
@@ -95,6 +108,7 @@ impl<P: Protocol> World<P> {
         let slot = self.slot(node);
         (slot.state, slot.timers, slot.is_up) = (state, Timers::default(), false);
         self.digest.fold(self.now, !u64::from(node.0));
+        self.prepare_loss(node, loss);
         if self.rare_of(node).is_some() {
             let rare = self.rare(node);
             rare.gated = VecDeque::new();
@@ -244,11 +258,11 @@ impl<P: Protocol> World<P> {
                 let (from, to) = (set(from), set(to));
                 self.network.disturb(*number, from, to, *how);
                 self.network.plan_end(*number, &self.faults);
-                self.review_streams();
+                self.review_streams(watch);
             }
             Action::Calm { number } => {
                 self.network.heal(*number);
-                self.review_streams();
+                self.review_streams(watch);
             }
             Action::DiskStall { node, lasts } => {
                 let end = self.now.saturating_add(lasts.as_nanos());
@@ -370,7 +384,7 @@ impl<P: Protocol, W: Watch<P>> Heal for Healing<'_, P, W> {
     }
     fn heal_links(&mut self) {
         self.world.network.heal_all();
-        self.world.review_streams();
+        self.world.review_streams(self.watch);
         self.world.review_modes();
     }
     fn heal_syncs(&mut self) {

@@ -414,6 +414,7 @@ impl<P: Protocol> World<P> {
     pub fn reset_meter(&mut self) {
         if let Some(meter) = self.network.meter_mut() {
             *meter = Meter::new(self.setup.nodes, meter.kinds);
+            self.reset_counts_of_streams();
         }
     }
 

@@ -5,7 +5,7 @@ use seedbed_contract::{Blob, Life, NodeId, Protocol};
 use super::liars::Tampering;
 use super::streams::{FIRST_TICKET, Streams};
 use super::{Other, World};
-use crate::network::{Access, Fair, Network, Passage, Sharing, Ticket, Transfer, Transfers};
+use crate::network::{Access, Fair, Network, Passage, Ticket, Transfer, Transfers};
 use crate::watch::{Drop, Watch};
 
 /// A message that has left its node's step.
@@ -24,8 +24,8 @@ pub(super) struct Parcel<Message> {
 pub(super) struct Outgoing<Message> {
     transfers: Transfers,
     pub(super) streams: Streams<Message>,
-    /// With [`Sharing::InOrder`], the flows of streams. They are apart from messages, so that no heartbeat waits for a gigabyte.
-    flows_apart: Option<Fair>,
+    /// The flows of streams, from the first one on. They are apart from messages, so that no heartbeat waits for a gigabyte.
+    stream_flows: Option<Fair>,
     /// The waiting messages, by their tickets.
     parcels: Vec<Option<Parcel<Message>>>,
     unused_tickets: Vec<Ticket>,
@@ -41,22 +41,22 @@ impl<Message> Outgoing<Message> {
 
     pub(super) fn new(network: &Network, nodes: u32) -> Self {
         let sharing = network.access().unwrap_or(Access::UNLIMITED).sharing;
-        let all = || (0..nodes).map(|node| network.access_of(NodeId(node)));
         Self {
-            transfers: Transfers::new(sharing, &mut all()),
+            transfers: Transfers::new(sharing, &mut access_of_all(network, nodes)),
             streams: Streams::default(),
-            flows_apart: (sharing == Sharing::InOrder).then(|| Fair::new(&mut all())),
+            stream_flows: None,
             parcels: Vec::new(),
             unused_tickets: Vec::new(),
             alarm: None,
         }
     }
 
+    pub(super) fn prepare_for_streams(&mut self, network: &Network, nodes: u32) {
+        self.stream_flows.get_or_insert_with(|| Fair::new(&mut access_of_all(network, nodes)));
+    }
+
     pub(super) fn stream_flows(&mut self) -> &mut Fair {
-        match &mut self.transfers {
-            Transfers::Fair(fair) => fair,
-            Transfers::InOrder(_) => self.flows_apart.as_mut().expect("they exist with this sharing"),
-        }
+        self.stream_flows.as_mut().expect("a stream has been opened")
     }
 
     pub(super) const fn len(&self) -> usize {
@@ -71,7 +71,11 @@ impl<Message> Outgoing<Message> {
             self.parcels.len() - 1
         });
         self.parcels[ticket] = Some(parcel);
-        self.transfers.begin(at, Transfer { ticket, from, to, lane, bytes: size });
+        let transfer = Transfer { ticket, from, to, lane, bytes: size };
+        self.transfers.begin(at, transfer);
+        if let Some(flows) = &mut self.stream_flows {
+            flows.yield_to(at, transfer);
+        }
     }
 
     fn take(&mut self, ticket: Ticket) -> Option<Parcel<Message>> {
@@ -80,12 +84,16 @@ impl<Message> Outgoing<Message> {
     }
 
     fn next(&self) -> Option<u64> {
-        self.transfers.next().into_iter().chain(self.flows_apart.as_ref().and_then(Fair::next)).min()
+        self.transfers.next().into_iter().chain(self.stream_flows.as_ref().and_then(Fair::next)).min()
     }
 
     fn pop_done(&mut self, now: u64) -> Option<Ticket> {
-        self.transfers.pop_done(now).or_else(|| self.flows_apart.as_mut()?.pop_done(now))
+        self.transfers.pop_done(now).or_else(|| self.stream_flows.as_mut()?.pop_done(now))
     }
+}
+
+fn access_of_all(network: &Network, nodes: u32) -> impl Iterator<Item = Access> {
+    (0..nodes).map(|node| network.access_of(NodeId(node)))
 }
 
 impl<P: Protocol> World<P> {

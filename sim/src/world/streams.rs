@@ -1,7 +1,7 @@
 //! Carries [`Stream`]s. Each one costs a few events, whatever its size.
 //!
 //! A stream is a flow of its own at the uplink of its sender and the downlink of its receiver. The streams of a link divide its
-//! bandwidth equally. Whenever that share or the loss changes, a stream stops and starts again with the bits that are left.
+//! bandwidth equally, after the messages. Whenever that share or the loss changes, a stream stops and starts again with the bits that are left.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -143,6 +143,7 @@ impl<P: Protocol> World<P> {
         self.network.count((from, to), (life, ordinal), &WithKind(true_kind, &parcel.message));
         let outgoing =
             self.outgoing.get_or_insert_with(|| Box::new(Outgoing::new(&self.network, self.setup.nodes)));
+        outgoing.prepare_for_streams(&self.network, self.setup.nodes);
         let streams = &mut outgoing.streams;
         let ticket = streams.next_ticket;
         streams.next_ticket += 1;
@@ -309,22 +310,36 @@ impl<P: Protocol> World<P> {
     /// What the network has counted, and what the streams that are under way have sent so far.
     pub(crate) fn meter_with_streams(&self) -> Option<Meter> {
         let mut meter = self.network.meter()?.clone();
+        for (ticket, bits) in self.bits_sent_by_streams() {
+            self.outgoing.as_ref()?.streams.all[&ticket].count(bits, &mut meter);
+        }
+        Some(meter)
+    }
+
+    /// The streams that are under way will count only what they send from now on.
+    pub(super) fn reset_counts_of_streams(&mut self) {
+        for (ticket, bits) in self.bits_sent_by_streams() {
+            self.carried(ticket).bits_sent -= bits;
+        }
+    }
+
+    fn bits_sent_by_streams(&self) -> Vec<(Ticket, f64)> {
         let Some(outgoing) = self.outgoing.as_ref().filter(|outgoing| !outgoing.streams.all.is_empty())
         else {
-            return Some(meter);
+            return Vec::new();
         };
         // Only its end tells how far a flow has come.
         let mut ended = outgoing.clone();
-        for carried in outgoing.streams.all.values() {
+        let bits_sent = |(ticket, carried): (&Ticket, &Carried<P::Message>)| {
             let bits_since = match carried.stage {
                 Stage::Flowing { flow, delivery, .. } => {
                     carried.bits_left / delivery - ended.stream_flows().end_stream(self.now, flow)
                 }
                 Stage::Waiting | Stage::Arriving => 0.0,
             };
-            carried.count(carried.bits_sent + bits_since, &mut meter);
-        }
-        Some(meter)
+            (*ticket, carried.bits_sent + bits_since)
+        };
+        outgoing.streams.all.iter().map(bits_sent).collect()
     }
 
     fn abort_stream(&mut self, ticket: Ticket, why: Drop, watch: &mut impl Watch<P>) {
@@ -349,16 +364,27 @@ impl<P: Protocol> World<P> {
     /// Ends the streams that their receiver no longer needs.
     #[cold]
     pub(super) fn withdraw_streams(&mut self, node: NodeId, watch: &mut impl Watch<P>) {
-        let Some((outgoing, receiver)) = self.outgoing.as_ref().zip(self.state(node)) else { return };
+        let Some(outgoing) = &self.outgoing else { return };
         let mut unwanted: Vec<Ticket> = outgoing.streams.to(node, NodeId(0)..=NodeId(u32::MAX)).collect();
-        unwanted.retain(|ticket| !receiver.wants_stream(&outgoing.streams.all[ticket].parcel.message));
+        unwanted.retain(|ticket| self.is_unwanted(*ticket));
         unwanted.into_iter().for_each(|ticket| self.abort_stream(ticket, Drop::Down, watch));
     }
 
+    fn is_unwanted(&self, ticket: Ticket) -> bool {
+        let Carried { parcel, address, .. } =
+            &self.outgoing.as_ref().expect("a stream has been opened").streams.all[&ticket];
+        self.state(address.to).is_some_and(|receiver| !receiver.wants_stream(&parcel.message))
+    }
+
     /// Adjusts the streams after a fault of links has begun or ended.
-    pub(super) fn review_streams(&mut self) {
+    pub(super) fn review_streams(&mut self, watch: &mut impl Watch<P>) {
         let Some(outgoing) = &self.outgoing else { return };
         for (address, ticket) in outgoing.streams.tickets.clone() {
+            // The receiver may have got the data from another node during a partition.
+            if self.is_unwanted(ticket) {
+                self.abort_stream(ticket, Drop::Down, watch);
+                continue;
+            }
             let present = match self.carried(ticket).stage {
                 Stage::Waiting => 0.0,
                 Stage::Flowing { delivery, .. } => delivery,

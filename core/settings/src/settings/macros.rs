@@ -106,6 +106,8 @@ macro_rules! settings {
             )*
         }
         $(verify = $verify:path;)?
+        // Keys that a released struct cannot take as fields. Their type `join`s them into its fields, and `split`s them off.
+        $(later_keys = $later:ty;)?
     ) => {
         $(#[$attr $($attr_rest)*])*
         #[derive(Clone, Debug, PartialEq)]
@@ -124,13 +126,16 @@ macro_rules! settings {
                     );
                     $( fields.alias($crate::settings::support::plain(stringify!($field)), $old); )*
                 )*
+                $( $crate::__describe!(fields, later: $later, [], [flat], []); )?
                 fields
             }
             fn take(keys: &mut $crate::settings::Keys<'_>) -> ::core::option::Option<Self> {
                 $( $( keys.alias($crate::settings::support::plain(stringify!($field)), $old); )* )*
                 $( let $field: ::core::option::Option<$type> =
                     $crate::__take!(keys, $field: $type, [$($default)?], [$($how $($range)?)?]); )*
+                $( let later = <$later as $crate::settings::Settings>::take(keys); )?
                 let value = Self { $( $field: $field?, )* };
+                $( let value = <$later>::join(later?, value); )?
                 $( if let ::core::result::Result::Err((key, message)) = $verify(&value) {
                     keys.inconsistent(key, &message);
                     return ::core::option::Option::None;
@@ -138,7 +143,13 @@ macro_rules! settings {
                 ::core::option::Option::Some(value)
             }
             fn put(&self, table: &mut $crate::settings::Table) {
-                $( $crate::__put!(table, $field, &self.$field, [$($how $($range)?)?]); )*
+                let _whole = self;
+                $(
+                    let (later, rest) = <$later>::split(self);
+                    $crate::settings::Settings::put(&later, table);
+                    let _whole = &rest;
+                )?
+                $( $crate::__put!(table, $field, &_whole.$field, [$($how $($range)?)?]); )*
             }
             #[inline]
             fn read_files_of_keys(

@@ -51,6 +51,11 @@ struct Batch {
 }
 
 impl Clients {
+    /// Forgets the client that waits for the submission that begins with this task. Returns whether there was one.
+    pub(super) fn stop_waiting(&mut self, first: TaskId) -> bool {
+        self.batches.remove(&first).is_some()
+    }
+
     fn has_room(&self) -> bool {
         self.waiting.len() + self.batches.len() + self.submitting.len() < WAITING_MAX
     }
@@ -160,6 +165,7 @@ impl HubNode {
         let asked = self.clients.asking.remove(&id);
         match (&reply, asked) {
             (Reply::Submitted { first, count }, _) if waits_for_all && *count > 0 => {
+                self.await_outputs(id, *first, *count, cx);
                 self.wait_for_all(id, *first, *count, cx);
             }
             (Reply::Task(status), Some(task)) if !status.stage.is_final() => self.wait(id, task, cx),

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Blob, CommandId, Context, Duration, Input, InputOf, NodeId, Time};
 use seedbed_core_log::__private::{answered, compare_only, has_unapplied_entries};
-use seedbed_core_log::{self as replication, Embedded, Origin, Stepped};
+use seedbed_core_log::{self as replication, Embedded, Stepped};
 use serde::{Serialize, Serializer};
 
 use super::clients::Clients;
@@ -22,8 +22,8 @@ use super::messages::{AssignedCopy, Job, JobOutcome, Message, Notice, Record, Re
 use super::modules::Modules;
 use super::parameters::Config;
 use super::restarts::Restarts;
+use super::shipping::origin::Origin;
 use super::shipping::{Orders, assignment};
-use super::signal::Arrived;
 use super::upgrade::JOBS_ALWAYS_SAVED;
 use super::worker::Worker;
 use super::{Cluster, Cx, store};
@@ -75,9 +75,11 @@ pub struct HubNode {
     /// The first copy that this node has not sent. An earlier one that the hub starts was sent ahead.
     #[serde(skip)]
     next_unsent: CopyId,
-    /// The outputs of the tasks that this node has offloaded.
     #[serde(skip)]
-    pub(super) outputs: Arrived,
+    pub(super) origin: Origin,
+    /// For its worker: how often a simulated disk of this node was replaced.
+    #[serde(skip)]
+    pub(super) replaced_disks: u32,
     /// Whether the log of an earlier version is being converted.
     is_converting: bool,
     /// Why the node does nothing in this life.
@@ -116,6 +118,7 @@ struct Outbox {
     revoke: OrderedMap<NodeId, Vec<CopyId>>,
     taken: OrderedMap<NodeId, Vec<CopyId>>,
     orders: Orders,
+    has_lost_holder: bool,
 }
 
 /// The node of a worker.
@@ -157,7 +160,8 @@ impl HubNode {
             modules: Modules::default(),
             assignments_in_flight: InFlight::default(),
             next_unsent: CopyId(0),
-            outputs: Arrived::default(),
+            origin: Origin::default(),
+            replaced_disks: 0,
             is_converting: false,
             stopped: None,
             me,
@@ -635,8 +639,14 @@ impl HubNode {
     }
 
     /// Carries out an output of the hub. Only the leading hub sends anything to workers.
-    fn carry_out(&mut self, origin: Origin, output: Output, outbox: &mut Outbox, cx: &mut Cx<'_>) {
-        let (leads, is_news) = (origin == Origin::Own, origin != Origin::Restored);
+    fn carry_out(
+        &mut self,
+        origin: replication::Origin,
+        output: Output,
+        outbox: &mut Outbox,
+        cx: &mut Cx<'_>,
+    ) {
+        let (leads, is_news) = (origin == replication::Origin::Own, origin != replication::Origin::Restored);
         let notify = |notice, cx: &mut Cx<'_>| {
             if is_news {
                 cx.notify(notice);
@@ -661,6 +671,7 @@ impl HubNode {
             }
             Output::Lost { worker } => {
                 notify(Notice::Lost { worker }, cx);
+                outbox.has_lost_holder |= leads && self.hub().rules().tracks_data();
                 self.watch.end(worker);
                 self.may_await_revoked = true;
             }
@@ -740,6 +751,9 @@ impl HubNode {
                 assignments = rest;
             }
         }
-        outbox.orders.send(cx);
+        outbox.orders.send(self.log.machine(), cx);
+        if outbox.has_lost_holder {
+            self.ask_for_progress(cx);
+        }
     }
 }

@@ -159,6 +159,7 @@ impl HubNode {
             None => {
                 let mut worker = Worker::new(&self.config, self.me);
                 worker.nodes.clone_from(&self.nodes);
+                worker.replaced_disks = self.replaced_disks;
                 self.worker = Some(Box::new(worker));
                 self.step_worker(Input::Start { log: Vec::new() }, cx);
             }

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::messages::{Query, Refusal, Reply};
 use super::questions;
 use super::shutdown::AFTER_SHUTDOWN;
+use crate::hub::data::reports::{DISK_TAG, DataReport};
 use crate::hub::{self, BUDGET, Capacity, CopyId, Event, Hub, HubLoader, Output, Rules, SlicedEvent};
 use crate::trust::Identity;
 
@@ -242,6 +243,17 @@ impl Machine for ReplicatedHub {
                     machine.decide_all(moment, &Event::shutdown(*worker, life), outputs, progress);
                     // That would tell the new life that it is not registered.
                     outputs.retain(|output| *output != Output::Unwelcome { worker: *worker });
+                }
+                let disk = capacity.tags.extract_if(.., |tag| tag.starts_with(DISK_TAG)).last();
+                if let Some(count) = disk.and_then(|tag| tag[DISK_TAG.len()..].parse().ok())
+                    && machine.hub.rules().tracks_data()
+                {
+                    machine.decide_all(
+                        moment,
+                        &DataReport::ReplacedDisks(count).into_event(*worker),
+                        outputs,
+                        progress,
+                    );
                 }
                 progress.event.is_return = machine.hub.lost_life(*worker) == Some(*begun);
                 // In one step, because the node welcomes the worker with its number.

@@ -134,20 +134,10 @@ impl Wire for Message {
     }
 
     fn true_kinds() -> &'static [&'static str] {
-        const ALL: [&str; 10] = {
-            let [ship, data, returned, progress, resupply, forward, reply, ask, shutdown] = Signal::KINDS;
-            [
-                replication::__private::SIGNAL,
-                ship,
-                data,
-                returned,
-                progress,
-                resupply,
-                forward,
-                reply,
-                ask,
-                shutdown,
-            ]
+        const ALL: [&str; 1 + Signal::KINDS.len()] = {
+            let mut all = [replication::__private::SIGNAL; _];
+            all.split_at_mut(1).1.copy_from_slice(&Signal::KINDS);
+            all
         };
         &ALL
     }

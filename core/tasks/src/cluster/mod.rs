@@ -131,7 +131,10 @@ impl Protocol for Cluster {
         }
     }
 
-    fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
+    fn step(&mut self, mut input: InputOf<Self>, cx: &mut Context<'_, Self>) {
+        if let Input::Start { log } = &mut input {
+            self.take_replaced_disks(log);
+        }
         if let Input::Message { from, message, blob } = &input
             && let Some(signal) = Signal::of(message)
         {
@@ -140,7 +143,10 @@ impl Protocol for Cluster {
         if let Input::Command { id, command } = &input
             && shutdown::is_drain(command)
         {
-            return self.drain(*id, cx);
+            return self.drain(Some(*id), cx);
+        }
+        if matches!(input, Input::Timer { timer: shutdown::LEAVE }) {
+            return self.drain(None, cx);
         }
         match self {
             Self::Hub(hub_node) => hub_node.step_with_worker(input, cx),
@@ -170,6 +176,14 @@ impl Protocol for Cluster {
 
     fn wants_stream(&self, message: &Message) -> bool {
         self.lacks(message)
+    }
+
+    fn record_of_replaced_disks(count: u32) -> Option<Record> {
+        Some(shipping::record_of_replaced_disks(count))
+    }
+
+    fn leave_timer() -> Option<Timer> {
+        Some(shutdown::LEAVE)
     }
 
     fn is_lazy(record: &Self::Record) -> bool {

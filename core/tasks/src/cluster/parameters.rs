@@ -13,7 +13,7 @@ use crate::experiment::offers::Offers;
 use crate::experiment::probe::Watts;
 use crate::experiment::saboteurs::Saboteurs;
 use crate::experiment::workload::recorded::RecordedJobs;
-use crate::hub::state::data::is_network_tag;
+use crate::hub::data::sources::{OWN_RATE, is_network_tag};
 use crate::hub::{self, CORES_MAX, Rules, WORKER_TAGS_MAX};
 use crate::trust::{self, Comparator, Saboteur};
 
@@ -204,6 +204,7 @@ impl Config {
             rules.topology.workers =
                 nodes.saturating_sub(if parameters.hubs_compute { 0 } else { replicas }) as usize;
         }
+        note_links(&mut rules, &parameters.worker);
         let log = log_config(parameters, nodes, &rules)?;
         Ok(Self {
             rules: Arc::new(rules),
@@ -250,7 +251,18 @@ impl Config {
             return Err(format!("here, a worker may have at most {} tags", WORKER_TAGS_MAX - 2));
         }
         self.offers = Arc::clone(offers);
-        Arc::make_mut(&mut self.rules).topology.paths.clone_from(&offers.paths);
+        let rules = Arc::make_mut(&mut self.rules);
+        rules.topology.paths.clone_from(&offers.paths);
+        rules.topology.latencies.clone_from(&offers.latencies);
+        if !offers.by_node.is_empty() {
+            // Hubs that do not compute have an offer, too. It says nothing about the workers.
+            let first = if self.parameters.hubs_compute || self.parameters.any_hub {
+                0
+            } else {
+                self.parameters.replicas
+            };
+            note_links(rules, &offers.by_node[first as usize..]);
+        }
         self.log = Arc::new(log_config(&self.parameters, self.nodes, &self.rules)?);
         Ok(())
     }
@@ -351,6 +363,13 @@ impl Config {
     pub(crate) fn kind_of(&self, node: NodeId) -> usize {
         node.0.saturating_sub(self.parameters.replicas) as usize % self.parameters.worker.len()
     }
+}
+
+/// Tells the hubs how the data of tasks reach these workers.
+fn note_links(rules: &mut Rules, workers: &[WorkerSpec]) {
+    let tags = || workers.iter().flat_map(|worker| &worker.tags);
+    rules.topology.moves_data = tags().any(|tag| is_network_tag(tag));
+    rules.topology.names_files = !tags().any(|tag| tag == OWN_RATE);
 }
 
 /// The configuration of the log for hubs with these rules.

@@ -11,13 +11,16 @@ use seedbed_contract::{CommandId, NodeId};
 use seedbed_core_log as replication;
 
 use super::hub_node::{HubNode, node};
-use super::messages::{Command, Message, Query, Reply};
+use super::messages::{Command, Message, Query, Reply, Timer};
 use super::{Cluster, Cx};
-use crate::hub::Event;
+use crate::hub::{CopyId, Event};
 use crate::trust::Identity;
 
 /// The tag of a worker whose last life has stopped in order. The hub removes it.
 pub const AFTER_SHUTDOWN: &str = "seedbed:after-shutdown";
+
+/// The timer with which a simulated node leaves in order. [`Timer`] is frozen, so this one has the number of no copy.
+pub(super) const LEAVE: Timer = Timer::Fetched(CopyId(u64::MAX - 2));
 
 /// Makes a node end its runs, and take no more in this life. [`Command`] is frozen, so this is one that all releases refuse.
 #[must_use]
@@ -30,13 +33,14 @@ pub(super) const fn is_drain(command: &Command) -> bool {
 }
 
 impl Cluster {
-    pub(super) fn drain(&mut self, id: CommandId, cx: &mut Cx<'_>) {
+    /// `client` is the command that waits for the end.
+    pub(super) fn drain(&mut self, client: Option<CommandId>, cx: &mut Cx<'_>) {
         if let Self::Hub(hub_node) = self {
             hub_node.is_draining = true;
         }
         match self.worker_mut() {
-            Some(worker) => worker.drain(id, cx),
-            None => cx.reply_now(id, Reply::Cancelled),
+            Some(worker) => worker.drain(client, cx),
+            None => client.into_iter().for_each(|id| cx.reply_now(id, Reply::Cancelled)),
         }
     }
 }

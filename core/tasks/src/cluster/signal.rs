@@ -2,13 +2,15 @@
 //!
 //! ```text
 //! hub: Ship --> a node with data: Data --> worker            worker: Progress --> hub: Resupply
-//! worker: Data (an output) --> origin: Returned              origin: Forward --> hub: ForwardReply
+//! worker: Data (an output) --> origin: Returned              origin: Forward --> hub: Awaited, ForwardReply
+//! hub: Holders --> worker: Ship, Ping --> a holder: Pong     worker: Report --> hub
 //! ```
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use seedbed_contract::__private::Stream;
-use seedbed_contract::ordered::OrderedSet;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::Rate;
 use seedbed_contract::{BlobId, CommandId, NodeId};
 use serde::{Deserialize, Serialize};
@@ -16,8 +18,9 @@ use serde::{Deserialize, Serialize};
 use super::messages::{AssignedCopy, Command, JobOutcome, Message, Reply};
 use super::parameters::USUAL_RATE;
 use crate::call::Call;
-use crate::hub::state::data::{DataId, Piece, Shortage};
-use crate::hub::{CopyId, TaskId};
+use crate::hub::data::reports::DataReport;
+use crate::hub::data::sources::{DataId, Piece, Shortage};
+use crate::hub::{CopyId, Key, TaskId};
 use crate::trust::Identity;
 
 /// The module of a call that wraps another one, together with its [`Terms`].
@@ -45,6 +48,18 @@ pub(crate) enum Signal {
     AskReceipt { task: TaskId, copy: CopyId },
     /// To the hub: this life of a worker has ended its runs, and stops.
     Shutdown { worker: Identity, begun: u64 },
+    /// To the hub: this life of a worker has got some data.
+    Report { worker: Identity, begun: u64, reports: Vec<DataReport> },
+    /// To a worker: a node is lost, and may have been the source of its data.
+    AskProgress,
+    /// To a worker: these nodes have these data. It chooses one that it can reach. The holders are in these lives.
+    Holders { choices: Vec<(Cargo, Vec<NodeId>)>, lives: OrderedMap<NodeId, Option<u64>> },
+    /// To a holder: a worker wants to know whether it can be reached.
+    Ping,
+    /// The holder's answer.
+    Pong,
+    /// To an origin: its client has all that it waits for once the outputs of these tasks have returned.
+    Awaited { id: CommandId, first: TaskId, count: u32, tasks: Vec<TaskId> },
 }
 
 /// Data with their receiver.
@@ -76,7 +91,7 @@ pub(crate) struct Progress {
 
 impl Signal {
     /// In the order of the variants.
-    pub(super) const KINDS: [&'static str; 9] = [
+    pub(super) const KINDS: [&'static str; 15] = [
         "Ship",
         "Data",
         "Returned",
@@ -86,6 +101,12 @@ impl Signal {
         "ForwardReply",
         "AskReceipt",
         "Shutdown",
+        "Report",
+        "AskProgress",
+        "Holders",
+        "Ping",
+        "Pong",
+        "Awaited",
     ];
 
     /// A signal is the result of a worker that does not exist.
@@ -129,6 +150,8 @@ impl Signal {
     fn stream_in(encoded: &[u8]) -> Option<Stream> {
         let bytes = encoded.len() as u64;
         let itself = |key| Some(Stream { key, bytes, rate: USUAL_RATE, is_reserved: false });
+        // Such a signal is not lost, and does not wait behind data.
+        let urgent = |key| Some(Stream { key, bytes, rate: USUAL_RATE, is_reserved: true });
         match Self::decode(encoded)? {
             Self::Data(Cargo { piece, rate, is_reserved }) => {
                 let key = match piece.id {
@@ -136,14 +159,27 @@ impl Signal {
                     DataId::Edge { to, from } => [1, to.0, from.0],
                     DataId::Check(copy) => [2, copy.0, 0],
                     DataId::Output { copy, .. } => [3, copy.0, 0],
+                    DataId::File { job, file } => [8, job.0, file.into()],
                 };
                 Some(Stream { key, bytes: piece.bytes, rate, is_reserved })
             }
-            Self::Returned { copy, .. } => itself([4, copy.0, 0]),
+            Self::Returned { copy, .. } => urgent([4, copy.0, 0]),
             Self::Forward { id, .. } => itself([5, id.0, 0]),
             Self::ForwardReply { id, .. } => itself([6, id.0, 0]),
-            Self::AskReceipt { copy, .. } => itself([7, copy.0, 0]),
-            Self::Ship(_) | Self::Progress(_) | Self::Resupply { .. } | Self::Shutdown { .. } => None,
+            Self::AskReceipt { copy, .. } => urgent([7, copy.0, 0]),
+            Self::Ping => urgent([9, 0, 0]),
+            Self::Pong => urgent([10, 0, 0]),
+            Self::Awaited { id, .. } => urgent([11, id.0, 0]),
+            Self::Report { reports, .. } => {
+                let [kind, number, further] = reports.last().map_or([0; 3], |report| report.numbers());
+                urgent([12 + kind, number, further])
+            }
+            Self::Ship(_)
+            | Self::Progress(_)
+            | Self::Resupply { .. }
+            | Self::Shutdown { .. }
+            | Self::AskProgress
+            | Self::Holders { .. } => None,
         }
     }
 }
@@ -160,6 +196,17 @@ pub(crate) struct Terms {
     pub(crate) must_ask: bool,
     /// Its output, if that returns.
     pub(crate) output: Option<Shipment>,
+    /// Release 0.2.4 lacks this field. It comes after the call, and only if it is not the default.
+    #[serde(skip)]
+    pub(crate) upload: UploadTerms,
+}
+
+/// What a worker does when the input of an offloaded copy has arrived.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct UploadTerms {
+    /// The copy joins the line behind all that have no higher key. Without a key, it joins the end.
+    pub(crate) key: Option<(Key, TaskId)>,
+    pub(crate) is_reported: bool,
 }
 
 impl Terms {
@@ -172,30 +219,50 @@ impl Terms {
         if *self == Self::default() {
             return Arc::clone(call);
         }
-        let argument = postcard::to_allocvec(&(self, call)).expect("a call has an encoding").into();
+        let encoded = match self.upload == UploadTerms::default() {
+            true => postcard::to_allocvec(&(self, call)),
+            false => postcard::to_allocvec(&(self, call, self.upload)),
+        };
+        let argument = encoded.expect("a call has an encoding").into();
         Arc::new(Call { module: Some(WRAPPER), argument, ..Call::default() })
     }
 
     /// The terms of a copy, and its true call; none if it has only the default terms.
     pub(crate) fn unwrap(assignment: &AssignedCopy) -> Option<(Self, Arc<Call>)> {
         let Call { module: Some(WRAPPER), argument, .. } = &*assignment.call else { return None };
-        postcard::from_bytes(argument).ok()
+        let ((terms, call), rest) = postcard::take_from_bytes(argument).ok()?;
+        Some((Self { upload: postcard::from_bytes(rest).unwrap_or_default(), ..terms }, call))
     }
 }
 
 /// The latest pieces that a node has received.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Arrived(OrderedSet<DataId>);
+pub(super) struct Arrived {
+    all: OrderedSet<DataId>,
+    in_order: VecDeque<DataId>,
+}
 
 impl Arrived {
-    pub(super) fn insert(&mut self, id: DataId) {
-        if self.0.len() >= ARRIVED_MAX {
-            self.0.pop_first();
+    /// Returns whether the piece is new.
+    pub(super) fn insert(&mut self, id: DataId) -> bool {
+        if !self.all.insert(id) {
+            return false;
         }
-        self.0.insert(id);
+        self.in_order.push_back(id);
+        if self.in_order.len() > ARRIVED_MAX
+            && let Some(oldest) = self.in_order.pop_front()
+        {
+            self.all.remove(&oldest);
+        }
+        true
     }
 
     pub(super) fn contains(&self, id: DataId) -> bool {
-        self.0.contains(&id)
+        self.all.contains(&id)
+    }
+
+    pub(super) fn has_output_of(&self, task: TaskId) -> bool {
+        let output = |copy| DataId::Output { task, copy: CopyId(copy) };
+        self.all.range(output(0)..=output(u64::MAX)).next().is_some()
     }
 }

@@ -27,6 +27,10 @@ pub(super) const JOBS_ALWAYS_SAVED: u16 = 9;
 pub(super) const ORDERLY_SHUTDOWN: u16 = 9;
 /// The version of the protocol from which a worker asks again for the receipt of an output.
 pub(super) const REPEATED_RECEIPTS: u16 = 9;
+/// The version of the protocol from which a worker asks for data whose earlier transfer it has stopped.
+pub(super) const ASKS_AGAIN: u16 = 9;
+/// The version of the protocol from which the data of a copy in a line wait until all its cores are about to be free.
+pub(super) const WIDE_COPIES_WAIT: u16 = 9;
 
 impl HubNode {
     /// Logs the rules that must not wait for a loss.

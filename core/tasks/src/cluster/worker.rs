@@ -1,6 +1,7 @@
 //! A worker: runs the copies that the hub assigns, and repeats each result until the hub confirms it.
 
 mod drain;
+mod holders;
 mod line;
 mod supply;
 
@@ -17,11 +18,13 @@ use super::in_flight::InFlight;
 use super::messages::{AssignedCopy, How, Job, JobOutcome, Message, Notice, Refusal, Reply, Timer};
 use super::parameters::{Config, WorkerSpec};
 use super::shipping::claim_origin;
+use super::shipping::origin::Origin;
 use super::shutdown::AFTER_SHUTDOWN;
 use super::signal::Signal;
 use super::upgrade::{BUSY_WORKERS_RETURN, ONE_RUN_AT_A_TIME, ORDERLY_SHUTDOWN};
 use super::{Cluster, Cx, HUB};
 use crate::call::{Service, stand_in};
+use crate::hub::data::reports::DISK_TAG;
 use crate::hub::{Capacity, CopyId};
 use crate::program::{ProgramCall, awaits_end, end_of_run};
 use crate::trust::{Fixed, Identity};
@@ -43,6 +46,8 @@ const ANSWERS_MAX: usize = 64 << 10;
 const REPORT: Timer = Timer::Fetched(CopyId(u64::MAX));
 /// Likewise, for the next request for the data of the line.
 const LOOK_AHEAD: Timer = Timer::Fetched(CopyId(u64::MAX - 1));
+/// Likewise, for the next look at holders that have not answered.
+const CHECK_HOLDERS: Timer = Timer::Fetched(CopyId(u64::MAX - 3));
 
 /// The state of a worker.
 #[derive(Clone, Debug, Serialize)]
@@ -71,6 +76,14 @@ pub struct Worker {
     line: Line,
     #[serde(skip)]
     supply: Supply,
+    #[serde(skip)]
+    pub(super) origin: Origin,
+    /// How often its simulated disk was replaced. The hub then knows that its data are lost.
+    #[serde(skip)]
+    pub(super) replaced_disks: u32,
+    /// The commands that it forwards once the hub knows of its new disk. Otherwise, their inputs would count as lost with the old one.
+    #[serde(skip)]
+    unforwarded: Option<Vec<Message>>,
     /// When the timer [`REPORT`] fires.
     #[serde(skip)]
     reports_at: Option<Time>,
@@ -128,6 +141,9 @@ impl Worker {
             queue: VecDeque::new(),
             line: Line::default(),
             supply: Supply::default(),
+            origin: Origin::default(),
+            replaced_disks: 0,
+            unforwarded: None,
             reports_at: None,
             joined_at: Time::ZERO,
             results: OrderedMap::new(),
@@ -248,10 +264,12 @@ impl Worker {
         match input {
             Input::Start { .. } => {
                 self.capacity = drawn(&self.config, cx.me, &mut cx.dice);
+                self.unforwarded = (self.replaced_disks > 0).then(Vec::new);
                 self.begin(cx);
             }
             Input::Timer { timer: Timer::Heartbeat } => self.beat(cx),
             Input::Timer { timer: REPORT } => self.report_progress(cx),
+            Input::Timer { timer: CHECK_HOLDERS } => self.leave_silent_holders(cx),
             Input::Timer { timer: Timer::Fetched(copy) } => {
                 if let Some(assignment) = self.fetching.remove(&copy) {
                     self.compute(assignment, cx);
@@ -264,7 +282,11 @@ impl Worker {
             Input::Blob(news) => self.module(news, cx),
             Input::Command { id, mut command } => {
                 if self.capacity.is_networked() && claim_origin(&mut command, cx.me, false) {
-                    cx.send_now(self.hub, Signal::Forward { id, command: Box::new(command) }.into_message());
+                    let message = Signal::Forward { id, command: Box::new(command) }.into_message();
+                    match &mut self.unforwarded {
+                        Some(held) => held.push(message),
+                        None => cx.send_now(self.hub, message),
+                    }
                 } else {
                     cx.reply_now(id, Reply::Refused(Refusal::NotTheHub));
                 }
@@ -293,6 +315,7 @@ impl Worker {
         if !self.supply.unrequested.is_empty() {
             self.request_data(cx);
         }
+        self.report_uploads(cx);
         let waiting = self.queue.len() + self.line.iter().len() + self.supply.uploading.len();
         debug_assert_eq!(
             self.running.len(),
@@ -327,6 +350,9 @@ impl Worker {
         self.joined_at = cx.now;
         let (worker, begun, mut capacity) = (self.me, self.begun, self.capacity.clone());
         capacity.tags.retain(|tag| cx.version >= ORDERLY_SHUTDOWN || tag != AFTER_SHUTDOWN);
+        if self.replaced_disks > 0 && capacity.is_networked() {
+            capacity.tags.push(format!("{DISK_TAG}{}", self.replaced_disks));
+        }
         for hub in self.hubs() {
             cx.send_now(hub, Message::Join { worker, begun, capacity: capacity.clone() });
         }
@@ -344,6 +370,7 @@ impl Worker {
         if !self.config.parameters.durable {
             // Such a hub gives the numbers of its forgotten tasks to new ones.
             self.supply.arrived = Default::default();
+            self.origin = Origin::default();
         }
         self.results_in_flight.lose(hub);
         self.report(cx);
@@ -380,6 +407,7 @@ impl Worker {
                 // Several requests may be under way, and the answer to the last one comes last.
                 self.supply.round_trip = cx.now.since(self.joined_at);
                 (self.is_welcome, self.hub) = (true, from);
+                self.forward_held_commands(cx);
             }
             Message::Unknown { worker } if worker == self.me => {
                 self.is_welcome = false;
@@ -387,7 +415,11 @@ impl Worker {
             }
             Message::Refused { worker, .. } if worker == self.me => self.on_refused(),
             // Others are for an earlier life, which may have had another capacity.
-            Message::Assign { begun, assignments } if begun == self.begun => self.take(assignments, cx),
+            Message::Assign { begun, assignments } if begun == self.begun => {
+                // The welcome may be lost.
+                self.forward_held_commands(cx);
+                self.take(assignments, cx);
+            }
             // A late registration of an earlier life may have replaced this one. If not, the hub only repeats its welcome.
             Message::Welcome { .. } | Message::Assign { .. } if self.is_welcome => {
                 self.is_welcome = false;
@@ -409,6 +441,10 @@ impl Worker {
             },
             _ => {}
         }
+    }
+
+    fn forward_held_commands(&mut self, cx: &mut Cx<'_>) {
+        self.unforwarded.take().into_iter().flatten().for_each(|message| cx.send_now(self.hub, message));
     }
 
     fn take(&mut self, assignments: Vec<AssignedCopy>, cx: &mut Cx<'_>) {

@@ -3,15 +3,17 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use seedbed_contract::__private::{Bandwidths, Fitting, Hardware, ModelRemarks, NodeHardware, Reconfigure};
+use seedbed_contract::__private::{
+    Bandwidths, Fitting, Hardware, Latencies, ModelRemarks, NodeHardware, Reconfigure,
+};
 use seedbed_contract::NodeId;
 use seedbed_contract::settings::{Setting, Value};
 
 use super::links::Links;
 use crate::cluster::{Config, KINDS_MAX, Load, WorkerSpec, Workflow};
-use crate::hub::Binding;
-use crate::hub::state::data::{OWN_RATE, SHARED_LINKS};
+use crate::hub::data::sources::{OWN_RATE, SHARED_LINKS};
 use crate::hub::time_sharing::{TIME_SHARED, slots};
+use crate::hub::{Binding, DagPolicy};
 
 const SPARE_CORES: &str = "`cpu.cores` gives a worker no more tasks than the `cores` of `params.worker`, nor do those of a class: \
     remove one of the two";
@@ -28,8 +30,9 @@ const RECORDED_OFFER: &str = "workers keep the `cores`, `speed` and `rate` that 
 const UNUSED_SPEED: &str =
     "The table `times` gives the time of each task on each worker, so `speed` does not change it.";
 const MEAN_RATES: &str = "Each transfer has the rate of its own path, but workflow policies plan with one mean rate for each worker.";
-const LOST_DATA: &str =
-    "If the worker of a task is lost, one that needs its data computes them again: see `recomputed_tasks`.";
+const LOST_DATA: &str = "If data that are still needed are lost with their workers, their task runs again: see `recomputed_tasks`.";
+const UNUSED_ORIGIN: &str = "with both `offload` and `holders`, inputs come from their holders, and only outputs travel to the origin: \
+    remove `holders` if the origin should upload them";
 const RANDOM_PRIORITIES: &str = "the workloads differ in `priority`, which is only the upper end of a draw from 0: \
     for one class in each workload, write `fixed_priority`";
 const FEW_HOLDERS: &str = "`holders` is more than the number of workers, so each worker has every input";
@@ -47,6 +50,7 @@ pub(crate) struct Offers {
     pub(crate) by_node: Vec<WorkerSpec>,
     /// The rates between nodes, if one rate for each worker cannot describe them.
     pub(crate) paths: Option<Bandwidths>,
+    pub(crate) latencies: Option<Latencies>,
     pub(crate) is_time_shared: bool,
 }
 
@@ -86,6 +90,7 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
 
     let mut remarks = ModelRemarks::default();
     let mut offers = Offers { is_time_shared: hardware.is_time_shared, ..Offers::default() };
+    offers.latencies = loads.iter().any(Load::offloads).then(|| hardware.latencies.clone());
     let mut has_own_rate = Vec::new();
     for (node, machine) in (0..).map(NodeId).zip(&hardware.machines) {
         let config = configs[node.0 as usize];
@@ -133,14 +138,18 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
         && links.are_unequal()
     {
         offers.paths = Some(links.into_paths(has_own_rate));
-        remarks.notes.push(MEAN_RATES);
+        let has_plans = hub.parameters.hub.dag != DagPolicy::None
+            || hub.rules.custom_policies().any(|policy| policy.kind == "workflow");
+        remarks.notes.extend(has_plans.then_some(MEAN_RATES));
     }
     remark_on_loads(loads, hub, &mut remarks);
     if loads.iter().any(has_times) && offers.by_node.iter().any(|offer| offer.speed != 1.0) {
         remarks.notes.push(UNUSED_SPEED);
     }
+    // A custom policy may let tasks wait for the holders of their inputs, which needs late binding.
     let has_node_policy = hardware.machines[0].written("node").is_some()
-        || hub.rules.custom_policies().any(|policy| policy.kind == "node");
+        || hub.rules.custom_policies().any(|policy| policy.kind == "node")
+            && !loads.iter().any(Load::has_homes);
     // Under time sharing, all workers have room.
     if has_node_policy && hub.parameters.hub.binding == Binding::Late && !hardware.is_time_shared {
         remarks.notes.push(LATE_BINDING);
@@ -166,7 +175,7 @@ fn remark_on_loads(loads: &[Load], hub: &Config, remarks: &mut ModelRemarks) {
     if loads.iter().any(passes_data_on) {
         remarks.notes.push(LOST_DATA);
     }
-    if loads.iter().any(|load| load.submissions.output.0 > 0 && !load.offloads()) {
+    if loads.iter().any(|load| load.has_outputs() && !load.offloads()) {
         remarks.notes.push(UNSENT_OUTPUT);
     }
     if loads.iter().any(|load| load.submissions.priority != loads[0].submissions.priority) {
@@ -178,6 +187,9 @@ fn remark_on_loads(loads: &[Load], hub: &Config, remarks: &mut ModelRemarks) {
     if loads.iter().any(|load| load.holders() > 0 && !may_have_input(load)) {
         remarks.warn(NOTHING_TO_HOLD);
     }
+    if loads.iter().any(|load| load.holders() > 0 && load.offloads() && may_have_input(load)) {
+        remarks.warn(UNUSED_ORIGIN);
+    }
 }
 
 fn add_tag(offer: &mut WorkerSpec, tag: &str) {
@@ -187,7 +199,7 @@ fn add_tag(offer: &mut WorkerSpec, tag: &str) {
 }
 
 fn may_have_input(load: &Load) -> bool {
-    load.submissions.input.0 > 0
+    load.has_inputs()
         || matches!(&load.submissions.workflow, Some(Workflow::File { file, .. }) if !file.is_empty())
 }
 

@@ -85,6 +85,9 @@ pub(crate) fn keys(parameters: &Parameters) -> Vec<UnusedKey> {
         &["policy.queue"],
     );
     need(&["params.choices"], hub.node == NodePolicy::PowerOfD, "`node = \"power-of-d\"`", &["policy.node"]);
+    let balances_load =
+        matches!(hub.node, NodePolicy::ShortestQueue | NodePolicy::LeastLoaded | NodePolicy::PowerOfD);
+    need(&["params.ties"], balances_load, "`shortest-queue`, `least-loaded` or `power-of-d` as `node`", &[]);
     // A `[[command]]` may submit anything. A custom policy that is never asked has its own warning.
     let workflows = &["workload.command.workflow", "command", "policy.workflow"];
     need(&["params.dag", "policy.workflow"], false, "a `workflow` in `[workload.command]`", workflows);

@@ -44,10 +44,11 @@
 //! ```
 //!
 //! `audit` checks the invariants that must hold after each entry, and `invariants` asserts them in debug builds.
-//! `custom` calls the policies that users write.
+//! `custom` calls the policies that users write. `data` follows the data of tasks in a simulation.
 
 mod builtin;
 mod custom;
+pub(crate) mod data;
 mod dispatch;
 pub(crate) mod entry;
 mod lifecycle;
@@ -122,6 +123,8 @@ struct Transition<'a> {
     node_policy: NodePolicy,
     /// The built-in queue policy, or the one whose rule for overtaking a custom policy shares.
     queue_policy: QueuePolicy,
+    /// The binding of the task that is being placed. Otherwise, that of the rules.
+    binding: Binding,
     dice: Dice<'a>,
     outputs: Vec<Output>,
     /// Workers that may have new room, or may get more tasks, since this entry.
@@ -227,6 +230,7 @@ impl Hub {
             state: &mut self.state,
             node_policy: self.custom.as_ref().and_then(|it| it.searches_like).unwrap_or(self.rules.hub.node),
             queue_policy: self.custom.as_ref().and_then(|it| it.queues_like).unwrap_or(self.rules.hub.queue),
+            binding: self.rules.hub.binding,
             custom: self.custom.as_deref_mut(),
             early_overrides: &mut self.early_overrides,
             dice,

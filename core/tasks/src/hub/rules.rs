@@ -5,10 +5,10 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::Bandwidths;
-use seedbed_contract::settings;
+use seedbed_contract::__private::{Bandwidths, Latencies};
 use seedbed_contract::settings::StoredValue;
 use seedbed_contract::{Duration, Keys};
+use seedbed_contract::{choice, settings};
 
 use super::builtin::node::NodePolicy;
 use super::builtin::queue::QueuePolicy;
@@ -87,6 +87,57 @@ settings! {
         /// worker may get the task again.
         pub seat_after_lease: bool = false;
     }
+    later_keys = LaterKeys;
+}
+
+choice! {
+    /// The choice among equally good workers.
+    enum Ties {
+        /// A random one.
+        Random,
+        /// The one with the lowest number.
+        Lowest,
+    }
+}
+
+settings! {
+    /// The keys that the frozen [`Parameters`] cannot take as fields.
+    struct LaterKeys {
+        /// Which of equally good workers gets a task (`shortest-queue`, `least-loaded`, `power-of-d`). Default: `random`.
+        ties: Option<Ties> = None;
+    }
+}
+
+/// The bit of `candidates`, far above its maximum, that stands for `ties = "lowest"`.
+const LOWEST_OF_TIES: u32 = 1 << 31;
+
+impl LaterKeys {
+    fn join(self, mut parameters: Parameters) -> Parameters {
+        if self.ties == Some(Ties::Lowest) {
+            parameters.candidates |= LOWEST_OF_TIES;
+        }
+        parameters
+    }
+
+    /// The default is left out, so that the rules in a log keep the bytes of earlier releases.
+    fn split(parameters: &Parameters) -> (Self, Parameters) {
+        let ties = parameters.takes_lowest_of_ties().then_some(Ties::Lowest);
+        (
+            Self { ties },
+            Parameters { candidates: parameters.candidates & !LOWEST_OF_TIES, ..parameters.clone() },
+        )
+    }
+}
+
+impl Parameters {
+    pub(crate) const fn takes_lowest_of_ties(&self) -> bool {
+        self.candidates & LOWEST_OF_TIES != 0
+    }
+
+    /// The parameter `candidates`.
+    pub(super) const fn candidates_max(&self) -> usize {
+        (self.candidates & !LOWEST_OF_TIES) as usize
+    }
 }
 
 /// The version of the decisions. A change of the program that makes the hub decide anything otherwise raises it, and
@@ -105,6 +156,7 @@ settings! {
 /// - 8: a native program has one run at a time. Cancelled tasks can be run again. No task waits for a revoked worker.
 /// - 9: the tasks of a line wait at their worker, whose reports renew leases.
 /// - 10: the jobs of decisions 9 are dropped. Orderly stops of workers have a limit of their own. Only compared programs are judged.
+///   Policies that balance load draw among ties. In a simulation, lost results are computed again, and uploads take no room.
 pub(super) const DECISIONS: u32 = 10;
 /// The decisions of hubs that speak version 8 of the protocol.
 const AHEAD_DECISIONS: u32 = 9;
@@ -156,6 +208,12 @@ pub(crate) struct Tariff {
 pub(crate) struct Topology {
     /// The rates between nodes, if one rate for each worker cannot describe them.
     pub(crate) paths: Option<Bandwidths>,
+    /// What custom node policies see of the network.
+    pub(crate) latencies: Option<Latencies>,
+    /// Whether the data of tasks cross a simulated network.
+    pub(crate) moves_data: bool,
+    /// Whether they share its links. Otherwise, files count by their edges, as in HEFT's model.
+    pub(crate) names_files: bool,
     /// How many workers there should be.
     pub(crate) workers: usize,
     /// Whether the hubs keep jobs that their checkpoints lack. Only for the replay of a recording of release 0.2.4, which did.
@@ -256,6 +314,30 @@ impl Rules {
     /// Whether the state counts the [orderly stops](super::lifecycle::shutdown) of workers.
     pub(crate) const fn counts_shutdowns(&self) -> bool {
         self.decisions >= 10
+    }
+
+    /// Whether the hub follows the [data](super::data) of tasks.
+    pub(crate) const fn tracks_data(&self) -> bool {
+        self.decisions >= 10 && self.topology.moves_data
+    }
+
+    /// Whether the policies that balance load draw among equally good workers.
+    pub(super) const fn draws_ties(&self) -> bool {
+        self.decisions >= 10 && !self.hub.takes_lowest_of_ties()
+    }
+
+    /// Whether the search for a worker begins with those that have a tag of the task.
+    pub(super) const fn searches_by_tag(&self) -> bool {
+        self.decisions >= 10
+    }
+
+    /// Whether the first answer decides a task that names this validation.
+    pub(super) fn is_unvalidated(&self, validation: Option<Validation>) -> bool {
+        let has_custom = || self.custom_policies().any(|policy| policy.kind == "trust");
+        validation.map_or_else(
+            || self.validation == Validation::None && !has_custom(),
+            |own| own == Validation::None,
+        )
     }
 
     /// Whether the runs of a program are judged only if their outputs must be equal.

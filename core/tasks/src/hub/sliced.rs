@@ -14,6 +14,7 @@ use std::sync::Arc;
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{CommandId, Time};
 
+use super::data::reports::DataReport;
 use super::lifecycle::alarms::Tick;
 use super::lifecycle::cascade::Cascade;
 use super::lifecycle::submit::{Batch, Phase, SLICE};
@@ -216,6 +217,13 @@ impl Transition<'_> {
                 if self.rules.counts_shutdowns() && event.stopped_life().is_some() =>
             {
                 self.shut_down(*worker);
+            }
+            Event::Dropped { worker, copies }
+                if self.rules.tracks_data() && DataReport::among(copies).is_some() =>
+            {
+                DataReport::among(copies)
+                    .into_iter()
+                    .for_each(|report| self.apply_data_report(*worker, report));
             }
             Event::Dropped { worker, copies } if copies.is_empty() => self.forget_absence(*worker),
             Event::Dropped { worker, copies } => self.drop_copies(*worker, copies),

@@ -5,19 +5,19 @@ mod order;
 use roxmltree::{Document, Node};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
-use super::files::{Listed, Listing, nanos};
-use super::{ImportError, Workflow, excerpt, shortened};
+use super::files::{Listed, Listing, cores, nanos};
+use super::{ImportError, Published, excerpt, shortened};
 use order::{Disorder, PAIRS_MAX};
 
 /// The numbers below 0 in a workflow. Pegasus's generator draws some, as in Epigenomics_997. They count as 0.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Negatives {
+struct Negatives {
     run_times: usize,
     sizes: usize,
 }
 
 impl Negatives {
-    pub(super) fn warning(self) -> Option<String> {
+    fn warning(self) -> Option<String> {
         let Self { run_times, sizes } = self;
         (run_times + sizes > 0)
             .then(|| format!("negative numbers count as 0 (run times: {run_times}, sizes: {sizes})"))
@@ -26,7 +26,7 @@ impl Negatives {
 
 /// Reads a workflow. The name of a task is the `name` and the `id` of its job, and its work is its `runtime`, in
 /// seconds. A job depends on its parents, and on the jobs that write its files: see [`order`].
-pub(super) fn read(text: &str) -> Result<(Workflow, Negatives), ImportError> {
+pub(super) fn read(text: &str) -> Result<Published, ImportError> {
     let document = Document::parse(text).map_err(|error| {
         let place = error.pos();
         ImportError::text(place.row as usize, place.col as usize, shortened(&error.to_string()))
@@ -45,6 +45,7 @@ pub(super) fn read(text: &str) -> Result<(Workflow, Negatives), ImportError> {
     let (mut files, mut sizes): (OrderedMap<&str, usize>, Vec<u64>) = (OrderedMap::new(), Vec::new());
     let mut tasks = Vec::new();
     let mut negatives = Negatives::default();
+    let mut of_several_sizes = OrderedSet::new();
     for job in all(root, "job") {
         let id = job.attribute("id").ok_or_else(|| wrong(job, "this job has no `id`".into()))?;
         if places.insert(id, tasks.len()).is_some() {
@@ -55,6 +56,12 @@ pub(super) fn read(text: &str) -> Result<(Workflow, Negatives), ImportError> {
         let problem = || wrong(job, format!("job {} has no `runtime`, expected seconds", excerpt(id)));
         let name = job.attribute("name").map_or_else(|| id.to_owned(), |name| format!("{name}_{id}"));
         let mut task = Listed { name, work: runtime.ok_or_else(problem)?, ..Listed::default() };
+        if let Some(text) = job.attribute("cores").map(str::trim).filter(|text| !text.is_empty()) {
+            let count = text
+                .parse()
+                .map_err(|_| wrong(job, format!("{}, expected a number of `cores`", excerpt(text))))?;
+            task.cores = cores(count);
+        }
         for uses in ["uses", "stdin", "stdout"].into_iter().flat_map(|name| all(job, name)) {
             let Some(file) = uses.attribute("file").or(uses.attribute("name")) else { continue };
             let place = *files.entry(file).or_insert_with(|| {
@@ -62,6 +69,9 @@ pub(super) fn read(text: &str) -> Result<(Workflow, Negatives), ImportError> {
                 sizes.len() - 1
             });
             let size = size(uses, &mut negatives.sizes).map_err(|problem| wrong(uses, problem))?;
+            if size > 0 && sizes[place] > 0 && size != sizes[place] {
+                of_several_sizes.insert(place);
+            }
             sizes[place] = sizes[place].max(size);
             let usual = if uses.tag_name().name() == "stdout" { "output" } else { "input" };
             match uses.attribute("link").unwrap_or(usual).trim().to_ascii_lowercase().as_str() {
@@ -103,7 +113,15 @@ pub(super) fn read(text: &str) -> Result<(Workflow, Negatives), ImportError> {
             wrong(root, format!("too many jobs share files, {expected}, and few files with several writers"))
         }
     })?;
-    Ok((Listing { tasks, pairs, sizes, place: "job" }.assemble()?, negatives))
+    let mut published = Listing { tasks, pairs, sizes, place: "job" }.assemble()?;
+    published.doubts.extend(negatives.warning());
+    if let Some((name, _)) = files.iter().find(|(_, place)| of_several_sizes.contains(place)) {
+        let (count, example) = (of_several_sizes.len(), excerpt(name));
+        published
+            .doubts
+            .push(format!("files with several sizes count with the largest one: {count}, such as {example}"));
+    }
+    Ok(published)
 }
 
 /// The size of a file in bytes, or 0 if the element tells none.

@@ -9,15 +9,18 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::Bytes;
 
 use super::files::nanos;
-use super::{ImportError, Workflow};
+use super::{ImportError, Published, Workflow, excerpt};
 use crate::dag::{Edge, Task, TaskGraph};
 
 /// The number of operations that take one unit of time.
 const OPERATIONS: f64 = 1e9;
+/// The usual attributes of Graphviz that are numbers, and say nothing about the tasks.
+const FOR_DRAWING: [&str; 9] =
+    ["arrowsize", "fontsize", "height", "margin", "minlen", "nodesep", "penwidth", "ranksep", "width"];
 
 /// Reads a graph. The `size` of a task is its number of operations: a billion take one `unit` of time. A task without a
 /// size takes one unit. The `size` of an edge is its data in bytes.
-pub(super) fn read(text: &str, unit: Duration) -> Result<Workflow, ImportError> {
+pub(super) fn read(text: &str, unit: Duration) -> Result<Published, ImportError> {
     let tokens = tokens(text, "->")?;
     let last = tokens.last().map_or(1, |token| token.line);
     let mut parser = Parser {
@@ -27,6 +30,7 @@ pub(super) fn read(text: &str, unit: Duration) -> Result<Workflow, ImportError> 
         names: Vec::new(),
         sizes: Vec::new(),
         edges: Vec::new(),
+        other_number: None,
     };
     parser.graph()?;
     let work = |size: &Option<f64>| match size {
@@ -40,7 +44,13 @@ pub(super) fn read(text: &str, unit: Duration) -> Result<Workflow, ImportError> 
         tasks.push(Task { name, work });
     }
     let graph = TaskGraph::new(tasks, parser.edges);
-    graph.map(Workflow::from).map_err(|error| ImportError::text(last, 1, error.to_string()))
+    let graph = graph.map_err(|error| ImportError::text(last, 1, error.to_string()))?;
+    let mut published = Published::from(Workflow::from(graph));
+    if let Some(name) = parser.other_number.filter(|_| parser.sizes.iter().all(Option::is_none)) {
+        let name = excerpt(&name);
+        published.doubts.push(format!("no task has a `size`, so each takes one `unit` of time. The attribute {name} is not read: rename it"));
+    }
+    Ok(published)
 }
 
 struct Parser {
@@ -51,6 +61,8 @@ struct Parser {
     names: Vec<String>,
     sizes: Vec<Option<f64>>,
     edges: Vec<Edge>,
+    /// The first attribute with a number that is neither `size` nor for drawing.
+    other_number: Option<String>,
 }
 
 impl Parser {
@@ -132,6 +144,10 @@ impl Parser {
                 if key.text == "size" {
                     let number = value.text.trim().parse().ok().filter(|size| *size >= 0.0);
                     size = Some(number.ok_or_else(|| value.wrong("a size, at least 0"))?);
+                } else if value.text.trim().parse::<f64>().is_ok()
+                    && !FOR_DRAWING.contains(&key.text.as_str())
+                {
+                    self.other_number.get_or_insert(key.text);
                 }
             }
         }

@@ -1,12 +1,14 @@
 //! Puts the graph of a published workflow together from its tasks, their files and their dependencies.
 
 use seedbed_contract::Duration;
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::Bytes;
 use seedbed_sort::ColdSort;
 
-use super::{ImportError, TaskNeeds, Workflow};
+use super::{ImportError, Published, TaskNeeds, Workflow};
 use crate::dag::{Edge, Task, TaskGraph};
 use crate::hub::CORES_MAX;
+use crate::hub::data::files::{File, Files};
 
 /// The maximum number of comparisons between files of tasks. The tasks of real workflows have few files each.
 pub const COMPARISONS_MAX: usize = 1 << 26;
@@ -37,7 +39,7 @@ pub(super) struct Listing<'a> {
 impl Listing<'_> {
     /// The workflow. The data of an edge are the files that the first task writes and the second one reads. Files that
     /// no task writes come from outside.
-    pub(super) fn assemble(mut self) -> Result<Workflow, ImportError> {
+    pub(super) fn assemble(mut self) -> Result<Published, ImportError> {
         for task in &mut self.tasks {
             for files in [&mut task.inputs, &mut task.outputs] {
                 files.cold_sort();
@@ -56,13 +58,13 @@ impl Listing<'_> {
             Ok(Edge { from: *from as u32, to: *to as u32, data })
         };
         let edges = self.pairs.iter().map(edge).collect::<Result<_, ImportError>>()?;
-        let needs = self.needs()?;
+        let (needs, files, outputs) = (self.needs()?, self.named_files(), self.outputs()?);
         let tasks = self.tasks.into_iter().map(|task| Task { name: task.name, work: task.work }).collect();
         let graph = TaskGraph::new(tasks, edges).map_err(|error| {
             let place = error.task().map_or_else(|| self.place.to_owned(), |task| at(self.place, task));
             ImportError::json(place, error.to_string())
         })?;
-        Ok(Workflow { graph, needs })
+        Ok(Published { workflow: Workflow { graph, needs }, files, outputs, doubts: Vec::new() })
     }
 
     /// The files that one task writes and the files that another reads, the shorter list first.
@@ -71,25 +73,68 @@ impl Listing<'_> {
         if given.len() < taken.len() { (given, taken) } else { (taken, given) }
     }
 
+    /// The files that one task passes on to another.
+    fn passed_on(&self, from: usize, to: usize) -> impl Iterator<Item = &usize> {
+        let (few, many) = self.files(from, to);
+        few.iter().filter(|file| many.binary_search(file).is_ok())
+    }
+
     /// The amount of data that one task passes on to another.
     fn between(&self, from: usize, to: usize) -> Result<Bytes, ImportError> {
-        let (few, many) = self.files(from, to);
-        self.sum(to, few.iter().filter(|file| many.binary_search(file).is_ok()))
+        self.sum(to, self.passed_on(from, to))
+    }
+
+    /// For each task, those of its `own` files that no other task has among its `opposite` ones.
+    fn unmatched(&self, own: fn(&Listed) -> &[usize], opposite: fn(&Listed) -> &[usize]) -> Vec<Vec<usize>> {
+        let mut matches = vec![0_usize; self.sizes.len()];
+        for file in self.tasks.iter().flat_map(opposite) {
+            matches[*file] += 1;
+        }
+        let of_task = |task: &Listed| {
+            let is_unmatched =
+                |file: &usize| matches[*file] == usize::from(opposite(task).binary_search(file).is_ok());
+            own(task).iter().copied().filter(is_unmatched).collect()
+        };
+        self.tasks.iter().map(of_task).collect()
+    }
+
+    /// The files that each task reads from outside. One that only its reader writes must have been there before.
+    fn outside_files(&self) -> Vec<Vec<usize>> {
+        self.unmatched(|task| &task.inputs, |task| &task.outputs)
     }
 
     fn needs(&self) -> Result<Vec<TaskNeeds>, ImportError> {
-        let mut writers = vec![0_usize; self.sizes.len()];
-        for file in self.tasks.iter().flat_map(|task| &task.outputs) {
-            writers[*file] += 1;
-        }
-        let needs = |(place, task): (usize, &Listed)| {
-            // A file that only its reader writes must have been there before.
-            let is_from_outside =
-                |file: &&usize| writers[**file] == usize::from(task.outputs.binary_search(file).is_ok());
-            let input = self.sum(place, task.inputs.iter().filter(is_from_outside))?;
-            Ok(TaskNeeds { cores: task.cores, memory: task.memory, input })
+        let needs = |(place, (task, inputs)): (usize, (&Listed, Vec<usize>))| {
+            Ok(TaskNeeds { cores: task.cores, memory: task.memory, input: self.sum(place, inputs.iter())? })
         };
-        self.tasks.iter().enumerate().map(needs).collect()
+        self.tasks.iter().zip(self.outside_files()).enumerate().map(needs).collect()
+    }
+
+    /// For each task, the size of the files that it writes and that no other task reads.
+    fn outputs(&self) -> Result<Vec<Bytes>, ImportError> {
+        let unread = self.unmatched(|task| &task.outputs, |task| &task.inputs);
+        unread.iter().enumerate().map(|(place, files)| self.sum(place, files.iter())).collect()
+    }
+
+    /// The files that tasks read, without empty ones. Each writer of a name makes a file of its own.
+    fn named_files(&self) -> Files {
+        let mut files = Files { all: Vec::new(), reads: vec![Vec::new(); self.tasks.len()] };
+        let mut positions: OrderedMap<(Option<usize>, usize), u32> = OrderedMap::new();
+        let outside = self.outside_files().into_iter().enumerate();
+        let outside =
+            outside.flat_map(|(reader, names)| names.into_iter().map(move |name| (None, name, reader)));
+        let written = self
+            .pairs
+            .iter()
+            .flat_map(|&(from, to)| self.passed_on(from, to).map(move |name| (Some(from), *name, to)));
+        for (writer, name, reader) in outside.chain(written).filter(|(_, name, _)| self.sizes[*name] > 0) {
+            let position = positions.entry((writer, name)).or_insert_with(|| {
+                files.all.push(File { writer: writer.map(|writer| writer as u32), bytes: self.sizes[name] });
+                files.all.len() as u32 - 1
+            });
+            files.reads[reader].push(*position);
+        }
+        files
     }
 
     fn sum<'a>(&self, task: usize, files: impl Iterator<Item = &'a usize>) -> Result<Bytes, ImportError> {

@@ -23,6 +23,7 @@ use seedbed_contract::import::{excerpt, shortened, text};
 use seedbed_contract::settings::Bytes;
 
 use crate::dag::TaskGraph;
+use crate::hub::data::files::Files;
 
 pub(crate) use braun::MatrixKeys;
 pub use files::COMPARISONS_MAX;
@@ -52,6 +53,24 @@ pub struct TaskNeeds {
     pub input: Bytes,
 }
 
+/// A published workflow, with what the frozen [`Workflow`] cannot say.
+#[derive(Clone, Debug)]
+pub(crate) struct Published {
+    pub(crate) workflow: Workflow,
+    /// Empty if its format names no files.
+    pub(crate) files: Files,
+    /// For each task, the size of the files that it writes and no other task reads. Empty likewise.
+    pub(crate) outputs: Vec<Bytes>,
+    /// What may have been read otherwise than its author meant.
+    doubts: Vec<String>,
+}
+
+impl From<Workflow> for Published {
+    fn from(workflow: Workflow) -> Self {
+        Self { workflow, files: Files::default(), outputs: Vec::new(), doubts: Vec::new() }
+    }
+}
+
 impl From<TaskGraph> for Workflow {
     /// A workflow whose tasks need nothing but time.
     fn from(graph: TaskGraph) -> Self {
@@ -76,30 +95,28 @@ impl From<TaskGraph> for Workflow {
 /// # Errors
 /// The first mistake and its place.
 pub fn workflow(text: &str, unit: Duration) -> Result<Workflow, ImportError> {
-    workflow_with_reading(text, unit).map(|(workflow, _)| workflow)
+    workflow_with_reading(text, unit).map(|(published, _)| published.workflow)
 }
 
 /// The same, with the way in which it was read.
-pub(crate) fn workflow_with_reading(text: &str, unit: Duration) -> Result<(Workflow, Reading), ImportError> {
+pub(crate) fn workflow_with_reading(text: &str, unit: Duration) -> Result<(Published, Reading), ImportError> {
     let begins = |with: &str| text.trim_start().starts_with(with);
     let first = text::lines(text, '#').next();
-    let mut doubts = Vec::new();
-    let (workflow, form) = if begins("{") {
+    let (published, form) = if begins("{") {
         (wfcommons::read(text)?, "WfCommons")
     } else if begins("<") {
-        let (workflow, negatives) = dax::read(text)?;
-        doubts.extend(negatives.warning());
-        (workflow, "DAX")
+        (dax::read(text)?, "DAX")
     } else if ["digraph", "strict", "/*", "//"].into_iter().any(begins) {
         (dot::read(text, unit)?, "DOT")
     } else if first.is_some_and(|line| line.words().count() > 1 || line.has([',', ';', '\t'])) {
-        (table::dependencies(text, unit)?, "table of dependencies")
+        (table::dependencies(text, unit)?.into(), "table of dependencies")
     } else {
-        (stg(text, unit)?.into(), "Standard Task Graph Set")
+        (Workflow::from(stg(text, unit)?).into(), "Standard Task Graph Set")
     };
+    let workflow = &published.workflow;
     let mut reading = Reading::new(form, workflow.graph.len(), "task")
         .with_remark(format!("{} dependencies", workflow.graph.edges().count()))
         .with_first_rows(workflow.graph.tasks().map(|task| format!("{:?} takes {}", task.name, task.work)));
-    reading.doubts = doubts;
-    Ok((workflow, reading))
+    reading.doubts.clone_from(&published.doubts);
+    Ok((published, reading))
 }

@@ -2,7 +2,8 @@
 //!
 //! To copy `random` or `power-of-d` exactly, draw with `cx.dice.below(len(workers))`, as both do for up to `params.candidates`
 //! workers. Above that, a copy has other draws. A search that finds no worker skips one draw under `Search::Random`, and
-//! `params.choices` draws under `Search::Sample`.
+//! `params.choices` draws under `Search::Sample`. `least-loaded` and `shortest-queue` draw only if several workers are best, and
+//! among these.
 
 use seedbed_contract::policy::Context;
 use seedbed_contract::{Duration, policy_kind};

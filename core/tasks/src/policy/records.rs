@@ -106,6 +106,8 @@ pub struct Worker {
     pub run_time: Duration,
     /// The estimated time for the data of that task which it lacks, and for an output that returns. Set only for [`choose`](super::NodePolicy::choose).
     pub transfer_time: Duration,
+    /// In a simulation, the mean latency from the origin of that task to it, one way. Set only for [`choose`](super::NodePolicy::choose).
+    pub latency: Duration,
     /// The hub's trust in it, between the parameters `lowest` and `highest`.
     pub trust: f64,
     /// Its beta reputation, from 0 to 1.

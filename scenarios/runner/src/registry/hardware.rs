@@ -1,6 +1,6 @@
 //! Hands what a scenario says of its machines to the protocol, and what the protocol knows of its CPUs to the simulator.
 
-use seedbed_contract::__private::{Bandwidths, Hardware, NodeClass, NodeHardware};
+use seedbed_contract::__private::{Bandwidths, Hardware, Latencies, NodeClass, NodeHardware};
 use seedbed_contract::settings::{Node, Problem, Rate};
 use seedbed_contract::{NodeId, NodeTariff, Subject};
 use seedbed_sim::network::Network;
@@ -36,6 +36,7 @@ pub(super) fn describe<'a>(
         is_time_shared: scenario.cpu.discipline == Discipline::ProcessorSharing,
         bandwidths: (scenario.limits_links() || scenario.limits_bandwidth())
             .then(|| bandwidths(network.clone())),
+        latencies: latencies(network.clone()),
         have_senders_unequal_rates: scenario.class.iter().any(|class| class.uplink.is_some())
             || scenario.network.link.iter().any(|link| link.bandwidth.is_some()),
         disk_capacity: scenario.disk.capacity,
@@ -43,6 +44,10 @@ pub(super) fn describe<'a>(
         has_past: scenario.past.is_some(),
         has_other_commands: !scenario.script.command.is_empty(),
     }
+}
+
+fn latencies(network: Network) -> Latencies {
+    Latencies::new(move |from, to| network.mean_latency(from, to))
 }
 
 fn bandwidths(network: Network) -> Bandwidths {

@@ -226,7 +226,9 @@ impl ChartSpec {
         if !self.name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter)) {
             return Err(("name", "is also a file name: use only letters, digits, `-` and `_`".into()));
         }
-        let needs_x = matches!(self.kind, Kind::Line | Kind::Bars | Kind::Box);
+        // Several metrics can stand side by side without a sweep.
+        let needs_x = self.kind == Kind::Line
+            || matches!(self.kind, Kind::Bars | Kind::Box) && self.metrics().len() < 2;
         if self.statistic != Statistic::Mean && !matches!(self.kind, Kind::Line | Kind::Bars) {
             return Err(("statistic", "needs a chart of the kind `line` or `bars`".into()));
         }

@@ -555,7 +555,8 @@ impl Group {
         let mut dice = Dice::new(&keys, CLIENTS, Life(0), id);
         let turn = self.turn(client, *number);
         // A protocol without commands has nothing for clients to do.
-        let Some(command) = source.command(turn, &mut dice) else { return };
+        let Some(mut command) = source.command(turn, &mut dice) else { return };
+        P::fit_to_members(source.load, &mut command, &|node| system.is_member(node), &mut dice);
         let persistence = self.plan.persistence;
         let command = persistence.with_key(command, id, &sessions.retries);
         (self.sent, *number) = (self.sent + 1, *number + 1);

@@ -12,6 +12,7 @@ mod ran;
 mod relations;
 mod respelt;
 mod scheduling;
+mod scheduling_bounds;
 
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};

@@ -9,14 +9,14 @@ use crate::probes::findings;
 const TOLERANCE: f64 = 0.005;
 
 /// A scenario, and what it has given.
-struct Case {
-    text: String,
-    findings: Findings,
+pub(super) struct Case {
+    pub(super) text: String,
+    pub(super) findings: Findings,
 }
 
 impl Case {
     /// It has honest workers, and ends when all is done.
-    fn run(nodes: u32, keys: &str) -> Self {
+    pub(super) fn run(nodes: u32, keys: &str) -> Self {
         let text = format!(
             "protocol = 'tasks'\ncluster.nodes = {nodes}\nrun = {{ duration = '300d', end_when = 'all-done' }}\n\
              policy.trust = 'none'\n{keys}"
@@ -26,16 +26,16 @@ impl Case {
         Self { text, findings }
     }
 
-    fn number(&self, metric: &str) -> f64 {
+    pub(super) fn number(&self, metric: &str) -> f64 {
         self.findings.numbers[metric]
     }
 
-    fn values(&self, metric: &str) -> &[f64] {
+    pub(super) fn values(&self, metric: &str) -> &[f64] {
         self.findings.samples.get(metric).map_or(&[], Vec::as_slice)
     }
 
     #[track_caller]
-    fn assert_values(&self, metric: &str, expected: &[f64]) {
+    pub(super) fn assert_values(&self, metric: &str, expected: &[f64]) {
         let values = self.values(metric);
         let is_close = |(value, right): (&f64, &f64)| (value - right).abs() <= TOLERANCE * right + 2e-5;
         assert!(
@@ -47,29 +47,29 @@ impl Case {
 
     /// No lease has expired, and no worker has fallen silent.
     #[track_caller]
-    fn assert_undisturbed(&self) {
+    pub(super) fn assert_undisturbed(&self) {
         let lost = self.findings.numbers.get("workers_lost").copied().unwrap_or_default();
         assert_eq!((self.number("jobs_per_task"), lost), (1.0, 0.0), "{}", self.text);
     }
 }
 
 /// One submission at 30 s, when all workers have registered.
-fn once(keys: &str, command: &str) -> String {
+pub(super) fn once(keys: &str, command: &str) -> String {
     format!(
         "workload = {{ kind = 'constant', every = '1s', start = '29s', count = 1, timeout = '1d', {keys} command = {{ {command} }} }}"
     )
 }
 
 /// From a millisecond to three hours, in seconds.
-fn work(draw: &mut Draw<'_>) -> f64 {
+pub(super) fn work(draw: &mut Draw<'_>) -> f64 {
     f64::from(draw.number(1..=9)) * draw.one_of(&[0.001, 0.01, 0.1, 1.0, 30.0, 1_200.0])
 }
 
-fn latency(draw: &mut Draw<'_>) -> f64 {
+pub(super) fn latency(draw: &mut Draw<'_>) -> f64 {
     draw.one_of(&[0.000_01, 0.001, 0.02, 0.3, 2.0])
 }
 
-fn duration(seconds: f64) -> String {
+pub(super) fn duration(seconds: f64) -> String {
     format!("'{}ns'", (seconds * 1e9).round())
 }
 
@@ -79,7 +79,7 @@ fn seconds(megabytes: u32, megabits: u32) -> f64 {
 }
 
 /// Keys that give a lone transfer a drawn rate, and that rate in Mbit/s.
-fn limit(draw: &mut Draw<'_>) -> (String, u32) {
+pub(super) fn limit(draw: &mut Draw<'_>) -> (String, u32) {
     let rate = draw.number(2..=200);
     let keys = match draw.number(0..=5) {
         0 => return (String::new(), 1_000),
@@ -95,7 +95,7 @@ fn limit(draw: &mut Draw<'_>) -> (String, u32) {
 }
 
 /// The keys under which tasks wait at their workers. By default, `min-min` would first collect arrivals for a second.
-const LINES: [&str; 3] = [
+pub(super) const LINES: [&str; 3] = [
     "params.binding = 'push'",
     "policy.batch = 'min-min'\npolicy.params.batch.interval = '0s'",
     "policy.workflow = 'heft'",

@@ -29,14 +29,14 @@ impl Worker {
         self.drain.is_some()
     }
 
-    pub(in crate::cluster) fn drain(&mut self, id: CommandId, cx: &mut Cx<'_>) {
+    pub(in crate::cluster) fn drain(&mut self, client: Option<CommandId>, cx: &mut Cx<'_>) {
         self.begin_step();
         let is_idle = self.drain.is_none() && self.running.is_empty() && self.results.is_empty();
         let drain = self.drain.get_or_insert(Drain { client: None, stage: Stage::Ending });
-        if is_idle {
+        if let Some(id) = client.filter(|_| is_idle) {
             // No task depends on the hub's answer, and the hub may be stopping, too.
             cx.reply_now(id, Reply::Cancelled);
-        } else if let Some(earlier) = drain.client.replace(id) {
+        } else if let Some(earlier) = client.and_then(|id| drain.client.replace(id)) {
             cx.reply_now(earlier, Reply::Refused(Refusal::Crowded));
         }
         for copy in self.running.clone() {

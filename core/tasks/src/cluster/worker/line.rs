@@ -9,9 +9,9 @@ use super::{REPORT, Worker};
 use crate::cluster::Cx;
 use crate::cluster::messages::AssignedCopy;
 use crate::cluster::signal::{Progress, Signal, Terms};
-use crate::cluster::upgrade::{LINES_AT_WORKERS, REPEATED_RECEIPTS};
-use crate::hub::state::data::DataId;
-use crate::hub::{CopyId, report_period};
+use crate::cluster::upgrade::{ASKS_AGAIN, LINES_AT_WORKERS, REPEATED_RECEIPTS};
+use crate::hub::data::sources::DataId;
+use crate::hub::{CopyId, Key, TaskId, report_period};
 
 /// A worker reports no more often, whatever the lease.
 const PERIOD_MIN: Duration = Duration::from_millis(1);
@@ -29,6 +29,8 @@ pub(super) struct Line {
 struct Waiting {
     assignment: AssignedCopy,
     since: Time,
+    #[serde(skip)]
+    key: Option<(Key, TaskId)>,
 }
 
 impl Line {
@@ -40,18 +42,20 @@ impl Line {
         self.waiting.iter().map(|waiting| &waiting.assignment)
     }
 
-    pub(super) fn push(&mut self, assignment: AssignedCopy, now: Time) {
-        self.waiting.push_back(Waiting { assignment, since: now });
+    /// Adds a copy before those at the end that have higher keys. Without a key, it passes none.
+    pub(super) fn insert_by_key(&mut self, assignment: AssignedCopy, key: Option<(Key, TaskId)>, now: Time) {
+        let before = self.waiting.iter().rposition(|waiting| key.is_none() || waiting.key <= key);
+        self.waiting.insert(before.map_or(0, |at| at + 1), Waiting { assignment, since: now, key });
     }
 
     /// Adds a copy in the order of the hub's numbers, because messages can overtake each other.
     fn insert(&mut self, assignment: AssignedCopy, now: Time) {
         let before = self.waiting.iter().rposition(|waiting| waiting.assignment.copy < assignment.copy);
-        self.waiting.insert(before.map_or(0, |at| at + 1), Waiting { assignment, since: now });
+        self.waiting.insert(before.map_or(0, |at| at + 1), Waiting { assignment, since: now, key: None });
     }
 
     pub(super) fn pop(&mut self, now: Time) -> Option<AssignedCopy> {
-        let Waiting { assignment, since } = self.waiting.pop_front()?;
+        let Waiting { assignment, since, .. } = self.waiting.pop_front()?;
         self.waits.push((assignment.copy, now.since(since)));
         Some(assignment)
     }
@@ -69,6 +73,18 @@ impl Worker {
         self.line.waits.iter().find(|(started, _)| *started == copy).map(|(_, wait)| *wait)
     }
 
+    /// The number of copies that were in the line before the last step has started any.
+    pub(crate) fn line_length(&self) -> usize {
+        self.line.waiting.len() + self.line.waits.iter().filter(|(_, wait)| !wait.is_zero()).count()
+    }
+
+    /// The copies that wait for their uploads or in the line, each with its time in the line so far.
+    pub(crate) fn times_in_line(&self, now: Time) -> impl Iterator<Item = (CopyId, Duration)> {
+        let waiting =
+            self.line.waiting.iter().map(move |waiting| (waiting.assignment.copy, now.since(waiting.since)));
+        self.supply.uploading.keys().map(|copy| (*copy, Duration::ZERO)).chain(waiting)
+    }
+
     /// Puts a new copy where it waits.
     pub(super) fn admit(&mut self, mut assignment: AssignedCopy, cx: &mut Cx<'_>) {
         let Some((terms, call)) = Terms::unwrap(&assignment) else { return self.queue.push_back(assignment) };
@@ -77,12 +93,13 @@ impl Worker {
         self.supply.expect(copy, terms.shortage);
         self.supply.outputs.extend(terms.output.map(|output| (copy, output)));
         let lacks_data = self.supply.lacks_data(copy);
-        self.supply.unrequested.extend((lacks_data && terms.must_ask).then_some(copy));
+        let must_ask = terms.must_ask || cx.version >= ASKS_AGAIN && self.supply.lacks_dropped_data(copy);
+        self.supply.unrequested.extend((lacks_data && must_ask).then_some(copy));
         if terms.is_offloaded {
             self.plan_report(self.data_period(), cx);
             match lacks_data {
-                true => _ = self.supply.uploading.insert(copy, assignment),
-                false => self.line.push(assignment, cx.now),
+                true => _ = self.supply.uploading.insert(copy, (assignment, terms.upload)),
+                false => self.end_upload(assignment, terms.upload, cx),
             }
         } else if terms.is_ahead {
             self.plan_report(self.period_of(&assignment), cx);

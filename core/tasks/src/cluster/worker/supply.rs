@@ -5,21 +5,26 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::mem;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_contract::{Duration, Time};
+use seedbed_contract::{Duration, NodeId, Time};
 
+use super::holders::Holders;
 use super::{LOOK_AHEAD, Worker};
 use crate::call::Call;
 use crate::cluster::Cx;
 use crate::cluster::messages::{AssignedCopy, Job, JobOutcome, Timer};
-use crate::cluster::signal::{Arrived, Progress, Shipment, Signal};
-use crate::hub::state::data::{DataId, Piece, Shortage};
+use crate::cluster::signal::{Arrived, Progress, Shipment, Signal, UploadTerms};
+use crate::cluster::upgrade::WIDE_COPIES_WAIT;
+use crate::hub::data::reports::DataReport;
+use crate::hub::data::sources::{DataId, Piece, Shortage};
 use crate::hub::{CopyId, TaskId};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Supply {
     pub(super) arrived: Arrived,
+    pub(super) holders: Holders,
     /// What copies still need, until they compute.
     needs: OrderedMap<CopyId, Needs>,
     /// The same pieces, each with its copy.
@@ -28,11 +33,17 @@ pub(super) struct Supply {
     pub(super) unrequested: OrderedSet<CopyId>,
     /// The pieces of the copies that the present step has stopped.
     pub(super) dropped: Vec<DataId>,
+    /// The latest of all such pieces. An order for one of them may have come just as it was dropped, and so had no effect.
+    once_dropped: Arrived,
     /// Whether data have arrived on an engine that does not simulate their transfer. The estimate then stands in for it.
     is_unpaced: bool,
     /// The offloaded copies whose data have not arrived.
-    pub(super) uploading: OrderedMap<CopyId, AssignedCopy>,
-    /// The copies for which the worker first computes lost data again.
+    pub(super) uploading: OrderedMap<CopyId, (AssignedCopy, UploadTerms)>,
+    /// Those whose data have arrived in the present step, if the hub waits for that news.
+    unreported_uploads: Vec<CopyId>,
+    /// The time in the latest such report.
+    last_upload: Time,
+    /// The copies for which the worker first computes lost data again: see [`Shortage::repeats`].
     pub(super) repeating: OrderedMap<CopyId, AssignedCopy>,
     /// The outputs that must return before the hub gets their results.
     pub(super) outputs: OrderedMap<CopyId, Shipment>,
@@ -56,6 +67,7 @@ struct Vacancy {
     at: Time,
     /// Whether it moves with the present time, because a copy is late. A timer for it would fire again and again.
     is_overdue: bool,
+    cores: u32,
 }
 
 impl Supply {
@@ -76,6 +88,16 @@ impl Supply {
         needs
     }
 
+    fn first_awaiting(&self, piece: Piece) -> Option<CopyId> {
+        self.awaited.range((piece, CopyId(0))..=(piece, CopyId(u64::MAX))).next().map(|(_, copy)| *copy)
+    }
+
+    pub(super) fn lacks_dropped_data(&self, copy: CopyId) -> bool {
+        self.needs
+            .get(&copy)
+            .is_some_and(|needs| needs.pieces.iter().any(|piece| self.once_dropped.contains(piece.id)))
+    }
+
     pub(super) fn lacks_data(&self, copy: CopyId) -> bool {
         self.needs.get(&copy).is_some_and(|needs| !needs.pieces.is_empty())
     }
@@ -94,7 +116,14 @@ impl Supply {
     /// A copy has ended.
     pub(super) fn forget(&mut self, copy: CopyId) {
         let needs = self.take_needs(copy);
-        self.dropped.extend(needs.pieces.iter().map(|piece| piece.id));
+        for piece in needs.pieces {
+            // Another copy may need the same file.
+            if self.first_awaiting(piece).is_none() {
+                self.dropped.push(piece.id);
+                self.once_dropped.insert(piece.id);
+                self.holders.choices.remove(&piece.id);
+            }
+        }
         self.unrequested.remove(&copy);
         self.uploading.remove(&copy);
         self.repeating.remove(&copy);
@@ -105,16 +134,18 @@ impl Supply {
 }
 
 impl Worker {
-    pub(in crate::cluster) fn note_arrival(&mut self, id: DataId) {
-        self.supply.arrived.insert(id);
-    }
-
     pub(in crate::cluster) fn wants_data(&self, id: DataId) -> bool {
         !self.supply.arrived.contains(id) && !self.supply.dropped.contains(&id)
     }
 
     /// `is_paced` says whether the engine has taken the time for the signal's data.
-    pub(in crate::cluster) fn on_signal(&mut self, signal: Signal, is_paced: bool, cx: &mut Cx<'_>) {
+    pub(in crate::cluster) fn on_signal(
+        &mut self,
+        from: NodeId,
+        signal: Signal,
+        is_paced: bool,
+        cx: &mut Cx<'_>,
+    ) {
         self.begin_step();
         match signal {
             Signal::Data(cargo) => {
@@ -124,6 +155,19 @@ impl Worker {
             Signal::Resupply { copy, shortage } if self.supply.lacks_data(copy) => {
                 self.supply.expect(copy, shortage);
                 self.continue_if_supplied(copy, cx);
+            }
+            Signal::AskProgress => self.report_progress(cx),
+            Signal::Holders { choices, lives } => {
+                lives.into_iter().for_each(|(holder, life)| self.supply.holders.note_life(holder, life));
+                choices.into_iter().for_each(|(cargo, holders)| self.choose_holder(cargo, holders, cx));
+            }
+            Signal::Pong => {
+                // Data may wait for the first of their holders that can be reached again.
+                let was_unreachable =
+                    self.supply.holders.unanswered.remove(&from).is_some_and(|since| since <= cx.now);
+                if was_unreachable {
+                    self.leave_silent_holders(cx);
+                }
             }
             Signal::Returned { copy, .. } => {
                 if let Some(outcome) = self.supply.returning.remove(&copy) {
@@ -138,14 +182,46 @@ impl Worker {
     }
 
     fn receive(&mut self, piece: Piece, cx: &mut Cx<'_>) {
-        self.note_arrival(piece.id);
-        while let Some(&(_, copy)) =
-            self.supply.awaited.range((piece, CopyId(0))..=(piece, CopyId(u64::MAX))).next()
+        self.supply.holders.choices.remove(&piece.id);
+        if self.supply.arrived.insert(piece.id)
+            && let DataId::File { job, file } = piece.id
         {
+            self.report_data(vec![DataReport::Received { job, file }], cx);
+        }
+        while let Some(copy) = self.supply.first_awaiting(piece) {
             self.supply.awaited.remove(&(piece, copy));
             self.supply.needs.get_mut(&copy).into_iter().for_each(|needs| _ = needs.pieces.remove(&piece));
             self.continue_if_supplied(copy, cx);
         }
+    }
+
+    fn report_data(&self, reports: Vec<DataReport>, cx: &mut Cx<'_>) {
+        cx.send_now(self.hub, Signal::Report { worker: self.me, begun: self.begun, reports }.into_message());
+    }
+
+    /// Reports the uploads that have ended in this step.
+    ///
+    /// The hub starts copies in the order of their reports, and messages can overtake each other. So the started copies come first
+    /// in each message. Otherwise the hub could take one of them for a waiting one, and move it to another worker.
+    pub(super) fn report_uploads(&mut self, cx: &mut Cx<'_>) {
+        if self.supply.unreported_uploads.is_empty() {
+            return;
+        }
+        let mut reports: Vec<_> =
+            self.occupied.keys().map(|copy| DataReport::Uploaded(*copy, Time::ZERO)).collect();
+        for copy in mem::take(&mut self.supply.unreported_uploads) {
+            if !self.occupied.contains_key(&copy) {
+                self.supply.last_upload = cx.now.max(self.supply.last_upload + Duration::from_nanos(1));
+                reports.push(DataReport::Uploaded(copy, self.supply.last_upload));
+            }
+        }
+        self.report_data(reports, cx);
+    }
+
+    /// Puts an offloaded copy whose data are there into the line.
+    pub(super) fn end_upload(&mut self, assignment: AssignedCopy, terms: UploadTerms, cx: &mut Cx<'_>) {
+        self.supply.unreported_uploads.extend(terms.is_reported.then_some(assignment.copy));
+        self.line.insert_by_key(assignment, terms.key, cx.now);
     }
 
     fn continue_if_supplied(&mut self, copy: CopyId, cx: &mut Cx<'_>) {
@@ -153,8 +229,8 @@ impl Worker {
             return;
         }
         self.supply.unrequested.remove(&copy);
-        if let Some(assignment) = self.supply.uploading.remove(&copy) {
-            self.line.push(assignment, cx.now);
+        if let Some((assignment, terms)) = self.supply.uploading.remove(&copy) {
+            self.end_upload(assignment, terms, cx);
         } else if let Some(assignment) = self.fetching.remove(&copy) {
             let result = self.fetch(assignment, cx);
             self.tell(result.into_iter().collect(), cx);
@@ -216,12 +292,24 @@ impl Worker {
         let end_of = |(copy, end): (&CopyId, &Time)| {
             let work_left = self.fetching.get(copy).map_or(Duration::ZERO, |assignment| assignment.work);
             let earliest = cx.now + self.capacity.takes(work_left);
-            Reverse(Vacancy { at: earliest.max(*end), is_overdue: *end <= earliest })
+            let cores = self.cores_of(*copy).unwrap_or_default();
+            Reverse(Vacancy { at: earliest.max(*end), is_overdue: *end <= earliest, cores })
         };
         let mut vacancies: BinaryHeap<Reverse<Vacancy>> = self.supply.ends.iter().map(end_of).collect();
+        let busy_cores: u32 = vacancies.iter().map(|Reverse(vacancy)| vacancy.cores).sum();
+        let mut free_cores = self.capacity.slots().saturating_sub(busy_cores);
         let horizon = cx.now + self.supply.round_trip;
         for assignment in self.line.iter() {
-            let Reverse(first) = vacancies.pop().unwrap_or(Reverse(Vacancy { at: cx.now, is_overdue: true }));
+            let mut first =
+                vacancies.pop().map_or(Vacancy { at: cx.now, is_overdue: true, cores: 0 }, |it| it.0);
+            free_cores += first.cores;
+            // A wide copy waits for several others.
+            while free_cores < assignment.cores
+                && cx.version >= WIDE_COPIES_WAIT
+                && let Some(Reverse(next)) = vacancies.pop()
+            {
+                (first, free_cores) = (next, free_cores + next.cores);
+            }
             if first.at > horizon {
                 let all = vacancies.into_iter().map(|Reverse(vacancy)| vacancy).chain([first]);
                 if let Some(next) = all.filter(|vacancy| !vacancy.is_overdue).min() {
@@ -230,8 +318,9 @@ impl Worker {
                 break;
             }
             due.push(assignment.copy);
+            free_cores = free_cores.saturating_sub(assignment.cores);
             let takes = self.capacity.receives(assignment.data.0) + self.capacity.takes(assignment.work);
-            vacancies.push(Reverse(Vacancy { at: first.at + takes, ..first }));
+            vacancies.push(Reverse(Vacancy { at: first.at + takes, cores: assignment.cores, ..first }));
         }
         due.retain(|copy| self.supply.unrequested.remove(copy));
         let shortages: Vec<_> = due.into_iter().filter_map(|copy| self.supply.shortage_of(copy)).collect();

@@ -84,7 +84,9 @@ impl Failures {
         // The hub gives up a task that seems to crash its workers.
         let is_lost_too_often = task.attempts >= task.spec.retries + LOST_MAX;
         let how = match failure {
-            TaskFailure::Unclaimed if !is_lost_too_often => "for lack of a worker",
+            TaskFailure::Unclaimed if !is_lost_too_often && !scene.hub.has_lost_input(id) => {
+                "for lack of a worker"
+            }
             TaskFailure::Invalid(_) if misplaced.is_unstarted => "by a failed start",
             TaskFailure::Invalid(_) if misplaced.is_repeated => "by spending its retries on one worker",
             _ => return,

@@ -50,6 +50,13 @@ impl HeartbeatWaits {
         self.count(earlier, loss, now);
     }
 
+    /// The time in a line is left out like that in the hub's queue.
+    pub(super) fn left_line(&mut self, copy: CopyId, after: Duration) {
+        if let Some(open) = self.copies.get_mut(&copy) {
+            open.assigned += after;
+        }
+    }
+
     fn count(&mut self, earlier: Option<Time>, loss: f64, now: Time) {
         self.waited += now.since(earlier.unwrap_or(now));
         self.repeats += u64::from(earlier.is_some());

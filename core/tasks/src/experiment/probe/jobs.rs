@@ -6,8 +6,7 @@ use seedbed_contract::{Duration, Findings, Metric, NodeId, Time};
 
 use crate::cluster::hub_node::node;
 use crate::experiment::senders::Senders;
-use crate::hub::state::data::Shortage;
-use crate::hub::{CopyId, Hub, TaskId};
+use crate::hub::{Hub, TaskId};
 use crate::trust::Identity;
 
 const RESPONSE: &str = "job_response_s";
@@ -24,7 +23,7 @@ pub(super) const METRICS: [Metric; 3] = [
     Metric::total(
         RECOMPUTED,
         "",
-        "tasks that a worker had to compute again, because their data were lost with their workers",
+        "tasks that were computed again, because their data were lost with their workers",
     ),
 ];
 
@@ -39,8 +38,8 @@ pub(super) struct Jobs {
     returns: OrderedMap<(TaskId, NodeId), Time>,
     tasks_with_home: u64,
     local_tasks: u64,
-    /// Each with the copy that needs its data.
-    recomputed: OrderedSet<(CopyId, TaskId)>,
+    /// The validated recomputations. Several hubs may report one.
+    pub(super) recomputed: OrderedSet<TaskId>,
     /// Whether the hub has computed a task whose output should have returned.
     has_unsent_output: bool,
     has_offloaded: bool,
@@ -101,10 +100,6 @@ impl Jobs {
         self.local_tasks += u64::from(hub.holders_of(id).any(|holder| holder == worker));
     }
 
-    pub(super) fn note_shortage(&mut self, copy: CopyId, shortage: &Shortage) {
-        self.recomputed.extend(shortage.repeats.keys().map(|task| (copy, *task)));
-    }
-
     pub(super) fn returned(&mut self, id: TaskId, worker: NodeId, now: Time) {
         self.returns.entry((id, worker)).or_insert_with(|| now);
     }
@@ -115,18 +110,19 @@ impl Jobs {
         job: JobIndex,
         id: TaskId,
         producer: Identity,
-        is_only_copy: bool,
         hub: &Hub,
         now: Time,
     ) -> Time {
         let Some(way_back) = self.all[job.0].way_back else { return now };
-        if hub.destination_of(id).is_none() {
+        let returned = self.returns.remove(&(id, node(producer)));
+        // The hub may have forgotten the task already.
+        if hub.destination_of(id).is_none() && returned.is_none() {
             return now;
         }
         self.has_unsent_output |= producer == Identity::HUB;
-        let returned = self.returns.remove(&(id, node(producer)));
-        // With several copies, the output is of use only once the hub has chosen one.
-        (if is_only_copy { returned.unwrap_or(now) } else { now }) + way_back
+        // If several answers must agree, an output is of use only once the hub has compared them.
+        let is_only_answer = hub.supporters(id).is_none_or(|all| all.count() == 1);
+        (if is_only_answer { returned.unwrap_or(now) } else { now }) + way_back
     }
 
     pub(super) fn end_task(&mut self, job: JobIndex, response: Duration, findings: &mut Findings) {

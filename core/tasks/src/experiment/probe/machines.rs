@@ -28,7 +28,7 @@ pub(super) struct Machines {
 /// What a hub knows of a copy.
 #[derive(Clone, Debug, Default)]
 struct Order {
-    /// None for a spot-check.
+    /// None for a spot-check. For a recomputation, the task that it computes again.
     task: Option<TaskId>,
     cores: u32,
     ram: u64,
@@ -66,7 +66,7 @@ impl Order {
         let needs = hub.work(copy)?.needs;
         let task = hub.task(id);
         Some(Self {
-            task: (!is_check).then_some(id),
+            task: (!is_check).then_some(id.original()),
             cores: needs.cores,
             ram: needs.ram.0,
             label: task.map_or_else(String::new, |task| task.spec.name.clone()),
@@ -148,7 +148,10 @@ impl Machines {
         }
         let is_charted = findings.bars.len() < BARS_MAX && findings.bar_nodes[&node].place < BAR_NODES_MAX;
         self.started += 1;
-        self.utilisation.change(node, now, findings, |cores| cores.busy += order.cores);
+        self.utilisation.change(node, now, findings, |cores| {
+            cores.busy += order.cores;
+            cores.busy_ram = cores.busy_ram.wrapping_add(order.ram);
+        });
         let running = RunningCopy {
             from: now,
             from_unpaused: self.utilisation.of(node).clock(now),
@@ -185,7 +188,10 @@ impl Machines {
             let part = self.ended(hub_node::node(*other), copy, how, now, findings);
             core_seconds += part.map_or(0.0, |part| part.core_seconds);
         }
-        self.utilisation.change(node, now, findings, |cores| cores.busy -= order.cores);
+        self.utilisation.change(node, now, findings, |cores| {
+            cores.busy -= order.cores;
+            cores.busy_ram = cores.busy_ram.wrapping_sub(order.ram);
+        });
         self.lanes.free(node, &running.lanes);
         let end = match how {
             None => Ending::Lost,
@@ -210,7 +216,7 @@ impl Machines {
         let lost =
             copies.into_iter().filter_map(|copy| self.ended(node, copy, None, now, findings)).collect();
         self.utilisation.change(node, now, findings, |cores| {
-            cores.offered = 0;
+            (cores.offered, cores.ram) = (0, 0);
             cores.resume(now);
         });
         lost

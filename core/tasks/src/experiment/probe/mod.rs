@@ -10,6 +10,7 @@ mod machines;
 mod overlaps;
 mod overrides;
 mod policies;
+mod queues;
 mod roster;
 mod round_trips;
 mod series;
@@ -23,7 +24,7 @@ use std::sync::Arc;
 
 use seedbed_contract::__private::{CachedCondition, Scan, Summary};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_contract::{Findings, NodeId, Observation, Probe, RunEvent, Time, View};
+use seedbed_contract::{Duration, Findings, NodeId, Observation, Probe, RunEvent, Time, View};
 use seedbed_core_elections as election;
 use seedbed_core_log::__private::{SECOND_LOG, has_second_founding};
 use seedbed_core_log::{self as replication, LogProbe};
@@ -148,15 +149,18 @@ impl Probe<Cluster> for ClusterProbe {
             Observation::Sent { from, to, message } => self.sent(from, to, message, view, findings),
             Observation::Notice { node, notice: &Notice::Began { copy } } => {
                 self.overlaps.began(copy);
-                self.round_trips.began(copy, view.now());
+                self.round_trips.began(node, copy, view.now());
                 if let Some((task, sent)) = self.lined_up.remove(&(node, copy)) {
                     let in_line =
                         view.state(node).and_then(Cluster::worker).and_then(|worker| worker.wait_of(copy));
-                    self.tasks.end_wait(task, sent + in_line.unwrap_or_default(), findings);
+                    self.tasks.end_wait(task, sent, in_line.unwrap_or_default(), view.now(), findings);
+                    self.note_line(node, view);
+                    self.heartbeat_waits.left_line(copy, in_line.unwrap_or_default());
                 }
                 self.machines.began(node, copy, hub(&self.config, view), view, findings);
             }
             Observation::Notice { node, notice: &Notice::Ended { copy, how } } => {
+                self.round_trips.ended(node, view.now());
                 if !self.overlaps.is_empty() {
                     // A worker that stops in order ends its runs, whatever the hub thinks of their tasks.
                     let is_draining =
@@ -310,11 +314,38 @@ impl ClusterProbe {
         }
         match view.state(node).and_then(Cluster::worker) {
             Some(worker) if !is_counted => {
-                let offered = worker.capacity().cores;
-                self.machines.utilisation.change(node, view.now(), findings, |cores| cores.offered = offered);
+                let offer = (worker.capacity().cores, worker.capacity().ram.0);
+                self.machines
+                    .utilisation
+                    .change(node, view.now(), findings, |cores| (cores.offered, cores.ram) = offer);
             }
             None if is_counted => self.stop_worker(node, view.now(), findings),
             _ => {}
+        }
+    }
+
+    /// A line is longest just before a copy leaves it, or at the end of the run.
+    fn note_line(&mut self, node: NodeId, view: WorldView<'_>) {
+        let Some(worker) = view.state(node).and_then(Cluster::worker) else { return };
+        if view.now() >= self.tasks.measured_from {
+            let unsent = hub(&self.config, view).map_or(0, |hub| hub.unsent_in_line(worker.identity()));
+            self.tasks.queues.note_line(worker.line_length() + unsent);
+        }
+    }
+
+    /// The run is over. The tasks in lines have not waited while they, or their inputs, were on their way there.
+    fn cut_off_lines(&mut self, view: WorldView<'_>, findings: &mut Findings) {
+        let mut seen = OrderedSet::new();
+        for node in (0..view.nodes()).map(NodeId) {
+            self.note_line(node, view);
+            let Some(worker) = view.state(node).and_then(Cluster::worker) else { continue };
+            for (copy, in_line) in worker.times_in_line(view.clock(node)) {
+                if let Some(&(task, sent)) =
+                    self.lined_up.get(&(node, copy)).filter(|(task, _)| seen.insert(*task))
+                {
+                    self.tasks.shorten_wait(task, view.now().since(sent + in_line), findings);
+                }
+            }
         }
     }
 
@@ -367,9 +398,6 @@ impl ClusterProbe {
                     results.iter().for_each(|(copy, _)| self.heartbeat_waits.result_sent(*copy, loss, now));
                 }
                 Some(Signal::Returned { task, .. }) => self.tasks.submissions.returned(task, to, now),
-                Some(Signal::Resupply { copy, shortage }) => {
-                    self.tasks.submissions.note_shortage(copy, &shortage)
-                }
                 _ => {}
             },
         }
@@ -390,18 +418,15 @@ impl ClusterProbe {
         if self.tasks.is_unassigned(task) && !hub.is_ahead(copy) {
             self.tasks.assigned(task, to, hub, now, findings);
         }
-        if let Some((terms, _)) = Terms::unwrap(assignment) {
-            self.tasks.submissions.note_shortage(copy, &terms.shortage);
-            if terms.joins_line() {
-                self.lined_up.entry((to, copy)).or_insert_with(|| (task, now));
-                return;
-            }
+        if Terms::unwrap(assignment).is_some_and(|(terms, _)| terms.joins_line()) {
+            self.lined_up.entry((to, copy)).or_insert_with(|| (task, now));
+            return;
         }
         if let Some(ready) = self.tasks.ready_since(task) {
             self.round_trips.sent(to, copy, assignment.cores, ready, now);
         }
         if !self.lined_up.contains_key(&(to, copy)) {
-            self.tasks.end_wait(task, now, findings);
+            self.tasks.end_wait(task, now, Duration::ZERO, now, findings);
         }
     }
 
@@ -434,7 +459,7 @@ impl ClusterProbe {
             Notice::Resumed { .. } => self.resumed(hub, view, findings),
             Notice::Accepted { first, count } => {
                 self.model_warnings.extend(warnings::of_job(hub, *first, *count));
-                self.workflows.arrive(*first, *count, hub, now, findings);
+                self.workflows.arrive(*first, *count, hub, &self.tasks, now, findings);
             }
             Notice::Task { task, stage } => self.moved(*task, *stage, hub, now, findings),
             Notice::Assigned { attempt: None, .. } => findings.add("spot_checks", 1.0),
@@ -442,7 +467,7 @@ impl ClusterProbe {
                 self.assign(*task, *attempt, *worker, hub, now, findings);
                 // The others wait on in the line of their worker.
                 if !self.lined_up.contains_key(&(node(*worker), *copy)) && hub.origin_of(*task).is_none() {
-                    self.tasks.end_wait(*task, now, findings);
+                    self.tasks.end_wait(*task, now, Duration::ZERO, now, findings);
                 }
             }
             Notice::Returned { worker, copy, .. } => {
@@ -481,7 +506,7 @@ impl ClusterProbe {
         }
         self.start_again(hub, now, findings);
         self.roster.start_again(hub, view, findings);
-        self.workflows.arrive_unreported(hub, now, findings);
+        self.workflows.arrive_unreported(hub, &self.tasks, now, findings);
         for (task, stage) in self.tasks.unreported(hub) {
             self.moved(task, stage, hub, now, findings);
         }
@@ -501,7 +526,7 @@ impl ClusterProbe {
         if self.config.is_replicated() && stage.is_final() {
             self.ended.insert(task, stage);
         }
-        self.tasks.moved(task, stage, hub, now, findings);
+        let ended_at = self.tasks.moved(task, stage, hub, now, findings);
         if stage.is_final() {
             // A task that has ended is not assigned again.
             let mine = (task, 0, Identity(0))..=(task, u32::MAX, Identity(u64::MAX));
@@ -509,7 +534,7 @@ impl ClusterProbe {
                 self.assigned.remove(&assigned);
             }
             self.overlaps.task_ended(task);
-            self.workflows.ended(task, stage, &self.roster, now, findings);
+            self.workflows.ended(task, stage, ended_at, &self.roster, now, findings);
         }
         if self.tasks.is_wrong(task) && self.roster.saboteurs.is_empty() {
             // A second log uses the numbers of copies again.
@@ -528,7 +553,7 @@ impl ClusterProbe {
         now: Time,
         findings: &mut Findings,
     ) {
-        self.tasks.assigned(task, node(worker), hub, now, findings);
+        self.tasks.assigned(task.original(), node(worker), hub, now, findings);
         if !self.assigned.insert((task, attempt, worker)) {
             findings.violation("no-double-assignment", now, || {
                 format!("worker {} gets task {} twice in one attempt", worker.0, task.0)
@@ -614,6 +639,7 @@ impl ClusterProbe {
     fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
         let now = view.now();
         self.machines.finish(now, findings);
+        self.cut_off_lines(view, findings);
         self.tasks.cut_off(now, findings);
         self.roster.finish(now, findings);
         if self.tasks.has_unverified() {

@@ -76,7 +76,8 @@ const fn warning_of(kind: Override) -> &'static str {
         }
         Override::LeftPlan => {
             "tasks have left their plans, and the node policy has placed them: their workers were lost or unsuitable, or \
-             they were later than `params.plan_times` allows, as with the further copies of any `validation` but `none`"
+             they were later than `params.plan_times` allows, as when transfers compete for links, which plans do not foresee, or \
+             with the further copies of any `validation` but `none`"
         }
         Override::Spanned => {
             "the node policy was not asked for jobs that span several workers: a `batch` policy can place these"

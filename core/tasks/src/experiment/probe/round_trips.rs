@@ -24,6 +24,8 @@ pub(super) struct RoundTrips {
 struct Exchange {
     received: Time,
     confirmed: Option<Time>,
+    /// When the worker has last ended a copy.
+    ended: Option<Time>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -50,10 +52,14 @@ impl RoundTrips {
 
     /// The hub sends a copy of a task that could run since `ready`.
     pub(super) fn sent(&mut self, worker: NodeId, copy: CopyId, cores: u32, ready: Time, now: Time) {
-        let Exchange { received, confirmed } = *self.of(worker);
+        let Exchange { received, confirmed, .. } = *self.of(worker);
         if confirmed == Some(now) && ready < received {
             self.replies.insert(copy, Reply { cores, sent: now, time_at_hub: now.since(received) });
         }
+    }
+
+    pub(super) fn ended(&mut self, worker: NodeId, now: Time) {
+        self.of(worker).ended = Some(now);
     }
 
     /// The copy is late because of a loss, and not because of the latency.
@@ -62,8 +68,11 @@ impl RoundTrips {
     }
 
     /// The result is taken to have been as long on its way as the copy.
-    pub(super) fn began(&mut self, copy: CopyId, now: Time) {
-        if let Some(Reply { cores, sent, time_at_hub }) = self.replies.remove(&copy) {
+    pub(super) fn began(&mut self, worker: NodeId, copy: CopyId, now: Time) {
+        // A copy that begins as another one ends has waited for room, so no core was idle.
+        if let Some(Reply { cores, sent, time_at_hub }) = self.replies.remove(&copy)
+            && self.of(worker).ended != Some(now)
+        {
             self.lost_core_seconds += f64::from(cores) * (now.since(sent) * 2 + time_at_hub).as_secs_f64();
         }
     }

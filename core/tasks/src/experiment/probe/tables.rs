@@ -109,14 +109,30 @@ pub(crate) fn metrics() -> Vec<Metric> {
 
 /// Policies may be older than these metrics, and have their own of the same names.
 pub(crate) fn replaceable_metrics() -> Vec<Metric> {
-    super::overrides::metrics().into_iter().chain(super::bills::METRICS).chain(super::jobs::METRICS).collect()
+    let shares = [
+        Metric::number(
+            "memory_utilisation",
+            "ratio",
+            "share of the memory of live workers that copies occupied, over time",
+        ),
+        Metric::number(
+            "late_share",
+            "ratio",
+            "of the tasks with a deadline that have ended or are late, the share that is `late`",
+        ),
+    ];
+    let metrics =
+        super::overrides::metrics().into_iter().chain(super::bills::METRICS).chain(super::jobs::METRICS);
+    metrics.chain(super::queues::METRICS).chain(shares).collect()
 }
 
 /// The metrics that a scenario can ask for as `NAME_METRIC`.
 pub(crate) fn splittable() -> Vec<Splittable> {
     let split = |metric: Metric| {
         let by = match metric.name {
-            "submitted" | "wait_s" | "response_s" | "job_response_s" | "late" => SplitBy::Workload,
+            "submitted" | "wait_s" | "response_s" | "job_response_s" | "late" | "late_share" => {
+                SplitBy::Workload
+            }
             "utilisation" => SplitBy::Class,
             _ => return None,
         };
@@ -137,6 +153,9 @@ pub(crate) fn directions() -> Directions {
             "recomputed_tasks",
             "slowdown",
             "late",
+            "late_share",
+            "queue_length",
+            "longest_line",
             "wasted",
             "jobs_with_checks_per_task",
             "error_rate",
@@ -159,6 +178,7 @@ pub(crate) fn directions() -> Directions {
             "cancelled",
             "open",
             "utilisation",
+            "memory_utilisation",
             "local_share",
             "jobs_per_task",
             "jobs_formula",

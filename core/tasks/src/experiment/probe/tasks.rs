@@ -6,6 +6,7 @@ use smallvec::SmallVec;
 
 use super::jobs::{JobIndex, Jobs};
 use super::machines::CpuTime;
+use super::queues::Queues;
 use crate::call::Service;
 use crate::cluster::hub_node::node;
 use crate::hub::{EndedTasks, Hub, TaskId, TaskStage, UserId};
@@ -27,6 +28,8 @@ struct TaskRecord {
     /// Only the first end of a task is measured.
     fate: Fate,
     is_wrong: bool,
+    /// Whether it was validated after the warm-up.
+    is_measured: bool,
     copies: u32,
 }
 
@@ -51,6 +54,9 @@ struct Demand {
 pub(super) struct Tasks {
     all: Vec<TaskRecord>,
     pub(super) submissions: Jobs,
+    pub(super) queues: Queues,
+    /// For `late_share` and its parts: the late tasks, and all whose deadlines are judged.
+    deadlines: OrderedMap<&'static str, (u64, u64)>,
     wait: Stopwatch<TaskId>,
     response: Stopwatch<TaskId>,
     recovery: Stopwatch<TaskId>,
@@ -95,6 +101,8 @@ impl Tasks {
         Self {
             all: Vec::new(),
             submissions: Jobs::default(),
+            queues: Queues::default(),
+            deadlines: OrderedMap::new(),
             wait: Stopwatch::new("wait_s"),
             response: Stopwatch::new("response_s"),
             recovery: Stopwatch::new("recovery_s"),
@@ -147,9 +155,10 @@ impl Tasks {
                 has_ended: false,
                 fate: Fate::Open,
                 is_wrong: false,
+                is_measured: false,
                 copies: 0,
             });
-            self.first.get_or_insert(now);
+            self.first = Some(self.first.map_or(submitted, |first| first.min(submitted)));
             self.response.begin(id, submitted, findings);
         }
     }
@@ -224,24 +233,44 @@ impl Tasks {
         self.jobs_in_warm_up += u64::from(now < self.measured_from);
         let Some(task) = self.all.get_mut(id.0 as usize) else { return };
         task.copies += 1;
+        self.jobs_of_validated += u64::from(task.is_measured);
         if task.copies == 1 {
             self.submissions.placed(id, worker, hub);
         }
         self.recovery.end(&id, now, findings);
     }
 
-    pub(super) fn end_wait(&mut self, id: TaskId, at: Time, findings: &mut Findings) {
+    /// A task was sent to a worker at the time `sent`, and has waited `in_line` there until now.
+    pub(super) fn end_wait(
+        &mut self,
+        id: TaskId,
+        sent: Time,
+        in_line: Duration,
+        now: Time,
+        findings: &mut Findings,
+    ) {
         let Some(task) = self.all.get_mut(id.0 as usize).filter(|task| task.awaits_worker()) else { return };
         task.has_begun = true;
         // Unless a hub has reported when the task could run, it has waited from the start.
         self.wait.begin(id, task.submitted, findings);
-        if let Some(wait) = self.wait.end(&id, at, findings)
+        self.queues.add_wait(self.wait.began(&id).unwrap_or(sent), sent);
+        self.queues.add_wait(Time(now.0.saturating_sub(in_line.as_nanos())), now);
+        if let Some(wait) = self.wait.end(&id, sent + in_line, findings)
             && let Some(part) = self.submissions.part("wait_s", task.job)
         {
             findings.sample(part, wait.as_secs_f64());
         }
     }
 
+    /// Takes a time out of the wait of a task that has not begun.
+    pub(super) fn shorten_wait(&mut self, id: TaskId, by: Duration, findings: &mut Findings) {
+        if let Some(began) = self.wait.began(&id) {
+            self.wait.cancel(&id, findings);
+            self.wait.begin(id, began + by, findings);
+        }
+    }
+
+    /// Returns when the task has ended for its client: for an offloaded one, when its output was back.
     pub(super) fn moved(
         &mut self,
         id: TaskId,
@@ -249,14 +278,17 @@ impl Tasks {
         hub: &Hub,
         now: Time,
         findings: &mut Findings,
-    ) {
-        let Some(task) = self.all.get_mut(id.0 as usize) else { return };
+    ) -> Time {
+        if id.is_recomputation() && matches!(stage, TaskStage::Validated(_)) {
+            self.submissions.recomputed.insert(id);
+        }
+        let Some(task) = self.all.get_mut(id.0 as usize) else { return now };
         if stage == TaskStage::Queued && task.awaits_worker() {
             task.ready.get_or_insert(now);
             self.wait.begin(id, now, findings);
         }
         if !stage.is_final() || task.has_ended {
-            return;
+            return now;
         }
         task.has_ended = true;
         let is_validated = matches!(stage, TaskStage::Validated(_));
@@ -268,11 +300,15 @@ impl Tasks {
             _ => ended.failed += 1,
         }
         if !is_first {
-            return;
+            return now;
         }
-        self.last = Some(now);
-        let TaskStage::Validated(accepted) = stage else { return self.give_up(id, now, findings) };
+        let TaskStage::Validated(accepted) = stage else {
+            self.last = self.last.max(Some(now));
+            self.give_up(id, now, findings);
+            return now;
+        };
         if now >= self.measured_from {
+            self.all[id.0 as usize].is_measured = true;
             self.jobs_of_validated += u64::from(self.all[id.0 as usize].copies);
         }
         // The task needs no further worker, and a hub that has stopped may not have reported its first one.
@@ -288,9 +324,10 @@ impl Tasks {
         } else {
             self.unverified += 1;
         }
-        let TaskRecord { job, copies, .. } = self.all[id.0 as usize];
-        let end = self.submissions.answered(job, id, accepted.answer, copies == 1, hub, now);
-        let Some(response) = self.response.end(&id, end, findings) else { return };
+        let job = self.all[id.0 as usize].job;
+        let end = self.submissions.answered(job, id, accepted.answer, hub, now);
+        self.last = self.last.max(Some(end));
+        let Some(response) = self.response.end(&id, end, findings) else { return end };
         if let Some(part) = self.submissions.part("response_s", job) {
             findings.sample(part, response.as_secs_f64());
         }
@@ -298,6 +335,12 @@ impl Tasks {
         if let Some(slowdown) = self.account(id, response, now, findings) {
             findings.sample("slowdown", slowdown);
         }
+        end
+    }
+
+    /// When the response time of a task has begun.
+    pub(super) fn began(&self, id: TaskId) -> Option<Time> {
+        Some(self.all.get(id.0 as usize)?.submitted)
     }
 
     /// The probe will see no accepted answer of this task, so all its open durations are censored.
@@ -311,6 +354,7 @@ impl Tasks {
                 findings.unfinished(part, now.since(began).as_secs_f64());
             }
         }
+        self.queues.add_wait(self.wait.began(&id).unwrap_or(now), now);
         for stopwatch in [&mut self.response, &mut self.wait, &mut self.recovery] {
             stopwatch.give_up(&id, now, findings);
         }
@@ -325,7 +369,14 @@ impl Tasks {
     fn account(&mut self, id: TaskId, response: Duration, now: Time, findings: &mut Findings) -> Option<f64> {
         let task = self.all[id.0 as usize];
         let Demand { user, work, deadline } = task.demand?;
-        if deadline.is_some_and(|deadline| response > deadline || task.fate == Fate::Unanswered) {
+        let is_late = deadline.is_some_and(|deadline| response > deadline || task.fate == Fate::Unanswered);
+        if deadline.is_some() && (is_late || task.fate == Fate::Validated) && now >= self.measured_from {
+            for metric in ["late_share"].into_iter().chain(self.submissions.part("late_share", task.job)) {
+                let (late, judged) = self.deadlines.entry(metric).or_default();
+                (*late, *judged) = (*late + u64::from(is_late), *judged + 1);
+            }
+        }
+        if is_late {
             findings.add("late", 1.0);
             if let Some(part) = self.submissions.part("late", task.job) {
                 findings.add(part, 1.0);
@@ -394,6 +445,10 @@ impl Tasks {
             .collect();
         for id in &open {
             self.give_up(*id, now, findings);
+        }
+        self.queues.finish(self.measured_from, now, findings);
+        for (metric, (late, judged)) in &self.deadlines {
+            findings.number(metric, *late as f64 / *judged as f64);
         }
         let mut lower_bounds = OrderedSet::new();
         for task in open.iter().map(|id| &self.all[id.0 as usize]) {

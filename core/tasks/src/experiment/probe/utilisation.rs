@@ -27,6 +27,10 @@ pub(super) struct Pool {
     busy_cores: u64,
     live_core_seconds: f64,
     pub(super) busy_core_seconds: f64,
+    live_ram: u128,
+    busy_ram: u128,
+    live_byte_seconds: f64,
+    busy_byte_seconds: f64,
 }
 
 #[derive(Clone, Debug)]
@@ -43,6 +47,9 @@ pub(super) struct NodeCores {
     /// Zero while the node is down, or is not a worker.
     pub(super) offered: u32,
     pub(super) busy: u32,
+    /// The bytes of its memory, and those that copies occupy.
+    pub(super) ram: u64,
+    pub(super) busy_ram: u64,
     paused_since: Option<Time>,
     /// The length of all pauses that have ended.
     paused_for: Duration,
@@ -76,16 +83,22 @@ impl Pool {
         if before.paused_since.is_none() {
             self.live_cores -= u64::from(before.offered);
             self.busy_cores -= u64::from(before.in_use());
+            self.live_ram -= u128::from(before.ram);
+            self.busy_ram -= u128::from(before.busy_ram);
         }
         if after.paused_since.is_none() {
             self.live_cores += u64::from(after.offered);
             self.busy_cores += u64::from(after.in_use());
+            self.live_ram += u128::from(after.ram);
+            self.busy_ram += u128::from(after.busy_ram);
         }
     }
 
     fn pass(&mut self, seconds: f64) {
         self.busy_core_seconds += self.busy_cores as f64 * seconds;
         self.live_core_seconds += self.live_cores as f64 * seconds;
+        self.busy_byte_seconds += self.busy_ram as f64 * seconds;
+        self.live_byte_seconds += self.live_ram as f64 * seconds;
     }
 }
 
@@ -145,6 +158,7 @@ impl Utilisation {
         self.pass(now);
         if self.is_measured {
             findings.ratio("utilisation", self.all.busy_core_seconds, self.all.live_core_seconds);
+            findings.ratio("memory_utilisation", self.all.busy_byte_seconds, self.all.live_byte_seconds);
             for Class { metric, pool, .. } in &self.classes {
                 findings.ratio(metric, pool.busy_core_seconds, pool.live_core_seconds);
             }

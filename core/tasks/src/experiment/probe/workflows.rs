@@ -4,13 +4,19 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Findings, Stopwatch, Time};
 
 use super::roster::Roster;
+use super::tasks::Tasks;
 use crate::dag::{self, Costs, Edge, Execution, Instance, Link, Network, Speed, TaskGraph};
 use crate::hub::{Hub, Profile, TaskId, TaskStage};
 
 /// An unfinished workflow.
 #[derive(Clone, Debug)]
 struct Workflow {
+    /// When the hub has accepted it.
+    accepted: Time,
+    /// The same, or when its client has sent it if it is offloaded.
     began: Time,
+    /// The latest end of one of its tasks.
+    ended: Time,
     open: u64,
     has_failed: bool,
     tasks: Vec<dag::Task>,
@@ -45,6 +51,7 @@ impl Workflows {
         first: TaskId,
         count: u32,
         hub: &Hub,
+        records: &Tasks,
         now: Time,
         findings: &mut Findings,
     ) {
@@ -74,19 +81,35 @@ impl Workflows {
         }
         if !edges.is_empty() || profiles.iter().any(|profile| profile.in_workflow) {
             let open = end - first;
-            let workflow = Workflow { began: now, open, has_failed: false, tasks, edges, profiles };
+            let began = records.began(TaskId(first)).unwrap_or(now);
+            let workflow = Workflow {
+                accepted: now,
+                began,
+                ended: began,
+                open,
+                has_failed: false,
+                tasks,
+                edges,
+                profiles,
+            };
             self.under_way.insert(first, workflow);
-            self.makespan.begin(first, now, findings);
+            self.makespan.begin(first, began, findings);
             findings.add("workflows_failed", 0.0);
         }
     }
 
     /// Adds the submissions that a hub has accepted just before it stopped.
-    pub(super) fn arrive_unreported(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
+    pub(super) fn arrive_unreported(
+        &mut self,
+        hub: &Hub,
+        records: &Tasks,
+        now: Time,
+        findings: &mut Findings,
+    ) {
         while self.seen < hub.submitted() {
             let first = TaskId(self.seen);
             let count = u32::try_from(hub.end_of_job(first).0 - first.0).unwrap_or(u32::MAX);
-            self.arrive(first, count, hub, now, findings);
+            self.arrive(first, count, hub, records, now, findings);
         }
     }
 
@@ -107,10 +130,12 @@ impl Workflows {
         });
     }
 
+    /// A task has ended, for its client at the time `at`.
     pub(super) fn ended(
         &mut self,
         id: TaskId,
         stage: TaskStage,
+        at: Time,
         roster: &Roster,
         now: Time,
         findings: &mut Findings,
@@ -121,6 +146,7 @@ impl Workflows {
             return;
         }
         workflow.open = workflow.open.saturating_sub(1);
+        workflow.ended = workflow.ended.max(at);
         if !workflow.has_failed && !matches!(stage, TaskStage::Validated(_)) {
             workflow.has_failed = true;
             findings.add("workflows_failed", 1.0);
@@ -136,8 +162,8 @@ impl Workflows {
             self.makespan.give_up(&first, now, findings);
             workflow.censor(roster, now, findings);
         } else {
-            self.makespan.end(&first, now, findings);
-            workflow.measure(roster, now, findings);
+            self.makespan.end(&first, workflow.ended, findings);
+            workflow.measure(roster, findings);
         }
     }
 
@@ -165,8 +191,8 @@ struct Baseline {
 
 impl Workflow {
     /// Reports schedule length ratio, speedup and efficiency.
-    fn measure(&self, roster: &Roster, now: Time, findings: &mut Findings) {
-        let makespan = now.since(self.began).as_secs_f64();
+    fn measure(&self, roster: &Roster, findings: &mut Findings) {
+        let makespan = self.ended.since(self.began).as_secs_f64();
         if let Some(baseline) = self.baseline(roster)
             && makespan > 0.0
         {
@@ -189,7 +215,7 @@ impl Workflow {
 
     /// The baseline on the workers that the workflow could have used, also those that have left since.
     fn baseline(&self, roster: &Roster) -> Option<Baseline> {
-        let workers: Vec<_> = roster.since(self.began).collect();
+        let workers: Vec<_> = roster.since(self.accepted).collect();
         let best = workers.iter().map(|(_, cpu)| cpu.speed).reduce(f64::max)?;
         let row = |profile: &Profile| {
             workers.iter().take(dag::PROCESSORS_MAX).map(|(who, _)| profile.time_on(*who)).collect()

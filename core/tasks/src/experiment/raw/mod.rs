@@ -67,6 +67,14 @@ impl RawWriter<Cluster> for ClusterWriter {
             }
             Observation::Down { node } => self.workers.stop(node, now, rows),
             Observation::End => {
+                for node in (0..view.nodes()).map(NodeId) {
+                    let worker = view.state(node).and_then(Cluster::worker);
+                    for (copy, waited) in
+                        worker.into_iter().flat_map(|worker| worker.times_in_line(view.clock(node)))
+                    {
+                        self.tasks.stay_in_line(node, copy, waited, now);
+                    }
+                }
                 self.tasks.finish(rows);
                 self.workers.finish(rows);
                 self.registrations.finish(rows);

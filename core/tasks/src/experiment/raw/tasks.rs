@@ -12,7 +12,8 @@ use crate::cluster::{AssignedCopy, hub_node};
 use crate::experiment::senders::{Client, Senders};
 use crate::hub::{CopyId, Hub, TaskId, TaskStage, UserId};
 
-pub(super) const TABLES: &[RawTable] = &[TASKS, DEPENDENCIES, RUN_TIMES, ASSIGNMENTS, SUPPORTERS, HOLDERS];
+pub(super) const TABLES: &[RawTable] =
+    &[TASKS, DEPENDENCIES, RUN_TIMES, ASSIGNMENTS, DISPATCHES, SUPPORTERS, HOLDERS];
 const TASKS: RawTable = RawTable::new(
     "tasks",
     &[
@@ -39,6 +40,9 @@ const TASKS: RawTable = RawTable::new(
         "line_to_ns",
         "returned_ns",
         "way_back_ns",
+        "input_bytes",
+        "output_bytes",
+        "travel_ns",
     ],
 );
 const DEPENDENCIES: RawTable = RawTable::new("dependencies", &["task", "needs", "bytes"]);
@@ -46,6 +50,7 @@ const RUN_TIMES: RawTable = RawTable::new("run_times", &["task", "column", "time
 const SUPPORTERS: RawTable = RawTable::new("supporters", &["task", "node"]);
 const HOLDERS: RawTable = RawTable::new("holders", &["task", "node"]);
 const ASSIGNMENTS: RawTable = RawTable::new("assignments", &["copy", "task", "node", "at_ns"]);
+const DISPATCHES: RawTable = RawTable::new("dispatches", &["copy", "task", "node", "at_ns"]);
 
 /// The tasks that have not ended.
 #[derive(Default)]
@@ -70,6 +75,8 @@ struct Row {
     user_name: String,
     cores: u32,
     work: Duration,
+    input: u64,
+    output: u64,
     deadline: Option<Time>,
     submitted: Time,
     ready: Option<Time>,
@@ -82,6 +89,8 @@ struct Row {
     outputs: OrderedMap<NodeId, Time>,
     /// That time for the accepted answer.
     returned: Option<Time>,
+    /// If the run ends before it leaves the line of a worker: the time that it and its input have spent on their way there.
+    travel: Option<Duration>,
 }
 
 /// The first copy of a task that needed no line, or has left one.
@@ -133,6 +142,8 @@ impl Tasks {
                     .unwrap_or_else(|| task.user.0.to_string()),
                 cores: task.spec.needs.cores,
                 work: task.spec.work,
+                input: task.spec.input.0,
+                output: task.spec.output.0,
                 deadline: task.spec.deadline.map(|deadline| now + deadline),
                 submitted: now,
                 ready: None,
@@ -143,6 +154,7 @@ impl Tasks {
                 dispatch: None,
                 outputs: OrderedMap::new(),
                 returned: None,
+                travel: None,
             };
             self.open.insert(id, row);
         }
@@ -198,6 +210,7 @@ impl Tasks {
         rows: &mut dyn Rows,
     ) -> u64 {
         let copy = assignment.copy;
+        rows.write(&DISPATCHES, &[copy.0.into(), self.number(id).into(), node.into(), now.into()]);
         let terms = Terms::unwrap(assignment).map(|(terms, _)| terms).unwrap_or_default();
         if terms.joins_line() {
             self.in_lines.entry((node, copy)).or_insert_with(|| (id, now));
@@ -221,6 +234,15 @@ impl Tasks {
         {
             let joined = Time(now.0 - waited.unwrap_or_default().as_nanos());
             row.dispatch.get_or_insert(Dispatch { at, in_line: Some(joined..now) });
+        }
+    }
+
+    /// A copy is still at a worker at the end of the run, and has `waited` in its line.
+    pub(super) fn stay_in_line(&mut self, node: NodeId, copy: CopyId, waited: Duration, now: Time) {
+        if let Some(&(id, sent)) = self.in_lines.get(&(node, copy))
+            && let Some(row) = self.open.get_mut(&id).filter(|row| row.dispatch.is_none())
+        {
+            row.travel.get_or_insert(now.since(sent + waited));
         }
     }
 
@@ -259,8 +281,9 @@ impl Tasks {
         }
     }
 
+    /// A recomputation has the number of the task that it computes again.
     fn number(&self, id: TaskId) -> u64 {
-        self.open.get(&id).map_or(id.0 + self.forgotten, |row| row.number)
+        self.open.get(&id).map_or(id.original().0 + self.forgotten, |row| row.number)
     }
 }
 
@@ -291,6 +314,9 @@ impl Row {
             in_line.map(|times| times.end).into(),
             self.returned.into(),
             self.client.map(|client| client.way_back).into(),
+            self.input.into(),
+            self.output.into(),
+            self.travel.into(),
         ];
         rows.write(&TASKS, &row);
     }

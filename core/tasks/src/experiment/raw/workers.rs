@@ -9,9 +9,12 @@ use crate::hub::CopyId;
 use crate::trust::Identity;
 
 pub(super) const TABLES: &[RawTable] = &[WORKERS, ATTEMPTS];
-const WORKERS: RawTable = RawTable::new("workers", &["node", "role", "cores", "from_ns", "to_ns"]);
-const ATTEMPTS: RawTable =
-    RawTable::new("attempts", &["copy", "task", "node", "cores", "work_ns", "from_ns", "to_ns", "outcome"]);
+const WORKERS: RawTable =
+    RawTable::new("workers", &["node", "role", "cores", "from_ns", "to_ns", "ram_bytes"]);
+const ATTEMPTS: RawTable = RawTable::new(
+    "attempts",
+    &["copy", "task", "node", "cores", "work_ns", "from_ns", "to_ns", "outcome", "ram_bytes"],
+);
 
 /// The workers that are up.
 #[derive(Default)]
@@ -20,6 +23,7 @@ pub(super) struct Workers(OrderedMap<NodeId, Life>);
 struct Life {
     role: &'static str,
     cores: u32,
+    ram: u64,
     from: Time,
     /// The copies that a hub has sent, and that have not begun.
     expected: OrderedMap<CopyId, Attempt>,
@@ -29,6 +33,7 @@ struct Life {
 struct Attempt {
     task: Option<u64>,
     cores: u32,
+    ram: u64,
     work: Duration,
     from: Option<Time>,
     /// The cores that other workers keep free for it.
@@ -43,6 +48,7 @@ impl Workers {
         self.0.entry(node).or_insert_with(|| Life {
             role: if matches!(state, Some(Cluster::Byzantine(_))) { "saboteur" } else { "worker" },
             cores: worker.capacity().cores,
+            ram: worker.capacity().ram.0,
             from: view.now(),
             expected: OrderedMap::new(),
             running: OrderedMap::new(),
@@ -56,9 +62,12 @@ impl Workers {
         task: Option<u64>,
         further: &[(Identity, u32)],
     ) {
-        let AssignedCopy { copy, cores, work, .. } = *assigned;
+        let AssignedCopy { copy, cores, ram, work, .. } = *assigned;
         if let Some(life) = self.0.get_mut(&node) {
-            life.expected.insert(copy, Attempt { task, cores, work, from: None, further: further.to_vec() });
+            life.expected.insert(
+                copy,
+                Attempt { task, cores, ram: ram.0, work, from: None, further: further.to_vec() },
+            );
         }
     }
 
@@ -119,8 +128,11 @@ impl Workers {
         while let Some((&copy, _)) = self.0.get(&node).and_then(|life| life.running.first_key_value()) {
             self.write_attempt(node, copy, to, outcome, rows);
         }
-        if let Some(Life { role, cores, from, .. }) = self.0.remove(&node) {
-            rows.write(&WORKERS, &[node.into(), role.into(), cores.into(), from.into(), to.into()]);
+        if let Some(Life { role, cores, ram, from, .. }) = self.0.remove(&node) {
+            rows.write(
+                &WORKERS,
+                &[node.into(), role.into(), cores.into(), from.into(), to.into(), ram.into()],
+            );
         }
     }
 
@@ -133,7 +145,7 @@ impl Workers {
         rows: &mut dyn Rows,
     ) {
         let Some(attempt) = self.0.get_mut(&node).and_then(|life| life.running.remove(&copy)) else { return };
-        let Attempt { task, cores, work, from, further, .. } = attempt;
+        let Attempt { task, cores, ram, work, from, further } = attempt;
         let row = [
             copy.0.into(),
             task.into(),
@@ -143,6 +155,7 @@ impl Workers {
             from.into(),
             to.into(),
             outcome.into(),
+            ram.into(),
         ];
         rows.write(&ATTEMPTS, &row);
         for (other, _) in further {

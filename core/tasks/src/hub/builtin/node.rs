@@ -3,11 +3,13 @@
 //! Sources: the thesis "Components for a Decentralized Cloud" (Dragos) for `districloud`; Nomad's bin-packing
 //! score for `best-fit` and `spread`; Dask's worker objective for `locality`; Mitzenmacher, "The power of two
 //! choices in randomized load balancing" (2001), and Sparrow (2013) for `power-of-d`. Of equally good
-//! workers, the one with the lowest identity gets the task.
+//! workers, `choose` takes the one with the lowest identity. Under the policies that balance load, the hub draws one instead.
 
 use seedbed_contract::choice;
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::{Dice, Duration};
+
+use smallvec::SmallVec;
 
 use crate::hub::entry::Needs;
 use crate::trust::{Fixed, Identity};
@@ -110,6 +112,31 @@ impl NodePolicy {
                 all().filter(|who| Some(*who) > last).min().or_else(|| all().min())
             }
         }
+    }
+
+    /// The same for a policy that balances load, with a uniformly random one of equally good workers.
+    pub(in crate::hub) fn choose_among_ties(
+        self,
+        candidates: &[Candidate],
+        choices: u32,
+        dice: &mut Dice<'_>,
+    ) -> Option<Identity> {
+        if self == Self::PowerOfD {
+            return (0..choices)
+                .filter_map(|_| drawn(candidates, dice))
+                .min_by_key(|it| load(it))
+                .map(|it| it.who);
+        }
+        if let [only] = candidates {
+            return Some(only.who);
+        }
+        let score = |it: &Candidate| if self == Self::ShortestQueue { it.copies.into() } else { load(it) };
+        let best = candidates.iter().map(score).min()?;
+        let mut ties: SmallVec<[Identity; 16]> =
+            candidates.iter().filter(|it| score(it) == best).map(|it| it.who).collect();
+        // A custom policy sees the workers in this order, and so can make the same choice.
+        ties.sort_unstable();
+        Some(ties[if ties.len() > 1 { dice.below(ties.len() as u64) as usize } else { 0 }])
     }
 }
 

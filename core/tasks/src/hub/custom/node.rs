@@ -3,6 +3,7 @@
 use seedbed_contract::Duration;
 use seedbed_contract::policy::Call;
 
+use crate::cluster::hub_node::node;
 use crate::hub::state::Alarm;
 use crate::hub::{Candidate, NodePolicy, TaskId, Transition};
 use crate::policy::{Choice, Worker};
@@ -43,9 +44,12 @@ impl Transition<'_> {
             candidates.sort_unstable_by_key(|it| (Some(it.who) <= last, it.who));
         }
         let task = self.state.task_record(id)?;
+        let latencies = task.origin.zip(self.rules.topology.latencies.as_ref());
         let record = |it: &Candidate| Worker {
             run_time: it.takes,
             transfer_time: it.transfer,
+            latency: latencies
+                .map_or(Duration::ZERO, |(origin, all)| all.between(node(origin), node(it.who))),
             ..self.state.worker_record(it.who, self.rules)
         };
         let workers: Vec<Worker> = candidates.iter().map(record).collect();

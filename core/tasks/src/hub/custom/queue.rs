@@ -16,6 +16,10 @@ impl Transition<'_> {
         self.custom.as_ref().is_some_and(|custom| custom.queue.is_some())
     }
 
+    pub(in crate::hub) fn has_dynamic_keys(&self) -> bool {
+        self.custom.as_ref().is_some_and(|custom| custom.has_dynamic_keys)
+    }
+
     /// The key of a task. Returns `None` if a built-in policy decides.
     pub(in crate::hub) fn custom_key(&mut self, id: TaskId) -> Option<Key> {
         self.custom.as_ref()?.queue.as_ref()?;
@@ -107,7 +111,7 @@ impl Transition<'_> {
 
     /// Asks a dynamic policy for the keys of all queued tasks again.
     pub(in crate::hub) fn renew_keys(&mut self) {
-        if self.custom.as_ref().is_some_and(|custom| custom.has_dynamic_keys) {
+        if self.has_dynamic_keys() {
             let queued: Vec<TaskId> = self.state.queue.tasks().collect();
             for id in queued {
                 if let Some(key) = self.custom_key(id) {
@@ -139,7 +143,7 @@ impl Transition<'_> {
         }
         // With push binding, lines have the order of arrival.
         if self.rules.hub.binding == Binding::Late {
-            for (who, place) in &mut task.bound {
+            for (who, place) in task.bound.iter_mut().filter(|(_, place)| !place.is_uploading()) {
                 state.workers.step_out(*who, (*place, id), &task.spec);
                 state.workers.line_up(*who, (task.key, id), &task.spec);
                 *place = task.key;

@@ -2,7 +2,7 @@
 
 use seedbed_contract::settings::Bytes;
 
-use crate::hub::state::data::is_network_tag;
+use crate::hub::data::sources::is_network_tag;
 use crate::hub::{Rules, State, TaskId};
 use crate::policy::{Answer, Task, Votes, Worker};
 use crate::trust::{self, Identity, Seat};
@@ -28,10 +28,10 @@ impl State {
             min_trust: spec.trust.value(),
             overlap: spec.overlap,
             attempt: task.attempt,
-            dependents: task.dependents.len() as u32,
+            dependents: self.tasks.get(&id.original()).map_or(0, |task| task.dependents.len() as u32),
             job: self.jobs.number_of(id),
             origin: self.jobs.origin_of(id).map(Identity::from),
-            holders: self.jobs.holders_of(id).map(Identity::from).collect(),
+            holders: self.homes_of(id).map(Identity::from).collect(),
         })
     }
 

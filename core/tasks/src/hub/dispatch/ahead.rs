@@ -16,10 +16,11 @@ use seedbed_contract::{Duration, Time};
 use serde::{Deserialize, Serialize};
 
 use super::Room;
+use super::overrides::Override;
 use crate::cluster::in_flight::SHORT_MAX;
 use crate::hub::state::workers::Worker;
 use crate::hub::state::{Assignment, SlotState, State};
-use crate::hub::{CopyId, Event, Hub, Output, TaskId, Transition};
+use crate::hub::{CopyId, Event, Hub, Key, Output, TaskId, Transition};
 use crate::trust::Identity;
 
 /// The end of the lease in the [`Output::Assign`] of a copy that is sent ahead. A second such output follows when the hub starts it.
@@ -28,6 +29,8 @@ pub(crate) const NO_LEASE: Time = Time(u64::MAX);
 const REPORTS_PER_LEASE: u64 = 4;
 /// The maximum number of copies that wait at one worker. Each heartbeat lists them all.
 const AHEAD_MAX: usize = 10_000;
+/// The same for offloaded copies, whose uploads should not wait. It is below what a worker takes.
+const OFFLOADED_AHEAD_MAX: usize = 50_000;
 /// A worker gets work for this time ahead.
 const HORIZON: Duration = Duration::from_secs(600);
 
@@ -92,6 +95,10 @@ impl Ahead {
         Some(copy)
     }
 
+    pub(in crate::hub) fn count_at(&self, who: Identity) -> usize {
+        self.by_worker.get(&who).map_or(0, |sent| sent.times.len())
+    }
+
     pub(in crate::hub) fn copies_at(&self, who: Identity) -> impl Iterator<Item = CopyId> {
         self.by_worker.get(&who).into_iter().flat_map(|sent| sent.times.keys().copied())
     }
@@ -104,13 +111,22 @@ impl State {
     }
 
     /// The next task that a worker will get, of those that were not sent ahead: from its line, or else from its plans.
-    fn next_unsent(&self, who: Identity, worker: &Worker) -> Option<TaskId> {
+    fn next_unsent(
+        &self,
+        who: Identity,
+        worker: &Worker,
+        is_upload: impl Fn(TaskId) -> bool,
+    ) -> Option<TaskId> {
         let last = self.ahead.last_at(who);
         let is_unsent = |id: &TaskId| !self.ahead.has(*id, who);
         let place_of = |id| {
             self.tasks.get(&id)?.bound.iter().find(|(other, _)| *other == who).map(|(_, key)| (*key, id))
         };
-        let from = last.and_then(place_of).or(worker.line.first().copied());
+        let mut from = last.and_then(place_of).or(worker.line.first().copied());
+        if last.is_some_and(is_upload) {
+            // Its place has changed if its input has arrived. Later uploads are still at the end.
+            from = from.max(Some((Key(0).while_uploading(), TaskId(0))));
+        }
         let mut line = from.into_iter().flat_map(|from| worker.line.range(from..)).map(|(_, id)| *id);
         line.find(is_unsent).or_else(|| self.supplement.turns.from(last, who).find(is_unsent))
     }
@@ -169,10 +185,19 @@ impl Transition<'_> {
     fn send_next(&mut self, who: Identity) -> Option<()> {
         let state = &*self.state;
         let worker = state.workers.worker(who)?;
-        if state.ahead.is_full(who, worker) || state.lends_cores(who, worker) {
+        let is_full = state.ahead.is_full(who, worker);
+        if is_full && !self.rules.tracks_data() || state.lends_cores(who, worker) {
             return None;
         }
-        let id = state.next_unsent(who, worker)?;
+        let id = state.next_unsent(who, worker, |id| self.uploads_first(id))?;
+        let is_offloaded = self.waits_at_server(id);
+        if is_offloaded && state.ahead.count_at(who) >= OFFLOADED_AHEAD_MAX {
+            self.count(Override::CutShort, 1);
+            return None;
+        }
+        if is_full && !is_offloaded {
+            return None;
+        }
         let task = state.tasks.get(&id)?;
         // A native program must not run before the hub knows of it. Long arguments would fill the links and the worker's memory.
         let call = &task.spec.call;
@@ -194,7 +219,8 @@ impl Transition<'_> {
             slot: SlotState::Live,
             right: None,
         };
-        let time = worker.takes(assignment.work).min(HORIZON);
+        // The input of an offloaded task travels at once, however much work is before it.
+        let time = if is_offloaded { Duration::ZERO } else { worker.takes(assignment.work).min(HORIZON) };
         let copy = self.state.new_copy();
         self.outputs.push(assignment.output(copy, NO_LEASE));
         self.state.ahead.insert(copy, assignment, time);

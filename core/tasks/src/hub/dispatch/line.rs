@@ -84,7 +84,7 @@ impl Transition<'_> {
 
     /// Adds a task to the line of a worker.
     pub(in crate::hub) fn bind(&mut self, id: TaskId, who: Identity) -> bool {
-        let has_batch = self.has_batch();
+        let (has_batch, uploads_first) = (self.has_batch(), self.uploads_first(id));
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return false };
         // A batch policy has decided before a trial began the worker's next rest.
@@ -93,6 +93,7 @@ impl Transition<'_> {
             return false;
         }
         let place = match self.rules.hub.binding {
+            Binding::Late if uploads_first => state.queue.next_place().while_uploading(),
             Binding::Late if !has_batch => task.key,
             Binding::Late | Binding::Push => state.queue.next_place(),
         };
@@ -104,7 +105,9 @@ impl Transition<'_> {
         let is_behind =
             |worker: &Worker| worker.line.len() > 1 && worker.taken_cores() > worker.capacity.slots().into();
         let is_behind = task.place.is_none() && state.workers.worker(who).is_some_and(is_behind);
-        if is_behind && self.rules.hub.binding == Binding::Push && self.reorders_queue() {
+        // The worker of an offloaded task orders its line by the keys, unless they change.
+        let keeps_key = self.waits_at_server(id) && !self.has_dynamic_keys();
+        if is_behind && self.binding == Binding::Push && self.reorders_queue() && !keeps_key {
             self.count(Override::LinedUp, 1);
         }
         self.workers_with_room.insert(who);
@@ -136,7 +139,7 @@ impl Transition<'_> {
     /// The first task in the line of a worker, if there is room for it.
     pub(in crate::hub) fn first_in_line(&self, who: Identity) -> Option<(Key, TaskId)> {
         let worker = self.state.workers.worker(who)?;
-        let first = worker.line.first()?;
+        let first = worker.line.first().filter(|(place, _)| !place.is_uploading())?;
         worker.has_room(&self.state.tasks.get(&first.1)?.spec.needs).then_some(*first)
     }
 
@@ -153,7 +156,7 @@ impl Transition<'_> {
     }
 
     /// Whether a worker may take a task that waits for it.
-    pub(super) fn may_start(&self, id: TaskId, who: Identity) -> bool {
+    pub(in crate::hub) fn may_start(&self, id: TaskId, who: Identity) -> bool {
         let state = &*self.state;
         state
             .tasks

@@ -13,6 +13,7 @@ pub(super) mod overrides;
 pub(super) mod ranking;
 pub(super) mod search;
 pub(super) mod span;
+pub(super) mod ties;
 
 use std::mem;
 use std::sync::Arc;
@@ -82,6 +83,10 @@ impl Transition<'_> {
     /// Assigns tasks until no worker with room could take a queued task. Returns false if work may remain after `rounds` iterations.
     pub(super) fn dispatch(&mut self, rounds: usize) -> bool {
         self.bar_blacklisted();
+        if self.rules.tracks_data() {
+            self.review_lost_data();
+            self.bind_uploads();
+        }
         if self.has_batch() {
             self.dispatch_batch();
             return true;
@@ -266,7 +271,7 @@ impl Transition<'_> {
 
     /// Whether a worker may be chosen for a task with these needs.
     pub(super) fn accepts(&self, worker: &Worker, needs: &Needs) -> bool {
-        match self.rules.hub.binding {
+        match self.binding {
             Binding::Late => worker.has_room(needs),
             Binding::Push => worker.could_take(needs),
         }
@@ -275,6 +280,18 @@ impl Transition<'_> {
     /// Assigns a task to workers until it needs no more or none is left. `among` restricts the choice.
     /// Returns true if any worker got it.
     pub(super) fn place(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
+        if self.uploads_first(id) { self.place_upload(id, None) } else { self.place_by_binding(id, among) }
+    }
+
+    /// The same for a task that joins a line at once, although the binding is late.
+    pub(super) fn place_upload(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
+        self.binding = Binding::Push;
+        let is_placed = self.place_by_binding(id, among);
+        self.binding = self.rules.hub.binding;
+        is_placed
+    }
+
+    fn place_by_binding(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
         let (mut refusals, mut placed) = (0, false);
         while self.is_waiting(id) {
             let who = match self.search(id, among) {
@@ -285,7 +302,7 @@ impl Transition<'_> {
                     break;
                 }
             };
-            let is_taken = match self.rules.hub.binding {
+            let is_taken = match self.binding {
                 Binding::Late => self.give(id, who),
                 Binding::Push => self.bind(id, who),
             };

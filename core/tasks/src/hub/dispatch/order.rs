@@ -125,7 +125,11 @@ impl Transition<'_> {
 
     /// Keeps the workers for whose room a planned task waits.
     fn hold_lines(&mut self) {
-        let lines = self.state.workers.idlest().filter(|(_, worker)| !worker.line.is_empty());
+        let lines = self
+            .state
+            .workers
+            .idlest()
+            .filter(|(_, worker)| worker.line.first().is_some_and(|(place, _)| !place.is_uploading()));
         self.holds.workers = lines.map(|(who, _)| who).collect();
     }
 

@@ -1,11 +1,16 @@
 //! Indexes for the search among many workers. They follow from the workers, so they are neither stored nor compared: the first
 //! search that needs one builds it.
 
+use seedbed_contract::Dice;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
+use super::ties::Ties;
 use crate::hub::builtin::node::share_in_use;
 use crate::hub::state::workers::{Worker, WorkerMap};
 use crate::trust::Identity;
+
+/// Users choose the tags of their tasks, so the index of tags starts anew when it has this many.
+const INDEXED_TAGS_MAX: usize = 1_024;
 
 /// The number by which a node policy compares workers. The lowest is best.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -23,6 +28,14 @@ impl Score {
             Self::Copies => (worker.copies.len() + worker.line.len()) as u128,
         }
     }
+
+    fn ties_among(self, all: &WorkerMap) -> Ties {
+        let mut ties = Ties::new();
+        for (who, worker) in all.iter().filter(|(_, worker)| !worker.is_barred) {
+            ties.set(*who, Some(self.of(worker)));
+        }
+        ties
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -30,6 +43,12 @@ pub(in crate::hub) struct Ranking {
     /// All workers in the order of their identities; empty until a draw needs them.
     names: Vec<Identity>,
     scores: Option<Scores>,
+    /// The best of the workers that are not blacklisted.
+    ties: Option<(Score, Ties)>,
+    /// The workers whose lines have more tasks than they have room for.
+    overloaded: Option<OrderedSet<Identity>>,
+    /// The workers with each tag that a search has asked for.
+    tagged: OrderedMap<String, OrderedSet<Identity>>,
 }
 
 #[derive(Clone, Debug)]
@@ -50,6 +69,16 @@ impl Eq for Ranking {}
 impl Ranking {
     /// Notes that a worker has joined, has changed its load, or is gone.
     pub(in crate::hub) fn update(&mut self, who: Identity, worker: Option<&Worker>) {
+        if let Some(overloaded) = &mut self.overloaded {
+            _ = if worker.is_some_and(Worker::is_overloaded) {
+                overloaded.insert(who)
+            } else {
+                overloaded.remove(&who)
+            };
+        }
+        if let Some((score, ties)) = &mut self.ties {
+            ties.set(who, worker.filter(|worker| !worker.is_barred).map(|worker| score.of(worker)));
+        }
         let Some(scores) = &mut self.scores else { return };
         let now = worker.map(|worker| scores.score.of(worker));
         let before = match now {
@@ -71,7 +100,41 @@ impl Ranking {
                 _ => {}
             }
         }
+        for (tag, workers) in self.tagged.iter_mut() {
+            match worker.is_some_and(|worker| worker.capacity.tags.contains(tag)) {
+                true => workers.insert(who),
+                false => workers.remove(&who),
+            };
+        }
         self.update(who, worker);
+    }
+
+    pub(in crate::hub) fn overloaded(&mut self, all: &WorkerMap) -> &OrderedSet<Identity> {
+        let find = || all.iter().filter(|(_, worker)| worker.is_overloaded()).map(|(who, _)| *who).collect();
+        self.overloaded.get_or_insert_with(find)
+    }
+
+    pub(in crate::hub) fn with_tag(&mut self, tag: &str, all: &WorkerMap) -> &OrderedSet<Identity> {
+        if !self.tagged.contains_key(tag) {
+            if self.tagged.len() >= INDEXED_TAGS_MAX {
+                self.tagged.clear();
+            }
+            let tagged = all.iter().filter(|(_, worker)| worker.capacity.tags.iter().any(|own| own == tag));
+            self.tagged.insert(tag.into(), tagged.map(|(who, _)| *who).collect());
+        }
+        &self.tagged[tag]
+    }
+
+    /// A uniformly random one of the workers with the lowest score.
+    pub(in crate::hub) fn draw_best(
+        &mut self,
+        score: Score,
+        all: &WorkerMap,
+        dice: &mut Dice<'_>,
+    ) -> Option<Identity> {
+        self.ties.take_if(|(indexed, _)| *indexed != score);
+        let (_, ties) = self.ties.get_or_insert_with(|| (score, score.ties_among(all)));
+        (ties.count() > 0).then(|| ties.nth(dice.below(ties.count().into()) as u32))
     }
 
     pub(in crate::hub) fn nth(&mut self, rank: usize, all: &WorkerMap) -> Option<Identity> {
@@ -95,6 +158,7 @@ impl Ranking {
     /// Whether the indexes match the workers.
     pub(in crate::hub) fn is_sound(&self, all: &WorkerMap) -> bool {
         (self.names.is_empty() || self.names.iter().eq(all.keys()))
+            && self.ties.as_ref().is_none_or(|(score, ties)| ties.count() == score.ties_among(all).count())
             && self.scores.as_ref().is_none_or(|scores| scores.ranked == Scores::of(scores.score, all).ranked)
     }
 }

@@ -7,9 +7,10 @@
 //! | :-- | :-- |
 //! | `random`, `power-of-d` | draws among all workers, until it has enough that can take the task |
 //! | `round-robin` | the next suitable identity |
-//! | `least-loaded`, `shortest-queue` | the first suitable worker in an index by score |
+//! | `least-loaded`, `shortest-queue` | draws among the best workers of an index by score, or takes the first suitable one |
 //! | all others | compares all |
 //!
+//! If few workers have a tag that the task needs, a built-in policy compares only these.
 //! Before decisions 6, a policy compared the first `candidates` of a walk that began with the workers with room.
 
 use seedbed_contract::Duration;
@@ -28,6 +29,8 @@ use crate::trust::Identity;
 
 /// After this many draws in a row without a suitable worker, the hub lists the suitable ones, and draws among these.
 const MISSES_MAX: usize = 64;
+/// The same for the draws among the workers with the best score, which may all be unsuitable.
+const TIE_DRAWS_MAX: usize = 8;
 /// If no more workers have room for a task, comparing them is faster than any search.
 const FEW: usize = 4;
 
@@ -55,7 +58,7 @@ impl Transition<'_> {
     pub(in crate::hub) fn search(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> Found {
         let Some(task) = self.state.tasks.get(&id) else { return Found::Nobody };
         let is_listed = self.is_listed(task);
-        let limit = self.rules.hub.candidates as usize;
+        let limit = self.rules.hub.candidates_max();
         let is_large = self.rules.sees_all_workers() && self.state.workers.len() > limit;
         let mut listed = if !is_large {
             let walk = self.walk();
@@ -64,12 +67,21 @@ impl Transition<'_> {
             self.list_all(id, among)
         } else if self.has_custom_node() {
             self.offer_to_custom(id, limit)
+        } else if let Some(tagged) = self.with_rare_tag(id, limit) {
+            self.list_all(id, Some(&tagged))
         } else if let Some(who) = self.shortcut(id) {
             return Found::Worker(who);
         } else {
             self.list_all(id, None)
         };
         self.compared += listed.candidates.len();
+        if self.binding != self.rules.hub.binding {
+            // Late binding chooses among the workers with room, as long as there are any.
+            let needs = &self.state.tasks[&id].spec.needs;
+            if listed.candidates.iter().any(|it| it.delay(needs).is_zero()) {
+                listed.candidates.retain(|it| it.delay(needs).is_zero());
+            }
+        }
 
         let chosen = if self.has_custom_node() && !is_listed {
             self.custom_choice(id, &mut listed.candidates)
@@ -90,7 +102,19 @@ impl Transition<'_> {
             return candidates.iter().min_by_key(|it| (end(it), it.who)).map(|it| it.who);
         }
         let hub = &self.rules.hub;
-        hub.node.choose(needs, candidates, hub.choices, self.state.workers.last, &mut self.dice)
+        match hub.node {
+            NodePolicy::ShortestQueue | NodePolicy::LeastLoaded | NodePolicy::PowerOfD
+                if self.rules.draws_ties() =>
+            {
+                hub.node.choose_among_ties(candidates, hub.choices, &mut self.dice)
+            }
+            policy => policy.choose(needs, candidates, hub.choices, self.state.workers.last, &mut self.dice),
+        }
+    }
+
+    fn with_rare_tag(&mut self, id: TaskId, limit: usize) -> Option<OrderedSet<Identity>> {
+        let task = self.state.tasks.get(&id).filter(|_| self.rules.searches_by_tag())?;
+        self.state.workers.with_rare_tag(&task.spec.needs.tags, limit)
     }
 
     /// The choice of a built-in policy without a list of all workers. Returns `None` if it needs that list.
@@ -104,7 +128,9 @@ impl Transition<'_> {
                 let drawn: Option<SmallVec<[Identity; 4]>> =
                     (0..self.rules.hub.choices).map(|_| self.draw_worker(id, &[])).collect();
                 let load = |who: &Identity| self.state.workers.worker(*who).map(|it| Score::Load.of(it));
-                return drawn?.into_iter().min_by_key(|who| (load(who), *who));
+                // The first of equals is a random one.
+                let tie_breaker = |who: &Identity| (!self.rules.draws_ties()).then_some(*who);
+                return drawn?.into_iter().min_by_key(|who| (load(who), tie_breaker(who)));
             }
             NodePolicy::RoundRobin => return self.in_turn(id).next(),
             NodePolicy::LeastLoaded => Score::Load,
@@ -113,6 +139,11 @@ impl Transition<'_> {
                 return None;
             }
         };
+        if self.rules.draws_ties() {
+            return (0..TIE_DRAWS_MAX).find_map(|_| {
+                self.state.workers.draw_best(score, &mut self.dice).filter(|who| self.can_take(id, *who))
+            });
+        }
         self.state.workers.rank_by(score);
         self.state.workers.ranked().find(|who| self.can_take(id, *who))
     }
@@ -167,12 +198,12 @@ impl Transition<'_> {
     /// The workers that can take a task, beginning after the one that was chosen last.
     fn in_turn(&self, id: TaskId) -> impl Iterator<Item = Identity> {
         let workers = &self.state.workers;
-        let all = workers.around(workers.after_last(), self.rules.hub.binding == Binding::Late);
+        let all = workers.around(workers.after_last(), self.binding == Binding::Late);
         all.filter(move |who| self.can_take(id, *who))
     }
 
     fn have_few_room(&self, id: TaskId) -> bool {
-        self.rules.hub.binding == Binding::Late
+        self.binding == Binding::Late
             && self.state.tasks.get(&id).is_none_or(|task| {
                 self.state.workers.with_room(&task.spec.needs, Walk::Loose).nth(FEW).is_none()
             })
@@ -208,7 +239,7 @@ impl Transition<'_> {
         let needs = &task.spec.needs;
         let named = among.into_iter().flatten().filter_map(|who| Some((*who, workers.worker(*who)?)));
         let named = named.filter(|(_, worker)| self.accepts(worker, needs));
-        let is_push = self.rules.hub.binding == Binding::Push;
+        let is_push = self.binding == Binding::Push;
         let workers_with_room = among.is_none().then(|| workers.with_room(needs, walk));
         let others = (among.is_none() && is_push).then(|| workers.without_room(needs, walk));
         let all = workers_with_room.into_iter().flatten().chain(others.into_iter().flatten());
@@ -233,7 +264,7 @@ impl Transition<'_> {
             | NodePolicy::Spread
             | NodePolicy::Locality => Walk::Loose,
             NodePolicy::Random | NodePolicy::PowerOfD => {
-                let last = match self.rules.hub.binding {
+                let last = match self.binding {
                     Binding::Late => workers.highest(),
                     Binding::Push => workers.last_name(),
                 };

@@ -107,6 +107,7 @@ impl Transition<'_> {
         self.tell_joined(who);
         let absence = self.state.incidents.end_absence(who);
         self.review_homes_at(who);
+        self.review_recomputations();
         if absence.as_ref().is_some_and(|absence| absence.capacity.tags != capacity.tags) {
             // Tasks may have waited for a program that it no longer offers.
             self.review_queue();
@@ -124,6 +125,9 @@ impl Transition<'_> {
         exclusive.iter().for_each(|copy| self.await_run(*copy));
         self.outputs.push(Output::Lost { worker: who });
         self.begin_absence(who, &worker);
+        if self.rules.tracks_data() {
+            self.state.catalogue.losses.note_lost_worker();
+        }
         self.clear_line(who, &worker.line);
         for copy in worker.copies {
             self.note_lost_copy(copy);

@@ -81,6 +81,7 @@ impl Transition<'_> {
         let Some(task) = self.state.tasks.get(&id).filter(|task| !task.stage.is_final()) else { return };
         let failed = TaskStage::Failed(TaskFailure::Dependency(id));
         ends.extend(task.dependents.iter().map(|dependent| (*dependent, failed)));
+        ends.extend(self.ends_for_lack_of_data(id));
         self.finish(id, stage);
     }
 }

@@ -21,7 +21,11 @@ impl Transition<'_> {
             }
         };
         let mut latest = None;
-        for home in state.jobs.workers_needed_by(id) {
+        // An origin must get the output, even if its disk was erased.
+        let is_of_use = |home: &NodeId| {
+            state.jobs.origin_of(id).is_some() || state.homes_of(id).any(|other| other == *home)
+        };
+        for home in state.jobs.workers_needed_by(id).filter(is_of_use) {
             latest = latest.max(Some(away_since(home)?));
         }
         Some(latest?.max(state.tasks.get(&id)?.submitted) + self.rules.hub.patience)
@@ -55,6 +59,7 @@ impl Transition<'_> {
             return;
         }
         for id in self.state.jobs.tasks_needing(who) {
+            let id = self.state.catalogue.losses.recomputations.get(&id).copied().unwrap_or(id);
             match self.state.tasks.get(&id).map(|task| task.stage) {
                 Some(TaskStage::Queued) => _ = self.await_homes(id),
                 Some(TaskStage::Resting) => _ = self.state.alarms.insert((self.state.now, Alarm::Rest(id))),

@@ -21,7 +21,7 @@ impl Transition<'_> {
             && let Some(key) = self.custom_key(id).or_else(|| self.built_in_key(id))
             && let Some(task) = self.state.tasks.get_mut(&id)
         {
-            task.key = key;
+            task.key = Key(key.0.saturating_sub(self.state.catalogue.precedence(id).into()));
         }
         self.queue(id);
         self.follow_plan(id);
@@ -39,7 +39,7 @@ impl Transition<'_> {
     /// Starts an attempt.
     pub(in crate::hub) fn queue(&mut self, id: TaskId) {
         self.enter(id, TaskStage::Queued);
-        if !self.await_homes(id) {
+        if !self.await_data(id) && !self.await_homes(id) {
             self.weigh(id);
             self.be_patient(id);
         }
@@ -158,8 +158,12 @@ impl Transition<'_> {
             self.count(Override::LeftPlan, 1);
         }
         self.judge(id, accepted);
+        self.note_result_holders(id, accepted.answer);
         self.finish(id, TaskStage::Validated(accepted));
         self.blame_workers(id);
+        if id.is_recomputation() {
+            self.end_recomputation(id);
+        }
         let dependents = self.state.tasks.get(&id)?.dependents.clone();
         Some(Cascade::Release(id, accepted.answer, dependents.into_iter()))
     }
@@ -181,7 +185,7 @@ impl Transition<'_> {
         cascade
     }
 
-    pub(super) fn note_free_attempt(&mut self, id: TaskId) {
+    pub(in crate::hub) fn note_free_attempt(&mut self, id: TaskId) {
         if self.rules.tracks_incidents() {
             self.state.trail_mut(id).free_attempts += 1;
         }
@@ -232,11 +236,16 @@ impl Transition<'_> {
         state.queue.close(task.lane);
         debug_assert!(state.open > 0, "{id:?} ends, and was not counted as open");
         state.open = state.open.saturating_sub(1);
-        state.ended[match stage {
-            TaskStage::Validated(_) => 0,
-            TaskStage::Failed(_) => 1,
-            _ => 2,
-        }] += 1;
+        if id.is_recomputation() {
+            state.catalogue.losses.recomputations.remove(&id.original());
+        } else {
+            state.catalogue.end_task(id);
+            state.ended[match stage {
+                TaskStage::Validated(_) => 0,
+                TaskStage::Failed(_) => 1,
+                _ => 2,
+            }] += 1;
+        }
         state.done.push_back(id);
         if let Some(open) = state.users.get_mut(&task.user) {
             *open = open.saturating_sub(1);
@@ -248,7 +257,7 @@ impl Transition<'_> {
     }
 
     /// Revokes all copies of a task that is about to enter this stage, and removes it from the queue.
-    fn stop(&mut self, id: TaskId, stage: TaskStage) {
+    pub(in crate::hub) fn stop(&mut self, id: TaskId, stage: TaskStage) {
         self.want(id, 0);
         self.unplan(id);
         self.tell_revoked(id);

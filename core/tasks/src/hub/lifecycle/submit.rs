@@ -4,24 +4,22 @@ use std::sync::Arc;
 
 use seedbed_contract::CommandId;
 use seedbed_contract::ordered::OrderedSet;
-use smallvec::SmallVec;
 
 use super::cascade::Cascade;
 use super::stage::TaskStage;
 use crate::dag::{self, Edge, TaskGraph};
 use crate::hub::Transition;
-use crate::hub::builtin::queue::{Key, Shape};
+use crate::hub::builtin::queue::Shape;
+use crate::hub::data::files::Files;
 use crate::hub::entry::{Event, Output, Reply, RequestError, Spec, TaskId, UserId};
 use crate::hub::planning::crowd::Submitted;
 use crate::hub::planning::plan::Planning;
 use crate::hub::state::Task;
-use crate::hub::state::history::TaskHistory;
 use crate::hub::state::jobs::{Homes, KEEPS_JOB};
 use crate::hub::state::profile::Profile;
-use crate::trust::Votes;
 
 impl Shape {
-    fn of(spec: &Spec, profile: Option<&Profile>) -> Self {
+    pub(in crate::hub) fn of(spec: &Spec, profile: Option<&Profile>) -> Self {
         let spans = profile.is_some_and(|profile| profile.spans);
         Self { needs: spec.needs.clone(), trust: spec.trust, spans }
     }
@@ -116,6 +114,16 @@ impl Transition<'_> {
                 {
                     self.state.jobs.add(first, count, Homes::among(profiles, tasks.len()));
                 }
+                let topology = &self.rules.topology;
+                let has_places = !edges.is_empty() || profiles.len() > tasks.len();
+                if topology.moves_data
+                    && (self.rules.tracks_data() || command == KEEPS_JOB)
+                    && has_places
+                    && count > 0
+                {
+                    let files = Files::among(profiles, tasks.len()).filter(|_| topology.names_files);
+                    self.state.add_to_catalogue(first, count, files);
+                }
                 *self.state.users.entry(user).or_default() += count;
                 if let Some(failed) = self.predecessors(key, tasks.len()) {
                     self.link_successors(&failed, first);
@@ -182,30 +190,12 @@ impl Transition<'_> {
         for (at, spec) in tasks.iter().enumerate().skip(from).take(SLICE) {
             let dependencies: Vec<_> =
                 graph.predecessors(at).map(|(dependency, data)| (id(dependency), data)).collect();
-            let task = Task {
-                spec: spec.clone(),
-                user,
-                submitted: self.state.now,
-                stage: TaskStage::Waiting,
-                lane: self.state.queue.open(Shape::of(spec, profiles.get(at))),
-                key: Key::default(),
-                is_ranked: false,
-                place: None,
-                pending_dependencies: dependencies.len() as u32,
-                dependencies,
-                dependents: graph.successors(at).map(|(dependent, _)| id(dependent)).collect(),
-                attempt: 0,
-                votes: Votes::new(spec.overlap),
-                wanted: 0,
-                bound: Vec::new(),
-                needs_workers: false,
-                extra: 0,
-                live: 0,
-                copies: SmallVec::new(),
-                has_lost: false,
-                checks: 0,
-                history: TaskHistory { submitted: self.state.wall(), ..TaskHistory::default() },
-            };
+            let lane = self.state.queue.open(Shape::of(spec, profiles.get(at)));
+            let mut task = Task::new(spec.clone(), user, self.state.now, lane);
+            task.pending_dependencies = dependencies.len() as u32;
+            task.dependencies = dependencies;
+            task.dependents = graph.successors(at).map(|(dependent, _)| id(dependent)).collect();
+            task.history.submitted = self.state.wall();
             self.state.tasks.insert(id(at), task);
             if let Some(profile) = profiles.get(at).filter(|profile| **profile != Profile::default()) {
                 self.state.extras.profiles.insert(id(at), profile.clone());

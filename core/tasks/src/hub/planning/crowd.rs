@@ -116,7 +116,7 @@ impl Transition<'_> {
             workers = all.iter().filter(|it| shapes.iter().any(|shape| self.suits(*it, *shape))).collect();
         } else {
             let suits_all = |it: &(Identity, &Worker)| shapes.iter().all(|shape| self.suits(*it, *shape));
-            let most = self.rules.hub.candidates as usize;
+            let most = self.rules.hub.candidates_max();
             workers = all.idlest().take(most).filter(suits_all).collect();
             if workers.is_empty() {
                 workers = all.iter().take(most).filter(suits_all).collect();

@@ -35,13 +35,13 @@ impl Homes {
     /// Commands and events are frozen, so a submission carries its homes as one more profile than it has tasks.
     pub(crate) fn append_to(&self, profiles: &mut Vec<Profile>, tasks: usize) {
         let encode = |node: &NodeId| Duration::from_nanos(node.0.into());
-        profiles.resize(tasks, Profile::default());
-        profiles.push(Profile {
+        profiles.resize(profiles.len().max(tasks + 1), Profile::default());
+        profiles[tasks] = Profile {
             estimate: self.origin.as_ref().map(encode),
             times: self.holders.iter().map(encode).collect(),
             spans: self.is_from_hub,
             ..Profile::default()
-        });
+        };
     }
 
     /// Undoes [`append_to`](Self::append_to).
@@ -97,15 +97,22 @@ impl Jobs {
 
     /// A job has the number of its first task.
     pub(in crate::hub) fn number_of(&self, id: TaskId) -> TaskId {
-        self.find(id).map_or(id, |(_, job)| job.first)
+        self.find(id.original()).map_or(id, |(_, job)| job.first)
     }
 
     pub(in crate::hub) fn origin_of(&self, id: TaskId) -> Option<NodeId> {
-        self.find(id)?.1.homes.as_ref()?.origin
+        self.find(id.original())?.1.homes.as_ref()?.origin
+    }
+
+    /// The origin of a task, if that is a hub and the only node with its input.
+    pub(in crate::hub) fn hub_as_origin(&self, id: TaskId) -> Option<NodeId> {
+        let homes = self.find(id.original())?.1.homes.as_ref()?;
+        homes.origin.filter(|_| homes.is_from_hub && homes.holders.is_empty())
     }
 
     /// The nodes that have the input of a task.
     pub(in crate::hub) fn holders_of(&self, id: TaskId) -> impl Iterator<Item = NodeId> {
+        let id = id.original();
         let holders = self.find(id).and_then(|(last, Job { first, homes, .. })| {
             Some(homes.as_ref()?.of((id.0 - first.0) as usize, (last.0 - first.0) as usize + 1))
         });
@@ -114,7 +121,10 @@ impl Jobs {
 
     /// A task needs one of these workers: its origin, or else a holder of its input.
     pub(in crate::hub) fn workers_needed_by(&self, id: TaskId) -> impl Iterator<Item = NodeId> {
-        let homes = self.find(id).and_then(|(_, job)| job.homes.as_ref()).filter(|homes| !homes.is_from_hub);
+        let homes = self
+            .find(id.original())
+            .and_then(|(_, job)| job.homes.as_ref())
+            .filter(|homes| !homes.is_from_hub);
         homes.into_iter().flat_map(move |homes| {
             self.holders_of(id).filter(|holder| homes.origin.is_none_or(|origin| origin == *holder))
         })

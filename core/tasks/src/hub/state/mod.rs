@@ -1,7 +1,6 @@
 //! The state of a hub.
 
 pub(super) mod audit;
-pub(crate) mod data;
 pub(crate) mod export;
 pub(super) mod finished;
 pub(super) mod history;
@@ -28,6 +27,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::builtin::queue::{Key, LaneId, Queue};
+use super::data::catalogue::Catalogue;
 use super::dispatch::ahead::Ahead;
 use super::entry::{CopyId, Needs, Output, Spec, TaskId, UserId};
 use super::lifecycle::stage::TaskStage;
@@ -100,6 +100,8 @@ pub struct State {
     /// For open tasks, how many of their copies have ended by the orderly stop of a worker.
     #[serde(skip)]
     pub(super) shutdowns: OrderedMap<TaskId, u32>,
+    #[serde(skip)]
+    pub(super) catalogue: Catalogue,
 }
 
 /// A task and its progress.
@@ -143,6 +145,36 @@ pub(super) struct Task {
     pub(super) checks: u32,
     #[serde(skip)]
     pub(super) history: TaskHistory,
+}
+
+impl Task {
+    /// A task without dependencies that has not been queued yet.
+    pub(super) fn new(spec: Spec, user: UserId, submitted: Time, lane: LaneId) -> Self {
+        Self {
+            votes: Votes::new(spec.overlap),
+            spec,
+            user,
+            submitted,
+            stage: TaskStage::Waiting,
+            lane,
+            key: Key::default(),
+            is_ranked: false,
+            place: None,
+            pending_dependencies: 0,
+            dependencies: Vec::new(),
+            dependents: Vec::new(),
+            attempt: 0,
+            wanted: 0,
+            bound: Vec::new(),
+            needs_workers: false,
+            extra: 0,
+            live: 0,
+            copies: SmallVec::new(),
+            has_lost: false,
+            checks: 0,
+            history: TaskHistory::default(),
+        }
+    }
 }
 
 /// The state of a copy at its worker. In all states but `Gone`, the copy occupies the worker.
@@ -272,6 +304,7 @@ impl State {
             jobs: Jobs::default(),
             ahead: Ahead::default(),
             shutdowns: OrderedMap::new(),
+            catalogue: Catalogue::default(),
         }
     }
 

@@ -20,6 +20,7 @@ use super::trail::Trail;
 use super::{Alarm, Assignment, State, Task};
 use crate::hub::builtin::queue::{Key, LaneId};
 use crate::hub::custom::Factories;
+use crate::hub::data::catalogue::Catalogue;
 use crate::hub::dispatch::ahead::Ahead;
 use crate::hub::entry::{CopyId, Event, TaskId};
 use crate::hub::rules::Topology;
@@ -43,6 +44,7 @@ enum Place {
     Rest(usize),
     Trails(TaskId),
     Jobs(TaskId),
+    Catalogue(TaskId),
 }
 
 /// What has been loaded of a hub.
@@ -56,6 +58,7 @@ pub struct HubLoader {
     submissions: Submissions,
     trails: SharedMap<TaskId, Trail>,
     jobs: Jobs,
+    catalogue: Catalogue,
     rest: Vec<u8>,
     factories: Option<Arc<Factories>>,
     topology: Topology,
@@ -98,8 +101,9 @@ impl Hub {
         let place = postcard::from_bytes(place).unwrap_or(Place::Tasks(TaskId(0)));
         // Earlier releases cannot read a page of jobs, and there are none while such a member is left.
         let saves_jobs = self.rules.sends_ahead() || !self.rules.topology.keeps_unsaved_jobs;
+        let after_jobs = state.catalogue.jobs.first_key().copied().map_or(Place::Rest(0), Place::Catalogue);
         let after_trails =
-            state.jobs.0.first_key().copied().filter(|_| saves_jobs).map_or(Place::Rest(0), Place::Jobs);
+            state.jobs.0.first_key().copied().filter(|_| saves_jobs).map_or(after_jobs, Place::Jobs);
         let (bytes, next) = match place {
             Place::Tasks(from) => {
                 let tasks = state.tasks.range(from..).map(|(id, task)| (id, (id, task, &task.history)));
@@ -138,7 +142,12 @@ impl Hub {
             Place::Jobs(from) => {
                 let (bytes, next) =
                     fill(9, state.jobs.0.range(&from).map(|(last, job)| (*last, (last, job))));
-                (bytes, Some(next.map_or(Place::Rest(0), Place::Jobs)))
+                (bytes, Some(next.map_or(after_jobs, Place::Jobs)))
+            }
+            Place::Catalogue(from) => {
+                let (bytes, next) =
+                    fill(10, state.catalogue.jobs.range(&from).map(|(last, job)| (*last, (last, job))));
+                (bytes, Some(next.map_or(Place::Rest(0), Place::Catalogue)))
             }
             Place::Rest(from) => {
                 let rest = rest();
@@ -178,7 +187,7 @@ impl Hub {
                 bytes = postcard::to_extend(&self.state.ahead, bytes)?;
             }
             if self.rules.counts_shutdowns() {
-                postcard::to_extend(&self.state.shutdowns, bytes)
+                postcard::to_extend(&(&self.state.shutdowns, &self.state.catalogue.losses), bytes)
             } else {
                 Ok(bytes)
             }
@@ -224,6 +233,9 @@ impl HubLoader {
             9 => each(items, |(last, job)| {
                 self.jobs.0.insert(last, job);
             }),
+            10 => each(items, |(last, job)| {
+                self.catalogue.jobs.insert(last, job);
+            }),
             5 | 6 => {
                 self.rest.extend_from_slice(items);
                 Some(())
@@ -235,8 +247,20 @@ impl HubLoader {
     }
 
     fn finish<T: for<'a> Deserialize<'a>>(&mut self) -> Option<(Hub, T)> {
-        let Self { tasks, copies, alarms, queue, done, submissions, trails, jobs, rest, factories, topology } =
-            std::mem::take(self);
+        let Self {
+            tasks,
+            copies,
+            alarms,
+            queue,
+            done,
+            submissions,
+            trails,
+            jobs,
+            catalogue,
+            rest,
+            factories,
+            topology,
+        } = std::mem::take(self);
         self.factories.clone_from(&factories);
         self.topology.clone_from(&topology);
         let ((rules, more), rest): ((Event, T), _) = postcard::take_from_bytes(&rest).ok()?;
@@ -245,6 +269,7 @@ impl HubLoader {
         let rules = Rules::restore(*decisions, hub, trust, factories, topology)?;
         (state.tasks, state.alarms, state.done, state.jobs) = (tasks, alarms, done, jobs);
         (state.copies, state.submissions, state.epoch) = (copies, submissions, epoch);
+        state.catalogue = catalogue;
         queue.into_iter().for_each(|(lane, key, id)| state.queue.push(lane, key, id));
         let (extras, mut policies) = postcard::take_from_bytes(rest).ok()?;
         state.restore(extras);
@@ -264,7 +289,8 @@ impl HubLoader {
             (state.ahead, policies) = postcard::take_from_bytes(policies).ok()?;
         }
         if rules.counts_shutdowns() {
-            (state.shutdowns, policies) = postcard::take_from_bytes(policies).ok()?;
+            ((state.shutdowns, state.catalogue.losses), policies) =
+                postcard::take_from_bytes(policies).ok()?;
         }
         let mut hub = Hub::resume(rules.into(), state);
         hub.load_policies(policies)?;
@@ -304,6 +330,7 @@ impl State {
             jobs: Jobs::default(),
             ahead: Ahead::default(),
             shutdowns: OrderedMap::new(),
+            catalogue: Catalogue::default(),
         }
     }
 }

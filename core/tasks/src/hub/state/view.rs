@@ -6,13 +6,13 @@ use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::{Duration, Time};
 
-use super::SlotState;
 use super::history::TaskHistory;
 use super::profile::Profile;
+use super::{SlotState, State};
 use crate::call::Call;
-use crate::hub::Hub;
 use crate::hub::entry::{Capacity, CopyId, Needs, Spec, TaskId, UserId};
 use crate::hub::lifecycle::stage::TaskStage;
+use crate::hub::{Hub, Rules};
 use crate::trust::{Identity, TaskAnswer};
 
 /// A task that the hub remembers.
@@ -67,6 +67,22 @@ pub struct EndedTasks {
     pub cancelled: u64,
 }
 
+impl State {
+    /// See [`Hub::supporters`].
+    pub(in crate::hub) fn supporters<'a>(
+        &'a self,
+        id: TaskId,
+        rules: &'a Rules,
+    ) -> Option<impl Iterator<Item = Identity>> {
+        let votes = &self.tasks.get(&id)?.votes;
+        let accepted = votes.answer(votes.accepted()?.answer)?;
+        let agrees = move |who: &Identity| {
+            votes.answer(*who).is_some_and(|answer| rules.comparator.agree(accepted, answer))
+        };
+        Some(votes.seats().map(|(who, _)| who).filter(|who| *who != Identity::HUB).filter(agrees))
+    }
+}
+
 impl Hub {
     /// A task, if the hub remembers it.
     #[must_use]
@@ -84,7 +100,7 @@ impl Hub {
 
     /// The tasks that the hub remembers, starting with `from`.
     pub fn tasks(&self, from: TaskId) -> impl Iterator<Item = TaskId> {
-        self.state.tasks.range(from..).map(|(id, _)| id)
+        self.state.tasks.range(from..).map(|(id, _)| id).take_while(|id| !id.is_recomputation())
     }
 
     /// The tasks that this one depends on, with the amount of data that each passes on.
@@ -139,12 +155,20 @@ impl Hub {
 
     /// The workers whose answers agree with the accepted one; none if the hub knows of no accepted answer.
     pub(crate) fn supporters(&self, id: TaskId) -> Option<impl Iterator<Item = Identity>> {
-        let votes = &self.state.tasks.get(&id)?.votes;
-        let accepted = votes.answer(votes.accepted()?.answer)?;
-        let agrees = move |who: &Identity| {
-            votes.answer(*who).is_some_and(|answer| self.rules.comparator.agree(accepted, answer))
-        };
-        Some(votes.seats().map(|(who, _)| who).filter(|who| *who != Identity::HUB).filter(agrees))
+        self.state.supporters(id, &self.rules)
+    }
+
+    /// Whether the first answer to a task decides it.
+    pub(crate) fn accepts_first_answer(&self, id: TaskId) -> bool {
+        self.state.tasks.get(&id).is_some_and(|task| self.rules.is_unvalidated(task.spec.validation))
+    }
+
+    /// The number of tasks in a worker's line that the hub has not sent to it.
+    pub(crate) fn unsent_in_line(&self, who: Identity) -> usize {
+        self.state
+            .workers
+            .worker(who)
+            .map_or(0, |worker| worker.line.len().saturating_sub(self.state.ahead.count_at(who)))
     }
 
     /// The capacity of a worker, if it is registered.

@@ -3,7 +3,7 @@
 use std::ops::Bound;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_contract::{Duration, Time};
+use seedbed_contract::{Dice, Duration, Time};
 use serde::{Deserialize, Serialize};
 
 use crate::hub::builtin::queue::Key;
@@ -88,6 +88,11 @@ impl Worker {
     /// The cores that its copies and the tasks in its line need.
     pub(in crate::hub) fn taken_cores(&self) -> u64 {
         u64::from(self.capacity.slots().saturating_sub(self.free_cores)) + self.line_cores
+    }
+
+    /// Whether the last task of its line must wait for others.
+    pub(in crate::hub) fn is_overloaded(&self) -> bool {
+        !self.line.is_empty() && self.taken_cores() > self.capacity.slots().into()
     }
 
     /// The time that one core of this worker needs for `work`.
@@ -224,6 +229,7 @@ impl Workers {
         if let Some(worker) = self.all.get_mut(&who) {
             worker.is_barred = true;
             let free_cores = worker.free_cores;
+            self.ranking.update(who, Some(worker));
             self.index(who, free_cores, false);
         }
     }
@@ -367,6 +373,25 @@ impl Workers {
     /// Chooses the order of [`ranked`](Self::ranked).
     pub(in crate::hub) fn rank_by(&mut self, score: Score) {
         self.ranking.rank_by(score, &self.all);
+    }
+
+    pub(in crate::hub) fn overloaded(&mut self) -> Vec<Identity> {
+        self.ranking.overloaded(&self.all).iter().copied().collect()
+    }
+
+    pub(in crate::hub) fn draw_best(&mut self, score: Score, dice: &mut Dice<'_>) -> Option<Identity> {
+        self.ranking.draw_best(score, &self.all, dice)
+    }
+
+    /// The workers with one of these tags, if it is so rare that at most `limit` have it.
+    pub(in crate::hub) fn with_rare_tag(
+        &mut self,
+        tags: &[String],
+        limit: usize,
+    ) -> Option<OrderedSet<Identity>> {
+        tags.iter().find_map(|tag| {
+            Some(self.ranking.with_tag(tag, &self.all)).filter(|all| all.len() <= limit).cloned()
+        })
     }
 
     pub(in crate::hub) fn ranked(&self) -> impl Iterator<Item = Identity> {

@@ -25,6 +25,10 @@ settings! {
         pub(super) cores: Option<Column<CoreUnit>> = None;
         /// The memory of the job. The unit is the size that 1 stands for, such as `"MiB"` or `"64GiB"`. Default: bytes.
         pub(super) ram: Option<Column<SizeUnit>> = None;
+        /// The `input` of each task of the job, with a unit like that of `ram`. Only this key names its column.
+        pub(super) input: Option<Column<SizeUnit>> = None;
+        /// The `output` of each task of the job, likewise.
+        pub(super) output: Option<Column<SizeUnit>> = None;
         /// The run time that the user requested.
         pub(super) estimate: Option<Column<Unit>> = None;
         /// The name or number of the user.
@@ -74,6 +78,10 @@ choice! {
 }
 
 impl JobColumns {
+    pub(crate) fn has_inputs(&self) -> bool {
+        self.input.as_ref().is_some_and(|key| key.source != Source::Unused)
+    }
+
     fn consistent(&self) -> Result<(), (&'static str, String)> {
         let is_named =
             |key: &Option<Column<Unit>>| key.as_ref().is_some_and(|key| key.source != Source::Unused);
@@ -227,7 +235,7 @@ impl Setting for CoreUnit {
     }
 }
 
-/// What 1 stands for in a column of memory.
+/// What 1 stands for in a column of sizes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct SizeUnit(pub(super) Bytes);
 
@@ -243,8 +251,7 @@ impl Setting for SizeUnit {
         let size = node.text().and_then(|text| size_unit(text).or_else(|| text.parse().ok()));
         let unit = size.filter(|size| size.0 > 0).map(Self);
         if unit.is_none() {
-            let problem =
-                Problem::new(node.span, format!("{} is not a unit of memory", node.value.describe()));
+            let problem = Problem::new(node.span, format!("{} is not a unit of size", node.value.describe()));
             problems.push(problem.expected(Self::shape().to_string()));
         }
         unit

@@ -7,7 +7,7 @@ use seedbed_contract::settings::Bytes;
 use seedbed_contract::table::{Body, Cell, ColumnName, Dates, Table, TableError, Unit, excerpt, unclear};
 
 use super::cells::Row;
-use super::keys::{Column, CoreShare, CoreUnit, JobColumns, Source};
+use super::keys::{Column, CoreShare, CoreUnit, JobColumns, SizeUnit, Source};
 use super::sacct::Sacct;
 use super::titles::{self, Role};
 
@@ -35,6 +35,8 @@ pub(super) struct Layout {
     /// The first of them with a value counts: the cores that a job requested, or else those that it got.
     pub(super) cores: Vec<Measure<CoreUnit>>,
     pub(super) ram: Option<Measure<Bytes>>,
+    pub(super) input: Option<Measure<Bytes>>,
+    pub(super) output: Option<Measure<Bytes>>,
     pub(super) user: Option<usize>,
     pub(super) priority: Option<usize>,
     pub(super) tasks: Option<usize>,
@@ -144,7 +146,9 @@ impl Layout {
             estimate: estimate.map(|column| finder.times(column, &keys.estimate)),
             deadline: deadline.map(|column| finder.times(column, &keys.deadline)),
             cores: finder.cores()?,
-            ram: finder.ram()?,
+            ram: finder.sizes(titles::RAM, &keys.ram)?,
+            input: finder.sizes(titles::INPUT, &keys.input)?,
+            output: finder.sizes(titles::OUTPUT, &keys.output)?,
             user: finder.column(titles::USER, keys.user.as_ref())?,
             priority: finder.column(titles::PRIORITY, keys.priority.as_ref())?,
             tasks: finder.column(titles::TASKS, keys.tasks.as_ref())?,
@@ -206,8 +210,14 @@ impl Layout {
                 CoreUnit::Factor(factor) => add(key, cores.column, format!(" times {factor}")),
             }
         }
-        if let Some(Measure { column, unit, .. }) = self.ram {
-            add("ram", column, if unit == Bytes(1) { " in bytes".into() } else { format!(" times {unit}") });
+        for (key, sizes) in [("ram", self.ram), ("input", self.input), ("output", self.output)] {
+            if let Some(Measure { column, unit, .. }) = sizes {
+                add(
+                    key,
+                    column,
+                    if unit == Bytes(1) { " in bytes".into() } else { format!(" times {unit}") },
+                );
+            }
         }
         if let Some(column) = self.priority {
             add("priority", column, format!(" ({})", keys.priority_order));
@@ -299,8 +309,8 @@ impl<'t> Finder<'t> {
             &keys.due,
         ];
         let plain = [&keys.user, &keys.priority, &keys.tasks, &keys.status].map(Option::as_ref);
-        for key in times.map(source).into_iter().chain(plain).chain([source(&keys.cores), source(&keys.ram)])
-        {
+        let sizes = [&keys.ram, &keys.input, &keys.output].map(source);
+        for key in times.map(source).into_iter().chain(plain).chain([source(&keys.cores)]).chain(sizes) {
             if let Some(Source::Column(name)) = key {
                 finder.taken.push(finder.named(name)?);
             }
@@ -450,9 +460,12 @@ impl<'t> Finder<'t> {
         Ok(columns.map(measure).collect())
     }
 
-    fn ram(&mut self) -> Result<Option<Measure<Bytes>>, TableError> {
-        let key = &self.keys.ram;
-        Ok(self.column(titles::RAM, source(key))?.map(|column| {
+    fn sizes(
+        &mut self,
+        role: Role,
+        key: &Option<Column<SizeUnit>>,
+    ) -> Result<Option<Measure<Bytes>>, TableError> {
+        Ok(self.column(role, source(key))?.map(|column| {
             let unit = unit(key).map(|unit| unit.0).or_else(|| self.headings(column).find_map(titles::size));
             Measure { column, unit: unit.unwrap_or(Bytes(1)), is_assumed: unit.is_none() }
         }))

@@ -55,6 +55,8 @@ pub(crate) struct Job {
     pub(crate) estimate: Option<Duration>,
     pub(crate) cores: Option<u32>,
     pub(crate) ram: Option<Ram>,
+    pub(crate) input: Option<Bytes>,
+    pub(crate) output: Option<Bytes>,
     pub(crate) user: Option<UserId>,
     pub(crate) priority: Option<u32>,
     /// The time from its own arrival.
@@ -90,6 +92,8 @@ impl Jobs {
                 job.cores.map(|cores| format!("cores {cores}")),
                 job.ram
                     .map(|ram| format!("ram {} per {}", ram.size, format!("{:?}", ram.scope).to_lowercase())),
+                job.input.map(|size| format!("input {size}")),
+                job.output.map(|size| format!("output {size}")),
                 job.estimate.map(|estimate| format!("estimate {estimate}")),
                 job.deadline.map(|deadline| format!("deadline after {deadline}")),
                 job.user.and_then(|user| self.user_names.get(&user)).map(|name| format!("user {name:?}")),
@@ -119,6 +123,8 @@ impl From<&Arrival> for Job {
             cores: job.processors,
             // Logs give the memory for each processor, of machines that are not those of the scenario.
             ram: None,
+            input: None,
+            output: None,
             user: job.user.map(|user| UserId(user.into())),
             priority: None,
             deadline: None,

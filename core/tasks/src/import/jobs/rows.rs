@@ -109,6 +109,8 @@ pub(super) fn read(row: Row<'_>, layout: &Layout, keys: &JobColumns) -> Result<C
         estimate: optional(layout.estimate, |estimate| row.duration(&estimate, is_sacct))?,
         cores: cores.map(|cores| cores.count),
         ram: optional(layout.ram, |ram| row.ram(&ram, layout.sacct))?,
+        input: optional(layout.input, |sizes| row.ram(&sizes, None))?.map(|data| data.size),
+        output: optional(layout.output, |sizes| row.ram(&sizes, None))?.map(|data| data.size),
         user: layout.user.and_then(|column| row.user(column)).map(|name| UserId::named(&name)),
         priority: priority.map(|number| if is_reversed { u32::MAX - number } else { number }),
         deadline: optional(layout.deadline, |deadline| row.duration(&deadline, is_sacct))?.or(due),

@@ -39,6 +39,8 @@ fn every_quantity_is_found_by_its_title() {
     let text = "id,arrival,duration,cores,ram,user,estimate,priority,deadline,note\n7,10,2.5,4,2097152,ann,3,9,60,hi\n";
     let (read, reading) = read(text, None).unwrap();
     let expected = Job {
+        input: None,
+        output: None,
         name: JobName::Line(2),
         arrival: Duration::ZERO,
         run: Some(Duration::from_millis(2500)),

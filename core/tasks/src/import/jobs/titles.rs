@@ -155,6 +155,9 @@ pub(super) const RAM: Role = Role {
     kind: Kind::Size,
     names: &["ram", "memoryrequest", "requestedmemory", "reqmem", "planmem", "memory", "mem"],
 };
+/// No title stands for the sizes of data, because most logs count in them what a job has read from its own disks.
+pub(super) const INPUT: Role = Role { key: "input", kind: Kind::Size, names: &[] };
+pub(super) const OUTPUT: Role = Role { key: "output", kind: Kind::Size, names: &[] };
 pub(super) const USER: Role = Role {
     key: "user",
     kind: Kind::Plain,
@@ -219,5 +222,5 @@ fn share_named(word: &str) -> Option<CoreShare> {
 
 /// The unit of memory that a title names.
 pub(super) fn size(title: &str) -> Option<Bytes> {
-    size_unit(words(&title.replace("iB", "ib")).last()?)
+    size_unit(words(&title.replace("iB", "ib").replace("kB", "kb")).last()?)
 }

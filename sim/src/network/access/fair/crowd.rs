@@ -11,8 +11,8 @@ use super::{Demand, Fair, FlowId, PortId, completion, side};
 /// A port with this many flows gets a crowd. It keeps it until half of them are left.
 pub(super) const CROWD_MIN: usize = 32;
 
-/// The maximum number of flows between two ports: one for each lane.
-const LANES: usize = 2;
+/// A flow is parked only if its other port has at most this many flows, because each change there releases them all.
+const OTHER_FLOWS_MAX: usize = 128;
 
 /// The encoding of a rate. Rates are positive, so their encodings have the same order.
 type RateKey = u64;
@@ -103,7 +103,10 @@ impl Fair {
         let flow = &self.flows[id];
         let other = &self.ports[flow.connection.opposite(port)];
         let leads_here = |id: &FlowId| self.flows[*id].connection.ports().contains(&port);
-        if other.is_unsettled || other.flows.len() > LANES || !other.flows.iter().all(leads_here) {
+        if other.is_unsettled
+            || other.flows.len() > OTHER_FLOWS_MAX.min(self.ports[port].flows.len())
+            || !other.flows.iter().all(leads_here)
+        {
             return false;
         }
         // An unlimited port lists no flows.
@@ -122,6 +125,7 @@ impl Fair {
 
     fn park(&mut self, id: FlowId, parked: Parked) {
         let flow = &mut self.flows[id];
+        self.ports[flow.connection.opposite(parked.port)].parked_away += 1;
         let crowd = self.ports[parked.port].crowd.as_mut().expect("only a crowd parks flows");
         debug_assert!(flow.parked.is_none(), "a flow is parked at one port at most");
         flow.parked = Some(parked);
@@ -140,6 +144,7 @@ impl Fair {
     pub(super) fn release(&mut self, id: FlowId) {
         let flow = &mut self.flows[id];
         let Some(Parked { port, limit }) = flow.parked.take() else { return };
+        self.ports[flow.connection.opposite(port)].parked_away -= 1;
         let level = self.ports[port].level;
         let crowd = self.ports[port].crowd.as_mut().expect("a crowd outlives its parked flows");
         crowd.loose.insert(flow.places[side(port)]);
@@ -165,7 +170,7 @@ impl Fair {
 
     /// Releases the flows of a port that are parked at their other end. Call it before the port gains a flow or settles.
     pub(super) fn recall(&mut self, port: PortId) {
-        if self.ports[port].flows.len() <= LANES {
+        if self.ports[port].parked_away > 0 {
             self.release_all(port);
         }
     }

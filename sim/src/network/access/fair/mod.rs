@@ -46,6 +46,8 @@ pub(crate) struct Fair {
     crowd_min: usize,
     /// The ports whose level must be computed again.
     unsettled: VecDeque<PortId>,
+    /// The number of messages that have gone first.
+    yields: usize,
     /// Space for [`level`].
     demands: Vec<Demand>,
     /// Space for the flows that a settling port visits.
@@ -61,6 +63,8 @@ struct Port {
     flows: Vec<FlowId>,
     is_unsettled: bool,
     crowd: Option<Box<Crowd>>,
+    /// The number of its flows that are parked at their other end.
+    parked_away: usize,
 }
 
 /// A number of `flows` of a port that cannot exceed `rate` at their other end.
@@ -116,6 +120,7 @@ impl Fair {
             flows: Vec::new(),
             is_unsettled: false,
             crowd: None,
+            parked_away: 0,
         };
         // The last node stands for both ends of the streams that pass no port.
         let nodes = nodes.chain([Access::UNLIMITED]);
@@ -128,6 +133,7 @@ impl Fair {
             crowds_due: BTreeSet::new(),
             crowd_min: CROWD_MIN,
             unsettled: VecDeque::new(),
+            yields: 0,
             demands: Vec::new(),
             visited: Vec::new(),
         }
@@ -161,6 +167,29 @@ impl Fair {
         let bits = self.flows[id].bits_left(now);
         self.close(id);
         bits
+    }
+
+    /// Lets a message go first that is not one of these flows. At each full port on its way, one flow gets its bits on top.
+    pub(crate) fn yield_to(&mut self, now: u64, message: Transfer) {
+        let connection = Connection { from: message.from, to: message.to, lane: message.lane, stream: None };
+        let mut delayed = None;
+        self.yields += 1;
+        for port in connection.ports() {
+            let Port { level, flows, .. } = &self.ports[port];
+            if level.is_infinite() || flows.is_empty() {
+                continue;
+            }
+            // The flows take turns. One that passes both ports has made room at both.
+            let id = flows[self.yields % flows.len()];
+            if delayed.is_some_and(|first: FlowId| self.flows[first].connection.ports().contains(&port)) {
+                continue;
+            }
+            delayed = Some(id);
+            self.release(id);
+            let flow = &mut self.flows[id];
+            (flow.bits, flow.since) = (flow.bits_left(now) + bits(message), now);
+            self.reschedule(id);
+        }
     }
 
     fn connection_of(&self, stream: StreamFlow) -> Connection {

@@ -27,17 +27,38 @@ impl Load {
             }
             other => return other,
         };
-        let holders = tasks.iter().flat_map(|_| self.draw_holders(dice)).collect();
+        let worker = |nth| NodeId(self.first_worker + nth);
+        let holders = tasks.iter().flat_map(|_| self.draw_holders(self.workers, worker, dice)).collect();
         Homes { origin: self.offloads().then_some(Homes::RECEIVER), is_from_hub: false, holders }
             .append_to(&mut profiles, tasks.len());
         Command::SubmitProfiled { user, tasks, edges, profiles, wait }
     }
 
-    /// Different workers, in random order.
-    fn draw_holders(&self, dice: &mut Dice<'_>) -> Vec<NodeId> {
+    /// Draws the holders of a command anew, if it names nodes that have not joined or have left.
+    pub(crate) fn fit_to_members(
+        &self,
+        command: &mut Command,
+        is_member: &dyn Fn(NodeId) -> bool,
+        dice: &mut Dice<'_>,
+    ) {
+        let Command::SubmitProfiled { tasks, profiles, .. } = command else { return };
+        let Some(mut homes) = Homes::among(profiles, tasks.len()) else { return };
+        if homes.holders.iter().copied().all(is_member) {
+            return;
+        }
+        let workers = (self.first_worker..).map(NodeId).take(self.workers as usize);
+        let members: Vec<NodeId> = workers.filter(|node| is_member(*node)).collect();
+        let member = |nth: u32| members[nth as usize];
+        homes.holders =
+            tasks.iter().flat_map(|_| self.draw_holders(members.len() as u32, member, dice)).collect();
+        homes.append_to(profiles, tasks.len());
+    }
+
+    /// Different ones of `count` workers, in random order.
+    fn draw_holders(&self, count: u32, worker: impl Fn(u32) -> NodeId, dice: &mut Dice<'_>) -> Vec<NodeId> {
         let mut holders = Vec::new();
-        while holders.len() < self.holders().min(self.workers) as usize {
-            let drawn = NodeId(self.first_worker + dice.below(self.workers.into()) as u32);
+        while holders.len() < self.holders().min(count) as usize {
+            let drawn = worker(dice.below(count.into()) as u32);
             if !holders.contains(&drawn) {
                 holders.push(drawn);
             }

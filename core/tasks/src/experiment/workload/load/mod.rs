@@ -4,6 +4,7 @@
 mod fit;
 mod homes;
 mod memory;
+mod sizes;
 
 use std::sync::Arc;
 
@@ -17,12 +18,13 @@ use seedbed_contract::{Dice, Duration, Turn};
 use super::work::WorkDistribution;
 use crate::call::{Call, Limits, TIME_MAX};
 use crate::cluster::Command;
-use crate::dag::Edge;
+use crate::dag::{EDGES_MAX, Edge};
 use crate::hub::{CORES_MAX, Needs, Profile, RETRIES_MAX, Spec, TAGS_MAX, UserId};
 use crate::import::jobs::{self, Job, JobColumns, JobName, Jobs, TASKS_MAX};
-use crate::import::{self, MatrixKeys};
+use crate::import::{self, MatrixKeys, Published};
 use crate::program::{NAME_FORM, ProgramCall, is_name};
 use crate::trust::{Fixed, Validation};
+use sizes::Sizes;
 
 /// The maximum work of a task, in nanoseconds.
 const WORK_MAX: f64 = 1e18;
@@ -124,6 +126,9 @@ impl LoadKeys {
                 "cannot be combined with `priority`, which draws a priority for each task".into(),
             ));
         }
+        if let Some(problem) = self.submissions.workflow.as_ref().and_then(Workflow::excess) {
+            return Err(("workflow", problem));
+        }
         match (&self.submissions.workflow, &self.submissions.jobs) {
             (_, None) if self.additions.columns.is_some() => {
                 Err(("columns", "needs a table in `jobs`".into()))
@@ -188,14 +193,35 @@ variants! {
     }
 }
 
+impl Workflow {
+    /// The limit of a graph that a generated one exceeds.
+    fn excess(&self) -> Option<String> {
+        let (tasks, edges) = match *self {
+            Self::ForkJoin { width, stages, .. } => {
+                let (width, stages) = (width as usize, stages as usize);
+                (stages * (width + 1) + 1, 2 * stages * width)
+            }
+            Self::Layers { layers, width, needs, .. } => (
+                layers as usize * width as usize,
+                (layers as usize - 1) * width as usize * needs.min(width) as usize,
+            ),
+            Self::Chain { .. } | Self::File { .. } => return None,
+        };
+        let counts = [(tasks, crate::dag::TASKS_MAX, "tasks"), (edges, EDGES_MAX, "edges")];
+        let (count, limit, what) = counts.into_iter().find(|(count, limit, _)| count > limit)?;
+        Some(format!("has {count} {what}, which is more than the maximum of {limit}"))
+    }
+}
+
 /// The submissions of clients, with the contents of the files that they name.
 #[derive(Clone, Debug, Default)]
 pub struct Load {
     pub(crate) submissions: Submissions,
     additions: Additions,
+    sizes: Sizes,
     /// The work of tasks, if it is drawn from a table.
     work: Option<Distribution>,
-    workflow: Option<Arc<import::Workflow>>,
+    workflow: Option<Arc<Published>>,
     /// For each task of the workflow, its time on each worker.
     times: Arc<Vec<Vec<Duration>>>,
     /// How the times were read.
@@ -215,14 +241,26 @@ pub struct Load {
 
 impl Setting for Load {
     fn shape() -> Shape {
-        LoadKeys::shape()
+        let mut shape = LoadKeys::shape();
+        Sizes::allow_in(&mut shape);
+        shape
     }
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
-        let LoadKeys { submissions, additions } = LoadKeys::read(node, problems)?;
-        Some(Self { submissions, additions, ..Self::default() })
+        let mut node = node.clone();
+        let sizes = match &mut node.value {
+            Value::Table(table) => Sizes::take_from(table, problems)?,
+            _ => Sizes::default(),
+        };
+        let LoadKeys { submissions, additions } = LoadKeys::read(&node, problems)?;
+        Some(Self { submissions, additions, sizes, ..Self::default() })
     }
     fn write(&self) -> Option<Value> {
-        LoadKeys { submissions: self.submissions.clone(), additions: self.additions.clone() }.write()
+        let mut value =
+            LoadKeys { submissions: self.submissions.clone(), additions: self.additions.clone() }.write()?;
+        if let Value::Table(table) = &mut value {
+            self.sizes.put_into(table);
+        }
+        Some(value)
     }
 }
 
@@ -292,8 +330,13 @@ impl Load {
             if let Some(times) = times {
                 let read = files.shared(&format!("{source} {:?} {matrix:?}", times.value), || {
                     let text = files.read(times)?;
-                    let read =
-                        import::times_with_reading(&text, &workflow.graph, *unit, &matrix, file.is_empty());
+                    let read = import::times_with_reading(
+                        &text,
+                        &workflow.workflow.graph,
+                        *unit,
+                        &matrix,
+                        file.is_empty(),
+                    );
                     read.map(|(times, reading)| (Arc::new(times), reading)).map_err(|error| error.to_string())
                 });
                 (self.times, self.times_reading) = read.map_err(|problem| wrong(times, problem))?;
@@ -346,13 +389,16 @@ impl Load {
             let user = job.user.unwrap_or(user);
             return Some(Command::SubmitProfiled { user, tasks, edges: Vec::new(), profiles, wait });
         }
-        if let (Some(Workflow::File { scale, .. }), Some(workflow)) =
+        if let (Some(Workflow::File { scale, .. }), Some(published)) =
             (&self.submissions.workflow, &self.workflow)
         {
-            let tasks =
-                (0..workflow.graph.len()).map(|at| self.published(workflow, at, *scale, turn.number, dice));
-            let (tasks, profiles) = tasks.unzip();
-            let edges = workflow.graph.edges().collect();
+            let graph = &published.workflow.graph;
+            let tasks = (0..graph.len()).map(|at| self.published(published, at, *scale, turn.number, dice));
+            let (tasks, mut profiles) = tasks.unzip();
+            if !published.files.all.is_empty() {
+                published.files.append_to(&mut profiles);
+            }
+            let edges = graph.edges().collect();
             return Some(Command::SubmitProfiled { user, tasks, edges, profiles, wait });
         }
         let (mut tasks, edges): (Vec<Spec>, _) = match &self.submissions.workflow {
@@ -371,6 +417,19 @@ impl Load {
             return Some(Command::SubmitProfiled { user, tasks, edges, profiles, wait });
         }
         Some(Command::Submit { user, tasks, edges, wait })
+    }
+
+    /// Whether a key or a column gives tasks an input.
+    pub(crate) fn has_inputs(&self) -> bool {
+        let [is_drawn, _] = self.sizes.are_drawn();
+        is_drawn
+            || self.submissions.input.0 > 0
+            || self.additions.columns.as_ref().is_some_and(JobColumns::has_inputs)
+    }
+
+    pub(crate) fn has_outputs(&self) -> bool {
+        let [_, is_drawn] = self.sizes.are_drawn();
+        is_drawn || self.submissions.output.0 > 0 || self.jobs.list.iter().any(|job| job.output.is_some())
     }
 
     /// The user whose turn it is.
@@ -428,7 +487,7 @@ impl Load {
         let submissions = &self.submissions;
         let cores_to = submissions.cores_to.unwrap_or(submissions.cores).max(submissions.cores);
         let steps = submissions.ram_to.map_or(1, |to| to.0 / submissions.ram.0.max(1)).max(1);
-        let spec = Spec {
+        let mut spec = Spec {
             call: Call::stand_in(format!("{number}/{name}")),
             name,
             needs: Needs {
@@ -447,6 +506,8 @@ impl Load {
             deadline: submissions.deadline,
             retries: submissions.retries,
         };
+        let [input, output] = self.sizes.draw(dice);
+        (spec.input, spec.output) = (input.unwrap_or(spec.input), output.unwrap_or(spec.output));
         match &self.additions.program {
             Some(name) => as_program(spec, name),
             None => spec,
@@ -466,6 +527,8 @@ impl Load {
         let spec = Spec {
             work: job.run.unwrap_or(drawn.work),
             needs: Needs { cores, ram, ..drawn.needs },
+            input: job.input.unwrap_or(drawn.input),
+            output: job.output.unwrap_or(drawn.output),
             priority: job.priority.unwrap_or(drawn.priority),
             deadline: job.deadline.or(drawn.deadline),
             ..drawn
@@ -476,7 +539,7 @@ impl Load {
     /// A task of a workflow from a file. What the file lacks is random.
     fn published(
         &self,
-        workflow: &import::Workflow,
+        Published { workflow, outputs, .. }: &Published,
         at: usize,
         scale: f64,
         number: u64,
@@ -502,6 +565,11 @@ impl Load {
             (spec.needs.cores, spec.needs.ram) = self.within(told);
         }
         spec.input = Bytes(spec.input.0.saturating_add(needs.input.0));
+        if self.offloads() {
+            // The key `output` counts only for the last tasks.
+            let of_key = if workflow.graph.successors(at).next().is_none() { spec.output.0 } else { 0 };
+            spec.output = Bytes(of_key.saturating_add(outputs.get(at).map_or(0, |unread| unread.0)));
+        }
         (spec, Profile { times, in_workflow: true, ..Profile::default() })
     }
 
@@ -527,22 +595,22 @@ fn as_program(mut spec: Spec, name: &str) -> Spec {
 }
 
 /// The workflow of a text.
-fn published_workflow(text: &str, unit: Duration) -> Result<(Arc<import::Workflow>, Reading), String> {
+fn published_workflow(text: &str, unit: Duration) -> Result<(Arc<Published>, Reading), String> {
     let (workflow, reading) = import::workflow_with_reading(text, unit).map_err(|error| error.to_string())?;
     Ok((for_one_submission(workflow)?, reading))
 }
 
 /// The tasks of a table of run times.
-fn independent_tasks(text: &str, unit: Duration, keys: &MatrixKeys) -> Result<Arc<import::Workflow>, String> {
-    for_one_submission(import::independent_tasks(text, unit, keys).map_err(|error| error.to_string())?)
+fn independent_tasks(text: &str, unit: Duration, keys: &MatrixKeys) -> Result<Arc<Published>, String> {
+    for_one_submission(import::independent_tasks(text, unit, keys).map_err(|error| error.to_string())?.into())
 }
 
-fn for_one_submission(workflow: import::Workflow) -> Result<Arc<import::Workflow>, String> {
-    let count = workflow.graph.len();
+fn for_one_submission(published: Published) -> Result<Arc<Published>, String> {
+    let count = published.workflow.graph.len();
     if count > TASKS_MAX as usize {
         return Err(format!("has {count} tasks, which is more than the maximum of {TASKS_MAX}"));
     }
-    Ok(Arc::new(workflow))
+    Ok(Arc::new(published))
 }
 
 /// The edges of a fork-join workflow: one task, `width` tasks that depend on it, one that depends on those,

@@ -1,0 +1,242 @@
+//! Computes the lost results again that open tasks still need.
+//!
+//! The end of a task is final. So a *recomputation* is a further task with the same spec and dependencies, which waits in the queue
+//! like any other. No user sees it. The tasks that need its data rest meanwhile. It is cancelled when none of them is left, or when
+//! the data return with their worker.
+//!
+//! The hub knows who has which file. It does not know whether the data of an edge have reached the worker of a task in time, so
+//! it leaves such a task alone until that worker reports that it lacks them.
+
+use seedbed_contract::Duration;
+use seedbed_contract::ordered::OrderedSet;
+
+use super::sources::{DataId, Location};
+use crate::hub::builtin::queue::Shape;
+use crate::hub::lifecycle::cascade::Cascade;
+use crate::hub::state::Task;
+use crate::hub::{CopyId, Hub, State, TaskFailure, TaskId, TaskStage, Transition};
+
+/// The number of a recomputation has that of its task in this many low bits. The others count the recomputations of the hub.
+const TASK_BITS: u32 = 40;
+const LOST_INPUT: &str = "its input was lost with the disks that held it";
+
+impl TaskId {
+    /// The task that this one computes again, or else itself.
+    pub(crate) const fn original(self) -> Self {
+        Self(self.0 & ((1 << TASK_BITS) - 1))
+    }
+
+    pub(crate) const fn is_recomputation(self) -> bool {
+        self.0 >> TASK_BITS > 0
+    }
+}
+
+/// The second tasks of the pairs that begin with this one.
+fn paired_with(pairs: &OrderedSet<(TaskId, TaskId)>, first: TaskId) -> impl Iterator<Item = TaskId> {
+    pairs.range((first, TaskId(0))..=(first, TaskId(u64::MAX))).map(|(_, second)| *second)
+}
+
+impl State {
+    /// The writers of the lost data that a task needs. `None` stands for an input, which nobody can compute.
+    fn lost_writers(&self, id: TaskId, are_only_files_certain: bool) -> OrderedSet<Option<TaskId>> {
+        let Some(job) = self.catalogue.job_of(id) else { return OrderedSet::new() };
+        let pieces = self.pieces_of(id, Some(job));
+        let certain =
+            pieces.filter(|piece| !are_only_files_certain || matches!(piece.id, DataId::File { .. }));
+        let lost = certain.filter(|piece| matches!(self.locate(job, id, *piece, None), Location::Lost));
+        lost.map(|piece| job.writer_of(piece.id)).collect()
+    }
+
+    /// Whether a worker may have got the input and the edges of a task already.
+    fn may_be_supplied(&self, id: TaskId, task: &Task) -> bool {
+        task.live > 0 || task.place.is_some() || !task.bound.is_empty() && self.jobs.origin_of(id).is_some()
+    }
+
+    fn awaits_recomputation(&self, id: TaskId) -> bool {
+        paired_with(&self.catalogue.losses.awaited, id).next().is_some()
+    }
+}
+
+impl Hub {
+    /// Whether a task needs an input that lay only on erased disks.
+    pub(crate) fn has_lost_input(&self, id: TaskId) -> bool {
+        self.state.has_lost_homes(id)
+    }
+}
+
+impl Transition<'_> {
+    /// Looks at all open tasks, if the present event has lost a worker. That waits for the end of the event, because a worker that
+    /// restarts is lost only for a moment.
+    pub(in crate::hub) fn review_lost_data(&mut self) {
+        if !std::mem::take(&mut self.state.catalogue.losses.has_new) {
+            return;
+        }
+        let catalogue = &self.state.catalogue;
+        let of_jobs = catalogue.jobs.iter().flat_map(|(last, job)| (job.first.0..=last.0).map(TaskId));
+        let tasks: Vec<TaskId> = catalogue.losses.recomputations.values().copied().chain(of_jobs).collect();
+        for id in tasks {
+            self.await_data(id);
+        }
+    }
+
+    /// Lets a task wait if it needs lost data, or fail if they cannot be computed. Returns whether it does either.
+    #[inline]
+    pub(in crate::hub) fn await_data(&mut self, id: TaskId) -> bool {
+        let state = &*self.state;
+        state.catalogue.losses.has_any
+            && state.tasks.get(&id).is_some_and(|task| !task.stage.is_final())
+            && self.recover(id, state.may_be_supplied(id, &state.tasks[&id]))
+    }
+
+    pub(super) fn take_back_starved(&mut self, copy: CopyId) {
+        let state = &*self.state;
+        let Some(assignment) = state.assignment(copy).filter(|it| it.right.is_none()) else { return };
+        let id = assignment.task;
+        if state
+            .tasks
+            .get(&id)
+            .is_some_and(|task| task.stage.is_ready() && task.attempt == assignment.attempt)
+        {
+            self.recover(id, false);
+        }
+    }
+
+    fn recover(&mut self, id: TaskId, are_only_files_certain: bool) -> bool {
+        let mut lost = self.state.lost_writers(id, are_only_files_certain);
+        if lost.is_empty() && !self.state.awaits_recomputation(id) {
+            return false;
+        }
+        if self.state.tasks[&id].stage.is_ready() {
+            self.rest_for_data(id);
+            // Its next worker may be another one, which has nothing.
+            lost = self.state.lost_writers(id, false);
+        }
+        // A chain of lost tasks may be too long for recursion. So all recomputations exist before the first one is queued.
+        let (mut unexamined, mut created, mut hopeless) = (vec![(id, lost)], Vec::new(), Vec::new());
+        while let Some((reader, writers)) = unexamined.pop() {
+            if writers.contains(&None) {
+                hopeless.push(reader);
+                continue;
+            }
+            for writer in writers.into_iter().flatten() {
+                let losses = &mut self.state.catalogue.losses;
+                losses.readers.insert((writer, reader));
+                losses.awaited.insert((reader, writer));
+                if !losses.recomputations.contains_key(&writer) {
+                    let recomputation = self.create_recomputation(writer);
+                    created.push(recomputation);
+                    unexamined.push((recomputation, self.state.lost_writers(recomputation, false)));
+                }
+            }
+        }
+        for id in hopeless {
+            self.state.tasks.get_mut(&id).into_iter().for_each(|task| task.history.fail(LOST_INPUT));
+            self.complete(Some(Cascade::give_up(id, TaskStage::Failed(TaskFailure::Unclaimed))));
+        }
+        for id in created {
+            if self.state.tasks.get(&id).is_some_and(|task| task.stage == TaskStage::Waiting) {
+                self.ready(id);
+            }
+        }
+        true
+    }
+
+    /// Takes a task from the queue and from its workers. That costs it no retry.
+    fn rest_for_data(&mut self, id: TaskId) {
+        self.abandon_plan(id);
+        if self.state.tasks[&id].votes.seats().next().is_some() {
+            self.note_free_attempt(id);
+            self.state.trail_mut(id).unstarted_attempts += 1;
+            self.rest(id, Duration::ZERO);
+        } else {
+            self.stop(id, TaskStage::Resting);
+            self.enter(id, TaskStage::Resting);
+        }
+    }
+
+    fn create_recomputation(&mut self, of: TaskId) -> TaskId {
+        let state = &mut *self.state;
+        let losses = &mut state.catalogue.losses;
+        losses.count += 1;
+        let id = TaskId(losses.count << TASK_BITS | of.0);
+        losses.recomputations.insert(of, id);
+
+        let original = &state.tasks[&of];
+        let profile = state.extras.profiles.get(&of).cloned();
+        let lane = state.queue.open(Shape::of(&original.spec, profile.as_ref()));
+        let task = Task {
+            key: original.key,
+            is_ranked: original.is_ranked,
+            dependencies: original.dependencies.clone(),
+            ..Task::new(original.spec.clone(), original.user, original.submitted, lane)
+        };
+        state.open += 1;
+        *state.users.entry(task.user).or_default() += 1;
+        state.tasks.insert(id, task);
+        state.extras.profiles.extend(profile.map(|profile| (id, profile)));
+        id
+    }
+
+    /// A recomputation is validated.
+    pub(in crate::hub) fn end_recomputation(&mut self, id: TaskId) {
+        let writer = id.original();
+        for reader in paired_with(&self.state.catalogue.losses.readers, writer).collect::<Vec<_>>() {
+            self.state.catalogue.losses.readers.remove(&(writer, reader));
+            self.state.catalogue.losses.awaited.remove(&(reader, writer));
+            self.resume(reader);
+        }
+    }
+
+    /// Data may have returned. Resumes the tasks that have waited for them, and cancels their recomputations.
+    pub(in crate::hub) fn review_recomputations(&mut self) {
+        let readers: OrderedSet<TaskId> =
+            self.state.catalogue.losses.awaited.iter().map(|(reader, _)| *reader).collect();
+        for reader in readers {
+            let still_lost = self.state.lost_writers(reader, false);
+            let needless = self.stop_awaiting(reader, |writer| !still_lost.contains(&Some(writer)));
+            self.complete((!needless.is_empty()).then_some(Cascade::GiveUp(needless)));
+            self.resume(reader);
+        }
+    }
+
+    fn resume(&mut self, id: TaskId) {
+        if self.state.tasks.get(&id).is_some_and(|task| task.stage == TaskStage::Resting)
+            && !self.state.awaits_recomputation(id)
+        {
+            self.queue(id);
+        }
+    }
+
+    /// Ends the waits of a task for some writers. Returns the ends of the recomputations that nobody needs any more.
+    fn stop_awaiting(
+        &mut self,
+        reader: TaskId,
+        is_meant: impl Fn(TaskId) -> bool,
+    ) -> Vec<(TaskId, TaskStage)> {
+        let losses = &mut self.state.catalogue.losses;
+        let mut needless = Vec::new();
+        for writer in
+            paired_with(&losses.awaited, reader).filter(|writer| is_meant(*writer)).collect::<Vec<_>>()
+        {
+            losses.awaited.remove(&(reader, writer));
+            losses.readers.remove(&(writer, reader));
+            if paired_with(&losses.readers, writer).next().is_none() {
+                needless.extend(losses.recomputations.get(&writer).map(|id| (*id, TaskStage::Cancelled)));
+            }
+        }
+        needless
+    }
+
+    /// The further tasks that end because this one ends without an answer.
+    pub(in crate::hub) fn ends_for_lack_of_data(&mut self, id: TaskId) -> Vec<(TaskId, TaskStage)> {
+        let mut ends = self.stop_awaiting(id, |_| true);
+        if id.is_recomputation() {
+            let failed = TaskStage::Failed(TaskFailure::Dependency(id.original()));
+            ends.extend(
+                paired_with(&self.state.catalogue.losses.readers, id.original())
+                    .map(|reader| (reader, failed)),
+            );
+        }
+        ends
+    }
+}

@@ -1,0 +1,68 @@
+//! What workers tell the hub about their data, and its form in the log.
+
+use seedbed_contract::Time;
+use serde::{Deserialize, Serialize};
+
+use crate::hub::{CopyId, Event, TaskId, Transition};
+use crate::trust::Identity;
+
+/// The beginning of the tag that says how often the disk of a worker was replaced. The hub removes it.
+pub(crate) const DISK_TAG: &str = "seedbed:replaced-disks:";
+/// No copy has this number.
+const MARK: CopyId = CopyId(u64::MAX - 1);
+
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) enum DataReport {
+    /// The worker has received a file of the job that begins with this task.
+    Received { job: TaskId, file: u32 },
+    /// The input of this offloaded copy has arrived. The times of one worker differ, and give the order of its line.
+    Uploaded(CopyId, Time),
+    /// This copy lacks data that no registered worker has.
+    Starved(CopyId),
+    /// Its disk was replaced so often. If that is news, the worker has lost all that it had.
+    ReplacedDisks(u64),
+}
+
+impl DataReport {
+    /// Numbers that tell it from all other reports of its worker.
+    pub(crate) fn numbers(self) -> [u64; 3] {
+        match self {
+            Self::Received { job, file } => [0, job.0, file.into()],
+            Self::Uploaded(copy, at) => [1, copy.0, at.0],
+            Self::Starved(copy) => [2, copy.0, 0],
+            Self::ReplacedDisks(count) => [3, count, 0],
+        }
+    }
+
+    /// [`Event`] is frozen, so this is a report of no real copies.
+    pub(crate) fn into_event(self, worker: Identity) -> Event {
+        Event::Dropped { worker, copies: [MARK].into_iter().chain(self.numbers().map(CopyId)).collect() }
+    }
+
+    /// Undoes [`into_event`](Self::into_event) for the copies of an [`Event::Dropped`].
+    pub(in crate::hub) fn among(copies: &[CopyId]) -> Option<Self> {
+        match *copies {
+            [MARK, CopyId(0), CopyId(job), CopyId(file)] => {
+                Some(Self::Received { job: TaskId(job), file: file as u32 })
+            }
+            [MARK, CopyId(1), copy, CopyId(at)] => Some(Self::Uploaded(copy, Time(at))),
+            [MARK, CopyId(2), copy, _] => Some(Self::Starved(copy)),
+            [MARK, CopyId(3), CopyId(count), _] => Some(Self::ReplacedDisks(count)),
+            _ => None,
+        }
+    }
+}
+
+impl Transition<'_> {
+    pub(in crate::hub) fn apply_data_report(&mut self, who: Identity, report: DataReport) {
+        match report {
+            DataReport::Received { job, file } => {
+                self.state.catalogue.add_receiver(job, file, who);
+                self.review_recomputations();
+            }
+            DataReport::Uploaded(copy, at) => self.end_upload(copy, at),
+            DataReport::Starved(copy) => self.take_back_starved(copy),
+            DataReport::ReplacedDisks(count) => self.replace_disk(who, count),
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Offloaded tasks, whose inputs travel before they get a core.
+//!
+//! An input can only travel to a known worker. So even under late binding, such a task joins a line at once, and the hub sends it
+//! [ahead](crate::hub::dispatch::ahead). Its place there is behind all others until the worker reports that the input has arrived.
+//! Then the queue policy gives it its place, both at the hub and at the worker.
+//!
+//! Late binding promises that no core is idle while a task waits. So a worker with room takes the last task of another line, if
+//! the input reaches it sooner than that task would start.
+
+use seedbed_contract::Time;
+use seedbed_contract::ordered::OrderedSet;
+
+use crate::cluster::in_flight::SHORT_MAX;
+use crate::hub::builtin::queue::{Key, QueuePolicy};
+use crate::hub::{Binding, CopyId, Hub, Rules, TaskId, Transition};
+use crate::trust::Identity;
+
+/// The places of the tasks whose inputs are on their way begin here. Only the keys that mean "last" are higher.
+const UPLOADING: i128 = i128::MAX / 2;
+
+impl Key {
+    /// The place of a task that waits for its input, from its place by the order of arrival.
+    pub(in crate::hub) const fn while_uploading(self) -> Self {
+        Self(UPLOADING + self.0)
+    }
+
+    pub(in crate::hub) const fn is_uploading(self) -> bool {
+        self.0 >= UPLOADING && self.0 - UPLOADING <= u64::MAX as i128
+    }
+}
+
+impl Rules {
+    /// Whether offloaded tasks wait at their worker in the order of their keys. Otherwise, they do in that of their arrival there.
+    fn orders_lines_of_servers(&self) -> bool {
+        let is_first_come = matches!(self.hub.queue, QueuePolicy::Fifo | QueuePolicy::FirstFit);
+        let has_custom = |kind| self.custom_policies().any(|policy| policy.kind == kind);
+        self.tracks_data() && (!is_first_come || has_custom("queue")) && !has_custom("batch")
+    }
+}
+
+impl Hub {
+    /// Whether the hub waits for the report that the input of this copy has arrived.
+    pub(crate) fn awaits_upload(&self, copy: CopyId) -> bool {
+        self.state.assignment(copy).is_some_and(|assignment| {
+            let places = self.state.tasks.get(&assignment.task).into_iter().flat_map(|task| &task.bound);
+            places.filter(|(who, _)| *who == assignment.worker).any(|(_, place)| place.is_uploading())
+        })
+    }
+
+    /// The place of an offloaded task in its worker's line, as at the hub. Without one, the task joins the end.
+    pub(crate) fn key_at_worker(&self, id: TaskId) -> Option<(Key, TaskId)> {
+        let is_ordered = self.rules.orders_lines_of_servers();
+        self.state.tasks.get(&id).filter(|task| is_ordered && !task.is_ranked).map(|task| (task.key, id))
+    }
+}
+
+impl Transition<'_> {
+    /// Whether a task is offloaded, and can wait at its worker.
+    pub(in crate::hub) fn waits_at_server(&self, id: TaskId) -> bool {
+        self.rules.tracks_data()
+            && self.state.jobs.origin_of(id).is_some()
+            && self.state.tasks.get(&id).is_some_and(|task| {
+                task.place.is_none()
+                    && !task.spec.call.is_program()
+                    && task.spec.call.argument.len() <= SHORT_MAX
+            })
+    }
+
+    /// Whether a task gets its worker at once, although others get theirs late.
+    pub(in crate::hub) fn uploads_first(&self, id: TaskId) -> bool {
+        self.waits_at_server(id)
+            && self.rules.hub.binding == Binding::Late
+            && !self.has_batch()
+            && self.state.tasks.get(&id).is_some_and(|task| {
+                // A job that may need several workers gets them when they have room.
+                task.spec.input.0 > 0 && (task.spec.needs.cores == 1 || !self.state.extras.spans(id))
+            })
+    }
+
+    pub(in crate::hub) fn bind_uploads(&mut self) {
+        if self.rules.hub.binding != Binding::Late {
+            return;
+        }
+        let new = self.unassigned.iter().map(|(_, id)| *id);
+        for id in new.filter(|id| self.uploads_first(*id)).collect::<Vec<_>>() {
+            self.place(id, None);
+        }
+        for who in self.workers_with_room.clone() {
+            while let Some((id, from)) = self.task_to_move(who) {
+                self.unbind(id, from);
+                self.requeue(id);
+                if !self.place_upload(id, Some(&OrderedSet::from_iter([who]))) {
+                    break;
+                }
+            }
+        }
+    }
+
+    /// The task that gains most by moving to this worker, with the worker for which it waits.
+    fn task_to_move(&mut self, to: Identity) -> Option<(TaskId, Identity)> {
+        let worker = self.state.workers.worker(to)?;
+        let free_cores = u64::from(worker.capacity.slots()).saturating_sub(worker.taken_cores());
+        let is_awaited = || self.state.queue.busy().any(|(_, lane)| worker.could_take(&lane.shape.needs));
+        if free_cores == 0 || is_awaited() {
+            return None;
+        }
+        let overloaded = self.state.workers.overloaded();
+        let state = &*self.state;
+        let worker = state.workers.worker(to)?;
+        let gain = |from: Identity| {
+            let other = state.workers.worker(from)?;
+            let id = other.line.last()?.1;
+            let task = state.tasks.get(&id)?;
+            let needs = &task.spec.needs;
+            let fits = u64::from(needs.cores) <= free_cores
+                && needs.ram.0 <= worker.free_ram.saturating_sub(worker.line_ram);
+            if !(fits
+                && worker.could_take(needs)
+                && self.may_start(id, to)
+                && !task.is_promised(to)
+                && self.uploads_first(id))
+            {
+                return None;
+            }
+            let own_share = other.takes(task.spec.work).as_nanos() / u64::from(other.capacity.cores);
+            let wait = other.occupied().as_nanos().saturating_sub(own_share);
+            let transfer = worker.receives(state.missing_bytes(id, task, to, self.rules));
+            Some((wait.checked_sub(transfer.as_nanos())?, id, from))
+        };
+        overloaded.into_iter().filter_map(gain).max().map(|(_, id, from)| (id, from))
+    }
+
+    pub(super) fn end_upload(&mut self, copy: CopyId, at: Time) {
+        let state = &mut *self.state;
+        let Some((id, who)) = state.assignment(copy).map(|it| (it.task, it.worker)) else { return };
+        let is_ordered = self.rules.orders_lines_of_servers();
+        let Some(task) = state.tasks.get_mut(&id) else { return };
+        for (_, place) in task.bound.iter_mut().filter(|(other, place)| *other == who && place.is_uploading())
+        {
+            state.workers.step_out(who, (*place, id), &task.spec);
+            // The hub must expect the order that the worker takes. The keys that mean "last" come before the uploads, too.
+            let is_by_key = is_ordered && !task.is_ranked;
+            *place = if is_by_key { task.key.min(Key(UPLOADING - 1)) } else { Key::of(at.0.into()) };
+            state.workers.line_up(who, (*place, id), &task.spec);
+            self.workers_with_room.insert(who);
+        }
+    }
+}

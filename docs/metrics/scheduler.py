@@ -72,7 +72,7 @@ def queue_length(run: Run) -> float | None:
 
 def queue_length_now(run: Run) -> pd.Series:
     """The tasks that wait, at the hub or in the line of a worker."""
-    return _level(run, _waiting(run), "cores")
+    return pd.concat([pd.Series({0.0: 0.0}), _level(run, _waiting(run), "cores")])
 
 
 def response_s(run: Run) -> Samples:

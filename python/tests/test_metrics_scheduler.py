@@ -386,7 +386,7 @@ def test_work_and_speed_cancel_out(figures, speed):
 
 
 def test_only_the_accepted_answer_is_of_use(figures):
-    row = figures(params__saboteur=[{"kind": "lazy", "nodes": [1]}])
+    row = figures(params__saboteur=[{"kind": "lazy", "nodes": [1]}], params__ties="lowest")
     assert (row.jobs_per_task, row.wasted) == approx((2, 0), abs=1e-6)
 
 
@@ -408,7 +408,7 @@ def test_a_job_frees_its_further_workers_when_the_hub_gives_it_up(tmp_path, paus
 
 
 def test_the_longest_line_has_the_tasks_without_a_core(figures):
-    assert figures(cluster__nodes=2, params__binding="push", workload__command__tasks=7).longest_line == 6
+    assert figures(cluster__nodes=2, params__binding="push", workload__count=1, workload__command__tasks=7).longest_line == 6
     assert figures(cluster__nodes=2, workload__command__tasks=7).longest_line == 0
 
 

@@ -129,7 +129,11 @@ def repaired_bytes(run: Run) -> float:
     stored = run["copies"].rename(columns={"from_ns": "at_ns"})
     # An order ends with the first copy that follows it.
     first = _with_orders(run, stored).drop_duplicates(["node", "chunk", "ordered_ns"])
-    return float(_after_warmup(run, first.query("is_repair == True"), "at_ns")["bytes"].sum())
+    # An order may be for a copy that only waits for a slow disk. Then nothing is sent since the node's copy before.
+    first = first.assign(before_ns=first.groupby(["node", "chunk"])["at_ns"].shift().fillna(-1))
+    reads = first.merge(run["reads"], on=["node", "chunk"], suffixes=("", "_read"))
+    served = reads.query("before_ns < at_ns_read <= at_ns").drop_duplicates("event")
+    return float(_after_warmup(run, served.query("is_repair == True"), "at_ns")["bytes"].sum())
 
 
 def repair_read_bytes(run: Run) -> float:
@@ -192,7 +196,7 @@ def first_copy_ms(run: Run) -> Samples:
 
 
 def repair_ms(run: Run) -> Samples:
-    """From the crash that begins an outage until each chunk has enough intact copies on nodes that are up."""
+    """From the crash that begins an outage until each chunk that reaches the threshold has all copies on nodes that are up."""
     return _samples(run, _outages(run))
 
 
@@ -258,7 +262,7 @@ def _outages(run: Run) -> list[_Span]:
 
 
 def _restored(run: Run, since: float) -> float:
-    """When each chunk of this moment has had enough copies or is freed, if no node stops or starts any more."""
+    """When each chunk that is due for repair now has had all copies or is freed, if no node stops or starts any more."""
     up = _at(run["nodes"], since).query("state != 'down'")["node"]
     if len(up) < run["chunks"]["wanted"].max():
         return math.inf
@@ -271,9 +275,11 @@ def _restored(run: Run, since: float) -> float:
     present = moments.merge(good).query("begins <= moment < ends")
     counts = present.groupby(["chunk", "moment"], as_index=False).size()
     enough = counts[counts["size"] >= run["chunks"]["wanted"].max()].groupby("chunk")["moment"].min()
+    at_first = counts[counts["moment"] == since].set_index("chunk")["size"]
     chunks = _at(run["chunks"], since)
     done = pd.concat([chunks["chunk"].map(enough), chunks["to_ns"]], axis=1).min(axis=1).fillna(math.inf)
-    return float(max([since, *done]))
+    is_due = chunks["wanted"] - chunks["chunk"].map(at_first).fillna(0) >= chunks["threshold"]
+    return float(max([since, *done[is_due]]))
 
 
 def _fetches_during(run: Run, span: _Span) -> pd.Series:

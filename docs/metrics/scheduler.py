@@ -42,7 +42,7 @@ def open(run: Run) -> float:
 
 
 def makespan_s(run: Run) -> float | None:
-    """From the start of the first response time, also in a warm-up, to the end of the last. A lower bound while tasks are open."""
+    """From the start of the first response time, also in a warm-up, to the end of the last. A lower bound if tasks are open."""
     tasks = _responses(run)
     if tasks.empty:
         return None
@@ -72,7 +72,8 @@ def queue_length(run: Run) -> float | None:
 
 def queue_length_now(run: Run) -> pd.Series:
     """The tasks that wait, at the hub or in the line of a worker."""
-    return pd.concat([pd.Series({0.0: 0.0}), _level(run, _waiting(run), "cores")])
+    level: pd.Series = pd.concat([pd.Series({0.0: 0.0}), _level(run, _waiting(run), "cores")])
+    return level
 
 
 def response_s(run: Run) -> Samples:

@@ -29,6 +29,10 @@ def draw(random):
         policy += ', params.chunker.size = "256KiB"'
     if random.random() < 0.3:
         policy += ", " * bool(policy) + 'code = "reed-solomon", params.code = { data = 2, parity = 1 }'
+    copies = random.randint(1, 3)
+    threshold = random.choice([1, 2]) if copies == 3 and "code" not in policy else 1
+    if "code" in policy and random.random() < 0.5:
+        policy, threshold = policy.replace("parity = 1", "parity = 2"), random.choice([1, 2])
     files = 'files = 6, sizes = ["100B", "10kB", "3MB"]'
     changes = ", uploads = 0.15, deletes = 0.05"
     if "views" not in mix and random.random() < 0.4:
@@ -45,7 +49,8 @@ def draw(random):
         fault = [{", ".join(draw_fault(random, nodes, voters) for _ in range(random.randint(0, 3)))}]
         [params]
         voters = {voters}
-        copies = {random.randint(1, 3)}
+        copies = {copies}
+        repair_threshold = {threshold}
         node = [{{ weight = {random.randint(0, 2)} }}]
         repair_after = "{random.randint(1, 3)}s"
         repair_rate = "{random.choice([1, 50])}MB/s"

@@ -14,7 +14,7 @@ const MODEL_VERSION: u32 = 25;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 12] = [
-    ("cloud", &["4871d8cec08c139d", "108d0247c7788196", "799cc759be704fbb", "f023c2e9b3f132ba"]),
+    ("cloud", &["0b2cdb95201e5db0", "108d0247c7788196", "799cc759be704fbb", "f023c2e9b3f132ba"]),
     ("raft", &["4e5d0461a45abd8a", "3b2d742bd3a8e83e"]),
     ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "eab2fdd2847bb395", "f7932848f6abc997"]),
     ("documents", &["7a167f2db40ccf42", "c70a8e60a622d45b", "32fa70de986d5fe8", "a7cb5c5548bb30aa"]),

@@ -97,6 +97,17 @@ fn what_has_an_effect_at_some_point_gives_no_warning() {
 }
 
 #[test]
+fn hints_are_a_use_of_the_network() {
+    let fixture = Fixture::new("hints");
+    // No election begins so soon.
+    let lines = "params = { timeout_min = '5s', timeout_max = '6s' }\nfault = [{ kind = 'crash', target = '1', at = '1s' }]\n";
+    for (key, count) in [("hints", 0), ("latency", 1)] {
+        fixture.write("a.toml", scenario(&format!("{lines}network.{key} = '1ms'")));
+        assert_eq!(fixture.run("a.toml", key, &[]).out.matches("no node sent a message").count(), count);
+    }
+}
+
+#[test]
 fn warnings_are_those_of_all_runs_after_shards_and_more_seeds() {
     let fixture = Fixture::new("warnings-merged");
     // Some runs have a leader at 180 ms, and none has one at 1 ms.

@@ -237,6 +237,37 @@ fn the_recipes_of_storage_follow_their_formulas() {
         summary.assert_near("repair_ms", &format!("rate={rate}MB/s"), 1000.0 * (10.0 + 200.0 / rate), 0.08);
     }
 
+    // Each holder shares its uplink among its readers, as in an M/G/1 queue with processor sharing.
+    let summary = Summary::of("hot-file");
+    for copies in [3, 5, 9] {
+        let formula = 80.0 / (1.0 - 1.6 / f64::from(copies)) + 4.0;
+        summary.assert_near("download_latency_ms", &format!("copies={copies}"), formula, 0.15);
+    }
+
+    let summary = Summary::of("hedged-reads");
+    for (delay, tail) in [(10, 12.0), (50, 52.0), (250, 202.0)] {
+        summary.assert_near("download_latency_ms.p99", &format!("delay={delay}ms"), tail, 0.01);
+    }
+
+    let summary = Summary::of("lazy-repair");
+    let eager = summary.mean("repair_read_bytes", "missing=1");
+    for missing in 2..=3 {
+        let lives: f64 = (0..missing).map(|lost| 1.0 / f64::from(14 - lost)).sum();
+        let share = f64::from(9 + missing) / lives / 140.0;
+        summary.assert_near("repair_read_bytes", &format!("missing={missing}"), share * eager, 0.05);
+    }
+
+    // Seeks of 10 ms, and 1 GiB at 100 MB/s.
+    let summary = Summary::of("large-blocks");
+    for (block, seeks) in [("8KiB", 1024.0), ("1MiB", 8.0)] {
+        summary.assert_near(
+            "download_latency_ms",
+            &format!("block={block}"),
+            (10.0 * seeks + 10_737.0) / 128.0,
+            0.01,
+        );
+    }
+
     // Each copy of 80 Mbit passes an uplink of 100 Mbit/s.
     let summary = Summary::of("upload-latency");
     for copies in 1..=4 {

@@ -138,3 +138,11 @@ def test_a_deployed_node_refuses_the_simulated_client(cloud):
     reply = cloud.seedbed("ask", "--service", "files", '{"Upload":["a",1,8000]}', at=cloud["alpha"], status=None)
     assert "only for scenarios" in reply.err
     assert health(cloud)["state"] == "healthy"
+
+
+def test_a_deployed_store_hedges_and_refuses_lazy_repair(cloud, tmp_path):
+    found(cloud, "hedge_after=1us")
+    assert put(cloud, "file") == 201
+    assert cloud.seedbed("files", "get", "file", "-").stdout == CONTENT
+    refused = cloud.seedbed("up", "files", "--dir", tmp_path / "lazy", "--set", "params.repair_threshold=2", status=2)
+    assert b"only for experiments" in refused.stderr

@@ -113,6 +113,9 @@ pub struct Declarations<P: Protocol> {
     /// Whether a reason of the probe for not judging `linearizable` also excuses a violation of it.
     #[doc(hidden)]
     pub may_excuse_history: bool,
+    /// Refuses a configuration that has got its policies, if there are any. These say whether the nodes are deployed.
+    #[doc(hidden)]
+    pub verify_config: fn(&P::Config, &crate::policy::Policies) -> Result<(), String>,
     /// What a deployed node should log. It asks several times a second, and logs the lines that were not there the last time.
     #[doc(hidden)]
     pub log_lines: Option<fn(&P) -> Vec<LogLine>>,
@@ -161,6 +164,7 @@ impl<P: Protocol> Default for Declarations<P> {
             splittable: Vec::new,
             oldest_simulated_version: |_| P::VERSION,
             may_excuse_history: false,
+            verify_config: |_, _| Ok(()),
             log_lines: None,
             retries: Retries::default(),
             has_throughput: false,

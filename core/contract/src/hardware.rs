@@ -24,6 +24,8 @@ pub struct Hardware<'a> {
     pub have_senders_unequal_rates: bool,
     /// The size of each disk.
     pub disk_capacity: Option<Bytes>,
+    /// The throughput of each disk.
+    pub disk_throughput: Option<Rate>,
     /// Whether the network has a map.
     pub has_regions: bool,
     /// Whether the run continues a recording, whose nodes keep the parameters that they had.

@@ -215,6 +215,18 @@ impl Layout {
         nodes.iter().filter(|node| self.nodes.get(*node).is_some_and(&test)).count()
     }
 
+    /// How many copies a chunk with these holders lacks. Those on nodes that are only down still count.
+    pub(super) fn missing(&self, holders: &[NodeId]) -> usize {
+        usize::from(self.copies).saturating_sub(self.count(holders, |node| node.state != NodeState::Out))
+    }
+
+    /// Whether two nodes are in one zone that has a name.
+    pub(super) fn share_zone(&self, one: NodeId, other: NodeId) -> bool {
+        let zone =
+            |node| self.nodes.get(&node).map(|known| &known.assignment.zone).filter(|zone| !zone.is_empty());
+        zone(one).is_some_and(|own| zone(other) == Some(own))
+    }
+
     /// Whether these targets of a chunk are enough, and each has a good copy. Then all other copies are spare.
     pub(super) fn is_settled(&self, chunk: &Location, targets: &[NodeId]) -> bool {
         self.count(targets, StorageNode::is_good) >= self.copies.into()

@@ -57,6 +57,7 @@
 //!
 //! The manual has experiments with whole clusters, in `docs/cores/storage.md`.
 
+mod alarms;
 mod catalogue;
 mod chunking;
 pub mod cipher;

@@ -23,7 +23,7 @@ pub enum Message {
     /// The leader's answer to a heartbeat.
     ///
     /// - `0`: the entry of the log at which the leader has this layout. A node ignores an older layout.
-    /// - `1`: the layout.
+    /// - `1`: the layout, or its changes.
     /// - `2`: the progress of repair.
     Layout(u64, Arc<Layout>, Progress),
     /// Store the chunk beside this message. Without a chunk, the node declines, which shows that all earlier ones have arrived.
@@ -82,6 +82,7 @@ impl Wire for Message {
         match self {
             Self::Log(message) if message.lane() == Lane::Bulk && !overtakes_chunks(message) => Lane::Bulk,
             Self::Store | Self::Fetched(_) => Lane::Bulk,
+            Self::Layout(_, layout, _) if wire::is_long_layout(layout) => Lane::Bulk,
             _ => Lane::Control,
         }
     }

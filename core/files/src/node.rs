@@ -12,6 +12,7 @@ use seedbed_core_log::{
 };
 use serde::Serialize;
 
+use super::alarms::{Alarm, Alarms};
 use super::code::ShardRead;
 use super::health::Survey;
 use super::placement::Placement;
@@ -57,7 +58,12 @@ pub struct Files {
     /// The layout that the leader has reported. `layout_index` says at which entry.
     pub(super) layout: Arc<Layout>,
     pub(super) progress: Progress,
-    layout_index: u64,
+    pub(super) layout_index: u64,
+    /// The leader to whose layout of that index further changes apply.
+    #[serde(skip)]
+    pub(super) layout_source: Option<NodeId>,
+    #[serde(skip)]
+    pub(super) alarms: Alarms,
     pub(super) inventory: Inventory,
     pub(super) reporting: Reporting,
     pub(super) comparisons: Comparisons,
@@ -90,7 +96,7 @@ pub struct Files {
 pub(super) struct HeardLeader {
     pub(super) node: NodeId,
     /// When the leader's answer came.
-    at: Time,
+    pub(super) at: Time,
 }
 
 /// Who waits for a reply: a client, or a part of this node.
@@ -187,6 +193,8 @@ impl Protocol for Files {
             layout: Arc::default(),
             progress: Progress::default(),
             layout_index: 0,
+            layout_source: None,
+            alarms: Alarms::default(),
             inventory: Inventory::default(),
             reporting: Reporting::default(),
             comparisons: Comparisons::default(),
@@ -218,7 +226,7 @@ impl Protocol for Files {
             Input::Command { id, command } => self.run(Waiter::Client(id), command, cx),
             Input::Message { from, message, blob } => self.receive(from, message, blob, cx),
             Input::Timer { timer: Timer::Log(timer) } => self.step_log(Input::Timer { timer }, cx),
-            Input::Timer { timer: Timer::Heartbeat } => self.tick(cx),
+            Input::Timer { timer: Timer::Heartbeat } => self.on_timer(cx),
             Input::Members(members) => {
                 self.peers = members.voters.iter().chain(&*members.others).copied().collect();
                 self.step_log(Input::Members(members), cx);
@@ -285,7 +293,8 @@ impl Files {
         self.inventory.count_losses(self.reporting.catalogue.is_some());
         self.scrub.schedule(&self.config.parameters, cx);
         self.ask_disk(cx);
-        cx.set_within(Timer::Heartbeat, Duration::ZERO..self.config.parameters.heartbeat);
+        let first = cx.dice.within(Duration::ZERO..self.config.parameters.heartbeat);
+        self.alarms.set_tick(first, cx);
     }
 
     fn is_busy(&self) -> bool {
@@ -370,6 +379,9 @@ impl Files {
 
     fn receive(&mut self, from: NodeId, message: Message, blob: Option<Blob>, cx: &mut Cx<'_>) {
         match wire::decode(&message, from, blob.as_ref()) {
+            // The chunks before the marker are not overdue while they wait for a disk that works.
+            Decoded::StoreMarker if self.has_queued_for(from, Direction::Store, cx) => {}
+            Decoded::FetchMarker(_) if self.has_queued_for(from, Direction::Fetch, cx) => {}
             Decoded::StoreMarker => cx.send_now(from, wire::store_marker_passed()),
             Decoded::FetchMarker(id) => self.inventory.load(Some(from), id, cx),
             // A client may ask for any hash.
@@ -388,23 +400,13 @@ impl Files {
         match message {
             Message::Log(message) => self.step_log(Input::Message { from, message: *message, blob }, cx),
             Message::Heartbeat(incarnation) => self.on_heartbeat(from, incarnation, cx),
-            Message::Layout(index, ..) if index < self.layout_index => {}
-            Message::Layout(index, layout, progress) => {
-                let needs_fewer_copies = layout.write_quorum == 1 && self.layout.write_quorum > 1;
-                (self.layout_index, self.layout, self.progress) = (index, layout, progress);
-                self.reporting.compare_with(index, self.layout.nodes.get(&cx.me));
-                self.leader = Some(HeardLeader { node: from, at: cx.now });
-                self.with_log(|log, cx| log.suggest_leader(from, cx), cx);
-                if needs_fewer_copies {
-                    self.advance_writes(cx);
-                }
-            }
+            Message::Layout(index, layout, progress) => self.on_layout(from, index, layout, progress, cx),
             Message::Store => self.store(Some(from), blob.expect("without a blob, it is a marker"), cx),
             Message::Stored(id, receipt) => self.on_stored(from, id, receipt, cx),
             Message::NotStored(id, is_full) => self.on_not_stored(from, id, is_full, cx),
             Message::Fetch(id) => self.inventory.load(Some(from), id, cx),
             Message::Fetched(id) => self.on_fetched(from, id, blob.filter(|blob| blob.id() == id), cx),
-            Message::Copy(chunks) => self.copy(chunks, cx),
+            Message::Copy(chunks) => self.copy(&chunks, cx),
             Message::Check(ids) => self.reporting.pending.extend(ids),
             Message::Compare { incarnation, nonce, from: first, turn } => {
                 self.on_compare(from, incarnation, nonce, first, turn, cx);
@@ -420,9 +422,16 @@ impl Files {
         }
     }
 
+    fn on_timer(&mut self, cx: &mut Cx<'_>) {
+        match self.alarms.take(cx) {
+            Alarm::Hedge(id, began) => self.hedge(id, began, cx),
+            Alarm::Tick => self.tick(cx),
+        }
+    }
+
     /// Does all periodic work.
     fn tick(&mut self, cx: &mut Cx<'_>) {
-        cx.set(Timer::Heartbeat, self.config.parameters.heartbeat);
+        self.alarms.set_tick(self.config.parameters.heartbeat, cx);
         self.beat(cx);
         self.watch_transfers(cx);
         self.shed_load(cx);
@@ -436,22 +445,6 @@ impl Files {
         self.report(cx);
         self.coordinate(cx);
         self.adjust_write_quorum(cx);
-    }
-
-    /// Sends a heartbeat to the leader, or to all nodes if it has not answered the last one.
-    pub(super) fn beat(&self, cx: &mut Cx<'_>) {
-        let message = Message::Heartbeat(self.reporting.incarnation);
-        let recent =
-            self.leader.filter(|leader| cx.now.since(leader.at) < self.config.parameters.heartbeat * 2);
-        match recent {
-            Some(heard) => cx.send_now(self.log.leader().unwrap_or(heard.node), message),
-            None => {
-                let others = self.layout.nodes.keys().filter(|node| !self.peers.contains(*node));
-                for node in self.peers.iter().chain(others) {
-                    cx.send_now(*node, message.clone());
-                }
-            }
-        }
     }
 
     fn step_log(&mut self, input: InputOf<Log>, cx: &mut Cx<'_>) {

@@ -67,6 +67,40 @@ settings! {
         /// A deliberate bug, to test that checks find it.
         pub flaw: Flaw = Flaw::None;
     }
+    later_keys = LaterKeys;
+}
+
+settings! {
+    /// The keys that the frozen [`Parameters`] cannot take as fields.
+    struct LaterKeys {
+        /// Time after which a gateway also asks a second holder for a chunk. Default: never.
+        hedge_after: Option<Duration> = None, in Duration::from_nanos(1)..=Duration::from_secs(120);
+        /// Number of missing copies or shards at which the repair of a chunk begins. Default: 1, the only value for deployed nodes.
+        repair_threshold: Option<u8> = None, in 1..=64;
+    }
+}
+
+/// `window` fits into this many bits. Those above have `hedge_after`, in nanoseconds.
+const WINDOW_BITS: u32 = 27;
+/// Likewise for `catalogue_max` and `repair_threshold`.
+const CATALOGUE_BITS: u32 = 56;
+
+impl LaterKeys {
+    fn join(self, mut parameters: Parameters) -> Parameters {
+        parameters.window.0 |= self.hedge_after.map_or(0, Duration::as_nanos) << WINDOW_BITS;
+        parameters.catalogue_max.0 |= u64::from(self.repair_threshold.unwrap_or(1) - 1) << CATALOGUE_BITS;
+        parameters
+    }
+
+    fn split(parameters: &Parameters) -> (Self, Parameters) {
+        let repair_threshold = Some(parameters.repair_threshold()).filter(|threshold| *threshold > 1);
+        let (window, catalogue_max) =
+            (Bytes(parameters.window_bytes()), Bytes(parameters.catalogue_bytes_max()));
+        (
+            Self { hedge_after: parameters.hedge_after(), repair_threshold },
+            Parameters { window, catalogue_max, ..parameters.clone() },
+        )
+    }
 }
 
 choice! {
@@ -145,6 +179,8 @@ pub struct Config {
     pub(super) code: Option<Code>,
     /// The contents of the files of workloads.
     pub(super) corpus: Option<Arc<Corpus>>,
+    /// The throughput of simulated disks, if they take longer than `timeout` for the longest chunk.
+    pub(super) slow_disk: Option<Rate>,
     pub(crate) file_sets: FileSets,
     pub(super) generated: Arc<Generated>,
 }
@@ -178,6 +214,7 @@ impl Config {
             chunking: None,
             code: None,
             corpus: None,
+            slow_disk: None,
             file_sets: FileSets::default(),
             generated: Arc::default(),
         })
@@ -196,6 +233,21 @@ impl Config {
         Ok(())
     }
 
+    pub(super) fn check_threshold(&self, policies: &Policies) -> Result<(), String> {
+        let threshold = self.parameters.repair_threshold();
+        let spare = usize::from(self.parameters.copies) - super::code::needed(self.code);
+        if threshold > 1 && policies.are_deployed() {
+            Err("lazy repair is only for experiments, and deployed nodes repair at once: remove `repair_threshold`".into())
+        } else if usize::from(threshold) > spare.max(1) {
+            Err(format!(
+                "with `repair_threshold` = {threshold}, a chunk would be lost before its repair begins: use at most {}",
+                spare.max(1)
+            ))
+        } else {
+            Ok(())
+        }
+    }
+
     /// See `Declarations::readers`.
     pub(super) fn readers(&self, key: &str) -> Option<Readers> {
         let voters =
@@ -204,7 +256,7 @@ impl Config {
             "voters" => Some(Readers { name: "storage nodes", nodes: 0..self.nodes, must_agree: true }),
             // The leader of the catalogue applies these.
             "copies" | "write_quorum" | "growing" | "repair_after" | "repair_rate" | "keep_deleted"
-            | "keep_uploads" | "catalogue_max" | "log.checkpoint" => {
+            | "keep_uploads" | "catalogue_max" | "repair_threshold" | "log.checkpoint" => {
                 Some(Readers { must_agree: true, ..voters })
             }
             // Each gateway waits for the log.
@@ -229,6 +281,22 @@ impl Config {
 }
 
 impl Parameters {
+    pub(super) const fn window_bytes(&self) -> u64 {
+        self.window.0 & ((1 << WINDOW_BITS) - 1)
+    }
+
+    pub(super) fn hedge_after(&self) -> Option<Duration> {
+        Some(Duration::from_nanos(self.window.0 >> WINDOW_BITS)).filter(|delay| !delay.is_zero())
+    }
+
+    pub(super) const fn catalogue_bytes_max(&self) -> u64 {
+        self.catalogue_max.0 & ((1 << CATALOGUE_BITS) - 1)
+    }
+
+    pub(super) const fn repair_threshold(&self) -> u8 {
+        ((self.catalogue_max.0 >> CATALOGUE_BITS) as u8).saturating_add(1)
+    }
+
     fn log_among(&self, nodes: u32) -> Result<replication::Config<Self>, String> {
         Ok(replication::Config::new(&self.log, self.voters.min(nodes), self.clone())?.among(nodes))
     }
@@ -250,6 +318,11 @@ impl Parameters {
     /// The time for an answer that needs neither bandwidth nor a disk.
     pub(super) const fn grace(&self) -> Duration {
         Duration::from_nanos(self.timeout.as_nanos() / 2)
+    }
+
+    /// The bytes that a bandwidth allows within `timeout`.
+    pub(super) fn per_timeout(&self, rate: Rate) -> u128 {
+        u128::from(rate.0) * u128::from(self.timeout.as_nanos()) / 8_000_000_000
     }
 
     /// The bytes that a bandwidth allows between two heartbeats.

@@ -131,6 +131,7 @@ impl Subject for Files {
             .with_following(|node: &Self| replication::__private::following(&node.log));
         declarations.fit_to_hardware = Some(zones::fit);
         declarations.may_excuse_history = true;
+        declarations.verify_config = Config::check_threshold;
         declarations.retries.with_key = |command, key| match command {
             Command::Log(command) => Command::Log(replication::__private::with_key(command, key)),
             other => other,

@@ -160,6 +160,7 @@ impl<P: Protocol> World<P> {
     /// Tells all other nodes, after the delay for hints, that a node started or stopped.
     pub(super) fn hint(&mut self, peer: NodeId, up: bool) {
         let Some(after) = self.setup.hints.filter(|_| peer == self.identity(peer)) else { return };
+        self.usage.note_hint();
         let twins =
             self.twins().into_iter().filter(|twin| Some(*twin) != self.twin_of(peer)).collect::<Vec<_>>();
         for node in (0..self.setup.nodes).map(NodeId).filter(|&node| node != peer).chain(twins) {

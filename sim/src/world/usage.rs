@@ -11,6 +11,7 @@ use crate::network::Network;
 pub struct Usage {
     has_used_disk: bool,
     has_used_cpu: bool,
+    has_used_hints: bool,
     crash_points: Vec<CrashPoint>,
 }
 
@@ -27,6 +28,13 @@ impl Usage {
         self.has_used_cpu
     }
 
+    /// Whether nodes were told that another one has started or stopped.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn has_used_hints(&self) -> bool {
+        self.has_used_hints
+    }
+
     /// Whether a node has crashed at this point.
     #[must_use]
     pub fn has_crashed_at(&self, point: &CrashPoint) -> bool {
@@ -35,6 +43,10 @@ impl Usage {
 
     pub(super) const fn note_disk(&mut self) {
         self.has_used_disk = true;
+    }
+
+    pub(super) const fn note_hint(&mut self) {
+        self.has_used_hints = true;
     }
 
     pub(super) const fn note_cpu(&mut self) {

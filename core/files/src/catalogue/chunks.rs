@@ -28,11 +28,23 @@ pub struct Location {
 pub(crate) struct Chunk {
     length: u32,
     pub(crate) holders: Nodes,
-    /// When it was uploaded, by the log's clock.
-    pub(crate) added: Time,
+    /// When it was uploaded, by the log's clock, and the bit [`HALF_REPAIRED`].
+    added: Time,
 }
 
+/// Marks a chunk whose lazy repair has begun and not ended. It may be above the threshold again, and any leader must still finish
+/// it. Deployed nodes never set the bit, so checkpoints keep their format.
+const HALF_REPAIRED: u64 = 1 << 63;
+
 impl Chunk {
+    pub(crate) const fn added(&self) -> Time {
+        Time(self.added.0 & !HALF_REPAIRED)
+    }
+
+    pub(crate) const fn is_half_repaired(&self) -> bool {
+        self.added.0 & HALF_REPAIRED != 0
+    }
+
     pub(crate) fn location(&self, id: BlobId) -> Location {
         Location { id, length: self.length, holders: Nodes::from_slice(&self.holders) }
     }
@@ -51,6 +63,11 @@ pub(crate) struct Chunks {
     pub(crate) placement: Arc<Placement>,
     #[serde(skip)]
     pub(super) code: Option<Code>,
+    /// How many copies a chunk may lack without a repair.
+    #[serde(skip)]
+    pub(crate) tolerated: u8,
+    #[serde(skip)]
+    half_repaired: SharedSet<BlobId>,
 }
 
 impl Chunks {
@@ -61,6 +78,44 @@ impl Chunks {
     /// The number of a chunk's holders that a read needs.
     pub(crate) fn needed(&self) -> usize {
         code::needed(self.code)
+    }
+
+    pub(crate) const fn is_coded(&self) -> bool {
+        self.code.is_some()
+    }
+
+    pub(crate) const fn is_lazy(&self) -> bool {
+        self.tolerated > 0
+    }
+
+    /// Whether a chunk that lacks this many copies, and at least one, waits for further losses.
+    pub(crate) fn tolerates(&self, id: BlobId, missing: usize) -> bool {
+        (1..=self.tolerated.into()).contains(&missing)
+            && !self.all.get(&id).is_some_and(Chunk::is_half_repaired)
+    }
+
+    /// Whether chunks with these holders lack enough copies for a repair to begin.
+    pub(crate) fn has_reached_threshold(&self, holders: &[NodeId]) -> bool {
+        self.layout.missing(holders) > self.tolerated.into()
+    }
+
+    pub(crate) fn half_repaired(&self) -> impl Iterator<Item = BlobId> {
+        self.half_repaired.iter().copied()
+    }
+
+    fn mark_half_repaired(&mut self, id: BlobId, is_half_repaired: bool) {
+        let Some(chunk) = self.all.get_mut(&id) else { return };
+        chunk.added = Time(chunk.added().0 | if is_half_repaired { HALF_REPAIRED } else { 0 });
+        _ = if is_half_repaired { self.half_repaired.insert(id) } else { self.half_repaired.remove(&id) };
+    }
+
+    /// A node has returned. Ends the lazy repairs of the chunks that lack nothing now.
+    pub(super) fn end_needless_repairs(&mut self) {
+        let is_whole =
+            |id: &BlobId| self.all.get(id).is_some_and(|chunk| self.layout.missing(&chunk.holders) == 0);
+        for id in self.half_repaired().filter(is_whole).collect::<Vec<_>>() {
+            self.mark_half_repaired(id, false);
+        }
     }
 
     pub(crate) fn location(&self, id: BlobId) -> Option<Location> {
@@ -113,12 +168,16 @@ impl Chunks {
 
     pub(super) fn insert(&mut self, id: BlobId, chunk: Chunk) {
         self.join_group(chunk.location(id));
+        if chunk.is_half_repaired() {
+            self.half_repaired.insert(id);
+        }
         self.all.insert(id, chunk);
     }
 
     pub(super) fn remove(&mut self, id: BlobId) -> Option<Chunk> {
         let chunk = self.all.remove(&id)?;
         self.leave_group(chunk.location(id));
+        self.half_repaired.remove(&id);
         Some(chunk)
     }
 
@@ -218,7 +277,11 @@ impl Chunks {
                 Ok(at) => _ = chunk.holders.remove(at),
                 Err(at) => chunk.holders.insert(at, node),
             }
-            let after = chunk.location(id);
+            let (after, was_half_repaired) = (chunk.location(id), chunk.is_half_repaired());
+            if is_held && self.is_lazy() && (was_half_repaired || self.has_reached_threshold(&before.holders))
+            {
+                self.mark_half_repaired(id, self.layout.missing(&after.holders) > 0);
+            }
             self.leave_group(before);
             self.join_group(after);
         }

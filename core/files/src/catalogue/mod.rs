@@ -58,6 +58,9 @@ const WITH_OBJECTS: u16 = 2;
 /// The version that accepts a chunk that is listed already, and an upload whose parts have any lengths. It also applies earlier
 /// entries in that way, which is safe because no earlier gateway has made such entries.
 pub(crate) const WITH_CHUNKERS: u16 = 3;
+/// The version whose reads spread over the holders, whose leader sends only the changes of the layout, and which waits for a busy
+/// disk. Entries and checkpoints are as before.
+pub(crate) const SPREADS_LOAD: u16 = 4;
 /// The layout of this many nodes fits into a frame.
 pub(crate) const NODES_MAX: usize = 1024;
 
@@ -142,7 +145,7 @@ pub enum Output {
 }
 
 impl Machine for Catalogue {
-    const VERSION: u16 = WITH_CHUNKERS;
+    const VERSION: u16 = SPREADS_LOAD;
     const OLDEST: u16 = 1;
     /// The completion of an upload with 10,000 segments fits.
     const CHANGE_MAX: usize = 256 << 10;
@@ -159,6 +162,7 @@ impl Machine for Catalogue {
     fn equip(&mut self, policies: &Policies) {
         self.chunks.placement = Arc::new(Placement::new(policies));
         self.chunks.code = Code::chosen(policies);
+        self.chunks.tolerated = self.parameters.repair_threshold() - 1;
         self.references.has_flaw = chunking::has_flaw(policies);
     }
 
@@ -203,7 +207,11 @@ impl Machine for Catalogue {
         if self.identity == 0 {
             self.identity = moment.draw.max(1);
         }
-        self.change(entry, outputs).unwrap_or_else(Answer::Refused)
+        let answer = self.change(entry, outputs).unwrap_or_else(Answer::Refused);
+        if matches!(**entry, Entry::Register { .. } | Entry::State(..)) {
+            self.chunks.end_needless_repairs();
+        }
+        answer
     }
 
     fn wake_at(&self) -> Option<Time> {
@@ -236,7 +244,7 @@ impl Machine for Catalogue {
 impl Catalogue {
     /// Whether the catalogue has reached `catalogue_max`, and refuses new content.
     pub(crate) fn is_full(&self) -> bool {
-        self.estimated_memory() >= self.parameters.catalogue_max.0
+        self.estimated_memory() >= self.parameters.catalogue_bytes_max()
     }
 
     /// What counts against `catalogue_max`.

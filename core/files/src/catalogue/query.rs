@@ -248,7 +248,7 @@ impl Catalogue {
             self.chunks
                 .all
                 .get(&id)
-                .is_some_and(|chunk| self.now.since(chunk.added) < self.parameters.timeout)
+                .is_some_and(|chunk| self.now.since(chunk.added()) < self.parameters.timeout)
         };
         holders.iter().all(|node| counted.contains(node))
             && holders.len() >= layout.write_quorum.into()

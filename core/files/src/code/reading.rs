@@ -1,7 +1,7 @@
 //! A node reads a coded chunk: it fetches shards from several nodes at the same time, and decodes them.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_contract::{Blob, BlobId, NodeId};
+use seedbed_contract::{Blob, BlobId, NodeId, Time};
 use serde::Serialize;
 
 use super::Code;
@@ -90,6 +90,22 @@ impl Files {
         {
             read.is_unsure = true;
             self.ask_for_shards(id, cx);
+        }
+    }
+
+    /// Asks a further holder for each shard that is still awaited, as far as there are any.
+    pub(crate) fn hedge_shards(&mut self, id: BlobId, began: Time, cx: &mut Cx<'_>) {
+        let Some(read) = self.shard_reads.get(&id).filter(|read| read.patience.began == began) else {
+            return;
+        };
+        for node in read.awaited.clone() {
+            if self
+                .shard_reads
+                .get(&id)
+                .is_some_and(|read| self.unasked_holders(&read.chunk, &read.asked).next().is_some())
+            {
+                self.read_other_shard(node, id, cx);
+            }
         }
     }
 

@@ -7,6 +7,7 @@ use seedbed_contract::NodeId;
 use seedbed_contract::settings::Setting;
 
 use crate::catalogue::NODES_MAX;
+use crate::gateway::writing::LENGTH_MAX;
 use crate::{Assignment, Config};
 
 const REGIONS: &str = "Placement does not know the regions of the map. To spread copies across them, give their nodes a `zone` in `params.node`.";
@@ -42,11 +43,15 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], _: &dyn Any) -> 
     }
     // A deployed node asks its disk for that.
     by_node.iter_mut().for_each(|entry| entry.capacity = entry.capacity.or(hardware.disk_capacity));
-    let is_changed = !hardware.has_past && (has_class_entries || hardware.disk_capacity.is_some());
+    let slow_disk =
+        hardware.disk_throughput.filter(|rate| configs[0].parameters.per_timeout(*rate) < LENGTH_MAX.into());
+    let is_changed =
+        !hardware.has_past && (has_class_entries || hardware.disk_capacity.is_some() || slow_disk.is_some());
     let value = if by_node.len() <= NODES_MAX { by_node.write() } else { None };
     // The probe has the configuration of no class, so all get the whole list.
     let change: Reconfigure<Config> = Box::new(move |config| {
         config.parameters.node.clone_from(&by_node);
+        config.slow_disk = slow_disk;
         Ok(())
     });
     Fitting { change: is_changed.then_some(change), parameter: "node", value, remarks }

@@ -1,9 +1,10 @@
 //! A node reads a chunk: from its own disk, from a holder, or from any node if the chunk has moved.
 
-use seedbed_contract::{Blob, BlobId, NodeId};
+use seedbed_contract::{Blob, BlobId, NodeId, Time};
 use serde::Serialize;
 
 use super::transfers::{Direction, Patience};
+use crate::catalogue::SPREADS_LOAD;
 use crate::layout::Nodes;
 use crate::node::Waiter;
 use crate::{Cx, FileError, Files, Location, NodeState, Reply, distance};
@@ -24,10 +25,16 @@ pub(crate) struct Read {
 
 impl Files {
     pub(crate) fn read(&mut self, waiter: Waiter, chunk: Location, cx: &mut Cx<'_>) {
+        let id = chunk.id;
+        let is_new = !self.reads.contains_key(&id) && !self.shard_reads.contains_key(&id);
+        if let Some(delay) =
+            self.config.parameters.hedge_after().filter(|_| is_new && !matches!(waiter, Waiter::Copy(_)))
+        {
+            self.alarms.set_hedge(id, delay, cx);
+        }
         if let Some(code) = self.config.code {
             return self.read_shards(code, waiter, chunk, cx);
         }
-        let id = chunk.id;
         if let Some(read) = self.reads.get_mut(&id) {
             return read.waiters.push(waiter);
         }
@@ -47,7 +54,7 @@ impl Files {
     }
 
     /// The best node to fetch a chunk from, besides those that were asked.
-    pub(crate) fn next_source(&self, chunk: &Location, asked: &[NodeId], cx: &Cx<'_>) -> Option<NodeId> {
+    pub(crate) fn next_source(&self, chunk: &Location, asked: &[NodeId], cx: &mut Cx<'_>) -> Option<NodeId> {
         let Location { id, holders, .. } = chunk;
         if self.inventory.has(*id) && !self.transfers.is_suspect(cx.me) && !asked.contains(&cx.me) {
             return Some(cx.me);
@@ -60,21 +67,40 @@ impl Files {
         let has_holder = holders.iter().any(|node| is_up(node) && !asked.contains(node));
         let others = self.layout.nodes.keys().take_while(|_| !has_holder).filter(|node| is_up(node));
         let nodes = holders.iter().chain(others).copied();
+        // A gateway knows only its own load. So chance decides among equal holders, or all gateways would ask the same one.
+        let spreads = cx.program_version >= SPREADS_LOAD;
         nodes.filter(|node| !asked.contains(node)).min_by_key(|node| {
+            let is_far = spreads && !self.layout.share_zone(cx.me, *node);
+            let lot = if spreads { cx.dice.below(u64::MAX) } else { distance(*id, *node) };
             let lags = self.transfers.lags(*node, Direction::Fetch, cx.now);
-            (!is_up(node), !holders.contains(node), lags, self.transfers.load(*node), distance(*id, *node))
+            (!is_up(node), !holders.contains(node), lags, is_far, self.transfers.load(*node), lot)
         })
     }
 
     /// Whether a holder that was not asked would be faster than one that lags. If all links are narrow, nobody lags. A second
     /// request would then only slow the first one down.
     pub(crate) fn has_better_source(&self, chunk: &Location, asked: &[NodeId], cx: &Cx<'_>) -> bool {
-        chunk.holders.iter().any(|other| {
+        self.unasked_holders(chunk, asked).any(|other| !self.transfers.lags(other, Direction::Fetch, cx.now))
+    }
+
+    /// The holders that are up, and that were not asked.
+    pub(crate) fn unasked_holders(&self, chunk: &Location, asked: &[NodeId]) -> impl Iterator<Item = NodeId> {
+        chunk.holders.iter().copied().filter(|other| {
             !asked.contains(other)
-                && !self.transfers.lags(*other, Direction::Fetch, cx.now)
                 && !self.transfers.is_suspect(*other)
                 && self.layout.nodes.get(other).is_some_and(|known| known.state == NodeState::Up)
         })
+    }
+
+    /// Asks a second holder, if the read that has begun at this time still waits. The first answer wins.
+    pub(crate) fn hedge(&mut self, id: BlobId, began: Time, cx: &mut Cx<'_>) {
+        self.hedge_shards(id, began, cx);
+        if let Some(read) = self.reads.get(&id).filter(|read| read.patience.began == began)
+            && let Some(node) = read.awaited
+            && self.unasked_holders(&read.chunk, &read.asked).next().is_some()
+        {
+            self.read_elsewhere(node, id, cx);
+        }
     }
 
     fn ask_next(&mut self, id: BlobId, cx: &mut Cx<'_>) {

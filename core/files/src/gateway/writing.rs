@@ -284,6 +284,7 @@ impl Files {
 
     fn end_attempt(&mut self, node: NodeId, id: BlobId, attempt: Attempt, cx: &mut Cx<'_>) {
         self.end_transfer(node, Direction::Store, id, true, cx);
+        self.end_passing_on(id, cx);
         self.set_attempt(node, id, attempt, cx);
     }
 

@@ -1,4 +1,5 @@
 //! What only the leader of the log does.
 
+pub(crate) mod publishing;
 pub(crate) mod quorum;
 pub(crate) mod repair;

@@ -6,10 +6,12 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{BlobId, Duration, Gauge, NodeId, Time};
 use serde::Serialize;
 
+use super::publishing::Published;
 use crate::catalogue::Chunks;
+use crate::layout::Nodes;
 use crate::placement::Memo;
 use crate::{
-    Cx, Entry, Files, Layout, Location, Message, NodeState, Notice, Output, Parameters, Progress, StorageNode,
+    Cx, Entry, Files, Location, Message, NodeState, Notice, Output, Parameters, Progress, StorageNode, wire,
 };
 
 /// A node is down after this many heartbeats without one from it.
@@ -28,7 +30,7 @@ const REMEMBERED_MAX: usize = 4096;
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct Coordinator {
     /// When each node last sent a heartbeat.
-    heard: OrderedMap<NodeId, Time>,
+    pub(super) heard: OrderedMap<NodeId, Time>,
     /// The copies that are ordered and not made yet.
     ordered: OrderedMap<BlobId, Order>,
     /// The bytes that the leader may still order in this heartbeat.
@@ -38,20 +40,22 @@ pub(crate) struct Coordinator {
     checks: OrderedMap<NodeId, Vec<BlobId>>,
     search: Option<Search>,
     misplaced: OrderedSet<BlobId>,
-    progress: Progress,
+    pub(super) progress: Progress,
     is_repairing: bool,
     /// The write quorum that the leader has last proposed, beside that at the start of its term.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) proposed_quorum: Option<u8>,
     #[serde(skip)]
     pub(crate) memo: Memo,
-    /// The layout that all answers to heartbeats share, until the catalogue applies another entry.
+    /// The nodes whose losses the leader is about to learn.
     #[serde(skip)]
-    published: Option<Published>,
+    undecided: Nodes,
+    #[serde(skip)]
+    pub(super) published: Option<Published>,
     /// The entry at which the memo has last followed the layout.
     #[serde(skip)]
     followed: Option<u64>,
-    /// Whether no chunk lacks copies at the entry `followed`.
+    /// Whether no chunk is due for repair at the entry `followed`.
     #[serde(skip)]
     is_complete: bool,
     /// The orders that each node has carried out. Only metrics read it.
@@ -62,17 +66,14 @@ pub(crate) struct Coordinator {
     pub(crate) is_limited_by_heartbeat: bool,
 }
 
-#[derive(Clone, Debug)]
-struct Published {
-    applied: u64,
-    layout: Arc<Layout>,
-}
-
 /// The order to copy a chunk.
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 struct Order {
     /// The node that makes the copy.
     node: NodeId,
+    /// The nodes to which it sends further shards.
+    #[serde(skip)]
+    further: Nodes,
     length: u32,
     /// When the leader forgets the order, so that it can give it anew.
     deadline: Time,
@@ -88,21 +89,6 @@ struct Search {
 }
 
 impl Files {
-    pub(crate) fn on_heartbeat(&mut self, from: NodeId, incarnation: Option<u64>, cx: &mut Cx<'_>) {
-        let Some(coordinator) = &mut self.coordinator else { return };
-        let layout = &self.log.machine().chunks.layout;
-        if layout.nodes.get(&from).is_some_and(|known| Some(known.incarnation) == incarnation) {
-            coordinator.heard.insert(from, cx.now);
-        }
-        let applied = self.log.applied();
-        coordinator.published.take_if(|published| published.applied != applied);
-        let published = coordinator
-            .published
-            .get_or_insert_with(|| Published { applied, layout: Arc::new(layout.clone()) });
-        debug_assert!(*published.layout == *layout, "only entries change the layout");
-        cx.send_now(from, Message::Layout(applied, Arc::clone(&published.layout), coordinator.progress));
-    }
-
     pub(crate) fn coordinate(&mut self, cx: &mut Cx<'_>) {
         let Some(coordinator) = self.coordinator.as_mut().filter(|_| self.log.is_followed(cx.now)) else {
             return;
@@ -137,13 +123,15 @@ impl Files {
     }
 }
 
-fn is_present(node: &StorageNode) -> bool {
-    node.state != NodeState::Out
-}
+impl Order {
+    fn nodes(&self) -> impl Iterator<Item = NodeId> {
+        [self.node].into_iter().chain(self.further.iter().copied())
+    }
 
-/// The bytes that a node must fetch to make a copy or a shard of this length.
-fn traffic(chunks: &Chunks, length: u32) -> i64 {
-    i64::from(length) * chunks.needed() as i64
+    /// The bytes that its node fetches and passes on.
+    fn traffic(&self, chunks: &Chunks) -> i64 {
+        i64::from(self.length) * (chunks.needed() + self.further.len()) as i64
+    }
 }
 
 impl Coordinator {
@@ -190,6 +178,7 @@ impl Coordinator {
         let silence = parameters.heartbeat * SILENCE;
         let mut verdicts = Vec::new();
         self.progress.delay = Duration::ZERO;
+        self.undecided.clear();
         for (node, known) in &chunks.layout.nodes {
             if known.state == NodeState::Up {
                 self.heard.entry(*node).or_insert(now);
@@ -207,6 +196,12 @@ impl Coordinator {
             if state != known.state {
                 verdicts.push(Entry::State(*node, known.incarnation, state));
             }
+            let is_undecided = match known.state {
+                NodeState::Up => state == NodeState::Out || !known.is_verified,
+                NodeState::Down => state != NodeState::Up && delay <= parameters.heartbeat,
+                NodeState::Out => false,
+            };
+            self.undecided.extend(is_undecided.then_some(*node));
         }
         verdicts
     }
@@ -217,18 +212,22 @@ impl Coordinator {
             self.progress.busy += parameters.heartbeat;
         }
         let was_capped = self.ordered.len() >= ORDERED_MAX && self.credit > 0;
-        self.ordered.retain(|id, Order { node, length, deadline }| {
-            let is_done = chunks.all.get(id).is_none_or(|chunk| chunk.holders.contains(node));
-            if is_done {
-                self.progress.copied += u64::from(*length);
-                *self.made.entry(*node).or_default() += 1;
+        self.ordered.retain(|id, order| {
+            let holders = chunks.all.get(id).map(|chunk| &chunk.holders);
+            let open: Nodes =
+                order.nodes().filter(|node| holders.is_some_and(|it| !it.contains(node))).collect();
+            if open.is_empty() {
+                for node in order.nodes() {
+                    self.progress.copied += u64::from(order.length);
+                    *self.made.entry(node).or_default() += 1;
+                }
             }
-            !is_done
-                && now < *deadline
-                && chunks.layout.count(&[*node], |known| known.state == NodeState::Up) == 1
+            !open.is_empty()
+                && now < order.deadline
+                && chunks.layout.count(&open, |known| known.state == NodeState::Up) == open.len()
         });
         self.is_limited_by_heartbeat = was_capped && self.ordered.len() <= STRAGGLERS_MAX;
-        let backlog: i64 = self.ordered.values().map(|order| traffic(chunks, order.length)).sum();
+        let backlog: i64 = self.ordered.values().map(|order| order.traffic(chunks)).sum();
         let allowed = parameters.per_heartbeat(parameters.repair_rate);
         self.credit = self.credit.min(0) + allowed.min(BACKLOG * allowed - backlog).max(0);
     }
@@ -237,34 +236,39 @@ impl Coordinator {
         self.credit > 0 && self.ordered.len() < ORDERED_MAX
     }
 
-    /// Orders one more copy of a chunk, if a node should have one.
+    /// Orders one more copy of a chunk, if a node should have one. With a code, that node makes all missing shards from one decoding.
     fn order(&mut self, chunks: &Chunks, chunk: Location, deadline: Time) {
-        if !self.ordered.contains_key(&chunk.id)
-            && chunks.layout.count(&chunk.holders, |known| known.state == NodeState::Up) >= chunks.needed()
-            && let Some(node) = self
-                .memo
-                .targets(&chunks.placement, &chunk)
-                .into_iter()
-                .find(|node| !chunk.holders.contains(node))
+        if self.ordered.contains_key(&chunk.id)
+            || chunks.layout.count(&chunk.holders, |known| known.state == NodeState::Up) < chunks.needed()
         {
-            self.credit -= traffic(chunks, chunk.length);
-            self.ordered.insert(chunk.id, Order { node, length: chunk.length, deadline });
-            self.copies.entry(node).or_default().push(chunk);
+            return;
         }
+        // Nodes that fail together are noticed a heartbeat or two apart. Each would cost a decoding of its own.
+        if chunks.is_coded() && self.undecided.iter().any(|node| chunk.holders.contains(node)) {
+            return;
+        }
+        let targets = self.memo.targets(&chunks.placement, &chunk);
+        let mut missing = targets.into_iter().filter(|node| !chunk.holders.contains(node));
+        let Some(node) = missing.next() else { return };
+        let further = missing.filter(|_| chunks.is_coded()).collect();
+        let order = Order { node, further, length: chunk.length, deadline };
+        self.credit -= order.traffic(chunks);
+        let id = chunk.id;
+        wire::push_order(self.copies.entry(node).or_default(), chunk, &order.further);
+        self.ordered.insert(id, order);
     }
 
-    /// Orders the missing copies, first for the chunks that have the fewest. Returns whether any are missing.
+    /// Orders the copies of the chunks that are due for repair, first for those that have the fewest. Returns whether any are due.
     fn repair(&mut self, chunks: &Chunks, settled: Time, deadline: Time) -> bool {
         let layout = &chunks.layout;
-        let lacking =
-            chunks.groups().filter(|(holders, _)| layout.count(holders, is_present) < layout.copies.into());
+        let lacking = chunks.groups().filter(|(holders, _)| chunks.has_reached_threshold(holders));
         if self.is_complete {
             debug_assert_eq!(lacking.count(), 0, "only entries change the chunks");
             return false;
         }
         let mut groups: Vec<_> = lacking.collect();
         let count = groups.len();
-        self.is_complete = count == 0;
+        self.is_complete = count == 0 && chunks.half_repaired().next().is_none();
         groups.retain(|(holders, group)| {
             let length = (group.bytes / group.chunks) as u32;
             layout.count(holders, |known| known.state == NodeState::Up) >= chunks.needed()
@@ -272,8 +276,9 @@ impl Coordinator {
         });
         groups.sort_by_cached_key(|(holders, _)| layout.count(holders, StorageNode::is_good));
         let mut is_degraded = groups.len() < count;
-        for id in groups.iter().flat_map(|(holders, _)| chunks.group(holders)).take(EXAMINED_MAX) {
-            let Some(chunk) = chunks.all.get(&id).filter(|chunk| chunk.added <= settled) else { continue };
+        let due = groups.iter().flat_map(|(holders, _)| chunks.group(holders)).chain(chunks.half_repaired());
+        for id in due.take(EXAMINED_MAX) {
+            let Some(chunk) = chunks.all.get(&id).filter(|chunk| chunk.added() <= settled) else { continue };
             is_degraded = true;
             if !self.may_order() {
                 break;
@@ -290,7 +295,7 @@ impl Coordinator {
         let Some(mut search) = self.search.take().or(new) else { return };
         let (layout, mut rest) = (&chunks.layout, chunks.all.range(&search.next));
         for chunk in rest.by_ref().take(EXAMINED_MAX).map(|(id, chunk)| chunk.location(*id)) {
-            if layout.count(&chunk.holders, is_present) < layout.copies.into() {
+            if layout.missing(&chunk.holders) > 0 {
                 continue;
             }
             let targets = self.memo.targets(&chunks.placement, &chunk);
@@ -320,7 +325,9 @@ impl Coordinator {
         while self.may_order()
             && let Some(id) = self.misplaced.pop_first()
         {
-            if let Some(chunk) = chunks.location(id) {
+            // A chunk that has lost a copy since the search must wait for the threshold of lazy repair.
+            let may_move = |chunk: &Location| !chunks.is_lazy() || chunks.layout.missing(&chunk.holders) == 0;
+            if let Some(chunk) = chunks.location(id).filter(may_move) {
                 self.order(chunks, chunk, deadline);
             }
         }

@@ -6,11 +6,12 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Blob, BlobId, BlobInput, NodeId, Time};
 use serde::Serialize;
 
+use crate::catalogue::SPREADS_LOAD;
 use crate::chunking::has_fixed_nonce;
 use crate::gateway::transfers::Direction;
 use crate::layout::Nodes;
 use crate::node::Waiter;
-use crate::{Cx, Files, Flaw, Holdings, Job, JobOutcome, Location, Message, Notice, Receipt, Reply};
+use crate::{Cx, Files, Flaw, Holdings, Job, JobOutcome, Location, Message, Notice, Receipt, Reply, wire};
 
 /// The heartbeats between two questions for the room on the disk.
 const ROOM_EVERY: u64 = 12;
@@ -44,6 +45,16 @@ pub(crate) struct Inventory {
     /// The chunks that the leader wants here, and those that are on their way.
     orders: VecDeque<Location>,
     copying: OrderedSet<BlobId>,
+    /// For some of both, the nodes that get further shards from this one.
+    #[serde(skip)]
+    further: OrderedMap<BlobId, Nodes>,
+    /// The node's own new shards, each with the nodes to which further ones are on their way. It stores its own one last, so that a
+    /// repeated order still comes to this node, and causes no second decoding.
+    #[serde(skip)]
+    passing_on: OrderedMap<BlobId, (Blob, Nodes)>,
+    /// When the disk has last finished a chunk, if it has had work ever since.
+    #[serde(skip)]
+    last_progress: Option<Time>,
     /// The damaged copies that this life has found.
     pub(crate) damaged: u64,
     /// While the node finds out what its disk has lost since the last life: the chunks whose absence it has explained, because
@@ -146,6 +157,25 @@ impl Inventory {
 }
 
 impl Files {
+    /// Whether the disk works through a queue, and so does not hang.
+    pub(crate) fn is_disk_advancing(&self, cx: &Cx<'_>) -> bool {
+        let is_recent = |at| cx.now.since(at) < self.config.parameters.timeout;
+        cx.program_version >= SPREADS_LOAD && self.inventory.last_progress.is_some_and(is_recent)
+    }
+
+    /// Whether a transfer of this node waits in such a queue.
+    pub(crate) fn has_queued_for(&self, node: NodeId, direction: Direction, cx: &Cx<'_>) -> bool {
+        let Inventory { storing, offered, loading, .. } = &self.inventory;
+        self.is_disk_advancing(cx)
+            && match direction {
+                Direction::Store => {
+                    storing.values().any(|chunk| chunk.gateways.contains(&node))
+                        || offered.values().any(|chunk| chunk.gateways.contains(&node))
+                }
+                Direction::Fetch => loading.values().any(|waiting| waiting.contains(&node)),
+            }
+    }
+
     /// Stores a chunk, for a gateway or for repair.
     pub(crate) fn store(&mut self, gateway: Option<NodeId>, blob: Blob, cx: &mut Cx<'_>) {
         let (id, length, inventory) = (blob.id(), blob.length(), &mut self.inventory);
@@ -286,6 +316,8 @@ impl Files {
                 self.end_verification(id, cx);
             }
         }
+        let has_work = !self.inventory.storing.is_empty() || !self.inventory.loading.is_empty();
+        self.inventory.last_progress = has_work.then_some(cx.now);
         self.scrub_next(cx);
     }
 
@@ -301,7 +333,10 @@ impl Files {
         if cx.now.since(self.inventory.asked) >= self.config.parameters.heartbeat * ROOM_EVERY {
             self.ask_disk(cx);
         }
-        self.copy(Vec::new(), cx);
+        for id in self.inventory.passing_on.keys().copied().collect::<Vec<_>>() {
+            self.end_passing_on(id, cx);
+        }
+        self.copy(&[], cx);
     }
 
     pub(crate) fn on_job(&mut self, outcome: JobOutcome, cx: &mut Cx<'_>) {
@@ -323,14 +358,19 @@ impl Files {
     }
 
     /// Takes orders of the leader, and begins the next ones.
-    pub(crate) fn copy(&mut self, chunks: Vec<Location>, cx: &mut Cx<'_>) {
+    pub(crate) fn copy(&mut self, chunks: &[Location], cx: &mut Cx<'_>) {
         if !chunks.is_empty() {
             // The leader repeats the orders that take long.
             let known: OrderedSet<BlobId> = self.inventory.orders.iter().map(|chunk| chunk.id).collect();
             let room = ORDERS_MAX - self.inventory.orders.len();
-            self.inventory
-                .orders
-                .extend(chunks.into_iter().filter(|chunk| !known.contains(&chunk.id)).take(room));
+            for (chunk, further) in
+                wire::orders(chunks).filter(|(chunk, _)| !known.contains(&chunk.id)).take(room)
+            {
+                self.inventory.orders.push_back(chunk.clone());
+                if !further.is_empty() && !self.inventory.passing_on.contains_key(&chunk.id) {
+                    self.inventory.further.insert(chunk.id, further.into());
+                }
+            }
         }
         let is_narrow = self.backed_up(Direction::Fetch, cx.now).next().is_some();
         let copying_max = if is_narrow { COPYING_MIN } else { COPYING_MAX };
@@ -339,6 +379,10 @@ impl Files {
         {
             if self.inventory.has(chunk.id) {
                 self.reporting.pending.insert(chunk.id);
+                self.inventory.further.remove(&chunk.id);
+            } else if cx.program_version >= SPREADS_LOAD && self.inventory.storing.contains_key(&chunk.id) {
+                // It only waits for the disk.
+                self.inventory.further.remove(&chunk.id);
             } else if !chunk.holders.is_empty() && self.inventory.copying.insert(chunk.id) {
                 self.read(Waiter::Copy(chunk.id), chunk, cx);
             }
@@ -346,15 +390,33 @@ impl Files {
     }
 
     pub(crate) fn on_copied(&mut self, id: BlobId, reply: Reply, cx: &mut Cx<'_>) {
+        let further = self.inventory.further.remove(&id).unwrap_or_default();
         let Reply::Chunk(chunk) = reply else { return self.end_copy(id, cx) };
+        // Their nodes report these shards as they do those of an upload. If one gets lost, the leader orders it again.
+        for &node in &further {
+            let shard = self.config.stored_on(node, &chunk);
+            cx.notify(Notice::Copied(shard.length() as u32));
+            self.transfers.begin(node, id, shard.length(), Some(shard), &self.config.parameters, cx);
+        }
         let blob = self.config.stored_on(cx.me, &chunk);
         cx.notify(Notice::Copied(blob.length() as u32));
-        self.store(None, blob, cx);
+        self.inventory.passing_on.insert(id, (blob, further));
+        self.end_passing_on(id, cx);
+    }
+
+    /// Stores the node's own new copy or shard, unless further shards are still on their way.
+    pub(crate) fn end_passing_on(&mut self, id: BlobId, cx: &mut Cx<'_>) {
+        let Some((_, further)) = self.inventory.passing_on.get(&id) else { return };
+        if !further.iter().any(|node| self.transfers.is_storing(*node, id))
+            && let Some((blob, _)) = self.inventory.passing_on.remove(&id)
+        {
+            self.store(None, blob, cx);
+        }
     }
 
     fn end_copy(&mut self, id: BlobId, cx: &mut Cx<'_>) {
         if self.inventory.copying.remove(&id) {
-            self.copy(Vec::new(), cx);
+            self.copy(&[], cx);
             self.report(cx);
         }
     }

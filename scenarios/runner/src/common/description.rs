@@ -155,6 +155,7 @@ pub fn configure<P: Subject>(
     if !policies.is_empty() {
         P::set_policies(&mut config, policies)?;
     }
+    (P::declarations().verify_config)(&config, policies)?;
     Ok(config)
 }
 

@@ -106,7 +106,10 @@ impl Plan {
         for index in &self.parts.unused_links {
             add(Part::Link(*index), Reason::NoTarget);
         }
-        if self.parts.describes_network && evidence.sent == 0 {
+        if self.parts.describes_network
+            && evidence.sent == 0
+            && !evidence.usage.is_some_and(|usage| usage.has_used_hints())
+        {
             add(Part::Network, Reason::NotUsed);
         }
         if let Some(usage) = evidence.usage {

@@ -98,7 +98,7 @@ pub trait Entry: Any + Send + Sync {
         params: &Node,
         files: &dyn Files,
     ) -> Result<Box<dyn Ready>, Problems>;
-    /// Whether it can run with these parameters among this many nodes.
+    /// Whether it can be deployed with these parameters among this many nodes.
     ///
     /// # Errors
     /// What is wrong with them.

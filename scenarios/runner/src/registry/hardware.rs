@@ -40,6 +40,7 @@ pub(super) fn describe<'a>(
         have_senders_unequal_rates: scenario.class.iter().any(|class| class.uplink.is_some())
             || scenario.network.link.iter().any(|link| link.bandwidth.is_some()),
         disk_capacity: scenario.disk.capacity,
+        disk_throughput: scenario.disk.throughput,
         has_regions: scenario.network.map.is_some(),
         has_past: scenario.past.is_some(),
         has_other_commands: !scenario.script.command.is_empty(),

@@ -295,7 +295,8 @@ impl<P: Subject> Entry for Registration<P> {
     fn accepts(&self, params: &Node, nodes: u32) -> Result<(), Problems> {
         let no_files = |_: &str| Err("only a scenario can name a file of samples".to_owned());
         let settings = with_files(self.description.read_params(params)?, &no_files)?;
-        self.config(&settings, nodes).map(drop).map_err(|message| Problem::new(params.span, message).into())
+        let config = configure::<P>(&settings, nodes, &self.description.policies().deployed());
+        config.map(drop).map_err(|message| Problem::new(params.span, message).into())
     }
     fn attachment(&self) -> Option<&dyn Any> {
         self.driver.as_ref().map(|driver| driver.attachment())

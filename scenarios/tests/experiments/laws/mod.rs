@@ -13,6 +13,7 @@ mod relations;
 mod respelt;
 mod scheduling;
 mod scheduling_bounds;
+mod storage;
 
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};

@@ -242,7 +242,7 @@ fn is_served(id: BlobId, catalogue: &Catalogue, view: World<'_>) -> bool {
     )
 }
 
-/// Whether a chunk is lost, or intact on just the nodes that should have it. `targets` gets those that have it.
+/// Whether a chunk is lost, waits for lazy repair, or is intact on just the nodes that should have it. `targets` gets those that have it.
 fn is_repaired(
     chunk: &Location,
     catalogue: &Catalogue,
@@ -255,6 +255,9 @@ fn is_repaired(
     }
     copies.retain(|node| view.is_up(*node));
     let layout = catalogue.layout();
+    if catalogue.chunks.tolerates(chunk.id, usize::from(layout.copies).saturating_sub(copies.len())) {
+        return true;
+    }
     if copies.len() != usize::from(layout.copies) || !layout.is_settled(chunk, &copies) {
         return false;
     }

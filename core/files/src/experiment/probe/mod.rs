@@ -63,12 +63,20 @@ const METRICS: &[Metric] = &[
     Metric::total("views", "", "views of shared files that clients were granted"),
     Metric::total("damaged", "", "damaged copies that nodes have found"),
     Metric::samples("first_copy_ms", "ms", "from the crash of a node until the first chunk is copied"),
-    Metric::samples("repair_ms", "ms", "from the crash of a node until all chunks have enough copies again"),
+    Metric::samples(
+        "repair_ms",
+        "ms",
+        "from the crash of a node until all chunks that reach `repair_threshold` have all copies again",
+    ),
     Metric::samples("detection_ms", "ms", "from the crash of a node until the store marks it down"),
     FORBIDDEN_DOWNLOADS,
     READABLE_FILES,
     STORED_BYTES,
-    Metric::series("degraded", "", "chunks with too few good copies, as the store tells its clients"),
+    Metric::series(
+        "degraded",
+        "",
+        "chunks with too few good copies, also below `repair_threshold`, as the store tells its clients",
+    ),
     Metric::series(
         "endangered",
         "",
@@ -142,7 +150,7 @@ pub(crate) const CONDITIONS: &[Check] = &[
     Check { name: "all-files-whole", about: "each chunk of each file is intact on a node that is up" },
     Check {
         name: "repaired",
-        about: "each chunk that is not lost is intact on just the nodes that should have it",
+        about: "each chunk that is not lost is intact on just the nodes that should have it, or waits for `repair_threshold`",
     },
     Check { name: "no-orphans", about: "all chunks on the nodes that are up belong to files" },
 ];
@@ -154,6 +162,9 @@ const DESTROYED: &str = "files were lost, but to more faults than the store tole
 const RESTLESS_DELETIONS: u32 = 3;
 const RESTLESS: &str = "chunks moved back and forth between nodes: a placement policy that looks at how full nodes are \
     should keep `chunk.holders`";
+
+const SLOW_DISK: &str = "one chunk takes a disk longer than `params.timeout`, so the store may take working disks for \
+    failed ones: raise `params.timeout`";
 
 type World<'a> = &'a dyn View<Files>;
 
@@ -187,6 +198,8 @@ pub struct FilesProbe {
     /// How often each node has deleted each chunk since a node last changed, if the placement is a custom one.
     deletions: Option<OrderedMap<(BlobId, NodeId), u32>>,
     is_restless: bool,
+    /// Whether a chunk has taken a disk longer than `timeout`.
+    has_slow_chunk: bool,
     /// Whether there are nodes for which the catalogue has no room. Set at the end.
     has_refused_nodes: bool,
     log: LogProbe<Catalogue>,
@@ -215,6 +228,7 @@ impl Default for FilesProbe {
             has_destroyed_file: false,
             deletions: None,
             is_restless: false,
+            has_slow_chunk: false,
             has_refused_nodes: false,
             log: LogProbe::default(),
         }
@@ -459,7 +473,14 @@ impl Probe<Files> for FilesProbe {
                  leaves out their crashes: lower `cluster.nodes`"
             )
 });
-        of_size.into_iter().chain(of_placement).chain(of_timers).chain(self.space.warnings.clone()).collect()
+        let of_disks = self.has_slow_chunk.then(|| SLOW_DISK.into());
+        of_size
+            .into_iter()
+            .chain(of_placement)
+            .chain(of_disks)
+            .chain(of_timers)
+            .chain(self.space.warnings.clone())
+            .collect()
     }
 
     fn holds(&self, condition: &str, view: World<'_>) -> bool {
@@ -704,6 +725,11 @@ impl FilesProbe {
         }
         match *notice {
             Notice::Stored(id) if view.blob(node, id) != Some(BlobState::Absent) => {
+                if let Some(Files { config, inventory, .. }) = view.state(node)
+                    && let Some((rate, held)) = config.slow_disk.zip(inventory.chunks.get(&id))
+                {
+                    self.has_slow_chunk |= config.parameters.per_timeout(rate) < held.length.into();
+                }
                 self.ledger.on_stored(id, node);
                 self.rebuilding.on_stored(node, id, findings);
                 self.cases.stored_copies += 1;

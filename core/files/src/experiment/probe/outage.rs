@@ -12,7 +12,7 @@ pub(super) struct Outage {
     repair: Stopwatch<()>,
     /// The identity of the catalogue at the crash. A new catalogue lists none of its chunks, which repairs nothing.
     catalogue: Option<u64>,
-    /// The chunks that lacked copies at the latest crash or restart, and have not had enough since.
+    /// The chunks that were due for repair at the latest crash or restart, and have not had all copies since.
     degraded: OrderedSet<BlobId>,
     /// While fewer nodes are up than a chunk needs, new chunks lack copies, too.
     has_too_few_nodes: bool,
@@ -40,7 +40,7 @@ impl Outage {
         }
     }
 
-    /// A node has stopped or started: begins to wait for all chunks that lack copies now.
+    /// A node has stopped or started: begins to wait for all chunks that reach the threshold of repair now.
     pub(super) fn survey(
         &mut self,
         catalogue: Option<&Catalogue>,
@@ -55,7 +55,9 @@ impl Outage {
         self.catalogue = self.catalogue.or(catalogue.map(|it| it.identity).filter(|identity| *identity != 0));
         if let Some(catalogue) = self.own(catalogue) {
             let listed = catalogue.chunks.all.iter().map(|(id, _)| *id);
-            self.degraded = listed.filter(|id| lacks_copies(*id, catalogue, view)).collect();
+            self.degraded = listed
+                .filter(|id| missing_copies(*id, catalogue, view) > catalogue.chunks.tolerated.into())
+                .collect();
         }
         self.look(catalogue, view.now(), findings);
     }
@@ -73,7 +75,9 @@ impl Outage {
         view: World<'_>,
         findings: &mut Findings,
     ) {
-        if self.degraded.contains(&id) && self.own(catalogue).is_some_and(|it| !lacks_copies(id, it, view)) {
+        if self.degraded.contains(&id)
+            && self.own(catalogue).is_some_and(|it| missing_copies(id, it, view) == 0)
+        {
             self.degraded.remove(&id);
             self.look(catalogue, view.now(), findings);
         }
@@ -87,7 +91,7 @@ impl Outage {
         findings: &mut Findings,
     ) {
         if let Some(catalogue) = self.own(catalogue) {
-            self.degraded.retain(|id| lacks_copies(*id, catalogue, view));
+            self.degraded.retain(|id| missing_copies(*id, catalogue, view) > 0);
         }
         self.look(catalogue, view.now(), findings);
     }
@@ -136,12 +140,12 @@ impl Outage {
     }
 }
 
-fn lacks_copies(id: BlobId, catalogue: &Catalogue, view: World<'_>) -> bool {
+fn missing_copies(id: BlobId, catalogue: &Catalogue, view: World<'_>) -> usize {
     if catalogue.chunks.all.get(&id).is_none() {
-        return false;
+        return 0;
     }
     let good =
         holders_first(id, catalogue, view).filter(|node| view.is_up(*node) && is_intact(view, *node, id));
     let wanted = usize::from(catalogue.chunks.layout.copies);
-    good.take(wanted).count() < wanted
+    wanted - good.take(wanted).count()
 }

@@ -5,7 +5,7 @@ use seedbed_contract::{BlobId, Findings, Metric, NodeId};
 
 use super::{World, is_intact, sees_disks};
 use crate::leader::repair::{ORDERED_MAX, SILENCE};
-use crate::{Files, Location, NodeState, Parameters};
+use crate::{Files, Location, NodeState, Parameters, wire};
 
 pub(super) const METRICS: [Metric; 3] = [
     Metric::total("repaired_bytes", "B", "bytes of the copies or shards that repair has stored"),
@@ -30,15 +30,34 @@ pub(super) struct Rebuilding {
 struct Order {
     length: u32,
     is_repair: bool,
+    /// Whether another node decodes the chunk, and sends this shard.
+    is_passed_on: bool,
+    /// Whether anything was sent for it. An order may be for a copy that only waits for a slow disk.
+    is_served: bool,
+}
+
+impl Order {
+    fn count_read(&mut self, findings: &mut Findings) {
+        self.is_served = true;
+        findings.add(
+            if self.is_repair { "repair_read_bytes" } else { "migration_read_bytes" },
+            self.length.into(),
+        );
+    }
 }
 
 impl Rebuilding {
     pub(super) fn on_orders(&mut self, leader: &Files, to: NodeId, chunks: &[Location]) {
         let layout = leader.log.machine().layout();
-        for chunk in chunks {
-            let is_repair =
-                layout.count(&chunk.holders, |node| node.state != NodeState::Out) < layout.copies.into();
-            self.orders.insert((to, chunk.id), Order { length: chunk.length, is_repair });
+        for (chunk, further) in wire::orders(chunks) {
+            let is_repair = layout.missing(&chunk.holders) > 0;
+            for &node in [to].iter().chain(further) {
+                let is_served = self.orders.get(&(node, chunk.id)).is_some_and(|earlier| earlier.is_served);
+                self.orders.insert(
+                    (node, chunk.id),
+                    Order { length: chunk.length, is_repair, is_passed_on: node != to, is_served },
+                );
+            }
             self.has_repaired |= is_repair && layout.nodes.values().any(|node| node.state == NodeState::Out);
         }
         self.is_limited_by_heartbeat |=
@@ -47,27 +66,28 @@ impl Rebuilding {
 
     /// A node has answered a fetch.
     pub(super) fn on_fetched(
-        &self,
+        &mut self,
         from: NodeId,
         to: NodeId,
         id: BlobId,
         view: World<'_>,
         findings: &mut Findings,
     ) {
-        let Some(order) = self.orders.get(&(to, id)) else { return };
+        let Some(order) = self.orders.get_mut(&(to, id)) else { return };
         // An order may have failed long ago, and the node reads for a client now. Only the simulator shows that in time.
         let is_copying =
             !sees_disks(view) || view.state(to).is_some_and(|node| node.inventory.is_copying(id));
         if is_copying && is_intact(view, from, id) {
-            findings.add(
-                if order.is_repair { "repair_read_bytes" } else { "migration_read_bytes" },
-                order.length.into(),
-            );
+            order.count_read(findings);
         }
     }
 
     pub(super) fn on_stored(&mut self, node: NodeId, id: BlobId, findings: &mut Findings) {
-        if let Some(order) = self.orders.remove(&(node, id)).filter(|order| order.is_repair) {
+        let Some(mut order) = self.orders.remove(&(node, id)) else { return };
+        if order.is_passed_on {
+            order.count_read(findings);
+        }
+        if order.is_repair && order.is_served {
             findings.add("repaired_bytes", order.length.into());
         }
     }

@@ -48,13 +48,27 @@ impl Disks {
         }
     }
 
-    /// Faults change disks without a notice, and an old disk may bring deleted copies back.
-    pub(super) fn look_at_all(&mut self, catalogue: &Catalogue, view: World<'_>, rows: &mut dyn Rows) {
-        let mut chunks: OrderedMap<BlobId, u32> =
-            self.copies.iter().map(|((id, _), copy)| (*id, copy.bytes)).collect();
-        chunks.extend(catalogue.chunks.all.iter().map(|(id, chunk)| (*id, chunk.location(*id).length)));
-        for (id, bytes) in chunks {
-            nodes(view).for_each(|node| self.look(id, node, bytes, view, rows));
+    /// A fault changes a disk without a notice, and an old disk may bring deleted copies back.
+    pub(super) fn look_at_disk(
+        &mut self,
+        node: NodeId,
+        catalogue: &Catalogue,
+        view: World<'_>,
+        rows: &mut dyn Rows,
+    ) {
+        let unlisted = self.copies.iter().filter(|((id, _), _)| catalogue.chunks.all.get(id).is_none());
+        let unlisted: Vec<_> = unlisted.map(|((id, _), copy)| (*id, copy.bytes)).collect();
+        let listed = catalogue.chunks.all.iter().map(|(id, chunk)| (*id, chunk.location(*id).length));
+        listed.chain(unlisted).for_each(|(id, bytes)| self.look(id, node, bytes, view, rows));
+    }
+
+    /// Finds the copies that have rotted.
+    pub(super) fn look_at_copies(&mut self, view: World<'_>, rows: &mut dyn Rows) {
+        let changed = self.copies.iter().filter(|((id, node), copy)| {
+            copy.rotten.is_some() || view.blob(*node, *id) != Some(BlobState::Intact)
+        });
+        for ((id, node), bytes) in changed.map(|(key, copy)| (*key, copy.bytes)).collect::<Vec<_>>() {
+            self.look(id, node, bytes, view, rows);
         }
     }
 

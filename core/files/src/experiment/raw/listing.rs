@@ -13,7 +13,7 @@ const PARTS: RawTable = RawTable::new("parts", &["file", "offset", "bytes", "chu
 const VERSIONS: RawTable =
     RawTable::new("versions", &["version", "file", "bytes", "was_acknowledged", "is_unchanged"]);
 const CHUNKS: RawTable =
-    RawTable::new("chunks", &["chunk", "file", "bytes", "wanted", "from_ns", "to_ns", "needed"]);
+    RawTable::new("chunks", &["chunk", "file", "bytes", "wanted", "from_ns", "to_ns", "needed", "threshold"]);
 const STORAGE: RawTable = RawTable::new("storage", &["node", "state", "weight", "from_ns", "to_ns"]);
 pub(super) const TABLES: [RawTable; 5] = [FILES, PARTS, VERSIONS, CHUNKS, STORAGE];
 
@@ -219,6 +219,7 @@ impl OpenChunk {
                 self.from.into(),
                 to.into(),
                 code::needed(config.code).into(),
+                u32::from(config.parameters.repair_threshold()).into(),
             ],
         );
     }

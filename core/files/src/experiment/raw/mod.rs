@@ -12,6 +12,7 @@ use seedbed_core_log::__private::has_entries;
 use self::answers::Answers;
 use self::disks::Disks;
 use self::listing::Listing;
+use self::rebuilds::Rebuilds;
 use crate::{Config, Files, Notice};
 
 const FETCHES: RawTable = RawTable::new("fetches", &["at_ns", "node", "bytes"]);
@@ -24,11 +25,17 @@ pub(crate) struct FilesWriter {
     listing: Listing,
     disks: Disks,
     answers: Answers,
+    rebuilds: Rebuilds,
 }
 
 impl FilesWriter {
     pub(crate) fn new(config: &Config, nodes: u32) -> Self {
-        Self { listing: Listing::new(config, nodes), disks: Disks::default(), answers: Answers::default() }
+        Self {
+            listing: Listing::new(config, nodes),
+            disks: Disks::default(),
+            answers: Answers::default(),
+            rebuilds: Rebuilds::default(),
+        }
     }
 }
 
@@ -44,6 +51,7 @@ impl RawWriter<Files> for FilesWriter {
                 Notice::Stored(id) => {
                     self.listing.expect(id);
                     self.disks.on_stored(id, node, view, rows);
+                    self.rebuilds.on_stored(id, node, view, rows);
                 }
                 Notice::Deleted(id, _) => {
                     self.listing.stop_expecting(id);
@@ -67,12 +75,16 @@ impl RawWriter<Files> for FilesWriter {
                 }
                 if life.0 > 0 {
                     self.disks.on_restart(node);
-                    self.disks.look_at_all(self.listing.catalogue(), view, rows);
+                    self.disks.look_at_disk(node, self.listing.catalogue(), view, rows);
+                    self.disks.look_at_copies(view, rows);
                 }
             }
-            Observation::Down { .. } => self.disks.look_at_all(self.listing.catalogue(), view, rows),
+            Observation::Down { node } => {
+                self.disks.look_at_disk(node, self.listing.catalogue(), view, rows);
+                self.disks.look_at_copies(view, rows);
+            }
             Observation::End => {
-                self.disks.look_at_all(self.listing.catalogue(), view, rows);
+                self.disks.look_at_copies(view, rows);
                 self.disks.finish(rows);
                 self.listing.finish(view.now(), rows);
                 for &node in self.listing.config.log.voters.iter() {
@@ -81,7 +93,7 @@ impl RawWriter<Files> for FilesWriter {
                     rows.write(&VOTERS, &[node.into(), has_log.into()]);
                 }
             }
-            Observation::Sent { from, to, message } => rebuilds::on_sent(from, to, message, view, rows),
+            Observation::Sent { from, to, message } => self.rebuilds.on_sent(from, to, message, view, rows),
             Observation::Links | Observation::Healed => {}
         }
     }
@@ -92,7 +104,9 @@ impl RawWriter<Files> for FilesWriter {
                 self.listing.follow(node, view, rows);
                 self.disks.on_step(node, view, rows);
             }
-            RunEvent::DiskReplaced { .. } => self.disks.look_at_all(self.listing.catalogue(), view, rows),
+            RunEvent::DiskReplaced { node } => {
+                self.disks.look_at_disk(node, self.listing.catalogue(), view, rows)
+            }
             RunEvent::RequestEnded { request, command, reply } => {
                 answers::write_transfer(request, command, reply, rows)
             }

@@ -138,7 +138,7 @@ impl Channel {
 
     /// Sends what fits into the window, and returns it.
     pub(super) fn send(&mut self, to: NodeId, parameters: &Parameters, cx: &mut Cx<'_>) -> Vec<BlobId> {
-        let configured = parameters.window.0;
+        let configured = parameters.window_bytes();
         let window =
             if to == cx.me { OWN_WINDOW } else { configured + self.pace.bytes_on_wire().min(configured) };
         let mut sent = Vec::new();

@@ -7,7 +7,8 @@
 //! - A *marker* is a transfer without a chunk, which queues behind them. If markers are answered and an earlier chunk is not,
 //!   then that chunk is lost, or the peer's disk hangs.
 //!
-//! If only the pings are answered, the link is busy, and the node waits.
+//! If only the pings are answered, the link is busy, and the node waits. A peer whose disk works through a queue answers no marker
+//! either.
 //!
 //! The node then sends nothing twice, and acknowledges a chunk once all its copies have arrived. A peer *lags* if a chunk takes
 //! over a second, and `LAG_FACTOR` times as long as with another peer. Downloads then prefer other peers. Uploads go on with
@@ -68,6 +69,12 @@ impl Transfers {
         self.channels.get(&(node, direction)).is_some_and(|channel| {
             !channel.is_idle() && (!self.is_suspect(node) || channel.is_backed_up(now, parameters))
         })
+    }
+
+    /// Whether a chunk is on its way to a node that answers.
+    pub(crate) fn is_storing(&self, node: NodeId, id: BlobId) -> bool {
+        let channel = self.channels.get(&(node, Direction::Store));
+        !self.is_suspect(node) && channel.is_some_and(|channel| channel.chunks().any(|other| other == id))
     }
 
     /// The bytes that this node has asked of another one.
@@ -186,6 +193,7 @@ impl Files {
     }
 
     fn watch_channel(&mut self, node: NodeId, direction: Direction, cx: &mut Cx<'_>) {
+        let waits_for_own_disk = node == cx.me && self.has_queued_for(node, direction, cx);
         let parameters = &self.config.parameters;
         let avoided_until = cx.now + parameters.timeout * AVOIDED;
         let channel = &self.transfers.channels[&(node, direction)];
@@ -199,7 +207,7 @@ impl Files {
             channel.lags_until = avoided_until;
         }
         channel.probe(node, parameters, cx);
-        match channel.failure(node == cx.me, cx.now, parameters) {
+        match channel.failure(node == cx.me, cx.now, parameters).filter(|_| !waits_for_own_disk) {
             None => {}
             Some(Failure::Lost) => self.fail_transfers(node, direction, Failure::Lost, cx),
             Some(failure) => self.give_up_on(node, failure, avoided_until, cx),

@@ -250,11 +250,11 @@ fn the_recipes_of_storage_follow_their_formulas() {
     }
 
     let summary = Summary::of("lazy-repair");
-    let eager = summary.mean("repair_read_bytes", "missing=1");
+    let eager = summary.mean("repair_read_bytes", "threshold=1");
     for missing in 2..=3 {
         let lives: f64 = (0..missing).map(|lost| 1.0 / f64::from(14 - lost)).sum();
         let share = f64::from(9 + missing) / lives / 140.0;
-        summary.assert_near("repair_read_bytes", &format!("missing={missing}"), share * eager, 0.05);
+        summary.assert_near("repair_read_bytes", &format!("threshold={missing}"), share * eager, 0.05);
     }
 
     // Seeks of 10 ms, and 1 GiB at 100 MB/s.

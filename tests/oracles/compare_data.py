@@ -117,11 +117,10 @@ def duration(seconds):
 
 
 def write_scenario(folder, machines, jobs, outages, policies):
-    plan = policies.get("plan", "none")
     lines = [
         f'protocol = "tasks"\ncluster.nodes = {len(machines)}\nrun = {{ duration = "3h", end_when = "all-done" }}',
         'network.latency = "1us"\ndisk.sync = "1us"',
-        f'policy = {{ trust = "none", node = "{policies["node"]}", queue = "{policies["queue"]}", workflow = "{plan}" }}',
+        f'policy = {{ trust = "none", node = "{policies["node"]}", queue = "{policies["queue"]}", workflow = "none" }}',
         f'[params]\nbinding = "{policies["binding"]}"\nheartbeat = "250ms"\nsilence = "700ms"\nbackoff = "1us"\naging = "100h"',
     ]
     for node, machine in machines.items():
@@ -202,8 +201,7 @@ def run_both(program, folder, machines, jobs, outages, policies):
     placements = [placements[copy] for copy in sorted(placements, key=int)]
     inputs = {int(row["task"]): int(row["input_bytes"]) for row in table("tasks")}
     tasks = model_tasks(jobs, inputs, holders, policies["queue"] == "priority")
-    binding = "plan" if "plan" in policies else policies["binding"]
-    model = Model(machines, tasks, [replace(it, noticed=noticed(it)) for it in outages], binding, placements).run()
+    model = Model(machines, tasks, [replace(it, noticed=noticed(it)) for it in outages], policies["binding"], placements).run()
 
     pairs = {
         "makespan_s": (float(figures["makespan_s"]), max(model.ends.values()) - jobs[0].arrival, SLACK),

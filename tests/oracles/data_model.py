@@ -1,4 +1,4 @@
-"""A plain event simulator of workers, fair links, named files, lines, offloading and crashes. It has no messages.
+"""A plain event simulator of workers, fair links, named files, lines, offloading and crashes. It has no messages and no plans.
 
 Its rules are those of "Task data" in docs/simulate/machines.md, and it shares no code with Seedbed. It is told the order in which
 tasks go to which workers, so that ties do not matter, and when the hub notices a loss. It decides everything else by itself:
@@ -84,18 +84,16 @@ class Disagreement(Exception):
 
 
 class Model:
-    """`binding` is `late`, `push` or `plan`. Each of the `placements` is a task, a node, and the time of the decision."""
+    """`binding` is `late` or `push`. Each of the `placements` is a task, a node, and the time of the decision."""
 
     def __init__(self, machines, tasks, outages, binding, placements):
         self.machines, self.tasks, self.outages, self.binding = (machines, tasks, outages, binding)
         self.placements = list(reversed(placements))
-        self.first_places = {task: node for task, node, _ in self.placements}
         self.now = 0.0
         self.up = set(machines)
         self.registered = set(machines)
         self.runs = []
         self.flows = {}
-        self.ahead = set()
         self.disks = {node: set() for node in machines}
         self.producers = {}
         self.receivers = {}
@@ -166,7 +164,7 @@ class Model:
         wanted = {}
         readers = [(run.task, run.node) for run in self.runs if run.state in ("uploading", "fetching")]
         needs = [(task, node, data) for task, node in readers for data in self.tasks[task].reads]
-        for task, node, data in needs + sorted(self.ahead, key=repr):
+        for task, node, data in needs:
             holders = self.holders(task, data)
             if not self.has(node, task, data) and holders and holders[0] in self.up and node in self.up:
                 wanted.setdefault((node, self.name(task, data)), Flow(holders[0], data.size))
@@ -215,7 +213,7 @@ class Model:
                 self.drop(run)
         running = {run.task for run in self.runs}
         needed = set()
-        readers = [task for task in range(len(self.tasks)) if task not in self.ends and not self.is_supplied_ahead(task)]
+        readers = [task for task in range(len(self.tasks)) if task not in self.ends]
         while readers:
             reader = readers.pop()
             writers = set() if reader in running else self.lost_writers(reader) - needed
@@ -239,14 +237,6 @@ class Model:
         cores = sum(self.tasks[other.task].cores for other in before if other.node == run.node)
         return self.tasks[run.task].origin is None and cores > self.machines[run.node].cores
 
-    def is_supplied_ahead(self, task):
-        """Whether a planned task may have the lost data of its edges."""
-        return self.binding == "plan" and all(
-            self.has(self.first_places[task], task, data) and self.first_places[task] in self.registered
-            for data in self.tasks[task].reads
-            if data.writer in self.lost_writers(task)
-        )
-
     # Workers
 
     def apply_outages(self, moment):
@@ -255,7 +245,6 @@ class Model:
             if outage.at == moment:
                 self.up.discard(node)
                 self.disks[node].clear()
-                self.ahead = {it for it in self.ahead if it[1] != node}
                 for run in [run for run in self.runs if run.node == node]:
                     self.leave_cores(run, "dead")
             if outage.noticed == moment:
@@ -324,9 +313,6 @@ class Model:
             return
         self.ends[run.task] = self.now
         self.useful += run.core_seconds
-        if self.binding == "plan":
-            for reader, task in enumerate(self.tasks):
-                self.ahead |= {(reader, self.first_places[reader], data) for data in task.reads if data.writer == run.task}
 
     def may_move(self, task):
         return self.binding == "late" and self.tasks[task].origin is not None
@@ -341,10 +327,9 @@ class Model:
         is_ready = task.arrival <= self.now and all(parent in self.ends for parent in task.parents)
         if not (is_wanted and is_ready and node in self.registered) or any(run.task == number for run in self.runs):
             return False
-        if self.lost_writers(number) and not self.is_supplied_ahead(number):
+        if self.lost_writers(number):
             return False
-        is_planned = self.binding == "plan" and number not in self.ends
-        if self.binding != "push" and task.origin is None and not is_planned:
+        if self.binding == "late" and task.origin is None:
             taken = sum(self.tasks[run.task].cores for run in self.runs if run.node == node)
             if taken + task.cores > self.machines[node].cores:
                 return False

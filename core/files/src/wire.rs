@@ -115,7 +115,7 @@ pub(crate) fn is_long_layout(layout: &Layout) -> bool {
     }
 }
 
-/// A heartbeat has these two flags, then the lowest bits of the index of a layout, and then an incarnation.
+/// A heartbeat has these two flags, then the lowest bits of the index of a layout, and those of an incarnation.
 const HEARS_LEADER: u64 = 1 << 63;
 const HAS_LAYOUT: u64 = 1 << 62;
 const INCARNATION_BITS: u32 = 40;
@@ -134,12 +134,17 @@ pub(crate) struct Heartbeat {
 
 impl Heartbeat {
     pub(crate) fn into_message(self) -> Message {
-        // An incarnation is the index of an entry, and so not 0.
-        let incarnation = self.incarnation.unwrap_or(0);
-        assert!(incarnation <= INCARNATION_MASK, "a log has fewer than 2^{INCARNATION_BITS} entries");
+        if !self.hears_leader && self.base.is_none() {
+            return Message::Heartbeat(self.incarnation);
+        }
         let layout = self.base.map_or(0, |base| HAS_LAYOUT | (base & INDEX_MASK) << INCARNATION_BITS);
-        let word = incarnation | layout | if self.hears_leader { HEARS_LEADER } else { 0 };
-        Message::Heartbeat(Some(word).filter(|word| *word != 0))
+        let hears_leader = if self.hears_leader { HEARS_LEADER } else { 0 };
+        Message::Heartbeat(Some(hears_leader | layout | self.incarnation.unwrap_or(0) & INCARNATION_MASK))
+    }
+
+    /// Whether it is from this incarnation. That is the index of an entry, which is huge after a restore, so only its lowest bits count.
+    pub(crate) fn is_from(self, incarnation: u64) -> bool {
+        self.incarnation.is_some_and(|own| (own ^ incarnation) & INCARNATION_MASK == 0)
     }
 
     /// The base is the latest index that fits, up to `applied`. If that is wrong, the sender finds out.
@@ -166,4 +171,25 @@ pub(crate) fn orders(locations: &[Location]) -> impl Iterator<Item = (&Location,
     locations
         .chunk_by(|chunk, next| next.id == chunk.id && next.length == 0)
         .map(|order| (&order[0], order.get(1).map_or(&[][..], |further| &further.holders)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The index of a log jumps ahead at a restore.
+    #[test]
+    fn a_heartbeat_keeps_its_meaning_with_huge_indices() {
+        for start in [0, 1 << 40, 1_800_000_000_000_000_000] {
+            for (hears_leader, base) in
+                [(false, None), (true, None), (false, Some(start + 9)), (true, Some(start + 20))]
+            {
+                let sent = Heartbeat { incarnation: Some(start + 7), hears_leader, base };
+                let Message::Heartbeat(word) = sent.into_message() else { unreachable!() };
+                let read = Heartbeat::read(word, start + 20);
+                assert_eq!((read.hears_leader, read.base), (hears_leader, base));
+                assert!(read.is_from(start + 7) && !read.is_from(start + 8));
+            }
+        }
+    }
 }

@@ -140,7 +140,7 @@ impl Files {
         let Some(coordinator) = &mut self.coordinator else { return };
         let (layout, applied) = (&self.log.machine().chunks.layout, self.log.applied());
         let heartbeat = Heartbeat::read(word, applied);
-        if layout.nodes.get(&from).is_some_and(|known| Some(known.incarnation) == heartbeat.incarnation) {
+        if layout.nodes.get(&from).is_some_and(|known| heartbeat.is_from(known.incarnation)) {
             coordinator.heard.insert(from, cx.now);
         }
         let published = coordinator.published.get_or_insert_with(|| Published::new(applied, layout));

@@ -565,6 +565,27 @@ step_networks() {
     test_deployed networks 4
 }
 
+step machines "scenarios whose nodes are processes, here and in network namespaces, and their tutorial"
+step_machines() {
+    need_programs
+    need_python_tools
+    SEEDBED=$seedbed tiered_pytest --numprocesses 2 --timeout 300 --basetemp "$scratch/machines" tests/machines/test_local.py
+    in_full "network namespaces, ssh and the tutorial" || return 0
+    need_debian ip iproute2
+    need_debian vde_plug vde2
+    need_debian wirefilter vde-wirefilter
+    need_debian faketime faketime
+    # The package of Debian would start a service.
+    need_conda openssh openssh
+    if ! python3 tests/machines/hosts.py; then
+        not_run "this machine allows no network namespaces with tap devices."
+        return
+    fi
+    local path=$tools/openssh/bin:$PATH
+    PATH=$path SEEDBED=$seedbed tiered_pytest --timeout 300 --basetemp "$scratch/namespaces" tests/machines/test_namespaces.py
+    PATH=$path python3 tests/machines/hosts.py python3 tests/tutorial/follow.py "$seedbed" machines.md
+}
+
 step pages "the pages of a cloud and of an incident in a browser, and the exports of an incident"
 step_pages() {
     need_programs

@@ -36,6 +36,8 @@ pub use seedbed_sim as sim;
 #[doc(hidden)]
 pub mod __private {
     pub use crate::check::property_scenario::PropertyTest;
+    pub use crate::commands::machines::{AGENT, MachineTools, Machines};
+    pub use crate::commands::repeated::build;
     pub use crate::commands::unoptimised::note_for_nodes;
-    pub use crate::program::REAL_COMMANDS;
+    pub use crate::program::{REAL_COMMANDS, with_machine_tools};
 }

@@ -11,6 +11,7 @@ use seedbed_runner::library;
 use seedbed_runner::run::Registry;
 use seedbed_sort::ColdSort;
 
+use crate::commands::machines::{AGENT, MachineTools};
 use crate::commands::{self, Commands, Done, Heading, RecordingTools, Verdict, program, tell};
 
 const ABOUT: &str =
@@ -38,6 +39,7 @@ pub struct Cli {
     /// In the order of their headings.
     groups: Vec<Group>,
     recordings: Option<&'static dyn RecordingTools>,
+    machines: Option<MachineTools>,
     lacking: &'static [&'static str],
 }
 
@@ -62,8 +64,15 @@ pub fn cli() -> Cli {
         registry: Registry::default(),
         groups: Vec::new(),
         recordings: None,
+        machines: None,
         lacking: &[],
     })
+}
+
+/// Lets `run` take `--cluster`.
+#[must_use]
+pub fn with_machine_tools(cli: Cli, tools: MachineTools) -> Cli {
+    Cli { machines: Some(tools), ..cli }
 }
 
 impl Cli {
@@ -169,11 +178,7 @@ impl Cli {
                 return FAILED;
             }
         };
-        let matches = self.parse(arguments);
-        seedbed_runner::__private::show_streams_with(crate::commands::progress::of_stream);
-        let group = matches.subcommand_name().and_then(|name| self.group_of(name));
-        let group = group.expect("the parser demands a subcommand, and knows only those of the groups");
-        match (group.execute)(&matches, &self) {
+        match self.execute(arguments) {
             Ok(Verdict::Holds) => 0,
             Ok(Verdict::Violated) => 1,
             Ok(Verdict::Undecided) => 3,
@@ -184,6 +189,25 @@ impl Cli {
                 FAILED
             }
         }
+    }
+
+    fn execute(&self, arguments: Vec<OsString>) -> Done {
+        // The parser does not know this subcommand, so no help and no completion shows it.
+        if arguments.get(1).is_some_and(|name| name == AGENT) {
+            return (self.machine_tools()?.agent)(&arguments[2..], &self.registry);
+        }
+        let matches = self.parse(arguments);
+        seedbed_runner::__private::show_streams_with(crate::commands::progress::of_stream);
+        let group = matches.subcommand_name().and_then(|name| self.group_of(name));
+        let group = group.expect("the parser demands a subcommand, and knows only those of the groups");
+        (group.execute)(&matches, self)
+    }
+
+    pub(crate) fn machine_tools(&self) -> anyhow::Result<MachineTools> {
+        let advice = seedbed_runner::__private::way_to_real_engine(&self.registry);
+        self.machines.ok_or_else(|| {
+            anyhow::anyhow!("this program can only simulate, so it runs no real nodes: {advice}")
+        })
     }
 
     pub(crate) fn recording_tools(&self) -> anyhow::Result<&'static dyn RecordingTools> {

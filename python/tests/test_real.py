@@ -114,3 +114,13 @@ def test_a_recording_selects_no_file_outside_the_working_folder(folder):
     (folder.path / "executed").unlink()
     assert "must be in the working folder" in folder.seedbed("replay", "recorded", code=2)
     assert not (folder.path / "executed").exists()
+
+
+def test_machines_run_a_class_that_only_the_command_has(folder):
+    folder.protocol(REGISTER, 'workload = { kind = "poisson", every = "20ms" }')
+    (folder.path / "cluster.toml").write_text("nodes = 9")
+    sets = ["--seeds=1", "--set=run.duration=3s", "--set=cluster.nodes=3"]
+    said = folder.seedbed("run", "mine.toml", "--engine=real", "--cluster=cluster.toml", *sets, "--out=real")
+    assert "linearizable" in said and "always is-known" in said
+    assert int(folder.rows("real/runs.csv")[0]["answered"]) > 0
+    folder.seedbed("run", "real/measured.toml", "--out=simulated")

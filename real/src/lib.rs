@@ -6,6 +6,7 @@
 pub mod commands;
 pub mod deploy;
 pub mod engine;
+mod machines;
 mod program;
 mod recorded;
 mod recorder;
@@ -30,6 +31,7 @@ pub mod __private {
         Application, EmbeddedOptions, LogSink, NODE_FILE, create_cluster, serve_embedded, with_fixed_port,
     };
     pub use crate::deploy::owner::is_asked_to_stop;
+    pub use crate::deploy::placement::NodeTable;
     pub use crate::deploy::programs::{
         CLEANUPS, JobNeeds, LifeHooks, LocalPrograms, OfferPrograms, Program, ProgramHooks, ProgramJobs,
         ProgramList, ValueKind, write_programs,

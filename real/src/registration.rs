@@ -17,6 +17,7 @@ use seedbed_runtime::recording::{self, Messages, RecordingError, Recordings, Rep
 
 use crate::deploy::programs::{JobNeeds, LocalPrograms, ProgramHooks, ProgramJobs, folder_of_runs};
 use crate::deploy::{LogHook, NodePlan, NodeRunner, Operations, Plain};
+use crate::machines::OnMachines;
 use crate::{engine, recorded, recorder};
 
 /// A protocol, with what it needs outside the simulator.
@@ -55,6 +56,7 @@ impl<P: Subject> Default for Registration<P> {
             attachment: Attachment {
                 upgrade: |entry| Some(entry.downcast_ref::<driver::Registration<P>>()?),
                 check_programs: check_programs_of::<P>,
+                on_machines: |prepared| Some(prepared.downcast_ref::<PreparedRun<P>>()?),
             },
         }
     }
@@ -217,6 +219,22 @@ impl RecordedRun for RecordedCluster<'_> {
 struct Attachment {
     upgrade: fn(&dyn Any) -> Option<&dyn Entry>,
     check_programs: fn(&dyn Any, &Node, &LocalPrograms) -> Checked,
+    on_machines: fn(&dyn Any) -> Option<&dyn OnMachines>,
+}
+
+/// A point of a scenario, for a run on machines.
+pub(crate) fn on_machines(ready: &dyn run::Ready) -> &dyn OnMachines {
+    let typed = ready
+        .for_real_engine()
+        .and_then(|(prepared, attachment)| (attachment.downcast_ref::<Attachment>()?.on_machines)(prepared));
+    typed.expect("an experiment for the real engine has only protocols that were registered for it")
+}
+
+/// Who does the jobs of a run's real nodes.
+pub(crate) fn jobs_of<P: Subject>(prepared: &PreparedRun<P>) -> JobRunner<P> {
+    let driver = seedbed_runner::__private::driver_of(prepared).map(|driver| driver as &dyn Any);
+    let registration = driver.and_then(<dyn Any>::downcast_ref::<Registration<P>>);
+    registration.expect("`on_machines` returns only runs with a driver of this crate").jobs.clone()
 }
 
 impl<P: Subject> Driver<P> for Registration<P> {
@@ -303,7 +321,7 @@ impl<P: Subject> Entry for driver::Registration<P> {
             nodes,
             params: recorded::policies::after_params(written(&settings), &policies),
         };
-        Ok(NodeRunner::new::<P>(config, policies, about, *resources, jobs, *operations, plan)
+        Ok(NodeRunner::new::<P>(config.into(), policies, about, *resources, jobs, *operations, plan)
             .with_programs(needs, hooks.as_ref().map(|hooks| hooks.life)))
     }
 

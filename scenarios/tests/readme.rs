@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use seedbed_core::settings::{Field, Fields, Setting, Shape};
-use seedbed_real::__private::{ClusterKeys, NodeKeys};
+use seedbed_real::__private::{ClusterKeys, NodeKeys, NodeTable};
 use seedbed_scenarios::deploy::{Api, ClusterPlan, Limits, Member, NodePlan, SecretKey};
 use seedbed_scenarios::run::{Experiment, Registry, Request, Runs, Seeds, Shard, run_all, run_some};
 use seedbed_scenarios::scenario::{ScenarioFile, Threshold};
@@ -46,6 +46,7 @@ fn every_key_of_clusters_and_nodes_is_described_as_the_format_has_it() {
     let written = page(CLUSTERS);
     let sections = [
         ("a cluster", ClusterKeys::shape()),
+        ("cluster.node", NodeTable::shape()),
         ("a node", NodeKeys::shape()),
         ("node.api", Api::shape()),
         ("node.member", Member::shape()),

@@ -58,6 +58,16 @@ impl Running {
         self.is_interrupted.load(Ordering::Relaxed)
     }
 
+    /// Does not return if a signal has asked this process to stop. The listener then has the last word.
+    pub(super) fn yield_to_interruption(&self) {
+        /// The signal may have reached another process of the group first.
+        const DELIVERY: std::time::Duration = std::time::Duration::from_millis(100);
+        std::thread::sleep(DELIVERY);
+        while self.is_interrupted() {
+            std::thread::park();
+        }
+    }
+
     /// Nothing runs any more.
     pub(super) fn end(&self) {
         *self.state.lock().unwrap_or_else(PoisonError::into_inner) = None;

@@ -10,10 +10,11 @@ pub mod hunt;
 mod interrupt;
 mod judge;
 mod list;
+pub(crate) mod machines;
 mod merge;
 mod new;
 pub mod progress;
-mod repeated;
+pub(crate) mod repeated;
 mod replay;
 mod report;
 mod result_files;
@@ -117,7 +118,7 @@ impl Commands for OfExperiments {
 
     fn execute(self, cli: &Cli) -> Done {
         match self {
-            Self::Run(command) => command.execute(cli.registry()),
+            Self::Run(command) => command.execute(cli),
             Self::New(command) => command.execute(cli.registry()),
             Self::List(command) => command.execute(cli),
             Self::Schema(command) => command.execute(cli.registry()),

@@ -65,7 +65,8 @@ pub(super) fn build_name(experiment: &Experiment) -> Option<String> {
 }
 
 /// Identifies this build of the program, wherever it is copied. None where the system does not tell.
-fn build() -> Option<blake3::Hash> {
+#[must_use]
+pub fn build() -> Option<blake3::Hash> {
     static BUILD: OnceLock<Option<blake3::Hash>> = OnceLock::new();
     *BUILD.get_or_init(|| {
         let Some(Embedding { library, interpreter, .. }) = Embedding::installed() else {

@@ -48,6 +48,8 @@ pub(super) struct Filling {
     /// Whether it has been told that runs cannot be kept.
     is_warned: AtomicBool,
     reuse: Option<Reuse>,
+    /// Printed after the results.
+    pub(super) notes: Vec<String>,
 }
 
 impl Filling {
@@ -113,7 +115,17 @@ impl Filling {
 
     fn of(folder: Folder, is_part: bool) -> Self {
         let (runs, is_warned) = (Runs::default(), AtomicBool::new(false));
-        Self { folder, runs, before: 0, journal: None, is_part, has_report: true, is_warned, reuse: None }
+        Self {
+            folder,
+            runs,
+            before: 0,
+            journal: None,
+            is_part,
+            has_report: true,
+            is_warned,
+            reuse: None,
+            notes: Vec::new(),
+        }
     }
 
     /// Reads what is there, and refuses what is not of this experiment.
@@ -203,12 +215,20 @@ impl Filling {
         // The count has only what is written, so it is true even if this fails.
         close(self.journal.take());
         match kept.load(Ordering::Relaxed) {
-            0 => anyhow::anyhow!("{problem}"),
+            0 => {
+                // An empty journal would only keep a corrected command out of this folder.
+                let _ = std::fs::remove_file(self.folder.path().join(JOURNAL));
+                anyhow::anyhow!("{problem}")
+            }
             kept => anyhow::anyhow!(
                 "{problem}\n{} keeps the finished runs ({kept}). Run the experiment again to continue.",
                 self.folder.path().display()
             ),
         }
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        self.folder.path()
     }
 
     /// The folder to show.
@@ -242,7 +262,7 @@ impl Filling {
 
     /// Writes tables, charts and page, and shows the results.
     pub(super) fn finish(self, experiment: &Experiment, jobs: usize, ran: Duration) -> Result<Verdict> {
-        let Self { folder, mut runs, before, journal, is_part, has_report, reuse, .. } = self;
+        let Self { folder, mut runs, before, journal, is_part, has_report, reuse, notes, .. } = self;
         drop(reuse);
         let new = runs.len() - before;
         // What is not in the journal is still in memory.
@@ -286,7 +306,7 @@ impl Filling {
                 print(&format!("note: {note}\n"))?;
             }
         }
-        if let Some(note) = note {
+        for note in notes.into_iter().chain(note) {
             print(&format!("note: {note}\n"))?;
         }
         let shown = folder.shown();

@@ -7,17 +7,20 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use seedbed_contract::settings::Value;
+use seedbed_runner::__private::load_for_machines;
 use seedbed_runner::run::executor::{Executor, Remote};
 use seedbed_runner::run::run_some_real;
 use seedbed_runner::run::{
-    Engine, Experiment, FinishedRun, Job, Precision, RUNS_MAX, Registry, Request, Seeds, Shard, run_some,
+    Engine, Experiment, FinishedRun, Job, Precision, RUNS_MAX, Request, Scratch, Seeds, Shard, run_some,
 };
 
 use super::interrupt::Running;
+use super::machines::Machines;
 use super::progress::{Progress, rounded};
 use super::results::{Filling, is_interrupted};
 use super::shard::Part;
 use super::{Done, Verdict, assignment, print, program, scenarios, unoptimised};
+use crate::Cli;
 
 /// Run scenarios: each point of their sweeps, with each seed.
 #[derive(Args, Debug)]
@@ -69,6 +72,9 @@ pub struct Run {
     /// The engine that runs the scenarios.
     #[arg(long, value_enum, default_value_t = Chosen::Sim)]
     engine: Chosen,
+    /// With `--engine real`: run each node as a process on its machine, as this cluster file says.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["jobs", "dask", "shard", "reuse"])]
+    cluster: Option<PathBuf>,
     /// Apply the file's [quick] table, which makes runs shorter or fewer.
     #[arg(long)]
     quick: bool,
@@ -98,6 +104,14 @@ impl From<Chosen> for Engine {
     }
 }
 
+/// Where the runs of a command take place.
+#[derive(Clone, Copy)]
+enum Place<'a> {
+    Here,
+    Executor(&'a dyn Executor),
+    Machines(&'a dyn Machines),
+}
+
 impl Run {
     /// Runs an experiment that is loaded already.
     pub fn loaded(experiment: &mut Experiment, jobs: Option<u16>, out: PathBuf) -> Done {
@@ -114,15 +128,22 @@ impl Run {
             dask: None,
             no_report: false,
             engine: Chosen::Sim,
+            cluster: None,
             quick: false,
             strict: false,
         };
         let pool = rayon::ThreadPoolBuilder::new().num_threads(jobs.map_or(0, usize::from)).build()?;
         let running = Running::listening().context("cannot listen for signals")?;
-        run.run(experiment, &pool, None, &running)
+        run.run(experiment, &pool, Place::Here, &running)
     }
 
-    pub(super) fn execute(&self, registry: &Registry) -> Done {
+    pub(super) fn execute(&self, cli: &Cli) -> Done {
+        let registry = cli.registry();
+        let machines = match &self.cluster {
+            Some(_) if Engine::from(self.engine) == Engine::Sim => bail!("--cluster needs --engine real"),
+            Some(file) => Some((cli.machine_tools()?.open)(file)?),
+            None => None,
+        };
         let mut sets = super::with_strict(&self.set, self.strict);
         let prefix = self.label_prefix.clone().map(|prefix| Value::Text(prefix).to_string());
         sets.extend(prefix.map(|prefix| ("label_prefix".into(), prefix)));
@@ -135,8 +156,14 @@ impl Run {
             file: None,
         };
         // All files are read before anything runs or is written.
-        let load = |file: &PathBuf| Experiment::load(file, registry, request.clone());
-        let mut experiments = scenarios(&self.files).map(load).collect::<Result<Vec<_>, _>>()?;
+        let load = |file: &PathBuf| match &machines {
+            None => Ok(Experiment::load(file, registry, request.clone())?),
+            Some(machines) => {
+                let experiment = load_for_machines(file, registry, request.clone(), machines.identity())?;
+                machines.check(&experiment).map(|()| experiment)
+            }
+        };
+        let mut experiments = scenarios(&self.files).map(load).collect::<anyhow::Result<Vec<_>>>()?;
         if self.out.is_some() && experiments.len() > 1 {
             bail!("--out takes the results of one scenario, but you named several: run them one by one");
         }
@@ -161,11 +188,16 @@ impl Run {
         for experiment in experiments.drain(..first) {
             let _ = writeln!(stderr(), "{}: finished before the interruption", experiment.name());
         }
+        let place = match (&machines, &executor) {
+            (Some(machines), _) => Place::Machines(&**machines),
+            (None, Some(executor)) => Place::Executor(&**executor),
+            (None, None) => Place::Here,
+        };
         for experiment in &mut experiments {
             if !is_one {
                 print(&heading(experiment))?;
             }
-            if self.run(experiment, &pool, executor.as_deref(), &running)? == Verdict::Violated {
+            if self.run(experiment, &pool, place, &running)? == Verdict::Violated {
                 verdict = Verdict::Violated;
             }
         }
@@ -176,13 +208,16 @@ impl Run {
         &self,
         experiment: &mut Experiment,
         pool: &rayon::ThreadPool,
-        executor: Option<&dyn Executor>,
+        place: Place<'_>,
         running: &Running,
     ) -> Done {
-        let remote = executor
-            .map(|executor| Remote::begin(executor, experiment))
-            .transpose()
-            .map_err(anyhow::Error::msg)?;
+        let (remote, machines) = match place {
+            Place::Here => (None, None),
+            Place::Executor(executor) => {
+                (Some(Remote::begin(executor, experiment).map_err(anyhow::Error::msg)?), None)
+            }
+            Place::Machines(machines) => (None, Some(machines)),
+        };
         let shard = self.shard.map(|Part(shard)| shard);
         let seeds = experiment.seeds.end - experiment.seeds.start;
         if let Some(precision) = &self.until {
@@ -203,7 +238,7 @@ impl Run {
             self.round(
                 experiment,
                 pool,
-                remote.as_ref(),
+                (remote.as_ref(), machines),
                 running,
                 &mut filling,
                 shard.unwrap_or(Shard::WHOLE),
@@ -213,6 +248,9 @@ impl Run {
             }
         }
         running.end();
+        if let Some(machines) = machines {
+            filling.notes = machines.finish(experiment, filling.shown())?;
+        }
         filling.finish(experiment, pool.current_num_threads(), began.elapsed())
     }
 
@@ -221,7 +259,7 @@ impl Run {
         &self,
         experiment: &Experiment,
         pool: &rayon::ThreadPool,
-        remote: Option<&Remote<'_>>,
+        (remote, machines): (Option<&Remote<'_>>, Option<&dyn Machines>),
         running: &Running,
         filling: &mut Filling,
         shard: Shard,
@@ -248,9 +286,24 @@ impl Run {
                 filling.keep(run);
             }
         };
-        let found = match remote {
-            None => run_on(experiment, pool, running, &jobs, &|done| progress.at(done), &keep),
-            Some(remote) => remote
+        let found = match (remote, machines) {
+            (None, None) => run_on(experiment, pool, running, &jobs, &|done| progress.at(done), &keep),
+            (None, Some(machines)) => {
+                let scratch = scratch(running)?;
+                let run = |(done, job): (usize, &Job)| {
+                    let run = machines.run(experiment, *job, scratch.path(), filling.path())?;
+                    keep(&run);
+                    progress.at(done + 1);
+                    Ok(run)
+                };
+                let runs: anyhow::Result<Vec<FinishedRun>> = jobs.iter().enumerate().map(run).collect();
+                runs.map_err(|error| {
+                    // Ctrl-C ends the launchers, too. That is no failure of their machines.
+                    running.yield_to_interruption();
+                    filling.give_up(&format!("{error:#}"))
+                })
+            }
+            (Some(remote), _) => remote
                 .run_some(experiment, &jobs, &|done| progress.at(done), &keep)
                 .map_err(|problem| filling.give_up(&problem)),
         };
@@ -331,10 +384,12 @@ fn run_on(
             Ok(pool.install(|| run_some(experiment, jobs, &progress, keep)))
         }),
         Engine::Real => {
-            let scratch = running
-                .scratch()
-                .context("cannot create a temporary folder; set TMPDIR to a writable folder")?;
+            let scratch = scratch(running)?;
             Ok(pool.install(|| run_some_real(experiment, &scratch, jobs, progress, keep)))
         }
     }
+}
+
+fn scratch(running: &Running) -> anyhow::Result<Scratch> {
+    running.scratch().context("cannot create a temporary folder; set TMPDIR to a writable folder")
 }

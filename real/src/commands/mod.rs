@@ -18,7 +18,7 @@ pub mod sse;
 pub mod status;
 mod tls;
 mod token;
-mod up;
+pub(crate) mod up;
 mod whatif;
 
 use clap::Subcommand;
@@ -31,7 +31,8 @@ pub use seedbed_framework::commands::{
 /// Adds the commands that need the real engine to a program.
 #[must_use]
 pub fn add_to(cli: Cli) -> Cli {
-    cli.commands::<Measuring>()
+    seedbed_framework::__private::with_machine_tools(cli, crate::machines::TOOLS)
+        .commands::<Measuring>()
         .commands::<OfRecordings>()
         .commands::<OfClusters>()
         .recordings(&recorded::Tools)

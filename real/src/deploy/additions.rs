@@ -8,6 +8,7 @@ use seedbed_contract::settings;
 use seedbed_contract::settings::Bytes;
 use seedbed_runner::format::Document;
 
+use super::placement::NodeTable;
 use super::private_files::{failed, replace};
 use super::{ClusterFile, ClusterPlan, HomeError, NodeFile, NodePlan, written};
 
@@ -46,6 +47,8 @@ settings! {
         pub file: ClusterFile, flat;
         /// The others.
         pub additions: Additions, flat;
+        /// The machine of each node, in the order of their numbers. With these tables, `nodes` may be left out.
+        pub node: Vec<NodeTable> = Vec::new(), in 0..=64;
     }
 }
 

@@ -64,6 +64,9 @@ pub(super) async fn settings(plan: &NodePlan, log: &Log) -> Result<Option<Settin
     let mut settings = Settings::new(socket);
     settings.limits.command = plan.file.limits.command.into();
     settings.limits.connections_max = settings.limits.connections_max.max(connections_max());
+    if plan.scenario.is_some() {
+        settings.limits.body_max = super::scenario_node::BODY_MAX;
+    }
     settings.names.push(address.host().into());
     settings.names.extend(plan.file.api.s3.iter().map(|s3| s3.host().into()));
     let api = &plan.file.api;

@@ -14,6 +14,7 @@ use seedbed_sort::ColdSort;
 use super::additions::{Additions, ClusterKeys};
 use super::node::{NAMES_MAX, check_names};
 use super::operations::operations_of;
+use super::placement::{self, Placement};
 use super::programs::ClusterPrograms;
 use super::service::{self, ServiceTable};
 use super::{Api, Limits, LogLevel};
@@ -80,7 +81,7 @@ settings! {
 }
 
 /// The distance from the port of a node's API to that for S3. It is more than there are nodes.
-const S3_OFFSET: u16 = 70;
+pub(super) const S3_OFFSET: u16 = 70;
 
 impl ClusterFile {
     /// The port of node 0 for S3, if the nodes serve it. 0 stands for free ports.
@@ -106,18 +107,21 @@ pub struct ClusterPlan {
     /// The folder of the file.
     pub(super) folder: PathBuf,
     pub(super) programs: Option<ClusterPrograms>,
+    /// One for each node, or none if the file has no `[[node]]`.
+    pub(crate) placements: Vec<Placement>,
     document: Document,
 }
 
 /// Reads a file, or the built-in cluster of this name.
 fn document(path: &Path, registry: &Registry) -> Result<Document, Report> {
     let library = registry.library();
-    let document = match path.metadata() {
+    let mut document = match path.metadata() {
         Err(error) if error.kind() == ErrorKind::NotFound => {
             library::document(path, "cluster", library.clusters, library.elsewhere())?
         }
         _ => Document::load(path)?,
     };
+    placement::count_nodes(&mut document)?;
     let shapes = registry.entries().map(|(_, entry)| entry.params()).chain([ClusterKeys::shape()]);
     Ok(document.with_aliases(Aliases::of(shapes)))
 }
@@ -167,7 +171,7 @@ impl ClusterPlan {
     }
 
     fn read(document: Document, stem: &str, registry: &Registry) -> Result<Self, Report> {
-        let ClusterKeys { mut file, additions } = document.read()?;
+        let ClusterKeys { mut file, additions, node: tables } = document.read()?;
         super::aliases::resolve(&mut file.protocol, &mut file.service, &document, registry);
         let mut problems = Problems::default();
         set_replicas(&mut file, registry);
@@ -182,9 +186,18 @@ impl ClusterPlan {
         check_names(&file.api_hosts, &file.api_origins, &mut problems);
         super::api::check_pair(file.api_cert.as_ref(), file.api_key.as_ref(), &mut problems);
         check_ports(&file, &mut problems);
+        let placements = placement::read(&file, &tables, &mut problems);
         let name = name(&file, stem).map_err(|problem| problems.push(problem)).unwrap_or_default();
         match problems.is_empty() {
-            true => Ok(Self { file, additions, name, folder: PathBuf::new(), programs: None, document }),
+            true => Ok(Self {
+                file,
+                additions,
+                name,
+                folder: PathBuf::new(),
+                programs: None,
+                placements,
+                document,
+            }),
             false => Err(document.report(problems)),
         }
     }

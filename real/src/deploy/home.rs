@@ -317,12 +317,17 @@ impl Home {
             make_folder(&folder)?;
             let key = kept_key(&folder.join("key"))?;
             let last = known(index).map(|node| &node.file);
-            let listen = ports.settle(*plan.file.port, index, last.map(|file| &file.listen))?;
-            let last_api = last.and_then(|file| file.api.listen.as_ref());
-            let api = ports.settle(*plan.file.api_port, index, last_api)?;
+            let (address, listen, api) = match plan.placements.get(index as usize) {
+                Some(placed) => (placed.address.clone(), placed.listen.clone(), placed.api.clone()),
+                None => {
+                    let listen = ports.settle(*plan.file.port, index, last.map(|file| &file.listen))?;
+                    let last_api = last.and_then(|file| file.api.listen.as_ref());
+                    (listen.clone(), listen, ports.settle(*plan.file.api_port, index, last_api)?)
+                }
+            };
             members.push(Member {
                 index: index.into(),
-                address: listen.clone(),
+                address,
                 keys: vec![key.public().to_string().into()],
                 voter: plan.voters().contains(&index),
             });
@@ -333,7 +338,10 @@ impl Home {
             let s3 = plan
                 .file
                 .first_s3_port()
-                .map(|first| ports.settle(*first, node_folder.index, last))
+                .map(|first| match plan.placements.get(node_folder.index as usize) {
+                    Some(placed) => Ok(placed.s3(*first, node_folder.index)),
+                    None => ports.settle(*first, node_folder.index, last),
+                })
                 .transpose()?;
             write_node(plan, node_folder, s3, &members)?;
             super::programs::write_programs(plan, &node_folder.folder)?;
@@ -557,7 +565,7 @@ fn write_node(
     s3: Option<Address>,
     members: &[Member],
 ) -> Result<(), HomeError> {
-    let file = NodeFile {
+    let mut file = NodeFile {
         cluster: plan.name.clone().into(),
         epoch: *plan.file.epoch,
         node: node_folder.index.into(),
@@ -580,6 +588,9 @@ fn write_node(
         faults: plan.file.faults,
         log: plan.file.log,
     };
+    if let Some(placement) = plan.placements.get(node_folder.index as usize) {
+        placement.complete_folder(&node_folder.folder, &mut file.api)?;
+    }
     let head = "# Written by `seedbed up`, which overwrites this file at each start.\n";
     replace(&node_folder.node_path(), format!("{head}{}", plan.additions.document(&file)).as_bytes())
 }

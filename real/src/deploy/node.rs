@@ -169,6 +169,8 @@ pub struct NodePlan {
     is_on_disk: bool,
     /// That list, once the node is about to run.
     pub(crate) programs: Option<LocalPrograms>,
+    /// None unless the node runs for a scenario.
+    pub(crate) scenario: Option<super::scenario_node::ScenarioLife>,
     /// To show what is wrong.
     document: Document,
 }
@@ -212,6 +214,7 @@ impl NodePlan {
         let policies = file.policies_by_service(registry);
         match problems.is_empty() {
             true => Ok(Self {
+                scenario: None,
                 file,
                 additions,
                 home,
@@ -226,6 +229,26 @@ impl NodePlan {
             }),
             false => Err(document.report(problems)),
         }
+    }
+
+    /// Reads the file of a node that runs for a scenario. The scenario has checked the protocol, and the file has no parameters.
+    pub(crate) fn load_for_scenario(path: &Path) -> Result<Self, Report> {
+        let document = Document::load(path)?;
+        let NodeKeys { file, additions } = document.read()?;
+        Ok(Self {
+            logs: LogHooks::of(&file, &Registry::default()),
+            file,
+            additions,
+            home: path.with_file_name(""),
+            alone: false,
+            record: None,
+            has_cluster_key: false,
+            policies: OrderedMap::new(),
+            is_on_disk: true,
+            programs: None,
+            scenario: None,
+            document,
+        })
     }
 
     /// Makes its node ready to be run.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{Life, Members, NodeId, Occasion, Restore, Subject, Tag};
-use seedbed_runtime::__private::bounded_recorder;
+use seedbed_runtime::__private::{bounded_recorder, scenario_api};
 use seedbed_runtime::Limits;
 use seedbed_runtime::host::{self, ExitReason, JobRunner, LifeHandle, Setup};
 use seedbed_runtime::http::events::{EventLog, Observer};
@@ -24,6 +24,7 @@ use super::format::DataFormat;
 use super::log::Log;
 use super::policies::AgreedPolicies;
 use super::programs::{JobNeeds, LifeHooks};
+use super::scenario_node::ScenarioLife;
 use super::{NodePlan, ServeError, flaws, service};
 
 /// A protocol that is ready to run.
@@ -56,7 +57,8 @@ type Begin = Box<dyn FnOnce(Foundation) -> (LifeHandle, Box<dyn TypedApi>) + Sen
 /// The parts that a life needs.
 struct Foundation {
     me: NodeId,
-    members: Members,
+    /// None if the node runs for a scenario.
+    members: Option<Members>,
     limits: Limits,
     link: Box<dyn Link>,
     opened: OpenedStore<StoreLog>,
@@ -92,7 +94,7 @@ pub(super) struct Shared<'a> {
 
 impl Runner {
     pub(super) fn new<P: Subject>(
-        config: P::Config,
+        config: Arc<P::Config>,
         policies: Policies,
         about: About,
         resources: Option<Resources<P>>,
@@ -103,13 +105,17 @@ impl Runner {
         let begin = move |foundation| {
             let Foundation { me, members, limits, link, opened, observer, recorder, version, log } =
                 foundation;
-            let setup = Setup::new(me, Arc::new(config));
-            let setup = Setup { members: Some(members), limits, services, version, ..setup };
+            let setup = Setup::new(me, config);
+            let is_of_scenario = members.is_none();
+            let setup = Setup { members, limits, services, version, ..setup };
             let handle = host::start_with_policies(setup, &policies, link, opened, (observer, recorder));
             if let Some(lines) = P::declarations().log_lines {
                 tokio::spawn(log_lines(handle.clone(), lines, log));
             }
-            (handle.life().clone(), typed_api(handle, resources))
+            (
+                handle.life().clone(),
+                if is_of_scenario { scenario_api(handle) } else { typed_api(handle, resources) },
+            )
         };
         Self {
             name: None,
@@ -171,6 +177,11 @@ impl Runner {
 impl Opened {
     pub(super) const fn life(&self) -> Life {
         self.store.life
+    }
+
+    pub(super) fn prepare_for(&mut self, life: &ScenarioLife) -> Result<(), ServeError> {
+        self.format.agreed = self.runner.versions.1;
+        Ok(life.prepare(&mut self.store)?)
     }
 
     pub(super) const fn policies(&self) -> &AgreedPolicies {
@@ -248,7 +259,7 @@ impl Opened {
         }
         let foundation = Foundation {
             me,
-            members: members_of(roster_service, revoked),
+            members: plan.scenario.is_none().then(|| members_of(roster_service, revoked)),
             limits: Limits {
                 jobs_max: file.limits.jobs_max.max(job_needs.running),
                 job: file.limits.job.max(job_needs.time),
@@ -266,14 +277,16 @@ impl Opened {
                 .map_err(|error| ServeError::System(error.to_string()))?,
             _ => begin(foundation),
         };
-        tokio::spawn(follow((*roster_service).clone(), peers.clone(), life.clone(), revoked));
-        tokio::spawn(upgrade(
-            (*roster_service).clone(),
-            peers.clone(),
-            life.clone(),
-            (format, versions),
-            log.clone(),
-        ));
+        if plan.scenario.is_none() {
+            tokio::spawn(follow((*roster_service).clone(), peers.clone(), life.clone(), revoked));
+            tokio::spawn(upgrade(
+                (*roster_service).clone(),
+                peers.clone(),
+                life.clone(),
+                (format, versions),
+                log.clone(),
+            ));
+        }
         tokio::spawn(log_readiness(observed.unready(), log.clone()));
         if packs_blobs {
             tokio::spawn(log_damage(observed.clone(), log.clone()));
@@ -336,14 +349,19 @@ fn recorder(
         None => Recorder::create(&path, node, life, about),
     };
     let recorder = recorder.map_err(|error| ServeError::Failed { path, error })?;
-    tokio::spawn(log_end_of_recording(recorder.meter(), log.clone()));
+    tokio::spawn(watch_recording(recorder.meter(), log.clone(), plan.scenario.is_some()));
     Ok(Some(recorder))
 }
 
-async fn log_end_of_recording(meter: Meter, log: Log) {
+/// Logs the end of a recording. If it `is_needed`, the process ends with it.
+async fn watch_recording(meter: Meter, log: Log, is_needed: bool) {
     const POLL: Duration = Duration::from_millis(250);
     loop {
         if let Some(reason) = meter.error() {
+            if is_needed {
+                eprintln!("cannot record: {reason}");
+                std::process::exit(2);
+            }
             return log.warn(format_args!("the recording has ended until the node starts again: {reason}"));
         }
         tokio::time::sleep(POLL).await;

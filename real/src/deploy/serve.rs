@@ -45,6 +45,7 @@ use super::reconfigure::reconfigured;
 use super::refusals::Refusals;
 use super::returning::{self, OnOldCopy};
 use super::runner::{Opened, Runner, Shared};
+use super::scenario_node::ScenarioLife;
 use super::site::{Hosts, Site, drain, extension_of};
 use super::{Address, NodePlan, Operations, Proxy, ProxyError, api, duplicate};
 
@@ -68,7 +69,7 @@ impl std::fmt::Debug for NodeRunner {
 impl NodeRunner {
     /// A node of this protocol, ready to be run.
     pub(crate) fn new<P: Subject>(
-        config: P::Config,
+        config: Arc<P::Config>,
         policies: Policies,
         about: About,
         resources: Option<Resources<P>>,
@@ -386,7 +387,8 @@ impl Data {
         let epochs = Epochs::check(&path, &plan.file)?;
         let (roster_service, next_key) = roster_service(plan, &files, &path)?;
         let services = services.into_iter().map(|runner| runner.open(path.clone(), epochs.is_known()));
-        let services: Vec<Opened> = services.collect::<Result<_, _>>()?;
+        let mut services: Vec<Opened> = services.collect::<Result<_, _>>()?;
+        plan.scenario.iter().try_for_each(|life| services[0].prepare_for(life))?;
         epochs.remember()?;
         // So a release without policies refuses a cloud's folder before it opens any of its services.
         format.policies.0 = services.iter().flat_map(|service| service.policies().0.clone()).collect();
@@ -504,8 +506,14 @@ async fn start(
     let Data { files, next_key, roster_service, services, .. } = data;
     let number = services[0].life();
     let keys = Box::new(Keyring::new(files, roster_service.clone(), acceptor, log.clone(), next_key));
-    let (peers, counters, cuts) = (link.peers(), link.counters(), file.faults.then(Cuts::default));
+    let cuts = plan.scenario.as_ref().map(ScenarioLife::cuts).or_else(|| file.faults.then(Cuts::default));
+    let (peers, counters) = (link.peers(), link.counters());
     let shared = Shared { plan, log, roster_service: &roster_service, events, lanes, peers, counters, cuts };
+    let link: Box<dyn Link> = match (shared.cuts.clone(), &plan.scenario) {
+        (None, _) => Box::new(link),
+        (Some(cuts), None) => Box::new(FaultyLink::with_cuts(link, cuts)),
+        (Some(cuts), Some(life)) => life.meet_peers(link, cuts).await,
+    };
     let (mut hosted, multiplexer) = start_services(services, link, &shared)?;
     let token = settings.as_ref().and_then(|settings| settings.token.clone());
     let mut proxies = Vec::new();
@@ -575,13 +583,9 @@ async fn start(
 /// Starts a single protocol on the link itself, or the services of a cloud on a share of it each.
 fn start_services(
     services: Vec<Opened>,
-    link: StreamLink,
+    link: Box<dyn Link>,
     shared: &Shared<'_>,
 ) -> Result<(Vec<HostedNode>, Option<Multiplexer>), ServeError> {
-    let link: Box<dyn Link> = match &shared.cuts {
-        None => Box::new(link),
-        Some(cuts) => Box::new(FaultyLink::with_cuts(link, cuts.clone())),
-    };
     let (multiplexer, links) = if shared.plan.is_cloud() {
         let numbers: Vec<u16> = services.iter().map(|service| service.versions().protocol).collect();
         let (multiplexer, links) = Multiplexer::start(link, &numbers, Arc::clone(&shared.counters));

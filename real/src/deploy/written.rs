@@ -58,7 +58,7 @@ pub(super) fn key(name: &str) -> String {
 }
 
 /// The keys of a setting that is a table.
-pub(super) fn table(setting: &impl Setting) -> Table {
+pub(crate) fn table(setting: &impl Setting) -> Table {
     match setting.write() {
         Some(Value::Table(table)) => table,
         _ => Table::default(),

@@ -539,16 +539,11 @@ impl<P: Subject> Starts for Cluster<P> {
         is_due && !is_kept_down(&self.lasting, node)
     }
 
-    /// As in the simulator, another instance tries out the first step.
     fn first_role(&self, node: NodeId) -> &'static str {
         let Lives { config, policies, keys, initial_log, .. } = &self.lives;
-        let mut state = policies.boot::<P>(config, node);
         let log =
             initial_log.iter().map(|record| postcard::from_bytes(record).expect("the run has encoded it"));
-        let mut effects = VecDeque::new();
-        let mut cx = Context::new(self.now, self.now, node, Dice::new(keys, node, Life(0), 0), &mut effects);
-        state.step(Input::Start { log: log.collect() }, &mut cx);
-        state.role()
+        first_role(policies.boot::<P>(config, node), node, keys, log.collect(), self.now)
     }
 
     fn next_start(&self, node: NodeId) -> Time {
@@ -558,6 +553,20 @@ impl<P: Subject> Starts for Cluster<P> {
             _ => Time::ZERO,
         }
     }
+}
+
+/// The role with which a node starts. As in the simulator, another instance tries out the first step.
+pub(crate) fn first_role<P: Protocol>(
+    mut state: P,
+    node: NodeId,
+    keys: &Keys,
+    log: Vec<P::Record>,
+    now: Time,
+) -> &'static str {
+    let mut effects = VecDeque::new();
+    let mut cx = Context::new(now, now, node, Dice::new(keys, node, Life(0), 0), &mut effects);
+    state.step(Input::Start { log }, &mut cx);
+    state.role()
 }
 
 impl<P: Subject> ClientTarget<P> for Cluster<P> {

@@ -121,7 +121,7 @@ struct RealRun<'a, P: Subject> {
 
 /// Nodes find each other again sooner than they would in earnest: in a simulation nobody has to. Nor does
 /// anybody give up a command or a job there, or a connection whose latency is long.
-fn limits(nodes: u32) -> Limits {
+pub(crate) fn limits(nodes: u32) -> Limits {
     /// Each socket pings. At the usual rate, the sockets of 64 nodes would leave a small machine no time for the protocol.
     const PINGS_PER_SECOND: u64 = 500;
     let sockets = 2 * u64::from(nodes).pow(2);
@@ -535,22 +535,28 @@ impl<'a, P: Subject> RealRun<'a, P> {
         }
         // Nobody has counted them.
         findings.numbers.remove("records_lost");
-        let mut broken = self.conditions.finish(self.failure.is_none());
-        let mut failure = self.failure.or(undecided);
+        let broken = self.conditions.finish(self.failure.is_none());
+        let failure = self.failure.or(undecided);
+        let mut outcome =
+            RunOutcome { digest: None, findings, broken, faults: trace, healed: self.healed, end, failure };
         if let Some(sign) = overload {
             let message =
                 format!("this machine is overloaded: {sign}. Use fewer nodes or jobs, or an optimised build");
-            warn_of_overload(&mut findings, message.clone());
-            // A condition may depend on timing, but a safety property must hold on a slow machine, too.
-            let rules = &self.prepared.plan.rules;
-            let before = broken.len();
-            broken.retain(|violation| {
-                !matches!(rules[violation.rule], Rule::Always(..) | Rule::Eventually(..))
-            });
-            if broken.len() < before {
-                failure.get_or_insert(RunFailure { owed: RunGuarantee::Machine, at: None, message });
-            }
+            note_overload(&mut outcome, &self.prepared.plan.rules, message);
         }
-        RunOutcome { digest: None, findings, broken, faults: trace, healed: self.healed, end, failure }
+        outcome
+    }
+}
+
+/// Warns of an overload, and takes back the violations that it may have caused.
+pub(crate) fn note_overload(outcome: &mut RunOutcome, rules: &[Rule], message: String) {
+    warn_of_overload(&mut outcome.findings, message.clone());
+    // A condition may depend on timing, but a safety property must hold on a slow machine, too.
+    let before = outcome.broken.len();
+    outcome
+        .broken
+        .retain(|violation| !matches!(rules[violation.rule], Rule::Always(..) | Rule::Eventually(..)));
+    if outcome.broken.len() < before {
+        outcome.failure.get_or_insert(RunFailure { owed: RunGuarantee::Machine, at: None, message });
     }
 }

@@ -209,12 +209,21 @@ fn open_store(
     if packs_blobs {
         opened.store.set_pack(Pack::open(&folder.with_extension("pack"))?);
     }
+    fill_empty_store(&mut opened, initial_log)?;
+    Ok(opened)
+}
+
+/// Gives a store these records, if it has none.
+pub(crate) fn fill_empty_store(
+    opened: &mut OpenedStore<Log>,
+    initial_log: &[Vec<u8>],
+) -> Result<(), StoreError> {
     if opened.log.is_empty() && !initial_log.is_empty() {
         opened.store.checkpoint(Tag(0), initial_log)?;
         opened.store.sync()?;
         opened.log = initial_log.iter().map(|record| (Tag(0), record.clone())).collect();
     }
-    Ok(opened)
+    Ok(())
 }
 
 /// How long a node tries to reach the others before it begins to live.

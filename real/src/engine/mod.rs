@@ -16,7 +16,7 @@ mod links;
 mod machine;
 mod pause;
 mod sending;
-mod streams;
+pub(crate) mod streams;
 mod timers;
 mod watcher;
 mod wire;
@@ -28,4 +28,6 @@ pub use seedbed_runner::run::Scratch;
 #[doc(hidden)]
 pub use self::Measurements as Measured;
 
-pub(crate) use conduct::run;
+pub(crate) use cluster::first_role;
+pub(crate) use conduct::{limits, note_overload, run};
+pub(crate) use life::fill_empty_store;

@@ -38,6 +38,7 @@ pub mod run;
 /// For the other crates of this workspace only.
 #[doc(hidden)]
 pub mod __private {
+    pub use crate::batch::machines::finish_on_machines;
     pub use crate::batch::overload::excuse_bounds;
     pub use crate::batch::precision::precision_remarks;
     pub use crate::batch::preview::arguments_of_whole;
@@ -56,9 +57,12 @@ pub mod __private {
     pub use crate::common::shell::quoted_program;
     pub use crate::execution::event_loop::EventLoop;
     pub use crate::execution::observer::events::{note_fault, pass_on_requests};
-    pub use crate::execution::prepared_run::initial_log;
+    pub use crate::execution::prepared_run::{driver_of, initial_log};
     pub use crate::experiment::copy::{FOLDER as FOLDER_OF_COPIES, Update};
     pub use crate::experiment::default_notes::default_notes;
+    pub use crate::experiment::machines::{
+        describe_machines, load_for_machines, pack_experiment, simulated_copy, unpack_experiment,
+    };
     pub use crate::experiment::memory::check_memory;
     pub use crate::experiment::readings::{doubts_of_inputs, show_inputs};
     pub use crate::experiment::server_figures::{no_line_warning, series_name};

@@ -36,6 +36,7 @@ pub mod __private {
     pub use crate::http::events::observer::set_findings;
     pub use crate::http::events::open_spooled_events;
     pub use crate::http::health::{Findings, Room};
+    pub use crate::http::hosted_node::{scenario_api, scenario_value, value_of_scenario};
     pub use crate::http::pace::{MIN_CLIENT_RATE, is_too_slow, paced};
     pub use crate::http::process::room;
     pub use crate::http::resources::{ask_transfer, clocks, command_timeout};
@@ -49,7 +50,8 @@ pub mod __private {
     pub use crate::link::excuse::{Excuse, MemberEvents};
     pub use crate::open_files::{raise_file_limit, require_open_files};
     pub use crate::recording::bound::{bounded_recorder, has_removed_lives, is_cut_short};
-    pub use crate::recording::timeline::complete_span;
+    pub use crate::recording::entry::path as recording_path;
+    pub use crate::recording::timeline::{complete_span, has_entries_of, open_with_offsets};
     pub use crate::spool::Spool;
     pub use crate::store::activity::DiskActivity;
     pub use crate::store::pack::reader::read_packed;

@@ -16,7 +16,7 @@ use crate::deploy::{NodeFolder, Process};
 /// most of its memory. And it returns free memory after 10 ms, not after a second, in which many chunks pass through it.
 /// Without any delay, large uploads take a tenth more CPU time. It also looks for free memory far more often, because an idle node
 /// would keep that of its last large request for long.
-const ALLOCATOR: [(&str, &str); 3] =
+pub(crate) const ALLOCATOR: [(&str, &str); 3] =
     [("MIMALLOC_ALLOW_THP", "0"), ("MIMALLOC_PURGE_DELAY", "10"), ("MIMALLOC_GENERIC_COLLECT", "50")];
 
 /// The nodes of a cluster, each a process. Those that still run are killed when this is dropped, unless they

@@ -1,6 +1,6 @@
 //! `seedbed up`: a cluster of real processes on this machine.
 
-mod fleet;
+pub(crate) mod fleet;
 mod poller;
 mod view;
 
@@ -66,6 +66,12 @@ const LAST_WORDS: usize = 10;
 impl Up {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
         let plan = ClusterPlan::load(&self.file, &self.set, registry)?;
+        if !self.only && plan.placements.iter().any(|placement| !placement.launcher.is_empty()) {
+            bail!(
+                "`up` starts nodes only on this machine, and the file has launchers. With --only, it writes a folder for each \
+                 machine, where `seedbed node` can run it"
+            );
+        }
         let home = Home::at(self.dir.clone().unwrap_or_else(|| usual_home(&plan.name)));
         // The nodes inherit the limit. This process needs as many files to choose their ports.
         require_files_for_members(*plan.file.nodes as usize)?;
@@ -184,7 +190,7 @@ fn warn(warning: &str) {
 }
 
 /// What is wrong in a file is shown where it is wrong.
-pub(super) fn told(error: HomeError) -> anyhow::Error {
+pub(crate) fn told(error: HomeError) -> anyhow::Error {
     match error {
         HomeError::Wrong(report) => report.into(),
         other => other.into(),

@@ -9,6 +9,7 @@ mod idle_axes;
 pub(crate) mod inputs;
 pub(crate) mod journal;
 pub(crate) mod judgement;
+pub(crate) mod machines;
 mod open_work;
 pub(crate) mod overload;
 pub(crate) mod precision;
@@ -303,14 +304,25 @@ fn run_each(
 }
 
 /// Judges a run, and makes its rows.
-fn finish(experiment: &Experiment, job: Job, mut outcome: RunOutcome) -> FinishedRun {
+fn finish(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
+    finish_judged(experiment, job, outcome, &|_| {})
+}
+
+/// The same, where `revise` may change the outcomes of the checks.
+fn finish_judged(
+    experiment: &Experiment,
+    job: Job,
+    mut outcome: RunOutcome,
+    revise: &dyn Fn(&mut [Option<CheckOutcome>]),
+) -> FinishedRun {
     let point = &experiment.points[job.point];
     for name in &experiment.replaced_metrics {
         if point.ready.policies().metrics().all(|metric| metric.name != *name) {
             forget_metric(&mut outcome.findings, name);
         }
     }
-    let outcomes = judgement::outcomes(experiment, point, &outcome);
+    let mut outcomes = judgement::outcomes(experiment, point, &outcome);
+    revise(&mut outcomes);
     let remarks = Remarks::of(&outcome.findings);
     let mut without_case = Vec::new();
     let mut uncounted = Vec::new();

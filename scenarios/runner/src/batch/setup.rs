@@ -44,8 +44,11 @@ pub(crate) fn setup(experiment: &Experiment) -> Vec<About> {
         ("maelstrom", told(points, &[], |scenario| scenario.maelstrom.as_ref())),
         ("run", told(points, &["duration", "heal", "seeds"], |scenario| Some(&scenario.run))),
     ];
-    for (section, told) in further.iter().filter(|(section, told)| *section == "network" || !told.is_empty())
-    {
+    let is_shown = |(section, told): &&(&str, String)| match *section {
+        "network" | "disks" if experiment.machines.is_some() => false,
+        _ => *section == "network" || !told.is_empty(),
+    };
+    for (section, told) in further.iter().filter(is_shown) {
         add(section, if told.is_empty() { "1ms between all nodes".into() } else { told.clone() });
     }
     for (label, told) in faults(points) {
@@ -54,7 +57,16 @@ pub(crate) fn setup(experiment: &Experiment) -> Vec<About> {
     let time = match experiment.request.engine {
         Engine::Sim => "simulated time per run",
         Engine::Real => {
-            add("engine", "real: sockets, disks and clocks of one machine".into());
+            match &experiment.machines {
+                None => add("engine", "real: sockets, disks and clocks of one machine".into()),
+                Some(machines) => {
+                    add(
+                        "engine",
+                        "real: one process for each node, on the machines of a cluster file".into(),
+                    );
+                    add("measured", machines.measured.lock().map(|text| text.clone()).unwrap_or_default());
+                }
+            }
             "real time per run"
         }
     };

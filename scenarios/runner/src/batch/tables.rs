@@ -375,7 +375,8 @@ pub fn replay_command(experiment: &Experiment, point: &Point, seed: u64) -> Stri
         // It will not happen in the same way again, but perhaps in a similar one.
         Engine::Real => {
             let end = seed.saturating_add(1);
-            format!("{program} run {file} --engine real --seeds {seed}..{end}{sets}")
+            let cluster = if experiment.machines.is_some() { " --cluster CLUSTER.toml" } else { "" };
+            format!("{program} run {file} --engine real{cluster} --seeds {seed}..{end}{sets}")
         }
     }
 }

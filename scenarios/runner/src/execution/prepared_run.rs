@@ -93,6 +93,11 @@ pub fn initial_log<P: Subject>(prepared: &PreparedRun<P>) -> &[P::Record] {
     &prepared.initial_log
 }
 
+/// The real engine of a run, if the program has it.
+pub fn driver_of<P: Subject>(prepared: &PreparedRun<P>) -> Option<&dyn Driver<P>> {
+    prepared.driver.as_deref()
+}
+
 /// Whether a world will be copied.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub(super) enum Copies {

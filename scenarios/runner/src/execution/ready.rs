@@ -33,6 +33,11 @@ pub trait Ready: Send + Sync {
     fn run_watched(&self, seed: u64, options: Options<'_>, monitor: &Arc<Monitor>) -> RunOutcome;
     /// Runs it on real sockets, disks and clocks.
     fn run_real(&self, seed: u64, scratch: &Scratch) -> RunOutcome;
+    /// The [`PreparedRun`] behind it, and the [attachment](super::driver::Driver::attachment) of its real engine.
+    #[doc(hidden)]
+    fn for_real_engine(&self) -> Option<(&dyn std::any::Any, &dyn std::any::Any)> {
+        None
+    }
     /// [`Subject::unreal`] for the workloads, now that they have read their files.
     fn unreal(&self) -> Option<(&'static str, String)> {
         None
@@ -213,6 +218,10 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn command_samples(&self) -> Vec<CommandSample> {
         samples(self)
+    }
+
+    fn for_real_engine(&self) -> Option<(&dyn std::any::Any, &dyn std::any::Any)> {
+        Some((self, self.driver.as_ref()?.attachment()))
     }
 
     fn is_configured_by_workload(&self) -> bool {

@@ -274,6 +274,7 @@ impl Experiment {
         };
         add(&self.text);
         add(self.request.engine.name());
+        self.machines.iter().for_each(|machines| add(&machines.cluster));
         add(if self.request.is_quick { "quick" } else { "" });
         self.request.sets.iter().for_each(|(key, value)| add(&format!("{key}={value}")));
         for (name, text) in &self.files {
@@ -302,33 +303,47 @@ impl Experiment {
             }
             std::fs::write(&path, text).map_err(|error| (path, error))
         };
-        let mut files = Vec::new();
         if !self.files.is_empty() {
             std::fs::create_dir_all(dir.join(FOLDER)).map_err(|error| (dir.join(FOLDER), error))?;
         }
-        for (name, text) in &self.files {
-            let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
+        let files = self.copies();
+        for (name, copy) in &files {
+            write(dir.join(copy), &self.files[*name])?;
+        }
+        write(copy, &self.text_of_copy(&self.request.sets, self.request.engine))?;
+        remove_other_copies(dir, &files)
+    }
+
+    /// The name of each file that the scenario names, and the path of its copy in a result folder.
+    fn copies(&self) -> Vec<(&String, String)> {
+        let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
+        let copy = |name: &str, text: &str| {
             let base = name.rsplit('/').next().unwrap_or_default();
             let base: String =
                 base.chars().take(BASE_MAX).map(|letter| if plain(letter) { letter } else { '-' }).collect();
-            let copy = format!("{FOLDER}/{}-{base}", hash(text));
-            write(dir.join(&copy), text)?;
-            files.push((name, copy));
-        }
+            format!("{FOLDER}/{}-{base}", hash(text))
+        };
+        self.files.iter().map(|(name, text)| (name, copy(name, text))).collect()
+    }
+
+    /// The scenario, followed by a request with these assignments and this engine.
+    pub(super) fn text_of_copy(
+        &self,
+        sets: &[(String, String)],
+        engine: crate::common::engine::Engine,
+    ) -> String {
         let quoted = |text: &str| Value::Text(text.into()).to_string();
-        let sets: Vec<String> =
-            self.request.sets.iter().map(|(key, value)| quoted(&format!("{key}={value}"))).collect();
+        let sets: Vec<String> = sets.iter().map(|(key, value)| quoted(&format!("{key}={value}"))).collect();
         let mut text = format!("{}{MARK}", self.text);
         let file = self.copy_of.as_ref().unwrap_or(&self.path);
         text += &format!("file = {}\n", quoted(&file.display().to_string()));
         text += &format!("set = [{}]\n", sets.join(", "));
         text += &format!("seeds = \"{}..{}\"\n", self.seeds.start, self.seeds.end);
-        text += &format!("engine = \"{}\"\n", self.request.engine.name());
+        text += &format!("engine = \"{}\"\n", engine.name());
         text += &format!("quick = {}\n", self.request.is_quick);
-        for (name, copy) in &files {
-            text += &format!("\n[[{KEY}.files]]\nname = {}\ncopy = {}\n", quoted(name), quoted(copy));
+        for (name, copy) in self.copies() {
+            text += &format!("\n[[{KEY}.files]]\nname = {}\ncopy = {}\n", quoted(name), quoted(&copy));
         }
-        write(copy, &text)?;
-        remove_other_copies(dir, &files)
+        text
     }
 }

@@ -7,6 +7,7 @@ pub(crate) mod default_notes;
 pub(crate) mod fingerprint;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
+pub(crate) mod machines;
 pub(crate) mod memory;
 mod model_remarks;
 pub(crate) mod named_check;
@@ -37,6 +38,7 @@ use seedbed_sim::distribution::Files;
 use self::copy::{Asked, Remembered};
 use self::fingerprint::Fingerprint;
 use self::ignored::Ignored;
+use self::machines::OnMachines;
 use self::named_check::NamedCheck;
 use self::policies::NamedPolicies;
 use self::readings::Readings;
@@ -145,6 +147,8 @@ pub struct Experiment {
     pub(crate) replaced_metrics: Vec<&'static str>,
     /// The processes for the runs of its guests, if it has any.
     pub(crate) workers: Option<Arc<Workers>>,
+    /// None unless its nodes run on the machines of a cluster file.
+    pub(crate) machines: Option<OnMachines>,
 }
 
 /// One point of the sweep.
@@ -208,6 +212,16 @@ impl Experiment {
     /// # Errors
     /// All that is wrong, with the places.
     pub fn read(source: &Source, registry: &Registry, request: Request) -> Result<Self, Report> {
+        Self::read_for(source, registry, request, None)
+    }
+
+    /// The same, perhaps for the machines with this identity.
+    fn read_for(
+        source: &Source,
+        registry: &Registry,
+        request: Request,
+        cluster: Option<&str>,
+    ) -> Result<Self, Report> {
         let document = source.document(registry.library())?;
         let text: Arc<str> = copy::original(&copy::with_line_feeds(&document.text())).into();
         let mut document = document.with_aliases(registry.key_names().older.clone());
@@ -293,8 +307,12 @@ impl Experiment {
                     let help = "remove the key, or run the scenario with `--engine sim`";
                     return Err(document.report(problem.help(help).into()));
                 }
-                crate::registry::refuse::refuse(scenario, document.root(), registry)
+                crate::registry::refuse::refuse(scenario, document.root(), registry, cluster.is_some())
                     .map_err(|problems| document.report(problems))?;
+            }
+            if cluster.is_some() {
+                // The clients are as far from the nodes as the command is.
+                file.scenario.workload.groups.iter_mut().for_each(|workload| workload.access = None);
             }
             policies.resolve(&mut file, &mut ignored).map_err(|problem| document.report(problem.into()))?;
             let of_policies = policies.metrics.iter().copied().map(Column::of);
@@ -318,6 +336,9 @@ impl Experiment {
             });
             points.push(made?);
             files.readings.borrow_mut().end_point();
+        }
+        if cluster.is_some() {
+            machines::refuse_idle_sweep(&points).map_err(|problem| document.report(problem.into()))?;
         }
         policies.refuse_unknown_params().map_err(|problems| document.report(problems))?;
         let replaced_metrics =
@@ -358,21 +379,26 @@ impl Experiment {
             .chain(of_model.warnings)
             .chain(has_old_stays.then(|| stored::OLD_STAYS.into()))
             .collect();
-        let workers = registry.loader().filter(|_| points.iter().any(Point::has_guests)).map(|loader| {
-            let sent = SentExperiment {
-                text: copy::for_workers(&text, copy_of.is_some()),
-                path: path.clone().into(),
-                folder: source.files.folder.clone().into(),
-                files: files.clone(),
-                sets: request.sets.clone(),
-                is_quick: request.is_quick,
-                program: request.program.clone(),
-            };
-            Arc::new(Workers::new(loader.clone(), sent))
+        let sent = || SentExperiment {
+            text: copy::for_workers(&text, copy_of.is_some()),
+            path: path.clone().into(),
+            folder: source.files.folder.clone().into(),
+            files: files.clone(),
+            sets: request.sets.clone(),
+            is_quick: request.is_quick,
+            program: request.program.clone(),
+        };
+        let loader = registry.loader().filter(|_| points.iter().any(Point::has_guests));
+        let workers = loader.map(|loader| Arc::new(Workers::new(loader.clone(), sent())));
+        let machines = cluster.map(|cluster| OnMachines {
+            cluster: cluster.into(),
+            sent: sent(),
+            measured: String::new().into(),
         });
         Ok(Self {
             default_notes: default_notes::of(&points, registry),
-            model_notes: of_model.notes,
+            model_notes: of_model.notes.into_iter().chain(cluster.map(|_| machines::NOTE)).collect(),
+            machines,
             path,
             text,
             request,

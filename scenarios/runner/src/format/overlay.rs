@@ -230,6 +230,13 @@ fn place(node: &mut Node, parts: &[(&str, Span)], value: Node, aliases: &Aliases
                 }
             }
         }
+        // The index after the last one appends a table.
+        Value::List(nodes)
+            if rest.is_empty() && value.table().is_some() && name.parse() == Ok(nodes.len()) =>
+        {
+            nodes.push(value);
+            Ok(())
+        }
         Value::List(nodes) => match element(nodes, name) {
             Some(inner) => place(inner, rest, value, aliases),
             None => Err(no_element(nodes, name, *span)),

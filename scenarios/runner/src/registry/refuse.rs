@@ -3,7 +3,7 @@
 use seedbed_contract::settings::{Node, Problem, Problems, Span, Value};
 
 use super::Registry;
-use crate::scenario::{CpuSpec, Scenario, Ties, What};
+use crate::scenario::{CpuSpec, DiskLoss, Scenario, Ties, What};
 
 /// More nodes than this would share a machine's cores so finely that its scheduler decides what is measured.
 pub const NODES_MAX: u32 = 64;
@@ -33,12 +33,22 @@ pub(crate) fn refuse_workload(root: &Node, key: &str, why: &str) -> Problem {
 }
 
 /// All that this scenario asks and the real engine cannot do. `root` is what it was read from.
-pub(crate) fn refuse(scenario: &Scenario, root: &Node, registry: &Registry) -> Result<(), Problems> {
+pub(crate) fn refuse(
+    scenario: &Scenario,
+    root: &Node,
+    registry: &Registry,
+    is_on_machines: bool,
+) -> Result<(), Problems> {
     let mut problems = Problems::default();
     let mut cannot = |path: &[&str], why: &str, help: &str| {
-        let problem = Problem::new(place(root, path), format!("the real engine {why}"));
-        problems.push(problem.help(help));
+        // On machines, these tables do not apply at all.
+        if !(is_on_machines && matches!(path[0], "network" | "disk")) {
+            problems.push(Problem::new(place(root, path), format!("the real engine {why}")).help(help));
+        }
     };
+    if is_on_machines {
+        refuse_on_machines(scenario, &mut cannot);
+    }
     if registry.find(&scenario.protocol).is_some_and(|entry| entry.attachment().is_none()) {
         cannot(&["protocol"], "is not part of this program", way_to_real_engine(registry));
     }
@@ -122,6 +132,37 @@ pub(crate) fn refuse(scenario: &Scenario, root: &Node, registry: &Registry) -> R
         cannot(&["fault", &index.to_string(), "kind"], why, help);
     }
     if problems.is_empty() { Ok(()) } else { Err(problems) }
+}
+
+/// What works only if all nodes share one process, which shapes their links, disks and clocks.
+fn refuse_on_machines(scenario: &Scenario, cannot: &mut impl FnMut(&[&str], &str, &str)) {
+    const HELP: &str = "remove it, or run the scenario without `--cluster`";
+    for (key, is_set) in
+        [("skew", scenario.clocks.skew.is_some()), ("drift_ppm", scenario.clocks.drift_ppm > 0)]
+    {
+        if is_set {
+            cannot(&["clocks", key], "cannot set the clocks of machines", HELP);
+        }
+    }
+    if !scenario.script.message.is_empty() {
+        cannot(&["message"], "cannot follow `[[message]]` on machines", HELP);
+    }
+    for (index, fault) in scenario.fault.iter().enumerate() {
+        let (key, why) = match fault.what {
+            What::Lossy { .. } | What::Slow { .. } => ("kind", "can only cut the links between machines"),
+            What::DiskStall { .. } | What::DiskError { .. } => {
+                ("kind", "cannot disturb the disks of machines")
+            }
+            What::ClockDrift { .. } => ("kind", "cannot let the clocks of machines drift"),
+            What::Crash { disk: DiskLoss::Everything, .. }
+            | What::Churn { disk: DiskLoss::Everything, .. }
+            | What::ChurnTrace { disk: DiskLoss::Everything, .. } => {
+                ("disk", "cannot empty the disks of machines")
+            }
+            _ => continue,
+        };
+        cannot(&["fault", &index.to_string(), key], why, HELP);
+    }
 }
 
 /// A node does as many jobs at once as it has cores; how fast, and by whose turn, is this machine's.

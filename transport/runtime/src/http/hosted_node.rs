@@ -6,6 +6,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use data_encoding::BASE64;
 use futures_util::future::BoxFuture;
 use seedbed_contract::{Gauge, GaugeValue, NodeId, Subject, Time};
 use seedbed_sort::ColdSort;
@@ -67,17 +68,42 @@ pub trait TypedApi: Any + Send + Sync {
 
 /// The API of a node of protocol `P`, with the REST resources that this has.
 pub fn typed_api<P: Subject>(handle: Handle<P>, resources: Option<Resources<P>>) -> Box<dyn TypedApi> {
-    Box::new(ApiOf { handle, resources })
+    Box::new(ApiOf { handle, resources, is_of_scenario: false })
+}
+
+/// The API of a node that runs for a scenario. It takes all commands, and each command and reply is a [`scenario_value`].
+pub fn scenario_api<P: Subject>(handle: Handle<P>) -> Box<dyn TypedApi> {
+    Box::new(ApiOf { handle, resources: None, is_of_scenario: true })
+}
+
+/// A value in the encoding of recordings, as a text in Base64. Plain JSON cannot hold every value, such as a map with pairs as keys.
+pub fn scenario_value(value: &impl serde::Serialize) -> Value {
+    // The reader refuses the empty text, unless the value has no content.
+    BASE64.encode(&postcard::to_allocvec(value).unwrap_or_default()).into()
+}
+
+/// The value behind a [`scenario_value`].
+#[must_use]
+pub fn value_of_scenario<T: serde::de::DeserializeOwned>(text: &Value) -> Option<T> {
+    postcard::from_bytes(&BASE64.decode(text.as_str()?.as_bytes()).ok()?).ok()
 }
 
 struct ApiOf<P: Subject> {
     handle: Handle<P>,
     resources: Option<Resources<P>>,
+    is_of_scenario: bool,
 }
 
 impl<P: Subject> TypedApi for ApiOf<P> {
     fn command(&self, command: Value) -> BoxFuture<'_, Result<Value, NodeError>> {
         Box::pin(async move {
+            let limit = self.handle.bounded(std::time::Duration::MAX);
+            if self.is_of_scenario {
+                let unreadable =
+                    || NodeError::Unreadable("this node takes only the commands of its scenario".into());
+                let command = value_of_scenario(&command).ok_or_else(unreadable)?;
+                return Ok(scenario_value(&self.handle.deliver(limit, command).await?));
+            }
             let command = serde_json::from_value(command).map_err(|error| {
                 NodeError::Unreadable(format!("invalid command for this protocol: {error}"))
             })?;
@@ -85,7 +111,6 @@ impl<P: Subject> TypedApi for ApiOf<P> {
                 let reason = "this command exists only for scenarios: use the commands or REST resources of the service";
                 return Err(NodeError::Unreadable(reason.into()));
             }
-            let limit = self.handle.bounded(std::time::Duration::MAX);
             let reply = self.handle.deliver(limit, command).await?;
             Ok(super::events::value(&reply))
         })
@@ -344,7 +369,10 @@ impl HostedNode {
         let is_member = |members: &seedbed_contract::Members| {
             members.voters.contains(&peer) || members.others.contains(&peer)
         };
-        snapshot.links.contains_key(&peer) || snapshot.members.is_some_and(|members| is_member(&members))
+        let is_of_link = self.peers.as_ref().is_some_and(|peers| peers.nodes().contains(&peer));
+        is_of_link
+            || snapshot.links.contains_key(&peer)
+            || snapshot.members.is_some_and(|members| is_member(&members))
     }
 }
 

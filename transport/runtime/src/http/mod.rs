@@ -26,7 +26,7 @@ mod figure;
 mod guard;
 pub(crate) mod health;
 mod history;
-mod hosted_node;
+pub(crate) mod hosted_node;
 mod inside;
 mod keys;
 mod lanes;

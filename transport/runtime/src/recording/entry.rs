@@ -94,7 +94,8 @@ pub(super) enum Entry<I> {
 }
 
 /// The file of a life.
-pub(super) fn path(dir: &Path, node: NodeId, life: LifeNumber) -> PathBuf {
+#[must_use]
+pub fn path(dir: &Path, node: NodeId, life: LifeNumber) -> PathBuf {
     dir.join(format!("node-{}.life-{}.rec", node.0, life.0))
 }
 

@@ -15,7 +15,7 @@
 pub(crate) mod bound;
 mod cluster;
 mod encode;
-mod entry;
+pub(crate) mod entry;
 mod matching;
 mod reader;
 mod recorder;

@@ -170,7 +170,8 @@ fn delays(lives: &BTreeMap<LifeId, Survey>) -> impl Iterator<Item = (LifeId, Lif
 }
 
 /// What to add to the times of each life, so that none begins before the one before it ends, and no delay is negative.
-fn shifts(lives: &BTreeMap<LifeId, Survey>) -> BTreeMap<LifeId, i128> {
+/// No shift is below the `least` one of its node.
+fn shifts(lives: &BTreeMap<LifeId, Survey>, least: &dyn Fn(NodeId) -> i128) -> BTreeMap<LifeId, i128> {
     let restarts = lives.iter().zip(lives.iter().skip(1)).filter(|(old, new)| old.0.0 == new.0.0);
     let pauses =
         restarts.map(|(old, new)| (*old.0, *new.0, i128::from(new.1.steps[0]) - i128::from(old.1.end)));
@@ -178,7 +179,7 @@ fn shifts(lives: &BTreeMap<LifeId, Survey>) -> BTreeMap<LifeId, i128> {
     for (from, to, delay) in delays(lives).chain(pauses) {
         shortest.entry((from, to)).and_modify(|known| *known = delay.min(*known)).or_insert(delay);
     }
-    let mut shifts: BTreeMap<_, _> = lives.keys().map(|life| (*life, 0)).collect();
+    let mut shifts: BTreeMap<_, _> = lives.keys().map(|life| (*life, least(life.0))).collect();
     // Clocks that drift may leave no solution.
     for _ in 0..lives.len().min(100) {
         for ((from, to), delay) in &shortest {
@@ -221,6 +222,23 @@ pub fn complete_span<P: Protocol>(timeline: &Timeline<P>) -> Range<Time> {
     timeline.complete.clone()
 }
 
+/// Opens recordings whose clocks were measured. `offsets` has the wall clock of each node at the time zero, in nanoseconds.
+///
+/// # Errors
+/// As for [`Timeline::open`].
+pub fn open_with_offsets<P: Protocol>(
+    recordings: &Recordings,
+    offsets: &[i128],
+) -> Result<Timeline<P>, RecordingError> {
+    Timeline::open_with(recordings, Some(offsets))
+}
+
+/// Whether entries of this life, or of an earlier one, are still to come.
+#[must_use]
+pub fn has_entries_of<P: Protocol>(timeline: &Timeline<P>, node: NodeId, life: Life) -> bool {
+    timeline.tracks.get(&node).is_some_and(|track| track.head.is_some() && track.place.0 <= life)
+}
+
 fn time(own: u64, shift: i128) -> Time {
     Time((i128::from(own) + shift).clamp(0, i64::MAX.into()) as u64)
 }
@@ -231,6 +249,10 @@ impl<P: Protocol> Timeline<P> {
     /// # Errors
     /// If one cannot be read, or is of another protocol or version.
     pub fn open(recordings: &Recordings) -> Result<Self, RecordingError> {
+        Self::open_with(recordings, None)
+    }
+
+    fn open_with(recordings: &Recordings, offsets: Option<&[i128]>) -> Result<Self, RecordingError> {
         let (mut surveys, mut tracks, mut room) = (BTreeMap::new(), BTreeMap::new(), STEPS_MAX);
         for (node, folder) in &recordings.folders {
             let mut track = Track {
@@ -257,10 +279,14 @@ impl<P: Protocol> Timeline<P> {
             tracks.insert(*node, track);
         }
         let is_simulated = recordings.about.simulated().is_some();
-        let shifts =
-            if is_simulated { surveys.keys().map(|life| (*life, 0)).collect() } else { shifts(&surveys) };
+        let least = |node: NodeId| offsets.map_or(0, |offsets| -offsets[node.0 as usize]);
+        let shifts = if is_simulated {
+            surveys.keys().map(|life| (*life, 0)).collect()
+        } else {
+            shifts(&surveys, &least)
+        };
         let first = surveys.iter().map(|(life, survey)| i128::from(survey.steps[0]) + shifts[life]).min();
-        let first = first.filter(|_| !is_simulated).unwrap_or_default();
+        let first = first.filter(|_| !is_simulated && offsets.is_none()).unwrap_or_default();
         let mut all: Vec<u64> =
             delays(&surveys).map(|(from, to, it)| (it + shifts[&to] - shifts[&from]).max(0) as u64).collect();
         all.sort_unstable();

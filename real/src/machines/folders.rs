@@ -1,0 +1,156 @@
+//! The folders of the nodes of one run, with fresh keys, a fresh token and a fresh certificate.
+
+use std::fs::{self, DirBuilder};
+use std::hash::{BuildHasher, RandomState};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use rustls::pki_types::CertificateDer;
+use seedbed_contract::Duration;
+use seedbed_runner::__private::{pack_experiment, remove_while_in_use};
+use seedbed_runner::run::driver::{CORES_MAX, Plan};
+use seedbed_runner::run::{Experiment, Job};
+use serde::{Deserialize, Serialize};
+
+use super::certificate::{Certified, pem, self_signed};
+use crate::deploy::additions::Additions;
+use crate::deploy::placement::MachinesFile;
+use crate::deploy::private_files::{kept_key, kept_secret};
+use crate::deploy::{Api, Limits, Member, NodeFile};
+
+// The command sends these files,
+pub(super) const NODE_FILE: &str = "NODE.toml";
+pub(super) const RUN: &str = "run";
+const KEY: &str = "key";
+const TOKEN: &str = "token";
+const CERTIFICATE: &str = "api-cert.pem";
+const CERTIFICATE_KEY: &str = "api-key.pem";
+// and the node writes these.
+pub(super) const PREPARED: &str = "prepared";
+pub(super) const ENDING: &str = "ending";
+pub(super) const RECORDING: &str = "recording";
+pub(super) const LOG: &str = "log";
+
+/// The names and contents of the files of one node.
+pub(super) type Files = Vec<(String, Vec<u8>)>;
+
+/// The content of the file [`RUN`].
+#[derive(Deserialize, Serialize)]
+pub(super) struct Run {
+    /// The scenario with all its files.
+    pub(super) experiment: Vec<u8>,
+    pub(super) point: usize,
+    pub(super) seed: u64,
+}
+
+/// What the command needs to use the APIs.
+pub(super) struct Access {
+    pub(super) token: String,
+    /// The only certificate that it accepts.
+    pub(super) certificate: CertificateDer<'static>,
+    /// No client waits longer for a reply. It is zero without clients.
+    pub(super) timeout: std::time::Duration,
+}
+
+/// A new folder that only its owner can enter. It is removed with all that it holds.
+pub(super) struct PrivateFolder(PathBuf);
+
+impl PrivateFolder {
+    pub(super) fn create_in(parent: &Path) -> Result<Self> {
+        let path =
+            std::path::absolute(parent)?.join(format!("seedbed-run-{:016x}", RandomState::new().hash_one(0)));
+        // This fails if the folder exists, so no folder of somebody else is ever removed.
+        DirBuilder::new().mode(0o700).create(&path).with_context(|| {
+            format!("cannot create a folder in {}: set TMPDIR to a writable folder", parent.display())
+        })?;
+        Ok(Self(path))
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        &self.0
+    }
+}
+
+impl Drop for PrivateFolder {
+    fn drop(&mut self) {
+        if fs::remove_dir_all(&self.0).is_err() {
+            remove_while_in_use(&self.0);
+        }
+    }
+}
+
+/// The files of each node of a run. The keys are drawn in the folder `private`.
+pub(super) fn for_run(
+    machines: &MachinesFile,
+    experiment: &Experiment,
+    job: Job,
+    plan: &Plan,
+    private: &Path,
+) -> Result<(Vec<Files>, Access)> {
+    let placements = &machines.placements[..plan.setup.nodes as usize];
+    let token = kept_secret(&private.join(TOKEN))?;
+    let Certified { certificate, key } =
+        self_signed(placements.iter().map(|placement| placement.api.host()))?;
+    let run = postcard::to_allocvec(&Run {
+        experiment: pack_experiment(experiment),
+        point: job.point,
+        seed: job.seed,
+    })?;
+    let key_path = |index: u32| private.join(format!("{KEY}-{index}"));
+    let mut members = Vec::new();
+    for (index, placement) in (0..).zip(placements) {
+        let keys = vec![kept_key(&key_path(index))?.public().to_string().into()];
+        members.push(Member { index: index.into(), address: placement.address.clone(), keys, voter: true });
+    }
+    let timeout = plan.clients.iter().map(|clients| clients.timeout).fold(Duration::ZERO, Ord::max);
+    // As in the simulator, a pause breaks no connection, and nobody gives up a job. The cluster file may say otherwise.
+    let usual = crate::engine::limits(plan.setup.nodes);
+    let limits = if machines.file.limits == Limits::default() { &usual } else { &machines.file.limits };
+    let mut folders = Vec::new();
+    for (index, placement) in (0..).zip(placements) {
+        let cores = plan.setup.cpus.get(index as usize).or(plan.setup.cpus.last()).map_or(1, |cpu| cpu.cores);
+        let file = NodeFile {
+            cluster: String::from("scenario").into(),
+            epoch: 1,
+            node: index.into(),
+            name: None,
+            protocol: plan.protocol.clone().into(),
+            params: None,
+            service: Default::default(),
+            key: KEY.into(),
+            data: "data".into(),
+            listen: placement.listen.clone(),
+            api: Api {
+                listen: Some(placement.api_listen.clone()),
+                token: Some(TOKEN.into()),
+                hosts: vec![placement.api.host().to_owned().into()],
+                cert: Some(String::from(CERTIFICATE).into()),
+                key: Some(String::from(CERTIFICATE_KEY).into()),
+                ..Api::default()
+            },
+            member: members.clone(),
+            limits: Limits {
+                command: timeout.max(Duration::from_secs(1)),
+                jobs_max: cores.min(CORES_MAX) as _,
+                ..limits.clone()
+            },
+            record: Some(RECORDING.into()),
+            faults: true,
+            log: machines.file.log,
+        };
+        let files = [
+            (
+                NODE_FILE,
+                Additions { private_reads: true, ..Additions::default() }.document(&file).into_bytes(),
+            ),
+            (RUN, run.clone()),
+            (KEY, fs::read(key_path(index))?),
+            (TOKEN, token.clone().into_bytes()),
+            (CERTIFICATE, pem("CERTIFICATE", &certificate)),
+            (CERTIFICATE_KEY, pem("PRIVATE KEY", &key)),
+        ];
+        folders.push(files.map(|(name, content)| (name.to_owned(), content)).into());
+    }
+    Ok((folders, Access { token, certificate: certificate.into(), timeout: timeout.into() }))
+}

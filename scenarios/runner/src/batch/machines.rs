@@ -1,0 +1,42 @@
+//! Judges runs on several machines, whose clocks are known only within bounds.
+
+use std::mem::discriminant;
+
+use super::judgement::{self, CheckOutcome};
+use super::runs::FinishedRun;
+use super::{Job, finish_judged, overload};
+use crate::common::run_outcome::RunOutcome;
+use crate::experiment::Experiment;
+
+const UNCERTAIN: &str =
+    "its outcome depends on the offsets of the machines' clocks, within their uncertainty";
+
+/// Judges a run, and makes its rows. `alternatives` are what the same run comes to with other offsets of the clocks. A check that
+/// has another outcome in one of them is not judged.
+#[must_use]
+pub fn finish_on_machines(
+    experiment: &Experiment,
+    job: Job,
+    outcome: RunOutcome,
+    alternatives: &[RunOutcome],
+) -> FinishedRun {
+    let point = &experiment.points[job.point];
+    let outcome = overload::excuse_bounds(experiment, point, outcome);
+    let mut run = finish_judged(experiment, job, outcome, &|outcomes| {
+        for alternative in alternatives {
+            for (own, other) in outcomes.iter_mut().zip(judgement::outcomes(experiment, point, alternative)) {
+                if let (Some(own @ (CheckOutcome::Held | CheckOutcome::Violated(_))), Some(other)) =
+                    (own, other)
+                    && discriminant(own) != discriminant(&other)
+                {
+                    *own = CheckOutcome::NotJudged(UNCERTAIN.into());
+                }
+            }
+        }
+    });
+    if experiment.workers_of(point).is_some() {
+        // The recordings of a guest were replayed in this process.
+        run.warnings.extend(crate::registry::guests::told());
+    }
+    run
+}

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 EXECUTING_COMMANDS = frozenset(
     [
         "run",
+        "machine-agent",
         "replay",
         "hunt",
         "shrink",

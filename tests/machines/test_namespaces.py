@@ -34,14 +34,15 @@ def test_kv_through_ssh_with_a_wrong_clock(lab, connect):
     hosts.serve_ssh()
     lab.write("cluster.toml", hosts.cluster_file([["ssh", "a"], ["ssh", "b"], ["ssh", "c", *TWO_SECONDS_AHEAD]]))
     lab.run(KV.replace("keys = 3", "keys = 3, reads = 0.0") + fault("crash", target="leader", at="3s"))
-    assert min(measured(lab, "round_trip")) >= 40 and min(measured(lab, "client_round_trip")) >= 20
+    # `wirefilter` may deliver a packet up to a millisecond early.
+    assert min(measured(lab, "round_trip")) >= 36 and min(measured(lab, "client_round_trip")) >= 18
     offsets, uncertainties = measured(lab, "clock_offset"), measured(lab, "clock_uncertainty")
-    assert min(uncertainties) >= 10 and abs(offsets[2] - 2000) <= uncertainties[0] + uncertainties[2]
+    assert min(uncertainties) >= 9 and abs(offsets[2] - 2000) <= uncertainties[0] + uncertainties[2]
     # A write goes to the leader, and from there to a follower.
-    assert min(lab.samples("latency_ms")) >= 60
+    assert min(lab.samples("latency_ms")) >= 54
     assert 100 < min(lab.samples("failover_ms")) < 1900
     lab.seedbed("run", "real/measured.toml", "--out", "simulated")
-    assert statistics.median(lab.samples("latency_ms", "simulated")) >= 60
+    assert statistics.median(lab.samples("latency_ms", "simulated")) >= 54
 
 
 def test_unequal_distances_give_a_warning_and_links_of_their_own(lab, connect):

@@ -96,7 +96,7 @@ impl Machines for MachinesFile {
     }
 }
 
-/// Replays a run with the most likely offsets of the clocks, and with each of their [extremes](clocks::extremes).
+/// Replays a run with the estimated offsets of the clocks, and with each of their [extremes](clocks::extremes).
 fn replay_within_bounds(
     point: &dyn OnMachines,
     run: &RecordedRun,

@@ -105,3 +105,20 @@ fn a_task_outlasts_a_hundred_orderly_restarts_but_not_four_crashes() {
         assert_eq!([103, 104].map(|restarts| validated(restarts, tags, is_drained)), [true, false], "{tags}");
     }
 }
+
+/// `seedbed hunt scenarios/hunts/scheduler.toml --runs 610 --seed 70105` found this. The worker's heartbeat reaches the old leader just
+/// after the partition, with a copy that the new one has assigned.
+#[test]
+fn a_replaced_leader_stops_no_program_of_its_successor() {
+    const SCENARIO: &str = r#"protocol = "tasks"
+params = { replicas = 3, log = { checkpoint = "2KiB" }, heartbeat = "500ms", silence = "1500ms", lease = "2s", patience = "5s", validation = "m-first", worker = [{ tags = ["program:p", "seedbed:after-shutdown"] }] }
+run.duration = "3s"
+cluster = { nodes = 6, start = { distribution = "uniform", to = "1.5s" } }
+network.latency = { distribution = "uniform", from = "1ms", to = "9ms" }
+disk.sync = { distribution = "uniform", from = "1ms", to = "30ms" }
+workload = { kind = "poisson", every = "400ms", stop = "5s", command = { work = "700ms", program = "p" } }
+fault = [{ kind = "partition", sides = ["1"], at = "900ms", lasts = "200ms" }]
+draw = [{ seed = 3038542882 }]
+check = [{ always = "one-run-at-a-time" }]"#;
+    assert_eq!(findings(SCENARIO, &[]).numbers["wasted"], 0.0);
+}

@@ -24,7 +24,7 @@ use super::parameters::Config;
 use super::restarts::Restarts;
 use super::shipping::origin::Origin;
 use super::shipping::{Orders, assignment};
-use super::upgrade::JOBS_ALWAYS_SAVED;
+use super::upgrade::{JOBS_ALWAYS_SAVED, SPARES_LATER_COPIES};
 use super::worker::Worker;
 use super::{Cluster, Cx, store};
 use crate::call::{Call, Service};
@@ -520,7 +520,10 @@ impl HubNode {
         let is_up_to_date = hub.is_up_to_date(worker, &running);
         if !is_up_to_date && !hub.has_worker(worker) {
             // No revocation has reached it since it was given up. In earlier versions, it registers again only when it is idle.
-            let copies: Vec<CopyId> = running.into_iter().filter(|copy| hub.is_useless(*copy)).collect();
+            let copies: Vec<CopyId> = running
+                .into_iter()
+                .filter(|copy| hub.is_useless(*copy) && self.may_revoke(*copy, cx))
+                .collect();
             if !copies.is_empty() {
                 cx.send_now(node(worker), Message::Revoke { copies });
             }
@@ -534,6 +537,13 @@ impl HubNode {
         if !is_up_to_date || !self.assignments_in_flight.is_empty() {
             self.repair_copies(worker, running.into_iter().collect(), cx);
         }
+    }
+
+    /// A copy whose number this hub has not reached comes from a later leader. For a moment, a replaced one does not know that it is.
+    fn may_revoke(&self, copy: CopyId, cx: &Cx<'_>) -> bool {
+        cx.program_version < SPARES_LATER_COPIES
+            || !self.config.is_replicated()
+            || self.hub().has_numbered(copy)
     }
 
     /// Makes up for the lost messages about the copies of a worker, which has told those that it has.
@@ -557,7 +567,7 @@ impl HubNode {
         // A lost copy that has not returned with its worker would use cores that the hub takes for free.
         let is_wanted = if hub.rules().tracks_incidents() { Hub::is_current } else { Hub::is_wanted };
         let unwanted = has.into_iter().filter(|copy| !is_wanted(hub, *copy) && !hub.is_spared(*copy));
-        let unwanted: Vec<CopyId> = unwanted.collect();
+        let unwanted: Vec<CopyId> = unwanted.filter(|copy| self.may_revoke(*copy, cx)).collect();
         // Each order of data comes with an assignment.
         if !unwanted.is_empty() || !outbox.assign.is_empty() {
             outbox.revoke.insert(node(worker), unwanted);

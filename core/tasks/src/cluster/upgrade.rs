@@ -31,6 +31,8 @@ pub(super) const REPEATED_RECEIPTS: u16 = 9;
 pub(super) const ASKS_AGAIN: u16 = 9;
 /// The version of the protocol from which the data of a copy in a line wait until all its cores are about to be free.
 pub(super) const WIDE_COPIES_WAIT: u16 = 9;
+/// The version of the protocol from which a hub revokes no copy of a later leader.
+pub(super) const SPARES_LATER_COPIES: u16 = 9;
 
 impl HubNode {
     /// Logs the rules that must not wait for a loss.

@@ -234,6 +234,11 @@ impl Hub {
         self.state.assignment(copy).is_some_and(|assignment| assignment.slot != SlotState::Revoked)
     }
 
+    /// Whether the numbers of copies have passed this one.
+    pub(crate) const fn has_numbered(&self, copy: CopyId) -> bool {
+        copy.0 < self.state.next_copy
+    }
+
     /// Whether a copy of a lost worker is of no use. Otherwise, its answer may still decide its task, or change the trust in workers.
     pub(crate) fn is_useless(&self, copy: CopyId) -> bool {
         let Some(assignment) = self.state.copies.get(&copy) else { return true };

@@ -122,3 +122,11 @@ draw = [{ seed = 3038542882 }]
 check = [{ always = "one-run-at-a-time" }]"#;
     assert_eq!(findings(SCENARIO, &[]).numbers["wasted"], 0.0);
 }
+
+#[test]
+fn a_new_log_still_stops_the_programs_of_a_lost_one() {
+    let lost = "[{ kind = 'crash', target = '0..2', at = '100s', lasts = '1s', disk = 'everything' }]";
+    let sets = [("fault", lost), ("params.replicas", "3"), ("run.duration", "200s"), ("check", "[]")];
+    // The only worker is busy from 4 s on. It would be to the end, if nobody stopped its run.
+    assert!(findings(FARM, &sets).numbers["utilisation"] < 0.6);
+}

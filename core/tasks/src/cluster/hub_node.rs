@@ -17,7 +17,7 @@ use serde::{Serialize, Serializer};
 
 use super::clients::Clients;
 use super::in_flight::InFlight;
-use super::machine::{Change, HubLog, ReplicatedHub};
+use super::machine::{Change, HubLog, ReplicatedHub, first_copy_at};
 use super::messages::{AssignedCopy, Job, JobOutcome, Message, Notice, Record, Refusal, Timer};
 use super::modules::Modules;
 use super::parameters::Config;
@@ -516,13 +516,17 @@ impl HubNode {
 
     fn beat(&mut self, worker: Identity, running: Vec<CopyId>, cx: &mut Cx<'_>) {
         self.restarts.forget(worker);
+        if let Some(last) = running.iter().filter(|copy| self.may_be_of_successor(**copy, cx)).max() {
+            // It may also be left from a lost log. Only a true leader can commit this, and then revokes it at the next heartbeat.
+            self.change(vec![Event::Resumed { next_copy: CopyId(last.0 + 1) }], cx);
+        }
         let hub = self.log.machine().hub();
         let is_up_to_date = hub.is_up_to_date(worker, &running);
         if !is_up_to_date && !hub.has_worker(worker) {
             // No revocation has reached it since it was given up. In earlier versions, it registers again only when it is idle.
             let copies: Vec<CopyId> = running
                 .into_iter()
-                .filter(|copy| hub.is_useless(*copy) && self.may_revoke(*copy, cx))
+                .filter(|copy| hub.is_useless(*copy) && !self.may_be_of_successor(*copy, cx))
                 .collect();
             if !copies.is_empty() {
                 cx.send_now(node(worker), Message::Revoke { copies });
@@ -539,11 +543,15 @@ impl HubNode {
         }
     }
 
-    /// A copy whose number this hub has not reached comes from a later leader. For a moment, a replaced one does not know that it is.
-    fn may_revoke(&self, copy: CopyId, cx: &Cx<'_>) -> bool {
-        cx.program_version < SPARES_LATER_COPIES
-            || !self.config.is_replicated()
-            || self.hub().has_numbered(copy)
+    /// Whether a copy may come from a later leader, because this hub has not reached its number. For a moment, a replaced leader does
+    /// not know that it is.
+    fn may_be_of_successor(&self, copy: CopyId, cx: &Cx<'_>) -> bool {
+        // A worker must not be able to push the numbers to their end.
+        const CLOCK_ERROR_MAX: Duration = Duration::from_secs(86_400);
+        cx.program_version >= SPARES_LATER_COPIES
+            && self.config.is_replicated()
+            && !self.hub().has_numbered(copy)
+            && copy < first_copy_at(cx.wall + CLOCK_ERROR_MAX)
     }
 
     /// Makes up for the lost messages about the copies of a worker, which has told those that it has.
@@ -567,7 +575,7 @@ impl HubNode {
         // A lost copy that has not returned with its worker would use cores that the hub takes for free.
         let is_wanted = if hub.rules().tracks_incidents() { Hub::is_current } else { Hub::is_wanted };
         let unwanted = has.into_iter().filter(|copy| !is_wanted(hub, *copy) && !hub.is_spared(*copy));
-        let unwanted: Vec<CopyId> = unwanted.filter(|copy| self.may_revoke(*copy, cx)).collect();
+        let unwanted: Vec<CopyId> = unwanted.filter(|copy| !self.may_be_of_successor(*copy, cx)).collect();
         // Each order of data comes with an assignment.
         if !unwanted.is_empty() || !outbox.assign.is_empty() {
             outbox.revoke.insert(node(worker), unwanted);

@@ -21,6 +21,11 @@ pub(super) type HubLog = Group<ReplicatedHub>;
 /// More copies than a hub can assign in a millisecond. The numbers stay below 2^53, so that all readers of JSON take them.
 const COPIES_PER_MILLISECOND: u64 = 1 << 12;
 
+/// The lowest number that a leader gives to a copy, if its term begins at this time of its wall clock.
+pub(super) const fn first_copy_at(wall: Time) -> CopyId {
+    CopyId(wall.0 / 1_000_000 * COPIES_PER_MILLISECOND)
+}
+
 /// A change of the hub, as it is in the log.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Change {
@@ -208,7 +213,7 @@ impl Machine for ReplicatedHub {
     /// So the next numbers of copies are greater than all before.
     fn opening(rules: &Rules, opening: Opening) -> Option<Arc<Change>> {
         let Opening { now, wall, is_first } = opening;
-        let next_copy = CopyId(wall.0 / 1_000_000 * COPIES_PER_MILLISECOND);
+        let next_copy = first_copy_at(wall);
         let mut events = vec![rules.event(), Event::Clock { epoch: Time(wall.0.saturating_sub(now.0)) }];
         events.extend((!is_first).then_some(Event::Resumed { next_copy }));
         events.push(Event::Led);

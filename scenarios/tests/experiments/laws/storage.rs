@@ -64,19 +64,25 @@ fn a_read_takes_a_copy_in_its_zone_and_nodes_without_a_zone_share_none() {
 #[test]
 fn a_repair_moves_what_was_lost() {
     for_each_draw(|draw| {
+        let throughput = draw.one_of(&["100MB/s", "5MB/s", "2MB/s", "1MB/s"]);
         let keys = format!(
-            "run.duration = '260s'\nparams.repair_after = '5s'\ndisk.throughput = '{}'\n\
+            "run.duration = '260s'\nparams.repair_after = '5s'\ndisk.throughput = '{throughput}'\n\
              fault = [{{ kind = 'crash', target = '1', at = '150s' }}]\n{}",
-            draw.one_of(&["100MB/s", "5MB/s", "2MB/s", "1MB/s"]),
             stored(draw.number(40..=80), "1MiB"),
         );
         let text = scenario(draw.number(6..=9), &keys);
         let after = sound(&text, &[]).numbers;
         // Only the disks of nodes that are up count as stored.
-        let lost = after["stored_bytes"] - sound(&text, &[("run.duration", "151s")]).numbers["stored_bytes"];
-        let moved = after["repair_read_bytes"] + after["migration_read_bytes"];
-        assert_eq!(after["repaired_bytes"], lost, "{text}");
-        assert!((lost..=1.1 * lost).contains(&moved), "{moved} for {lost} in\n{text}");
+        let before = sound(&text, &[("run.duration", "151s")]).numbers;
+        let since = |metric: &str| after[metric] - before[metric];
+        let lost = since("stored_bytes");
+        // An upload ends with its quorum, so a repair may have made its last copy before the crash (`LAW_SEED=91277198`).
+        let moved = since("repair_read_bytes") + after["migration_read_bytes"];
+        assert_eq!(since("repaired_bytes"), lost, "{text}");
+        assert!(before["repaired_bytes"] <= after["stored_bytes"] / 20.0, "{text}");
+        // A slow disk may complete nothing for a whole timeout, like one that hangs. A second holder then sends the chunk, too.
+        let factor = if ["2MB/s", "1MB/s"].contains(&throughput) { 1.25 } else { 1.1 };
+        assert!((lost..=factor * lost).contains(&moved), "{moved} for {lost} in\n{text}");
     });
 }
 

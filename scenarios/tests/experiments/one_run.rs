@@ -130,3 +130,15 @@ fn a_new_log_still_stops_the_programs_of_a_lost_one() {
     // The only worker is busy from 4 s on. It would be to the end, if nobody stopped its run.
     assert!(findings(FARM, &sets).numbers["utilisation"] < 0.6);
 }
+
+/// Before the mend, the copy stayed in the queue, and later kept its core for ever.
+#[test]
+fn the_job_of_a_revoked_copy_may_answer_while_that_copy_waits_again() {
+    assert!(findings(include_str!("found/assigned-again.toml"), &[]).violations.is_empty());
+}
+
+/// Before the mend, it asked only the replaced leader for its missing data.
+#[test]
+fn a_worker_that_follows_a_replaced_leader_still_gets_its_data() {
+    assert_eq!(crate::probes::outcome(include_str!("found/misled-worker.toml"), &[]).broken, []);
+}

@@ -21,7 +21,7 @@ use super::shipping::claim_origin;
 use super::shipping::origin::Origin;
 use super::shutdown::AFTER_SHUTDOWN;
 use super::signal::Signal;
-use super::upgrade::{BUSY_WORKERS_RETURN, ONE_RUN_AT_A_TIME, ORDERLY_SHUTDOWN};
+use super::upgrade::{ANSWERED_COPIES_LEAVE, BUSY_WORKERS_RETURN, ONE_RUN_AT_A_TIME, ORDERLY_SHUTDOWN};
 use super::{Cluster, Cx, HUB};
 use crate::call::{Service, stand_in};
 use crate::hub::data::reports::DISK_TAG;
@@ -558,7 +558,8 @@ impl Worker {
         // The simulator cancels the transfers of a copy when it hears of its stop.
         if self.occupied.remove(&copy).is_some() || self.supply.uploading.contains_key(&copy) {
             cx.notify(Notice::Ended { copy, how });
-        } else if how == How::Stopped {
+        } else if how == How::Stopped || cx.program_version >= ANSWERED_COPIES_LEAVE {
+            // The job of a revoked copy may answer after a late message has assigned that copy again.
             self.queue.retain(|waiting| waiting.copy != copy);
             self.line.remove(copy);
         }

@@ -55,6 +55,9 @@ pub struct Worker {
     #[serde(skip)]
     pub(super) config: Arc<Config>,
     me: Identity,
+    /// The hub whose assignment has come last, unless another one has greeted since.
+    #[serde(skip)]
+    assigner: Option<NodeId>,
     /// The hub that led last, as far as the worker knows.
     hub: NodeId,
     /// A random number, drawn when this identity started.
@@ -148,6 +151,7 @@ impl Worker {
             joined_at: Time::ZERO,
             results: OrderedMap::new(),
             results_in_flight: InFlight::default(),
+            assigner: None,
             done: OrderedSet::new(),
             fetching: OrderedMap::new(),
             modules: OrderedMap::new(),
@@ -365,7 +369,7 @@ impl Worker {
 
     /// Another hub leads, or the same one again, perhaps with an old copy of its log. Then it may need results again.
     fn follow(&mut self, hub: NodeId, cx: &mut Cx<'_>) {
-        self.hub = hub;
+        (self.hub, self.assigner) = (hub, None);
         self.done.clear();
         if !self.config.parameters.durable {
             // Such a hub gives the numbers of its forgotten tasks to new ones.
@@ -416,6 +420,7 @@ impl Worker {
             Message::Refused { worker, .. } if worker == self.me => self.on_refused(),
             // Others are for an earlier life, which may have had another capacity.
             Message::Assign { begun, assignments } if begun == self.begun => {
+                self.assigner = Some(from);
                 // The welcome may be lost.
                 self.forward_held_commands(cx);
                 self.take(assignments, cx);

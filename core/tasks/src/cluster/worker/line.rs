@@ -9,7 +9,7 @@ use super::{REPORT, Worker};
 use crate::cluster::Cx;
 use crate::cluster::messages::AssignedCopy;
 use crate::cluster::signal::{Progress, Signal, Terms};
-use crate::cluster::upgrade::{ASKS_AGAIN, LINES_AT_WORKERS, REPEATED_RECEIPTS, REPORTS_TO_ALL_HUBS};
+use crate::cluster::upgrade::{ASKS_AGAIN, LINES_AT_WORKERS, REPEATED_RECEIPTS, REPORTS_TO_ASSIGNER};
 use crate::hub::data::sources::DataId;
 use crate::hub::{CopyId, Key, TaskId, report_period};
 
@@ -162,9 +162,11 @@ impl Worker {
 
     pub(super) fn send_progress(&self, progress: Progress, cx: &mut Cx<'_>) {
         let message = Signal::Progress(Progress { worker: self.me, ..progress }).into_message();
-        if cx.program_version >= REPORTS_TO_ALL_HUBS {
-            // A late message of a replaced leader may have misled this worker, and the true one greets it only once.
-            self.hubs().filter(|hub| *hub != self.hub).for_each(|hub| cx.send_now(hub, message.clone()));
+        // The greeting of a new leader may have been lost.
+        if let Some(hub) =
+            self.assigner.filter(|hub| *hub != self.hub && cx.program_version >= REPORTS_TO_ASSIGNER)
+        {
+            cx.send_now(hub, message.clone());
         }
         cx.send_now(self.hub, message);
     }

@@ -80,9 +80,7 @@ fn a_repair_moves_what_was_lost() {
         let moved = since("repair_read_bytes") + after["migration_read_bytes"];
         assert_eq!(since("repaired_bytes"), lost, "{text}");
         assert!(before["repaired_bytes"] <= after["stored_bytes"] / 20.0, "{text}");
-        // A slow disk may complete nothing for a whole timeout, like one that hangs. A second holder then sends the chunk, too.
-        let factor = if ["2MB/s", "1MB/s"].contains(&throughput) { 1.25 } else { 1.1 };
-        assert!((lost..=factor * lost).contains(&moved), "{moved} for {lost} in\n{text}");
+        assert!((lost..=1.1 * lost).contains(&moved), "{moved} for {lost} in\n{text}");
     });
 }
 

@@ -125,11 +125,7 @@ impl Files {
                 .awaited
                 .iter()
                 .any(|node| self.transfers.is_moving(*node, Direction::Fetch, cx.now, parameters));
-            let slow = read
-                .awaited
-                .iter()
-                .copied()
-                .find(|node| self.transfers.lags(*node, Direction::Fetch, cx.now));
+            let slow = read.awaited.iter().copied().find(|node| self.is_too_slow(*node, &read.waiters, cx));
             let may_hedge = !read.is_hedged && self.has_better_source(&read.chunk, &read.asked, cx);
 
             let Some(read) = self.shard_reads.get_mut(&id) else { continue };

@@ -143,20 +143,32 @@ impl Files {
         }
     }
 
+    /// Whether a read should ask another holder instead of this one. A repair waits in the queue of a disk: it has filled
+    /// that queue itself, and would read the chunk twice.
+    pub(crate) fn is_too_slow(&self, holder: NodeId, waiters: &[Waiter], cx: &Cx<'_>) -> bool {
+        let is_repair = waiters.iter().all(|waiter| matches!(waiter, Waiter::Copy(_)));
+        let waits = cx.program_version >= SPREADS_LOAD
+            && is_repair
+            && self.transfers.is_queued(holder, Direction::Fetch, cx.now, &self.config.parameters);
+        self.transfers.lags(holder, Direction::Fetch, cx.now) && !waits
+    }
+
     pub(crate) fn retry_reads(&mut self, cx: &mut Cx<'_>) {
         self.retry_shard_reads(cx);
         for id in self.reads.keys().copied().collect::<Vec<_>>() {
             let has_better =
                 self.reads.get(&id).is_some_and(|read| self.has_better_source(&read.chunk, &read.asked, cx));
+            let is_slow =
+                |read: &Read| read.awaited.is_some_and(|node| self.is_too_slow(node, &read.waiters, cx));
+            let lags = self.reads.get(&id).is_some_and(is_slow);
             let Some(read) = self.reads.get_mut(&id) else { continue };
             let parameters = &self.config.parameters;
             let is_moving = |node| self.transfers.is_moving(node, Direction::Fetch, cx.now, parameters);
-            let lags = |node| self.transfers.lags(node, Direction::Fetch, cx.now);
             if !read.patience.lasts(read.awaited.is_some_and(is_moving), cx.now, parameters) {
                 self.end_read(id, &Reply::Refused(FileError::Unreadable), cx);
             } else if let Some(node) = read.awaited {
                 // Only once: the other holders may lack the chunk, and the next round must then wait.
-                if !read.is_hedged && lags(node) && has_better {
+                if !read.is_hedged && lags && has_better {
                     read.is_hedged = true;
                     self.transfers.cancel(Direction::Fetch, id);
                     self.read_elsewhere(node, id, cx);

@@ -84,6 +84,18 @@ fn a_repair_moves_what_was_lost() {
     });
 }
 
+/// A repair used to ask a second holder while the first one worked through its queue, and read 15 % more.
+#[test]
+fn a_repair_from_slow_disks_reads_each_chunk_once() {
+    let keys = format!(
+        "run.duration = '260s'\nparams.repair_after = '5s'\ndisk.throughput = '1MB/s'\n\
+         fault = [{{ kind = 'crash', target = '1', at = '150s' }}]\n{}",
+        stored(65, "1MiB"),
+    );
+    let numbers = sound(&scenario(6, &keys), &[]).numbers;
+    assert_eq!(numbers["repair_read_bytes"], numbers["repaired_bytes"]);
+}
+
 #[test]
 fn the_idle_traffic_of_a_node_does_not_grow_with_the_cluster() {
     for_each_draw(|draw| {

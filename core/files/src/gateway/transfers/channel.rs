@@ -118,6 +118,12 @@ impl Channel {
         self.in_flight.front().is_some_and(is_slow) && now.since(self.heard) < parameters.grace()
     }
 
+    /// Whether the node answers pings, but holds markers back. It does that while its disk works through a queue with these chunks.
+    pub(super) fn is_queued(&self, now: Time, parameters: &Parameters) -> bool {
+        let is_held = |marker: &Time| now.since(*marker) >= parameters.probe_interval();
+        self.markers.front().is_some_and(is_held) && now.since(self.heard) < parameters.grace()
+    }
+
     /// Returns false if the chunk must wait for room.
     pub(super) fn begin(
         &mut self,

@@ -53,6 +53,16 @@ impl Transfers {
         self.suspects.contains_key(&node)
     }
 
+    pub(crate) fn is_queued(
+        &self,
+        node: NodeId,
+        direction: Direction,
+        now: Time,
+        parameters: &Parameters,
+    ) -> bool {
+        self.channels.get(&(node, direction)).is_some_and(|channel| channel.is_queued(now, parameters))
+    }
+
     /// Whether a node works, but much more slowly than another one.
     pub(crate) fn lags(&self, node: NodeId, direction: Direction, now: Time) -> bool {
         self.channels.get(&(node, direction)).is_some_and(|channel| now < channel.lags_until)

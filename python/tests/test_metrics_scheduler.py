@@ -396,6 +396,37 @@ def test_a_task_that_fails_before_its_deadline_is_late(figures):
     assert (row.failed_tasks, row.late, row.wasted) == (10, 10, 1)
 
 
+def test_a_task_that_only_looks_late_at_the_warm_up_hides_no_late_one(tmp_path):
+    # The first output is back after 3 s. The hub hears of it only after the deadline, and after the warm-up.
+    scenario = """
+protocol = "tasks"
+cluster.nodes = 3
+run = { duration = "60s", warmup = "15s", seeds = 1 }
+policy.trust = "none"
+network = { latency = "10ms", uplink = "1Gbit/s" }
+params.worker = [{ tags = ["device"] }, { tags = ["server"] }]
+fault = [{ kind = "cut", from = "2", to = "0", at = "4s", lasts = "14s" }]
+
+[[workload]]
+kind = "constant"
+every = "1s"
+start = "2s"
+count = 1
+to = "1"
+command = { work = "3s", deadline = "8s", offload = true, output = "1MB", tags = ["server"] }
+
+[[workload]]
+kind = "constant"
+every = "1s"
+start = "30s"
+count = 2
+to = "0"
+command = { work = "3s", deadline = "1s" }
+"""
+    results, _ = run_with_tables(tmp_path, scenario)
+    assert results.runs.late[0] == 2
+
+
 @pytest.mark.parametrize("paused", [1, 2])
 def test_a_job_frees_its_further_workers_when_the_hub_gives_it_up(tmp_path, paused):
     # The first job spans both workers. The second one gets the worker that is left.

@@ -16,6 +16,8 @@ use crate::hub::{EndedTasks, Hub, TaskId, TaskStage, UserId};
 struct TaskRecord {
     /// When its response time has begun.
     submitted: Time,
+    /// When the hub has accepted it.
+    arrived: Time,
     /// When it could run for the first time.
     ready: Option<Time>,
     job: JobIndex,
@@ -148,6 +150,7 @@ impl Tasks {
                 task.map(|it| Demand { user: it.user, work: it.spec.work, deadline: it.spec.deadline });
             self.all.push(TaskRecord {
                 submitted,
+                arrived: now,
                 ready: None,
                 job,
                 demand,
@@ -376,7 +379,10 @@ impl Tasks {
                 (*late, *judged) = (*late + u64::from(is_late), *judged + 1);
             }
         }
-        if is_late {
+        // The runner takes away what an end at the warm-up would have counted. That must be nothing: a task that looks late then may
+        // turn out to be in time, if its output has reached the client before the hub has heard of it.
+        let late_since = (task.submitted + deadline.unwrap_or_default()).clamp(task.arrived.min(now), now);
+        if is_late && late_since >= self.measured_from {
             findings.add("late", 1.0);
             if let Some(part) = self.submissions.part("late", task.job) {
                 findings.add(part, 1.0);

@@ -31,8 +31,8 @@ pub(super) const REPEATED_RECEIPTS: u16 = 9;
 pub(super) const ASKS_AGAIN: u16 = 9;
 /// The version of the protocol from which the data of a copy in a line wait until all its cores are about to be free.
 pub(super) const WIDE_COPIES_WAIT: u16 = 9;
-/// The version of the protocol from which a worker tells its progress to the hub that has assigned its last copy, too.
-pub(super) const REPORTS_TO_ASSIGNER: u16 = 9;
+/// The version of the protocol from which a worker repeats to all hubs which data it lacks.
+pub(super) const REPORTS_TO_ALL_HUBS: u16 = 9;
 /// The version of the protocol from which a copy leaves its worker's queue however it ends.
 pub(super) const ANSWERED_COPIES_LEAVE: u16 = 9;
 /// The version of the protocol from which a hub revokes no copy of a later leader.

@@ -55,9 +55,6 @@ pub struct Worker {
     #[serde(skip)]
     pub(super) config: Arc<Config>,
     me: Identity,
-    /// The hub whose assignment has come last, unless another one has greeted since.
-    #[serde(skip)]
-    assigner: Option<NodeId>,
     /// The hub that led last, as far as the worker knows.
     hub: NodeId,
     /// A random number, drawn when this identity started.
@@ -151,7 +148,6 @@ impl Worker {
             joined_at: Time::ZERO,
             results: OrderedMap::new(),
             results_in_flight: InFlight::default(),
-            assigner: None,
             done: OrderedSet::new(),
             fetching: OrderedMap::new(),
             modules: OrderedMap::new(),
@@ -369,7 +365,7 @@ impl Worker {
 
     /// Another hub leads, or the same one again, perhaps with an old copy of its log. Then it may need results again.
     fn follow(&mut self, hub: NodeId, cx: &mut Cx<'_>) {
-        (self.hub, self.assigner) = (hub, None);
+        self.hub = hub;
         self.done.clear();
         if !self.config.parameters.durable {
             // Such a hub gives the numbers of its forgotten tasks to new ones.
@@ -420,7 +416,6 @@ impl Worker {
             Message::Refused { worker, .. } if worker == self.me => self.on_refused(),
             // Others are for an earlier life, which may have had another capacity.
             Message::Assign { begun, assignments } if begun == self.begun => {
-                self.assigner = Some(from);
                 // The welcome may be lost.
                 self.forward_held_commands(cx);
                 self.take(assignments, cx);
@@ -560,11 +555,15 @@ impl Worker {
             JobOutcome::Failed(_) => How::Failed,
             JobOutcome::Stopped => How::Stopped,
         };
+        // The job of a revoked copy may answer after a late message has assigned that copy again.
+        let ends_waits = how == How::Stopped || cx.program_version >= ANSWERED_COPIES_LEAVE;
+        if ends_waits && self.fetching.remove(&copy).is_some() {
+            cx.cancel(Timer::Fetched(copy));
+        }
         // The simulator cancels the transfers of a copy when it hears of its stop.
         if self.occupied.remove(&copy).is_some() || self.supply.uploading.contains_key(&copy) {
             cx.notify(Notice::Ended { copy, how });
-        } else if how == How::Stopped || cx.program_version >= ANSWERED_COPIES_LEAVE {
-            // The job of a revoked copy may answer after a late message has assigned that copy again.
+        } else if ends_waits {
             self.queue.retain(|waiting| waiting.copy != copy);
             self.line.remove(copy);
         }
@@ -618,9 +617,6 @@ impl Worker {
                 cx.run(Job { copy, call: Arc::new(end_of_run()), work: Duration::ZERO });
             }
             return None;
-        }
-        if self.fetching.remove(&copy).is_some() {
-            cx.cancel(Timer::Fetched(copy));
         }
         self.end(copy, JobOutcome::Stopped, cx)
     }
@@ -687,7 +683,7 @@ mod tests {
     use seedbed_contract::testing::Bench;
 
     use super::*;
-    use crate::call::Limits;
+    use crate::call::{Call, Limits};
     use crate::cluster::Parameters;
     use crate::program::ProgramCall;
 
@@ -712,5 +708,25 @@ mod tests {
                 assert_eq!(runs, from == HUB.0, "from {from} to {me}");
             }
         }
+    }
+
+    /// A simulated job continues after its revocation. Before the mend, the finished copy went on waiting for its data.
+    #[test]
+    fn a_revoked_job_may_answer_while_its_copy_fetches_again() {
+        let mut bench = Bench::<Cluster>::new(Config::new(&Parameters::default(), 2).unwrap(), 1);
+        bench.start(Vec::new());
+        let (copy, call, work) = (CopyId(1), Call::stand_in(""), Duration::from_secs(1));
+        let (data, ram) = (seedbed_contract::settings::Bytes(1 << 30), Default::default());
+        let assignments = vec![AssignedCopy { copy, call: Arc::clone(&call), work, data, cores: 1, ram }];
+        let assign = Message::Assign { begun: bench.node.worker().unwrap().begun, assignments };
+        bench.hear(HUB.0, assign.clone());
+        bench.timer(Timer::Fetched(copy));
+        bench.hear(HUB.0, Message::Revoke { copies: vec![copy] });
+        bench.hear(HUB.0, Message::Taken { copies: vec![copy] });
+        bench.hear(HUB.0, Message::Leads);
+        bench.hear(HUB.0, assign);
+        assert!(bench.node.worker().unwrap().fetching.contains_key(&copy));
+        bench.step(Input::Ran { job: Job { copy, call, work }, outcome: JobOutcome::Answered("1".into()) });
+        assert!(bench.node.worker().unwrap().fetching.is_empty());
     }
 }

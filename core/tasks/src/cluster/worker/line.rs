@@ -9,7 +9,7 @@ use super::{REPORT, Worker};
 use crate::cluster::Cx;
 use crate::cluster::messages::AssignedCopy;
 use crate::cluster::signal::{Progress, Signal, Terms};
-use crate::cluster::upgrade::{ASKS_AGAIN, LINES_AT_WORKERS, REPEATED_RECEIPTS, REPORTS_TO_ASSIGNER};
+use crate::cluster::upgrade::{ASKS_AGAIN, LINES_AT_WORKERS, REPEATED_RECEIPTS, REPORTS_TO_ALL_HUBS};
 use crate::hub::data::sources::DataId;
 use crate::hub::{CopyId, Key, TaskId, report_period};
 
@@ -146,10 +146,15 @@ impl Worker {
         };
         delayed.extend(without_room().map(|assignment| assignment.copy));
         computed.iter().for_each(|copy| supply.outputs[copy].send(cx));
-        self.send_progress(
-            Progress { delayed, computed, shortages: supply.requested(), ..Progress::default() },
-            cx,
-        );
+        let progress = Progress { worker: self.me, delayed, computed, shortages: supply.requested() };
+        if !progress.shortages.is_empty() && cx.program_version >= REPORTS_TO_ALL_HUBS {
+            // A late message of a replaced leader may have misled this worker, and the true one greets it only once. Without an answer,
+            // the copy would wait for its data for ever.
+            for hub in self.hubs().filter(|hub| *hub != self.hub) {
+                cx.send_now(hub, Signal::Progress(progress.clone()).into_message());
+            }
+        }
+        self.send_progress(progress, cx);
         for output in supply.returning.keys().map(|copy| supply.outputs[copy]) {
             if let DataId::Output { task, copy } = output.cargo.piece.id
                 && cx.version >= REPEATED_RECEIPTS
@@ -161,13 +166,6 @@ impl Worker {
     }
 
     pub(super) fn send_progress(&self, progress: Progress, cx: &mut Cx<'_>) {
-        let message = Signal::Progress(Progress { worker: self.me, ..progress }).into_message();
-        // The greeting of a new leader may have been lost.
-        if let Some(hub) =
-            self.assigner.filter(|hub| *hub != self.hub && cx.program_version >= REPORTS_TO_ASSIGNER)
-        {
-            cx.send_now(hub, message.clone());
-        }
-        cx.send_now(self.hub, message);
+        cx.send_now(self.hub, Signal::Progress(Progress { worker: self.me, ..progress }).into_message());
     }
 }

@@ -94,6 +94,12 @@ pub fn upgrade_at<P: Protocol>(world: &mut World<P>, from: u16, at: Time) {
     world.upgrade_at(from, at);
 }
 
+/// Lets all disks drop their records once these are durable. The caller knows that no node will start a second time, and that nothing
+/// will copy or measure a disk. To read a dropped record panics.
+pub const fn drop_durable_records<P: Protocol>(world: &mut World<P>) {
+    world.drops_durable_records = true;
+}
+
 /// Sets the log that a node finds on a new disk.
 pub fn set_initial_log<P: Protocol>(world: &mut World<P>, log: Arc<[P::Record]>) {
     world.initial_log.0 = log;

@@ -113,6 +113,9 @@ pub(crate) struct Disk<R> {
     pub(crate) restore: Option<Restore>,
     /// Copies of what was durable, to be put back.
     copies: Vec<DiskCopy<R>>,
+    /// Whether records are dropped as soon as they are durable, because nothing in the run can read them.
+    drops_durable_records: bool,
+    has_dropped_records: bool,
 }
 
 /// The durable content of a disk at an earlier time.
@@ -189,11 +192,30 @@ impl<R> Default for Disk<R> {
             is_old_copy: false,
             restore: None,
             copies: Vec::new(),
+            drops_durable_records: false,
+            has_dropped_records: false,
         }
     }
 }
 
 impl<R: Data> Disk<R> {
+    pub(crate) fn new(drops_durable_records: bool) -> Self {
+        Self { drops_durable_records, ..Self::default() }
+    }
+
+    fn drop_durable_records_if_asked(&mut self) {
+        if self.drops_durable_records && !self.synced.is_empty() {
+            self.synced.clear();
+            self.has_dropped_records = true;
+        }
+    }
+
+    /// The durable records, for whoever depends on all of them.
+    fn durable_records(&self) -> &[(Tag, R)] {
+        assert!(!self.has_dropped_records, "internal error: a run reads records that its disk has dropped");
+        &self.synced
+    }
+
     /// Whether `bytes` more would fit.
     pub(crate) fn has_room(&self, bytes: u64, model: &DiskModel) -> bool {
         !self.is_full && model.capacity.is_none_or(|capacity| self.used.saturating_add(bytes) <= capacity)
@@ -271,6 +293,7 @@ impl<R: Data> Disk<R> {
         if self.tail.is_empty() {
             self.synced.append(&mut self.lazy);
             self.cached = 0;
+            self.drop_durable_records_if_asked();
         }
     }
 
@@ -305,6 +328,11 @@ impl<R: Data> Disk<R> {
             }
         }
         self.durable += count;
+        debug_assert!(
+            !(measures_size && self.drops_durable_records),
+            "a checkpoint frees the sizes of older records"
+        );
+        self.drop_durable_records_if_asked();
     }
 
     /// The node has crashed: what was on its way is lost, or not. `draw` decides how much survives a torn
@@ -379,7 +407,7 @@ impl<R: Data> Disk<R> {
         self.copies.retain(|copy| copy.fault != fault);
         self.copies.push(DiskCopy {
             fault,
-            synced: self.synced.clone(),
+            synced: self.durable_records().to_vec(),
             blobs,
             used,
             restore: self.restore,
@@ -404,7 +432,7 @@ impl<R: Data> Disk<R> {
 
     /// Damages a record in the middle of the log, if there is one, and one drawn blob.
     pub(crate) fn rot(&mut self, draw: u64) {
-        self.is_rotten |= !self.synced.is_empty();
+        self.is_rotten |= !self.durable_records().is_empty();
         let pick = draw % (self.blobs.len() as u64).max(1);
         if let Some(stored) = self.blobs.values_mut().nth(pick as usize) {
             stored.is_damaged = true;
@@ -418,7 +446,8 @@ impl<R: Data> Disk<R> {
 
     /// The log as a new life finds it.
     pub(crate) fn log(&self) -> Vec<R> {
-        let mut log: Vec<(&Tag, &R)> = self.synced.iter().map(|(tag, record)| (tag, record)).collect();
+        let mut log: Vec<(&Tag, &R)> =
+            self.durable_records().iter().map(|(tag, record)| (tag, record)).collect();
         for write in &self.tail {
             match write {
                 Write::Append(tag, record) | Write::Lazy(tag, record) => log.push((tag, record)),
@@ -435,7 +464,7 @@ impl<R: Data> Disk<R> {
     /// Its synced records, and its blobs.
     pub(crate) fn footprint(&self) -> Footprint {
         Footprint {
-            log_bytes: self.synced.iter().map(|(_, record)| record_size(record)).sum(),
+            log_bytes: self.durable_records().iter().map(|(_, record)| record_size(record)).sum(),
             log_records: self.synced.len() as u64,
             blob_bytes: self.blobs.values().map(|stored| stored.blob.length()).sum(),
             ..Footprint::default()
@@ -444,7 +473,7 @@ impl<R: Data> Disk<R> {
 
     /// Gives a disk without a log these records, which are durable at once.
     pub(crate) fn fill_if_empty(&mut self, records: &[R]) {
-        if self.synced.is_empty() && self.tail.is_empty() && self.lazy.is_empty() {
+        if self.durable_records().is_empty() && self.tail.is_empty() && self.lazy.is_empty() {
             self.synced = records.iter().map(|record| (Tag(0), record.clone())).collect();
             self.used += records.iter().map(record_size).sum::<u64>();
         }
@@ -630,6 +659,15 @@ mod tests {
         assert_eq!(after_crash(disk.clone(), u64::MAX), [0]);
         disk.commit(disk.written, true);
         assert_eq!(after_crash(disk, 2), [0, 7, 8]);
+    }
+
+    #[test]
+    #[should_panic(expected = "internal error")]
+    fn dropped_records_never_read_as_an_empty_log() {
+        let mut disk = Disk::new(true);
+        disk.append(Tag(0), 7_u32, 1);
+        disk.commit(1, false);
+        disk.log();
     }
 
     #[test]

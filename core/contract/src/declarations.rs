@@ -125,7 +125,14 @@ pub struct Declarations<P: Protocol> {
     /// Whether it gets the metric `throughput`. Each consensus protocol does.
     #[doc(hidden)]
     pub has_throughput: bool,
+    /// Lets a plain run save memory if none of its faults restarts a node. A protocol that may halt itself must leave it at `None`,
+    /// because the healing restarts such a node.
+    #[doc(hidden)]
+    pub savings: Option<ConfigWithSavings<P>>,
 }
+
+/// Makes the configuration with which nodes keep less in memory, if it differs. Its runs must have the same digests.
+type ConfigWithSavings<P> = fn(&<P as Protocol>::Config) -> Option<<P as Protocol>::Config>;
 
 /// A line for the log of a deployed node.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -168,6 +175,7 @@ impl<P: Protocol> Default for Declarations<P> {
             log_lines: None,
             retries: Retries::default(),
             has_throughput: false,
+            savings: None,
         }
     }
 }

@@ -28,6 +28,7 @@ mod declarations;
 mod declared;
 mod dice;
 mod effect;
+mod encoded;
 mod faults;
 mod footprint;
 pub mod frame;
@@ -122,6 +123,7 @@ pub mod __private {
 
     pub use crate::cached_condition::{CachedCondition, Scan, Summary};
     pub use crate::declarations::{Base, IsQuorum, LogLine, VoteIn, all_checks};
+    pub use crate::encoded::Encoded;
     pub use crate::footprint::{AdjustFootprint, Footprint};
     pub use crate::hardware::{
         Bandwidths, FitToHardware, Fitting, Hardware, JobDemands, Latencies, ModelRemarks, NodeClass,

@@ -143,6 +143,7 @@ impl Subject for Replica {
         };
         declarations.retries.is_definite_failure = |reply| matches!(reply, Reply::Refused(_));
         declarations.log_lines = Some(Self::log_lines);
+        declarations.savings = Some(|_| None);
         // Replicas of still earlier versions differ only in what scenarios do not do.
         declarations.oldest_simulated_version = |_| Self::VERSION - 1;
         declarations.request_kinds = REQUEST_KINDS;

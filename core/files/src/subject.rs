@@ -132,6 +132,7 @@ impl Subject for Files {
         declarations.fit_to_hardware = Some(zones::fit);
         declarations.may_excuse_history = true;
         declarations.verify_config = Config::check_threshold;
+        declarations.savings = Some(|_| None);
         declarations.retries.with_key = |command, key| match command {
             Command::Log(command) => Command::Log(replication::__private::with_key(command, key)),
             other => other,

@@ -15,6 +15,8 @@ use super::parameters::Flaw;
 
 /// The entries that one step applies, so that no step takes long.
 const APPLIED_MAX: u32 = 64;
+/// The applied entries that are not packed yet. The probe reads those of the last steps.
+const UNPACKED_ENTRIES: u64 = 4 * APPLIED_MAX as u64;
 /// After this many bytes, a step applies no further entry.
 const APPLIED_BYTES: usize = 4 << 10;
 /// After this many outputs, a step applies no further entry.
@@ -143,6 +145,9 @@ impl<M: Machine> Group<M> {
             self.set_wake(cx);
             self.forget_entries(self.log.bytes_between(before, self.state.at.index), cx.now);
             self.ask_for_checkpoint(cx);
+            if self.config.packs_entries {
+                self.log.pack(before.saturating_sub(UNPACKED_ENTRIES));
+            }
         }
     }
 

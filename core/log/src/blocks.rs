@@ -1,10 +1,7 @@
 //! A queue in blocks. One that is a single array copies a million entries in the step in which it grows.
 
 use std::collections::VecDeque;
-use std::ops::Index;
-
-use serde::ser::SerializeSeq;
-use serde::{Serialize, Serializer};
+use std::ops::{Index, IndexMut};
 
 const BLOCK: usize = 4096;
 
@@ -86,11 +83,10 @@ impl<T> Index<usize> for Blocks<T> {
     }
 }
 
-impl<T: Serialize> Serialize for Blocks<T> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut list = serializer.serialize_seq(Some(self.len))?;
-        self.blocks.iter().flatten().try_for_each(|item| list.serialize_element(item))?;
-        list.end()
+impl<T> IndexMut<usize> for Blocks<T> {
+    fn index_mut(&mut self, place: usize) -> &mut T {
+        let Position { block, offset } = self.position(place);
+        &mut self.blocks[block][offset]
     }
 }
 

@@ -101,6 +101,7 @@ pub mod __private {
     pub use crate::follower::received_bytes;
     pub use crate::group::{commit_index, following, has_entries, has_unapplied_entries};
     pub use crate::log_probe::has_second_founding;
+    pub use crate::parameters::with_savings;
     pub use crate::probe::SECOND_LOG;
     pub use crate::signals::SIGNAL;
     pub use crate::subject::{key_of, may_repeat, with_key};

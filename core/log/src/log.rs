@@ -1,33 +1,127 @@
 //! The part of the log that a node holds in memory: everything after its last checkpoint, and some before.
 
+use std::collections::VecDeque;
+
+use seedbed_contract::__private::Encoded;
 use seedbed_core_elections::raft::Position;
-use serde::Serialize;
+use serde::ser::{SerializeSeq, SerializeStruct};
+use serde::{Serialize, Serializer};
 
 use super::blocks::Blocks;
 use super::entry::Shared;
 
 /// Consecutive entries, after a base that a checkpoint covers.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug)]
 pub(super) struct Log<E> {
     /// The position of the entry before the first one.
     base: Position,
     entries: Blocks<Held<E>>,
     /// The encoded length of all entries before the first one that this life has seen.
-    #[serde(skip)]
     forgotten: usize,
+    /// The number of entries at the start that are [packed](Self::pack), and their encodings.
+    packed_count: usize,
+    packed_bytes: PackedBytes,
 }
 
-#[derive(Clone, Debug, Serialize)]
+/// A queue of encoded entries. It is made of chunks, because one array would double its memory whenever it grows.
+#[derive(Clone, Debug)]
+struct PackedBytes {
+    chunks: VecDeque<Vec<u8>>,
+    /// The number of bytes of the first chunk that have left the queue.
+    popped: usize,
+}
+
+impl PackedBytes {
+    const CHUNK_BYTES: usize = 64 << 10;
+
+    /// No entry spans two chunks.
+    fn push(&mut self, entry: &impl Serialize, size: usize) {
+        let last = self.chunks.pop_back_if(|last| last.capacity() - last.len() >= size);
+        let chunk = last.unwrap_or_else(|| Vec::with_capacity(size.max(Self::CHUNK_BYTES)));
+        self.chunks.push_back(postcard::to_extend(entry, chunk).expect("the log has measured its encoding"));
+    }
+
+    fn pop(&mut self, size: usize) {
+        self.popped += size;
+        if self.chunks.pop_front_if(|first| first.len() == self.popped).is_some() {
+            self.popped = 0;
+        }
+    }
+
+    fn slices(&self) -> impl Iterator<Item = &[u8]> {
+        self.chunks.iter().enumerate().map(|(at, chunk)| &chunk[if at == 0 { self.popped } else { 0 }..])
+    }
+}
+
+#[derive(Clone, Debug)]
 struct Held<E> {
-    entry: Shared<E>,
+    /// `None` if it is packed.
+    entry: Option<Shared<E>>,
+    term: u64,
     /// The encoded length of all entries up to this one that this life has seen.
-    #[serde(skip)]
     end: usize,
+}
+
+impl<E> Held<E> {
+    fn entry(&self) -> &Shared<E> {
+        self.entry.as_ref().expect("internal error: a run reads an entry that its log has packed")
+    }
+}
+
+/// Encodes the base and the list of entries, with the same bytes whether or not they are packed.
+impl<E: Serialize> Serialize for Log<E> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut log = serializer.serialize_struct("Log", 2)?;
+        log.serialize_field("base", &self.base)?;
+        log.serialize_field("entries", &EntryList(self))?;
+        log.end()
+    }
+}
+
+struct EntryList<'a, E>(&'a Log<E>);
+
+impl<E: Serialize> Serialize for EntryList<'_, E> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(Serialize)]
+        struct Held<'a, E> {
+            entry: &'a Shared<E>,
+        }
+
+        let Log { entries, packed_count, packed_bytes, .. } = self.0;
+        let mut list = serializer.serialize_seq(Some(entries.len()))?;
+        packed_bytes.slices().try_for_each(|bytes| list.serialize_element(&Encoded(bytes)))?;
+        entries
+            .from(*packed_count)
+            .try_for_each(|held| list.serialize_element(&Held { entry: held.entry() }))?;
+        list.end()
+    }
 }
 
 impl<E: Serialize> Log<E> {
     pub(super) const fn after(base: Position) -> Self {
-        Self { base, entries: Blocks::new(), forgotten: 0 }
+        Self {
+            base,
+            entries: Blocks::new(),
+            forgotten: 0,
+            packed_count: 0,
+            packed_bytes: PackedBytes { chunks: VecDeque::new(), popped: 0 },
+        }
+    }
+
+    /// Replaces the entries up to this index by their encodings, which take a fifth of the memory. Nobody may read them afterwards.
+    /// The encodings stay, because the digest of a run covers them.
+    pub(super) fn pack(&mut self, upto: u64) {
+        while self.last_packed() < upto && self.packed_count < self.entries.len() {
+            let entry = self.entries[self.packed_count].entry.take().expect("entries are packed in order");
+            let size = self.bytes_between(self.last_packed(), self.last_packed() + 1);
+            self.packed_bytes.push(&entry, size);
+            self.packed_count += 1;
+        }
+    }
+
+    /// The index after which entries can be read.
+    pub(super) const fn last_packed(&self) -> u64 {
+        self.base.index + self.packed_count as u64
     }
 
     /// The position before the first entry.
@@ -38,9 +132,7 @@ impl<E: Serialize> Log<E> {
     /// The position of the last entry.
     pub(super) fn last(&self) -> Position {
         match self.entries.back() {
-            Some(held) => {
-                Position { term: held.entry.term, index: self.base.index + self.entries.len() as u64 }
-            }
+            Some(held) => Position { term: held.term, index: self.base.index + self.entries.len() as u64 },
             None => self.base,
         }
     }
@@ -52,7 +144,7 @@ impl<E: Serialize> Log<E> {
     }
 
     pub(super) fn get(&self, index: u64) -> Option<&Shared<E>> {
-        Some(&self.entries[self.place(index)?].entry)
+        Some(self.entries[self.place(index)?].entry())
     }
 
     /// The term of an entry; none if the log does not reach so far, or has forgotten it.
@@ -60,7 +152,7 @@ impl<E: Serialize> Log<E> {
         if index == self.base.index {
             return Some(self.base.term);
         }
-        self.get(index).map(|entry| entry.term)
+        Some(self.entries[self.place(index)?].term)
     }
 
     /// Whether the log has an entry of this term at this index.
@@ -91,12 +183,13 @@ impl<E: Serialize> Log<E> {
     /// The same for an entry whose encoded length is known.
     pub(super) fn push_sized(&mut self, entry: Shared<E>, size: usize) {
         let end = self.entries.back().map_or(self.forgotten, |last| last.end) + size;
-        self.entries.push_back(Held { entry, end });
+        self.entries.push_back(Held { term: entry.term, entry: Some(entry), end });
     }
 
     /// Removes all entries from this index on.
     pub(super) fn truncate(&mut self, from: u64) {
         let keeps = from.saturating_sub(self.base.index + 1);
+        assert!(keeps >= self.packed_count as u64, "only applied entries are packed");
         self.entries.truncate(usize::try_from(keeps).unwrap_or(usize::MAX));
     }
 
@@ -108,8 +201,12 @@ impl<E: Serialize> Log<E> {
             && self.forgotten - before < most
             && let Some(held) = self.entries.pop_front_if(|held| held.end <= end)
         {
+            if held.entry.is_none() {
+                self.packed_bytes.pop(held.end - self.forgotten);
+                self.packed_count -= 1;
+            }
             self.forgotten = held.end;
-            self.base = Position { term: held.entry.term, index: self.base.index + 1 };
+            self.base = Position { term: held.term, index: self.base.index + 1 };
         }
     }
 
@@ -129,7 +226,7 @@ impl<E: Serialize> Log<E> {
         let Some(place) = self.place(from) else { return Vec::new() };
         let fitting = self.batch_len(from, count, bytes);
         let mut batch = Vec::with_capacity(fitting);
-        self.entries.from(place).take(fitting).for_each(|held| batch.push(held.entry.clone()));
+        self.entries.from(place).take(fitting).for_each(|held| batch.push(held.entry().clone()));
         batch
     }
 

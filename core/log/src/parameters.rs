@@ -132,6 +132,24 @@ pub struct Config<R> {
     policies: Policies,
     /// Whether the only voter keeps nothing on disk: it forgets everything when it stops.
     pub(super) is_volatile: bool,
+    /// Whether the only replica [packs](super::log::Log::pack) the entries that it has applied.
+    pub(super) packs_entries: bool,
+}
+
+/// The configuration for a simulated run in which no node restarts. With a single replica, nobody needs an applied entry again.
+#[must_use]
+pub fn with_savings<R>(config: &Config<R>) -> Config<R> {
+    let has_one_replica = config.replicas == 1 && config.hosts.ids().len() <= 1 && !config.is_on_all_nodes;
+    Config {
+        parameters: config.parameters.clone(),
+        voters: Arc::clone(&config.voters),
+        hosts: config.hosts.clone(),
+        election: Arc::clone(&config.election),
+        rules: Arc::clone(&config.rules),
+        policies: config.policies.clone(),
+        packs_entries: has_one_replica && config.parameters.flaw == Flaw::None && !config.is_volatile,
+        ..*config
+    }
 }
 
 impl<R> Config<R> {
@@ -150,6 +168,7 @@ impl<R> Config<R> {
             rules: Arc::new(rules),
             policies: Policies::default(),
             is_volatile: false,
+            packs_entries: false,
             is_on_all_nodes: false,
             replicas: voters,
         })

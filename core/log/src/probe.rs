@@ -597,6 +597,19 @@ impl<M: Machine> GroupProbe<M> {
         self.match_entries(node, if keeps { seen.last.index } else { 0 }, state, view, findings);
         self.match_committed(node, seen.committed, state, view, findings);
         self.nodes[node.0 as usize] = now;
+        if state.config.packs_entries {
+            self.forget_entries_upto(state.log.last_packed());
+        }
+    }
+
+    /// Forgets packed entries. No other log will ever have them, and the only one never starts again.
+    fn forget_entries_upto(&mut self, last: u64) {
+        while self.entries.first_key_value().is_some_and(|((index, _), _)| *index <= last) {
+            self.entries.pop_first();
+        }
+        while self.committed.first_key_value().is_some_and(|(index, _)| *index < last) {
+            self.committed.pop_first();
+        }
     }
 
     /// A node keeps what it knows as committed, also across a fork: it halts instead of following the other history.

@@ -142,6 +142,8 @@ impl<M: MachineSubject> Subject for Group<M> {
             Declarations::default().with_directions(directions).with_following(crate::group::following);
         declarations.may_excuse_history = true;
         declarations.has_throughput = true;
+        // Any node of the cluster may become a member, and would then need the entries.
+        declarations.savings = Some(|_| None);
         declarations.retries.with_key = with_key;
         declarations.retries.key_of = key_of;
         declarations.retries.is_definite_failure =

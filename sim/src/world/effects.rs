@@ -377,7 +377,8 @@ impl<P: Protocol> World<P> {
     }
 
     pub(super) fn disk(&mut self, node: NodeId) -> &mut crate::disk::Disk<P::Record> {
-        self.rare(node).disk.get_or_insert_default()
+        let drops_durable_records = self.drops_durable_records;
+        self.rare(node).disk.get_or_insert_with(|| crate::disk::Disk::new(drops_durable_records))
     }
 
     /// Appends to the log. False if the disk refused it; the node is told before it takes anything else.

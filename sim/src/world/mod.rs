@@ -197,6 +197,8 @@ pub struct World<P: Protocol> {
     policies: Policies,
     /// What a node finds on a new disk. It never changes, so it must not add a bound to the world's `UnwindSafe`.
     pub(crate) initial_log: AssertUnwindSafe<Arc<[P::Record]>>,
+    /// See [`drop_durable_records`](crate::__private::drop_durable_records).
+    pub(crate) drops_durable_records: bool,
     job_runner: JobRunner<P>,
     /// See [`Subject::jobs_max`].
     pub(crate) jobs_max: fn(&P::Config, NodeId) -> Option<u32>,
@@ -312,6 +314,7 @@ impl<P: Protocol> World<P> {
             class_configs: Vec::new(),
             policies: Policies::default(),
             initial_log: AssertUnwindSafe(Arc::default()),
+            drops_durable_records: false,
             job_runner,
             jobs_max: |_, _| None,
             job_demands: None,

@@ -15,6 +15,7 @@ impl<P: Protocol> Clone for World<P> {
             class_configs: self.class_configs.clone(),
             policies: self.policies.clone(),
             initial_log: std::panic::AssertUnwindSafe(self.initial_log.0.clone()),
+            drops_durable_records: self.drops_durable_records,
             job_runner: self.job_runner,
             jobs_max: self.jobs_max,
             job_demands: self.job_demands,

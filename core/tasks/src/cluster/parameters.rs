@@ -228,6 +228,15 @@ impl Config {
         Some(Self { saboteurs: saboteurs.ok()?, ..self.clone() })
     }
 
+    /// The configuration for a simulated run in which no node restarts.
+    pub(crate) fn with_savings(&self) -> Option<Self> {
+        let mut rules = Rules::clone(&self.rules);
+        rules.topology.packs_finished_tasks = true;
+        let log =
+            replication::__private::with_savings(&log_config(&self.parameters, self.nodes, &rules).ok()?);
+        Some(Self { rules: Arc::new(rules), log: Arc::new(log), ..self.clone() })
+    }
+
     pub(crate) fn set_policies(&mut self, policies: &Policies) -> Result<(), String> {
         super::policies::check(&self.parameters, policies)?;
         self.rules = Arc::new(self.rules.with_policies(policies));

@@ -218,6 +218,8 @@ pub(crate) struct Topology {
     pub(crate) workers: usize,
     /// Whether the hubs keep jobs that their checkpoints lack. Only for the replay of a recording of release 0.2.4, which did.
     pub(crate) keeps_unsaved_jobs: bool,
+    /// Whether the hubs keep their finished tasks in encoded form. Only plain simulated runs ask for it.
+    pub(crate) packs_finished_tasks: bool,
 }
 
 impl Rules {

@@ -26,4 +26,5 @@ pub(crate) mod referee;
 pub(crate) mod request_log;
 mod rules;
 pub(crate) mod run;
+mod savings;
 pub mod trial;

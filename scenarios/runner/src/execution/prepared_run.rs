@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use seedbed_contract::__private::ModelRemarks;
 use seedbed_contract::{Subject, Time, UnusedKey};
-use seedbed_sim::__private::{apply_job_limits, set_initial_log};
+use seedbed_sim::__private::{apply_job_limits, drop_durable_records, set_initial_log};
 use seedbed_sim::fault::{Schedule, Timed};
 use seedbed_sim::network::Meter;
 use seedbed_sim::{Digest, JobRunner, Setup, Watch, World};
@@ -18,6 +18,7 @@ use super::past::Prefix;
 use super::ready::Ready;
 use super::request_log::RequestLog;
 use super::run::Run;
+use super::savings::Keeping;
 use super::trial::{Branches, Examined, Trial};
 use crate::common::description::Description;
 use crate::common::event_log::EventLog;
@@ -126,6 +127,17 @@ impl<P: Subject> PreparedRun<P> {
         options: &mut Options<'_>,
         trial: Option<&'a Trial>,
     ) -> Run<'a, P> {
+        self.begin_keeping(Keeping::Everything, seed, encoding, options, trial)
+    }
+
+    fn begin_keeping<'a>(
+        &'a self,
+        keeping: Keeping,
+        seed: u64,
+        encoding: Encoding,
+        options: &mut Options<'_>,
+        trial: Option<&'a Trial>,
+    ) -> Run<'a, P> {
         let plan = &self.plan;
         let script = trial.map_or(&plan.script, |trial| &trial.script);
         let (own_seed, own_keys) = plan.first_keys(script, seed);
@@ -151,8 +163,16 @@ impl<P: Subject> PreparedRun<P> {
             None | Some(Branches::None) => Copies::None,
             Some(_) => Copies::Some,
         };
-        let of_run = |config: &Arc<P::Config>| of_run::<P>(config, seed, copies);
+        let may_save = keeping == Keeping::WhatIsRead && self.never_reads_disks(&keys);
+        let savings = if may_save { self.description.declarations().savings } else { None };
+        let of_run = |config: &Arc<P::Config>| {
+            let config = of_run::<P>(config, seed, copies);
+            savings.and_then(|with_savings| with_savings(&config)).map_or(config, Arc::new)
+        };
         let mut world = World::new(of_run(&self.config), setup, JobRunner::registered());
+        if savings.is_some() {
+            drop_durable_records(&mut world);
+        }
         world
             .configure_classes(self.class_configs.iter().map(|config| config.as_ref().map(of_run)).collect());
         world.set_policies(self.description.policies());
@@ -235,7 +255,9 @@ impl<P: Subject> PreparedRun<P> {
         monitor: &Arc<Monitor>,
     ) -> Examined {
         let panicked = |at, panic| Some(RunFailure::of_panic(at, panic));
-        let mut run = match catch(|| self.begin(seed, encoding, &mut options, trial)) {
+        let is_plain = trial.is_none() && watch.is_none() && options.faults.is_none();
+        let keeping = if is_plain { Keeping::WhatIsRead } else { Keeping::Everything };
+        let mut run = match catch(|| self.begin_keeping(keeping, seed, encoding, &mut options, trial)) {
             Ok(run) => run,
             Err(panic) => {
                 let details = Details { place: panic.place.clone(), ..Details::default() };

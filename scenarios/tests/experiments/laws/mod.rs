@@ -11,6 +11,7 @@ mod physics;
 mod ran;
 mod relations;
 mod respelt;
+mod savings;
 mod scheduling;
 mod scheduling_bounds;
 mod storage;

@@ -47,21 +47,9 @@ pub(in crate::replica) struct Channel {
     sent: Position,
     /// The bytes up to here have left the link.
     passed: Position,
-    /// The marks without an answer, the oldest first.
-    marks: VecDeque<Mark>,
-    /// When the oldest mark became the oldest.
-    waits_since: Time,
-    next_probe: Time,
-    delivered: Throughput,
-    /// The sum of [`Mark::copy_bytes`].
-    copy_bytes: u64,
-    /// When the member announced a long message, if nothing has come since.
-    announced: Option<Time>,
     is_down: bool,
-    /// The parts of writes that wait for room in the window. Their numbers give their order.
-    pub(in crate::replica) queue: OrderedSet<MarkNumber>,
-    /// The collections with writes that were not sent for lack of room.
-    pub(in crate::replica) behind: OrderedSet<Name>,
+    /// `None` until it is needed. A replica of a large cluster has many channels, and most carry only a few short messages.
+    backlog: Option<Box<Backlog>>,
     /// The end of the last message with fresh writes.
     pub(in crate::replica) writes_end: Position,
     /// When the last session of each collection ended well.
@@ -76,6 +64,36 @@ pub(in crate::replica) struct Channel {
     pub(in crate::replica) long_answer_end: Position,
 }
 
+/// What a [`Channel`] knows of long messages, of copies of writes, and of all that waits for room.
+#[derive(Clone, Debug)]
+pub(in crate::replica) struct Backlog {
+    /// The marks without an answer, the oldest first.
+    marks: VecDeque<Mark>,
+    /// When the oldest mark became the oldest.
+    waits_since: Time,
+    next_probe: Time,
+    delivered: Throughput,
+    /// The sum of [`Mark::copy_bytes`].
+    copy_bytes: u64,
+    /// When the member announced a long message, if nothing has come since.
+    announced: Option<Time>,
+    /// The parts of writes that wait for room in the window. Their numbers give their order.
+    pub(in crate::replica) queue: OrderedSet<MarkNumber>,
+    /// The collections with writes that were not sent for lack of room.
+    pub(in crate::replica) behind: OrderedSet<Name>,
+}
+
+static NO_BACKLOG: Backlog = Backlog {
+    marks: VecDeque::new(),
+    waits_since: Time::ZERO,
+    next_probe: Time::ZERO,
+    delivered: Throughput { began: Time::ZERO, current: 0, previous: 0 },
+    copy_bytes: 0,
+    announced: None,
+    queue: OrderedSet::new(),
+    behind: OrderedSet::new(),
+};
+
 #[derive(Clone, Copy, Debug)]
 struct Mark {
     number: MarkNumber,
@@ -84,7 +102,21 @@ struct Mark {
     copy_bytes: u64,
 }
 
+impl Backlog {
+    fn empty() -> Box<Self> {
+        Box::new(NO_BACKLOG.clone())
+    }
+}
+
 impl Channel {
+    pub(in crate::replica) fn backlog(&self) -> &Backlog {
+        self.backlog.as_deref().unwrap_or(&NO_BACKLOG)
+    }
+
+    pub(in crate::replica) fn backlog_mut(&mut self) -> &mut Backlog {
+        self.backlog.get_or_insert_with(Backlog::empty)
+    }
+
     /// Counts a message, and returns its end.
     pub(in crate::replica) const fn note_sent(&mut self, bytes: u64) -> Position {
         self.sent += bytes;
@@ -93,70 +125,77 @@ impl Channel {
 
     /// Notes that the last message will be answered.
     pub(in crate::replica) fn mark(&mut self, number: MarkNumber, copy_bytes: u64, now: Time) {
-        if self.marks.is_empty() {
-            self.waits_since = now;
+        let backlog = self.backlog.get_or_insert_with(Backlog::empty);
+        if backlog.marks.is_empty() {
+            backlog.waits_since = now;
         }
         // A member that is gone must not take more and more memory.
-        if self.marks.len() >= MARKS_MAX && self.marks.back().is_some_and(|last| last.copy_bytes == 0) {
-            self.marks.pop_back();
+        if backlog.marks.len() >= MARKS_MAX && backlog.marks.back().is_some_and(|last| last.copy_bytes == 0) {
+            backlog.marks.pop_back();
         }
-        self.copy_bytes += copy_bytes;
-        self.marks.push_back(Mark { number, position: self.sent, copy_bytes });
+        backlog.copy_bytes += copy_bytes;
+        backlog.marks.push_back(Mark { number, position: self.sent, copy_bytes });
     }
 
     pub(in crate::replica) fn has_mark(&self, number: MarkNumber) -> bool {
-        self.marks.iter().any(|mark| mark.number == number)
+        self.backlog().marks.iter().any(|mark| mark.number == number)
     }
 
     /// Handles the answer to a mark.
     pub(in crate::replica) fn on_answer(&mut self, number: MarkNumber, now: Time) {
-        let Some(index) = self.marks.iter().position(|mark| mark.number == number) else { return };
-        let position = self.marks[index].position;
-        self.copy_bytes -= self.marks.drain(..=index).map(|mark| mark.copy_bytes).sum::<u64>();
+        let backlog = self.backlog.get_or_insert_with(Backlog::empty);
+        let Some(index) = backlog.marks.iter().position(|mark| mark.number == number) else { return };
+        let position = backlog.marks[index].position;
+        backlog.copy_bytes -= backlog.marks.drain(..=index).map(|mark| mark.copy_bytes).sum::<u64>();
         debug_assert!(self.passed <= position && position <= self.sent, "marks are in order");
-        self.delivered.add(position - self.passed, now);
+        backlog.delivered.add(position - self.passed, now);
         self.passed = position;
-        self.waits_since = now;
+        backlog.waits_since = now;
     }
 
     /// Handles the beginning or the end of a connection. All that was under way is lost.
     pub(in crate::replica) fn on_link(&mut self, is_up: bool) {
-        let queue = std::mem::take(&mut self.queue);
-        *self = Self { sent: self.sent, passed: self.sent, is_down: !is_up, queue, ..Self::default() };
+        let backlog =
+            self.backlog.take().map(|old| Box::new(Backlog { queue: old.queue, ..NO_BACKLOG.clone() }));
+        *self = Self { sent: self.sent, passed: self.sent, is_down: !is_up, backlog, ..Self::default() };
     }
 
     /// Handles any message of the member.
     pub(in crate::replica) fn on_message(&mut self, is_announcement: bool, now: Time) {
-        if self.announced.is_some() {
+        if self.backlog().announced.is_some() {
             // The answer to a mark has waited behind the long message, and is not late.
-            self.waits_since = now;
+            self.backlog_mut().waits_since = now;
         }
-        self.announced = is_announcement.then_some(now);
+        if is_announcement || self.backlog.is_some() {
+            self.backlog_mut().announced = is_announcement.then_some(now);
+        }
         self.is_down = false;
     }
 
     /// Whether enough bytes follow the last mark to need a new one.
     pub(in crate::replica) fn needs_mark(&self) -> bool {
-        self.sent - self.marks.back().map_or(self.passed, |mark| mark.position) >= LONG
+        self.sent - self.backlog().marks.back().map_or(self.passed, |mark| mark.position) >= LONG
     }
 
     /// Whether a probe may leave now. If so, the next one has to wait.
     pub(in crate::replica) fn take_probe_turn(&mut self, now: Time) -> bool {
-        if self.is_down || now < self.next_probe {
+        let backlog = self.backlog.get_or_insert_with(Backlog::empty);
+        if self.is_down || now < backlog.next_probe {
             return false;
         }
-        let silence = if self.marks.is_empty() { Duration::ZERO } else { now.since(self.waits_since) };
+        let silence = if backlog.marks.is_empty() { Duration::ZERO } else { now.since(backlog.waits_since) };
         let pause = Duration::from_nanos(silence.as_nanos() / SILENCE_PER_PAUSE);
-        self.next_probe = now + pause.clamp(PROBE_PAUSE_MIN, PROBE_PAUSE_MAX);
+        backlog.next_probe = now + pause.clamp(PROBE_PAUSE_MIN, PROBE_PAUSE_MAX);
         true
     }
 
     /// Notes that the member does not get these changes.
     pub(in crate::replica) fn fall_behind(&mut self, changes: &[Change]) {
+        let backlog = self.backlog.get_or_insert_with(Backlog::empty);
         for change in changes {
             let (Change::Document { collection: name, .. } | Change::Collection { name, .. }) = change;
-            if !self.behind.contains(name) {
-                self.behind.insert(name.clone());
+            if !backlog.behind.contains(name) {
+                backlog.behind.insert(name.clone());
             }
         }
     }
@@ -172,20 +211,20 @@ impl Channel {
 
     /// Whether the member answers as soon as the minimum rate allows.
     pub(in crate::replica) fn is_moving(&self, now: Time) -> bool {
-        let is_in_time = self.marks.front().is_none_or(|oldest| {
-            now < self.waits_since + PATIENCE + time_at_min_rate(oldest.position - self.passed)
+        let is_in_time = self.backlog().marks.front().is_none_or(|oldest| {
+            now < self.backlog().waits_since + PATIENCE + time_at_min_rate(oldest.position - self.passed)
         });
         !self.is_down && (is_in_time || self.awaits_long_message(now))
     }
 
     fn awaits_long_message(&self, now: Time) -> bool {
-        self.announced.is_some_and(|since| now < since + PATIENCE + time_at_min_rate(ANNOUNCED_MAX))
+        self.backlog().announced.is_some_and(|since| now < since + PATIENCE + time_at_min_rate(ANNOUNCED_MAX))
     }
 
     /// Whether a session should wait, because fresh writes fill the link. It would find them missing, and send them again.
     pub(in crate::replica) fn postpones_session(&self, collection: &Name, now: Time) -> bool {
-        let is_backlogged =
-            !self.queue.is_empty() || self.writes_end.saturating_sub(self.passed) >= self.window(now) / 2;
+        let is_backlogged = !self.backlog().queue.is_empty()
+            || self.writes_end.saturating_sub(self.passed) >= self.window(now) / 2;
         is_backlogged
             && self.is_moving(now)
             && self.compared.get(collection).is_some_and(|last| now.since(*last) < POSTPONED_MAX)
@@ -203,11 +242,11 @@ impl Channel {
 
     /// Only other copies count here. Sessions keep a narrow link busy all the time, and would leave no room.
     pub(in crate::replica) fn has_room_for_copy(&self, now: Time) -> bool {
-        !self.is_down && self.copy_bytes < self.window(now)
+        !self.is_down && self.backlog().copy_bytes < self.window(now)
     }
 
     fn window(&self, now: Time) -> u64 {
-        (WINDOW_MIN + self.delivered.recent(now)).min(WINDOW_MAX)
+        (WINDOW_MIN + self.backlog().delivered.recent(now)).min(WINDOW_MAX)
     }
 }
 

@@ -88,13 +88,16 @@ impl Replica {
     /// document, and waits for the link by itself.
     pub(super) fn catch_up(&mut self, member: NodeId, cx: &mut Context<'_, Self>) {
         let Some(channel) = self.channels.get_mut(&member) else { return };
-        if channel.behind.is_empty() || !channel.has_room_for_push(cx.now) || cx.now < self.holds_off_until {
+        if channel.backlog().behind.is_empty()
+            || !channel.has_room_for_push(cx.now)
+            || cx.now < self.holds_off_until
+        {
             return;
         }
-        for collection in std::mem::take(&mut channel.behind) {
+        for collection in std::mem::take(&mut channel.backlog_mut().behind) {
             // A running session has compared the collection before these writes.
             if self.has_session(member, &collection) {
-                self.channel(member).behind.insert(collection);
+                self.channel(member).backlog_mut().behind.insert(collection);
             } else {
                 self.ask_soon(member, collection);
             }

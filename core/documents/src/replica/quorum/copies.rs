@@ -155,7 +155,7 @@ impl Replica {
     fn is_overloaded(&self, copies: u32, now: Time) -> bool {
         let is_crowded = |member: &NodeId| {
             let Some(channel) = self.channels.get(member) else { return false };
-            let oldest = channel.queue.first().and_then(|number| self.parts.get(number));
+            let oldest = channel.backlog().queue.first().and_then(|number| self.parts.get(number));
             oldest.is_some_and(|part| now.since(part.created) > QUEUED_MAX)
         };
         let free = self.others.len() - self.others.iter().filter(is_crowded).count();
@@ -170,7 +170,7 @@ impl Replica {
         let number = self.next_mark();
         let deliveries = Deliveries::to(self.others.as_slice());
         for member in self.others.iter() {
-            self.channels.entry(member).or_default().queue.insert(number);
+            self.channels.entry(member).or_default().backlog_mut().queue.insert(number);
         }
         self.parts.insert(number, Part { write, changes, created: now, deliveries });
         number
@@ -179,7 +179,7 @@ impl Replica {
     /// Sends a member as many waiting parts as its window allows.
     pub(in crate::replica) fn send_parts(&mut self, member: NodeId, cx: &mut Context<'_, Self>) {
         while self.channel(member).has_room_for_copy(cx.now)
-            && let Some(number) = self.channel(member).queue.pop_first()
+            && let Some(number) = self.channel(member).backlog_mut().queue.pop_first()
         {
             let part = self.parts.get(&number).expect("a queue holds only open parts");
             let is_attempt = self.pending.get(&part.write).is_some_and(|write| write.attempt.is_some());
@@ -196,7 +196,7 @@ impl Replica {
         let numbers: Vec<MarkNumber> = attempts.flat_map(|write| &write.parts).copied().collect();
         for number in numbers {
             if self.delivery(number, member).is_some_and(|it| it.stage != Stage::Confirmed) {
-                self.channel(member).queue.insert(number);
+                self.channel(member).backlog_mut().queue.insert(number);
                 self.send_parts(member, cx);
             }
         }
@@ -229,7 +229,7 @@ impl Replica {
         for (member, delivery) in part.deliveries.by_member.iter_mut() {
             let channel = self.channels.get_mut(member).expect("a delivery has a channel");
             if delivery.check(channel, now) {
-                channel.queue.insert(number);
+                channel.backlog_mut().queue.insert(number);
             }
             possible += u32::from(delivery.may_succeed(channel, now));
         }
@@ -288,7 +288,7 @@ impl Replica {
         }
         let (id, copies) = (part.write, part.copies());
         // A late confirmation saves the retransmission.
-        self.channel(from).queue.remove(&number);
+        self.channel(from).backlog_mut().queue.remove(&number);
         let write = self.pending.get_mut(&id).expect("an open part belongs to a pending write");
         if copies < write.copies {
             return;
@@ -315,7 +315,7 @@ impl Replica {
         let Some(part) = self.parts.remove(&number) else { return };
         for member in part.deliveries.by_member.keys() {
             if let Some(channel) = self.channels.get_mut(member)
-                && channel.queue.remove(&number)
+                && channel.backlog_mut().queue.remove(&number)
             {
                 channel.fall_behind(&part.changes);
             }

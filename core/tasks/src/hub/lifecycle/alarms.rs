@@ -39,10 +39,10 @@ impl State {
                 self.copies.get(&copy).is_none_or(|assignment| assignment.slot != SlotState::Live)
             }
             Alarm::Patience(id, attempt) => {
-                self.tasks.get(&id).is_none_or(|task| task.stage.is_final() || task.attempt != attempt)
+                self.tasks.get_open(&id).is_none_or(|task| task.attempt != attempt)
             }
             Alarm::Plan(id) => self.tasks.get(&id).is_none_or(|task| task.place.is_none()),
-            Alarm::Review(id) => self.tasks.get(&id).is_none_or(|task| task.stage.is_final()),
+            Alarm::Review(id) => self.tasks.get_open(&id).is_none(),
             Alarm::Silence(_)
             | Alarm::Trial(_)
             | Alarm::Grace
@@ -326,7 +326,7 @@ impl Transition<'_> {
         attempt: u32,
         claims: &mut OrderedMap<LaneId, bool>,
     ) -> Option<Cascade> {
-        let task = self.state.tasks.get(&id);
+        let task = self.state.tasks.get_open(&id);
         let task = task.filter(|task| task.stage.is_ready() && task.attempt == attempt)?;
         // All workers that could take it have had it. If some were lost, they may have started again since.
         let is_lost = task.has_lost && self.rules.retries_lost();

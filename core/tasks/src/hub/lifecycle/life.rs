@@ -254,6 +254,9 @@ impl Transition<'_> {
                 state.queue.shares.forget(task.user);
             }
         }
+        if self.rules.topology.packs_finished_tasks {
+            state.tasks.note_finished(id);
+        }
     }
 
     /// Revokes all copies of a task that is about to enter this stage, and removes it from the queue.

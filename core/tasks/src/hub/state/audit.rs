@@ -58,10 +58,12 @@ impl Hub {
         self.audit_workers()?;
         self.audit_copies()?;
         let queued: OrderedSet<TaskId> = self.state.queue.tasks().collect();
+        let mut open = 0;
         for (id, task) in self.state.tasks.iter() {
-            self.audit_task(id, task, queued.contains(&id))?;
+            let task = task.load();
+            self.audit_task(id, &task, queued.contains(&id))?;
+            open += usize::from(!task.stage.is_final());
         }
-        let open = self.state.tasks.values().filter(|task| !task.stage.is_final()).count();
         let by_user: u32 = self.state.users.values().sum();
         if open != self.state.open as usize || by_user != self.state.open {
             return Err(Breach::Open);

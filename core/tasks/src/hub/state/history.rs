@@ -145,7 +145,7 @@ impl State {
     pub fn encode(&self) -> Result<Vec<u8>, postcard::Error> {
         let annex = Annex {
             epoch: self.epoch,
-            tasks: self.tasks.iter().map(|(id, task)| (id, task.history.clone())).collect(),
+            tasks: self.tasks.iter().map(|(id, task)| (id, task.load().history.clone())).collect(),
             submissions: self.submissions.from(0).map(|(key, it)| (key.clone(), *it)).collect(),
         };
         let bytes =

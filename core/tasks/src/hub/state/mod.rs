@@ -7,6 +7,7 @@ pub(super) mod history;
 pub(super) mod incidents;
 pub(super) mod invariants;
 pub(crate) mod jobs;
+mod packed_tasks;
 pub(super) mod pages;
 pub(super) mod profile;
 pub(super) mod strays;

@@ -106,7 +106,7 @@ impl Hub {
             state.jobs.0.first_key().copied().filter(|_| saves_jobs).map_or(after_jobs, Place::Jobs);
         let (bytes, next) = match place {
             Place::Tasks(from) => {
-                let tasks = state.tasks.range(from..).map(|(id, task)| (id, (id, task, &task.history)));
+                let tasks = state.tasks.range(from..).map(|(id, task)| (id, (id, task, task.history())));
                 let (bytes, next) = fill(0, tasks);
                 (bytes, Some(next.map_or(Place::Copies(CopyId(0)), Place::Tasks)))
             }

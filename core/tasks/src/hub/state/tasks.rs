@@ -4,6 +4,7 @@
 //! pages of consecutive numbers. The time to find a task depends only on the number of pages. A page is
 //! removed with its last task.
 
+use std::collections::VecDeque;
 use std::ops::{Index, RangeFrom};
 use std::sync::Arc;
 
@@ -11,20 +12,49 @@ use seedbed_contract::ordered::{OrderedMap, SharedMap};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::Task;
+use super::packed_tasks::{PackedTasks, Stored};
 use crate::hub::entry::TaskId;
 
 /// The number of tasks per page.
 const PAGE: u64 = 128;
+/// The number of finished pages that are not packed yet. The tasks that have just ended are still read.
+const UNPACKED_PAGES: usize = 2;
 
 /// Clones of a hub share the pages that have not changed.
-type Page = Arc<[Option<Box<Task>>]>;
+#[derive(Clone, Debug)]
+enum Page {
+    Plain(Arc<[Option<Box<Task>>]>),
+    Packed(Arc<PackedTasks>),
+}
+
+impl Page {
+    fn stored(&self, at: usize) -> Option<Stored<'_, Task>> {
+        match self {
+            Self::Plain(tasks) => tasks[at].as_deref().map(Stored::Value),
+            Self::Packed(tasks) => Some(tasks.stored(at)),
+        }
+    }
+
+    /// The places of its tasks, for a change. A packed page becomes a plain one again.
+    fn places_mut(&mut self) -> &mut [Option<Box<Task>>] {
+        if let Self::Packed(tasks) = self {
+            *self = Self::Plain(tasks.decode().map(|task| Some(Box::new(task))).collect());
+        }
+        let Self::Plain(tasks) = self else { unreachable!("it was just decoded") };
+        Arc::make_mut(tasks)
+    }
+}
 
 /// A map from numbers to tasks. It is encoded as a map, too.
-#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq)]
+#[derive(Clone, Debug, Default, Deserialize)]
 #[serde(from = "OrderedMap<TaskId, Task>")]
 pub(in crate::hub) struct Tasks {
     pages: SharedMap<u64, Page>,
     len: usize,
+    /// The number of [finished](Self::note_finished) tasks in each page that has open ones, too.
+    finished_counts: OrderedMap<u64, u64>,
+    /// The pages that wait to be packed, the oldest first.
+    finished_pages: VecDeque<u64>,
 }
 
 const fn place(id: TaskId) -> (u64, usize) {
@@ -38,28 +68,37 @@ impl Tasks {
 
     pub(in crate::hub) fn get(&self, id: &TaskId) -> Option<&Task> {
         let (page, at) = place(*id);
-        self.pages.get(&page)?[at].as_deref()
+        match self.pages.get(&page)? {
+            Page::Plain(tasks) => tasks[at].as_deref(),
+            Page::Packed(tasks) => Some(tasks.get(at)),
+        }
+    }
+
+    /// The task, unless it has finished. Unlike [`get`](Self::get), this never decodes a page, so it suits old timeouts.
+    pub(in crate::hub) fn get_open(&self, id: &TaskId) -> Option<&Task> {
+        let (page, at) = place(*id);
+        self.pages.get(&page)?.stored(at)?.if_open()
     }
 
     pub(in crate::hub) fn get_mut(&mut self, id: &TaskId) -> Option<&mut Task> {
         let (page, at) = place(*id);
-        Arc::make_mut(self.pages.get_mut(&page)?)[at].as_deref_mut()
+        self.pages.get_mut(&page)?.places_mut()[at].as_deref_mut()
     }
 
     /// Adds or replaces a task.
     pub(in crate::hub) fn insert(&mut self, id: TaskId, task: Task) {
         let (page, at) = place(id);
         if self.pages.get(&page).is_none() {
-            self.pages.insert(page, (0..PAGE).map(|_| None).collect());
+            self.pages.insert(page, Page::Plain((0..PAGE).map(|_| None).collect()));
         }
-        let Some(page) = self.pages.get_mut(&page).map(Arc::make_mut) else { return };
+        let Some(page) = self.pages.get_mut(&page).map(Page::places_mut) else { return };
         self.len += usize::from(page[at].is_none());
         page[at] = Some(Box::new(task));
     }
 
     pub(in crate::hub) fn remove(&mut self, id: TaskId) -> Option<Task> {
         let (number, at) = place(id);
-        let page = Arc::make_mut(self.pages.get_mut(&number)?);
+        let page = self.pages.get_mut(&number)?.places_mut();
         let task = page[at].take()?;
         self.len -= 1;
         if page.iter().all(Option::is_none) {
@@ -68,34 +107,64 @@ impl Tasks {
         Some(*task)
     }
 
+    /// Counts a task that has finished, and packs a page whose tasks have all finished a while ago.
+    pub(in crate::hub) fn note_finished(&mut self, id: TaskId) {
+        let (number, _) = place(id);
+        let count = self.finished_counts.entry(number).or_default();
+        *count += 1;
+        if *count < PAGE {
+            return;
+        }
+        self.finished_counts.remove(&number);
+        self.finished_pages.push_back(number);
+        if self.finished_pages.len() > UNPACKED_PAGES
+            && let Some(page) = self.finished_pages.pop_front().and_then(|oldest| self.pages.get_mut(&oldest))
+            && let Page::Plain(tasks) = page
+            // The hub may have forgotten some of them meanwhile.
+            && tasks.iter().all(|task| task.as_ref().is_some_and(|task| task.stage.is_final()))
+            && let Some(packed) = PackedTasks::of(tasks.iter().filter_map(Option::as_deref))
+        {
+            *page = Page::Packed(Arc::new(packed));
+        }
+    }
+
     /// Removes the first thousand tasks or so. Returns whether none is left.
     pub(in crate::hub) fn shed(&mut self) -> bool {
         for _ in 0..1024 / PAGE {
             let Some(first) = self.pages.first_key().copied() else { break };
-            self.len -= self.pages.remove(&first).map_or(0, |page| page.iter().flatten().count());
+            let count = |page: Page| (0..PAGE as usize).filter_map(|at| page.stored(at)).count();
+            self.len -= self.pages.remove(&first).map_or(0, count);
         }
         self.pages.is_empty()
     }
 
     /// All tasks, in ascending order.
-    pub(in crate::hub) fn iter(&self) -> impl Iterator<Item = (TaskId, &Task)> {
+    pub(in crate::hub) fn iter(&self) -> impl Iterator<Item = (TaskId, Stored<'_, Task>)> {
         self.range(TaskId(0)..)
     }
 
-    pub(in crate::hub) fn values(&self) -> impl Iterator<Item = &Task> {
-        self.iter().map(|(_, task)| task)
-    }
-
     /// The tasks from a number on, in ascending order.
-    pub(in crate::hub) fn range(&self, from: RangeFrom<TaskId>) -> impl Iterator<Item = (TaskId, &Task)> {
+    pub(in crate::hub) fn range(
+        &self,
+        from: RangeFrom<TaskId>,
+    ) -> impl Iterator<Item = (TaskId, Stored<'_, Task>)> {
         let (first, at) = place(from.start);
         self.pages.range(&first).flat_map(move |(number, page)| {
             let skipped = if *number == first { at } else { 0 };
-            let tasks = page.iter().enumerate().skip(skipped);
-            tasks.filter_map(move |(at, task)| Some((TaskId(number * PAGE + at as u64), task.as_deref()?)))
+            (skipped..PAGE as usize)
+                .filter_map(move |at| Some((TaskId(number * PAGE + at as u64), page.stored(at)?)))
         })
     }
 }
+
+/// Compares the tasks, whether or not they are packed.
+impl PartialEq for Tasks {
+    fn eq(&self, other: &Self) -> bool {
+        self.iter().map(|(id, task)| (id, task.load())).eq(other.iter().map(|(id, task)| (id, task.load())))
+    }
+}
+
+impl Eq for Tasks {}
 
 impl Index<&TaskId> for Tasks {
     type Output = Task;
@@ -119,7 +188,7 @@ impl Serialize for Tasks {
 
         // Postcard needs to know the length in advance.
         let mut map = serializer.serialize_map(Some(self.len))?;
-        self.iter().try_for_each(|(id, task)| map.serialize_entry(&id, task))?;
+        self.iter().try_for_each(|(id, task)| map.serialize_entry(&id, &task))?;
         map.end()
     }
 }

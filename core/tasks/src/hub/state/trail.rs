@@ -109,7 +109,7 @@ impl State {
 
     /// Frees the inputs of the tasks that have ended under earlier decisions. Fingerprints would make this step too long.
     pub(in crate::hub) fn drop_earlier_inputs(&mut self) {
-        let ended = self.tasks.iter().filter(|(_, task)| task.has_needless_input()).map(|(id, _)| id);
+        let ended = self.tasks.iter().filter(|(_, task)| task.load().has_needless_input()).map(|(id, _)| id);
         for id in ended.collect::<Vec<_>>() {
             self.clear_input(id);
         }

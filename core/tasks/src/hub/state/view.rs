@@ -127,11 +127,8 @@ impl Hub {
                 || self.state.alarms.iter().any(|(_, alarm)| *alarm == super::Alarm::Review(id));
             self.state.strays.blocking(id).next().is_some() || task.spec.call.is_program() && is_reviewed()
         };
-        self.state
-            .tasks
-            .iter()
-            .filter(move |(id, task)| is_idle(task) && !awaits_run(*id, task))
-            .map(|(id, _)| id)
+        let tasks = self.state.tasks.iter().filter_map(|(id, task)| Some((id, task.if_open()?)));
+        tasks.filter(move |(id, task)| is_idle(task) && !awaits_run(*id, task)).map(|(id, _)| id)
     }
 
     /// The number of tasks ever accepted from users.

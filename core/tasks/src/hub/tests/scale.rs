@@ -51,7 +51,7 @@ fn many_tasks_keep_many_workers_busy() {
         let (hub, makespan) = run(workers, tasks, &Parameters { queue, node, ..Parameters::default() });
         assert_eq!((hub.open(), hub.audit()), (0, Ok(())));
         // Work times cores over all cores is the minimum time that it can take.
-        let done = hub.state().tasks.values();
+        let done = hub.state().tasks.iter().map(|(_, task)| task.load());
         let work: u64 = done.map(|task| task.spec.work.as_nanos() * u64::from(task.spec.needs.cores)).sum();
         let least = work / (workers * 5 / 2);
         assert!(makespan.as_nanos() >= least && makespan.as_nanos() < least * 3 / 2, "{makespan} {least}");

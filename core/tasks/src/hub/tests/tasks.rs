@@ -31,7 +31,8 @@ proptest! {
             prop_assert_eq!(paged.len(), map.len());
         }
         let from = TaskId(from);
-        prop_assert!(paged.range(from..).eq(map.range(from..).map(|(id, task)| (*id, task))));
+        let tasks = paged.range(from..).map(|(id, task)| (id, task.load().into_owned()));
+        prop_assert!(tasks.eq(map.range(from..).map(|(id, task)| (*id, task.clone()))));
         let bytes = postcard::to_allocvec(&paged).expect("it encodes");
         prop_assert_eq!(&bytes, &postcard::to_allocvec(&map).expect("it encodes"));
         // No page is left over where there were more.

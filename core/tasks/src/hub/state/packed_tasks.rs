@@ -1,0 +1,115 @@
+//! Finished tasks in encoded form, which takes a quarter of their memory. Nothing is lost: whoever reads one gets it decoded.
+
+#![expect(
+    clippy::disallowed_types,
+    reason = "the cell is no global, and only caches what the bytes of its page say"
+)]
+
+use std::borrow::Cow;
+use std::sync::OnceLock;
+
+use seedbed_contract::__private::Encoded;
+use serde::{Serialize, Serializer};
+
+use super::Task;
+use crate::hub::TaskHistory;
+
+/// A full page of [`Tasks`](super::tasks::Tasks), all of them finished.
+#[derive(Debug)]
+pub(super) struct PackedTasks {
+    /// The encoding of each task, followed by that of its history.
+    bytes: Box<[u8]>,
+    ends: Box<[Ends]>,
+    /// The decoded tasks, once somebody has asked for a reference to one of them.
+    decoded: OnceLock<Box<[Task]>>,
+}
+
+/// Where the two encodings of a task end.
+#[derive(Clone, Copy, Debug)]
+struct Ends {
+    task: u32,
+    history: u32,
+}
+
+/// A task or its history, as a value or in encoded form. Both have the same encoding.
+#[derive(Debug)]
+pub(in crate::hub) enum Stored<'a, T> {
+    Value(&'a T),
+    Packed { value: &'a [u8], history: &'a [u8] },
+}
+
+impl<T> Clone for Stored<'_, T> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<T> Copy for Stored<'_, T> {}
+
+impl PackedTasks {
+    /// `None` if their encoding has 4 GiB or more.
+    pub(super) fn of<'a>(tasks: impl Iterator<Item = &'a Task>) -> Option<Self> {
+        let mut bytes = Vec::new();
+        let mut ends = Vec::new();
+        for task in tasks {
+            bytes = postcard::to_extend(task, bytes).ok()?;
+            let end_of_task = u32::try_from(bytes.len()).ok()?;
+            bytes = postcard::to_extend(&task.history, bytes).ok()?;
+            ends.push(Ends { task: end_of_task, history: u32::try_from(bytes.len()).ok()? });
+        }
+        Some(Self { bytes: bytes.as_slice().into(), ends: ends.into(), decoded: OnceLock::new() })
+    }
+
+    pub(super) fn stored(&self, at: usize) -> Stored<'_, Task> {
+        let start = at.checked_sub(1).map_or(0, |before| self.ends[before].history) as usize;
+        let (middle, end) = (self.ends[at].task as usize, self.ends[at].history as usize);
+        Stored::Packed { value: &self.bytes[start..middle], history: &self.bytes[middle..end] }
+    }
+
+    pub(super) fn decode(&self) -> impl Iterator<Item = Task> {
+        (0..self.ends.len()).map(|at| self.stored(at).load().into_owned())
+    }
+
+    /// The page takes its whole memory from now on.
+    pub(super) fn get(&self, at: usize) -> &Task {
+        &self.decoded.get_or_init(|| self.decode().collect())[at]
+    }
+}
+
+impl<'a> Stored<'a, Task> {
+    /// The task. A packed one is decoded only for the caller.
+    pub(in crate::hub) fn load(self) -> Cow<'a, Task> {
+        const OWN_ENCODING: &str = "a hub can read what it has encoded";
+        match self {
+            Self::Value(task) => Cow::Borrowed(task),
+            Self::Packed { value, history } => {
+                let history = postcard::from_bytes(history).expect(OWN_ENCODING);
+                Cow::Owned(Task { history, ..postcard::from_bytes(value).expect(OWN_ENCODING) })
+            }
+        }
+    }
+
+    /// The task, unless it has finished.
+    pub(in crate::hub) fn if_open(self) -> Option<&'a Task> {
+        match self {
+            Self::Value(task) if !task.stage.is_final() => Some(task),
+            _ => None,
+        }
+    }
+
+    pub(in crate::hub) const fn history(self) -> Stored<'a, TaskHistory> {
+        match self {
+            Self::Value(task) => Stored::Value(&task.history),
+            Self::Packed { history, .. } => Stored::Packed { value: history, history },
+        }
+    }
+}
+
+impl<T: Serialize> Serialize for Stored<'_, T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::Value(value) => value.serialize(serializer),
+            Self::Packed { value, .. } => Encoded(value).serialize(serializer),
+        }
+    }
+}

@@ -6,6 +6,7 @@ files, so it does no harm to edit a file while an experiment runs.
 
 import ast
 import linecache
+import os
 import posixpath
 import sys
 import types
@@ -47,6 +48,8 @@ class Code:
         self.trees: dict[str, ast.Module] = {}
         self._compiled: dict[str, CodeType] = {}
         self._roots: list[str] = []
+        self.links: dict[str, str] = {}
+        """For each of its paths that is the target of a link, the path of that link."""
         self.main = self._include(file)
         self.companions: dict[str, Companion] = {}
         """By their names in the scenario."""
@@ -79,12 +82,19 @@ class Code:
         # Imports may begin at the top of the file's package, or in its own folder.
         self._roots = list(dict.fromkeys([*self._roots, root, posixpath.dirname(name)]))
         if module not in self.files:
-            self._add(module, File(self._path(name), text, is_package=Path(name).stem == "__init__"))
+            self._add(module, self._file(name, text, is_package=Path(name).stem == "__init__"))
         self._find(module.rpartition(".")[0])
         return module
 
     def _path(self, name: str) -> str:
         return str((self._folder / name).resolve())
+
+    def _file(self, name: str, text: str, is_package: bool) -> File:
+        path = self._path(name)
+        unresolved = os.path.normpath(self._folder.resolve() / name)
+        if path != unresolved:
+            self.links[path] = unresolved
+        return File(path, text, is_package)
 
     def _read(self, name: str) -> str | None:
         try:
@@ -142,22 +152,18 @@ class Code:
             for name, is_package in ((f"{base}/__init__.py", True), (f"{base}.py", False)):
                 text = self._read(name)
                 if text is not None and module not in self.files:
-                    self._add(module, File(self._path(name), text, is_package))
+                    self._add(module, self._file(name, text, is_package))
         # A folder without `__init__.py` is a package, too.
         while module in self.files and package and package not in self.files:
             path = Path(self.files[module].path).parents[self.files[module].is_package] / "__init__.py"
             self._add(package, File(str(path), "", is_package=True))
             module, package = package, package.rpartition(".")[0]
 
-    def read_outside(self, imported: Sequence[ModuleType]) -> list[str]:
-        """Lets the runner read those modules that are neither its own files nor installed, and returns their paths.
-
-        An experiment is then another one if any of them changes.
-        """
+    def outside_files(self, imported: Sequence[ModuleType]) -> list[str]:
+        """The paths of those modules that are neither its own files nor installed."""
         own = {file.path for file in self.files.values()}
         paths = (getattr(module, "__dict__", {}).get("__file__") or "" for module in imported)
-        outside = [path for path in paths if path.endswith(".py") and path not in own and is_users(path)]
-        return [path for path in outside if self._read(path) is not None]
+        return [path for path in paths if path.endswith(".py") and path not in own and is_users(path)]
 
     def execute(self) -> dict[str, ModuleType]:
         """Imports the modules anew, whatever an earlier import has made of them."""
@@ -215,6 +221,14 @@ class Code:
         if name not in self._compiled:
             self._compiled[name] = compile(self.trees[name], self.files[name].path, "exec", dont_inherit=True)
         exec(self._compiled[name], vars(module))
+
+    def get_data(self, path: str) -> bytes:
+        """For `pkgutil.get_data`."""
+        return Path(path).read_bytes()
+
+    def get_resource_reader(self, name: str) -> object:
+        """For `importlib.resources`."""
+        return types.SimpleNamespace(files=lambda: Path(self.files[name].path).parent)
 
 
 def _is_taken(module: str) -> bool:

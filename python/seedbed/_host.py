@@ -98,7 +98,7 @@ class Host:
         if key not in self._sources:
             self._sources[key] = import_it()
         source = self._sources[key]
-        self._name(code.read_outside(source.imported))
+        self._name(code.outside_files(source.imported))
         return source
 
     def _name(self, paths: list[str]) -> None:
@@ -112,14 +112,14 @@ class Host:
 
     def _prepare(self) -> None:
         """Before the first import of the user's code."""
-        from . import _ambient, _data, _debugging, _watchdog
+        from . import _ambient, _debugging, _observing, _watchdog
 
         if Host._is_prepared:
             return
         Host._is_prepared = True
         _ambient.install(self.is_deployed)
         if not self.is_deployed:
-            _data.install()
+            _observing.install()
         _watchdog.start()
         if self._command == "explore":
             # It reports no metrics, and would refuse a step whose only use of the clock is to measure a latency.

@@ -352,11 +352,17 @@ def next_serial() -> int:
 def note_seed(warning: str, seed: int) -> None:
     """Notes the hash of a generator's seed. The warning is for the case that all runs have the same."""
 
-def note_data_file(name: str, is_from_working_folder: bool, path: str, content: str) -> None:
+def note_data_file(name: str, is_from_working_folder: bool, path: str, content: str, module: str | None = None) -> None:
     """Makes a file part of the experiment."""
 
-def kept_data_files(folder: Path) -> list[tuple[Path, bool, Path, Path | None]]:
-    """If the scenario in this folder is a copy among results: the arguments of `note_data_file` for each file, and its copy."""
+def note_observation(question: str, name: str, is_from_working_folder: bool, path: str, is_direct: bool, is_remote: bool) -> None:
+    """Notes a question that the code has asked its machine."""
+
+def note_side_effect(action: str, has_unobserved_input: bool) -> None:
+    """Keeps the present run from being reused."""
+
+def kept_data_files(folder: Path) -> list[tuple[Path, bool, Path, Path | None, str | None]] | None:
+    """If the scenario in this folder is a copy among results: the arguments of `note_data_file`, with each file's copy."""
 
 class PortableMath:
     """Functions of the module `math` that give the same bits on all platforms."""

@@ -8,17 +8,20 @@ from types import FrameType
 
 _PACKAGE = os.path.dirname(__file__) + os.sep
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
+_WINDOWS_EXTENSIONS = os.path.join(sys.base_prefix, "DLLs", "")
 # The modules whose functions stand in for those of Python and of libraries.
 _REPLACEMENTS = frozenset(
     f"seedbed.{name}"
     for name in (
         "_ambient",
+        "_code",
         "_data",
         "_dice",
         "_distributions",
         "_executors.files",
         "_executors.variables",
         "_generators",
+        "_observing",
         "_uuids",
         "policy._numpy",
     )
@@ -31,6 +34,16 @@ protocol_files: set[str] = set()
 def is_seedbed(file: str) -> bool:
     """Whether code in this file is Seedbed's, or the machinery of imports."""
     return file.startswith((_PACKAGE, "<frozen importlib"))
+
+
+def is_python_or_seedbed(file: str) -> bool:
+    """Whether a file is a part of Python or of Seedbed. The name of the build stands for these."""
+    is_standard = (
+        file.startswith((STANDARD_LIBRARY, _WINDOWS_EXTENSIONS, "<frozen"))
+        and "site-packages" not in file
+        and "dist-packages" not in file
+    )
+    return is_standard or is_seedbed(file)
 
 
 def is_users(file: str) -> bool:
@@ -58,13 +71,19 @@ def forget_protocols() -> None:
     _shown_once.cache_clear()
 
 
-def calling_line() -> str | None:
-    """The user's line for which the present call works. None if it serves the import of a library, a traceback or Seedbed."""
+def calling_line(through_imports: bool = False) -> str | None:
+    """The user's line for which the present call works. None if it serves a traceback or Seedbed.
+
+    An import works for the line that has begun it only with `through_imports`.
+    """
     frame: FrameType | None = sys._getframe(1)
     while frame is not None:
         file = frame.f_code.co_filename
         module = frame.f_globals.get("__name__")
-        if module in ("linecache", "pdb") or (is_seedbed(file) and module not in _REPLACEMENTS):
+        is_import = file.startswith("<frozen importlib") or module in ("seedbed._user_imports", "seedbed._patching")
+        if module in ("linecache", "pdb") or (
+            is_seedbed(file) and module not in _REPLACEMENTS and not (through_imports and is_import)
+        ):
             return None
         # Libraries generate code under names such as `<string>`.
         is_generated = file.startswith("<") and not file.startswith("<cell")

@@ -8,7 +8,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, TypeVar, get_type_hints
 
-from . import _elections, _failures, _generators, _native
+from . import _elections, _failures, _generators, _native, _user_imports
 from ._code import Code
 from ._context import View
 from ._crdt import Origin, Update
@@ -60,7 +60,7 @@ class ImportedCode(ABC):
 
     def __init__(self, code: Code, class_name: str, folder: Path) -> None:
         self._code, self._class_name = code, class_name
-        self._data = DataFiles(folder)
+        self._data = DataFiles(folder, code.links)
         before = set(sys.modules)
         self._import()
         self.imported = [module for name, module in sys.modules.items() if name not in before]
@@ -97,6 +97,7 @@ class ImportedCode(ABC):
 
     def end_run(self) -> None:
         """Warns of what the run has changed outside its nodes, and takes that back."""
+        _user_imports.observe_loaded_modules(self._data)
         self._data.end_run()
         self.values.clear()
         self._modules = self._code.imported()

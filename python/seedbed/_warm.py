@@ -51,7 +51,7 @@ class Baseline:
         importlib.import_module("linecache").clearcache()
         # Otherwise, a class from a notebook would be the same object as in an earlier experiment.
         getattr(sys.modules.get("cloudpickle.cloudpickle"), "_DYNAMIC_CLASS_TRACKER_BY_ID", {}).clear()
-        _data.reported.clear()
+        _data.forget_experiment()
         forget_protocols()
         return True
 

@@ -15,7 +15,7 @@ use seedbed_framework::embedding::Embedding;
 use seedbed_library::opaque::Program;
 use seedbed_runner::library;
 use seedbed_runner::run::Registry;
-use seedbed_runner::run::guests::{self, DataFile, DebuggerStop, GuestName, Loader, Parent, Start};
+use seedbed_runner::run::guests::{self, DebuggerStop, GuestName, Loader, Parent, Start};
 
 use crate::class::Class;
 use crate::interpreter::describe_hang;
@@ -207,28 +207,6 @@ pub(crate) fn read_file(name: &str) -> PyResult<String> {
         return Err(PyRuntimeError::new_err("no code is being loaded"));
     }
     FILES.with(|files| files.read(name)).map_err(PyOSError::new_err)
-}
-
-/// Makes a file part of the experiment. The paths are texts, because results list them as JSON. `content` is where this machine has it.
-#[pyfunction]
-pub(crate) fn note_data_file(
-    name: &str,
-    is_from_working_folder: bool,
-    path: &str,
-    content: PathBuf,
-) -> PyResult<()> {
-    Ok(DataFile::note_sent(name.into(), is_from_working_folder, path.into(), &content)?)
-}
-
-/// The fields of a [`DataFile`], which Python gets as a tuple.
-#[derive(IntoPyObject)]
-pub(crate) struct KeptFile(PathBuf, bool, PathBuf, Option<PathBuf>);
-
-/// The data files of the scenario in this folder, if that is a copy among results.
-#[pyfunction]
-pub(crate) fn kept_data_files(folder: PathBuf) -> PyResult<Vec<KeptFile>> {
-    let files = DataFile::kept_in(&folder).map_err(PyOSError::new_err)?;
-    Ok(files.into_iter().map(|it| KeptFile(it.name, it.is_from_working_folder, it.path, it.copy)).collect())
 }
 
 /// Notes the hash of a generator's seed. The warning is for the case that all runs have the same.

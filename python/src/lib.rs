@@ -10,6 +10,7 @@ mod class;
 mod command;
 mod context;
 mod crdt;
+mod dependencies;
 mod dice;
 mod executor;
 mod interpreter;
@@ -39,11 +40,13 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 mod _native {
     #[pymodule_export]
     use crate::command::{
-        built_in_scenario, kept_data_files, main, main_warm, note_data_file, note_seed, print_to_log,
-        property_scenario, read_file, serve, wait_for_debugger, warn,
+        built_in_scenario, main, main_warm, note_seed, print_to_log, property_scenario, read_file, serve,
+        wait_for_debugger, warn,
     };
     #[pymodule_export]
     use crate::context::{Context, clock, next_serial, steady_seconds};
+    #[pymodule_export]
+    use crate::dependencies::{kept_data_files, note_data_file, note_observation, note_side_effect};
     #[pymodule_export]
     use crate::dice::{Dice, Distribution, has_dice, randrange};
     #[pymodule_export]

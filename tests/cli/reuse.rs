@@ -282,3 +282,60 @@ fn a_trial_never_replaces_the_folder_that_it_reuses() {
     assert_eq!(run(&["small.toml"]).code, 2, "without the option, it would lose a seed");
     assert!(!fixture.has("results"), "`latest` stays where it is");
 }
+
+#[test]
+fn a_command_with_until_works_twice_and_after_an_edit() {
+    let fixture = Fixture::new("reuse-until");
+    let update = |timeout_max: &str| {
+        let text = format!(
+            "protocol = 'raft'\nrun.duration = '2s'\nparams = {{ timeout_min = '300ms', timeout_max = '{timeout_max}' }}"
+        );
+        let options = ["--no-report", "--reuse", "kept", "--until", "first_leader_ms = 4%"];
+        let made = runs_made(&fixture.write("a.toml", text).run("a.toml", "kept", &options).out);
+        (made, fixture.table("kept/runs.csv").len())
+    };
+    let (made, seeds) = update("900ms");
+    assert!(made == seeds && seeds > 30, "{seeds}");
+    assert_eq!(update("900ms"), (0, seeds));
+    assert_eq!(update("400ms"), (30, 30), "a fresh folder would have one round");
+}
+
+#[test]
+#[cfg(feature = "real")]
+fn an_interrupted_update_loses_no_run() {
+    const RUNS: usize = 60;
+    let fixture = Fixture::new("reuse-interrupted");
+    let write = |latency: &str, title: &str| {
+        let text = format!(
+            "protocol = 'raft'\ntitle = '{title}'\nrun = {{ duration = '2min', seeds = {RUNS} }}\nnetwork.latency = '{latency}'"
+        );
+        fixture.write("a.toml", text);
+    };
+    let update = ["run", "a.toml", "--no-report", "--jobs", "1", "--out", "kept", "--reuse", "kept"];
+    let kill_update = |older_journal: Option<&str>| {
+        let mut child =
+            fixture.command(update).stdout(std::process::Stdio::null()).spawn().expect("it starts");
+        // The first line of a journal is shorter than that, and a run is written at once.
+        let has_run = || fixture.path("kept/runs.journal").metadata().is_ok_and(|file| file.len() > 500);
+        while !(older_journal.is_none_or(|name| fixture.has(name)) && has_run()) {
+            assert!(child.try_wait().expect("a child").is_none(), "it is to be killed");
+            std::thread::sleep(std::time::Duration::from_millis(1));
+        }
+        child.kill().and_then(|()| child.wait()).expect("it ends");
+    };
+    write("1ms", "First");
+    assert_eq!(runs_made(&fixture.seedbed(update).out), RUNS);
+    write("9ms", "First");
+    kill_update(None);
+    write("1ms", "First");
+    assert_eq!(runs_made(&fixture.seedbed(update).out), 0, "the edit is undone");
+
+    write("2ms", "First");
+    kill_update(None);
+    write("9ms", "First");
+    kill_update(Some("kept/runs.journal.1"));
+    write("2ms", "Second");
+    assert!((1..RUNS).contains(&runs_made(&fixture.seedbed(update).out)), "the first journal still counts");
+    fixture.run("a.toml", "fresh", &["--no-report"]);
+    assert_same_files(&fixture, "kept", "fresh", "after two interruptions");
+}

@@ -18,7 +18,6 @@ use serde_json::json;
 
 pub(super) use self::system::{sync_file, sync_names};
 use super::repeated::{EXPERIMENT, INPUTS, experiment_name, inputs};
-use super::reuse::SEAL;
 use crate::embedding::Embedding;
 
 /// What differs when a run is repeated.
@@ -33,7 +32,7 @@ const RESULTS_VERSION: u64 = 6;
 const PATH_FILE_VARIABLE: &str = "SEEDBED_RESULTS_PATH_FILE";
 
 /// What `run.json` of a folder says.
-fn note_of(dir: &Path) -> serde_json::Value {
+pub(super) fn note_of(dir: &Path) -> serde_json::Value {
     let note = std::fs::read_to_string(dir.join(NOTE)).unwrap_or_default();
     serde_json::from_str(&note).unwrap_or_default()
 }
@@ -156,14 +155,14 @@ impl Folder {
         self.latest.as_deref().filter(leads_here).unwrap_or(&self.path)
     }
 
-    /// Writes `run.json`: what differs when a run is repeated.
+    /// Writes `run.json`: what differs when a run is repeated. `of_reuse` is a table with the keys that `--reuse` needs.
     pub(super) fn note_run(
         &self,
         experiment: &Experiment,
         jobs: usize,
         ran: Duration,
         runs: usize,
-        seal: Option<String>,
+        of_reuse: serde_json::Value,
     ) -> Result<()> {
         let mut note = json!({
             "seconds": ran.as_secs_f64(),
@@ -183,8 +182,10 @@ impl Folder {
             "results": RESULTS_VERSION,
             INPUTS: inputs(experiment),
             EXPERIMENT: experiment_name(experiment),
-            SEAL: seal,
         });
+        if let (Some(note), serde_json::Value::Object(of_reuse)) = (note.as_object_mut(), of_reuse) {
+            note.extend(of_reuse);
+        }
         if let Some(embedding) = Embedding::installed() {
             note["interpreter"] = embedding.interpreter.as_str().into();
         }
@@ -199,7 +200,10 @@ impl Folder {
     pub(super) fn note(&self, mut note: serde_json::Value) -> Result<()> {
         note["began"] = humantime::format_rfc3339_seconds(self.began).to_string().into();
         let path = self.path.join(NOTE);
-        std::fs::write(&path, format!("{note:#}\n"))
+        // The old file has the seal of the old cache, so an interruption must not leave half of one.
+        let unfinished = path.with_extension("json.new");
+        std::fs::write(&unfinished, format!("{note:#}\n"))
+            .and_then(|()| std::fs::rename(&unfinished, &path))
             .with_context(|| format!("cannot write {}", path.display()))
     }
 }

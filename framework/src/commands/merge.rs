@@ -45,19 +45,22 @@ impl Merge {
         let parts = parts.collect::<Result<Vec<Experiment>>>()?;
         let whole = self.whole(&parts, registry)?;
         let mut runs = Runs::default();
+        let mut dependencies = Vec::new();
         for (dir, part) in self.dirs.iter().zip(&parts) {
             check_alike(dir, part, &whole)?;
             let tables = reports::Experiment::read(dir)?;
             let found = Runs::of_judged_tables(&tables, &reports::Verdicts::read(dir)?, &whole)
                 .map_err(anyhow::Error::msg);
             let found = found.with_context(|| format!("cannot merge {}", dir.display()))?;
-            let known = reuse::known(&whole, dir, &Runs::default().missing(&whole, Shard::WHOLE));
+            let (known, of_part) = reuse::known(&whole, dir, &Runs::default().missing(&whole, Shard::WHOLE));
+            dependencies.push(of_part);
             runs.add(known.into_iter().chain(found.into_runs())).map_err(anyhow::Error::msg)?;
         }
         check_complete(&runs, &whole)?;
         let mut filling = Filling::new(&whole, self.out.as_deref())?;
-        for dir in &self.dirs {
+        for (dir, of_part) in self.dirs.iter().zip(dependencies) {
             whole.merge_data_of(dir).map_err(anyhow::Error::msg)?;
+            seedbed_runner::__private::adopt_dependencies(&whole, of_part, dir);
         }
         filling.add(runs.into_runs())?;
         filling.finish(&whole, 0, began.elapsed().max(Duration::from_nanos(1)))

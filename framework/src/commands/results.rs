@@ -12,19 +12,20 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
 use seedbed_runner::__private::{
-    LIST_OF_DATA_FILES, arguments_of_whole, default_notes, keep_reused_data, note_on_finding,
-    note_on_idle_timers,
+    adopt_dependencies, arguments_of_whole, create_journal, default_notes, dependencies_in_journal,
+    dependencies_of, keep_in_journal, keep_reused_data, note_on_finding, note_on_idle_timers,
+    warning_of_repeated_folder, why_never_reused,
 };
 use seedbed_runner::run::{Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally};
 
 use super::folder::{self, Folder, RESULTS};
-use super::repeated::{EXPERIMENT, experiment_name};
+use super::repeated::{EXPERIMENT, build_name, experiment_name};
 use super::result_files::{refuse_files_of_user, sync};
 use super::reuse::{self, Reuse};
 use super::{Verdict, marked, print, unoptimised};
 
 /// The runs that are finished while others are not.
-const JOURNAL: &str = "runs.journal";
+pub(super) const JOURNAL: &str = "runs.journal";
 /// Its tables are whole.
 const TABLE: &str = "runs.csv";
 const PAGE: &str = "report.html";
@@ -48,6 +49,8 @@ pub(super) struct Filling {
     /// Whether it has been told that runs cannot be kept.
     is_warned: AtomicBool,
     reuse: Option<Reuse>,
+    /// Whether `--until` chooses the number of seeds.
+    has_until: bool,
     /// Printed after the results.
     pub(super) notes: Vec<String>,
 }
@@ -59,9 +62,10 @@ impl Filling {
         out: Option<&Path>,
         shard: Option<Shard>,
         reuse: Option<&Path>,
+        has_until: bool,
     ) -> Result<Self> {
-        let reuse = reuse.map(|dir| Reuse::open(experiment, dir));
         let name = experiment_name(experiment);
+        let mut reuse = reuse.map(|dir| Reuse::open(experiment, &name, dir));
         let home = Path::new(RESULTS).join(experiment.name());
         let part = shard.map(|part| home.join(format!("shard-{}-of-{}", part.index, part.count)));
         let named = out.map(PathBuf::from).or(part);
@@ -73,30 +77,29 @@ impl Filling {
         };
         let mut filling = Self::of(folder, shard.is_some());
         let dir = filling.folder.path().to_path_buf();
-        let is_update = match &reuse {
-            Some(reuse) if reuse.is_at(&dir) => prepare_update(experiment, &name, reuse, &dir)?,
-            _ => false,
-        };
-        match &reuse {
-            Some(reuse) => keep_reused_data(experiment, &dir, reuse.source()),
-            None => experiment.keep_data_in(&dir),
+        let mut is_update = false;
+        if let Some(reuse) = &mut reuse {
+            reuse.spot_check(experiment);
+            is_update = reuse.is_at(&dir) && prepare_update(experiment, &name, reuse, &dir, has_until)?;
+            keep_reused_data(experiment, &dir, is_update).map_err(anyhow::Error::msg)?;
+            reuse.hand_over_dependencies(experiment);
+        } else {
+            experiment.keep_data_in(&dir).map_err(anyhow::Error::msg)?;
         }
-        .map_err(anyhow::Error::msg)?;
         if is_update {
             // The copy of the scenario stays that of the tables.
             filling.begin_journal(experiment, &name)?;
         } else {
             filling.take_in(experiment, &name)?;
         }
-        Ok(Self { before: filling.runs.len(), reuse, ..filling })
+        Ok(Self { before: filling.runs.len(), reuse, has_until, ..filling })
     }
 
     /// Takes the missing runs that the folder of `--reuse` has. They need no journal, because that folder keeps them.
     pub(super) fn take_reused(&mut self, experiment: &Experiment) -> Result<()> {
         let Some(reuse) = &mut self.reuse else { return Ok(()) };
-        let runs = reuse.take(experiment, &self.runs.missing(experiment, Shard::WHOLE))?;
-        self.before += runs.len();
-        self.add(runs)
+        self.before += reuse.take(experiment, &mut self.runs)?;
+        Ok(())
     }
 
     /// A new folder, for runs that have been done elsewhere.
@@ -124,6 +127,7 @@ impl Filling {
             has_report: true,
             is_warned,
             reuse: None,
+            has_until: false,
             notes: Vec::new(),
         }
     }
@@ -151,8 +155,15 @@ impl Filling {
             if !Journal::is_free(&journal) {
                 bail!("another process runs this experiment in {}: wait for it, or use --out", dir.display());
             }
-            let (journal, runs) = Journal::resume(&journal)
-                .with_context(|| format!("cannot resume the runs in {}", journal.display()))?;
+            let cannot = || format!("cannot resume the runs in {}", journal.display());
+            let dependencies = dependencies_in_journal(&std::fs::read(&journal).with_context(cannot)?);
+            adopt_dependencies(experiment, dependencies, &dir);
+            let (journal, runs) = Journal::resume(&journal).with_context(cannot)?;
+            if runs.is_empty() {
+                // Its first note comes only with its first run.
+                close(Some(journal));
+                return self.begin_journal(experiment, name);
+            }
             self.journal = Some(journal);
             self.add(runs)?;
             return self.join_seeds(experiment);
@@ -161,7 +172,9 @@ impl Filling {
         self.runs = Runs::of_judged_tables(&tables, &reports::Verdicts::read(&dir)?, experiment)
             .map_err(anyhow::Error::msg)?;
         self.join_seeds(experiment)?;
-        let known = reuse::known(experiment, &dir, &Runs::default().missing(experiment, Shard::WHOLE));
+        let (known, dependencies) =
+            reuse::known(experiment, &dir, &Runs::default().missing(experiment, Shard::WHOLE));
+        adopt_dependencies(experiment, dependencies, &dir);
         let of_tables = std::mem::take(&mut self.runs).into_runs();
         self.add(known.into_iter().chain(of_tables).collect())?;
         self.runs.forget_stalled(experiment);
@@ -198,8 +211,10 @@ impl Filling {
 
     fn begin_journal(&mut self, experiment: &Experiment, name: &str) -> Result<()> {
         let dir = self.folder.path();
-        let journal = Journal::create(&dir.join(JOURNAL), &asked(experiment, name), self.runs.iter())
-            .with_context(|| format!("cannot write to {}", dir.display()))?;
+        let build = build_name(experiment).unwrap_or_default();
+        let journal =
+            create_journal(&dir.join(JOURNAL), &asked(experiment, name), &build, experiment, &self.runs)
+                .with_context(|| format!("cannot write to {}", dir.display()))?;
         self.journal = Some(journal);
         Ok(())
     }
@@ -237,9 +252,9 @@ impl Filling {
     }
 
     /// Keeps a run as soon as it ends.
-    pub(super) fn keep(&self, run: &FinishedRun) {
+    pub(super) fn keep(&self, experiment: &Experiment, run: &FinishedRun) {
         if let Some(journal) = &self.journal {
-            journal.keep(run);
+            keep_in_journal(journal, experiment, run);
             if journal.has_failed() && !self.is_warned.swap(true, Ordering::Relaxed) {
                 // Nobody may be listening.
                 let _ = writeln!(
@@ -262,15 +277,28 @@ impl Filling {
 
     /// Writes tables, charts and page, and shows the results.
     pub(super) fn finish(self, experiment: &Experiment, jobs: usize, ran: Duration) -> Result<Verdict> {
-        let Self { folder, mut runs, before, journal, is_part, has_report, reuse, notes, .. } = self;
-        drop(reuse);
+        let Self { folder, mut runs, before, journal, is_part, has_report, reuse, has_until, notes, .. } =
+            self;
+        let (reused, checks) = reuse.map_or((0, 0), |reuse| (reuse.taken, reuse.checks));
         let new = runs.len() - before;
         // What is not in the journal is still in memory.
         close(journal);
         let note = if is_part { None } else { note_on_finding(experiment, &runs) };
         let idle_timers = note_on_idle_timers(&runs);
         let data = experiment.finish_data().map_err(anyhow::Error::msg)?;
-        let seal = reuse::keep(experiment, &mut runs, folder.path())?;
+        if let Some(warning) =
+            warning_of_repeated_folder(experiment, &runs, |dir| folder::check_model(dir).is_ok())
+        {
+            // Nobody may be listening.
+            let _ = writeln!(stderr(), "warning: {warning}");
+        }
+        let of_reuse = serde_json::json!({
+            "reused": reused,
+            "checks": checks,
+            reuse::SEAL: reuse::keep(experiment, &mut runs, folder.path())?,
+            reuse::HAS_UNTIL: has_until,
+            reuse::OBSERVED: dependencies_of(experiment).observations,
+        });
         let JudgedResults { results: Results { mut tables, tally }, verdicts, stalled_runs, .. } =
             runs.judged_results(experiment);
         tables.about.extend(data.into_iter().map(reports::About::input));
@@ -282,7 +310,8 @@ impl Filling {
             .with_context(|| format!("cannot write the results to {}", path.display()))?;
         write_copy(experiment, path)?;
         // If a chart cannot be drawn, the corrected scenario can still reuse the runs.
-        folder.note_run(experiment, jobs, ran, new, seal)?;
+        folder.note_run(experiment, jobs, ran, new, of_reuse)?;
+        reuse::replace_cache(path)?;
         let rendered = if has_report { reports::render(path) } else { reports::render_csv(path) }?;
         // The journal is not needed once the tables are on the disk.
         let is_cheap_to_repeat = !has_report && before == 0 && ran < UNSYNCED_WORK_MAX;
@@ -290,9 +319,11 @@ impl Filling {
             sync(path, &rendered.files)
                 .context("the results may not be on the disk, so repeat the command")?;
         }
-        let journal = path.join(JOURNAL);
-        if journal.exists() {
-            std::fs::remove_file(&journal).with_context(|| format!("cannot remove {}", journal.display()))?;
+        // The last goes first, so that the numbers of those that are left have no gap.
+        let journals: Vec<PathBuf> =
+            [path.join(JOURNAL)].into_iter().chain(reuse::older_journals(path)).collect();
+        for journal in journals.iter().rev().filter(|journal| journal.exists()) {
+            std::fs::remove_file(journal).with_context(|| format!("cannot remove {}", journal.display()))?;
         }
         FINISHED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.into());
         if !is_part {
@@ -335,21 +366,31 @@ impl Filling {
     }
 }
 
-/// Clears the way for new results in the folder whose runs they reuse. Returns false if the folder is empty, or if the same command was
-/// interrupted in it. The old tables and charts stay until the new runs are done.
-fn prepare_update(experiment: &Experiment, name: &str, reuse: &Reuse, dir: &Path) -> Result<bool> {
+/// Clears the way for new results in the folder whose runs they reuse. Returns false if the folder is empty, or if it must be resumed
+/// instead. The old tables, charts and runs stay until the new runs are done.
+fn prepare_update(
+    experiment: &mut Experiment,
+    name: &str,
+    reuse: &Reuse,
+    dir: &Path,
+    has_until: bool,
+) -> Result<bool> {
     let journal = dir.join(JOURNAL);
-    let is_resumed = Journal::experiment(&journal).is_some_and(|known| known == asked(experiment, name))
-        && experiment.check_data_of(dir).is_ok();
-    if is_resumed || !(journal.exists() || dir.join(TABLE).exists()) {
+    if !journal.exists() && !dir.join(TABLE).exists() && reuse::older_journals(dir).next().is_none() {
         return Ok(false);
     }
-    reuse.check_update(experiment)?;
-    // The runs go first. Without the list of their data files, nothing would show that those have changed.
-    let outdated = if reuse.source().is_none() { &[reuse::FILE, LIST_OF_DATA_FILES][..] } else { &[] };
-    for path in outdated.iter().map(|name| dir.join(name)).filter(|path| path.exists()) {
-        std::fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
+    let is_same_command = Journal::experiment(&journal).is_some_and(|known| known == asked(experiment, name));
+    if is_same_command && why_never_reused(experiment).is_some() && experiment.check_data_of(dir).is_ok() {
+        return Ok(false);
     }
+    if has_until && let Some(last) = reuse.last_seed(experiment) {
+        // The earlier rounds were too few for these points, and would keep more values of each run than the folder has.
+        experiment.seeds.end = experiment.seeds.end.max(last + 1);
+    }
+    if !is_same_command {
+        reuse.check_update(experiment, has_until)?;
+    }
+    reuse::set_journal_aside(dir)?;
     Ok(true)
 }
 

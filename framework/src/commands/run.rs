@@ -224,7 +224,13 @@ impl Run {
             precision.check(experiment).map_err(anyhow::Error::msg)?;
             experiment.seeds.end = experiment.seeds.start + Precision::first(seeds);
         }
-        let mut filling = Filling::open(experiment, self.out.as_deref(), shard, self.reuse.as_deref())?;
+        let mut filling = Filling::open(
+            experiment,
+            self.out.as_deref(),
+            shard,
+            self.reuse.as_deref(),
+            self.until.is_some(),
+        )?;
         if self.no_report {
             filling.skip_report();
         }
@@ -283,7 +289,7 @@ impl Run {
         let keep = |run: &FinishedRun| {
             // What a signal or the machine has ended is not finished.
             if !running.is_interrupted() && !run.is_stalled(experiment) {
-                filling.keep(run);
+                filling.keep(experiment, run);
             }
         };
         let found = match (remote, machines) {

@@ -37,6 +37,7 @@ class CallersFiles:
         self._exists_here = os.access
         self._enter_here = os.chdir
         _data.leave_to_machine(store)
+        _data.is_remote = True
         self._install()
 
     def begin(self, job: Job, working_folder: str) -> None:
@@ -128,10 +129,12 @@ class CallersFiles:
         replace_file_function(module, name, choosing)
 
     def _read(self, name: Any) -> str:
+        if (data := _data.active()) is not None and self.fact(Question("read", _absolute(name))).errno is not None:
+            data.observe("entry", os.fsdecode(name))
         content = self.content_of(name)
         if not self._exists_here(content, os.R_OK):
             self.stop(Failed(f"its copy of {os.fsdecode(name)} has been removed"))
-        if (data := _data.active()) is not None:
+        if data is not None:
             data.note_sent(os.fsdecode(name), content)
         return content
 

@@ -98,7 +98,11 @@ class _Finder:
 
     def exec_module(self, module: ModuleType) -> None:
         file = vars(module)["__file__"]
-        text = decode_source(Path(self._files.content_of(file)).read_bytes())
+        content = self._files.content_of(file)
+        if (data := _data.active()) is not None:
+            data.name_module(file, module.__name__)
+            data.note_sent(file, content)
+        text = decode_source(Path(content).read_bytes())
         # Without a time, tracebacks never look for the file.
         linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
         exec(compile(text, file, "exec", dont_inherit=True), vars(module))

@@ -41,7 +41,7 @@ class Origin(NamedTuple):
     # Those that the import has read there.
     data_files: list[str]
     # What `_native.kept_data_files` returns there.
-    kept_files: list[tuple[Path, bool, Path, Path | None]]
+    kept_files: list[tuple[Path, bool, Path, Path | None, str | None]] | None
 
 
 class Begin(NamedTuple):

@@ -8,7 +8,7 @@ from .files import CallersFiles
 from .messages import Failed, Question
 
 # These read a variable for whoever calls them, as `os.getenv` and `Path.home` do.
-_INTERMEDIARIES = frozenset([__name__, "os", os.path.__name__, "collections.abc", "pathlib"])
+_INTERMEDIARIES = frozenset([__name__, "seedbed._observing", "os", os.path.__name__, "collections.abc", "pathlib"])
 
 
 def install(files: CallersFiles) -> None:

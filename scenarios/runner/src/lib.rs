@@ -42,11 +42,18 @@ pub mod __private {
     pub use crate::batch::overload::excuse_bounds;
     pub use crate::batch::precision::precision_remarks;
     pub use crate::batch::preview::arguments_of_whole;
-    pub use crate::batch::reuse::{KeptRuns, Reused, why_never_reused};
+    pub use crate::batch::reuse::{
+        KeptRuns, Reused, create_journal, dependencies_in_journal, keep_in_journal, why_never_reused,
+    };
     pub use crate::batch::runs::note_on_idle_timers;
+    pub use crate::batch::spot_check::{SpotCheck, spot_check, warning_of_repeated_folder};
     pub use crate::batch::supervise::replay_with_tables;
     pub use crate::batch::verdicts::note_on_finding;
-    pub use crate::batch::workers::data_file::{MANIFEST as LIST_OF_DATA_FILES, keep_reused_data};
+    pub use crate::batch::workers::data_file::{module_of_data_file, note_data_file};
+    pub use crate::batch::workers::dependencies::{
+        Dependencies, adopt_dependencies, dependencies_of, keep_reused_data,
+    };
+    pub use crate::batch::workers::observation::{Observation, Question, SideEffect};
     pub use crate::common::event_log::SyscallLog;
     pub use crate::common::memory_limit::memory_of_control_group;
     pub use crate::common::program_event::{BETWEEN_CHANGES, EXITED, STARTED};
@@ -65,6 +72,7 @@ pub mod __private {
     };
     pub use crate::experiment::memory::check_memory;
     pub use crate::experiment::readings::{doubts_of_inputs, show_inputs};
+    pub use crate::experiment::result_folders::is_result_folder;
     pub use crate::experiment::server_figures::{no_line_warning, series_name};
     pub use crate::hunt::search::doubtful_run;
     pub use crate::hunt::servers::crashes::note_on_crashes;

@@ -2,6 +2,7 @@
 
 use super::runs::FinishedRun;
 use super::workers::executor::Remote;
+use super::workers::observation::SideEffect;
 use super::workers::{Audit, AuditedRun, NoAnswer, Order, Workers};
 use super::{Job, finish, is_audited_first, is_repeated};
 use crate::common::run_outcome::RunOutcome;
@@ -67,6 +68,11 @@ pub(super) fn run_in_worker(experiment: &Experiment, workers: &Workers, job: Job
     audited(experiment, workers, job, run, &audit)
 }
 
+/// Repeats the run of a guest, without its audit and without any trace in the result folder.
+pub(super) fn run_apart(experiment: &Experiment, workers: &Workers, job: Job) -> FinishedRun {
+    or_lost(experiment, job, workers.ask_apart(&order_of_guest(experiment, job, None)))
+}
+
 fn order_of_guest(experiment: &Experiment, Job { point, seed }: Job, difference: Option<String>) -> Order {
     Order::Run { point, seed, seeds: experiment.seeds.clone(), difference }
 }
@@ -74,7 +80,13 @@ fn order_of_guest(experiment: &Experiment, Job { point, seed }: Job, difference:
 fn or_lost(experiment: &Experiment, job: Job, answer: Result<FinishedRun, NoAnswer>) -> FinishedRun {
     answer.unwrap_or_else(|cause| {
         let failure = Some(cause.into_failure());
-        finish(experiment, job, RunOutcome { failure, ..RunOutcome::default() })
+        // What it has read is lost with its process, so nothing would show that its cause is mended.
+        let side_effect =
+            Some(SideEffect { action: "has lost its process".into(), has_unobserved_input: false });
+        FinishedRun {
+            side_effect,
+            ..finish(experiment, job, RunOutcome { failure, ..RunOutcome::default() })
+        }
     })
 }
 
@@ -96,6 +108,9 @@ fn audited(
 ) -> FinishedRun {
     run.warnings.extend(before.seed_warnings.iter().cloned());
     run.warnings.extend(workers.take_data_warnings());
+    if let Some(SideEffect { action, has_unobserved_input: true }) = &run.side_effect {
+        guests::warn(format!("the result folder may not repeat alone: a run {action}"));
+    }
     if run.failed.is_some()
         || !is_repeated(experiment, job)
         || is_audited_first(&experiment.points[job.point])

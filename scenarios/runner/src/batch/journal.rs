@@ -2,13 +2,15 @@
 //!
 //! The file begins with a line that names the experiment. Then each run is a record: its length, its checksum, and the run
 //! in the format `postcard`. A record that was cut off in the middle ends the file. The process that writes it locks it.
+//!
+//! Between the runs stand *notes*, which say what the runs depend on. A note has the complement of its checksum, so it is no run.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -24,8 +26,39 @@ const HEAD: usize = 8;
 #[derive(Debug)]
 pub struct Journal {
     give: Sender<Vec<u8>>,
+    /// The notes that go to the disk together with the next run.
+    notes: Mutex<Vec<u8>>,
     writer: JoinHandle<io::Result<()>>,
     kept: Arc<AtomicUsize>,
+}
+
+/// What the file of a journal holds.
+#[derive(Default)]
+pub(super) struct Content<'a> {
+    pub(super) notes: Vec<&'a [u8]>,
+    pub(super) runs: Vec<FinishedRun>,
+    /// Whether any record is damaged. It may have been a note.
+    pub(super) is_damaged: bool,
+    /// The length up to the end of the last whole record.
+    length: usize,
+}
+
+impl<'a> Content<'a> {
+    pub(super) fn of(bytes: &'a [u8]) -> Self {
+        let length = bytes.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1);
+        let mut content = Self { length, ..Self::default() };
+        while let Some((payload, checksum)) = first_record(&bytes[content.length..]) {
+            if checksum == !crc32c::crc32c(payload) {
+                content.notes.push(payload);
+            } else if let Some(run) = decode_run(payload, checksum) {
+                content.runs.push(run);
+            } else {
+                content.is_damaged = true;
+            }
+            content.length += HEAD + payload.len();
+        }
+        content
+    }
 }
 
 impl Journal {
@@ -38,19 +71,30 @@ impl Journal {
         experiment: &str,
         runs: impl Iterator<Item = &'r FinishedRun>,
     ) -> io::Result<Self> {
+        Self::create_with_notes(path, experiment, &[], runs)
+    }
+
+    pub(super) fn create_with_notes<'r>(
+        path: &Path,
+        experiment: &str,
+        notes: &[Vec<u8>],
+        runs: impl Iterator<Item = &'r FinishedRun>,
+    ) -> io::Result<Self> {
         // A file that is not whole yet has another name.
         let new = path.with_extension("new");
         let mut file = File::create(&new)?;
         lock(&file)?;
         writeln!(file, "{MAGIC}{experiment}")?;
+        let mut notes: Vec<u8> = notes.iter().flat_map(|note| record_of_note(note)).collect();
         let mut kept = 0;
         for run in runs {
+            file.write_all(&std::mem::take(&mut notes))?;
             file.write_all(&record(run)?)?;
             kept += 1;
         }
         file.sync_all()?;
         std::fs::rename(&new, path)?;
-        Self::write_to(file, kept)
+        Ok(Self { notes: Mutex::new(notes), ..Self::write_to(file, kept)? })
     }
 
     /// Reads the runs of an interrupted experiment, and continues. A run whose record is damaged is done again.
@@ -62,13 +106,8 @@ impl Journal {
         lock(&file)?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
-        let mut whole = bytes.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1);
-        let mut runs = Vec::new();
-        while let Some((run, length)) = first_run(&bytes[whole..]) {
-            runs.extend(run);
-            whole += length;
-        }
-        file.set_len(whole as u64)?;
+        let Content { runs, length, .. } = Content::of(&bytes);
+        file.set_len(length as u64)?;
         file.seek(SeekFrom::End(0))?;
         Ok((Self::write_to(file, runs.len())?, runs))
     }
@@ -98,7 +137,7 @@ impl Journal {
             written
         };
         let writer = std::thread::Builder::new().name("journal".into()).spawn(write)?;
-        Ok(Self { give, writer, kept })
+        Ok(Self { give, notes: Mutex::default(), writer, kept })
     }
 
     /// How many runs are on the disk, now and later.
@@ -116,9 +155,16 @@ impl Journal {
     /// Keeps a run.
     pub fn keep(&self, run: &FinishedRun) {
         if let Ok(record) = record(run) {
+            // The lock keeps the run of another thread from overtaking these notes.
+            let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
             // A writer that has failed says so at the end.
-            let _ = self.give.send(record);
+            let _ = self.give.send([std::mem::take(&mut *notes), record].concat());
         }
+    }
+
+    /// Keeps a note, before all later runs.
+    pub(super) fn note(&self, note: &[u8]) {
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner).extend(record_of_note(note));
     }
 
     /// Waits until all runs are on the disk.
@@ -169,19 +215,30 @@ fn write(file: &mut File, records: &Receiver<Vec<u8>>, kept: &AtomicUsize) -> io
 
 pub(super) fn record(run: &FinishedRun) -> io::Result<Vec<u8>> {
     let run = postcard::to_allocvec(run).map_err(io::Error::other)?;
-    let length = u32::try_from(run.len()).map_err(io::Error::other)?;
-    let mut record = Vec::with_capacity(run.len() + HEAD);
-    record.extend(length.to_le_bytes());
-    record.extend(crc32c::crc32c(&run).to_le_bytes());
-    record.extend(run);
-    Ok(record)
+    frame(&run, crc32c::crc32c(&run))
+}
+
+fn record_of_note(note: &[u8]) -> Vec<u8> {
+    frame(note, !crc32c::crc32c(note)).expect("the numbers of points and of dependencies are limited")
+}
+
+fn frame(payload: &[u8], checksum: u32) -> io::Result<Vec<u8>> {
+    let length = u32::try_from(payload.len()).map_err(io::Error::other)?;
+    Ok([&length.to_le_bytes(), &checksum.to_le_bytes(), payload].concat())
 }
 
 /// The run at the beginning of some bytes, unless it is damaged, and the length of its record; none if that is not whole.
 pub(super) fn first_run(bytes: &[u8]) -> Option<(Option<FinishedRun>, usize)> {
+    let (payload, checksum) = first_record(bytes)?;
+    Some((decode_run(payload, checksum), HEAD + payload.len()))
+}
+
+/// The payload and the checksum of the record at the beginning of some bytes; none if it is not whole.
+fn first_record(bytes: &[u8]) -> Option<(&[u8], u32)> {
     let number = |at: usize| Some(u32::from_le_bytes(bytes.get(at..at + 4)?.try_into().ok()?));
-    let end = HEAD + number(0)? as usize;
-    let run = bytes.get(HEAD..end)?;
-    let run = if crc32c::crc32c(run) == number(4)? { postcard::from_bytes(run).ok() } else { None };
-    Some((run, end))
+    Some((bytes.get(HEAD..HEAD + number(0)? as usize)?, number(4)?))
+}
+
+fn decode_run(payload: &[u8], checksum: u32) -> Option<FinishedRun> {
+    if crc32c::crc32c(payload) == checksum { postcard::from_bytes(payload).ok() } else { None }
 }

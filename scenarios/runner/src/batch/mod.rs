@@ -19,6 +19,7 @@ mod requests;
 pub(crate) mod reuse;
 pub(crate) mod runs;
 pub(crate) mod setup;
+pub(crate) mod spot_check;
 pub(crate) mod supervise;
 pub(crate) mod tables;
 mod thinning;
@@ -447,6 +448,7 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
         recorded: Some(recorded),
         idle_timers: remarks.idle_timers,
         has_messages_to_oneself: remarks.has_messages_to_oneself,
+        side_effect: None,
         failed: outcome.failure.map(|failure| failure.owed),
     }
 }

@@ -11,9 +11,11 @@ use seedbed_reports::__private::{RequestChart, shows_requests};
 use seedbed_reports::{Role, Value};
 use serde::{Deserialize, Serialize};
 
+use super::journal::{Content, Journal};
 use super::recorded::Demand;
 use super::runs::{FinishedRun, Runs};
-use super::workers::data_file;
+use super::workers::dependencies::{Dependencies, dependencies_of};
+use super::workers::observation::Observation;
 use super::{Job, journal, tables, thinning};
 use crate::common::description::Nature;
 use crate::common::engine::Engine;
@@ -23,14 +25,12 @@ use crate::experiment::fingerprint::{Fingerprint, Hash};
 use crate::experiment::{Experiment, Point, charts};
 use crate::scenario::ChartSpec;
 
-/// Python code with one of these may depend on more than the files that it reads.
-const SURROUNDINGS: [&str; 9] =
-    ["environ", "getenv", "listdir", "scandir", "glob(", "iterdir", "os.walk", "exists(", "subprocess"];
-
-/// The runs of a result folder. Only the build that has encoded them can decode them.
+/// The runs of a result folder's cache, or of one of its journals. Only the build that has encoded them can decode them.
 #[derive(Debug)]
 pub struct KeptRuns {
     origin: Origin,
+    /// What the runs of guests have found on their machine.
+    pub dependencies: Dependencies,
     /// The positions of the points in `origin`.
     by_labels: OrderedMap<Vec<(String, String)>, u32>,
     by_keys: OrderedMap<Fingerprint, u32>,
@@ -46,7 +46,7 @@ pub struct Reused {
     pub reason: Option<String>,
 }
 
-/// All that runs depend on, apart from their seeds and the program.
+/// All that the scenario decides about runs, apart from their seeds.
 #[derive(Debug, Deserialize, Serialize)]
 struct Origin {
     files: BTreeMap<String, Hash>,
@@ -126,31 +126,74 @@ impl KeptRuns {
     /// If `to` fails.
     pub fn encode(experiment: &Experiment, runs: &mut Runs, to: &mut dyn io::Write) -> io::Result<()> {
         runs.fit(experiment);
-        let origin = postcard::to_allocvec(&Origin::of(experiment)).map_err(io::Error::other)?;
-        to.write_all(&origin)?;
+        let head = (Origin::of(experiment), dependencies_of(experiment).data_files);
+        to.write_all(&postcard::to_allocvec(&head).map_err(io::Error::other)?)?;
         runs.iter().try_for_each(|run| to.write_all(&journal::record(run)?))
     }
 
-    /// `None` if the bytes are damaged.
+    /// Reads what [`encode`](Self::encode) has written. `None` if the bytes are damaged.
     #[must_use]
-    pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let (origin, mut rest): (Origin, _) = postcard::take_from_bytes(bytes).ok()?;
-        let mut runs = OrderedMap::new();
+    pub fn decode(bytes: &[u8], observations: OrderedSet<Observation>) -> Option<Self> {
+        let ((origin, data_files), mut rest) = postcard::take_from_bytes(bytes).ok()?;
+        let mut runs = Vec::new();
         while !rest.is_empty() {
             let (Some(run), length) = journal::first_run(rest)? else { return None };
-            runs.insert((run.run.point, run.run.seed), run);
+            runs.push(run);
             rest = &rest[length..];
         }
-        let by_labels = origin.points.iter().map(|point| point.labels.clone()).zip(0..).collect();
-        let by_keys = origin.points.iter().map(|point| point.keys.clone()).zip(0..).collect();
-        Some(Self { origin, by_labels, by_keys, runs })
+        Some(Self::new(origin, Dependencies { data_files, observations }, runs))
     }
 
-    /// Checks what all runs depend on. `folder` is the one that keeps them.
+    /// Reads a journal of [`create_journal`]. `None` if it is damaged, or if another build has written it.
+    #[must_use]
+    pub fn of_journal(bytes: &[u8], build: &str) -> Option<Self> {
+        let Content { notes, runs, is_damaged: false, .. } = Content::of(bytes) else { return None };
+        let (first, others) = notes.split_first()?;
+        let (writer, origin) = postcard::take_from_bytes::<&str>(first).ok()?;
+        if writer != build {
+            return None;
+        }
+        let mut dependencies = Dependencies::default();
+        for note in others {
+            dependencies.extend(postcard::from_bytes(note).ok()?);
+        }
+        Some(Self::new(postcard::from_bytes(origin).ok()?, dependencies, runs))
+    }
+
+    fn new(origin: Origin, dependencies: Dependencies, runs: Vec<FinishedRun>) -> Self {
+        let runs = runs.into_iter().map(|run| ((run.run.point, run.run.seed), run)).collect();
+        let by_labels = origin.points.iter().map(|point| point.labels.clone()).zip(0..).collect();
+        let by_keys = origin.points.iter().map(|point| point.keys.clone()).zip(0..).collect();
+        Self { origin, dependencies, by_labels, by_keys, runs }
+    }
+
+    /// The highest seed of its runs. `None` if it has no runs.
+    #[must_use]
+    pub fn last_seed(&self) -> Option<u64> {
+        self.runs.keys().map(|(_, seed)| *seed).max()
+    }
+
+    /// Removes the runs with side effects, and says what the first of them does.
+    pub fn remove_runs_with_side_effects(&mut self) -> Option<String> {
+        let first = self.runs.values().find_map(|run| run.side_effect.as_ref());
+        let reason = format!("a run {}", first?.action);
+        self.runs.retain(|_, run| run.side_effect.is_none());
+        Some(reason)
+    }
+
+    /// Checks that the guests of an experiment would find their machine as these runs have.
+    ///
+    /// # Errors
+    /// What has changed.
+    pub fn check_dependencies(&self, experiment: &Experiment) -> Result<(), String> {
+        self.dependencies.check(experiment)
+    }
+
+    /// Checks those parts of the scenario that all runs depend on.
     ///
     /// # Errors
     /// Why the experiment can use none of them.
-    pub fn check(&self, experiment: &Experiment, folder: &Path) -> Result<(), String> {
+    pub fn check_scenario(&self, experiment: &Experiment) -> Result<(), String> {
         let (old, new) = (&self.origin, Origin::of(experiment));
         let known = new.points.iter().filter_map(|point| Some((point, self.place_of(point)?.1)));
         let shared = known.clone().filter(|(point, kept)| point.keys == kept.keys).count();
@@ -174,29 +217,6 @@ impl KeptRuns {
         if self.runs.values().any(|run| run.failed == Some(RunGuarantee::Deterministic)) {
             return Err("its runs are not deterministic".into());
         }
-        if let Some(name) = experiment.changed_data_file(folder)? {
-            return Err(has_changed(&name.display().to_string()));
-        }
-        let data_files = data_file::listed_in(folder)?;
-        if !data_files.is_empty() && !is_part {
-            return Err(
-                "points have changed, and it is not known which of them have read its data files".into()
-            );
-        }
-        let modules = data_files.iter().filter(|file| file.name.extension().is_some_and(|it| it == "py"));
-        let modules = modules.map(|file| {
-            (
-                file.name.display().to_string(),
-                std::fs::read_to_string(file.place_in(folder)).unwrap_or_default(),
-            )
-        });
-        let own = experiment.files.iter().filter(|(name, _)| name.ends_with(".py"));
-        for (name, code) in own.map(|(name, code)| (name.clone(), code.clone())).chain(modules) {
-            if let Some(word) = SURROUNDINGS.iter().find(|word| code.contains(**word)) {
-                let word = word.trim_end_matches('(');
-                return Err(format!("`{name}` mentions `{word}`, so its runs may depend on more than files"));
-            }
-        }
         Ok(())
     }
 
@@ -218,11 +238,28 @@ impl KeptRuns {
             .or(named)
     }
 
-    /// Takes the runs for these jobs. [`check`](Self::check) must have passed.
+    /// For each cell of another experiment, its position among those of these runs.
+    fn sources_of(&self, new: &Origin) -> Vec<Option<usize>> {
+        new.cells.iter().map(|cell| self.origin.cells.iter().position(|old| old == cell)).collect()
+    }
+
+    /// The run that [`take`](Self::take) may give for a job. Only its digest and its cells are of use.
+    pub(super) fn peek(&self, experiment: &Experiment, job: Job) -> Option<FinishedRun> {
+        let point = KeptPoint::of(&experiment.points[job.point]);
+        let (place, _) = self.place_of(&point).filter(|(_, kept)| kept.keys == point.keys)?;
+        let mut run = self.runs.get(&(place, job.seed))?.clone();
+        // A later round of `--until` keeps fewer values of each run than this one, and may then take it.
+        run.recorded.as_mut()?.demand.limits.values = usize::MAX;
+        let new = Origin::of(experiment);
+        Change { experiment, job, old: &self.origin, new: &new, sources: &self.sources_of(&new) }
+            .apply(run)
+            .ok()
+    }
+
+    /// Takes the runs for these jobs. [`check_scenario`](Self::check_scenario) must have passed.
     pub fn take(&mut self, experiment: &Experiment, jobs: &[Job]) -> Reused {
         let new = Origin::of(experiment);
-        let place = |cell: &Cell| self.origin.cells.iter().position(|old| old == cell);
-        let sources: Vec<Option<usize>> = new.cells.iter().map(place).collect();
+        let sources = self.sources_of(&new);
         let mut reused = Reused::default();
         for &job in jobs {
             let point = &new.points[job.point];
@@ -240,6 +277,42 @@ impl KeptRuns {
         }
         reused
     }
+}
+
+/// Like [`Journal::create`], with the notes that let another experiment of this build reuse the runs.
+///
+/// # Errors
+/// If it cannot be written.
+pub fn create_journal(
+    path: &Path,
+    name: &str,
+    build: &str,
+    experiment: &Experiment,
+    runs: &Runs,
+) -> io::Result<Journal> {
+    let mut notes = vec![encode_note(&(build, Origin::of(experiment)))];
+    experiment.journal_dependencies(|dependencies| notes.push(encode_note(&dependencies)));
+    Journal::create_with_notes(path, name, &notes, runs.iter())
+}
+
+/// Like [`Journal::keep`], after the dependencies that the journal lacks.
+pub fn keep_in_journal(journal: &Journal, experiment: &Experiment, run: &FinishedRun) {
+    experiment.journal_dependencies(|dependencies| journal.note(&encode_note(&dependencies)));
+    journal.keep(run);
+}
+
+/// The dependencies in a journal that this build has written.
+#[must_use]
+pub fn dependencies_in_journal(bytes: &[u8]) -> Dependencies {
+    let mut dependencies = Dependencies::default();
+    for note in Content::of(bytes).notes.iter().skip(1) {
+        dependencies.extend(postcard::from_bytes(note).unwrap_or_default());
+    }
+    dependencies
+}
+
+fn encode_note(note: &impl Serialize) -> Vec<u8> {
+    postcard::to_allocvec(note).expect("a note holds only plain values, and paths that are texts")
 }
 
 fn has_changed(what: &str) -> String {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::check_lists::is_listed;
 use super::recorded::{Demand, Recorded};
+use super::workers::observation::SideEffect;
 use super::{Job, JudgedResults, Results, requests, tables};
 use crate::common::run_failure::RunGuarantee;
 use crate::experiment::Experiment;
@@ -43,6 +44,9 @@ pub struct FinishedRun {
     pub(super) recorded: Option<Recorded>,
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) has_messages_to_oneself: bool,
+    /// A run with a side effect is never reused.
+    #[serde(default, deserialize_with = "requests::read_if_there")]
+    pub(super) side_effect: Option<SideEffect>,
 }
 
 /// The finished runs of an experiment, by point and seed.
@@ -239,6 +243,7 @@ impl Runs {
                     warnings: Vec::new(),
                     idle_timers: None,
                     has_messages_to_oneself: false,
+                    side_effect: None,
                     run: reports::Run {
                         point,
                         keys: place.labels.iter().map(|(_, label)| label.clone()).collect(),

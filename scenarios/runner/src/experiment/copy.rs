@@ -109,9 +109,10 @@ pub enum Update {
 }
 
 impl Update {
-    /// Compares the command of an experiment with the one in the copy of a folder's scenario.
+    /// Compares the command of an experiment with the one in the copy of a folder's scenario. With `are_seeds_open`, both commands
+    /// leave the number of seeds to `--until`.
     #[must_use]
-    pub fn of(experiment: &Experiment, dir: &Path) -> Self {
+    pub fn of(experiment: &Experiment, dir: &Path, are_seeds_open: bool) -> Self {
         let Some(asked) = Asked::of_folder(dir) else { return Self::OtherExperiment };
         let file = experiment.copy_of.as_ref().unwrap_or(&experiment.path);
         // The project may have moved, or the command may have run in another folder.
@@ -136,7 +137,7 @@ impl Update {
             Self::SameCommand
         } else if new.is_quick {
             Self::Preview
-        } else if has_seeds && (seeds.start > had.start || seeds.end < had.end) {
+        } else if has_seeds && (seeds.start > had.start || seeds.end < had.end && !are_seeds_open) {
             Self::FewerSeeds
         } else if of_runs(new) != of_runs(&old) {
             Self::OtherSettings
@@ -144,6 +145,25 @@ impl Update {
             Self::SameCommand
         }
     }
+}
+
+/// The result folder whose copy of a scenario the experiment runs, unless the command has changed what its runs depend on.
+pub(crate) fn unchanged_result_folder(experiment: &Experiment) -> Option<&Path> {
+    let folder = experiment.copy_of.as_ref().and(experiment.path.parent())?;
+    let old = Asked::of_folder(folder)?.then(&Request::default()).ok()?;
+    let new = &experiment.request;
+    let is_same = experiment.path.ends_with(COPY)
+        && (&old.sets, old.is_quick, old.engine) == (&new.sets, new.is_quick, new.engine);
+    is_same.then_some(folder)
+}
+
+/// The absolute path and the copy of each module that Seedbed 0.2.4 or earlier has kept among the files that a scenario names.
+pub(crate) fn modules_of_older_folder(dir: &Path) -> Vec<(PathBuf, PathBuf)> {
+    let files = Asked::of_folder(dir).map_or_else(Vec::new, |asked| asked.files);
+    let is_module = |file: &CopiedFile| Path::new(&file.name).is_absolute() && file.name.ends_with(".py");
+    let is_inside = |file: &CopiedFile| Path::new(&file.copy).parent() == Some(Path::new(FOLDER));
+    let modules = files.into_iter().filter(is_module).filter(is_inside);
+    modules.map(|file| (file.name.into(), file.copy.into())).collect()
 }
 
 /// The `run.seeds` of the scenario in a result folder.

@@ -172,6 +172,8 @@ pub struct Point {
     /// Whether the protocol has the condition `all-done`.
     pub(crate) can_end_when_done: bool,
     pub(crate) fingerprint: Fingerprint,
+    /// The names of the user's classes and policies that run here.
+    pub(crate) users_code: Vec<String>,
 }
 
 impl Point {
@@ -737,7 +739,20 @@ fn make(
         ready.rules().iter().any(|rule| matches!(rule, Rule::Metric(bound) if bound.has_formula()));
     let of_labels = format!("{roles:?} {left_out:?} {:?}", has_formula.then_some(&labels));
     let fingerprint = Fingerprint::of(document.root(), &of_labels);
+    let classes = scenario.class.iter().filter_map(|class| class.protocol.as_ref());
+    let guests = classes.chain([&scenario.protocol]).filter(|name| GuestName::parse(name).is_some());
+    let mut users_code: Vec<String> = guests.map(|name| name.value.clone()).collect();
+    let ready_made = || entry.decisions().into_iter().flat_map(|decision| decision.ready_made);
+    let is_custom = |name: &str| {
+        ready.policies().identities().any(|it| it.name == name) && ready_made().all(|it| it.name != name)
+    };
+    for name in ready.additions().policy().names() {
+        if GuestName::parse(name).is_some() || is_custom(name) {
+            users_code.push(name.value.clone());
+        }
+    }
     Ok(Point {
+        users_code,
         labels,
         arguments,
         overlay,

@@ -17,7 +17,9 @@ pub(crate) fn forget_all() {
     RESULT_FOLDERS.lock().unwrap_or_else(PoisonError::into_inner).clear();
 }
 
-pub(crate) fn is_result_folder(folder: &Path) -> bool {
+/// Whether the scenario in this folder is the copy that its results keep.
+#[must_use]
+pub fn is_result_folder(folder: &Path) -> bool {
     RESULT_FOLDERS.lock().unwrap_or_else(PoisonError::into_inner).contains(&without_dots(folder))
 }
 

@@ -7,7 +7,9 @@
 //! standard input, and answers on its standard output. It ends as soon as its input ends, so it never outlives its parent.
 
 pub(crate) mod data_file;
+pub(crate) mod dependencies;
 pub(crate) mod executor;
+pub(crate) mod observation;
 mod pipe;
 pub(crate) mod process;
 pub(crate) mod seeds;
@@ -21,11 +23,11 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use data_file::{DataFile, DataStore};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 pub use serve::{Parent, Start, serve, serve_each};
 
+use self::dependencies::{Dependencies, DependencyStore};
 use self::process::WorkerProcess;
 use self::transcript::Transcript;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
@@ -114,7 +116,7 @@ struct Answer<T> {
     is_spoilt: bool,
     result: Result<T, String>,
     warnings: Vec<String>,
-    data_files: Vec<DataFile>,
+    dependencies: Dependencies,
 }
 
 /// Why no worker has answered an order.
@@ -142,12 +144,12 @@ pub(crate) struct Workers {
     experiment: SentExperiment,
     idle: Mutex<Vec<WorkerProcess>>,
     /// `None` unless the runs go into a result folder.
-    data: Mutex<Option<DataStore>>,
+    dependencies: Mutex<Option<DependencyStore>>,
 }
 
 impl Workers {
     pub(crate) const fn new(loader: Arc<dyn Loader>, experiment: SentExperiment) -> Self {
-        Self { loader, experiment, idle: Mutex::new(Vec::new()), data: Mutex::new(None) }
+        Self { loader, experiment, idle: Mutex::new(Vec::new()), dependencies: Mutex::new(None) }
     }
 
     /// The folder of the scenario.
@@ -166,9 +168,18 @@ impl Workers {
         answer.and_then(|answer| accept(&answer, Some(self))).map_err(NoAnswer::Failed)
     }
 
+    /// Like [`ask`](Self::ask), for an order whose run is none of the experiment.
+    pub(crate) fn ask_apart<T: DeserializeOwned>(&self, order: &Order) -> Result<T, NoAnswer> {
+        let mut worker = self.take().map_err(NoAnswer::NotStarted)?;
+        let answer = worker.ask(&order.encode());
+        // It would not report the dependencies of this run again, so it must not serve the experiment without a new greeting.
+        warm::release(if worker.is_usable() { vec![worker] } else { Vec::new() });
+        answer.and_then(|answer| accept(&answer, None)).map_err(NoAnswer::Failed)
+    }
+
     /// The warnings about the data files of the result folder since the last call.
     pub(crate) fn take_data_warnings(&self) -> Vec<String> {
-        let mut store = lock(&self.data);
+        let mut store = lock(&self.dependencies);
         store.as_mut().map(|store| std::mem::take(&mut store.warnings)).unwrap_or_default()
     }
 
@@ -262,14 +273,14 @@ impl Drop for Workers {
     }
 }
 
-/// Opens an answer. It prints the warnings, and gives the data files to the result folder of `workers`.
+/// Opens an answer. It prints the warnings, and gives the dependencies to the result folder of `workers`.
 fn accept<T: DeserializeOwned>(encoded: &[u8], workers: Option<&Workers>) -> Result<T, String> {
-    let Answer::<T> { result, warnings, data_files, .. } = decode(encoded)?;
+    let Answer::<T> { result, warnings, dependencies, .. } = decode(encoded)?;
     warnings.into_iter().for_each(guests::warn);
     if let Some(workers) = workers
-        && let Some(store) = &mut *lock(&workers.data)
+        && let Some(store) = &mut *lock(&workers.dependencies)
     {
-        store.add(data_files, None);
+        store.add(dependencies, None);
     }
     result
 }

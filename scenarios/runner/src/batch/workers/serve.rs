@@ -9,8 +9,10 @@ use std::sync::mpsc::{Receiver, channel};
 
 use serde::Serialize;
 
+use super::dependencies::Dependencies;
+use super::observation::SideEffect;
 use super::transcript::{Extent, Scribe, Transcript};
-use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, data_file, pipe, seeds, warm};
+use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, pipe, seeds, warm};
 use crate::batch::runs::FinishedRun;
 use crate::batch::{self, Job, supervise};
 use crate::experiment::source::Source;
@@ -167,7 +169,9 @@ fn serve_experiment(
 
 fn run_with_warnings(experiment: &Experiment, job: Job, difference: Option<String>) -> FinishedRun {
     seeds::take();
+    SideEffect::take();
     let mut run = batch::run_for_parent(experiment, job, difference);
+    run.side_effect = SideEffect::take();
     run.warnings.extend(guests::take_warnings());
     let point = &experiment.points[job.point];
     if job.seed == experiment.seeds.start && run.failed.is_none() && !batch::is_audited_first(point) {
@@ -191,11 +195,16 @@ fn read(sent: SentExperiment, registry: &Registry) -> Result<Experiment, String>
     Ok(experiment)
 }
 
-/// The data files that the import has read go with the next answer, because only that reaches the command from another machine.
+/// The dependencies of the import go with the next answer, because only that reaches the command from another machine.
 fn answer_greeting(to: &mut File, result: Result<(), String>) -> io::Result<()> {
     pipe::send(
         to,
-        &Answer { is_spoilt: result.is_err(), result, warnings: Vec::new(), data_files: Vec::new() },
+        &Answer {
+            is_spoilt: result.is_err(),
+            result,
+            warnings: Vec::new(),
+            dependencies: Dependencies::default(),
+        },
     )
 }
 
@@ -205,7 +214,7 @@ fn answer<T: Serialize>(to: &mut File, result: Result<T, String>) -> io::Result<
         &Answer {
             result,
             warnings: guests::take_warnings(),
-            data_files: data_file::take_read(),
+            dependencies: Dependencies::take_noted(),
             is_spoilt: supervise::has_given_up(),
         },
     )

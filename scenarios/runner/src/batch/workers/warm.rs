@@ -2,8 +2,9 @@
 
 use std::sync::Mutex;
 
+use super::dependencies::Dependencies;
+use super::lock;
 use super::process::WorkerProcess;
-use super::{data_file, lock};
 use crate::experiment::result_folders;
 use crate::registry::guests;
 
@@ -18,7 +19,7 @@ pub fn begin_warm_command() {
 
 pub(super) fn forget_experiments() {
     guests::forget_warnings();
-    data_file::take_read();
+    Dependencies::take_noted();
     result_folders::forget_all();
 }
 

@@ -1,0 +1,333 @@
+//! All that the runs of guests have depended on, as the command collects it for a result folder.
+//!
+//! A process reports each dependency only once, and code may cache what it has read. So dependencies belong to an experiment, and not
+//! to single runs.
+
+use std::fs::File;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use seedbed_contract::ordered::OrderedSet;
+use serde::{Deserialize, Serialize};
+
+use super::data_file::{DataFile, FOLDER_DIGITS, MANIFEST, listed_in, take_read};
+use super::lock;
+use super::observation::{Observation, Question};
+use crate::common::engine::Engine;
+use crate::experiment::Experiment;
+use crate::experiment::copy::FOLDER as COPIES;
+use crate::registry::guests;
+
+/// The data files that runs have read, and the other questions that they have asked their machine.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+pub struct Dependencies {
+    pub(crate) data_files: OrderedSet<DataFile>,
+    /// `run.json` has these, because they differ between machines.
+    pub observations: OrderedSet<Observation>,
+}
+
+impl Dependencies {
+    /// Returns those that this process has noted since the last call.
+    pub(super) fn take_noted() -> Self {
+        Self {
+            data_files: take_read().into_iter().collect(),
+            observations: Observation::take_all().into_iter().collect(),
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.data_files.is_empty() && self.observations.is_empty()
+    }
+
+    pub(crate) fn extend(&mut self, other: Self) {
+        self.data_files.extend(other.data_files);
+        self.observations.extend(other.observations);
+    }
+
+    /// Checks that the guests of an experiment would find everything as it was.
+    pub(crate) fn check(&self, experiment: &Experiment) -> Result<(), String> {
+        let Some(workers) = &experiment.workers else { return Ok(()) };
+        if let Some(name) = experiment.changed_data_file(&self.data_files)? {
+            return Err(format!("`{}` has changed", name.display()));
+        }
+        match self.observations.iter().find(|observation| !observation.still_holds(workers.folder())) {
+            Some(changed) => Err(format!("{} has changed", changed.subject())),
+            None => Ok(()),
+        }
+    }
+
+    /// What the user's code has found on this machine, and would not find in a result folder.
+    fn not_kept(&self) -> impl Iterator<Item = &Observation> {
+        let is_kept = |it: &Observation| {
+            self.data_files.iter().any(|file| file.path == it.path || file.name == it.name)
+        };
+        self.observations.iter().filter(move |it| {
+            let is_input = match it.question {
+                Question::Variable => true,
+                Question::Entry | Question::Content => it.path.is_file() && !is_kept(it),
+                // Only these three are ever direct. A listing has a warning of its own.
+                _ => false,
+            };
+            it.is_direct && it.is_present() && is_input
+        })
+    }
+}
+
+/// The dependencies of the runs in one result folder. It gives that folder a copy of each data file.
+pub(super) struct DependencyStore {
+    results: PathBuf,
+    scenario_folder: PathBuf,
+    all: Dependencies,
+    /// Those that the journal does not have yet.
+    unjournalled: Dependencies,
+    /// Whether the folder had runs before this command, whose points should read no new files.
+    is_continued: bool,
+    /// Whether the folder's list of data files belongs to older tables, which stay until the new ones are written.
+    is_update: bool,
+    /// These become warnings of the next runs, so that the results keep them.
+    pub(super) warnings: Vec<String>,
+    /// The first reason why the folder's runs cannot be trusted.
+    problem: Option<String>,
+}
+
+impl DependencyStore {
+    /// Adds dependencies, and copies their files. With `from`, that result folder has copies of them.
+    pub(super) fn add(&mut self, added: Dependencies, from: Option<&Path>) {
+        let count = self.all.data_files.len();
+        added.data_files.into_iter().for_each(|file| self.add_file(file, from));
+        added.observations.into_iter().for_each(|observation| self.add_observation(observation.answered()));
+        if self.all.data_files.len() > count && !self.is_update {
+            self.write_manifest();
+        }
+    }
+
+    fn add_file(&mut self, file: DataFile, from: Option<&Path>) {
+        let known = &mut self.all.data_files;
+        if known.contains(&file) {
+            return;
+        }
+        if self.is_continued && known.iter().all(|known| known.name != file.name) {
+            self.warnings.push(format!(
+                "no earlier run in this folder has read the data file {}: if it is new, the results mix two experiments",
+                file.name.display()
+            ));
+        }
+        let copied = if known.iter().any(|known| known.conflicts_with(&file)) {
+            Err(file.two_versions())
+        } else {
+            file.copy_to(&self.results, from, &self.scenario_folder, self.is_update)
+        };
+        self.problem = self.problem.take().or(copied.err());
+        // A second version is listed, too. No file matches both, so no command continues with the mixed runs.
+        known.insert(file.clone());
+        self.unjournalled.data_files.insert(file);
+    }
+
+    fn add_observation(&mut self, observation: Observation) {
+        let known = &mut self.all.observations;
+        if known.contains(&observation) {
+            return;
+        }
+        let is_variable = |it: &Observation| it.question == Question::Variable && it.is_direct;
+        if is_variable(&observation) && known.iter().any(|it| is_variable(it) && it.name == observation.name)
+        {
+            self.warnings.push(format!(
+                "the runs have read two values of {}, so the results mix two experiments",
+                observation.subject()
+            ));
+        }
+        known.insert(observation.clone());
+        self.unjournalled.observations.insert(observation);
+    }
+
+    fn write_manifest(&mut self) {
+        let path = self.results.join(MANIFEST);
+        let write = || -> io::Result<()> {
+            if self.all.data_files.is_empty() {
+                return if path.exists() { std::fs::remove_file(&path) } else { Ok(()) };
+            }
+            let unfinished = path.with_extension("new");
+            let mut file = File::create(&unfinished)?;
+            file.write_all(&serde_json::to_vec_pretty(&self.all.data_files)?)?;
+            file.sync_all()?;
+            std::fs::rename(unfinished, &path)
+        };
+        if let Err(error) = write() {
+            self.problem = Some(format!("cannot write {}: {error}", path.display()));
+        }
+    }
+
+    /// Removes the copies that only the replaced results have needed. One that stays does no harm.
+    fn remove_unlisted_copies(&self) {
+        let entries =
+            |folder: &Path| std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
+        let is_folder_of_copies = |path: &PathBuf| {
+            let name = path.file_name().unwrap_or_default().as_encoded_bytes();
+            name.len() == FOLDER_DIGITS && name.iter().all(u8::is_ascii_hexdigit) && !path.is_symlink()
+        };
+        let copies = self.all.data_files.iter().filter_map(|file| file.copy.as_ref());
+        let listed: OrderedSet<PathBuf> = copies.map(|copy| self.results.join(copy)).collect();
+        for folder in entries(&self.results.join(COPIES)).filter(is_folder_of_copies) {
+            for copy in entries(&folder).filter(|copy| !listed.contains(copy)) {
+                let _ = std::fs::remove_file(copy);
+            }
+            let _ = std::fs::remove_dir(folder);
+        }
+    }
+}
+
+/// Like [`Experiment::keep_data_in`], for an experiment that reuses runs. Its new points may read new files. An update replaces the
+/// results of the folder, so it begins without their dependencies.
+///
+/// # Errors
+/// If this is no update, and the runs in the folder have read other data.
+pub fn keep_reused_data(experiment: &Experiment, results: &Path, is_update: bool) -> Result<(), String> {
+    match is_update {
+        true => experiment.begin_store(results, OrderedSet::new()),
+        false => experiment.keep_data_in(results)?,
+    }
+    experiment.with_store(|store| (store.is_continued, store.is_update) = (false, is_update));
+    Ok(())
+}
+
+/// The dependencies of all runs of an experiment so far.
+#[must_use]
+pub fn dependencies_of(experiment: &Experiment) -> Dependencies {
+    experiment.with_store(|store| store.all.clone()).unwrap_or_default()
+}
+
+/// Adds the dependencies of runs that an experiment takes from the result folder `from`.
+pub fn adopt_dependencies(experiment: &Experiment, dependencies: Dependencies, from: &Path) {
+    experiment.with_store(|store| store.add(dependencies, Some(from)));
+}
+
+impl Experiment {
+    /// Checks that its guests would now read the same data as in the runs of a result folder.
+    ///
+    /// # Errors
+    /// Which file differs.
+    pub fn check_data_of(&self, results: &Path) -> Result<(), String> {
+        if self.workers.is_none() {
+            return Ok(());
+        }
+        let Some(name) = self.changed_data_file(&listed_in(results)?)? else { return Ok(()) };
+        Err(format!(
+            "{} holds results of another version of the data file {}, which are not replaced: choose another folder \
+             with --out, or remove this one",
+            results.display(),
+            name.display()
+        ))
+    }
+
+    fn changed_data_file(&self, files: &OrderedSet<DataFile>) -> Result<Option<PathBuf>, String> {
+        let Some(workers) = &self.workers else { return Ok(None) };
+        let kept = DataFile::kept_in(workers.folder())?;
+        let is_unchanged = |file: &DataFile| match kept.iter().any(|own| own.name == file.name) {
+            true => !kept.iter().any(|own| own.conflicts_with(file)),
+            false => file.is_unchanged(workers.folder()),
+        };
+        Ok(files.iter().find(|file| !is_unchanged(file)).map(|file| file.name.clone()))
+    }
+
+    /// From now on, this result folder gets a copy of each data file that its guests read.
+    ///
+    /// # Errors
+    /// If the runs in the folder have read other data.
+    pub fn keep_data_in(&self, results: &Path) -> Result<(), String> {
+        if self.workers.is_some() {
+            self.check_data_of(results)?;
+            self.begin_store(results, listed_in(results)?);
+        }
+        Ok(())
+    }
+
+    fn begin_store(&self, results: &Path, data_files: OrderedSet<DataFile>) {
+        let Some(workers) = &self.workers else { return };
+        let all = Dependencies { data_files, observations: OrderedSet::new() };
+        *lock(&workers.dependencies) = Some(DependencyStore {
+            results: results.into(),
+            scenario_folder: workers.folder().into(),
+            unjournalled: all.clone(),
+            all,
+            is_continued: ["runs.csv", "runs.journal"].iter().any(|name| results.join(name).exists()),
+            is_update: false,
+            warnings: Vec::new(),
+            problem: None,
+        });
+    }
+
+    /// `None` if the experiment has no guests, or no result folder.
+    fn with_store<T>(&self, action: impl FnOnce(&mut DependencyStore) -> T) -> Option<T> {
+        lock(&self.workers.as_ref()?.dependencies).as_mut().map(action)
+    }
+
+    /// Gives `write` the dependencies that no earlier call has got. No other call returns meanwhile, so no thread can put its run into
+    /// the journal before the dependencies of that run.
+    pub(crate) fn journal_dependencies(&self, write: impl FnOnce(Dependencies)) {
+        self.with_store(|store| {
+            if !store.unjournalled.is_empty() {
+                write(std::mem::take(&mut store.unjournalled));
+            }
+        });
+    }
+
+    /// Adds the data files of another result folder to that of [`keep_data_in`](Self::keep_data_in).
+    ///
+    /// # Errors
+    /// If their list cannot be read.
+    pub fn merge_data_of(&self, other: &Path) -> Result<(), String> {
+        if self.workers.is_some() {
+            let data_files = listed_in(other)?;
+            adopt_dependencies(self, Dependencies { data_files, observations: OrderedSet::new() }, other);
+        }
+        Ok(())
+    }
+
+    /// After the last run: returns one line for people about each data file.
+    ///
+    /// # Errors
+    /// If the runs have read different versions of a file, or if a copy could not be made.
+    pub fn finish_data(&self) -> Result<Vec<String>, String> {
+        let Some(workers) = &self.workers else { return Ok(Vec::new()) };
+        let data_files = DataFile::kept_in(workers.folder())?.into_iter().collect();
+        adopt_dependencies(
+            self,
+            Dependencies { data_files, observations: OrderedSet::new() },
+            workers.folder(),
+        );
+        let Some(store) = &mut *lock(&workers.dependencies) else { return Ok(Vec::new()) };
+        if self.request.engine == Engine::Real {
+            // Its nodes run in this process.
+            store.add(Dependencies::take_noted(), None);
+        }
+        if store.is_update && store.problem.is_none() {
+            store.problem =
+                store.all.data_files.iter().find_map(|file| file.replace_copy(&store.results).err());
+            store.write_manifest();
+            store.remove_unlisted_copies();
+        }
+        // No run has taken those of `merge` and of the real engine.
+        store.warnings.drain(..).for_each(guests::warn);
+        if let Some(problem) = store.problem.take() {
+            return Err(problem);
+        }
+        for observation in store.all.not_kept() {
+            guests::warn(format!(
+                "the result folder may not repeat alone: the code depends on {}, which results do not keep",
+                observation.subject()
+            ));
+        }
+        let data =
+            store.all.data_files.iter().filter(|file| file.name.extension().is_none_or(|it| it != "py"));
+        let line = |file: &DataFile| {
+            format!(
+                "{}: a data file of {} bytes, read by the protocol's code",
+                file.name.display(),
+                file.bytes
+            )
+        };
+        let mut lines: Vec<String> = data.map(line).collect();
+        lines.dedup();
+        Ok(lines)
+    }
+}

@@ -15,6 +15,8 @@ use crate::stats::{Evidence, Interval, Standing};
 const SERIES_SPOKEN_MAX: usize = 4;
 /// The maximum number of lower bounds that a sentence names.
 const BOUNDS_SPOKEN_MAX: usize = 4;
+/// The permutation test compares all pairs of places, so it takes at most this many.
+const PERMUTED_PLACES_MAX: usize = 12;
 
 /// A chart in words.
 pub(crate) struct Finding {
@@ -149,7 +151,7 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
         _ => format!("{subject}: from {} to {}.", at(lowest), at(highest)),
     };
     if lowest.center < highest.center {
-        text += doubt(plot, lowest, highest, places.len());
+        text += doubt(plot, lowest, highest, &places);
     }
     if let Some(bounds) = lower_bounds(&open) {
         text += &format!(" It is {bounds}.");
@@ -162,8 +164,13 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
 }
 
 /// What speaks against a true difference between the lowest and the highest of the given places.
-fn doubt<'e>(plot: &Plot<'_, 'e>, lowest: &Place<'e>, highest: &Place<'e>, places: usize) -> &'static str {
-    let [low, high] = [lowest, highest].map(|place| {
+fn doubt<'e>(
+    plot: &Plot<'_, 'e>,
+    lowest: &Place<'e>,
+    highest: &Place<'e>,
+    places: &[Place<'e>],
+) -> &'static str {
+    let figures_of = |place: &Place<'e>| {
         let mut figures = plot.measure.figures(plot.data, &plot.terms, &place.runs);
         if plot.measure.statistic != Statistic::Mean {
             // Only runs are independent, so the test takes the quantile of each.
@@ -178,9 +185,11 @@ fn doubt<'e>(plot: &Plot<'_, 'e>, lowest: &Place<'e>, highest: &Place<'e>, place
             }
         }
         figures
-    });
+    };
+    let candidates: Vec<_> =
+        places.iter().step_by(places.len().div_ceil(PERMUTED_PLACES_MAX)).map(figures_of).collect();
     let overlap = lowest.interval.zip(highest.interval).is_some_and(|(a, b)| a.high >= b.low);
-    match Evidence::new(&low, &high).standing_among(places) {
+    match Evidence::new(&figures_of(lowest), &figures_of(highest)).standing_among(places.len(), &candidates) {
         Standing::Higher => "",
         Standing::Open => " Censored values leave their order open.",
         Standing::SeenLower | Standing::SeenHigher | Standing::Untested => {

@@ -165,7 +165,7 @@ impl<'e> Differences<'e> {
                 rows.push(Difference::new(candidate, baseline, measure.censored(data, &terms, &both)));
             }
         }
-        let evidence: Vec<Evidence> = rows.iter().map(|row| row.evidence).collect();
+        let evidence: Vec<Evidence> = rows.iter().map(|row| row.evidence.clone()).collect();
         for ((row, p), standing) in
             rows.iter_mut().zip(Evidence::p_values(&evidence)).zip(Evidence::standings(&evidence))
         {

@@ -123,7 +123,7 @@ impl<'e> Differences<'e> {
                 "Mean over {pairs} pairs of runs with the same seed ± half the width of its 95 % confidence interval."
             ),
         };
-        note += &Evidence::note(&self.rows.iter().map(|row| row.evidence).collect::<Vec<_>>());
+        note += &Evidence::note(&self.rows.iter().map(|row| row.evidence.clone()).collect::<Vec<_>>());
         if let Some(names) = self.sides_with(data, |side| side.aborted > 0) {
             note += &format!(" Some runs of {names} failed before their end, and have no value here.");
         }

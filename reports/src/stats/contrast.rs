@@ -64,13 +64,14 @@ pub fn contrast(a: &[(u64, f64)], b: &[(u64, f64)], paired: bool) -> Option<Cont
 }
 
 /// The values that a test compares. Pairs have the same order on both sides.
+#[derive(Debug, PartialEq)]
 pub(super) struct Sides {
     pub(super) first: Vec<f64>,
     pub(super) second: Vec<f64>,
     pub(super) is_paired: bool,
     pub(super) means: [f64; 2],
     /// 0.3 - 0.1 is not 0.5 - 0.3 in floats, and a t-test would take that for a very precise measurement.
-    noise: f64,
+    pub(super) noise: f64,
 }
 
 /// A standard error.
@@ -149,7 +150,7 @@ impl Sides {
         least_p_value(self.sizes(), self.is_paired)
     }
 
-    fn pairs(&self) -> impl Iterator<Item = (f64, f64)> {
+    pub(super) fn pairs(&self) -> impl Iterator<Item = (f64, f64)> {
         self.first.iter().copied().zip(self.second.iter().copied())
     }
 

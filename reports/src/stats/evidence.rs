@@ -2,10 +2,12 @@
 //!
 //! Tables, rankings, findings, comparisons and `diff` all take their differences, p-values and winners from here.
 
+use std::sync::Arc;
+
 use seedbed_sort::ordered::OrderedMap;
 
 use super::contrast::Sides;
-use super::{Contrast, SIGNIFICANCE, Test, holm, mean, smirnov};
+use super::{Contrast, SIGNIFICANCE, Test, family, holm, mean, smirnov};
 use crate::formula::Extent;
 
 /// The figure of each run of one side, with its seed.
@@ -20,12 +22,15 @@ pub(crate) struct RunFigures {
 }
 
 /// What the runs of two sides prove about the second mean less the first.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Evidence {
     /// The difference without the censored values.
     pub(crate) of_finished: Option<Contrast>,
     /// The difference if all censored values work against it. `None` if they allow both signs.
     least: Option<Contrast>,
+    /// The values behind these two, for the test of a whole family.
+    finished_sides: Option<Arc<Sides>>,
+    least_sides: Option<Arc<Sides>>,
     is_censored: bool,
     /// Whether all runs differ by the same amount.
     is_constant: bool,
@@ -65,8 +70,9 @@ impl Evidence {
         let is_censored = !first.extents.is_empty()
             && !second.extents.is_empty()
             && !first.extents.iter().chain(&second.extents).all(|(_, extent)| extent.is_exact());
-        let mut tested = sides(&first.means, &second.means, paired);
-        let of_finished = tested.as_ref().map(Sides::contrast);
+        let finished_sides = sides(&first.means, &second.means, paired).map(Arc::new);
+        let of_finished = finished_sides.as_deref().map(Sides::contrast);
+        let mut tested = finished_sides.clone();
         let mut least = of_finished;
         if is_censored {
             let ends = |side: &RunFigures, end: fn(&Extent) -> f64| -> Option<Vec<(u64, f64)>> {
@@ -76,11 +82,12 @@ impl Evidence {
             let highest = || sides(&ends(first, |it| it.low)?, &ends(second, |it| it.high)?, paired);
             tested = lowest()
                 .filter(|it| it.means[1] > it.means[0])
-                .or_else(|| highest().filter(|it| it.means[1] < it.means[0]));
-            least = tested.as_ref().map(Sides::contrast);
+                .or_else(|| highest().filter(|it| it.means[1] < it.means[0]))
+                .map(Arc::new);
+            least = tested.as_deref().map(Sides::contrast);
         }
-        let is_constant = tested.as_ref().is_some_and(Sides::is_constant);
-        let otherwise = match tested {
+        let is_constant = tested.as_deref().is_some_and(Sides::is_constant);
+        let otherwise = match tested.as_deref() {
             None if is_censored => Standing::Open,
             None => Standing::Untested,
             Some(it) if it.sizes().contains(&1) => Standing::Untested,
@@ -91,7 +98,7 @@ impl Evidence {
             Some(it) if it.means[1] < it.means[0] => Standing::SeenLower,
             Some(_) => Standing::SeenHigher,
         };
-        Self { of_finished, least, is_censored, is_constant, otherwise }
+        Self { of_finished, least, finished_sides, least_sides: tested, is_censored, is_constant, otherwise }
     }
 
     /// The difference of the finished values, unless the censored ones could reverse its sign.
@@ -112,12 +119,12 @@ impl Evidence {
 
     /// The p-value of each of a family of comparisons, corrected for their number.
     pub(crate) fn p_values(all: &[Self]) -> Vec<Option<f64>> {
-        Self::corrected(all, |it| it.contrast()?.p_value)
+        let of_t_tests = Self::holm(all, |it| it.contrast()?.p_value);
+        confirmed_together(of_t_tests, all.iter().map(|it| it.finished_sides.as_deref()))
     }
 
-    /// Holm's correction applies to the t-tests, and a permutation test confirms each result by itself. A constant difference passes any
-    /// t-test, so it must not fare worse than a noisy one.
-    fn corrected(all: &[Self], p_value: fn(&Self) -> Option<f64>) -> Vec<Option<f64>> {
+    /// Holm's correction of the t-tests. A constant difference passes any t-test, so it must not fare worse than a noisy one.
+    fn holm(all: &[Self], p_value: fn(&Self) -> Option<f64>) -> Vec<Option<f64>> {
         let corrected = holm(&all.iter().map(p_value).collect::<Vec<_>>());
         all.iter()
             .zip(corrected)
@@ -125,16 +132,28 @@ impl Evidence {
             .collect()
     }
 
-    /// The same for their standings.
+    /// The standing of each of a family of comparisons, corrected for their number.
     pub(crate) fn standings(all: &[Self]) -> Vec<Standing> {
-        let corrected = Self::corrected(all, |it| it.least?.p_value);
+        let of_t_tests = Self::holm(all, |it| it.least?.p_value);
+        let corrected = confirmed_together(of_t_tests, all.iter().map(|it| it.least_sides.as_deref()));
         all.iter().zip(corrected).map(|(evidence, p)| evidence.standing(p)).collect()
     }
 
-    /// The standing if the sides are the extremes of `sides` candidates. Any two might have been, so Bonferroni's correction applies.
-    pub(crate) fn standing_among(&self, sides: usize) -> Standing {
-        let pairs = if self.is_constant { 1 } else { sides * (sides - 1) / 2 };
-        self.standing(self.least.and_then(|least| Some(least.p_value? * pairs as f64)))
+    /// The standing if the sides are the extremes of `count` candidates. Any two might have been, so Bonferroni's correction applies.
+    /// The permutation test includes all pairs of `candidates`, which may be a sample of them.
+    pub(crate) fn standing_among(&self, count: usize, candidates: &[RunFigures]) -> Standing {
+        let pairs = if self.is_constant { 1 } else { count * (count - 1) / 2 };
+        let of_t_test = self.least.and_then(|least| Some(least.p_value? * pairs as f64));
+        let mut others = Vec::new();
+        for (at, one) in candidates.iter().enumerate() {
+            let with =
+                |other: &RunFigures| sides(&one.means, &other.means, one.is_one_point && other.is_one_point);
+            others.extend(candidates[..at].iter().filter_map(with).filter(|it| !it.sizes().contains(&1)));
+        }
+        // Only the first p-value is wanted, so the others count as tests that have found nothing.
+        let p_values = [of_t_test].into_iter().chain(others.iter().map(|_| Some(1.0))).collect();
+        let family = [self.least_sides.as_deref()].into_iter().chain(others.iter().map(Some));
+        self.standing(confirmed_together(p_values, family)[0])
     }
 
     fn standing(&self, p_value: Option<f64>) -> Standing {
@@ -173,17 +192,39 @@ impl Evidence {
         if tested().any(is_overruled) && !tested().all(is_overruled) {
             note += " Where a permutation test does not confirm a difference, p is from that test.";
         }
+        if Self::p_values(all) != Self::holm(all, |it| it.contrast()?.p_value) {
+            note += " Where a permutation test of all rows together does not confirm a difference, p is from that test (Westfall and Young). It may need eight seeds.";
+        }
         if tested().any(is_overruled) {
             note += " A p below 0.05 needs six pairs that differ, or four unpaired runs on each side.";
         }
         if found().any(|it| it.difference.interval.is_some_and(|ends| ends.low == ends.high)) {
-            note += " ± 0: all runs differ by the same amount, perhaps because the seed changes nothing that matters; any p is then from a permutation test instead, and not corrected.";
+            note += " ± 0: all runs differ by the same amount, perhaps because the seed changes nothing that matters; any p is then from a permutation test instead.";
         }
         if all.iter().any(Self::is_withheld) {
             note += " Where censored values could reverse a difference, it is open or only bounded, and has no p.";
         }
         note
     }
+}
+
+/// The corrected p-values of a family. One that is significant gives way to that of the family's permutation test, if this is not.
+fn confirmed_together<'s>(
+    mut p_values: Vec<Option<f64>>,
+    sides: impl Iterator<Item = Option<&'s Sides>>,
+) -> Vec<Option<f64>> {
+    // A row with too few runs can never win. But two equal differences would rank as the clearest, and hold back all other rows.
+    let sides = sides.map(|sides| sides.filter(|sides| !sides.are_too_few()));
+    let (tested, family): (Vec<&mut f64>, Vec<&Sides>) =
+        p_values.iter_mut().zip(sides).filter_map(|(p, sides)| p.as_mut().zip(sides)).unzip();
+    if family.len() > 1 && tested.iter().any(|p| **p < SIGNIFICANCE) {
+        for (p, permuted) in tested.into_iter().zip(family::p_values(&family).unwrap_or_default()) {
+            if *p < SIGNIFICANCE && permuted >= SIGNIFICANCE {
+                *p = permuted;
+            }
+        }
+    }
+    p_values
 }
 
 /// Runs of several points with one seed have the same random draws, so they count as one.
@@ -196,4 +237,56 @@ fn sides(first: &[(u64, f64)], second: &[(u64, f64)], paired: bool) -> Option<Si
         seeds.into_iter().filter_map(|(seed, values)| Some((seed, mean(&values)?))).collect::<Vec<_>>()
     });
     Sides::new(&first, &second, paired)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::stats::scrambled;
+
+    /// A comparison of runs that differ by these amounts.
+    fn with_differences(differences: impl Iterator<Item = f64>) -> Evidence {
+        let side = |means: Vec<(u64, f64)>| RunFigures { means, extents: Vec::new(), is_one_point: true };
+        let second = side((0..).zip(differences).collect());
+        Evidence::new(&side(second.means.iter().map(|(seed, _)| (*seed, 0.0)).collect()), &second)
+    }
+
+    fn noise(address: u64) -> f64 {
+        (scrambled(address) % 1000) as f64 / 100.0 - 5.0
+    }
+
+    #[test]
+    fn few_tables_of_a_metric_with_two_modes_have_a_false_winner() {
+        // With 200 tables at a level of 0.05, more than 18 have a probability of 0.6 %. Holm's correction alone gives about 54.
+        for noise_share in [0.0, 1.0] {
+            let has_winner = |table: &u64| {
+                let row = |row: u64| {
+                    let coin = |address: u64| if scrambled(!address) & 1 == 1 { 200.0 } else { -200.0 };
+                    let addresses = (0..6).map(|seed| table * 100 + row * 10 + seed);
+                    with_differences(addresses.map(|address| coin(address) + noise_share * noise(address)))
+                };
+                let rows: Vec<Evidence> = (0..10).map(row).collect();
+                Evidence::p_values(&rows).iter().flatten().any(|p| *p < SIGNIFICANCE)
+            };
+            let false_winners = (0..200).filter(has_winner).count();
+            assert!(false_winners <= 18, "{false_winners}");
+        }
+    }
+
+    #[test]
+    fn a_row_with_two_runs_takes_no_winner_away() {
+        let rows = [
+            with_differences((0..10).map(|seed| 100.0 + noise(seed))),
+            with_differences([3.0; 2].into_iter()),
+        ];
+        assert_eq!(Evidence::standings(&rows), [Standing::Higher, Standing::SeenHigher]);
+    }
+
+    #[test]
+    fn six_seeds_still_find_each_clear_difference_of_a_table() {
+        let row =
+            |row: u64| with_differences((0..6).map(|seed| 100.0 * (row % 2) as f64 + noise(row * 10 + seed)));
+        let standings = Evidence::standings(&(0..10).map(row).collect::<Vec<_>>());
+        assert_eq!(standings, [Standing::Unclear, Standing::Higher].repeat(5));
+    }
 }

@@ -6,6 +6,7 @@
 mod beta;
 mod contrast;
 mod evidence;
+mod family;
 mod permutation;
 pub(crate) mod pool;
 mod ranked;

@@ -6,13 +6,13 @@
 use super::{SIGNIFICANCE, scrambled};
 
 /// The maximum number of pairs or unpaired runs for which all assignments are tried.
-const EXACT_MAX: usize = 12;
+pub(super) const EXACT_MAX: usize = 12;
 /// The number of assignments that are drawn for more runs.
-const DRAWS: u64 = 2_000;
+pub(super) const DRAWS: u64 = 2_000;
 /// The number of runs on each side from which the other tests need no check.
-const RUNS_ENOUGH: usize = 500;
+pub(super) const RUNS_ENOUGH: usize = 500;
 /// Sums in another order differ by up to this share.
-const ROUNDING: f64 = 1e-9;
+pub(super) const ROUNDING: f64 = 1e-9;
 
 /// `p_value`, unless it is significant and that of the permutation test is not: then the latter.
 ///

@@ -637,6 +637,7 @@ step_thesis() {
     need_programs
     need_debian pdflatex texlive-latex-recommended
     need_debian pdftotext poppler-utils
+    need_debian pandoc pandoc
     make -C examples/thesis clean
     make -C examples/thesis
     if grep -E 'Warning|Overfull' examples/thesis/build/chapter.log; then

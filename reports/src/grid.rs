@@ -168,9 +168,11 @@ pub(crate) fn markdown_text(text: &str) -> String {
     let mut escaped = String::new();
     for c in text.chars() {
         match c {
-            '|' | '*' | '_' | '`' | '[' | ']' | '<' | '>' | '\\' | '#' | '~' | '&' => {
-                escaped.extend(['\\', c])
-            }
+            // Pandoc also has formulas, superscripts, citations and attributes.
+            '|' | '*' | '_' | '`' | '[' | ']' | '<' | '>' | '\\' | '#' | '~' | '&' | '$' | '^' | '@'
+            | '{' => escaped.extend(['\\', c]),
+            // It turns two hyphens into a dash.
+            '-' if escaped.ends_with('-') => escaped.push_str("\\-"),
             c if c.is_control() => escaped.push(' '),
             c => escaped.push(c),
         }

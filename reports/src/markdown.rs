@@ -91,6 +91,7 @@ mod tests {
     #[test]
     fn only_code_is_markup() {
         assert_eq!(prose("`a<b` is <i>*not*</i>\n# x"), "`a<b` is \\<i\\>\\*not\\*\\</i\\> \\# x");
+        assert_eq!(prose("$5/h to 10$, 2^3^ @me --- {x}"), "\\$5/h to 10\\$, 2\\^3\\^ \\@me -\\-\\- \\{x}");
         assert_eq!(prose("one ` <b>"), "one \\` \\<b\\>");
     }
 }

@@ -240,6 +240,9 @@ pub(crate) fn matrix(index: usize, table: &Table, data: &Data<'_>) -> Result<Gri
         Some(_) if needs_means && data.takes_median(&table.cell) => note += "This table shows means. ",
         Some(_) => {}
     }
+    if rows.iter().flatten().any(|cell| cell.text.contains('±')) {
+        note += "± is half the width of the 95 % confidence interval. ";
+    }
     let metrics = measure.iter().flat_map(|measure| measure.censored_by_metric(data, &terms, &all));
     if let Some(censored) = censored::note(metrics) {
         note += &format!("{MARK} {censored} ");

@@ -18,6 +18,7 @@ impl Summary {
         assert_eq!(fixture.seedbed(["new", "mine.toml", "--from", &name]).code, 0);
         let told = fixture.run("mine.toml", "out", &[]);
         assert!(!format!("{}{}", told.out, told.err).contains("warning"), "{told:?}");
+        assert!(!fixture.read("out/report.md").contains("too few runs"), "{name} needs more seeds");
         Self(fixture.table("out/summary.csv"))
     }
 
@@ -82,10 +83,10 @@ fn the_recipes_of_the_scheduler_follow_queueing_theory() {
     let work = 1.4;
     let load = 0.7_f64;
     let summary = Summary::of("load-balancing");
-    summary.assert_near("response_s", "node=random", work / (1.0 - load), 0.15);
+    summary.assert_near("response_s", "strategy=random", work / (1.0 - load), 0.15);
     // Mitzenmacher, "The power of two choices in randomized load balancing", 2001: the limit for many workers.
     let two_choices = work * (1..8).map(|length| load.powi((1 << length) - 2)).sum::<f64>();
-    summary.assert_near("response_s", "node=power-of-d", two_choices, 0.1);
+    summary.assert_near("response_s", "strategy=power-of-d", two_choices, 0.1);
 
     // M/M/4 with an offered load of 3: Erlang's C formula gives 27/53, and the wait is that times 3 s / (4 - 3).
     let summary = Summary::of("queue-order");
@@ -120,7 +121,7 @@ fn the_recipes_of_task_data_follow_their_formulas() {
     // The uplink carries 1 MB a second. The submission and the hub's order take 20 ms each, and so do input and output.
     let summary = Summary::of("offloading");
     for megabytes in [1.0, 9.0, 15.0] {
-        let at = |place| format!(r#"input={megabytes}MB,place=["{place}"]"#);
+        let at = |place| format!("input={megabytes}MB,place={place}");
         summary.assert_near("response_s", &at("device"), 10.0 + 0.04, 0.002);
         summary.assert_near("response_s", &at("server"), megabytes + 1.0 + 0.08, 0.002);
     }

@@ -45,6 +45,13 @@ grep -q 'may show the picture of another folder' document.log || fail "a search 
 compile '' '(\input{lan/pieces/number-sent-nodes-3})'
 grep -qP '^\(\d[^()]*\d\)$' document.txt || fail "a number has spaces around it: $(cat document.txt)"
 
+compile '' '$x = \input{lan/pieces/number-sent-nodes-3}$'
+
+# The way to Word that the manual names.
+printf '![Messages](lan/charts/sent.png)\n' >chapter.md
+pandoc --fail-if-warnings chapter.md lan/pieces/table-results.md --output chapter.docx
+python3 -m zipfile --list chapter.docx | grep -q 'word/media/.*png' || fail "the Word file has no picture"
+
 compile '' '\input{lan/pieces/table-results}\input{preview/pieces/table-results}\input{preview/pieces/number-sent-nodes-3}'
 for warning in 'tab:lan-results is used twice' '(table-results.tex): this is a preview' '(number-sent-nodes-3.tex): .*50'; do
     grep -q "seedbed Warning: .*$warning" document.log || fail "LaTeX does not print: $warning"

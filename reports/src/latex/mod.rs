@@ -22,9 +22,9 @@ const OLD_LABELS: &str = r"\providecommand\seedbedlabel[1]{\ifcsname seedbed:#1\
   \expandafter\gdef\csname seedbed:#1\endcsname{}\label{#1}\fi}%
 ";
 
-/// LaTeX itself notices a clash only in its next pass, and does not know the remedy.
-const CLASHES: &str = r"\providecommand\seedbedonce[1]{\ifcsname seedbed@\detokenize{#1}\endcsname
-  \PackageWarningNoLine{seedbed}{The label \detokenize{#1} is used twice. Give each folder its own with --label-prefix}\fi
+/// LaTeX itself notices a clash only in its next pass, and does not know the remedy. Beamer reads a frame once for each of its slides.
+const CLASHES: &str = r"\providecommand\seedbedonce[1]{\ifcsname beamer@slideinframe\endcsname\else\ifcsname seedbed@\detokenize{#1}\endcsname
+  \PackageWarningNoLine{seedbed}{The label \detokenize{#1} is used twice. Give each folder its own with --label-prefix}\fi\fi
   \expandafter\gdef\csname seedbed@\detokenize{#1}\endcsname{}}%
 ";
 
@@ -116,6 +116,8 @@ impl Latex {
             Some((figure, unit)) => format!("{figure}~{unit}"),
             None => shown,
         };
+        // The piece may stand within a formula.
+        let shown = shown.replace("\\(", "\\ensuremath{").replace("\\)", "}");
         format!("{}{shown}{preview}%\n", self.warnings(file, &number.warnings))
     }
 

@@ -140,7 +140,7 @@ pub struct Replica {
     /// The indexes that sessions compare, by collection. Computed from the store.
     #[serde(skip)]
     pub(crate) indexes: OrderedMap<Name, SyncIndex>,
-    exchanges: OrderedMap<SessionId, Box<Exchange>>,
+    exchanges: OrderedMap<SessionId, Exchange>,
     /// The latest sessions of others that have ended after this replica had sent a batch, the newest first.
     #[serde(skip)]
     ended_sessions: VecDeque<SessionId>,

@@ -170,7 +170,7 @@ impl Replica {
         if let Some(chooser) = &mut self.chooser {
             chooser.on_opened(peer, &collection, cx.now);
         }
-        self.exchanges.insert(id, Box::new(Exchange::new(peer, collection, session, start)));
+        self.exchanges.insert(id, Exchange::new(peer, collection, session, start));
         self.say_open(id, body, cx);
         cx.set(Timer::Answer(id), self.config.parameters.patience);
     }
@@ -260,8 +260,7 @@ impl Replica {
         };
         // If two replicas open sessions with each other at the same time, the one of the lower id continues.
         // Of two sessions with the same opener, the later one continues.
-        let running =
-            self.exchanges.iter().map(|(id, exchange)| (id, &**exchange)).find(is_same).map(|(id, _)| *id);
+        let running = self.exchanges.iter().find(is_same).map(|(id, _)| *id);
         // A peer that has answered and now opens another session has lost the first one.
         let crosses = |id: &SessionId| self.exchanges.get(id).is_some_and(|exchange| exchange.is_fresh);
         let is_mine = running.is_some_and(|id| id.opener == self.me && self.me < from && crosses(&id));
@@ -292,7 +291,7 @@ impl Replica {
                 let start = SessionStart { epoch, local_version, arrival: self.store.arrivals() };
                 let mut exchange = Exchange::new(from, collection, session, start);
                 exchange.peer_version = versions;
-                self.exchanges.insert(id, Box::new(exchange));
+                self.exchanges.insert(id, exchange);
                 self.follow(id, step, cx);
             }
         }
@@ -371,9 +370,7 @@ impl Replica {
 
     /// Whether the last message of a session, or its answer, may still wait on the link. If so, probes the link.
     fn is_session_delayed(&mut self, id: SessionId, cx: &mut Context<'_, Self>) -> bool {
-        let Some(&Exchange { peer, sent_up_to, .. }) = self.exchanges.get(&id).map(Box::as_ref) else {
-            return false;
-        };
+        let Some(&Exchange { peer, sent_up_to, .. }) = self.exchanges.get(&id) else { return false };
         let is_delayed = self.channel(peer).is_delayed(sent_up_to, cx.now);
         if is_delayed {
             self.probe(peer, cx);
@@ -442,7 +439,7 @@ impl Replica {
         &mut self,
         id: SessionId,
         cx: &mut Context<'_, Self>,
-    ) -> Option<Box<Exchange>> {
+    ) -> Option<Exchange> {
         cx.cancel(Timer::Answer(id));
         let exchange = self.exchanges.remove(&id)?;
         if id.opener != self.me && (exchange.number > 0 || exchange.batch.is_some()) {
@@ -480,7 +477,7 @@ impl Replica {
     }
 
     pub(in crate::replica) fn finish_if_over(&mut self, id: SessionId, cx: &mut Context<'_, Self>) {
-        if !self.exchanges.get(&id).is_some_and(|exchange| exchange.is_over()) {
+        if !self.exchanges.get(&id).is_some_and(Exchange::is_over) {
             return;
         }
         let Some(exchange) = self.drop_exchange(id, cx) else { return };

@@ -21,7 +21,7 @@ step_soak() {
     while [ $rounds = 0 ] || [ $SECONDS -lt $end ]; do
         echo "seed $seed. To repeat this round: SOAK_SEED=$seed SOAK_MINUTES=0 .ci/run soak"
         local round_began=$SECONDS
-        soak_part env LAW_SEED="$seed" LAW_DRAWS=$scenarios cargo test "${laws[@]}" -- laws::relations laws::respelt laws::scheduling laws::storage checkpoints::
+        soak_part env LAW_SEED="$seed" LAW_DRAWS=$scenarios cargo test "${laws[@]}" -- laws::relations laws::respelt laws::savings laws::scheduling laws::storage checkpoints::
         soak_part env PROPTEST_RNG_SEED="$seed" cargo test "${libraries[@]}"
         soak_part env PROPTEST_RNG_SEED="$seed" cargo test "${clusters[@]}"
         soak_part python3 tests/oracles/compare_data.py "$seedbed" --seed "$seed" --draws $scenarios

@@ -1,4 +1,4 @@
-"""The files that a protocol's code reads and writes. Results keep a copy of each input, and the copy of a scenario reads those."""
+"""The files that a protocol's code reads and writes. Results keep a copy of each input, which their scenario then reads."""
 
 import builtins
 import io

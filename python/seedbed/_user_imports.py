@@ -1,6 +1,6 @@
 """The modules that the user's code loads and that `Code` does not serve: by a computed name, by a path, or from the import path.
 
-Their sources are data files of the experiment. The scenario of a result folder imports their copies, and no other file of the user.
+Their sources are data files. The scenario of a result folder imports their copies, and no other file of the user.
 """
 
 import os

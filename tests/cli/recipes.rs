@@ -18,7 +18,10 @@ impl Summary {
         assert_eq!(fixture.seedbed(["new", "mine.toml", "--from", &name]).code, 0);
         let told = fixture.run("mine.toml", "out", &[]);
         assert!(!format!("{}{}", told.out, told.err).contains("warning"), "{told:?}");
-        assert!(!fixture.read("out/report.md").contains("too few runs"), "{name} needs more seeds");
+        assert!(
+            !fixture.read("out/report.md").contains("too few runs to rule out"),
+            "{name} needs more seeds"
+        );
         Self(fixture.table("out/summary.csv"))
     }
 

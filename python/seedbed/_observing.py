@@ -157,7 +157,8 @@ def _observe_variables(variables: Any) -> None:
                 if is_called_by_user(_INTERMEDIARIES):
                     data.has_listed_variables = True
                     _native.warn(f"{calling_line()} lists all environment variables, which results do not keep")
-            return iter(super().__iter__())
+            names: Iterator[Any] = super().__iter__()
+            return names
 
     # Modules that have been imported hold this very object.
     variables.__class__ = ObservedVariables

@@ -105,7 +105,10 @@ fn older_journal_paths(dir: &Path) -> impl Iterator<Item = PathBuf> {
 /// Makes room for the journal of an update. The runs of the interrupted command stay, until some update has finished.
 pub(super) fn set_journal_aside(dir: &Path) -> Result<()> {
     let journal = dir.join(JOURNAL);
-    let free = older_journal_paths(dir).find(|path| !path.exists()).filter(|_| journal.exists());
+    if !journal.exists() {
+        return Ok(());
+    }
+    let free = older_journal_paths(dir).find(|path| !path.exists());
     let renamed = free.map_or(Ok(()), |free| std::fs::rename(&journal, free));
     renamed.with_context(|| format!("cannot rename {}", journal.display()))
 }
@@ -139,7 +142,8 @@ impl Reuse {
             taken: 0,
             is_told: false,
         };
-        let build = build_name(experiment).filter(|_| why_never_reused(experiment).is_none());
+        let may_be_reused = why_never_reused(experiment).is_none();
+        let build = if may_be_reused { build_name(experiment) } else { None };
         for path in [dir.join(JOURNAL)].into_iter().chain(older_journals(&dir)) {
             let bytes = std::fs::read(&path).unwrap_or_default();
             let kept = build.as_ref().and_then(|build| KeptRuns::of_journal(&bytes, build));
@@ -240,8 +244,10 @@ impl Reuse {
         };
         let from = self.shown.display();
         if count > 0 {
-            let reason = reason.filter(|_| count < missing);
-            let others = reason.map_or_else(String::new, |reason| format!("; others run again: {reason}"));
+            let others = match reason {
+                Some(reason) if count < missing => format!("; others run again: {reason}"),
+                _ => String::new(),
+            };
             print(&format!("reused {count} of {missing} runs from {from}{checks}{others}\n"))?;
         } else if !self.is_told {
             let reason = reason.as_deref().unwrap_or("it has other seeds");

@@ -716,7 +716,8 @@ mod tests {
         let mut bench = Bench::<Cluster>::new(Config::new(&Parameters::default(), 2).unwrap(), 1);
         bench.start(Vec::new());
         let (copy, call, work) = (CopyId(1), Call::stand_in(""), Duration::from_secs(1));
-        let (data, ram) = (seedbed_contract::settings::Bytes(1 << 30), Default::default());
+        let data = seedbed_contract::settings::Bytes(1 << 30);
+        let ram = Default::default();
         let assignments = vec![AssignedCopy { copy, call: Arc::clone(&call), work, data, cores: 1, ram }];
         let assign = Message::Assign { begun: bench.node.worker().unwrap().begun, assignments };
         bench.hear(HUB.0, assign.clone());

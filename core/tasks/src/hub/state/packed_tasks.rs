@@ -62,8 +62,9 @@ impl PackedTasks {
 
     pub(super) fn stored(&self, at: usize) -> Stored<'_, Task> {
         let start = at.checked_sub(1).map_or(0, |before| self.ends[before].history) as usize;
-        let (middle, end) = (self.ends[at].task as usize, self.ends[at].history as usize);
-        Stored::Packed { value: &self.bytes[start..middle], history: &self.bytes[middle..end] }
+        let task_end = self.ends[at].task as usize;
+        let history_end = self.ends[at].history as usize;
+        Stored::Packed { value: &self.bytes[start..task_end], history: &self.bytes[task_end..history_end] }
     }
 
     pub(super) fn decode(&self) -> impl Iterator<Item = Task> {

@@ -167,8 +167,10 @@ impl DataFile {
         }
         let older = modules_of_older_folder(folder).into_iter().filter_map(|(path, copy)| {
             let content = folder.join(&copy);
-            let (bytes, hash) = (content.metadata().ok()?.len(), hash_of(&content).ok()?);
-            let (name, copy) = (path.clone(), Some(copy));
+            let bytes = content.metadata().ok()?.len();
+            let hash = hash_of(&content).ok()?;
+            let name = path.clone();
+            let copy = Some(copy);
             Some(Self { name, is_from_working_folder: false, path, copy, bytes, hash, module: None })
         });
         Ok(files.into_iter().chain(older).collect())
@@ -233,7 +235,8 @@ impl DataFile {
 
     /// At the end of an update: puts the new copy in its place, if there is one.
     pub(super) fn replace_copy(&self, results: &Path) -> Result<(), String> {
-        let (next, target) = (self.next_copy_in(results), self.place_in(results));
+        let next = self.next_copy_in(results);
+        let target = self.place_in(results);
         if self.copy.is_none() || self.is_at(&target) {
             return Ok(());
         }

@@ -221,7 +221,10 @@ fn find_in_python_path(module: &Path) -> Option<String> {
     let found = places.flat_map(|place| [place.with_extension("py"), place]).find(|place| place.exists())?;
     // `seedbed.run` adds the folders of installed packages, too. Those have a question of their own.
     let is_installed = found.iter().any(|part| part == "site-packages" || part == "dist-packages");
-    found.canonicalize().ok().filter(|_| !is_installed).map(|found| found.display().to_string())
+    if is_installed {
+        return None;
+    }
+    Some(found.canonicalize().ok()?.display().to_string())
 }
 
 fn modified_ns(path: &Path) -> io::Result<u128> {

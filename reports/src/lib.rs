@@ -3,7 +3,7 @@
 //! An [`Experiment`] is a set of tables with one struct per row. [`Experiment::write`] makes a run folder of
 //! them, and [`render`] draws everything else from that folder's CSV files alone: `summary.csv`, charts as SVG,
 //! PNG and PDF, `report.html`, `report.md`, `tables.tex`, `figures.tex`, `tables.md` and `pieces/`. Same tables, same bytes. This crate
-//! knows tables, not protocols, and depends on no other crate of the project.
+//! knows tables, not protocols, and of the project's crates it depends only on `seedbed-sort`.
 
 mod answer;
 mod baseline;

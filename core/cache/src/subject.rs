@@ -7,7 +7,7 @@ use seedbed_contract::{
     Answer, Check, CommandId, Declarations, Dice, Directions, FaultKind, Findings, Gauge, Metric, NodeId,
     Observation, Probe, RequestOutcome, RunEvent, Stopwatch, Subject, Time, Turn, UnusedKey, View,
 };
-use seedbed_core_log::__private::{SECOND_LOG, has_second_founding};
+use seedbed_core_log::__private::{SECOND_LOG_REASON, has_founded_second_log};
 use seedbed_core_log::{self as replication, LogProbe};
 
 use super::{Cache, Command, Config, Load, Notice, Parameters, Purge, Purges, Reply, policy};
@@ -84,7 +84,7 @@ impl Subject for Cache {
             Directions::new().lower(&["purge_ms"]).higher(&["offload"]).neither(&["origin_fetches"]);
         let mut declarations = Declarations::default()
             .with_directions(directions)
-            .with_following(|node: &Self| replication::__private::following(&node.log));
+            .with_following(|node: &Self| replication::__private::followed_leader(&node.log));
         declarations.retries.is_definite_failure = |reply| matches!(reply, Reply::Log(replication::Outcome::Refused(refusal)) if refusal.is_certain());
         declarations
     }
@@ -288,7 +288,7 @@ impl Probe<Cache> for CacheProbe {
                     self.answers += 1;
                     self.answers_after_purge += u64::from(purged > Time::ZERO);
                     if let Some(at) = self.fetched.get(number).filter(|at| **at < purged)
-                        && !has_second_founding(&self.log)
+                        && !has_founded_second_log(&self.log)
                     {
                         findings.violation("purged-is-gone", view.now(), || {
                             format!("{node} serves {path} of {at}, purged at {purged}")
@@ -325,8 +325,8 @@ impl Probe<Cache> for CacheProbe {
         if check == "purged-is-gone" && self.answers_after_purge == 0 {
             return Some("no request was answered after a purge of its path".into());
         }
-        if check == "purged-is-gone" && has_second_founding(&self.log) {
-            return Some(SECOND_LOG.into());
+        if check == "purged-is-gone" && has_founded_second_log(&self.log) {
+            return Some(SECOND_LOG_REASON.into());
         }
         self.log.not_judged(check)
     }

@@ -128,7 +128,7 @@ impl Subject for Files {
     fn declarations() -> Declarations<Self> {
         let mut declarations = Declarations::default()
             .with_directions(probe::directions())
-            .with_following(|node: &Self| replication::__private::following(&node.log));
+            .with_following(|node: &Self| replication::__private::followed_leader(&node.log));
         declarations.fit_to_hardware = Some(zones::fit);
         declarations.may_excuse_history = true;
         declarations.verify_config = Config::check_threshold;
@@ -147,7 +147,7 @@ impl Subject for Files {
         declarations.request_kinds = REQUEST_KINDS;
         declarations.footprint = |node, whole| {
             let needed = node.log.machine().needed_items();
-            Some(Footprint { needed, ..replication::__private::without_kept_entries(&node.log, whole) })
+            Some(Footprint { needed, ..replication::__private::without_retained_entries(&node.log, whole) })
         };
         declarations.miss = |kind, reply| match reply {
             Reply::Refused(FileError::NoFile) if kind == "download" => Some("the file is absent"),

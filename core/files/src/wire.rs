@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Blob, BlobId, NodeId, Wire};
-use seedbed_core_log::__private::SIGNAL;
+use seedbed_core_log::__private::SIGNAL_KIND;
 
 use crate::gateway::transfers::Direction;
 use crate::layout::Nodes;
@@ -27,7 +27,7 @@ const NO_CHUNK: BlobId = BlobId([0; 32]);
 const MARKER: &str = "Marker";
 const MARKER_PASSED: &str = "MarkerPassed";
 const RENEWAL: &str = "Renewal";
-pub(crate) const KINDS: &[&str] = &[MARKER, MARKER_PASSED, RENEWAL, SIGNAL];
+pub(crate) const KINDS: &[&str] = &[MARKER, MARKER_PASSED, RENEWAL, SIGNAL_KIND];
 
 /// What a message means.
 pub(crate) enum Decoded {

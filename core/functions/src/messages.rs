@@ -33,7 +33,7 @@ impl Wire for Message {
     }
 
     fn true_kinds() -> &'static [&'static str] {
-        &[seedbed_core_log::__private::SIGNAL]
+        &[seedbed_core_log::__private::SIGNAL_KIND]
     }
 
     fn true_kind(&self, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {

@@ -50,7 +50,7 @@ impl Subject for FunctionNode {
         let directions = Directions::new().lower(&["repeated"]).neither(&["server_completed"]);
         let mut declarations = Declarations::default()
             .with_directions(directions)
-            .with_following(|node: &Self| replication::__private::following(&node.log));
+            .with_following(|node: &Self| replication::__private::followed_leader(&node.log));
         declarations.retries.is_definite_failure = |reply| match reply {
             Reply::Refused(CallError::Log(refusal)) => refusal.is_certain(),
             other => matches!(other, Reply::Refused(CallError::Unknown | CallError::Busy)),

@@ -8,29 +8,29 @@ use seedbed_core_elections::Elector;
 use seedbed_core_elections::raft::Raft;
 use serde::Serialize;
 
-use super::entry::{Asker, Entry, Payload, Shared};
+use super::entry::{Asker, Entry, Payload, SharedEntry};
 use super::group::{Cx, Group, Origin};
 use super::messages::{Message, Outcome, Timer};
 use super::parameters::Flaw;
 
 /// The entries that one step applies, so that no step takes long.
-const APPLIED_MAX: u32 = 64;
+const APPLY_ENTRIES_MAX: u32 = 64;
 /// The applied entries that are not packed yet. The probe reads those of the last steps.
-const UNPACKED_ENTRIES: u64 = 4 * APPLIED_MAX as u64;
+const UNPACKED_ENTRIES: u64 = 4 * APPLY_ENTRIES_MAX as u64;
 /// After this many bytes, a step applies no further entry.
-const APPLIED_BYTES: usize = 4 << 10;
+const APPLY_BYTES_MAX: usize = 4 << 10;
 /// After this many outputs, a step applies no further entry.
-const OUTPUTS_MAX: usize = 128;
+const APPLY_OUTPUTS_MAX: usize = 128;
 /// The questions that wait for an answer of the machine.
 const LOCAL_READS_MAX: usize = 10_000;
 /// A question that waits is answered in any case after this time.
-const LOCAL_READ_TIME: Duration = Duration::from_secs(5);
+const LOCAL_READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// The shortest time between two entries that only let time pass.
-const TICK_MIN: Duration = Duration::from_millis(10);
+const TICK_INTERVAL_MIN: Duration = Duration::from_millis(10);
 
 /// A question that needs a confirmed leader.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Read<Q> {
+pub(super) struct PendingRead<Q> {
     pub(super) asker: Asker,
     pub(super) query: Q,
     /// When it came.
@@ -42,7 +42,7 @@ pub(super) struct Read<Q> {
 /// What follows on the last entry that was applied.
 enum NextEntry<E> {
     /// An entry to apply. A change in several parts is one entry again, and has the index of its last part.
-    Committed { index: u64, entry: Shared<E> },
+    Committed { index: u64, entry: SharedEntry<E> },
     /// The next entry, or the last part of it, is not committed yet.
     NotCommitted,
     /// This program cannot decode the parts of a change.
@@ -77,7 +77,7 @@ impl<M: Machine> LocalReads<M> {
 
 impl<M: Machine> Group<M> {
     /// The entries up to this one are committed.
-    pub(super) fn commit(&mut self, index: u64, cx: &mut Cx<'_, M>) {
+    pub(super) fn commit_upto(&mut self, index: u64, cx: &mut Cx<'_, M>) {
         let index = index.min(self.log.last().index);
         if index > self.commit_index {
             self.commit_index = index;
@@ -85,22 +85,22 @@ impl<M: Machine> Group<M> {
                 self.requests.on_part_committed(part.len(), cx.now);
             }
             self.cluster_commit = self.cluster_commit.max(self.committed_position());
-            self.note_commit(cx);
+            self.persist_commit(cx);
             // A checkpoint writes entries, and these must not follow on a vote in the same step: see `on_disk_full`.
             match self.disk.has_voted {
                 true => cx.send_now(cx.me, Message::Apply),
-                false => self.apply(cx),
+                false => self.apply_committed(cx),
             }
         }
     }
 
     /// Applies committed entries, and answers those who wait for them.
-    pub(super) fn apply(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn apply_committed(&mut self, cx: &mut Cx<'_, M>) {
         let (before, outputs) = (self.state.at.index, self.outputs.len());
         let mut of_entry = Vec::new();
-        for _ in 0..APPLIED_MAX {
-            if self.log.bytes_between(before, self.state.at.index) >= APPLIED_BYTES
-                || self.outputs.len() - outputs >= OUTPUTS_MAX
+        for _ in 0..APPLY_ENTRIES_MAX {
+            if self.log.bytes_between(before, self.state.at.index) >= APPLY_BYTES_MAX
+                || self.outputs.len() - outputs >= APPLY_OUTPUTS_MAX
             {
                 break;
             }
@@ -109,27 +109,27 @@ impl<M: Machine> Group<M> {
                 NextEntry::NotCommitted => break,
                 NextEntry::Unreadable => return self.halt(Refusal::Unreadable, cx),
             };
-            if self.has(Flaw::LeaderApplies) && !self.leads() {
+            if self.has_flaw(Flaw::LeaderApplies) && !self.leads() {
                 entry = Entry { term: entry.term, at: entry.at, payload: Payload::Begin }.into();
             }
-            if self.has(Flaw::Repeats) {
-                self.state.forget_requests();
+            if self.has_flaw(Flaw::Repeats) {
+                self.state.clear_sessions();
             }
-            let (origin, is_continued) = (self.origin(index), self.is_applying());
+            let (origin, is_continued) = (self.origin_of(index), self.is_applying());
             let outcome = self.state.apply(index, &entry, &mut of_entry);
             self.outputs.extend(of_entry.drain(..).map(|output| (origin, output)));
             if self.is_applying() {
                 break;
             }
-            self.lineage.extend(self.state.at);
+            self.lineage.record_commit(self.state.at);
             match entry.payload {
-                Payload::Checkpoint => self.save_state(cx),
-                Payload::Members(_) if self.has(Flaw::LateMembers) => self.adopt_members(cx),
+                Payload::Checkpoint => self.begin_checkpoint(cx),
+                Payload::Members(_) if self.has_flaw(Flaw::LateMembers) => self.update_electorate(cx),
                 _ => {}
             }
             let proposal = self.leading.as_mut().and_then(|leading| leading.take_proposal(index));
             if let (Some(proposal), Some(outcome)) = (proposal, outcome) {
-                self.answer(proposal.asker, outcome, cx);
+                self.send_answer(proposal.asker, outcome, cx);
             }
             // Questions must get their turn between two long entries.
             if is_continued {
@@ -141,12 +141,12 @@ impl<M: Machine> Group<M> {
         }
         if self.state.at.index > before {
             self.answer_local_reads(false, cx);
-            self.answer_reads(cx);
-            self.set_wake(cx);
-            self.forget_entries(self.log.bytes_between(before, self.state.at.index), cx.now);
-            self.ask_for_checkpoint(cx);
+            self.answer_confirmed_reads(cx);
+            self.set_wake_timer(cx);
+            self.compact_log(self.log.bytes_between(before, self.state.at.index), cx.now);
+            self.propose_checkpoint_if_due(cx);
             if self.config.packs_entries {
-                self.log.pack(before.saturating_sub(UNPACKED_ENTRIES));
+                self.log.pack_upto(before.saturating_sub(UNPACKED_ENTRIES));
             }
         }
     }
@@ -182,7 +182,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// From which leader an entry is.
-    fn origin(&self, index: u64) -> Origin {
+    fn origin_of(&self, index: u64) -> Origin {
         match &self.leading {
             _ if index <= self.last_index_at_start => Origin::Restored,
             Some(leading) if index >= leading.first_index => Origin::Own,
@@ -191,89 +191,95 @@ impl<M: Machine> Group<M> {
     }
 
     /// A question whose answer must hold everything that was answered before.
-    pub(super) fn read(&mut self, asker: Asker, query: M::Query, cx: &mut Cx<'_, M>) {
+    pub(super) fn start_read(&mut self, asker: Asker, query: M::Query, cx: &mut Cx<'_, M>) {
         let index = self.commit_index;
         if let Some(leading) = &mut self.leading {
-            leading.reads.push_back(Read {
+            leading.reads.push_back(PendingRead {
                 asker,
                 query,
                 asked: cx.now,
                 index: index.max(leading.first_index),
             });
         }
-        self.answer_reads(cx);
+        self.answer_confirmed_reads(cx);
     }
 
     /// Answers the questions since which a majority has confirmed that this node leads.
-    pub(super) fn answer_reads(&mut self, cx: &mut Cx<'_, M>) {
-        let is_sure = self.has(Flaw::StaleReads) || self.raft.holds_lease(cx.now);
+    pub(super) fn answer_confirmed_reads(&mut self, cx: &mut Cx<'_, M>) {
+        let is_sure = self.has_flaw(Flaw::StaleReads) || self.raft.holds_lease(cx.now);
         let followed = if is_sure { Some(cx.now) } else { self.raft.followed_at() };
         let applied = self.state.at.index;
-        let stale = self.has(Flaw::StaleReads);
+        let stale = self.has_flaw(Flaw::StaleReads);
         while !self.is_applying()
             && let Some(leading) = &mut self.leading
             && let Some(read) = leading.reads.pop_front_if(|read| {
                 followed.is_some_and(|followed| read.asked <= followed) && (read.index <= applied || stale)
             })
         {
-            self.tell(read.asker, &read.query, true, cx);
+            self.try_answer_read(read.asker, &read.query, true, cx);
         }
-        self.confirm(followed, cx);
+        self.start_read_index_round(followed, cx);
     }
 
     /// Begins a round of heartbeats for the questions that still wait, unless one is under way.
-    fn confirm(&mut self, followed: Option<Time>, cx: &mut Cx<'_, M>) {
+    fn start_read_index_round(&mut self, followed: Option<Time>, cx: &mut Cx<'_, M>) {
         let Some(leading) = &mut self.leading else { return };
         let Some(last) = leading.reads.back().map(|read| read.asked) else { return };
         let is_under_way = leading.confirming.is_some_and(|began| followed.is_none_or(|at| at < began));
         if !is_under_way && followed.is_none_or(|at| at < last) {
             leading.confirming = Some(cx.now);
-            self.elect(Raft::confirm, cx);
+            self.step_election(Raft::confirm, cx);
             // The only voter needs nobody's answer.
             if self.raft.followed_at() == Some(cx.now) {
-                self.answer_reads(cx);
+                self.answer_confirmed_reads(cx);
             }
         }
     }
 
     /// Answers a question from the present state. Returns false if it must wait.
-    fn tell(&mut self, asker: Asker, query: &M::Query, is_last: bool, cx: &mut Cx<'_, M>) -> bool {
-        let answer = if self.is_applying() { None } else { self.state.machine.query(query, is_last) };
+    fn try_answer_read(
+        &mut self,
+        asker: Asker,
+        query: &M::Query,
+        must_answer: bool,
+        cx: &mut Cx<'_, M>,
+    ) -> bool {
+        let answer = if self.is_applying() { None } else { self.state.machine.query(query, must_answer) };
         let Some(answer) = answer else { return false };
         let index = self.applied();
-        self.answer(asker, Outcome::Done { index, answer }, cx);
+        self.send_answer(asker, Outcome::Done { index, answer }, cx);
         true
     }
 
     /// A question that any replica may answer.
-    pub(super) fn read_local(&mut self, asker: Asker, query: M::Query, cx: &mut Cx<'_, M>) {
-        if self.tell(asker, &query, false, cx) {
+    pub(super) fn serve_local_read(&mut self, asker: Asker, query: M::Query, cx: &mut Cx<'_, M>) {
+        if self.try_answer_read(asker, &query, false, cx) {
             return;
         }
         if self.local_reads.0.len() >= LOCAL_READS_MAX {
-            return self.answer(asker, Outcome::Refused(Refusal::Busy), cx);
+            return self.send_answer(asker, Outcome::Refused(Refusal::Busy), cx);
         }
         self.local_reads.0.push_back(LocalRead { asked: cx.now, asker, query });
-        self.set_retry(cx);
+        self.set_retry_timer(cx);
     }
 
-    /// Asks the machine again for those who wait. With `only_old`, those who have waited long enough get an answer.
-    pub(super) fn answer_local_reads(&mut self, only_old: bool, cx: &mut Cx<'_, M>) {
+    /// Asks the machine again for those who wait. With `only_expired`, those who have waited long enough get an answer.
+    pub(super) fn answer_local_reads(&mut self, only_expired: bool, cx: &mut Cx<'_, M>) {
         for _ in 0..self.local_reads.0.len() {
             let Some(read) = self.local_reads.0.pop_front() else { return };
-            let is_old = cx.now.since(read.asked) >= LOCAL_READ_TIME;
-            if only_old && !is_old || !self.tell(read.asker, &read.query, is_old, cx) {
+            let is_expired = cx.now.since(read.asked) >= LOCAL_READ_TIMEOUT;
+            if only_expired && !is_expired || !self.try_answer_read(read.asker, &read.query, is_expired, cx) {
                 self.local_reads.0.push_back(read);
             }
         }
     }
 
     /// Sets the timer for what the machine has to do next. A timer that fires too early does no harm.
-    fn set_wake(&mut self, cx: &mut Cx<'_, M>) {
+    fn set_wake_timer(&mut self, cx: &mut Cx<'_, M>) {
         if self.leading.is_some()
             && let Some(at) = self.state.machine.wake_at()
         {
-            let after = at.since(self.clock.read(cx.now)).max(TICK_MIN);
+            let after = at.since(self.clock.time_at(cx.now)).max(TICK_INTERVAL_MIN);
             if self.wake_at.is_none_or(|wake_at| cx.now + after < wake_at) {
                 cx.set(Timer::Wake, after);
                 self.wake_at = Some(cx.now + after);
@@ -281,11 +287,11 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    pub(super) fn wake(&mut self, cx: &mut Cx<'_, M>) {
-        let now = self.clock.read(cx.now);
+    pub(super) fn on_wake_timer(&mut self, cx: &mut Cx<'_, M>) {
+        let now = self.clock.time_at(cx.now);
         match self.state.machine.wake_at() {
-            Some(at) if self.leading.is_some() && at <= now => self.write(Payload::Tick, cx),
-            _ => self.set_wake(cx),
+            Some(at) if self.leading.is_some() && at <= now => self.append_and_replicate(Payload::Tick, cx),
+            _ => self.set_wake_timer(cx),
         }
     }
 }

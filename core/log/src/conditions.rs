@@ -4,7 +4,7 @@ use seedbed_contract::__private::{CachedCondition, Scan, Summary};
 use seedbed_contract::{Machine, NodeId, View, all_follow_one_liar, unknown_condition};
 
 use super::group::Group;
-use super::probe::live;
+use super::probe::live_replicas;
 
 /// The last verdicts.
 #[derive(Clone, Debug, Default)]
@@ -31,7 +31,7 @@ impl CachedConditions {
             let state = view.state(node)?;
             // Only the members that a leader knows count. It only appends, so their entry identifies them.
             let of_role = if state.leads() {
-                state.members.since()
+                state.members.current_index()
             } else {
                 state.leader().map_or(u64::MAX, |leader| leader.0.into())
             };
@@ -50,7 +50,7 @@ pub(super) fn scan<M: Machine>(condition: &str, view: &dyn View<Group<M>>) -> Sc
     // Until this node changes, not all follow a leader that the probe cannot see.
     let follows_no_liar = |state: &Group<M>| state.leader().is_none_or(|leader| !view.is_byzantine(leader));
     let Some((unmisled, _)) =
-        live(view).find(|(node, state)| !view.is_byzantine(*node) && follows_no_liar(state))
+        live_replicas(view).find(|(node, state)| !view.is_byzantine(*node) && follows_no_liar(state))
     else {
         return Scan::Fails;
     };
@@ -63,7 +63,7 @@ pub(super) fn scan<M: Machine>(condition: &str, view: &dyn View<Group<M>>) -> Sc
                     && view.delivers(node, leader)
             }
         };
-        live(view).rfind(|&(node, state)| is_behind(node, state) && leading.members().contains(node))
+        live_replicas(view).rfind(|&(node, state)| is_behind(node, state) && leading.members().contains(node))
     });
     Scan::FailsAt(behind.map(|(node, _)| node).into_iter().chain([unmisled]).collect())
 }
@@ -73,11 +73,11 @@ pub(super) fn is_met<M: Machine>(condition: &str, view: &dyn View<Group<M>>) -> 
     match condition {
         "has-leader" => has_leader(view),
         "caught-up" if all_follow_one_liar(view, Group::leader) => {
-            let mut applied = live(view).map(|(_, state)| state.applied());
+            let mut applied = live_replicas(view).map(|(_, state)| state.applied());
             applied.next().is_some_and(|first| applied.all(|other| other == first))
         }
         "caught-up" => latest_leader(view).is_some_and(|(_, leading)| {
-            live(view)
+            live_replicas(view)
                 .filter(|(node, _)| leading.members().contains(*node))
                 .all(|(_, state)| state.applied() == leading.applied())
         }),
@@ -86,13 +86,13 @@ pub(super) fn is_met<M: Machine>(condition: &str, view: &dyn View<Group<M>>) -> 
 }
 
 fn latest_leader<M: Machine>(view: &dyn View<Group<M>>) -> Option<(NodeId, &Group<M>)> {
-    live(view).filter(|(_, state)| state.leads()).max_by_key(|(_, state)| state.term())
+    live_replicas(view).filter(|(_, state)| state.leads()).max_by_key(|(_, state)| state.term())
 }
 
 fn has_leader<M: Machine>(view: &dyn View<Group<M>>) -> bool {
     latest_leader(view).is_some_and(|(leader, leading)| {
         !view.is_frozen(leader)
-            && live(view)
+            && live_replicas(view)
                 .filter(|(node, _)| {
                     leading.members().contains(*node)
                         && view.delivers(leader, *node)

@@ -14,38 +14,38 @@ use seedbed_contract::{Duration, Input, Machine, Protocol, Tag, Time};
 use seedbed_core_elections::raft::{self, Position, Raft};
 use serde::Serialize;
 
+use super::deferred_drops::FREED_BYTES_PER_STEP;
 use super::entry::Payload;
-use super::group::{Cx, Group, VOTES};
+use super::group::{Cx, Group, VOTE_TAG};
 use super::log::Log;
-use super::members::{Membership, Memberships};
+use super::members::{Membership, MembershipLog};
 use super::messages::{Message, Notice, Outcome, Record};
-use super::notes::{History, Notes};
+use super::notes::{DiskHistory, Notes};
 use super::parameters::Flaw;
-use super::replay::{IsSame, Replay};
-use super::retired::FORGOTTEN_BYTES;
+use super::replay::{EntryEq, Replay};
 use super::state::State;
 
 /// The maximum number of records with entries of a leader that wait for its disk.
-const WRITING_MAX: usize = 2;
+const WRITES_IN_FLIGHT_MAX: usize = 2;
 /// The maximum number of bytes of entries in one record.
-const RECORD_BYTES: usize = 1 << 20;
+const RECORD_BYTES_MAX: usize = 1 << 20;
 /// After a checkpoint, this many bytes of the entries that it covers stay in memory for followers that lack them.
-const KEPT_BYTES: usize = 1 << 20;
+const TRAILING_LOG_BYTES: usize = 1 << 20;
 /// The log grows to this size before a checkpoint, however large the state is.
-const LOG_MAX: usize = 64 << 20;
+const LOG_BYTES_MAX: usize = 64 << 20;
 /// With their headers and notes, the records of a generation are at most N times as long as its entries and pages.
-const DISK_TIMES: usize = 4;
+const DISK_OVERHEAD_FACTOR: usize = 4;
 
 /// Takes the entries and the keys of requests that a replica is meant to keep out of the footprint of its node.
 #[must_use]
-pub fn without_kept_entries<M: Machine>(group: &Group<M>, whole: Footprint) -> Footprint {
-    let limit = group.log_limit();
-    let in_memory = group.log.bytes_after(group.log.base().index).min(limit + KEPT_BYTES);
-    let on_disk = DISK_TIMES * (limit + group.disk.checkpoint.bytes);
+pub fn without_retained_entries<M: Machine>(group: &Group<M>, whole: Footprint) -> Footprint {
+    let limit = group.checkpoint_threshold();
+    let in_memory = group.log.bytes_after(group.log.base().index).min(limit + TRAILING_LOG_BYTES);
+    let on_disk = DISK_OVERHEAD_FACTOR * (limit + group.disk.checkpoint.bytes);
     Footprint {
         state_bytes: whole
             .state_bytes
-            .saturating_sub((in_memory + group.state.sessions.bytes_of_keys()) as u64),
+            .saturating_sub((in_memory + group.state.sessions.idempotency_key_bytes()) as u64),
         log_bytes: whole.log_bytes.saturating_sub(on_disk as u64),
         ..whole
     }
@@ -71,11 +71,11 @@ pub(super) struct Disk<M: Machine> {
     waits: VecDeque<Time>,
     /// Whether the disk has refused something, and nothing has been stored since.
     pub(super) is_full: bool,
-    saving: Option<Box<Saving<M>>>,
+    saving: Option<Box<PendingCheckpoint<M>>>,
     /// The last checkpoint that is complete.
     checkpoint: Checkpoint,
     /// The last checkpoint that this life has saved itself.
-    pub(super) checked: Option<Checked>,
+    pub(super) checked: Option<CheckpointHash>,
 }
 
 /// A state on disk, which the paper calls a snapshot.
@@ -89,7 +89,7 @@ struct Checkpoint {
 
 /// The hash of the state at a checkpoint, which the leader compares with those of the other replicas.
 #[derive(Clone, Copy, Debug, Serialize)]
-pub(super) struct Checked {
+pub(super) struct CheckpointHash {
     pub(super) index: u64,
     pub(super) hash: [u8; 32],
 }
@@ -97,7 +97,7 @@ pub(super) struct Checked {
 /// A state that is being saved.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
-struct Saving<M: Machine> {
+struct PendingCheckpoint<M: Machine> {
     state: State<M>,
     members: Membership,
     /// The place of the next page; none if all pages are written.
@@ -126,13 +126,13 @@ impl<M: Machine> Default for Disk<M> {
 }
 
 /// The part of the log that holds a generation.
-pub(super) const fn part(generation: u32) -> Tag {
+pub(super) const fn generation_tag(generation: u32) -> Tag {
     Tag(2 + generation)
 }
 
 impl<M: Machine> Disk<M> {
     /// The record of term and vote, if it is another than before.
-    pub(super) fn news_of(&mut self, vote: Option<raft::Record>) -> Option<raft::Record> {
+    pub(super) fn update_vote(&mut self, vote: Option<raft::Record>) -> Option<raft::Record> {
         if self.vote == vote {
             return None;
         }
@@ -145,16 +145,16 @@ impl<M: Machine> Disk<M> {
         self.saved = self.saved.min(from - 1);
     }
 
-    pub(super) fn restart_after(&mut self, index: u64) {
+    pub(super) fn on_snapshot_installed(&mut self, index: u64) {
         self.saved = index;
         self.checkpoint = Checkpoint { index, bytes: self.bytes };
     }
 
-    pub(super) fn await_nothing(&mut self) {
+    pub(super) fn clear_pending_writes(&mut self) {
         self.waits.clear();
     }
 
-    pub(super) fn has_stored(&mut self) {
+    pub(super) fn on_write_confirmed(&mut self) {
         self.waits.pop_front();
     }
 
@@ -177,31 +177,31 @@ impl<M: Machine> Disk<M> {
         self.pages += 1;
         self.bytes += bytes.len();
         let generation = self.generation;
-        cx.persist_in(part(generation), Record::Page { generation, bytes });
+        cx.persist_in(generation_tag(generation), Record::Page { generation, bytes });
     }
 
     /// All pages are written.
     pub(super) fn end_checkpoint(&self, at: Position, members: &Membership, cx: &mut Cx<'_, M>) {
-        self.end_checkpoint_of(self.pages, at, members, cx);
+        self.end_checkpoint_with_count(self.pages, at, members, cx);
     }
 
-    fn end_checkpoint_of(&self, pages: u32, at: Position, members: &Membership, cx: &mut Cx<'_, M>) {
+    fn end_checkpoint_with_count(&self, pages: u32, at: Position, members: &Membership, cx: &mut Cx<'_, M>) {
         let generation = self.generation;
         let members = Box::new(members.clone());
-        cx.persist_in(part(generation), Record::Checkpoint { generation, at, pages, members });
+        cx.persist_in(generation_tag(generation), Record::Checkpoint { generation, at, pages, members });
     }
 
     /// The disk has a whole checkpoint: earlier generations are superfluous.
-    pub(super) fn drop_earlier(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn drop_old_generations(&mut self, cx: &mut Cx<'_, M>) {
         let generation = self.generation;
         for old in self.oldest..generation {
-            cx.checkpoint_in(part(old), Vec::new());
+            cx.checkpoint_in(generation_tag(old), Vec::new());
         }
         // A full disk can only refuse records: this one stands for the removals.
-        cx.persist_in(part(generation), Record::Superfluous { generation: self.oldest });
+        cx.persist_in(generation_tag(generation), Record::Superfluous { generation: self.oldest });
         if let Some(vote) = self.vote {
             // Then nothing before this generation counts, and the store frees that room without rewriting the state.
-            cx.checkpoint_in(VOTES, vec![Record::Vote(vote)]);
+            cx.checkpoint_in(VOTE_TAG, vec![Record::Vote(vote)]);
         }
         self.oldest = generation;
     }
@@ -215,34 +215,34 @@ impl<M: Machine> Group<M> {
     }
 
     /// Writes the entries that the disk does not have yet.
-    pub(super) fn store_all(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn persist_entries(&mut self, cx: &mut Cx<'_, M>) {
         let last = self.log.last().index;
         while self.disk.saved < last {
             let (generation, first) = (self.disk.generation, self.disk.saved + 1);
-            let entries = self.log.batch(first, usize::MAX, RECORD_BYTES);
+            let entries = self.log.batch(first, usize::MAX, RECORD_BYTES_MAX);
             if entries.is_empty() {
                 return;
             }
             self.disk.saved += entries.len() as u64;
-            cx.persist_in(part(generation), Record::Entries { generation, first, entries });
+            cx.persist_in(generation_tag(generation), Record::Entries { generation, first, entries });
         }
     }
 
     /// Records that the entries from this index on are gone, although no others take their place yet.
-    pub(super) fn store_truncation(&self, first: u64, cx: &mut Cx<'_, M>) {
+    pub(super) fn persist_truncation(&self, first: u64, cx: &mut Cx<'_, M>) {
         let generation = self.disk.generation;
-        cx.persist_in(part(generation), Record::Entries { generation, first, entries: Vec::new() });
+        cx.persist_in(generation_tag(generation), Record::Entries { generation, first, entries: Vec::new() });
     }
 
     /// Writes the leader's new entries, unless enough are on their way to the disk: then they go together later.
-    pub(super) fn store_own(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn persist_as_leader(&mut self, cx: &mut Cx<'_, M>) {
         if self.config.is_volatile {
-            return self.take_as_stored(cx);
+            return self.mark_all_stored(cx);
         }
-        if self.disk.waits.len() < WRITING_MAX && self.disk.saved < self.log.last().index {
-            self.store_all(cx);
-            self.await_disk(cx);
-            if self.has(Flaw::Unsynced) {
+        if self.disk.waits.len() < WRITES_IN_FLIGHT_MAX && self.disk.saved < self.log.last().index {
+            self.persist_entries(cx);
+            self.await_fsync(cx);
+            if self.has_flaw(Flaw::Unsynced) {
                 self.advance_commit_index(cx);
             }
         }
@@ -256,49 +256,50 @@ impl<M: Machine> Group<M> {
         }
         let Some(leading) = &self.leading else { return };
         if self.disk.waits.is_empty() && leading.stored.max(self.commit_index) < self.disk.saved {
-            self.await_disk(cx);
+            self.await_fsync(cx);
         }
     }
 
     /// The message arrives when all that was written before it is durable.
-    fn await_disk(&mut self, cx: &mut Cx<'_, M>) {
+    fn await_fsync(&mut self, cx: &mut Cx<'_, M>) {
         self.disk.waits.push_back(cx.now);
         cx.send(cx.me, Message::Stored { term: self.term(), last: self.disk.saved });
     }
 
     /// The bytes of new entries after which a checkpoint is due.
-    fn log_limit(&self) -> usize {
-        (self.config.parameters.checkpoint.0 as usize).max((2 * self.disk.checkpoint.bytes).min(LOG_MAX))
+    fn checkpoint_threshold(&self) -> usize {
+        (self.config.parameters.checkpoint.0 as usize)
+            .max((2 * self.disk.checkpoint.bytes).min(LOG_BYTES_MAX))
     }
 
     /// The leader asks for a checkpoint, if the log has become long enough.
-    pub(super) fn ask_for_checkpoint(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn propose_checkpoint_if_due(&mut self, cx: &mut Cx<'_, M>) {
         let checkpoint = self.disk.checkpoint;
-        let limit = self.log_limit();
+        let limit = self.checkpoint_threshold();
         let Some(leading) = &mut self.leading else { return };
         let is_free = self.disk.saving.is_none() && leading.checkpoint <= self.state.at.index;
         if is_free && self.log.bytes_after(checkpoint.index) > limit {
             leading.checkpoint = self.log.last().index + 1;
-            self.write(Payload::Checkpoint, cx);
+            self.append_and_replicate(Payload::Checkpoint, cx);
         }
     }
 
     /// Begins to save the state. A node that is still busy with an earlier checkpoint leaves this one out.
-    pub(super) fn save_state(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn begin_checkpoint(&mut self, cx: &mut Cx<'_, M>) {
         if self.config.is_volatile {
             self.disk.checkpoint = Checkpoint { index: self.state.at.index, bytes: 0 };
-            return self.forget_entries(0, cx.now);
+            return self.compact_log(0, cx.now);
         }
-        self.drop_overtaken_state();
+        self.drop_stale_snapshot();
         if self.disk.saving.is_some() || self.installing.is_some() {
             return;
         }
         // Until the checkpoint is whole, the earlier generations count: they must have everything up to here.
-        self.store_all(cx);
+        self.persist_entries(cx);
         self.disk.begin_generation();
         self.disk.saved = self.state.at.index;
-        self.store_all(cx);
-        self.disk.saving = Some(Box::new(Saving {
+        self.persist_entries(cx);
+        self.disk.saving = Some(Box::new(PendingCheckpoint {
             state: self.state.clone(),
             members: self.members.at(self.state.at.index).clone(),
             place: Some(Bytes::new()),
@@ -309,21 +310,21 @@ impl<M: Machine> Group<M> {
     }
 
     /// Saves the next page of the state. The disk has all pages before it.
-    pub(super) fn save_page(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn save_next_page(&mut self, cx: &mut Cx<'_, M>) {
         let Some(mut saving) = self.disk.saving.take() else { return };
-        let Some(place) = saving.place else { return self.end_saving(*saving, cx) };
-        let Some(page) = saving.state.page(&place) else { return };
+        let Some(place) = saving.place else { return self.on_checkpoint_durable(*saving, cx) };
+        let Some(page) = saving.state.encode_page(&place) else { return };
         saving.hash.update(&page.bytes);
-        let at = if self.has(Flaw::EarlyIndex) { self.state.at } else { saving.state.at };
+        let at = if self.has_flaw(Flaw::EarlyIndex) { self.state.at } else { saving.state.at };
         if page.next.is_some() {
             self.disk.write_page(page.bytes, cx);
-        } else if self.has(Flaw::MarkerFirst) {
-            self.disk.end_checkpoint_of(self.disk.pages + 1, at, &saving.members, cx);
+        } else if self.has_flaw(Flaw::MarkerFirst) {
+            self.disk.end_checkpoint_with_count(self.disk.pages + 1, at, &saving.members, cx);
             self.disk.write_page(page.bytes, cx);
         } else {
             self.disk.write_page(page.bytes, cx);
-            if self.has(Flaw::DropFirst) {
-                self.disk.drop_earlier(cx);
+            if self.has_flaw(Flaw::DropFirst) {
+                self.disk.drop_old_generations(cx);
             }
             self.disk.end_checkpoint(at, &saving.members, cx);
         }
@@ -333,18 +334,18 @@ impl<M: Machine> Group<M> {
     }
 
     /// The disk has the whole checkpoint.
-    fn end_saving(&mut self, saving: Saving<M>, cx: &mut Cx<'_, M>) {
+    fn on_checkpoint_durable(&mut self, saving: PendingCheckpoint<M>, cx: &mut Cx<'_, M>) {
         let (at, hash) = (saving.state.at, *saving.hash.finalize().as_bytes());
         let is_compared = (self.is_compared)(&saving.state.machine);
-        self.retired.add(Some(saving.state));
-        self.note_all(cx);
-        if self.has(Flaw::VotesCleared) {
-            cx.checkpoint_in(VOTES, Vec::new());
+        self.retired.push_state(Some(saving.state));
+        self.persist_all_notes(cx);
+        if self.has_flaw(Flaw::VotesCleared) {
+            cx.checkpoint_in(VOTE_TAG, Vec::new());
         }
-        self.disk.drop_earlier(cx);
+        self.disk.drop_old_generations(cx);
         self.disk.checkpoint = Checkpoint { index: at.index, bytes: self.disk.bytes };
-        self.disk.checked = Some(Checked { index: at.index, hash });
-        self.forget_entries(0, cx.now);
+        self.disk.checked = Some(CheckpointHash { index: at.index, hash });
+        self.compact_log(0, cx.now);
         cx.notify(Notice::Checkpoint { index: at.index, pages: self.disk.pages });
         if let Some(leader) = self.leader().filter(|_| is_compared) {
             cx.send_now(leader, Message::Checked { index: at.index, hash });
@@ -352,18 +353,18 @@ impl<M: Machine> Group<M> {
     }
 
     /// Frees some more of the entries that the last checkpoint covers: more bytes than the step has `applied`.
-    pub(super) fn forget_entries(&mut self, applied: usize, now: Time) {
-        let keep = if self.config.is_volatile { 0 } else { KEPT_BYTES };
-        let upto = self.disk.checkpoint.index.min(self.last_unneeded(now));
-        self.log.forget(upto, keep, FORGOTTEN_BYTES + applied);
-        self.members.forget(self.log.base().index);
+    pub(super) fn compact_log(&mut self, applied: usize, now: Time) {
+        let keep = if self.config.is_volatile { 0 } else { TRAILING_LOG_BYTES };
+        let upto = self.disk.checkpoint.index.min(self.compaction_limit(now));
+        self.log.compact(upto, keep, FREED_BYTES_PER_STEP + applied);
+        self.members.compact(self.log.base().index);
     }
 
     /// Most replicas have another state than this one.
     pub(super) fn on_diverged(&mut self, index: u64, hash: [u8; 32], cx: &mut Cx<'_, M>) {
         if self.disk.checked.is_some_and(|own| own.index == index && own.hash != hash) {
             let generation = self.disk.generation;
-            cx.persist_in(part(generation), Record::Diverged { index });
+            cx.persist_in(generation_tag(generation), Record::Diverged { index });
             cx.notify(Notice::Diverged { index });
             self.halt(Refusal::Diverged, cx);
         }
@@ -371,16 +372,16 @@ impl<M: Machine> Group<M> {
 
     /// Stops permanently, and tells everybody who waits.
     pub(super) fn halt(&mut self, refusal: Refusal, cx: &mut Cx<'_, M>) {
-        self.elect(Raft::resign, cx);
+        self.step_election(Raft::resign, cx);
         self.raft.bar(true);
         self.halted = Some(refusal);
-        self.refuse_all(refusal, cx);
+        self.refuse_all_requests(refusal, cx);
     }
 
     /// The disk has stored something.
     pub(super) fn on_disk_has_room(&mut self, cx: &mut Cx<'_, M>) {
         if std::mem::take(&mut self.disk.is_full) {
-            self.note_all(cx);
+            self.persist_all_notes(cx);
         }
     }
 
@@ -390,7 +391,7 @@ impl<M: Machine> Group<M> {
         if let Record::Entries { first, .. } = &record {
             let first = *first;
             self.disk.saved = self.disk.saved.min(first - 1);
-            if self.has(Flaw::ReusedIndex) && self.leading.is_some() {
+            if self.has_flaw(Flaw::ReusedIndex) && self.leading.is_some() {
                 self.log.truncate(first.max(self.commit_index + 1));
                 self.disk.waits.clear();
                 return;
@@ -412,53 +413,53 @@ impl<M: Machine> Group<M> {
         (self.disk.saving, self.installing) = (None, None);
         self.disk.waits.clear();
         let record = raft::Record::default();
-        self.elect(|raft, cx| raft.step(Input::Full { record }, cx), cx);
+        self.step_election(|raft, cx| raft.step(Input::Full { record }, cx), cx);
     }
 
     /// A life begins, with what the disk has.
-    pub(super) fn start(&mut self, mut log: Vec<Record<M::Entry>>, cx: &mut Cx<'_, M>) {
-        self.requests.open(cx.dice.below(u64::MAX));
+    pub(super) fn on_start(&mut self, mut log: Vec<Record<M::Entry>>, cx: &mut Cx<'_, M>) {
+        self.requests.start_numbering(cx.dice.below(u64::MAX));
         self.leader_seen_at = cx.now;
-        let votes: Vec<raft::Record> = log.iter().filter_map(Record::vote).collect();
+        let votes: Vec<raft::Record> = log.iter().filter_map(Record::as_vote).collect();
         let vote = votes.last().copied();
-        let notes = Notes::take(&mut log);
+        let notes = Notes::extract_from(&mut log);
         let is_empty = log.is_empty();
-        match (self.replay(log), notes) {
-            (Some(()), Some(notes)) => self.recall(notes, is_empty, cx),
+        match (self.replay_records(log), notes) {
+            (Some(()), Some(notes)) => self.restore_notes(notes, is_empty, cx),
             _ => self.halted = Some(Refusal::Unreadable),
         }
         let latest = self.log.get(self.log.last().index).map_or(self.state.now, |entry| entry.at);
-        self.clock.hear(latest.max(self.state.now), cx.now);
+        self.clock.reset_to(latest.max(self.state.now), cx.now);
         if let Some(vote) = vote {
             self.disk.vote = Some(vote);
             self.raft.keep(vote);
         }
-        self.elect(|raft, cx| raft.step(Input::Start { log: votes }, cx), cx);
+        self.step_election(|raft, cx| raft.step(Input::Start { log: votes }, cx), cx);
         if let Some(refusal) = self.halted {
             if refusal == Refusal::Unreadable {
                 cx.notify(Notice::Unreadable);
             }
             return self.raft.bar(true);
         }
-        self.adopt_members(cx);
-        self.begin_to_ask_witnesses(cx);
+        self.update_electorate(cx);
+        self.begin_rejoin(cx);
     }
 
     /// Takes over what earlier lives have noted. `is_empty` tells whether the disk holds nothing else.
-    fn recall(&mut self, notes: Notes, is_empty: bool, cx: &mut Cx<'_, M>) {
+    fn restore_notes(&mut self, notes: Notes, is_empty: bool, cx: &mut Cx<'_, M>) {
         self.disk.oldest = notes.oldest.map_or(self.disk.oldest, |oldest| oldest.min(self.disk.oldest));
-        if !self.is_careful() {
+        if !self.handles_disk_loss() {
             return;
         }
         self.remembered_commit =
-            notes.committed.into_iter().rfind(|entry| self.log.has(*entry)).unwrap_or_default();
+            notes.committed.into_iter().rfind(|entry| self.log.contains(*entry)).unwrap_or_default();
         self.cluster_commit = self.cluster_commit.max(self.remembered_commit);
         self.lineage = notes.lineage;
         self.occasion = notes.occasion;
-        self.history = History::at_start(notes.history, is_empty, self.log.last(), notes.occasion);
+        self.history = DiskHistory::at_start(notes.history, is_empty, self.log.last(), notes.occasion);
         if self.history != notes.history.unwrap_or_default() {
             // Before any other record, or the next life would take this disk for whole.
-            self.note_history(cx);
+            self.persist_disk_history(cx);
         }
         if self.is_recovering() {
             cx.notify(Notice::Recovering);
@@ -466,23 +467,23 @@ impl<M: Machine> Group<M> {
     }
 
     /// Takes over the last complete checkpoint and the entries after it. Returns `None` if this program cannot read them.
-    fn replay(&mut self, records: Vec<Record<M::Entry>>) -> Option<()> {
+    fn replay_records(&mut self, records: Vec<Record<M::Entry>>) -> Option<()> {
         // After an old copy was put back, two leaders of one term may have written different entries.
-        let is_same: IsSame<M::Entry> = if self.is_careful() {
+        let is_same: EntryEq<M::Entry> = if self.handles_disk_loss() {
             |held, entry| held == entry
         } else {
             |held, entry| held.term == entry.term
         };
-        let replay = Replay::of(records, is_same);
+        let replay = Replay::from_records(records, is_same);
         let base = replay.base;
         self.disk.generation = replay.newest_generation;
         if let Some(members) = replay.members {
-            self.load(replay.pages, base)?;
+            self.load_checkpoint(replay.pages, base)?;
             if replay.lacks_pages {
                 return None;
             }
-            self.log = Log::after(base);
-            self.members = Memberships::of(base.index, members);
+            self.log = Log::empty_after(base);
+            self.members = MembershipLog::starting_at(base.index, members);
             self.commit_index = base.index;
             self.leader_match.index = base.index;
             self.cluster_commit = base;
@@ -506,11 +507,11 @@ impl<M: Machine> Group<M> {
     }
 
     /// Loads the pages of a checkpoint. Returns `None` if one is unreadable.
-    fn load(&mut self, pages: Vec<Bytes>, at: Position) -> Option<()> {
+    fn load_checkpoint(&mut self, pages: Vec<Bytes>, at: Position) -> Option<()> {
         self.state = State::of_replica(&self.config);
         for page in pages {
             self.disk.bytes += page.len();
-            if !self.state.load(&page) {
+            if !self.state.load_page(&page) {
                 return None;
             }
         }
@@ -524,7 +525,7 @@ impl<M: Machine> Group<M> {
         let disk = &self.disk;
         debug_assert!(disk.saved <= self.log.last().index, "only entries of the log count as written");
         debug_assert!(disk.oldest <= disk.generation, "the present generation is never superfluous");
-        debug_assert!(disk.waits.len() <= WRITING_MAX, "the writes in flight are bounded");
+        debug_assert!(disk.waits.len() <= WRITES_IN_FLIGHT_MAX, "the writes in flight are bounded");
         if let Some(saving) = &disk.saving {
             debug_assert!(self.installing.is_none(), "a generation holds the pages of one state");
             debug_assert!(saving.state.unfinished.is_none(), "a checkpoint holds whole entries");
@@ -537,16 +538,16 @@ impl<M: Machine> Group<M> {
     }
 
     /// Gives all own clients the same refusal, except those whose change may have reached a leader.
-    fn refuse_all(&mut self, refusal: Refusal, cx: &mut Cx<'_, M>) {
-        for number in self.requests.numbers() {
+    fn refuse_all_requests(&mut self, refusal: Refusal, cx: &mut Cx<'_, M>) {
+        for number in self.requests.pending_numbers() {
             let refusal = if self.requests.may_take_effect(number) { Refusal::Unknown } else { refusal };
-            self.finish(number, Outcome::Refused(refusal), cx);
+            self.reply_to_client(number, Outcome::Refused(refusal), cx);
         }
     }
 }
 
 impl<E> Record<E> {
-    const fn vote(&self) -> Option<raft::Record> {
+    const fn as_vote(&self) -> Option<raft::Record> {
         match self {
             Self::Vote(vote) => Some(*vote),
             _ => None,

@@ -32,7 +32,7 @@ use seedbed_contract::{
 use seedbed_core_elections::raft;
 use serde::Serialize;
 
-use super::group::{Group, NO_MAJORITY, Origin};
+use super::group::{Group, NO_MAJORITY_REASON, Origin};
 use super::messages::{Command, Message, Notice, Outcome, Record, Timer};
 use super::parameters::Config;
 
@@ -148,7 +148,8 @@ impl<M: Machine, W> Embedded<M, W> {
         call: impl FnOnce(&mut Group<M>, &mut Context<'_, Group<M>>),
         cx: &mut Context<'_, P>,
     ) -> Stepped<M, W> {
-        let Lifted { notices, replies } = cx.embed_with::<Group<M>>(AsLog, |cx| call(&mut self.group, cx));
+        let Lifted { notices, replies } =
+            cx.embed_with::<Group<M>>(LogWrapper, |cx| call(&mut self.group, cx));
         let is_installed = notices.iter().any(|notice| matches!(notice, Notice::Installed { .. }));
         for notice in notices {
             cx.notify(P::wrap_notice(notice));
@@ -179,13 +180,13 @@ impl<M: Machine, W> Embedded<M, W> {
 }
 
 /// Lets the replicas compare their checkpoints only in some states: those in which no released version has made them differ.
-pub fn compare_only<M: Machine, W>(log: &mut Embedded<M, W>, is_compared: fn(&M) -> bool) {
+pub fn compare_checkpoints_only_if<M: Machine, W>(log: &mut Embedded<M, W>, is_compared: fn(&M) -> bool) {
     log.group.is_compared = is_compared;
 }
 
 /// The latest entry that an answer has named in this life. The node may not have applied it yet.
 #[must_use]
-pub const fn answered<M: Machine, W>(log: &Embedded<M, W>) -> u64 {
+pub const fn last_answered_index<M: Machine, W>(log: &Embedded<M, W>) -> u64 {
     log.answered
 }
 
@@ -211,7 +212,7 @@ impl<M: Machine> Group<M> {
             Gauge::number(
                 "seedbed_log_leaderless",
                 "1 if the node is not ready only because it knows no leader, otherwise 0.",
-                (self.unready().as_deref() == Some(NO_MAJORITY)).into(),
+                (self.unready().as_deref() == Some(NO_MAJORITY_REASON)).into(),
             ),
         ];
         gauges.extend(self.leader_gauges());
@@ -227,9 +228,9 @@ impl<M: Machine> Group<M> {
 
 /// Wraps the data of a log as the protocol around it says.
 #[derive(Clone, Copy)]
-struct AsLog;
+struct LogWrapper;
 
-impl<M: Machine, P: EmbedsLog<Machine = M>> Wrap<P, Group<M>> for AsLog {
+impl<M: Machine, P: EmbedsLog<Machine = M>> Wrap<P, Group<M>> for LogWrapper {
     fn message(self, message: MessageOf<M>) -> P::Message {
         P::wrap_message(message)
     }

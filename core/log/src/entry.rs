@@ -111,4 +111,4 @@ impl<E: Serialize> Entry<E> {
 }
 
 /// An entry that several places hold: the log, messages and records.
-pub(super) type Shared<E> = Arc<Entry<E>>;
+pub(super) type SharedEntry<E> = Arc<Entry<E>>;

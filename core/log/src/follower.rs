@@ -6,22 +6,22 @@ use seedbed_contract::{Machine, NodeId, Page};
 use seedbed_core_elections::raft::{Position, Raft};
 use serde::Serialize;
 
-use super::entry::Shared;
+use super::disk_trust::DiskTrust;
+use super::entry::SharedEntry;
 use super::group::{Cx, Group};
 use super::lineage::Lineage;
 use super::log::Log;
-use super::members::{Membership, Memberships};
+use super::members::{Membership, MembershipLog};
 use super::messages::{Message, Notice};
 use super::parameters::Flaw;
-use super::stamp::Stamp;
-use super::standing::Standing;
+use super::stamp::HistoryStamp;
 use super::state::State;
 
 /// The content of [`Message::Append`].
-pub(super) struct Append<E> {
+pub(super) struct AppendArgs<E> {
     pub(super) term: u64,
     pub(super) after: Position,
-    pub(super) entries: Vec<Shared<E>>,
+    pub(super) entries: Vec<SharedEntry<E>>,
     pub(super) committed: Position,
 }
 
@@ -42,7 +42,7 @@ pub(super) struct LeaderMatch {
 /// A state that a follower receives page by page.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
-pub(super) struct Installing<M: Machine> {
+pub(super) struct IncomingSnapshot<M: Machine> {
     leader: NodeId,
     at: Position,
     members: Membership,
@@ -57,7 +57,7 @@ pub(super) struct Installing<M: Machine> {
 
 /// How much of its leader's state a replica has received, while it lacks the rest. Its commit index stands still meanwhile.
 #[must_use]
-pub fn received_bytes<M: Machine>(group: &Group<M>) -> u64 {
+pub fn received_snapshot_bytes<M: Machine>(group: &Group<M>) -> u64 {
     group.installing.as_ref().map_or(0, |installing| installing.received)
 }
 
@@ -66,30 +66,30 @@ impl<M: Machine> Group<M> {
     pub(super) fn on_append(
         &mut self,
         from: NodeId,
-        Append { term, after, entries, committed }: Append<M::Entry>,
-        stamp: Option<&Stamp>,
+        AppendArgs { term, after, entries, committed }: AppendArgs<M::Entry>,
+        stamp: Option<&HistoryStamp>,
         cx: &mut Cx<'_, M>,
     ) {
-        let follows = self.follow(from, term, cx);
+        let follows = self.try_follow(from, term, cx);
         if !follows
-            && self.has(Flaw::Unfenced)
+            && self.has_flaw(Flaw::Unfenced)
             && self.leader_match.leader == from
             && after == self.log.last()
         {
-            return self.take_unfenced(from, term, entries, cx);
+            return self.append_unfenced(from, term, entries, cx);
         }
         if !follows {
             // The answer carries this node's term, so a deposed leader steps down.
-            return self.acknowledge(from, 0, cx);
+            return self.acknowledge_entries(from, 0, cx);
         }
-        if !self.admits_entries(from, after, &entries, cx) || !self.admits_leader(from, stamp, cx) {
+        if !self.check_entries(from, after, &entries, cx) || !self.check_leader_stamp(from, stamp, cx) {
             return;
         }
         self.cluster_commit = self.cluster_commit.max(committed);
         let base = self.log.base();
         // The consistency check (paper 5.3): the entry before the new ones must be the same in both logs.
-        if after.index >= base.index && !self.log.has(after) {
-            let common = self.log.common(after);
+        if after.index >= base.index && !self.log.contains(after) {
+            let common = self.log.last_possible_match(after);
             return cx.send_now(from, Message::Lacking { term, after: after.index, common });
         }
         // Entries that a checkpoint covers are committed, and so the same everywhere.
@@ -100,31 +100,37 @@ impl<M: Machine> Group<M> {
             match self.log.term(index) {
                 Some(term) if term == entry.term => continue,
                 Some(_) if index <= self.commit_index => return self.halt(Refusal::Diverged, cx),
-                Some(_) => self.truncate(index, cx),
+                Some(_) => self.truncate_log(index, cx),
                 None => {}
             }
             self.append_from_leader(index, entry, cx);
         }
         self.extend_match(last);
-        self.acknowledge(from, last, cx);
+        self.acknowledge_entries(from, last, cx);
         // Entries after the match may still be those of an earlier leader, so the commit index stops there.
-        self.commit(committed.index.min(self.leader_match.index), cx);
+        self.commit_upto(committed.index.min(self.leader_match.index), cx);
         self.advance_recovery(cx);
     }
 
     /// Takes the sender of entries or of a state as the leader. Returns false if the election refuses it.
-    fn follow(&mut self, leader: NodeId, term: u64, cx: &mut Cx<'_, M>) -> bool {
+    fn try_follow(&mut self, leader: NodeId, term: u64, cx: &mut Cx<'_, M>) -> bool {
         let mut follows = false;
-        self.elect(|raft, cx| follows = raft.follow(leader, term, cx), cx);
+        self.step_election(|raft, cx| follows = raft.follow(leader, term, cx), cx);
         follows
     }
 
     /// A deliberate bug: see [`Flaw::Unfenced`].
-    fn take_unfenced(&mut self, from: NodeId, term: u64, entries: Vec<Shared<M::Entry>>, cx: &mut Cx<'_, M>) {
+    fn append_unfenced(
+        &mut self,
+        from: NodeId,
+        term: u64,
+        entries: Vec<SharedEntry<M::Entry>>,
+        cx: &mut Cx<'_, M>,
+    ) {
         for entry in entries {
             self.append_from_leader(self.log.last().index + 1, entry, cx);
         }
-        self.store_all(cx);
+        self.persist_entries(cx);
         cx.send(from, Message::Appended { term, matched: self.log.last().index, counts: true });
     }
 
@@ -136,87 +142,87 @@ impl<M: Machine> Group<M> {
     }
 
     /// Tells the leader which entries this node has on disk, in its latest term.
-    pub(super) fn acknowledge(&mut self, leader: NodeId, matched: u64, cx: &mut Cx<'_, M>) {
+    pub(super) fn acknowledge_entries(&mut self, leader: NodeId, matched: u64, cx: &mut Cx<'_, M>) {
         // A full disk may have refused them before.
-        self.store_all(cx);
-        self.elect(Raft::save_term, cx);
-        let counts = matches!(self.standing, Standing::Sound);
+        self.persist_entries(cx);
+        self.step_election(Raft::save_term, cx);
+        let counts = matches!(self.standing, DiskTrust::Sound);
         if self.disk.is_full {
             // It comes back if the disk has room again.
             cx.send(cx.me, Message::Stored { term: self.term(), last: 0 });
         }
         let message = Message::Appended { term: self.term(), matched, counts };
-        if self.has(Flaw::Unsynced) { cx.send_now(leader, message) } else { cx.send(leader, message) }
+        if self.has_flaw(Flaw::Unsynced) { cx.send_now(leader, message) } else { cx.send(leader, message) }
     }
 
-    fn append_from_leader(&mut self, index: u64, entry: Shared<M::Entry>, cx: &mut Cx<'_, M>) {
+    fn append_from_leader(&mut self, index: u64, entry: SharedEntry<M::Entry>, cx: &mut Cx<'_, M>) {
         debug_assert_eq!(index, self.log.last().index + 1, "the log has no gaps");
-        self.clock.hear(entry.at, cx.now);
+        self.clock.reset_to(entry.at, cx.now);
         let members = match &entry.payload {
             super::Payload::Members(members) => Some((**members).clone()),
             _ => None,
         };
         self.log.push(entry);
         if let Some(members) = members {
-            self.note_members(index, members, cx);
+            self.add_membership(index, members, cx);
         }
     }
 
     /// An entry says who the members are, from now on.
-    pub(super) fn note_members(&mut self, index: u64, members: Membership, cx: &mut Cx<'_, M>) {
+    pub(super) fn add_membership(&mut self, index: u64, members: Membership, cx: &mut Cx<'_, M>) {
         cx.notify(Notice::Members { index, voters: members.voters.iter().copied().collect() });
         self.members.push(index, members);
-        self.adopt_members(cx);
+        self.update_electorate(cx);
     }
 
     /// Removes entries that the leader does not have.
-    pub(super) fn truncate(&mut self, from: u64, cx: &mut Cx<'_, M>) {
+    pub(super) fn truncate_log(&mut self, from: u64, cx: &mut Cx<'_, M>) {
         debug_assert!(from > self.commit_index, "a committed entry is never removed");
         self.log.truncate(from);
         self.disk.truncate(from);
         self.last_index_at_start = self.last_index_at_start.min(from - 1);
         self.leader_match.index = self.leader_match.index.min(from - 1);
-        if self.members.since() >= from {
+        if self.members.current_index() >= from {
             self.members.truncate(from);
-            self.adopt_members(cx);
+            self.update_electorate(cx);
         }
     }
 
     /// The leader has forgotten entries that this node lacks, and offers its state.
-    pub(super) fn on_offer(
+    pub(super) fn on_snapshot_offer(
         &mut self,
         from: NodeId,
         term: u64,
         at: Position,
         members: Membership,
-        stamp: Option<Stamp>,
+        stamp: Option<HistoryStamp>,
         cx: &mut Cx<'_, M>,
     ) {
-        let follows = self.follow(from, term, cx);
+        let follows = self.try_follow(from, term, cx);
         if !follows {
-            return self.acknowledge(from, 0, cx);
+            return self.acknowledge_entries(from, 0, cx);
         }
-        let lineage = stamp.as_ref().and_then(Stamp::lineage);
-        if !self.admits_state(from, at, lineage, cx) || !self.admits_leader(from, stamp.as_ref(), cx) {
+        let lineage = stamp.as_ref().and_then(HistoryStamp::lineage);
+        if !self.check_snapshot(from, at, lineage, cx) || !self.check_leader_stamp(from, stamp.as_ref(), cx) {
             return;
         }
-        if at.index <= self.commit_index || self.log.has(at) {
+        if at.index <= self.commit_index || self.log.contains(at) {
             // The state is committed, so this log is the leader's up to there.
             self.extend_match(at.index.max(self.commit_index));
-            self.acknowledge(from, self.leader_match.index, cx);
-            return self.commit(at.index, cx);
+            self.acknowledge_entries(from, self.leader_match.index, cx);
+            return self.commit_upto(at.index, cx);
         }
         // One that is on its way to the disk comes first.
-        let is_other = |installing: &Installing<M>| {
+        let is_other = |installing: &IncomingSnapshot<M>| {
             installing.place.is_some() && (installing.leader, installing.at) != (from, at)
         };
         if self.installing.as_deref().is_none_or(is_other) {
             let state = State::of_replica(&self.config);
             self.disk.begin_generation();
-            if self.has(Flaw::InstallDropsFirst) {
-                self.disk.drop_earlier(cx);
+            if self.has_flaw(Flaw::InstallDropsFirst) {
+                self.disk.drop_old_generations(cx);
             }
-            let installing = Installing {
+            let installing = IncomingSnapshot {
                 leader: from,
                 at,
                 members,
@@ -225,22 +231,22 @@ impl<M: Machine> Group<M> {
                 place: Some(Bytes::new()),
                 received: 0,
             };
-            self.retired.add(self.installing.replace(Box::new(installing)).map(|before| before.state));
+            self.retired.push_state(self.installing.replace(Box::new(installing)).map(|before| before.state));
         }
-        self.fetch(cx);
+        self.request_next_page(cx);
     }
 
     /// Gives up an incomplete state whose entries have come from another leader. Nobody sends its other pages, so it would keep
     /// the node from all further checkpoints.
-    pub(super) fn drop_overtaken_state(&mut self) {
+    pub(super) fn drop_stale_snapshot(&mut self) {
         let applied = self.state.at.index;
-        let overtaken = self
+        let stale = self
             .installing
             .take_if(|installing| installing.place.is_some() && installing.at.index <= applied);
-        self.retired.add(overtaken.map(|installing| installing.state));
+        self.retired.push_state(stale.map(|installing| installing.state));
     }
 
-    fn fetch(&self, cx: &mut Cx<'_, M>) {
+    fn request_next_page(&self, cx: &mut Cx<'_, M>) {
         if let Some(installing) = &self.installing
             && let Some(place) = installing.place.clone()
         {
@@ -249,7 +255,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Loads and stores the next page of an offered state, and asks for the one after it.
-    pub(super) fn on_page(
+    pub(super) fn on_snapshot_page(
         &mut self,
         from: NodeId,
         at: Position,
@@ -261,47 +267,47 @@ impl<M: Machine> Group<M> {
         if (installing.leader, installing.at, installing.place.as_ref()) != (from, at, Some(place)) {
             return;
         }
-        if !installing.state.load(&page.bytes) {
+        if !installing.state.load_page(&page.bytes) {
             return self.halt(Refusal::Unreadable, cx);
         }
         installing.received += page.bytes.len() as u64;
         self.disk.write_page(page.bytes, cx);
         installing.place = page.next;
         if installing.place.is_some() {
-            return self.fetch(cx);
+            return self.request_next_page(cx);
         }
         self.disk.end_checkpoint(at, &installing.members, cx);
         cx.send(cx.me, Message::Install(at));
     }
 
     /// Takes over the state that has arrived. The disk has it.
-    pub(super) fn install(&mut self, at: Position, cx: &mut Cx<'_, M>) {
-        let is_meant =
-            |installing: &mut Box<Installing<M>>| installing.at == at && installing.place.is_none();
-        let Some(installing) = self.installing.take_if(is_meant) else { return };
-        let Installing { leader, members, lineage, mut state, .. } = *installing;
-        let is_superfluous = at.index <= self.commit_index || self.log.has(at);
+    pub(super) fn install_snapshot(&mut self, at: Position, cx: &mut Cx<'_, M>) {
+        let is_complete =
+            |installing: &mut Box<IncomingSnapshot<M>>| installing.at == at && installing.place.is_none();
+        let Some(installing) = self.installing.take_if(is_complete) else { return };
+        let IncomingSnapshot { leader, members, lineage, mut state, .. } = *installing;
+        let is_superfluous = at.index <= self.commit_index || self.log.contains(at);
         if let Some(lineage) = lineage.filter(|_| !is_superfluous) {
-            self.lineage.adopt(*lineage);
+            self.lineage.adopt_from_leader(*lineage);
         }
-        self.note_all(cx);
-        self.disk.drop_earlier(cx);
+        self.persist_all_notes(cx);
+        self.disk.drop_old_generations(cx);
         if is_superfluous {
-            return self.retired.add(Some(state));
+            return self.retired.push_state(Some(state));
         }
         state.at = at;
-        self.clock.hear(state.now, cx.now);
-        self.disk.restart_after(at.index);
+        self.clock.reset_to(state.now, cx.now);
+        self.disk.on_snapshot_installed(at.index);
         self.last_index_at_start = self.last_index_at_start.min(at.index);
-        self.retired.add(Some(std::mem::replace(&mut self.state, state)));
-        self.retired.log = Some(Box::new(std::mem::replace(&mut self.log, Log::after(at))));
+        self.retired.push_state(Some(std::mem::replace(&mut self.state, state)));
+        self.retired.log = Some(Box::new(std::mem::replace(&mut self.log, Log::empty_after(at))));
         self.commit_index = at.index;
         self.leader_match.index = at.index;
         self.cluster_commit = self.cluster_commit.max(at);
-        self.members = Memberships::of(at.index, members);
-        self.adopt_members(cx);
+        self.members = MembershipLog::starting_at(at.index, members);
+        self.update_electorate(cx);
         cx.notify(Notice::Installed { index: at.index });
-        self.acknowledge(leader, at.index, cx);
+        self.acknowledge_entries(leader, at.index, cx);
         self.answer_local_reads(false, cx);
         self.advance_recovery(cx);
     }

@@ -15,20 +15,20 @@ use seedbed_core_elections::raft::{self, Position, Raft};
 use serde::Serialize;
 
 use super::apply::LocalReads;
+use super::deferred_drops::DeferredDrops;
 use super::disk::Disk;
-use super::follower::{Append, Installing, LeaderMatch};
-use super::leader::Leading;
+use super::disk_trust::{DiskTrust, RecoveryResponse, VoteFloor};
+use super::follower::{AppendArgs, IncomingSnapshot, LeaderMatch};
+use super::leader::LeaderState;
 use super::lineage::Lineage;
 use super::log::Log;
-use super::members::{Membership, Memberships};
+use super::members::{Membership, MembershipLog};
 use super::messages::{Command, Message, Notice, Outcome, Record, Timer, Tip};
-use super::notes::History;
+use super::notes::DiskHistory;
 use super::parameters::{Config, Flaw};
-use super::requests::Requests;
-use super::retired::Retired;
-use super::signals::{LongAnswers, Signal};
-use super::stamp::{Encoded, Stamp};
-use super::standing::{Seen, Standing, VoteFloor};
+use super::requests::ClientRequests;
+use super::signals::{LongAnswers, RequestSignal};
+use super::stamp::{CachedStamp, HistoryStamp};
 use super::state::State;
 
 /// A node that replicates a machine, or forwards the requests of its clients to those that do.
@@ -40,7 +40,7 @@ pub struct Group<M: Machine> {
     pub(super) me: NodeId,
     pub(super) raft: Raft,
     pub(super) log: Log<M::Entry>,
-    pub(super) members: Memberships,
+    pub(super) members: MembershipLog,
     /// The nodes of the cluster, if the driver has named them. Only these can become members.
     pub(super) nodes: OrderedSet<NodeId>,
     /// The paper's `commitIndex`: the last entry that this node has, and knows in this life to be committed.
@@ -49,7 +49,7 @@ pub struct Group<M: Machine> {
     pub(super) commit_index: u64,
     /// The commit index that an earlier life has noted on disk.
     ///
-    /// The paper keeps no such note. The node uses it to [defend](super::defence) these entries against a leader that lacks
+    /// The paper keeps no such note. The node uses it to [defend](super::commit_guard) these entries against a leader that lacks
     /// them. It applies them only when a leader has confirmed them.
     pub(super) remembered_commit: Position,
     /// The last entry that this node has heard to be committed anywhere. Its own log may end before it.
@@ -75,18 +75,18 @@ pub struct Group<M: Machine> {
     /// What a candidate's log must hold for a while after this node has started.
     pub(super) vote_floor: VoteFloor,
     /// Whether the node can rely on its disk. Until it can, its acknowledgements do not count.
-    pub(super) standing: Standing,
-    pub(super) history: History,
+    pub(super) standing: DiskTrust,
+    pub(super) history: DiskHistory,
     /// The circumstances in which this life began.
     pub(super) occasion: Occasion,
     pub(super) lineage: Lineage,
     /// A node of another log that has written to this one since it last had a leader.
     pub(super) foreigner: Option<NodeId>,
     #[serde(skip)]
-    pub(super) last_stamp: Option<Encoded>,
-    pub(super) leading: Option<Box<Leading<M>>>,
-    pub(super) installing: Option<Box<Installing<M>>>,
-    pub(super) requests: Requests<M>,
+    pub(super) last_stamp: Option<CachedStamp>,
+    pub(super) leading: Option<Box<LeaderState<M>>>,
+    pub(super) installing: Option<Box<IncomingSnapshot<M>>>,
+    pub(super) requests: ClientRequests<M>,
     #[serde(skip)]
     pub(super) long_answers: LongAnswers,
     pub(super) local_reads: LocalReads<M>,
@@ -96,7 +96,7 @@ pub struct Group<M: Machine> {
     #[serde(skip)]
     pub(super) is_compared: fn(&M) -> bool,
     #[serde(skip)]
-    pub(super) retired: Retired<M>,
+    pub(super) retired: DeferredDrops<M>,
     /// What the protocol around this one must do, as long as this node leads.
     #[serde(skip)]
     pub(super) outputs: Vec<(Origin, M::Output)>,
@@ -131,17 +131,17 @@ pub(super) struct LogClock {
 
 impl LogClock {
     /// The log's time, when the node's steady clock shows `now`.
-    pub(super) fn read(self, now: Time) -> Time {
+    pub(super) fn time_at(self, now: Time) -> Time {
         self.base + now.since(self.since)
     }
 
     /// Leaves out the time since `from`, in which nobody led: what ends by this clock could not be renewed.
-    pub(super) fn skip(&mut self, from: Time, now: Time) {
+    pub(super) fn skip_leaderless_time(&mut self, from: Time, now: Time) {
         self.since = (self.since + now.since(from)).min(now);
     }
 
     /// An entry has been written at this time.
-    pub(super) fn hear(&mut self, at: Time, now: Time) {
+    pub(super) fn reset_to(&mut self, at: Time, now: Time) {
         *self = Self { base: at, since: now };
     }
 }
@@ -164,8 +164,8 @@ impl<M: Machine> Protocol for Group<M> {
             config: Arc::clone(config),
             me,
             raft: Raft::boot(&config.election, me),
-            log: Log::after(Position::default()),
-            members: Memberships::of(0, Membership::of(config.voters.iter().copied())),
+            log: Log::empty_after(Position::default()),
+            members: MembershipLog::starting_at(0, Membership::of(config.voters.iter().copied())),
             nodes: OrderedSet::new(),
             commit_index: 0,
             remembered_commit: Position::default(),
@@ -177,20 +177,20 @@ impl<M: Machine> Protocol for Group<M> {
             disk: Disk::default(),
             leader_match: LeaderMatch { index: 0, term: 0, leader: me },
             vote_floor: VoteFloor::default(),
-            standing: Standing::Sound,
-            history: History::default(),
+            standing: DiskTrust::Sound,
+            history: DiskHistory::default(),
             occasion: Occasion::default(),
             lineage: Lineage::default(),
             foreigner: None,
             last_stamp: None,
             leading: None,
             installing: None,
-            requests: Requests::default(),
+            requests: ClientRequests::default(),
             long_answers: LongAnswers::default(),
             local_reads: LocalReads::default(),
             halted: None,
             is_compared: |_| true,
-            retired: Retired::new(),
+            retired: DeferredDrops::new(),
             outputs: Vec::new(),
             last_index_at_start: 0,
             wake_at: None,
@@ -200,29 +200,29 @@ impl<M: Machine> Protocol for Group<M> {
     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
         let before = self.asserts_invariants().then(|| self.watermarks());
         self.disk.has_voted = false;
-        self.retired.shed();
+        self.retired.free_some();
         match input {
-            Input::Start { log } => self.start(log, cx),
-            Input::Command { id, .. } if self.halted.is_some() => self.refuse(id, cx),
-            Input::Command { id, command } => self.command(id, command, cx),
+            Input::Start { log } => self.on_start(log, cx),
+            Input::Command { id, .. } if self.halted.is_some() => self.refuse_if_halted(id, cx),
+            Input::Command { id, command } => self.on_command(id, command, cx),
             _ if self.halted.is_some() => {}
-            Input::Members(members) => self.first_members(&members, cx),
-            Input::Message { from, message, blob } => match blob.as_ref().and_then(Signal::read) {
+            Input::Members(members) => self.on_members(&members, cx),
+            Input::Message { from, message, blob } => match blob.as_ref().and_then(RequestSignal::decode) {
                 Some(signal) => self.on_signal(from, signal, cx),
-                None => self.receive(from, message, blob.as_ref().and_then(Stamp::read), cx),
+                None => self.on_message(from, message, blob.as_ref().and_then(HistoryStamp::decode), cx),
             },
             Input::Timer { timer: Timer::Election(timer) } => {
-                self.elect(|raft, cx| raft.step(Input::Timer { timer }, cx), cx);
+                self.step_election(|raft, cx| raft.step(Input::Timer { timer }, cx), cx);
                 if timer == raft::Timer::Heartbeat {
-                    self.tick(cx);
+                    self.on_heartbeat_timer(cx);
                 }
             }
-            Input::Timer { timer: Timer::Retry } => self.retry(cx),
+            Input::Timer { timer: Timer::Retry } => self.on_retry_timer(cx),
             Input::Timer { timer: Timer::Linger } if self.leads() => self.replicate(cx),
             Input::Timer { timer: Timer::Linger } => {}
             Input::Timer { timer: Timer::Wake } => {
                 self.wake_at = None;
-                self.wake(cx);
+                self.on_wake_timer(cx);
             }
             Input::Full { record } => self.on_disk_full(record, cx),
             Input::Link { .. } | Input::Blob(_) | Input::Ran { .. } => {}
@@ -269,7 +269,7 @@ pub const fn commit_index<M: Machine>(group: &Group<M>) -> u64 {
 
 /// Whom a voter follows, for the metrics of elections. During a change of members, the new voters count.
 #[must_use]
-pub fn following<M: Machine>(group: &Group<M>) -> Option<Following> {
+pub fn followed_leader<M: Machine>(group: &Group<M>) -> Option<Following> {
     let voters = &group.members().voters;
     let mut following = Following::new(group.leader().filter(|_| group.halted.is_none()), group.term());
     following.voters = Some(voters.len() as u32);
@@ -280,10 +280,10 @@ pub fn following<M: Machine>(group: &Group<M>) -> Option<Following> {
 pub const ROLES: &[&str] = &["leader", "candidate", "follower", "observer", "halted"];
 
 /// Why a node is not ready that lacks nothing but a leader.
-pub(super) const NO_MAJORITY: &str = "there is no leader: no majority of the voters can be reached";
+pub(super) const NO_MAJORITY_REASON: &str = "there is no leader: no majority of the voters can be reached";
 
 /// Term and vote have a part of the disk for themselves.
-pub(super) const VOTES: Tag = Tag(1);
+pub(super) const VOTE_TAG: Tag = Tag(1);
 
 impl<M: Machine> Embeds<Raft> for Group<M> {
     type Slot = Tip;
@@ -300,7 +300,7 @@ impl<M: Machine> Embeds<Raft> for Group<M> {
         job
     }
     fn tag(_: Tip, _: Tag) -> Tag {
-        VOTES
+        VOTE_TAG
     }
 }
 
@@ -379,7 +379,7 @@ impl<M: Machine> Group<M> {
         if self.disk.is_full {
             return Some("the disk is full".into());
         }
-        if let Some(status) = self.growth_status().or_else(|| self.recovery_status()) {
+        if let Some(status) = self.growth_unready_reason().or_else(|| self.recovery_unready_reason()) {
             return Some(status);
         }
         if self.leader().is_some() || !self.members().contains(self.me) {
@@ -389,7 +389,7 @@ impl<M: Machine> Group<M> {
             Some(node) => format!(
                 "there is no leader, and {node} holds a log of another identity: see \"Two histories\" in docs/cloud/troubleshooting.md"
             ),
-            None => NO_MAJORITY.into(),
+            None => NO_MAJORITY_REASON.into(),
         })
     }
 
@@ -419,33 +419,37 @@ impl<M: Machine> Group<M> {
     /// The log's clock.
     #[must_use]
     pub fn clock(&self, now: Time) -> Time {
-        self.clock.read(now).max(self.state.now)
+        self.clock.time_at(now).max(self.state.now)
     }
 
     /// Whether a node belongs to the cluster, as far as this one knows.
-    pub(super) fn is_known(&self, node: NodeId) -> bool {
+    pub(super) fn is_cluster_node(&self, node: NodeId) -> bool {
         self.nodes.is_empty() || self.nodes.contains(&node)
     }
 
-    pub(super) fn has(&self, flaw: Flaw) -> bool {
+    pub(super) fn has_flaw(&self, flaw: Flaw) -> bool {
         self.config.parameters.flaw == flaw
     }
 
     /// Whether the node recovers from lost disks, and defends its committed entries. These precautions would hide planted bugs,
     /// and a volatile log has no disk to lose.
-    pub(super) fn is_careful(&self) -> bool {
-        self.has(Flaw::None) && !self.config.is_volatile
+    pub(super) fn handles_disk_loss(&self) -> bool {
+        self.has_flaw(Flaw::None) && !self.config.is_volatile
     }
 
     /// Runs a step of the election, and reacts to what it reports.
-    pub(super) fn elect(&mut self, run: impl FnOnce(&mut Raft, &mut Context<'_, Raft>), cx: &mut Cx<'_, M>) {
+    pub(super) fn step_election(
+        &mut self,
+        run: impl FnOnce(&mut Raft, &mut Context<'_, Raft>),
+        cx: &mut Cx<'_, M>,
+    ) {
         let last = self.log.last();
-        self.raft.set_log(self.last_entry_for_votes(), self.least_log_of_a_leader(cx.now));
+        self.raft.set_log(self.last_entry_for_votes(), self.min_candidate_position(cx.now));
         let tip = Tip { last, committed: self.committed_position() };
         let (raft, effects_before) = (&mut self.raft, cx.effect_count());
         let Lifted { notices, .. } = cx.embed(tip, |cx| run(raft, cx));
-        self.stamp_election(effects_before, cx);
-        if let Some(record) = self.disk.news_of(self.raft.saved()) {
+        self.stamp_election_messages(effects_before, cx);
+        if let Some(record) = self.disk.update_vote(self.raft.saved()) {
             cx.send(cx.me, Message::Kept(record));
         }
         for notice in notices {
@@ -454,19 +458,21 @@ impl<M: Machine> Group<M> {
                 election::Notice::Leading { .. } => self.become_leader(cx),
                 election::Notice::Following { leader, .. } => {
                     self.foreigner = None;
-                    self.retired.add(self.leading.take().and_then(|leading| leading.into_offer()));
+                    self.retired
+                        .push_state(self.leading.take().and_then(|leading| leading.into_offered_state()));
                     self.leader_seen_at = cx.now;
                     let is_new_term = self.leader_match.term != self.term();
                     // After an old copy was put back, a term may have two leaders.
-                    let is_second_leader = self.is_careful() && self.leader_match.leader != leader;
+                    let is_second_leader = self.handles_disk_loss() && self.leader_match.leader != leader;
                     if is_new_term || is_second_leader {
                         // Only committed entries are sure to be in the log of another leader.
                         self.leader_match.index = self.commit_index;
                     }
-                    self.send_again(cx);
+                    self.resend_requests(cx);
                 }
                 election::Notice::SteppedDown { .. } if self.leading.is_some() => {
-                    self.retired.add(self.leading.take().and_then(|leading| leading.into_offer()));
+                    self.retired
+                        .push_state(self.leading.take().and_then(|leading| leading.into_offered_state()));
                     self.leader_seen_at = cx.now;
                 }
                 _ => {}
@@ -483,7 +489,7 @@ impl<M: Machine> Group<M> {
     /// Entries between the joint configuration and that one may be in this log alone, too. A candidate that ends among them has the
     /// joint configuration. So it needs a majority of the new voters, one of which has each committed entry.
     fn last_entry_for_votes(&self) -> Position {
-        let since = self.members.since();
+        let since = self.members.current_index();
         if since > self.commit_index && !self.members.current().is_voter(self.me) {
             let index = since - 1;
             let before = self.members.at(index);
@@ -491,98 +497,107 @@ impl<M: Machine> Group<M> {
                 && before.is_voter(self.me)
                 && let Some(term) = self.log.term(index)
             {
-                return Position { term, index: self.members.since_at(index).max(self.commit_index) };
+                return Position { term, index: self.members.entry_index_at(index).max(self.commit_index) };
             }
         }
         self.log.last()
     }
 
     /// The entry that a candidate must hold to get this node's help, apart from those in the node's own log.
-    pub(super) fn least_log_of_a_leader(&self, now: Time) -> Position {
+    pub(super) fn min_candidate_position(&self, now: Time) -> Position {
         let mut least = self.cluster_commit;
         if now < self.vote_floor.until {
             least = least.max(self.vote_floor.last);
         }
         // What is known to be committed would hide these bugs.
-        let would_hide_flaw = self.has(Flaw::OldTerms) || self.has(Flaw::SingleChanges);
+        let would_hide_flaw = self.has_flaw(Flaw::OldTerms) || self.has_flaw(Flaw::SingleChanges);
         if would_hide_flaw || least <= self.lost_commit {
             least = Position::default();
         }
         match &self.standing {
-            Standing::Recovering(recovery) => least.max(recovery.target),
-            Standing::Sound | Standing::Restarted { .. } => least,
+            DiskTrust::Recovering(recovery) => least.max(recovery.target),
+            DiskTrust::Sound | DiskTrust::Restarted { .. } => least,
         }
     }
 
     /// The driver names the first members. Once the log names members, only the log does.
-    fn first_members(&mut self, members: &Members, cx: &mut Cx<'_, M>) {
+    fn on_members(&mut self, members: &Members, cx: &mut Cx<'_, M>) {
         self.nodes = members.voters.iter().chain(&*members.others).copied().collect();
-        if self.members.since() == 0 && !members.voters.is_empty() {
-            self.members = Memberships::of(0, Membership::of(members.voters.iter().copied()));
-            self.adopt_members(cx);
-            self.begin_to_ask_witnesses(cx);
-        } else if self.is_restored() {
-            self.ask_witnesses(cx);
+        if self.members.current_index() == 0 && !members.voters.is_empty() {
+            self.members = MembershipLog::starting_at(0, Membership::of(members.voters.iter().copied()));
+            self.update_electorate(cx);
+            self.begin_rejoin(cx);
+        } else if self.is_restoring() {
+            self.query_recovery_peers(cx);
         }
     }
 
     /// The members in the log have changed.
-    pub(super) fn adopt_members(&mut self, cx: &mut Cx<'_, M>) {
-        let members = match self.has(Flaw::LateMembers) {
+    pub(super) fn update_electorate(&mut self, cx: &mut Cx<'_, M>) {
+        let members = match self.has_flaw(Flaw::LateMembers) {
             true => self.members.at(self.state.at.index),
             false => self.members.current(),
         };
         let electorate = members.electorate();
-        self.elect(|raft, cx| raft.set_voters(electorate, cx), cx);
+        self.step_election(|raft, cx| raft.set_voters(electorate, cx), cx);
     }
 
-    fn receive(
+    fn on_message(
         &mut self,
         from: NodeId,
         message: <Self as Protocol>::Message,
-        stamp: Option<Stamp>,
+        stamp: Option<HistoryStamp>,
         cx: &mut Cx<'_, M>,
     ) {
         if let Some(stamp) = &stamp {
-            if self.is_foreign(stamp) {
-                return self.on_foreign(from, &message, cx);
+            if self.is_from_other_log(stamp) {
+                return self.on_other_log_message(from, &message, cx);
             }
             self.raise_version_floor(stamp.version_floor, cx);
             self.lost_commit = self.lost_commit.max(stamp.lost_commit);
         }
-        if !self.admits_earlier_leader(from, &message, stamp.as_ref(), cx) {
+        if !self.check_stale_leader(from, &message, stamp.as_ref(), cx) {
             return;
         }
-        self.note_sign_of_life(from, &message, cx);
+        self.record_sign_of_life(from, &message, cx);
         match message {
             Message::Election { message, tip } => self.on_election(from, message, tip, stamp.as_ref(), cx),
             Message::Append { term, after, entries, committed } => {
-                self.on_append(from, Append { term, after, entries, committed }, stamp.as_ref(), cx);
+                self.on_append(from, AppendArgs { term, after, entries, committed }, stamp.as_ref(), cx);
             }
-            Message::Appended { term, matched, counts } => self.on_appended(from, term, matched, counts, cx),
+            Message::Appended { term, matched, counts } => {
+                self.on_append_accepted(from, term, matched, counts, cx)
+            }
             Message::Lacking { term, after, common } => {
                 self.on_append_rejected(from, term, after, common, cx)
             }
-            Message::Stored { term, last } if from == cx.me => self.on_stored(term, last, cx),
+            Message::Stored { term, last } if from == cx.me => self.on_entries_stored(term, last, cx),
             Message::Kept(record) if from == cx.me => {
                 self.raft.keep(record);
                 self.on_disk_has_room(cx);
             }
-            Message::Apply if from == cx.me => self.apply(cx),
-            Message::Save if from == cx.me => self.save_page(cx),
-            Message::Install(at) if from == cx.me => self.install(at, cx),
-            Message::TakeOver { term } if term == self.term() => self.elect(Raft::take_over, cx),
+            Message::Apply if from == cx.me => self.apply_committed(cx),
+            Message::Save if from == cx.me => self.save_next_page(cx),
+            Message::Install(at) if from == cx.me => self.install_snapshot(at, cx),
+            Message::TakeOver { term } if term == self.term() => self.step_election(Raft::take_over, cx),
             Message::Request { number, ask } => self.on_request(from, number, ask, cx),
             Message::Answer { number, outcome } => self.on_answer(from, number, outcome, cx),
-            Message::Elsewhere { number, leader } => self.on_elsewhere(from, number, leader, cx),
-            Message::Offer { term, at, members } => self.on_offer(from, term, at, members, stamp, cx),
-            Message::Fetch { at, place } => self.on_fetch(from, at, &place, cx),
-            Message::Page { at, place, page } => self.on_page(from, at, &place, page, cx),
-            Message::Checked { index, hash } => self.on_checked(from, index, hash, cx),
+            Message::Elsewhere { number, leader } => self.on_redirect(from, number, leader, cx),
+            Message::Offer { term, at, members } => {
+                self.on_snapshot_offer(from, term, at, members, stamp, cx)
+            }
+            Message::Fetch { at, place } => self.on_page_request(from, at, &place, cx),
+            Message::Page { at, place, page } => self.on_snapshot_page(from, at, &place, page, cx),
+            Message::Checked { index, hash } => self.on_checkpoint_hash(from, index, hash, cx),
             Message::Diverged { index, hash } => self.on_diverged(index, hash, cx),
-            Message::Returned => self.on_returned(from, stamp.as_ref(), cx),
+            Message::Returned => self.on_recovery_request(from, stamp.as_ref(), cx),
             Message::Seen { term, committed, had, members } => {
-                self.on_seen(from, Seen { term, committed, had, members }, stamp, cx);
+                self.on_recovery_response(
+                    from,
+                    RecoveryResponse { term, committed, had, members },
+                    stamp,
+                    cx,
+                );
             }
             Message::Stored { .. }
             | Message::Kept(_)
@@ -594,7 +609,12 @@ impl<M: Machine> Group<M> {
     }
 
     /// On a narrow link, heartbeats and their answers may queue behind many requests or answers.
-    fn note_sign_of_life(&mut self, from: NodeId, message: &<Self as Protocol>::Message, cx: &mut Cx<'_, M>) {
+    fn record_sign_of_life(
+        &mut self,
+        from: NodeId,
+        message: &<Self as Protocol>::Message,
+        cx: &mut Cx<'_, M>,
+    ) {
         match message {
             Message::Request { .. }
             | Message::Appended { .. }
@@ -602,7 +622,7 @@ impl<M: Machine> Group<M> {
                 hear_member(&mut self.raft, from, cx.now);
             }
             Message::Answer { .. } if misses_heartbeat(&self.raft, from, cx.now) => {
-                self.elect(|raft, cx| excuse_heartbeat(raft, from, cx), cx);
+                self.step_election(|raft, cx| excuse_heartbeat(raft, from, cx), cx);
             }
             _ => {}
         }
@@ -613,26 +633,26 @@ impl<M: Machine> Group<M> {
         from: NodeId,
         message: raft::Message,
         tip: Tip,
-        stamp: Option<&Stamp>,
+        stamp: Option<&HistoryStamp>,
         cx: &mut Cx<'_, M>,
     ) {
         self.cluster_commit = self.cluster_commit.max(tip.committed);
-        if let Standing::Recovering(recovery) = &mut self.standing {
+        if let DiskTrust::Recovering(recovery) = &mut self.standing {
             recovery.contact = Some(from);
         }
         let is_heartbeat = matches!(message, raft::Message::Heartbeat { .. });
-        self.elect(|raft, cx| raft.step(Input::Message { from, message, blob: None }, cx), cx);
+        self.step_election(|raft, cx| raft.step(Input::Message { from, message, blob: None }, cx), cx);
         if is_heartbeat && self.leader() == Some(from) {
             let is_current = matches!(message, raft::Message::Heartbeat { term, .. } if term == self.term());
-            if is_current && !self.admits_leader(from, stamp, cx) {
+            if is_current && !self.check_leader_stamp(from, stamp, cx) {
                 return;
             }
             self.leader_seen_at = cx.now;
-            self.commit(tip.committed.index.min(self.leader_match.index), cx);
+            self.commit_upto(tip.committed.index.min(self.leader_match.index), cx);
         }
         if matches!(message, raft::Message::HeartbeatAck { .. }) {
             self.on_heartbeat_ack(from, tip, cx);
-            self.answer_reads(cx);
+            self.answer_confirmed_reads(cx);
         }
     }
 }

@@ -37,7 +37,7 @@ impl<M: Machine> Group<M> {
 
     /// Whether a quorum of the present voters is smaller than a majority of the configured ones. The leader then accepts no
     /// change from clients.
-    pub(super) fn lacks_voters(&self) -> bool {
+    pub(super) fn has_too_few_voters(&self) -> bool {
         if !self.is_host_of_growing_group() {
             return false;
         }
@@ -49,13 +49,13 @@ impl<M: Machine> Group<M> {
     /// The configured voters that have yet to get their votes. Those that an operator has demoted or retired do not count.
     fn future_voters(&self) -> impl Iterator<Item = NodeId> {
         let members = self.members();
-        let hosts = self.config.hosts.ids().iter().copied().filter(|host| self.is_known(*host));
+        let hosts = self.config.hosts.ids().iter().copied().filter(|host| self.is_cluster_node(*host));
         hosts.filter(move |host| !members.contains(*host) || members.joining.contains(host))
     }
 
     /// Why the node is not ready, if the growth of the group is the reason.
-    pub(super) fn growth_status(&self) -> Option<String> {
-        if let super::standing::Standing::Recovering(recovery) = &self.standing {
+    pub(super) fn growth_unready_reason(&self) -> Option<String> {
+        if let super::disk_trust::DiskTrust::Recovering(recovery) = &self.standing {
             return (!self.has_seen_log() && self.awaits_first_host(recovery)).then(|| {
                 format!(
                     "there is no leader. The disk is empty, and the node waits for {FIRST_HOST}, which may hold the only copy of \
@@ -63,7 +63,7 @@ impl<M: Machine> Group<M> {
                 )
             });
         }
-        self.lacks_voters().then(|| {
+        self.has_too_few_voters().then(|| {
             let nodes: Vec<String> = self.future_voters().map(|node| node.to_string()).collect();
             format!("the log has too few voters to accept writes, and waits for {}", nodes.join(", "))
         })

@@ -3,10 +3,10 @@
 
 use seedbed_contract::{Machine, Protocol};
 
+use super::disk_trust::DiskTrust;
 use super::group::Group;
-use super::notes::Trust;
+use super::notes::RecordedTrust;
 use super::parameters::Flaw;
-use super::standing::Standing;
 
 /// The values before a step that it must not take back.
 #[derive(Clone, Copy)]
@@ -21,7 +21,7 @@ pub(super) struct Watermarks {
 impl<M: Machine> Group<M> {
     /// Planted bugs are left to the probe, so that all builds report them alike. A halted replica may have read half a disk.
     pub(super) fn asserts_invariants(&self) -> bool {
-        cfg!(debug_assertions) && self.has(Flaw::None) && self.halted.is_none()
+        cfg!(debug_assertions) && self.has_flaw(Flaw::None) && self.halted.is_none()
     }
 
     pub(super) fn watermarks(&self) -> Watermarks {
@@ -62,14 +62,14 @@ impl<M: Machine> Group<M> {
         debug_assert!(applied_index <= commit_index, "only committed entries are applied");
         debug_assert!(commit_index <= last_index, "the log keeps its committed entries");
         debug_assert!(self.leader_match.index <= last_index, "only entries of the log match the leader's");
-        debug_assert!(self.members.since() <= last_index, "a membership ends with its entry");
+        debug_assert!(self.members.current_index() <= last_index, "a membership ends with its entry");
         debug_assert!(self.last_index_at_start <= last_index, "a replaced entry does not count as restored");
     }
 
     fn assert_role(&self) {
         debug_assert_eq!(
-            matches!(self.standing, Standing::Recovering(_)),
-            matches!(self.history.trust, Trust::Recovering { .. }),
+            matches!(self.standing, DiskTrust::Recovering(_)),
+            matches!(self.history.trust, RecordedTrust::Recovering { .. }),
             "a replica recovers just as long as it distrusts its disk"
         );
         let Some(leading) = &self.leading else { return };

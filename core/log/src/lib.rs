@@ -39,12 +39,15 @@
 //! - All replicas save their state at the same entries, and compare its hash. One that differs from the majority stops.
 
 mod apply;
-mod blocks;
-mod cases;
+mod block_queue;
+mod case_counts;
+mod commit_guard;
 mod conditions;
-mod defence;
+mod deferred_drops;
 mod disk;
-mod embedded;
+mod disk_losses;
+mod disk_trust;
+mod embedder_api;
 mod embedding;
 mod entry;
 mod follower;
@@ -55,29 +58,26 @@ mod leader;
 mod lineage;
 mod log;
 mod log_probe;
-mod losses;
 mod members;
 pub mod mesh;
 mod messages;
 mod notes;
 mod parameters;
+mod pending_request;
 mod probe;
 mod recovery;
 mod replay;
 mod requests;
-mod retired;
 mod sessions;
 mod signals;
 mod snapshot;
 mod sole_voter;
 mod stamp;
-mod standing;
 mod state;
 mod stored;
 mod subject;
 #[cfg(test)]
 mod tests;
-mod waiting;
 
 pub use embedding::{CommandOf, Embedded, EmbedsLog, MessageOf, Stepped};
 pub use entry::{Asker, Entry, Payload, Request};
@@ -96,13 +96,13 @@ pub use subject::MachineSubject;
 /// Plumbing between the crates of Seedbed. It may change in any version.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::disk::without_kept_entries;
-    pub use crate::embedding::{answered, compare_only};
-    pub use crate::follower::received_bytes;
-    pub use crate::group::{commit_index, following, has_entries, has_unapplied_entries};
-    pub use crate::log_probe::has_second_founding;
-    pub use crate::parameters::with_savings;
-    pub use crate::probe::SECOND_LOG;
-    pub use crate::signals::SIGNAL;
+    pub use crate::disk::without_retained_entries;
+    pub use crate::embedding::{compare_checkpoints_only_if, last_answered_index};
+    pub use crate::follower::received_snapshot_bytes;
+    pub use crate::group::{commit_index, followed_leader, has_entries, has_unapplied_entries};
+    pub use crate::log_probe::has_founded_second_log;
+    pub use crate::parameters::with_packed_entries;
+    pub use crate::probe::SECOND_LOG_REASON;
+    pub use crate::signals::SIGNAL_KIND;
     pub use crate::subject::{key_of, may_repeat, with_key};
 }

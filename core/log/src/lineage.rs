@@ -16,38 +16,38 @@ pub(super) struct Lineage {
     /// A random number, which the first leader of the log has drawn.
     pub(super) identity: Option<u64>,
     /// In the order of their terms.
-    marks: Vec<Mark>,
+    marks: Vec<TermMark>,
     /// The committed entries, in order. They outlast the checkpoints that replace the entries.
-    spans: Vec<Span>,
+    spans: Vec<TermSpan>,
 }
 
 /// The random number of the leader of a term.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) struct Mark {
+pub(super) struct TermMark {
     pub(super) term: u64,
     pub(super) number: u64,
 }
 
 /// Consecutive committed entries of one term.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-struct Span {
+struct TermSpan {
     term: u64,
     first: u64,
     last: u64,
 }
 
 impl Lineage {
-    pub(super) fn mark(&self, term: u64) -> Option<Mark> {
+    pub(super) fn mark_of_term(&self, term: u64) -> Option<TermMark> {
         self.marks.iter().rfind(|mark| mark.term == term).copied()
     }
 
     /// Whether this lineage knows of another leader in the same term.
-    pub(super) fn rejects(&self, mark: Mark) -> bool {
-        self.mark(mark.term).is_some_and(|own| own != mark)
+    pub(super) fn has_other_leader(&self, mark: TermMark) -> bool {
+        self.mark_of_term(mark.term).is_some_and(|own| own != mark)
     }
 
     /// Remembers a mark, in the place of another one of its term. Returns whether it is new.
-    pub(super) fn set_mark(&mut self, mark: Mark) -> bool {
+    pub(super) fn set_mark(&mut self, mark: TermMark) -> bool {
         match self.marks.binary_search_by_key(&mark.term, |known| known.term) {
             Ok(place) => std::mem::replace(&mut self.marks[place], mark) != mark,
             Err(place) => {
@@ -59,19 +59,19 @@ impl Lineage {
     }
 
     /// Remembers that an entry is committed. Entries come in order, and come again after a restart.
-    pub(super) fn extend(&mut self, entry: Position) {
+    pub(super) fn record_commit(&mut self, entry: Position) {
         match self.spans.last_mut() {
             Some(span) if entry.index <= span.last => {}
             Some(span) if entry.term == span.term => span.last = entry.index,
             _ => {
-                self.spans.push(Span { term: entry.term, first: entry.index, last: entry.index });
+                self.spans.push(TermSpan { term: entry.term, first: entry.index, last: entry.index });
                 self.spans.drain(..self.spans.len().saturating_sub(TERMS_MAX));
             }
         }
     }
 
     /// Takes over the past of a leader whose state replaces the entries of this node.
-    pub(super) fn adopt(&mut self, leader: Self) {
+    pub(super) fn adopt_from_leader(&mut self, leader: Self) {
         for mark in leader.marks {
             self.set_mark(mark);
         }
@@ -84,9 +84,9 @@ impl Lineage {
     }
 
     /// Whether this history is known to have another entry at this place. `mark` is that of the entry's term.
-    pub(super) fn lacks(&self, entry: Position, mark: Option<Mark>) -> bool {
+    pub(super) fn has_other_entry(&self, entry: Position, mark: Option<TermMark>) -> bool {
         self.term_at(entry.index)
-            .is_some_and(|term| term != entry.term || mark.is_some_and(|mark| self.rejects(mark)))
+            .is_some_and(|term| term != entry.term || mark.is_some_and(|mark| self.has_other_leader(mark)))
     }
 }
 
@@ -114,7 +114,7 @@ impl Ancestry {
 
     /// Two histories that share an entry share all entries before it, so the last one decides.
     fn lacks_commit_of(&self, other: &Self) -> bool {
-        self.lineage.lacks(other.committed, other.lineage.mark(other.committed.term))
+        self.lineage.has_other_entry(other.committed, other.lineage.mark_of_term(other.committed.term))
     }
 }
 
@@ -128,8 +128,8 @@ mod tests {
         let mut committed = Position::default();
         for (index, &term) in (1..).zip(terms) {
             committed = Position { term, index };
-            lineage.set_mark(Mark { term, number: mark });
-            lineage.extend(committed);
+            lineage.set_mark(TermMark { term, number: mark });
+            lineage.record_commit(committed);
         }
         Ancestry { lineage, committed }
     }

@@ -7,18 +7,18 @@ use seedbed_core_elections::raft::Position;
 use serde::ser::{SerializeSeq, SerializeStruct};
 use serde::{Serialize, Serializer};
 
-use super::blocks::Blocks;
-use super::entry::Shared;
+use super::block_queue::BlockQueue;
+use super::entry::SharedEntry;
 
 /// Consecutive entries, after a base that a checkpoint covers.
 #[derive(Clone, Debug)]
 pub(super) struct Log<E> {
     /// The position of the entry before the first one.
     base: Position,
-    entries: Blocks<Held<E>>,
+    entries: BlockQueue<Slot<E>>,
     /// The encoded length of all entries before the first one that this life has seen.
     forgotten: usize,
-    /// The number of entries at the start that are [packed](Self::pack), and their encodings.
+    /// The number of entries at the start that are [packed](Self::pack_upto), and their encodings.
     packed_count: usize,
     packed_bytes: PackedBytes,
 }
@@ -54,16 +54,16 @@ impl PackedBytes {
 }
 
 #[derive(Clone, Debug)]
-struct Held<E> {
+struct Slot<E> {
     /// `None` if it is packed.
-    entry: Option<Shared<E>>,
+    entry: Option<SharedEntry<E>>,
     term: u64,
     /// The encoded length of all entries up to this one that this life has seen.
     end: usize,
 }
 
-impl<E> Held<E> {
-    fn entry(&self) -> &Shared<E> {
+impl<E> Slot<E> {
+    fn entry(&self) -> &SharedEntry<E> {
         self.entry.as_ref().expect("internal error: a run reads an entry that its log has packed")
     }
 }
@@ -83,25 +83,25 @@ struct EntryList<'a, E>(&'a Log<E>);
 impl<E: Serialize> Serialize for EntryList<'_, E> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         #[derive(Serialize)]
-        struct Held<'a, E> {
-            entry: &'a Shared<E>,
+        struct Slot<'a, E> {
+            entry: &'a SharedEntry<E>,
         }
 
         let Log { entries, packed_count, packed_bytes, .. } = self.0;
         let mut list = serializer.serialize_seq(Some(entries.len()))?;
         packed_bytes.slices().try_for_each(|bytes| list.serialize_element(&Encoded(bytes)))?;
         entries
-            .from(*packed_count)
-            .try_for_each(|held| list.serialize_element(&Held { entry: held.entry() }))?;
+            .iter_from(*packed_count)
+            .try_for_each(|slot| list.serialize_element(&Slot { entry: slot.entry() }))?;
         list.end()
     }
 }
 
 impl<E: Serialize> Log<E> {
-    pub(super) const fn after(base: Position) -> Self {
+    pub(super) const fn empty_after(base: Position) -> Self {
         Self {
             base,
-            entries: Blocks::new(),
+            entries: BlockQueue::new(),
             forgotten: 0,
             packed_count: 0,
             packed_bytes: PackedBytes { chunks: VecDeque::new(), popped: 0 },
@@ -110,7 +110,7 @@ impl<E: Serialize> Log<E> {
 
     /// Replaces the entries up to this index by their encodings, which take a fifth of the memory. Nobody may read them afterwards.
     /// The encodings stay, because the digest of a run covers them.
-    pub(super) fn pack(&mut self, upto: u64) {
+    pub(super) fn pack_upto(&mut self, upto: u64) {
         while self.last_packed() < upto && self.packed_count < self.entries.len() {
             let entry = self.entries[self.packed_count].entry.take().expect("entries are packed in order");
             let size = self.bytes_between(self.last_packed(), self.last_packed() + 1);
@@ -132,19 +132,19 @@ impl<E: Serialize> Log<E> {
     /// The position of the last entry.
     pub(super) fn last(&self) -> Position {
         match self.entries.back() {
-            Some(held) => Position { term: held.term, index: self.base.index + self.entries.len() as u64 },
+            Some(slot) => Position { term: slot.term, index: self.base.index + self.entries.len() as u64 },
             None => self.base,
         }
     }
 
     /// The place of an index in the list, if the entry is held.
-    fn place(&self, index: u64) -> Option<usize> {
+    fn offset_of(&self, index: u64) -> Option<usize> {
         let place = usize::try_from(index.checked_sub(self.base.index + 1)?).ok()?;
         (place < self.entries.len()).then_some(place)
     }
 
-    pub(super) fn get(&self, index: u64) -> Option<&Shared<E>> {
-        Some(self.entries[self.place(index)?].entry())
+    pub(super) fn get(&self, index: u64) -> Option<&SharedEntry<E>> {
+        Some(self.entries[self.offset_of(index)?].entry())
     }
 
     /// The term of an entry; none if the log does not reach so far, or has forgotten it.
@@ -152,17 +152,17 @@ impl<E: Serialize> Log<E> {
         if index == self.base.index {
             return Some(self.base.term);
         }
-        Some(self.entries[self.place(index)?].term)
+        Some(self.entries[self.offset_of(index)?].term)
     }
 
     /// Whether the log has an entry of this term at this index.
-    pub(super) fn has(&self, position: Position) -> bool {
+    pub(super) fn contains(&self, position: Position) -> bool {
         self.term(position.index) == Some(position.term)
     }
 
     /// Where the encoded entries up to this index end.
-    fn end(&self, index: u64) -> usize {
-        self.place(index).map_or(self.forgotten, |place| self.entries[place].end)
+    fn end_offset(&self, index: u64) -> usize {
+        self.offset_of(index).map_or(self.forgotten, |place| self.entries[place].end)
     }
 
     /// The encoded length of the entries after this index.
@@ -172,18 +172,18 @@ impl<E: Serialize> Log<E> {
 
     /// The same up to another index.
     pub(super) fn bytes_between(&self, after: u64, upto: u64) -> usize {
-        self.end(upto).saturating_sub(self.end(after))
+        self.end_offset(upto).saturating_sub(self.end_offset(after))
     }
 
-    pub(super) fn push(&mut self, entry: Shared<E>) {
+    pub(super) fn push(&mut self, entry: SharedEntry<E>) {
         let size = entry.size();
         self.push_sized(entry, size);
     }
 
     /// The same for an entry whose encoded length is known.
-    pub(super) fn push_sized(&mut self, entry: Shared<E>, size: usize) {
+    pub(super) fn push_sized(&mut self, entry: SharedEntry<E>, size: usize) {
         let end = self.entries.back().map_or(self.forgotten, |last| last.end) + size;
-        self.entries.push_back(Held { term: entry.term, entry: Some(entry), end });
+        self.entries.push_back(Slot { term: entry.term, entry: Some(entry), end });
     }
 
     /// Removes all entries from this index on.
@@ -193,46 +193,46 @@ impl<E: Serialize> Log<E> {
         self.entries.truncate(usize::try_from(keeps).unwrap_or(usize::MAX));
     }
 
-    /// Forgets the entries up to this index, except for the last `keep` bytes of them. Stops after `most` bytes.
-    pub(super) fn forget(&mut self, upto: u64, keep: usize, most: usize) {
-        let end = self.end(upto).saturating_sub(keep);
+    /// Forgets the entries up to this index, except for the last `keep` bytes of them. Stops after `bytes_max` bytes.
+    pub(super) fn compact(&mut self, upto: u64, keep: usize, bytes_max: usize) {
+        let end = self.end_offset(upto).saturating_sub(keep);
         let before = self.forgotten;
         while self.base.index < upto
-            && self.forgotten - before < most
-            && let Some(held) = self.entries.pop_front_if(|held| held.end <= end)
+            && self.forgotten - before < bytes_max
+            && let Some(slot) = self.entries.pop_front_if(|slot| slot.end <= end)
         {
-            if held.entry.is_none() {
-                self.packed_bytes.pop(held.end - self.forgotten);
+            if slot.entry.is_none() {
+                self.packed_bytes.pop(slot.end - self.forgotten);
                 self.packed_count -= 1;
             }
-            self.forgotten = held.end;
-            self.base = Position { term: held.term, index: self.base.index + 1 };
+            self.forgotten = slot.end;
+            self.base = Position { term: slot.term, index: self.base.index + 1 };
         }
     }
 
     /// The number of entries in a [`batch`](Self::batch).
     pub(super) fn batch_len(&self, from: u64, count: usize, bytes: usize) -> usize {
-        let Some(place) = self.place(from) else { return 0 };
-        let limit = self.end(from - 1).saturating_add(bytes);
+        let Some(place) = self.offset_of(from) else { return 0 };
+        let limit = self.end_offset(from - 1).saturating_add(bytes);
         let fitting = count.clamp(1, self.entries.len() - place);
         if self.entries[place + fitting - 1].end <= limit {
             return fitting;
         }
-        self.entries.from(place).take_while(|held| held.end <= limit).count().max(1)
+        self.entries.iter_from(place).take_while(|slot| slot.end <= limit).count().max(1)
     }
 
     /// The entries from this index on: at least one if there is one, otherwise as many as fit.
-    pub(super) fn batch(&self, from: u64, count: usize, bytes: usize) -> Vec<Shared<E>> {
-        let Some(place) = self.place(from) else { return Vec::new() };
+    pub(super) fn batch(&self, from: u64, count: usize, bytes: usize) -> Vec<SharedEntry<E>> {
+        let Some(place) = self.offset_of(from) else { return Vec::new() };
         let fitting = self.batch_len(from, count, bytes);
         let mut batch = Vec::with_capacity(fitting);
-        self.entries.from(place).take(fitting).for_each(|held| batch.push(held.entry().clone()));
+        self.entries.iter_from(place).take(fitting).for_each(|slot| batch.push(slot.entry().clone()));
         batch
     }
 
     /// The last position that this log may share with one that has the entry `other`: not after it, and not of a later
     /// term.
-    pub(super) fn common(&self, other: Position) -> Position {
+    pub(super) fn last_possible_match(&self, other: Position) -> Position {
         let mut index = other.index.min(self.last().index);
         while let Some(term) = self.term(index) {
             if term <= other.term {

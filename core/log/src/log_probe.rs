@@ -3,7 +3,7 @@
 use seedbed_contract::{Findings, Machine, NodeCpu, NodeId, Observation, Time, View};
 use seedbed_core_elections as election;
 
-use super::cases::Cases;
+use super::case_counts::CaseCounts;
 use super::conditions::{self, CachedConditions};
 use super::embedding::EmbedsLog;
 use super::group::Group;
@@ -20,12 +20,12 @@ use super::probe::GroupProbe;
 #[derive(Clone, Debug)]
 pub struct LogProbe<M: Machine> {
     /// None until the first node with a log is seen.
-    watched: Option<Watched<M>>,
+    watched: Option<WatchedLog<M>>,
     conditions: CachedConditions,
 }
 
 #[derive(Clone, Debug)]
-struct Watched<M: Machine> {
+struct WatchedLog<M: Machine> {
     probe: GroupProbe<M>,
     /// The nodes below this number have a log.
     hosts: u32,
@@ -52,11 +52,11 @@ impl<M: Machine> LogProbe<M> {
         findings: &mut Findings,
     ) {
         if self.watched.is_none() {
-            self.watched = actor(what).and_then(|node| Watched::of(node, view));
+            self.watched = acting_node(what).and_then(|node| WatchedLog::try_new(node, view));
         }
         if let Some(watched) = &mut self.watched {
             watched.observe(what, view);
-            watched.pass_violations(findings);
+            watched.forward_violations(findings);
         }
     }
 
@@ -77,7 +77,7 @@ impl<M: Machine> LogProbe<M> {
     pub fn cases(&self, check: &str) -> Option<u64> {
         match &self.watched {
             Some(watched) => watched.probe.cases_of_log(check),
-            None => Cases::default().of(check),
+            None => CaseCounts::default().count_of(check),
         }
     }
 
@@ -85,7 +85,7 @@ impl<M: Machine> LogProbe<M> {
     #[must_use]
     pub fn holds<P: EmbedsLog<Machine = M>>(&self, condition: &str, view: &dyn View<P>) -> bool {
         self.watched.as_ref().is_some_and(|watched| watched.probe.is_waived(condition))
-            || conditions::is_met(condition, &Logs { view, hosts: view.nodes() })
+            || conditions::is_met(condition, &LogView { view, hosts: view.nodes() })
     }
 
     /// See [`Probe::holds_again`](seedbed_contract::Probe::holds_again).
@@ -95,21 +95,21 @@ impl<M: Machine> LogProbe<M> {
         stepped: Option<&[NodeId]>,
         view: &dyn View<P>,
     ) -> bool {
-        let scan = |hosts| conditions::scan(condition, &Logs { view, hosts });
-        self.conditions.holds(condition, stepped, &Logs { view, hosts: view.nodes() }, scan)
+        let scan = |hosts| conditions::scan(condition, &LogView { view, hosts });
+        self.conditions.holds(condition, stepped, &LogView { view, hosts: view.nodes() }, scan)
             || self.watched.as_ref().is_some_and(|watched| watched.probe.is_waived(condition))
     }
 }
 
 /// Whether a majority of empty disks has founded a second log. It lacks what the first one has acknowledged.
 #[must_use]
-pub fn has_second_founding<M: Machine>(log: &LogProbe<M>) -> bool {
-    log.watched.as_ref().is_some_and(|watched| watched.probe.losses.has_second_founding())
+pub fn has_founded_second_log<M: Machine>(log: &LogProbe<M>) -> bool {
+    log.watched.as_ref().is_some_and(|watched| watched.probe.losses.has_founded_second_log())
 }
 
-impl<M: Machine> Watched<M> {
+impl<M: Machine> WatchedLog<M> {
     /// Begins to watch, if this node has a log that can be checked.
-    fn of<P: EmbedsLog<Machine = M>>(node: NodeId, view: &dyn View<P>) -> Option<Self> {
+    fn try_new<P: EmbedsLog<Machine = M>>(node: NodeId, view: &dyn View<P>) -> Option<Self> {
         let config = &view.state(node)?.embedded_log()?.group().config;
         if config.is_volatile {
             return None;
@@ -120,7 +120,7 @@ impl<M: Machine> Watched<M> {
             hosts => hosts as u32,
         };
         Some(Self {
-            probe: GroupProbe::of(config, hosts),
+            probe: GroupProbe::for_nodes(config, hosts),
             hosts,
             answered: vec![0; hosts as usize],
             leading: vec![None; hosts as usize],
@@ -129,29 +129,31 @@ impl<M: Machine> Watched<M> {
     }
 
     fn observe<P: EmbedsLog<Machine = M>>(&mut self, what: &Observation<'_, P>, view: &dyn View<P>) {
-        let node = actor(what);
+        let node = acting_node(what);
         if node.is_some_and(|node| node.0 >= self.hosts) {
             return;
         }
-        let logs = Logs { view, hosts: self.hosts };
+        let logs = LogView { view, hosts: self.hosts };
         if let Some(node) = node {
             self.announce_leader(node, &logs);
         }
-        match of_log(what) {
+        match as_log_observation(what) {
             Some(Observation::Notice {
                 node,
                 notice: Notice::Election(election::Notice::Leading { term }),
             }) if self.leading[node.0 as usize] == Some(*term) => {}
-            Some(of_log) => self.probe.watch(of_log, &logs, &mut self.findings),
+            Some(of_log) => self.probe.on_observation(of_log, &logs, &mut self.findings),
             None => {}
         }
         // The log answers the protocol, not the client. So its answers are not events of the run, and the node's state tells them.
         let Some(node) = node else { return };
-        let answered =
-            view.state(node).and_then(|state| state.embedded_log()).map_or(0, super::embedding::answered);
+        let answered = view
+            .state(node)
+            .and_then(|state| state.embedded_log())
+            .map_or(0, super::embedding::last_answered_index);
         let before = std::mem::replace(&mut self.answered[node.0 as usize], answered);
         if answered > before {
-            self.probe.answered(node, answered, &logs, &mut self.findings);
+            self.probe.on_answer(node, answered, &logs, &mut self.findings);
         }
     }
 
@@ -162,11 +164,15 @@ impl<M: Machine> Watched<M> {
         let before = std::mem::replace(&mut self.leading[node.0 as usize], term);
         if let Some(term) = term.filter(|term| Some(*term) != before) {
             let notice = Notice::Election(election::Notice::Leading { term });
-            self.probe.watch(Observation::Notice { node, notice: &notice }, logs, &mut self.findings);
+            self.probe.on_observation(
+                Observation::Notice { node, notice: &notice },
+                logs,
+                &mut self.findings,
+            );
         }
     }
 
-    fn pass_violations(&mut self, findings: &mut Findings) {
+    fn forward_violations(&mut self, findings: &mut Findings) {
         if self.findings.violations.is_empty() {
             return;
         }
@@ -178,7 +184,7 @@ impl<M: Machine> Watched<M> {
 }
 
 /// The node at which something has happened.
-const fn actor<P: EmbedsLog>(what: &Observation<'_, P>) -> Option<NodeId> {
+const fn acting_node<P: EmbedsLog>(what: &Observation<'_, P>) -> Option<NodeId> {
     match *what {
         Observation::Sent { from: node, .. }
         | Observation::Notice { node, .. }
@@ -191,7 +197,9 @@ const fn actor<P: EmbedsLog>(what: &Observation<'_, P>) -> Option<NodeId> {
 }
 
 /// An event of the protocol as an event of its log, if it is one.
-fn of_log<'a, P: EmbedsLog>(what: &Observation<'a, P>) -> Option<Observation<'a, Group<P::Machine>>> {
+fn as_log_observation<'a, P: EmbedsLog>(
+    what: &Observation<'a, P>,
+) -> Option<Observation<'a, Group<P::Machine>>> {
     Some(match *what {
         Observation::Sent { from, to, message } => {
             Observation::Sent { from, to, message: P::log_message(message)? }
@@ -207,12 +215,12 @@ fn of_log<'a, P: EmbedsLog>(what: &Observation<'a, P>) -> Option<Observation<'a,
 }
 
 /// Shows only the logs of a system.
-struct Logs<'a, P: EmbedsLog> {
+struct LogView<'a, P: EmbedsLog> {
     view: &'a dyn View<P>,
     hosts: u32,
 }
 
-impl<P: EmbedsLog> View<Group<P::Machine>> for Logs<'_, P> {
+impl<P: EmbedsLog> View<Group<P::Machine>> for LogView<'_, P> {
     fn now(&self) -> Time {
         self.view.now()
     }

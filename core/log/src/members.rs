@@ -74,7 +74,7 @@ impl Membership {
     }
 
     /// Applies changes to the new voters.
-    fn apply(&mut self, changes: &[MemberChange]) -> Result<(), MemberError> {
+    fn apply_changes(&mut self, changes: &[MemberChange]) -> Result<(), MemberError> {
         for change in changes {
             match *change {
                 MemberChange::Add(node) => {
@@ -115,7 +115,7 @@ impl Membership {
             return Err(MemberError::NoVoters);
         }
         let mut next = Self { outgoing: self.voters.clone(), ..self.clone() };
-        next.apply(changes)?;
+        next.apply_changes(changes)?;
         Ok(next)
     }
 
@@ -141,7 +141,7 @@ impl Membership {
             return Err(MemberError::Changing);
         }
         let mut next = self.clone();
-        next.apply(changes)?;
+        next.apply_changes(changes)?;
         let differ =
             |one: &Self, other: &Self| one.voters.iter().filter(|node| !other.voters.contains(node)).count();
         if differ(self, &next) + differ(&next, self) > 1 {
@@ -155,7 +155,7 @@ impl Membership {
 ///
 /// The last one counts, also before its entry is committed (paper 6).
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Memberships(Vec<Configuration>);
+pub(super) struct MembershipLog(Vec<Configuration>);
 
 /// A membership, and the index of the entry from which it counts.
 #[derive(Clone, Debug, Serialize)]
@@ -164,8 +164,8 @@ struct Configuration {
     members: Membership,
 }
 
-impl Memberships {
-    pub(super) fn of(index: u64, first: Membership) -> Self {
+impl MembershipLog {
+    pub(super) fn starting_at(index: u64, first: Membership) -> Self {
         Self(vec![Configuration { since: index, members: first }])
     }
 
@@ -179,7 +179,7 @@ impl Memberships {
     }
 
     /// The index of the entry that says who they are.
-    pub(super) fn since(&self) -> u64 {
+    pub(super) fn current_index(&self) -> u64 {
         self.latest().since
     }
 
@@ -189,7 +189,7 @@ impl Memberships {
     }
 
     /// The index of the entry that names the members at this one.
-    pub(super) fn since_at(&self, index: u64) -> u64 {
+    pub(super) fn entry_index_at(&self, index: u64) -> u64 {
         self.configuration_at(index).since
     }
 
@@ -204,13 +204,13 @@ impl Memberships {
 
     /// Entries from this index on are gone.
     pub(super) fn truncate(&mut self, from: u64) {
-        while self.0.len() > 1 && self.since() >= from {
+        while self.0.len() > 1 && self.current_index() >= from {
             self.0.pop();
         }
     }
 
     /// Entries up to this index are part of a checkpoint.
-    pub(super) fn forget(&mut self, upto: u64) {
+    pub(super) fn compact(&mut self, upto: u64) {
         let after = self.0.partition_point(|configuration| configuration.since <= upto);
         self.0.drain(..after.saturating_sub(1));
     }

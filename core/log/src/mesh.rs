@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 /// How often the owner of a mesh lets it beat.
 pub const HEARTBEAT: Duration = Duration::from_millis(500);
 /// A peer that is silent for this long is lost.
-const SILENCE: Duration = Duration::from_secs(2);
+const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 /// No further blob leaves for a peer while this many bytes are on their way to it.
 const WINDOW_BYTES: u64 = 2 << 20;
 /// The maximum number of blobs on their way to one peer.
@@ -22,13 +22,13 @@ const WINDOW_BLOBS: usize = 256;
 /// With more bytes on their way, the link may just be slow. So the sender asks by a loss probe before it sends them again.
 const BLIND_RETRANSMISSION_MAX: u64 = 4 << 10;
 /// A lost peer may not have lost this node, and still wait for its answers. They are kept for this long.
-const FORGOTTEN: Duration = Duration::from_secs(10);
+const LOST_PEER_RETENTION: Duration = Duration::from_secs(10);
 /// The maximum number of bytes that wait for one peer, including those on their way. Further blobs are refused.
 const QUEUED_BYTES_MAX: u64 = 256 << 20;
 /// The same for the number of blobs.
 const QUEUED_BLOBS_MAX: usize = 8192;
 /// Incarnations are drawn below this number.
-const INCARNATIONS: u64 = 1 << 52;
+const INCARNATION_LIMIT: u64 = 1 << 52;
 
 /// A message between two nodes, with a status `S` or with a header `H` that describes a blob.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -88,7 +88,7 @@ pub struct Mesh<S, H> {
     peers: OrderedMap<NodeId, Peer<S, H>>,
     /// What has arrived from each incarnation of a sender. It outlasts the entry in `peers`, because a forgotten peer may
     /// come back and send a blob again. No entry is ever removed.
-    seen: OrderedMap<u64, Seen>,
+    seen: OrderedMap<u64, ReceivedBlobs>,
 }
 
 /// One life of another node.
@@ -100,7 +100,7 @@ struct Peer<S, H> {
     heard_at: Time,
     is_lost: bool,
     /// The blobs that it has not acknowledged, the oldest first.
-    queue: VecDeque<Queued<H>>,
+    queue: VecDeque<QueuedBlob<H>>,
     queued_bytes: u64,
     /// The number of blobs at the front of the queue that are on their way.
     in_flight: usize,
@@ -119,7 +119,7 @@ struct LossProbe {
 }
 
 #[derive(Clone, Debug, Serialize)]
-struct Queued<H> {
+struct QueuedBlob<H> {
     number: u64,
     header: H,
     blob: Blob,
@@ -127,7 +127,7 @@ struct Queued<H> {
 
 /// The blobs that have arrived from one life of a sender.
 #[derive(Clone, Debug, Default, Serialize)]
-struct Seen {
+struct ReceivedBlobs {
     /// The sender has finished with all lower numbers.
     floor: u64,
     /// The numbers that have arrived, from the floor on.
@@ -148,7 +148,7 @@ impl<S: Data, H: Data> Mesh<S, H> {
 
     /// Draws the incarnation by which peers tell this life from earlier ones.
     pub fn start<P: Protocol>(&mut self, cx: &mut Context<'_, P>) {
-        self.incarnation = cx.dice.below(INCARNATIONS);
+        self.incarnation = cx.dice.below(INCARNATION_LIMIT);
         self.last_number = self.incarnation;
     }
 
@@ -197,19 +197,19 @@ impl<S: Data, H: Data> Mesh<S, H> {
         self.tell(status, cx);
         let mut lost = Vec::new();
         for (node, peer) in self.peers.iter_mut().filter(|(_, peer)| !peer.is_lost) {
-            if cx.now.since(peer.heard_at) >= SILENCE {
+            if cx.now.since(peer.heard_at) >= PEER_TIMEOUT {
                 lost.push(*node);
             } else if peer.is_overdue(cx.now) && peer.bytes_in_flight() > BLIND_RETRANSMISSION_MAX {
                 cx.send_now(*node, peer.loss_probe(self.incarnation, &mut self.last_number).into());
             } else if peer.is_overdue(cx.now) {
-                peer.rewind();
-                peer.flush(*node, self.incarnation, cx);
+                peer.rewind_window();
+                peer.fill_window(*node, self.incarnation, cx);
             }
         }
         for node in &lost {
             self.lose(*node);
         }
-        self.peers.retain(|_, peer| cx.now.since(peer.heard_at) < FORGOTTEN);
+        self.peers.retain(|_, peer| cx.now.since(peer.heard_at) < LOST_PEER_RETENTION);
         lost
     }
 
@@ -226,8 +226,8 @@ impl<S: Data, H: Data> Mesh<S, H> {
             return false;
         };
         peer.queued_bytes += blob.length();
-        peer.queue.push_back(Queued { number, header, blob });
-        peer.flush(to, self.incarnation, cx);
+        peer.queue.push_back(QueuedBlob { number, header, blob });
+        peer.fill_window(to, self.incarnation, cx);
         true
     }
 
@@ -256,10 +256,10 @@ impl<S: Data, H: Data> Mesh<S, H> {
                 if let Some(probe) = peer.probe.take_if(|probe| probe.number == number)
                     && peer.queue.front().is_some_and(|oldest| oldest.number <= probe.follows)
                 {
-                    peer.rewind();
-                    peer.flush(from, self.incarnation, cx);
-                } else if peer.acknowledge(number, cx.now) {
-                    peer.flush(from, self.incarnation, cx);
+                    peer.rewind_window();
+                    peer.fill_window(from, self.incarnation, cx);
+                } else if peer.on_ack(number, cx.now) {
+                    peer.fill_window(from, self.incarnation, cx);
                 }
                 None
             }
@@ -325,13 +325,13 @@ impl<S, H: Clone> Peer<S, H> {
     }
 
     /// Lets the whole window leave again.
-    const fn rewind(&mut self) {
+    const fn rewind_window(&mut self) {
         self.in_flight = 0;
         self.probe = None;
     }
 
     /// Takes a blob out of the queue. Returns false if it was not on its way.
-    fn acknowledge(&mut self, number: u64, now: Time) -> bool {
+    fn on_ack(&mut self, number: u64, now: Time) -> bool {
         let position = self.queue.iter().take(self.in_flight).position(|queued| queued.number == number);
         let Some(acknowledged) = position.and_then(|position| self.queue.remove(position)) else {
             return false;
@@ -346,7 +346,7 @@ impl<S, H: Clone> Peer<S, H> {
     }
 
     /// Sends as many blobs as the window allows.
-    fn flush<P: Protocol<Message: From<Packet<S, H>>>>(
+    fn fill_window<P: Protocol<Message: From<Packet<S, H>>>>(
         &mut self,
         to: NodeId,
         own_incarnation: u64,
@@ -373,7 +373,7 @@ impl<S, H: Clone> Peer<S, H> {
     }
 }
 
-impl Seen {
+impl ReceivedBlobs {
     /// Notes a blob, and the floor that came with it. Returns whether the blob is new.
     fn insert(&mut self, number: u64, floor: u64) -> bool {
         self.floor = self.floor.max(floor);

@@ -6,9 +6,9 @@ use seedbed_contract::{Blob, Data, Lane, NodeId, Page, Wire};
 use seedbed_core_elections::raft::{self, Position};
 use serde::{Deserialize, Serialize};
 
-use super::entry::{Request, Shared};
+use super::entry::{Request, SharedEntry};
 use super::members::{MemberChange, Membership};
-use super::signals::{SIGNAL, Signal};
+use super::signals::{RequestSignal, SIGNAL_KIND};
 
 /// Where the sender's log ends, and up to where it is committed. Each message of the election carries it, so that heartbeats
 /// show who lacks entries.
@@ -113,7 +113,7 @@ pub enum Message<E, Q, A> {
         /// The entry before them: the paper's `prevLogTerm` and `prevLogIndex`.
         after: Position,
         /// The entries.
-        entries: Vec<Shared<E>>,
+        entries: Vec<SharedEntry<E>>,
         /// The last committed entry: the paper's `leaderCommit`, with its term.
         committed: Position,
     },
@@ -281,12 +281,12 @@ impl<E: Data, Q: Data, A: Data> Wire for Message<E, Q, A> {
     }
 
     fn true_kinds() -> &'static [&'static str] {
-        &[SIGNAL]
+        &[SIGNAL_KIND]
     }
 
     #[inline]
     fn true_kind(&self, _: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
-        blob.and_then(Signal::read).map(|_| SIGNAL)
+        blob.and_then(RequestSignal::decode).map(|_| SIGNAL_KIND)
     }
 }
 
@@ -317,7 +317,7 @@ pub enum Record<E> {
         /// The index of the first entry.
         first: u64,
         /// The entries.
-        entries: Vec<Shared<E>>,
+        entries: Vec<SharedEntry<E>>,
     },
     /// A page of a checkpoint, or in generation 0 a [note](Record::is_note).
     Page {

@@ -8,7 +8,7 @@ use seedbed_contract::{Machine, Occasion};
 use seedbed_core_elections::raft::Position;
 use serde::{Deserialize, Serialize};
 
-use super::disk::part;
+use super::disk::generation_tag;
 use super::group::{Cx, Group};
 use super::lineage::Lineage;
 use super::messages::Record;
@@ -21,22 +21,22 @@ enum Note {
     /// This entry is committed.
     Committed(Position),
     Lineage(Lineage),
-    History(History),
+    History(DiskHistory),
     /// From the driver, for one start.
     Occasion(Occasion),
 }
 
 /// A note, and the generation whose part of the log holds it.
 #[derive(Deserialize, Serialize)]
-struct Filed {
+struct NoteRecord {
     generation: u32,
     note: Note,
 }
 
 /// What has happened to the disk of a node.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) struct History {
-    pub(super) trust: Trust,
+pub(super) struct DiskHistory {
+    pub(super) trust: RecordedTrust,
     /// The latest restore that the node has heard of.
     pub(super) restore_id: Option<u64>,
     /// Versions up to this number may have been handed out for writes that are lost.
@@ -45,14 +45,14 @@ pub(super) struct History {
 
 /// Whether a disk holds all that its node has promised.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) enum Trust {
+pub(super) enum RecordedTrust {
     /// It does, if its log reaches this position.
     Whole { from: Position },
     /// It was empty or restored, and the node has not caught up yet.
     Recovering { has_seen_log: bool },
 }
 
-impl Default for Trust {
+impl Default for RecordedTrust {
     fn default() -> Self {
         Self::Whole { from: Position::default() }
     }
@@ -64,7 +64,7 @@ pub(super) struct Notes {
     /// In ascending order. A leader may know an entry as committed that has not reached its own disk.
     pub(super) committed: Vec<Position>,
     pub(super) lineage: Lineage,
-    pub(super) history: Option<History>,
+    pub(super) history: Option<DiskHistory>,
     pub(super) occasion: Occasion,
     /// The first generation whose part holds a note.
     pub(super) oldest: Option<u32>,
@@ -72,11 +72,11 @@ pub(super) struct Notes {
 
 impl Notes {
     /// Takes the notes out of a log. Returns `None` if this program cannot read one of them.
-    pub(super) fn take<E>(log: &mut Vec<Record<E>>) -> Option<Self> {
+    pub(super) fn extract_from<E>(log: &mut Vec<Record<E>>) -> Option<Self> {
         let mut notes = Self::default();
         for record in log.extract_if(.., |record| record.is_note()) {
             let Record::Page { bytes, .. } = record else { continue };
-            let Filed { generation, note } = postcard::from_bytes(&bytes).ok()?;
+            let NoteRecord { generation, note } = postcard::from_bytes(&bytes).ok()?;
             match note {
                 Note::Committed(position) => notes.committed.push(position),
                 Note::Lineage(lineage) => notes.lineage = lineage,
@@ -104,44 +104,44 @@ impl<E> Record<E> {
     /// [`Protocol::start_record`](seedbed_contract::Protocol::start_record).
     #[must_use]
     pub fn of_occasion(occasion: Occasion) -> Option<Self> {
-        Self::of_note(Filed { generation: 0, note: Note::Occasion(occasion) })
+        Self::from_note(NoteRecord { generation: 0, note: Note::Occasion(occasion) })
     }
 
-    fn of_note(filed: Filed) -> Option<Self> {
-        let bytes = postcard::to_allocvec(&filed).ok()?.into();
+    fn from_note(record: NoteRecord) -> Option<Self> {
+        let bytes = postcard::to_allocvec(&record).ok()?.into();
         Some(Self::Page { generation: NOTE_GENERATION, bytes })
     }
 }
 
 impl<M: Machine> Group<M> {
-    pub(super) fn note_commit(&self, cx: &mut Cx<'_, M>) {
+    pub(super) fn persist_commit(&self, cx: &mut Cx<'_, M>) {
         // They would pile up in front of a full disk. All notes are written anew when it has room.
         if !self.disk.is_full {
-            self.note(Note::Committed(self.known_commit()), cx);
+            self.persist_note(Note::Committed(self.known_commit()), cx);
         }
     }
 
-    pub(super) fn note_lineage(&self, cx: &mut Cx<'_, M>) {
-        self.note(Note::Lineage(self.lineage.clone()), cx);
+    pub(super) fn persist_lineage(&self, cx: &mut Cx<'_, M>) {
+        self.persist_note(Note::Lineage(self.lineage.clone()), cx);
     }
 
-    pub(super) fn note_history(&self, cx: &mut Cx<'_, M>) {
-        self.note(Note::History(self.history), cx);
+    pub(super) fn persist_disk_history(&self, cx: &mut Cx<'_, M>) {
+        self.persist_note(Note::History(self.history), cx);
     }
 
     /// Writes all notes anew, because the earlier ones are about to be removed, or a full disk may have dropped them.
-    pub(super) fn note_all(&self, cx: &mut Cx<'_, M>) {
-        self.note_history(cx);
-        self.note_lineage(cx);
-        self.note(Note::Committed(self.known_commit()), cx);
+    pub(super) fn persist_all_notes(&self, cx: &mut Cx<'_, M>) {
+        self.persist_disk_history(cx);
+        self.persist_lineage(cx);
+        self.persist_note(Note::Committed(self.known_commit()), cx);
     }
 
-    fn note(&self, note: Note, cx: &mut Cx<'_, M>) {
+    fn persist_note(&self, note: Note, cx: &mut Cx<'_, M>) {
         let generation = self.disk.generation();
-        if self.is_careful()
-            && let Some(record) = Record::of_note(Filed { generation, note })
+        if self.handles_disk_loss()
+            && let Some(record) = Record::from_note(NoteRecord { generation, note })
         {
-            cx.persist_in(part(generation), record);
+            cx.persist_in(generation_tag(generation), record);
         }
     }
 }

@@ -34,7 +34,7 @@ settings! {
         /// A deliberate bug, to test that checks find it.
         pub flaw: Flaw = Flaw::None;
     }
-    verify = Parameters::consistent;
+    verify = Parameters::check_timeouts;
 }
 
 choice! {
@@ -88,12 +88,12 @@ choice! {
 }
 
 impl Parameters {
-    fn consistent(&self) -> Result<(), (&'static str, String)> {
+    fn check_timeouts(&self) -> Result<(), (&'static str, String)> {
         seedbed_core_elections::check_timing(self.heartbeat, self.timeout_min, self.timeout_max)
     }
 
     /// The parameters of the election: everything that a log needs is on.
-    fn election(&self) -> raft::Parameters {
+    fn election_parameters(&self) -> raft::Parameters {
         // The other precautions would hide these bugs.
         let is_careful = !matches!(self.flaw, Flaw::VoteBeforeDisk | Flaw::Unfenced | Flaw::SingleChanges);
         let is_early = self.flaw == Flaw::VoteBeforeDisk;
@@ -132,13 +132,13 @@ pub struct Config<R> {
     policies: Policies,
     /// Whether the only voter keeps nothing on disk: it forgets everything when it stops.
     pub(super) is_volatile: bool,
-    /// Whether the only replica [packs](super::log::Log::pack) the entries that it has applied.
+    /// Whether the only replica [packs](super::log::Log::pack_upto) the entries that it has applied.
     pub(super) packs_entries: bool,
 }
 
 /// The configuration for a simulated run in which no node restarts. With a single replica, nobody needs an applied entry again.
 #[must_use]
-pub fn with_savings<R>(config: &Config<R>) -> Config<R> {
+pub fn with_packed_entries<R>(config: &Config<R>) -> Config<R> {
     let has_one_replica = config.replicas == 1 && config.hosts.ids().len() <= 1 && !config.is_on_all_nodes;
     Config {
         parameters: config.parameters.clone(),
@@ -158,8 +158,8 @@ impl<R> Config<R> {
     /// # Errors
     /// The parameter that is wrong, and the reason.
     pub fn new(parameters: &Parameters, voters: u32, rules: R) -> Result<Self, String> {
-        parameters.consistent().map_err(|(key, problem)| format!("{key} {problem}"))?;
-        let election = raft::Config::new(&parameters.election(), voters)?;
+        parameters.check_timeouts().map_err(|(key, problem)| format!("{key} {problem}"))?;
+        let election = raft::Config::new(&parameters.election_parameters(), voters)?;
         Ok(Self {
             parameters: parameters.clone(),
             voters: election.voters.clone(),

@@ -11,21 +11,21 @@ use seedbed_contract::{
 use seedbed_core_elections as election;
 use seedbed_core_elections::raft::{self, Position};
 
-use super::cases::Cases;
+use super::case_counts::CaseCounts;
 use super::conditions::{self, CachedConditions};
-use super::disk::Checked;
+use super::disk::CheckpointHash;
+use super::disk_losses::DiskLosses;
 use super::embedding::MessageOf;
-use super::entry::Shared;
+use super::entry::SharedEntry;
 use super::group::Group;
-use super::lineage::Mark;
+use super::lineage::TermMark;
 use super::log::Log;
-use super::losses::Losses;
 use super::members::Membership;
 use super::messages::{Command, Message, Notice, Outcome};
 use super::subject::MachineSubject;
 
 /// The entries that the probe remembers, to compare them.
-const ENTRIES_MAX: usize = 100_000;
+const TRACKED_ENTRIES_MAX: usize = 100_000;
 
 /// The metrics of every group.
 pub const METRICS: &[Metric] = &[
@@ -49,7 +49,7 @@ const fn check(name: &'static str, about: &'static str) -> Check {
 }
 
 /// Why nothing is owed that rests on what a log has acknowledged.
-pub const SECOND_LOG: &str = "a majority of empty disks has founded a second log";
+pub const SECOND_LOG_REASON: &str = "a majority of empty disks has founded a second log";
 
 /// The safety properties of every group.
 pub const PROMISES: &[Check] = &[
@@ -84,37 +84,37 @@ pub const CONDITIONS: &[Check] = &[
 /// Measures and checks a group.
 #[derive(Clone, Debug)]
 pub struct GroupProbe<M: Machine> {
-    nodes: Vec<Seen>,
+    nodes: Vec<LastObserved>,
     leaders: OrderedMap<u64, NodeId>,
     /// The candidate that each node has voted for, by term.
     votes: OrderedMap<(u64, NodeId), NodeId>,
     /// All entries in any log, by index and term, each with the term of the entry before it.
-    entries: OrderedMap<(u64, u64), Known<M::Entry>>,
+    entries: OrderedMap<(u64, u64), ObservedEntry<M::Entry>>,
     /// The terms of committed entries, by index, each with the term of the node that was the first to commit it.
     committed: OrderedMap<u64, (u64, u64)>,
     /// The hash of the state at each checkpoint, by its index, with the node that was the first to save it.
     states: OrderedMap<u64, (NodeId, [u8; 32])>,
     /// The last entry that a client knows of.
-    told: u64,
+    acknowledged: u64,
     /// The last entry that was ever committed. It may have been lost with all its disks.
     ever_committed: u64,
     /// What answers add to the index of an entry, at most.
     offset: u64,
-    pub(super) losses: Losses,
+    pub(super) losses: DiskLosses,
     /// For each node, the last entry that it knows as committed in this life.
-    kept: Vec<Option<Kept<M::Entry>>>,
+    known_commits: Vec<Option<KnownCommit<M::Entry>>>,
     /// For each node, what it must still know after a restart.
-    noted: Vec<Noted<M::Entry>>,
+    commit_notes: Vec<CommitNotes<M::Entry>>,
     /// The questions that have no answer yet, if the machine has safety properties for its answers.
     queries: OrderedMap<CommandId, M::Query>,
     leader: Option<NodeId>,
-    cases: Cases,
+    cases: CaseCounts,
     /// The answers that each safety property of the machine has judged.
     judged_answers: OrderedMap<&'static str, u64>,
     /// Whether the run has healed without a minority of its nodes.
     is_minority_down: bool,
-    /// For each node, what [`Self::review_waivers`] has last read of it.
-    standings: Vec<Option<Standing>>,
+    /// For each node, what [`Self::update_waivers`] has last read of it.
+    waiver_inputs: Vec<Option<WaiverInputs>>,
     conditions: CachedConditions,
     election: Stopwatch<()>,
     /// The checks that could not be judged, each with the reason.
@@ -123,43 +123,43 @@ pub struct GroupProbe<M: Machine> {
 
 /// An entry that some log has held.
 #[derive(Clone, Debug)]
-struct Known<E> {
-    entry: Shared<E>,
+struct ObservedEntry<E> {
+    entry: SharedEntry<E>,
     /// The term of the entry before it.
     term_before: u64,
 }
 
 /// An entry that a node must keep.
 #[derive(Clone, Debug)]
-struct Kept<E> {
+struct KnownCommit<E> {
     position: Position,
     /// None if a checkpoint has replaced it.
-    entry: Option<Shared<E>>,
-    mark: Option<Mark>,
+    entry: Option<SharedEntry<E>>,
+    mark: Option<TermMark>,
 }
 
 /// A note of a commit is on disk when a later entry is.
 #[derive(Clone, Debug)]
-struct Noted<E> {
-    durable: Option<Kept<E>>,
+struct CommitNotes<E> {
+    durable: Option<KnownCommit<E>>,
     /// A commit that the node has noted, and the end of its log at that time.
-    underway: Option<(Kept<E>, u64)>,
+    in_flight: Option<(KnownCommit<E>, u64)>,
 }
 
-/// In a larger group, the probe sees a change of a node's [`Standing`] only at that node's next event.
+/// In a larger group, the probe sees a change of a node's [`WaiverInputs`] only at that node's next event.
 const SCANNED_NODES_MAX: u32 = 16;
 
 /// What decides whether a node keeps the group from owing its conditions.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-struct Standing {
-    waits: bool,
+struct WaiverInputs {
+    is_awaiting_recovery: bool,
     has_met_other_history: bool,
     members_since: u64,
 }
 
 /// What the probe last saw of a node.
 #[derive(Clone, Copy, Debug, Default)]
-struct Seen {
+struct LastObserved {
     last: Position,
     committed: u64,
     /// The term in which the node leads.
@@ -168,7 +168,7 @@ struct Seen {
 
 impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
     fn new(config: &super::Config<M::Rules>, nodes: u32) -> Self {
-        Self::of(config, nodes)
+        Self::for_nodes(config, nodes)
     }
 
     fn observe(
@@ -181,7 +181,7 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
             Observation::Command {
                 id, command: Command::Query(query) | Command::ReadLocal(query), ..
             } if !M::PROMISES.is_empty() => {
-                if self.queries.len() < ENTRIES_MAX {
+                if self.queries.len() < TRACKED_ENTRIES_MAX {
                     self.queries.insert(id, query.clone());
                 } else {
                     let reason = "too many queries were open at once";
@@ -190,13 +190,15 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
             }
             Observation::Reply { node, id, reply } => {
                 let query = self.queries.remove(&id);
-                let Outcome::Done { index, answer } = reply else { return self.look(node, view, findings) };
-                self.answered(node, *index, view, findings);
+                let Outcome::Done { index, answer } = reply else {
+                    return self.check_log(node, view, findings);
+                };
+                self.on_answer(node, *index, view, findings);
                 if let Some(query) = query {
                     self.judge_answer(node, &query, answer, view.now(), findings);
                 }
             }
-            other => self.watch(other, view, findings),
+            other => self.on_observation(other, view, findings),
         }
     }
 
@@ -252,26 +254,26 @@ impl<M: MachineSubject> GroupProbe<M> {
 
 /// What holds for any machine. [`LogProbe`](super::LogProbe) calls these methods for a log inside another protocol.
 impl<M: Machine> GroupProbe<M> {
-    pub(super) fn of(config: &super::Config<M::Rules>, nodes: u32) -> Self {
+    pub(super) fn for_nodes(config: &super::Config<M::Rules>, nodes: u32) -> Self {
         Self {
-            nodes: vec![Seen::default(); nodes as usize],
+            nodes: vec![LastObserved::default(); nodes as usize],
             leaders: OrderedMap::new(),
             votes: OrderedMap::new(),
             entries: OrderedMap::new(),
             committed: OrderedMap::new(),
             states: OrderedMap::new(),
-            told: 0,
+            acknowledged: 0,
             ever_committed: 0,
             offset: 0,
-            losses: Losses::new(nodes, Membership::of(config.voters.iter().copied())),
-            kept: vec![None; nodes as usize],
-            noted: vec![Noted { durable: None, underway: None }; nodes as usize],
+            losses: DiskLosses::new(nodes, Membership::of(config.voters.iter().copied())),
+            known_commits: vec![None; nodes as usize],
+            commit_notes: vec![CommitNotes { durable: None, in_flight: None }; nodes as usize],
             queries: OrderedMap::new(),
             leader: None,
-            cases: Cases::default(),
+            cases: CaseCounts::default(),
             judged_answers: OrderedMap::new(),
             is_minority_down: false,
-            standings: vec![None; nodes as usize],
+            waiver_inputs: vec![None; nodes as usize],
             conditions: CachedConditions::default(),
             election: Stopwatch::new("election_ms"),
             unjudged: OrderedMap::new(),
@@ -279,7 +281,7 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     /// Handles all events but commands and replies.
-    pub(super) fn watch(
+    pub(super) fn on_observation(
         &mut self,
         what: Observation<'_, Group<M>>,
         view: &dyn View<Group<M>>,
@@ -291,64 +293,68 @@ impl<M: Machine> GroupProbe<M> {
             | Observation::Command { node, .. } => Some(node),
             _ => None,
         };
-        let had_second_founding = self.losses.has_second_founding();
+        let had_second_log = self.losses.has_founded_second_log();
         match what {
             Observation::Sent { from, to, message } => {
                 if matches!(message, Message::Returned) {
-                    self.check_term(from, view, findings);
+                    self.check_term_is_kept(from, view, findings);
                 }
                 if from != to {
                     findings.add("messages", 1.0);
                 }
-                self.note_durable(from, message, view);
+                self.record_durable_state(from, message, view);
                 match message {
                     Message::Election { message: raft::Message::Vote { term, granted: true }, .. } => {
-                        self.vote(*term, from, to, view.now(), findings);
+                        self.on_vote(*term, from, to, view.now(), findings);
                     }
                     Message::Election { .. } => {}
-                    Message::TakeOver { term } => self.hand_over(from, to, *term, view, findings),
-                    _ => self.look(from, view, findings),
+                    Message::TakeOver { term } => {
+                        self.on_leadership_transfer(from, to, *term, view, findings)
+                    }
+                    _ => self.check_log(from, view, findings),
                 }
             }
             Observation::Notice { node, notice } => {
-                self.notice(node, notice, view, findings);
-                self.look(node, view, findings);
+                self.on_notice(node, notice, view, findings);
+                self.check_log(node, view, findings);
             }
-            Observation::Up { node, .. } => self.up(node, view),
-            Observation::Down { node } => self.down(node, view.now(), findings),
-            Observation::Links => self.losses.disturb(None),
-            Observation::End => self.finish(view, findings),
+            Observation::Up { node, .. } => self.on_node_up(node, view),
+            Observation::Down { node } => self.on_node_down(node, view.now(), findings),
+            Observation::Links => self.losses.on_node_or_link_fault(None),
+            Observation::End => self.on_end(view, findings),
             Observation::Healed => self.is_minority_down = is_minority_down(view),
             Observation::Command { .. } | Observation::Reply { .. } => {}
         }
-        if self.is_minority_down || self.losses.has_second_founding() {
-            let is_news = had_second_founding != self.losses.has_second_founding();
+        if self.is_minority_down || self.losses.has_founded_second_log() {
+            let is_news = had_second_log != self.losses.has_founded_second_log();
             let is_small = view.nodes() <= SCANNED_NODES_MAX;
-            self.review_waivers(if is_news || is_small { None } else { actor }, view);
+            self.update_waivers(if is_news || is_small { None } else { actor }, view);
         }
     }
 
     /// After an event of one node, the look at all nodes is needed only if that node has changed.
-    fn review_waivers(&mut self, actor: Option<NodeId>, view: &dyn View<Group<M>>) {
+    fn update_waivers(&mut self, actor: Option<NodeId>, view: &dyn View<Group<M>>) {
         if let Some(node) = actor
-            && let Some(known) = self.standings.get_mut(node.0 as usize)
+            && let Some(known) = self.waiver_inputs.get_mut(node.0 as usize)
         {
-            let now = standing(node, view);
+            let now = waiver_inputs_of(node, view);
             if std::mem::replace(known, now) == now {
                 return;
             }
         } else {
             (0..)
                 .map(NodeId)
-                .zip(&mut self.standings)
-                .for_each(|(node, known)| *known = standing(node, view));
+                .zip(&mut self.waiver_inputs)
+                .for_each(|(node, known)| *known = waiver_inputs_of(node, view));
         }
         if self.is_minority_down && lacks_quorum(view) {
             self.waive_conditions("too many voters are left down or recovering");
         }
         // No node can prevent that fork. It is right that the holders of different logs refuse each other.
-        if self.losses.has_second_founding() && live(view).any(|(_, state)| has_met_other_history(state)) {
-            self.waive_conditions(SECOND_LOG);
+        if self.losses.has_founded_second_log()
+            && live_replicas(view).any(|(_, state)| has_met_other_history(state))
+        {
+            self.waive_conditions(SECOND_LOG_REASON);
         }
     }
 
@@ -362,15 +368,15 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     /// A node has given an answer that names this entry.
-    pub(super) fn answered(
+    pub(super) fn on_answer(
         &mut self,
         node: NodeId,
         index: u64,
         view: &dyn View<Group<M>>,
         findings: &mut Findings,
     ) {
-        self.look(node, view, findings);
-        self.reply(index, view, findings);
+        self.check_log(node, view, findings);
+        self.check_answer_is_committed(index, view, findings);
     }
 
     /// Why a check could not be judged in this run.
@@ -378,20 +384,26 @@ impl<M: Machine> GroupProbe<M> {
         if self.losses.has_excused(check) {
             return Some("an old copy of a disk, or a majority of empty ones, has forked the log".into());
         }
-        if check == LINEARIZABLE.name && self.losses.has_second_founding() {
-            return Some(SECOND_LOG.into());
+        if check == LINEARIZABLE.name && self.losses.has_founded_second_log() {
+            return Some(SECOND_LOG_REASON.into());
         }
-        self.cases.why_none(check).or_else(|| self.unjudged.get(check).copied()).map(String::from)
+        self.cases.why_no_cases(check).or_else(|| self.unjudged.get(check).copied()).map(String::from)
     }
 
     /// How often a check or a condition of the log could have failed.
     pub(super) fn cases_of_log(&self, check: &str) -> Option<u64> {
-        self.cases.of(check)
+        self.cases.count_of(check)
     }
 }
 
 impl<M: Machine> GroupProbe<M> {
-    fn notice(&mut self, node: NodeId, notice: &Notice, view: &dyn View<Group<M>>, findings: &mut Findings) {
+    fn on_notice(
+        &mut self,
+        node: NodeId,
+        notice: &Notice,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
         match notice {
             Notice::Election(election::Notice::Leading { term }) => {
                 self.on_leading(node, *term, view, findings)
@@ -402,7 +414,7 @@ impl<M: Machine> GroupProbe<M> {
             Notice::Election(election::Notice::Campaigning { .. }) => findings.add("elections", 1.0),
             Notice::Checkpoint { .. } => {
                 findings.add("checkpoints", 1.0);
-                self.match_state(node, view, findings);
+                self.check_checkpoint_hash(node, view, findings);
             }
             Notice::Installed { .. } => findings.add("installed", 1.0),
             // No fault changes a record in silence, so the node itself has left its log in this state.
@@ -410,10 +422,10 @@ impl<M: Machine> GroupProbe<M> {
                 findings.violation("nothing-lost", view.now(), || format!("{node} cannot read its own log"))
             }
             // The disk may have dropped notes.
-            Notice::Full => self.noted[node.0 as usize].underway = None,
+            Notice::Full => self.commit_notes[node.0 as usize].in_flight = None,
             Notice::Back => {
                 let has_seen_log = view.state(node).is_some_and(Group::has_seen_log);
-                self.losses.back(node, has_seen_log, view.now());
+                self.losses.on_rejoined(node, has_seen_log, view.now());
             }
             _ => {}
         }
@@ -422,7 +434,7 @@ impl<M: Machine> GroupProbe<M> {
     fn on_leading(&mut self, node: NodeId, term: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let now = view.now();
         if let Some(other) = self.leaders.insert(term, node)
-            && !self.losses.excuses("election-safety", now)
+            && !self.losses.excuse_if_forked("election-safety", now)
         {
             findings.violation("election-safety", now, || {
                 format!("{node} becomes leader in term {term}, as {other} did")
@@ -442,7 +454,7 @@ impl<M: Machine> GroupProbe<M> {
         if let Some((index, committed)) = earlier
             && index > state.log.base().index
             && state.log.term(index) != Some(committed)
-            && !self.losses.excuses("leader-completeness", now)
+            && !self.losses.excuse_if_forked("leader-completeness", now)
         {
             findings.violation("leader-completeness", now, || {
                 format!("{node} leads in term {term} without the committed entry {index} of term {committed}")
@@ -450,22 +462,22 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    fn vote(&mut self, term: u64, node: NodeId, to: NodeId, now: Time, findings: &mut Findings) {
+    fn on_vote(&mut self, term: u64, node: NodeId, to: NodeId, now: Time, findings: &mut Findings) {
         self.cases.votes += 1;
         let first = *self.votes.entry((term, node)).or_insert(to);
-        if first != to && !self.losses.excuses("one-vote", now) {
+        if first != to && !self.losses.excuse_if_forked("one-vote", now) {
             findings
                 .violation("one-vote", now, || format!("{node} votes for {first} and {to} in term {term}"));
         }
-        if self.votes.len() > ENTRIES_MAX {
+        if self.votes.len() > TRACKED_ENTRIES_MAX {
             self.votes.pop_first();
         }
     }
 
     /// A node that starts in an earlier term than it has stored is free to vote again.
-    fn check_term(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
+    fn check_term_is_kept(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let Some(state) = view.state(node).filter(|state| !state.config.is_volatile) else { return };
-        let (term, stored) = (state.term(), self.losses.term_of(node));
+        let (term, stored) = (state.term(), self.losses.stored_term(node));
         self.cases.votes += u64::from(stored > 0);
         if term < stored {
             findings.violation("one-vote", view.now(), || {
@@ -475,7 +487,7 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     /// A successor that lacks entries loses its election, and the group is without a leader for a timeout.
-    fn hand_over(
+    fn on_leadership_transfer(
         &mut self,
         from: NodeId,
         to: NodeId,
@@ -489,12 +501,12 @@ impl<M: Machine> GroupProbe<M> {
             && successor.term() == term
             && has < last
         {
-            if self.losses.lags(to) {
+            if self.losses.has_unrepaired_loss(to) {
                 self.unjudged
                     .insert("successor-caught-up", "a successor had lost data that its leader counted on");
                 return;
             }
-            if self.losses.excuses("successor-caught-up", view.now()) {
+            if self.losses.excuse_if_forked("successor-caught-up", view.now()) {
                 return;
             }
             findings.violation("successor-caught-up", view.now(), || {
@@ -506,17 +518,17 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    fn up(&mut self, node: NodeId, view: &dyn View<Group<M>>) {
+    fn on_node_up(&mut self, node: NodeId, view: &dyn View<Group<M>>) {
         if let Some(seen) = self.nodes.get_mut(node.0 as usize) {
-            *seen = Seen::default();
+            *seen = LastObserved::default();
         }
-        if let Some(noted) = self.noted.get_mut(node.0 as usize) {
-            noted.underway = None;
+        if let Some(noted) = self.commit_notes.get_mut(node.0 as usize) {
+            noted.in_flight = None;
             noted.durable.take_if(|_| view.lost_data(node));
-            self.kept[node.0 as usize] = noted.durable.clone();
+            self.known_commits[node.0 as usize] = noted.durable.clone();
         }
         if view.lost_data(node) {
-            self.losses.lose(node, view);
+            self.losses.on_data_lost(node, view);
             self.forget_what_no_disk_holds();
         }
     }
@@ -524,11 +536,11 @@ impl<M: Machine> GroupProbe<M> {
     /// No protocol can keep an entry or a vote whose disks are all lost. Everything else is promised as before.
     fn forget_what_no_disk_holds(&mut self) {
         while let Some((&index, &(term, _))) = self.committed.last_key_value()
-            && !self.losses.keeps(Position { term, index })
+            && !self.losses.any_voter_holds(Position { term, index })
         {
             self.committed.remove(&index);
             self.unjudged.insert("nothing-lost", "faults have destroyed all copies of a committed entry");
-            self.told = self.told.min(index - 1);
+            self.acknowledged = self.acknowledged.min(index - 1);
         }
         self.states.retain(|index, _| self.committed.last_key_value().is_some_and(|(last, _)| index <= last));
         let latest = self.losses.latest_term();
@@ -538,7 +550,7 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     /// Some messages leave a node only after its disk has what they speak of.
-    fn note_durable(&mut self, node: NodeId, message: &MessageOf<M>, view: &dyn View<Group<M>>) {
+    fn record_durable_state(&mut self, node: NodeId, message: &MessageOf<M>, view: &dyn View<Group<M>>) {
         let (term, index) = match *message {
             Message::Appended { term, matched: index, .. } | Message::Stored { term, last: index } => {
                 (term, index)
@@ -550,16 +562,16 @@ impl<M: Machine> GroupProbe<M> {
         // In a later term, the node may have other entries at that index.
         let of_entry = state.log.term(index).filter(|_| state.term() == term);
         let last = of_entry.map_or_else(Position::default, |term| Position { term, index });
-        self.losses.stored(node, term, last);
-        if let Some(noted) = self.noted.get_mut(node.0 as usize)
-            && let Some((kept, _)) = noted.underway.take_if(|(_, end)| last.index > *end)
+        self.losses.on_stored(node, term, last);
+        if let Some(noted) = self.commit_notes.get_mut(node.0 as usize)
+            && let Some((kept, _)) = noted.in_flight.take_if(|(_, end)| last.index > *end)
         {
             noted.durable = Some(kept);
         }
     }
 
-    fn down(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
-        self.losses.disturb(Some(node));
+    fn on_node_down(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
+        self.losses.on_node_or_link_fault(Some(node));
         if self.leader == Some(node) {
             self.election.begin((), now, findings);
             self.leader = None;
@@ -567,12 +579,12 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     /// Compares the log of a node with all others, as far as it has changed.
-    fn look(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
+    fn check_log(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let Some(state) = view.state(node) else { return };
         let Some(&seen) = self.nodes.get(node.0 as usize) else { return };
         self.offset = self.offset.max(state.state.version_of(0));
-        self.check_kept(node, state, view.now(), findings);
-        let now = Seen {
+        self.check_commit_is_kept(node, state, view.now(), findings);
+        let now = LastObserved {
             last: state.log.last(),
             committed: state.commit_index,
             leads: state.leads().then(|| state.term()),
@@ -583,7 +595,7 @@ impl<M: Machine> GroupProbe<M> {
         if now.leads.is_some() && now.leads == self.leaders.last_key_value().map(|(term, _)| *term) {
             self.losses.set_members(state.members.at(state.commit_index));
         }
-        let keeps = state.log.has(seen.last) || seen.last.index <= state.log.base().index;
+        let keeps = state.log.contains(seen.last) || seen.last.index <= state.log.base().index;
         let still_leads = now.leads.is_some() && seen.leads == now.leads;
         self.cases.appends += u64::from(still_leads);
         if still_leads && !keeps {
@@ -594,8 +606,8 @@ impl<M: Machine> GroupProbe<M> {
                 )
             });
         }
-        self.match_entries(node, if keeps { seen.last.index } else { 0 }, state, view, findings);
-        self.match_committed(node, seen.committed, state, view, findings);
+        self.check_log_matching(node, if keeps { seen.last.index } else { 0 }, state, view, findings);
+        self.check_committed_entries(node, seen.committed, state, view, findings);
         self.nodes[node.0 as usize] = now;
         if state.config.packs_entries {
             self.forget_entries_upto(state.log.last_packed());
@@ -613,12 +625,15 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     /// A node keeps what it knows as committed, also across a fork: it halts instead of following the other history.
-    fn check_kept(&mut self, node: NodeId, state: &Group<M>, now: Time, findings: &mut Findings) {
-        let kept = &mut self.kept[node.0 as usize];
-        if let Some(Kept { position, entry, mark }) = kept {
+    fn check_commit_is_kept(&mut self, node: NodeId, state: &Group<M>, now: Time, findings: &mut Findings) {
+        let kept = &mut self.known_commits[node.0 as usize];
+        if let Some(KnownCommit { position, entry, mark }) = kept {
             let is_kept = match state.log.get(position.index) {
                 Some(held) => entry.as_ref().is_none_or(|entry| Arc::ptr_eq(entry, held) || entry == held),
-                None => position.index <= state.log.base().index && !state.lineage.lacks(*position, *mark),
+                None => {
+                    position.index <= state.log.base().index
+                        && !state.lineage.has_other_entry(*position, *mark)
+                }
             };
             if !is_kept {
                 let Position { term, index } = *position;
@@ -630,19 +645,20 @@ impl<M: Machine> GroupProbe<M> {
             }
         }
         let position = state.known_commit();
-        let (entry, mark) = (state.log.get(position.index).cloned(), state.lineage.mark(position.term));
-        let known = Kept { position, entry, mark };
+        let (entry, mark) =
+            (state.log.get(position.index).cloned(), state.lineage.mark_of_term(position.term));
+        let known = KnownCommit { position, entry, mark };
         // The step that commits may store entries before its note, so only those after the present end of the log count.
-        if state.is_careful() && !state.is_full() {
-            self.noted[node.0 as usize]
-                .underway
+        if state.handles_disk_loss() && !state.is_full() {
+            self.commit_notes[node.0 as usize]
+                .in_flight
                 .get_or_insert_with(|| (known.clone(), state.log.last().index));
         }
         *kept = Some(known);
     }
 
     /// Compares the entries after `from` with those of the same index and term in other logs.
-    fn match_entries(
+    fn check_log_matching(
         &mut self,
         node: NodeId,
         from: u64,
@@ -657,21 +673,23 @@ impl<M: Machine> GroupProbe<M> {
             let known = self
                 .entries
                 .entry((index, entry.term))
-                .or_insert_with(|| Known { entry: entry.clone(), term_before: before });
+                .or_insert_with(|| ObservedEntry { entry: entry.clone(), term_before: before });
             let is_same = Arc::ptr_eq(&known.entry, entry) || known.entry == *entry;
-            if !(is_same && known.term_before == before || self.losses.excuses("log-matching", view.now())) {
+            if !(is_same && known.term_before == before
+                || self.losses.excuse_if_forked("log-matching", view.now()))
+            {
                 findings.violation("log-matching", view.now(), || {
                     format!("the entry {index} of term {} at {node} differs from that of another node, or the one before it", entry.term)
                 });
             }
             self.cases.matched_entries += u64::from(self.entries.len() == entries_before);
-            if self.entries.len() > ENTRIES_MAX {
+            if self.entries.len() > TRACKED_ENTRIES_MAX {
                 self.entries.pop_first();
             }
         }
     }
 
-    fn match_committed(
+    fn check_committed_entries(
         &mut self,
         node: NodeId,
         from: u64,
@@ -685,14 +703,14 @@ impl<M: Machine> GroupProbe<M> {
             self.cases.commits += 1;
             self.cases.matched_commits += u64::from(index <= self.ever_committed);
             self.ever_committed = self.ever_committed.max(index);
-            if known != term && !self.losses.excuses("state-machine-safety", view.now()) {
+            if known != term && !self.losses.excuse_if_forked("state-machine-safety", view.now()) {
                 findings.violation("state-machine-safety", view.now(), || {
                     format!(
                         "{node} commits an entry of term {term} at index {index}, others one of term {known}"
                     )
                 });
             }
-            if self.committed.len() > ENTRIES_MAX {
+            if self.committed.len() > TRACKED_ENTRIES_MAX {
                 self.committed.pop_first();
             }
         }
@@ -700,30 +718,37 @@ impl<M: Machine> GroupProbe<M> {
 
     /// Compares the checkpoint that a node has just saved with those of others. The replicas do that, too, but they halt only a node
     /// that differs from a majority.
-    fn match_state(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
-        let Some(Checked { index, hash }) = view.state(node).and_then(|state| state.disk.checked) else {
+    fn check_checkpoint_hash(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
+        let Some(CheckpointHash { index, hash }) = view.state(node).and_then(|state| state.disk.checked)
+        else {
             return;
         };
         let (first, known) = *self.states.entry(index).or_insert((node, hash));
-        if known != hash && !self.losses.excuses("state-machine-safety", view.now()) {
+        if known != hash && !self.losses.excuse_if_forked("state-machine-safety", view.now()) {
             findings.violation("state-machine-safety", view.now(), || {
                 format!("{node} has diverged from {first}: their states differ after entry {index}")
             });
         }
-        if self.states.len() > ENTRIES_MAX {
+        if self.states.len() > TRACKED_ENTRIES_MAX {
             self.states.pop_first();
         }
     }
 
     /// A client was told of an entry: it must be committed.
-    fn reply(&mut self, version: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
+    fn check_answer_is_committed(
+        &mut self,
+        version: u64,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
         let index = version.saturating_sub(self.offset);
         // An answer may still be on its way when the last disk with its entry is lost.
-        self.told = self.told.max(index.min(self.committed.last_key_value().map_or(0, |(index, _)| *index)));
+        self.acknowledged =
+            self.acknowledged.max(index.min(self.committed.last_key_value().map_or(0, |(index, _)| *index)));
         let committed = self.ever_committed;
         // A Byzantine leader commits before any correct node does, and the probe does not see that.
         let has_liars = || (0..view.nodes()).any(|node| view.is_byzantine(NodeId(node)));
-        if index > committed && !self.losses.excuses("nothing-lost", view.now()) {
+        if index > committed && !self.losses.excuse_if_forked("nothing-lost", view.now()) {
             if has_liars() {
                 self.unjudged.insert(
                     "nothing-lost",
@@ -737,7 +762,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    fn finish(&mut self, view: &dyn View<Group<M>>, findings: &mut Findings) {
+    fn on_end(&mut self, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let committed = self.committed.last_key_value().map_or(0, |(index, _)| *index);
         findings.number("committed", committed as f64);
         self.election.give_up_all(view.now(), findings);
@@ -748,10 +773,11 @@ impl<M: Machine> GroupProbe<M> {
         if let Some(erased) =
             (0..view.nodes()).map(NodeId).find(|node| view.lost_data(*node) && !view.has_old_copy(*node))
         {
-            self.losses.lose(erased, view);
+            self.losses.on_data_lost(erased, view);
             self.forget_what_no_disk_holds();
         }
-        if !self.losses.reaches(self.told) && live(view).all(|(_, state)| state.log.last().index < self.told)
+        if !self.losses.any_voter_reaches(self.acknowledged)
+            && live_replicas(view).all(|(_, state)| state.log.last().index < self.acknowledged)
         {
             self.unjudged.insert(
                 "nothing-lost",
@@ -761,10 +787,10 @@ impl<M: Machine> GroupProbe<M> {
         // A leader of an earlier term, whose votes have arrived late, need not have them.
         let latest = self.leaders.last_key_value().and_then(|(term, node)| Some((*term, view.state(*node)?)));
         if let Some((_, leader)) = latest.filter(|(term, it)| it.leads() && it.term() == *term)
-            && leader.log.last().index < self.told
-            && !self.losses.excuses("nothing-lost", view.now())
+            && leader.log.last().index < self.acknowledged
+            && !self.losses.excuse_if_forked("nothing-lost", view.now())
         {
-            let (last, told) = (leader.log.last().index, self.told);
+            let (last, told) = (leader.log.last().index, self.acknowledged);
             findings.violation("nothing-lost", view.now(), || {
                 format!("a client was told of entry {told}, but the log of the leader ends at {last}")
             });
@@ -772,22 +798,22 @@ impl<M: Machine> GroupProbe<M> {
     }
 }
 
-pub(super) fn live<M: Machine>(
+pub(super) fn live_replicas<M: Machine>(
     view: &dyn View<Group<M>>,
 ) -> impl DoubleEndedIterator<Item = (NodeId, &Group<M>)> {
     (0..view.nodes()).map(NodeId).filter_map(|node| view.state(node).map(|state| (node, state)))
 }
 
-fn standing<M: Machine>(node: NodeId, view: &dyn View<Group<M>>) -> Option<Standing> {
+fn waiver_inputs_of<M: Machine>(node: NodeId, view: &dyn View<Group<M>>) -> Option<WaiverInputs> {
     let state = view.state(node)?;
-    Some(Standing {
-        waits: waits(state),
+    Some(WaiverInputs {
+        is_awaiting_recovery: is_awaiting_recovery(state),
         has_met_other_history: has_met_other_history(state),
-        members_since: state.members.since(),
+        members_since: state.members.current_index(),
     })
 }
 
-fn waits<M: Machine>(state: &Group<M>) -> bool {
+fn is_awaiting_recovery<M: Machine>(state: &Group<M>) -> bool {
     state.is_recovering() || state.has_missed_founding()
 }
 
@@ -804,6 +830,6 @@ fn is_minority_down<M: Machine>(view: &dyn View<Group<M>>) -> bool {
 /// A minority of the nodes can take the quorum with it: not all nodes vote, and a voter that has missed the founding of the log
 /// recovers before it votes.
 fn lacks_quorum<M: Machine>(view: &dyn View<Group<M>>) -> bool {
-    let can_vote = |node| !view.is_left_down(node) && !view.state(node).is_some_and(waits);
-    live(view).any(|(_, state)| !state.raft.voters().is_quorum(can_vote))
+    let can_vote = |node| !view.is_left_down(node) && !view.state(node).is_some_and(is_awaiting_recovery);
+    live_replicas(view).any(|(_, state)| !state.raft.voters().is_quorum(can_vote))
 }

@@ -17,15 +17,15 @@ use seedbed_core_elections::Voters;
 use seedbed_core_elections::raft::Position;
 use serde::{Deserialize, Serialize};
 
+use super::disk_trust::DiskTrust;
 use super::group::{Cx, Group};
 use super::members::Membership;
 use super::messages::Notice;
-use super::notes::{History, Trust};
-use super::standing::Standing;
+use super::notes::{DiskHistory, RecordedTrust};
 
 /// The nodes of a real cluster wait this many election timeouts for each other before they found a log. Their processes do not
 /// start at the same moment, and one with a large log takes longest.
-const FOUNDING_PATIENCE: u64 = 10;
+const FOUNDING_WAIT_TIMEOUTS: u64 = 10;
 
 /// What a recovering node has learnt in this life.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -35,7 +35,7 @@ pub(super) struct Recovery {
     /// The wall clock at that time.
     pub(super) wall: Time,
     /// The latest answer of each node.
-    pub(super) answers: OrderedMap<NodeId, Report>,
+    pub(super) answers: OrderedMap<NodeId, RecoveryReport>,
     /// The last candidate or leader that has written to it. That node may know voters which this one does not.
     pub(super) contact: Option<NodeId>,
     /// The end of the latest log that a voter has told it of.
@@ -56,7 +56,7 @@ impl Recovery {
 
 /// What a node tells one that recovers.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) struct Report {
+pub(super) struct RecoveryReport {
     /// Whether it recovers, too.
     pub(super) is_recovering: bool,
     /// Whether it holds a log, or has heard of one.
@@ -70,7 +70,7 @@ pub(super) struct Report {
 }
 
 /// What the answers so far amount to.
-struct Tally {
+struct RecoveryTally {
     /// All voters have answered, and the other nodes have had time to do so.
     is_complete: bool,
     /// A majority has answered, and the others have had time to do so.
@@ -81,17 +81,17 @@ struct Tally {
     has_whole_majority: bool,
 }
 
-impl History {
+impl DiskHistory {
     /// The history of a disk at a start. `noted` is what the disk says itself, and `last` is the end of its log.
     pub(super) fn at_start(noted: Option<Self>, is_empty: bool, last: Position, occasion: Occasion) -> Self {
         let mut history = noted.unwrap_or_default();
         let restore_id = occasion.restore.map(|restore| restore.id);
         let is_restored = restore_id.is_some() && restore_id != history.restore_id;
-        let is_cut_short = matches!(history.trust, Trust::Whole { from } if last < from);
+        let is_cut_short = matches!(history.trust, RecordedTrust::Whole { from } if last < from);
         if is_restored || is_cut_short {
-            history.trust = Trust::Recovering { has_seen_log: true };
+            history.trust = RecordedTrust::Recovering { has_seen_log: true };
         } else if noted.is_none() && is_empty {
-            history.trust = Trust::Recovering { has_seen_log: false };
+            history.trust = RecordedTrust::Recovering { has_seen_log: false };
         }
         history.restore_id = restore_id.or(history.restore_id);
         history
@@ -103,12 +103,12 @@ impl<M: Machine> Group<M> {
     /// node that has never heard of a log does not count: it may be at its first start.
     #[must_use]
     pub fn is_recovering(&self) -> bool {
-        self.history.trust == Trust::Recovering { has_seen_log: true }
+        self.history.trust == RecordedTrust::Recovering { has_seen_log: true }
     }
 
     /// Whether the node has an empty disk, and others have agreed to found a log without it.
     pub(super) fn has_missed_founding(&self) -> bool {
-        let Standing::Recovering(recovery) = &self.standing else { return false };
+        let DiskTrust::Recovering(recovery) = &self.standing else { return false };
         recovery.answers.keys().any(|node| recovery.is_earlier_founder(*node))
     }
 
@@ -116,9 +116,9 @@ impl<M: Machine> Group<M> {
         self.is_recovering() || self.log.last().index > 0 || self.cluster_commit.index > 0
     }
 
-    pub(super) fn report(&self) -> Report {
-        Report {
-            is_recovering: matches!(self.standing, Standing::Recovering(_)),
+    pub(super) fn recovery_report(&self) -> RecoveryReport {
+        RecoveryReport {
+            is_recovering: matches!(self.standing, DiskTrust::Recovering(_)),
             has_seen_log: self.has_seen_log(),
             last: self.log.last(),
             members: Some(self.members.current().clone()),
@@ -129,8 +129,8 @@ impl<M: Machine> Group<M> {
     /// The nodes that a recovering node asks now.
     pub(super) fn nodes_to_ask(&self, recovery: &Recovery) -> Vec<NodeId> {
         let members = self.latest_members(recovery);
-        let mut nodes: OrderedSet<NodeId> = self.witnesses_of(members).others(self.me).collect();
-        nodes.extend(self.bystanders());
+        let mut nodes: OrderedSet<NodeId> = self.recovery_peers_of(members).others(self.me).collect();
+        nodes.extend(self.other_cluster_nodes());
         nodes.extend(self.possible_later_voters(recovery, members));
         let is_waiting = self.is_recovering();
         if is_waiting {
@@ -138,24 +138,25 @@ impl<M: Machine> Group<M> {
         }
         // Answers grow stale: a voter ends its own recovery, or loses the disk with the entries that it has told of. A leader
         // is not asked twice, because it begins its transfer anew at each question.
-        let is_stale = |report: &Report| is_waiting && (report.is_recovering || self.leader().is_none());
+        let is_stale =
+            |report: &RecoveryReport| is_waiting && (report.is_recovering || self.leader().is_none());
         nodes.into_iter().filter(|node| recovery.answers.get(node).is_none_or(is_stale)).collect()
     }
 
     /// The other nodes of the cluster. They may have become voters since this disk was lost or copied.
-    pub(super) fn bystanders(&self) -> impl Iterator<Item = NodeId> {
+    pub(super) fn other_cluster_nodes(&self) -> impl Iterator<Item = NodeId> {
         self.config.voters.iter().chain(&self.nodes).copied().filter(|node| *node != self.me)
     }
 
     /// Takes part as far as the answers and the node's own log allow it.
     pub(super) fn advance_recovery(&mut self, cx: &mut Cx<'_, M>) {
-        let Standing::Recovering(recovery) = &self.standing else { return };
+        let DiskTrust::Recovering(recovery) = &self.standing else { return };
         let members = self.latest_members(recovery);
         if self.is_unconfirmed_sole_voter(recovery, members, cx.now) {
             return self.raft.bar(true);
         }
         let (is_member, is_voter) = (members.contains(self.me), members.is_voter(self.me));
-        let tally = self.tally(recovery, members, cx.now);
+        let tally = self.tally_answers(recovery, members, cx.now);
         let may_have_later_voters = !self.possible_later_voters(recovery, members).is_empty();
         let of_voters = recovery.answers.iter().filter(|(node, _)| members.is_voter(**node));
         let target = of_voters.map(|(_, report)| report.last).max().unwrap_or_default();
@@ -166,7 +167,8 @@ impl<M: Machine> Group<M> {
             let is_founder = |node: NodeId| {
                 node == self.me || recovery.answers.contains_key(&node) && !recovery.is_earlier_founder(node)
             };
-            let has_founders = self.occasion.is_alone || self.witnesses_of(members).is_quorum(is_founder);
+            let has_founders =
+                self.occasion.is_alone || self.recovery_peers_of(members).is_quorum(is_founder);
             if (tally.is_complete || tally.has_majority && has_founders) && !self.awaits_first_host(recovery)
             {
                 self.end_recovery(Position::default(), cx);
@@ -179,26 +181,26 @@ impl<M: Machine> Group<M> {
             return self.end_recovery(Position::default(), cx);
         }
         if !self.is_recovering() {
-            self.history.trust = Trust::Recovering { has_seen_log: true };
-            self.note_history(cx);
+            self.history.trust = RecordedTrust::Recovering { has_seen_log: true };
+            self.persist_disk_history(cx);
             cx.notify(Notice::Recovering);
         }
         if may_have_later_voters {
-            return self.await_target(target, false);
+            return self.set_recovery_target(target, false);
         }
         let holds_target = self.log.last() >= target;
         if !is_voter {
-            self.await_target(target, false);
+            self.set_recovery_target(target, false);
             if is_member && holds_target && leader_has_answered == Some(true) {
                 self.end_recovery(target, cx);
             }
             return;
         }
         let goes_alone = self.occasion.is_alone && tally.has_majority && !tally.is_complete;
-        let is_told = tally.is_complete || tally.covers_majorities || goes_alone;
-        let must_vote = is_told && !tally.has_whole_majority;
+        let has_enough_answers = tally.is_complete || tally.covers_majorities || goes_alone;
+        let must_vote = has_enough_answers && !tally.has_whole_majority;
         let skips_voters = goes_alone && !tally.covers_majorities;
-        if is_told && !tally.covers_majorities {
+        if has_enough_answers && !tally.covers_majorities {
             // Somebody has heard that an entry is committed, and nobody has it. To wait for it would stop the group for ever.
             if self.leader().is_none()
                 && self.cluster_commit > target.max(self.log.last()).max(self.lost_commit)
@@ -206,10 +208,11 @@ impl<M: Machine> Group<M> {
                 self.lost_commit = self.cluster_commit;
                 cx.notify(Notice::CommitLost { committed: self.cluster_commit.index });
             }
-            self.expect_lost_versions(cx);
+            self.skip_lost_versions(cx);
         }
-        self.await_target(target, must_vote);
-        if is_told && holds_target && leader_has_answered.unwrap_or(tally.is_complete || must_vote) {
+        self.set_recovery_target(target, must_vote);
+        if has_enough_answers && holds_target && leader_has_answered.unwrap_or(tally.is_complete || must_vote)
+        {
             if skips_voters {
                 cx.notify(Notice::WentOnAlone { without: self.silent_voters() });
             }
@@ -218,8 +221,8 @@ impl<M: Machine> Group<M> {
     }
 
     /// Why a recovering member is not ready, and whom it waits for.
-    pub(super) fn recovery_status(&self) -> Option<String> {
-        let Standing::Recovering(recovery) = &self.standing else { return None };
+    pub(super) fn recovery_unready_reason(&self) -> Option<String> {
+        let DiskTrust::Recovering(recovery) = &self.standing else { return None };
         let members = self.latest_members(recovery);
         if !members.contains(self.me) {
             return None;
@@ -227,7 +230,7 @@ impl<M: Machine> Group<M> {
         if self.is_unconfirmed_sole_voter(recovery, members, Time::MAX)
             || !self.possible_later_voters(recovery, members).is_empty()
         {
-            return Some(super::sole_voter::UNCONFIRMED.into());
+            return Some(super::sole_voter::SOLE_VOTER_REASON.into());
         }
         let silent: Vec<String> = self.silent_voters().iter().map(ToString::to_string).collect();
         let silent = if silent.is_empty() { "the other nodes".into() } else { silent.join(", ") };
@@ -236,7 +239,7 @@ impl<M: Machine> Group<M> {
                 "there is no leader: no majority of the voters can be reached. The disk is empty, and the node waits for {silent}"
             ));
         }
-        let tally = self.tally(recovery, members, Time::MAX);
+        let tally = self.tally_answers(recovery, members, Time::MAX);
         Some(match self.leader() {
             _ if !tally.is_complete && !tally.covers_majorities && members.is_voter(self.me) => format!(
                 "the node is recovering from an empty or restored disk, and waits for {silent}. If they are permanently gone, \
@@ -257,8 +260,8 @@ impl<M: Machine> Group<M> {
 
     /// The voters that have not answered.
     fn silent_voters(&self) -> Vec<NodeId> {
-        let Standing::Recovering(recovery) = &self.standing else { return Vec::new() };
-        let voters = self.witnesses_of(self.latest_members(recovery));
+        let DiskTrust::Recovering(recovery) = &self.standing else { return Vec::new() };
+        let voters = self.recovery_peers_of(self.latest_members(recovery));
         voters.others(self.me).filter(|voter| !recovery.answers.contains_key(voter)).collect()
     }
 
@@ -269,11 +272,11 @@ impl<M: Machine> Group<M> {
         told.max_by_key(|(last, _)| *last).map_or_else(|| self.members.current(), |(_, members)| members)
     }
 
-    fn tally(&self, recovery: &Recovery, members: &Membership, now: Time) -> Tally {
-        let voters = self.witnesses_of(members);
+    fn tally_answers(&self, recovery: &Recovery, members: &Membership, now: Time) -> RecoveryTally {
+        let voters = self.recovery_peers_of(members);
         // An answer from before the log was founded does not tell whether that voter has lost anything. It is asked again.
         let is_log_known = self.is_log_known(recovery);
-        let is_outdated = |report: &Report| {
+        let is_outdated = |report: &RecoveryReport| {
             let is_of_first_start =
                 report.is_recovering && !report.has_seen_log && report.restore_floor.is_some();
             is_of_first_start && is_log_known && members.is_voter(self.me)
@@ -290,13 +293,13 @@ impl<M: Machine> Group<M> {
             false => is_covered(&voters),
         };
         let is_real_founding = !is_log_known && !self.nodes.is_empty();
-        let timeouts = if is_real_founding { FOUNDING_PATIENCE } else { 1 };
+        let timeouts = if is_real_founding { FOUNDING_WAIT_TIMEOUTS } else { 1 };
         let patience = self.config.parameters.timeout_max.as_nanos().saturating_mul(timeouts);
         let is_late = now.since(recovery.since).as_nanos() >= patience;
-        let has_heard_bystanders =
-            is_late || self.bystanders().all(|node| recovery.answers.contains_key(&node));
-        Tally {
-            is_complete: has_heard_bystanders && voters.ids().iter().all(|voter| has_answered(*voter)),
+        let has_heard_other_nodes =
+            is_late || self.other_cluster_nodes().all(|node| recovery.answers.contains_key(&node));
+        RecoveryTally {
+            is_complete: has_heard_other_nodes && voters.ids().iter().all(|voter| has_answered(*voter)),
             has_majority: is_late && voters.is_quorum(has_answered),
             covers_majorities,
             has_whole_majority: voters.is_quorum(is_whole),
@@ -304,18 +307,18 @@ impl<M: Machine> Group<M> {
     }
 
     /// From now on, the node helps no candidate whose log ends before `target`.
-    fn await_target(&mut self, target: Position, votes: bool) {
-        if let Standing::Recovering(recovery) = &mut self.standing {
+    fn set_recovery_target(&mut self, target: Position, votes: bool) {
+        if let DiskTrust::Recovering(recovery) = &mut self.standing {
             recovery.target = target;
         }
         self.raft.bar(!votes);
     }
 
     /// Too few whole voters have answered to rule out lost writes. Their versions must not be handed out again.
-    fn expect_lost_versions(&mut self, cx: &mut Cx<'_, M>) {
-        let Standing::Recovering(recovery) = &self.standing else { return };
+    fn skip_lost_versions(&mut self, cx: &mut Cx<'_, M>) {
+        let DiskTrust::Recovering(recovery) = &self.standing else { return };
         let floors = recovery.answers.values().map(|report| report.restore_floor);
-        let floors: Option<Vec<u64>> = floors.chain([self.report().restore_floor]).collect();
+        let floors: Option<Vec<u64>> = floors.chain([self.recovery_report().restore_floor]).collect();
         let Some(floors) = floors else { return };
         // As a restore does, the node takes the time in microseconds.
         let by_clock = recovery.wall.0 / 1_000;
@@ -327,14 +330,14 @@ impl<M: Machine> Group<M> {
         let floor = floor.min(Restore::FLOOR_MAX);
         if floor > self.history.version_floor {
             self.history.version_floor = floor;
-            self.note_history(cx);
+            self.persist_disk_history(cx);
         }
     }
 
     /// The node holds all that it was told of, which ends at `target`.
     fn end_recovery(&mut self, target: Position, cx: &mut Cx<'_, M>) {
-        self.history.trust = Trust::Whole { from: target };
-        self.note_history(cx);
+        self.history.trust = RecordedTrust::Whole { from: target };
+        self.persist_disk_history(cx);
         self.rejoin(cx);
     }
 }

@@ -5,12 +5,12 @@ use bytes::Bytes;
 use seedbed_core_elections::raft::Position;
 use seedbed_sort::ColdSort;
 
-use super::entry::{Entry, Shared};
+use super::entry::{Entry, SharedEntry};
 use super::members::Membership;
 use super::messages::Record;
 
 /// Tells whether two entries of the same index are the same.
-pub(super) type IsSame<E> = fn(&Entry<E>, &Entry<E>) -> bool;
+pub(super) type EntryEq<E> = fn(&Entry<E>, &Entry<E>) -> bool;
 
 /// The last complete checkpoint on a disk, and the entries after it.
 #[derive(Clone, Debug)]
@@ -20,7 +20,7 @@ pub(super) struct Replay<E> {
     /// The members at that entry; none without a checkpoint.
     pub(super) members: Option<Membership>,
     pub(super) pages: Vec<Bytes>,
-    pub(super) entries: Vec<Shared<E>>,
+    pub(super) entries: Vec<SharedEntry<E>>,
     pub(super) oldest_generation: u32,
     pub(super) newest_generation: u32,
     /// Whether the checkpoint was written with another number of pages.
@@ -32,7 +32,7 @@ pub(super) struct Replay<E> {
 
 impl<E> Replay<E> {
     /// Reads records, oldest first, from which the [notes](super::notes) have been taken.
-    pub(super) fn of(mut records: Vec<Record<E>>, is_same: IsSame<E>) -> Self {
+    pub(super) fn from_records(mut records: Vec<Record<E>>, is_same: EntryEq<E>) -> Self {
         // The sort is stable, so the records of a generation keep their order.
         records.cold_sort_by_key(generation_of);
         let mut replay = Self {
@@ -80,26 +80,26 @@ impl<E> Replay<E> {
     }
 
     /// Whether this entry is among those after the checkpoint.
-    pub(super) fn has(&self, position: Position) -> bool {
-        let entry = self.offset(position.index).and_then(|offset| self.entries.get(offset));
+    pub(super) fn contains(&self, position: Position) -> bool {
+        let entry = self.offset_of(position.index).and_then(|offset| self.entries.get(offset));
         entry.is_some_and(|entry| entry.term == position.term)
     }
 
     /// Where an index belongs in `entries`; none if the checkpoint covers it.
-    fn offset(&self, index: u64) -> Option<usize> {
+    fn offset_of(&self, index: u64) -> Option<usize> {
         let offset = index.checked_sub(self.base.index)?.checked_sub(1)?;
         Some(usize::try_from(offset).unwrap_or(usize::MAX))
     }
 
-    fn add_batch(&mut self, first: u64, entries: Vec<Shared<E>>, is_same: IsSame<E>) {
+    fn add_batch(&mut self, first: u64, entries: Vec<SharedEntry<E>>, is_same: EntryEq<E>) {
         // An empty batch records a truncation.
         if entries.is_empty()
-            && let Some(offset) = self.offset(first)
+            && let Some(offset) = self.offset_of(first)
         {
             self.entries.truncate(offset);
         }
         for (index, entry) in (first..=u64::MAX).zip(entries) {
-            let Some(offset) = self.offset(index) else { continue };
+            let Some(offset) = self.offset_of(index) else { continue };
             if offset > self.entries.len() {
                 self.has_gap = true;
                 return;

@@ -11,23 +11,23 @@ use seedbed_contract::{CommandId, Duration, Machine, NodeId, Time};
 use seedbed_core_elections::Elector;
 use serde::Serialize;
 
+use super::disk_trust::DiskTrust;
 use super::entry::{Asker, Entry, Payload, Request};
 use super::group::{Cx, Group};
 use super::messages::{Ask, Command, Message, Outcome, Timer, bulk_bytes};
-use super::signals::Signal;
-use super::standing::Standing;
-use super::waiting::{REPEAT, Waiting, queueing_allowance};
+use super::pending_request::{PendingRequest, RESEND_TIMEOUT, queueing_allowance};
+use super::signals::RequestSignal;
 
 /// How often a node checks what has got no answer.
-const RETRY: Duration = Duration::from_millis(50);
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// A life numbers its requests from a random number below this.
-const FIRST_MAX: u64 = 1 << 40;
+const FIRST_NUMBER_MAX: u64 = 1 << 40;
 /// The number of the question with which a node looks for the leader. No request of a client has it.
-const SEARCH: u64 = 0;
+const LEADER_SEARCH: u64 = 0;
 /// The maximum number of requests of a node's clients that wait.
-const WAITING_MAX: usize = 65_536;
+const PENDING_REQUESTS_MAX: usize = 65_536;
 /// The maximum number of bytes of a change in one entry, if it takes several.
-const PART: usize = 60 << 10;
+const PART_BYTES_MAX: usize = 60 << 10;
 /// If more bytes of long requests wait, the node refuses further long ones. Its link would drop them.
 const BULK_BYTES_MAX: u64 = 4 << 20;
 /// It also refuses them while more bytes than this wait, and one of them has waited for [`OVERLOAD_DELAY`].
@@ -39,12 +39,12 @@ const QUEUEING_DELAY: Duration = Duration::from_millis(500);
 /// The requests of a node's own clients.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
-pub(super) struct Requests<M: Machine> {
+pub(super) struct ClientRequests<M: Machine> {
     /// The identity of this life of the node.
     client: u64,
     /// The number of the last request.
     last: u64,
-    waiting: OrderedMap<u64, Waiting<M>>,
+    waiting: OrderedMap<u64, PendingRequest<M>>,
     /// For a node that gets no heartbeats: the leader, as somebody else has said.
     hint: Option<NodeId>,
     /// The bytes of the long requests that wait.
@@ -66,7 +66,7 @@ struct QueueProgress {
     until: Time,
 }
 
-impl<M: Machine> Default for Requests<M> {
+impl<M: Machine> Default for ClientRequests<M> {
     fn default() -> Self {
         Self {
             client: 0,
@@ -80,16 +80,16 @@ impl<M: Machine> Default for Requests<M> {
     }
 }
 
-impl<M: Machine> Requests<M> {
-    pub(super) fn open(&mut self, client: u64) {
+impl<M: Machine> ClientRequests<M> {
+    pub(super) fn start_numbering(&mut self, client: u64) {
         // The default request has no client.
         self.client = client.max(1);
         // An answer to an earlier life must not pass for one to this life.
-        self.last = client % FIRST_MAX;
+        self.last = client % FIRST_NUMBER_MAX;
     }
 
     /// A random number, which differs from life to life.
-    pub(super) const fn life_number(&self) -> u64 {
+    pub(super) const fn incarnation(&self) -> u64 {
         self.client
     }
 
@@ -105,7 +105,7 @@ impl<M: Machine> Requests<M> {
         self.waiting.is_empty()
     }
 
-    pub(super) fn numbers(&self) -> Vec<u64> {
+    pub(super) fn pending_numbers(&self) -> Vec<u64> {
         self.waiting.keys().copied().collect()
     }
 
@@ -115,7 +115,7 @@ impl<M: Machine> Requests<M> {
     }
 
     /// These requests wait only for a busy link.
-    pub(super) fn on_under_way(&mut self, numbers: &[u64], now: Time) {
+    pub(super) fn extend_timeouts(&mut self, numbers: &[u64], now: Time) {
         for number in numbers {
             // Otherwise, an answer that is lost each time would keep its client waiting for ever.
             if let Some(waiting) = self.waiting.get_mut(number).filter(|waiting| !waiting.is_answer_lost) {
@@ -125,14 +125,14 @@ impl<M: Machine> Requests<M> {
     }
 
     /// The marker behind the answer to this request has arrived.
-    pub(super) fn on_marker(&mut self, number: u64) {
+    pub(super) fn on_answer_marker(&mut self, number: u64) {
         if let Some(waiting) = self.waiting.get_mut(&number) {
             waiting.is_answer_lost = true;
         }
     }
 
     /// Notes whether an answer shows that later requests wait in a queue.
-    fn on_answered(&mut self, number: u64, waiting: &Waiting<M>, answer: &M::Answer, now: Time) {
+    fn on_answered(&mut self, number: u64, waiting: &PendingRequest<M>, answer: &M::Answer, now: Time) {
         // A local read waits for news, and not for its turn.
         if now.since(waiting.since) < QUEUEING_DELAY || matches!(waiting.ask, Ask::ReadLocal(_)) {
             return;
@@ -142,7 +142,7 @@ impl<M: Machine> Requests<M> {
         let has_queued =
             waiting.tries == 1 && waiting.sent.is_some_and(|(_, at)| now.since(at) >= QUEUEING_DELAY);
         if bytes > 0 || has_queued {
-            let until = now + time_at_min_rate(bytes.min(PART as u64));
+            let until = now + time_at_min_rate(bytes.min(PART_BYTES_MAX as u64));
             self.progress = Some(QueueProgress { after: number, until });
         }
     }
@@ -152,14 +152,14 @@ impl<M: Machine> Requests<M> {
     }
 
     /// A request as a member of the group takes it.
-    fn ask(&self, number: u64, command: Command<M::Entry, M::Query>) -> Ask<M::Entry, M::Query> {
+    fn make_request(&self, number: u64, command: Command<M::Entry, M::Query>) -> Ask<M::Entry, M::Query> {
         match command {
             Command::Change { entry, key: Some(client) } => {
                 Ask::Change { request: Request { client, number: 1, answered: 0 }, entry }
             }
             Command::Change { entry, key: None } => {
                 let is_change =
-                    |(_, waiting): &(&u64, &Waiting<M>)| matches!(waiting.ask, Ask::Change { .. });
+                    |(_, waiting): &(&u64, &PendingRequest<M>)| matches!(waiting.ask, Ask::Change { .. });
                 let answered = self.waiting.iter().find(is_change).map_or(number, |(first, _)| *first);
                 Ask::Change { request: Request { client: self.client, number, answered }, entry }
             }
@@ -174,13 +174,13 @@ impl<M: Machine> Requests<M> {
 
 impl<M: Machine> Group<M> {
     /// A client asks this node.
-    pub(super) fn command(
+    pub(super) fn on_command(
         &mut self,
         id: CommandId,
         command: Command<M::Entry, M::Query>,
         cx: &mut Cx<'_, M>,
     ) {
-        if self.requests.waiting.len() >= WAITING_MAX {
+        if self.requests.waiting.len() >= PENDING_REQUESTS_MAX {
             return cx.reply_now(id, Outcome::Refused(Refusal::Busy));
         }
         let version = match &command {
@@ -193,45 +193,45 @@ impl<M: Machine> Group<M> {
         }
         self.requests.last += 1;
         let number = self.requests.last;
-        let waiting = Waiting::new(id, self.requests.ask(number, command), cx.now);
+        let waiting = PendingRequest::new(id, self.requests.make_request(number, command), cx.now);
         if waiting.bulk_bytes > 0 && !self.requests.has_room_for_long_requests() {
             return cx.reply_now(id, Outcome::Refused(Refusal::Busy));
         }
         if self.requests.is_empty() {
-            self.set_retry(cx);
+            self.set_retry_timer(cx);
         }
         self.requests.bulk_bytes += waiting.bulk_bytes;
         self.requests.waiting.insert(number, waiting);
-        self.send_on(number, cx);
+        self.route_request(number, cx);
     }
 
-    pub(super) fn refuse(&self, id: CommandId, cx: &mut Cx<'_, M>) {
+    pub(super) fn refuse_if_halted(&self, id: CommandId, cx: &mut Cx<'_, M>) {
         if let Some(refusal) = self.halted {
             cx.reply_now(id, Outcome::Refused(refusal));
         }
     }
 
     /// Whether the node answers from its own state if that may be old. One that recovers may lack what it has shown before.
-    fn is_replica(&self) -> bool {
-        self.members.current().contains(self.me) && !matches!(self.standing, Standing::Recovering(_))
+    fn serves_local_reads(&self) -> bool {
+        self.members.current().contains(self.me) && !matches!(self.standing, DiskTrust::Recovering(_))
     }
 
     /// Gives a request to whoever can answer it.
-    fn send_on(&mut self, number: u64, cx: &mut Cx<'_, M>) {
-        let is_replica = self.is_replica();
+    fn route_request(&mut self, number: u64, cx: &mut Cx<'_, M>) {
+        let serves_local_reads = self.serves_local_reads();
         let me = cx.me;
         let own = self.leader();
         let Some(waiting) = self.requests.waiting.get_mut(&number) else { return };
         // A replica that hears of no leader for long may have been removed: others know.
-        let asks_others = !is_replica || cx.now.since(waiting.since) >= REPEAT;
+        let asks_others = !serves_local_reads || cx.now.since(waiting.since) >= RESEND_TIMEOUT;
         let leader = own.or(self.requests.hint.filter(|_| asks_others));
         let asker = Asker { node: me, number };
         if let Ask::ReadLocal(query) = &waiting.ask
-            && is_replica
+            && serves_local_reads
         {
             let query = query.clone();
             if waiting.sent.replace((me, cx.now)).is_none_or(|(to, _)| to != me) {
-                self.read_local(asker, query, cx);
+                self.serve_local_read(asker, query, cx);
             }
             return;
         }
@@ -241,7 +241,7 @@ impl<M: Machine> Group<M> {
             // Any voter knows the leader. Each try asks the next one.
             None => {
                 let voters = &self.members.current().voters;
-                let turn = (number + cx.now.0 / REPEAT.as_nanos()) as usize % voters.len().max(1);
+                let turn = (number + cx.now.0 / RESEND_TIMEOUT.as_nanos()) as usize % voters.len().max(1);
                 let Some(voter) = voters.iter().nth(turn).filter(|voter| **voter != me) else { return };
                 *voter
             }
@@ -249,7 +249,11 @@ impl<M: Machine> Group<M> {
         let ask = waiting.ask.clone();
         waiting.sent = Some((to, cx.now));
         waiting.tries += 1;
-        if to == me { self.admit(asker, ask, cx) } else { cx.send_now(to, Message::Request { number, ask }) }
+        if to == me {
+            self.serve_as_leader(asker, ask, cx)
+        } else {
+            cx.send_now(to, Message::Request { number, ask })
+        }
     }
 
     /// Names the leader to a node that has no replica, and so gets no heartbeats of the log.
@@ -258,29 +262,29 @@ impl<M: Machine> Group<M> {
             && !self.members().contains(self.me)
             && self.requests.hint.replace(leader) != Some(leader)
         {
-            self.send_again(cx);
+            self.resend_requests(cx);
         }
     }
 
     /// There is another leader: it gets everything that has no answer.
-    pub(super) fn send_again(&mut self, cx: &mut Cx<'_, M>) {
-        for number in self.requests.numbers() {
-            self.send_on(number, cx);
+    pub(super) fn resend_requests(&mut self, cx: &mut Cx<'_, M>) {
+        for number in self.requests.pending_numbers() {
+            self.route_request(number, cx);
         }
     }
 
-    pub(super) fn set_retry(&self, cx: &mut Cx<'_, M>) {
-        cx.set(Timer::Retry, RETRY);
+    pub(super) fn set_retry_timer(&self, cx: &mut Cx<'_, M>) {
+        cx.set(Timer::Retry, RETRY_INTERVAL);
     }
 
     /// Repeats what may have got lost, and gives up what has waited too long.
-    pub(super) fn retry(&mut self, cx: &mut Cx<'_, M>) {
-        self.ask_witnesses(cx);
+    pub(super) fn on_retry_timer(&mut self, cx: &mut Cx<'_, M>) {
+        self.query_recovery_peers(cx);
         self.answer_local_reads(true, cx);
         let (leader, patience) = (self.leader(), self.config.parameters.patience);
         let (mut late, mut again) = (Vec::new(), Vec::new());
         let mut is_unanswered = false;
-        let has_leader = leader.is_some() || !self.is_replica() && self.requests.hint.is_some();
+        let has_leader = leader.is_some() || !self.serves_local_reads() && self.requests.hint.is_some();
         let progress = self.requests.progress.take();
         let short_bytes = self.requests.waiting.values().map(|waiting| waiting.short_bytes).sum();
         // Without a leader, each try asks another node.
@@ -296,9 +300,9 @@ impl<M: Machine> Group<M> {
                 has_leader && waiting.bulk_bytes > 0 && cx.now.since(waiting.since) >= OVERLOAD_DELAY;
             let asker = Asker { node: self.me, number: *number };
             let is_pending = || self.leading.as_ref().is_some_and(|leading| leading.is_pending(asker));
-            if waiting.is_late(patience, has_leader, cx.now) {
+            if waiting.has_timed_out(patience, has_leader, cx.now) {
                 late.push(*number);
-            } else if !waiting.is_under_way(leader, queueing, cx.now) && !is_pending() {
+            } else if !waiting.is_in_flight(leader, queueing, cx.now) && !is_pending() {
                 // The node that was named as the leader may be down.
                 self.requests.hint.take_if(|hint| waiting.sent.is_some_and(|(to, _)| to == *hint));
                 is_unanswered |= waiting.sent.is_some();
@@ -311,22 +315,22 @@ impl<M: Machine> Group<M> {
         for number in late {
             let refusal =
                 if self.requests.may_take_effect(number) { Refusal::Unknown } else { Refusal::NoLeader };
-            self.finish(number, Outcome::Refused(refusal), cx);
+            self.reply_to_client(number, Outcome::Refused(refusal), cx);
         }
         for number in again {
-            self.send_on(number, cx);
+            self.route_request(number, cx);
         }
-        let is_returning = !matches!(self.standing, Standing::Sound);
+        let is_returning = !matches!(self.standing, DiskTrust::Sound);
         if !self.requests.is_empty() || !self.local_reads.is_empty() || is_returning {
-            self.set_retry(cx);
+            self.set_retry_timer(cx);
         }
     }
 
     /// A node outside the log knows only the voters with which the log began, and they may all have gone. So it asks the other
     /// nodes of the cluster who leads.
     fn search_leader(&self, cx: &mut Cx<'_, M>) {
-        for node in self.bystanders().filter(|node| !self.members().contains(*node)) {
-            cx.send_now(node, Message::Request { number: SEARCH, ask: Ask::Status });
+        for node in self.other_cluster_nodes().filter(|node| !self.members().contains(*node)) {
+            cx.send_now(node, Message::Request { number: LEADER_SEARCH, ask: Ask::Status });
         }
     }
 
@@ -339,15 +343,16 @@ impl<M: Machine> Group<M> {
         cx: &mut Cx<'_, M>,
     ) {
         match number {
-            SEARCH => self.suggest_leader(from, cx),
-            _ => self.finish(number, outcome, cx),
+            LEADER_SEARCH => self.suggest_leader(from, cx),
+            _ => self.reply_to_client(number, outcome, cx),
         }
     }
 
     /// The outcome of a request of an own client.
-    pub(super) fn finish(&mut self, number: u64, outcome: Outcome<M::Answer>, cx: &mut Cx<'_, M>) {
+    pub(super) fn reply_to_client(&mut self, number: u64, outcome: Outcome<M::Answer>, cx: &mut Cx<'_, M>) {
         // An earlier try may still be carried out.
-        let is_unsure = |waiting: &Waiting<M>| waiting.tries > 1 && matches!(waiting.ask, Ask::Change { .. });
+        let is_unsure =
+            |waiting: &PendingRequest<M>| waiting.tries > 1 && matches!(waiting.ask, Ask::Change { .. });
         if outcome == Outcome::Refused(Refusal::Busy)
             && self.requests.waiting.get(&number).is_some_and(is_unsure)
         {
@@ -363,9 +368,9 @@ impl<M: Machine> Group<M> {
     }
 
     /// Tells the outcome of a request to the node that has it from a client.
-    pub(super) fn answer(&mut self, asker: Asker, outcome: Outcome<M::Answer>, cx: &mut Cx<'_, M>) {
+    pub(super) fn send_answer(&mut self, asker: Asker, outcome: Outcome<M::Answer>, cx: &mut Cx<'_, M>) {
         if asker.node == cx.me {
-            self.finish(asker.number, outcome, cx);
+            self.reply_to_client(asker.number, outcome, cx);
         } else if bulk_bytes(&outcome) == 0 || self.long_answers.insert(asker) {
             cx.send_now(asker.node, Message::Answer { number: asker.number, outcome });
         }
@@ -382,24 +387,24 @@ impl<M: Machine> Group<M> {
         let asker = Asker { node: from, number };
         match ask {
             _ if self.long_answers.contains(asker) => {
-                self.tell_under_way(from, vec![number], cx);
-                Signal::Marker(number).send(from, cx);
+                self.extend_request_timeouts(from, vec![number], cx);
+                RequestSignal::Marker(number).send(from, cx);
             }
-            Ask::ReadLocal(query) if self.is_replica() => self.read_local(asker, query, cx),
-            ask if self.leading.is_some() => self.admit(asker, ask, cx),
+            Ask::ReadLocal(query) if self.serves_local_reads() => self.serve_local_read(asker, query, cx),
+            ask if self.leading.is_some() => self.serve_as_leader(asker, ask, cx),
             _ => cx.send_now(from, Message::Elsewhere { number, leader: self.leader() }),
         }
     }
 
     /// The node that was asked does not lead.
-    pub(super) fn on_elsewhere(
+    pub(super) fn on_redirect(
         &mut self,
         from: NodeId,
         number: u64,
         leader: Option<NodeId>,
         cx: &mut Cx<'_, M>,
     ) {
-        if number == SEARCH {
+        if number == LEADER_SEARCH {
             return leader.into_iter().for_each(|leader| self.suggest_leader(leader, cx));
         }
         // A deposed leader may be named by a node that still follows it. Without a leader of its own, it would ask that node again at
@@ -416,24 +421,24 @@ impl<M: Machine> Group<M> {
             let is_own = self.raft.leader() == Some(from);
             waiting.sent = waiting.sent.filter(|_| is_own);
             if is_news && !is_own {
-                self.send_on(number, cx);
+                self.route_request(number, cx);
             }
         }
     }
 
     /// The leader takes a request.
-    fn admit(&mut self, asker: Asker, ask: Ask<M::Entry, M::Query>, cx: &mut Cx<'_, M>) {
+    fn serve_as_leader(&mut self, asker: Asker, ask: Ask<M::Entry, M::Query>, cx: &mut Cx<'_, M>) {
         if self.leading.is_none() {
             return;
         }
         match ask {
             // The node of the client repeats the request.
-            Ask::Change { .. } if self.lacks_voters() => {}
+            Ask::Change { .. } if self.has_too_few_voters() => {}
             Ask::Change { request, entry } => self.propose(asker, request, entry, cx),
-            Ask::Query(query) | Ask::ReadLocal(query) => self.read(asker, query, cx),
+            Ask::Query(query) | Ask::ReadLocal(query) => self.start_read(asker, query, cx),
             Ask::Members(change) => self.change_members(asker, change, cx),
-            Ask::Status => self.answer(asker, self.status(), cx),
-            Ask::Transfer(to) => self.transfer(asker, to, cx),
+            Ask::Status => self.send_answer(asker, self.group_status(), cx),
+            Ask::Transfer(to) => self.transfer_leadership(asker, to, cx),
         }
     }
 
@@ -444,7 +449,7 @@ impl<M: Machine> Group<M> {
         entry: M::Entry,
         cx: &mut Cx<'_, M>,
     ) -> Result<(), Refusal> {
-        let (term, at, draw) = (self.term(), self.clock.read(cx.now), cx.dice.below(u64::MAX));
+        let (term, at, draw) = (self.term(), self.clock.time_at(cx.now), cx.dice.below(u64::MAX));
         let whole = Entry { term, at, payload: Payload::Change { request, draw, entry } };
         let size = whole.size();
         if size > M::CHANGE_MAX {
@@ -457,8 +462,8 @@ impl<M: Machine> Group<M> {
         }
         let Payload::Change { entry, .. } = whole.payload else { return Ok(()) };
         let mut rest = Bytes::from(postcard::to_allocvec(&entry).map_err(|_| Refusal::TooLarge)?);
-        while rest.len() > PART {
-            let part = rest.split_to(PART);
+        while rest.len() > PART_BYTES_MAX {
+            let part = rest.split_to(PART_BYTES_MAX);
             self.log.push(Entry { term, at, payload: Payload::Part(part) }.into());
         }
         self.log.push(Entry { term, at, payload: Payload::LastPart { request, draw, rest } }.into());

@@ -11,10 +11,10 @@ use super::entry::Request;
 /// The maximum number of clients that a group remembers.
 const CLIENTS_MAX: usize = 100_000;
 /// A client that has sent nothing for this long is forgotten when there is no room.
-const REMEMBERED: Duration = Duration::from_secs(600);
+const SESSION_TTL: Duration = Duration::from_secs(600);
 
 /// The clients that a request looks at, to free those that are forgotten.
-const SWEPT: usize = 16;
+const SWEEP_BATCH: usize = 16;
 
 /// The clients of a group, with the answers that they may not have received.
 #[derive(Clone, Debug, Serialize)]
@@ -40,12 +40,12 @@ pub(super) struct Session<A> {
     /// All requests below this number are answered.
     pub(super) answered: u64,
     /// The answers, in the ascending order of their requests.
-    answers: VecDeque<Remembered<A>>,
+    answers: VecDeque<CachedAnswer<A>>,
 }
 
 /// The answer to a request that was carried out.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-struct Remembered<A> {
+struct CachedAnswer<A> {
     /// The client's number for the request.
     number: u64,
     /// The entry that the request became.
@@ -54,7 +54,7 @@ struct Remembered<A> {
 }
 
 /// What is known of a request.
-pub(super) enum Known<'a, A> {
+pub(super) enum RequestStatus<'a, A> {
     /// Nothing: it can be carried out.
     New,
     /// It was carried out, with this answer at this index.
@@ -83,7 +83,7 @@ impl<A: Clone> Sessions<A> {
     }
 
     /// The encoded length of the requests with a key, up to their limit. Each is a client that never confirms its answer.
-    pub(super) fn bytes_of_keys(&self) -> usize
+    pub(super) fn idempotency_key_bytes(&self) -> usize
     where
         A: Serialize,
     {
@@ -95,14 +95,18 @@ impl<A: Clone> Sessions<A> {
         self.clients.len() - self.forgotten < CLIENTS_MAX
     }
 
-    pub(super) fn find(&self, request: Request, now: Time) -> Known<'_, A> {
+    pub(super) fn status_of(&self, request: Request, now: Time) -> RequestStatus<'_, A> {
         let Some(session) = self.get(request.client) else {
-            return if !self.has_room() && now < self.full_until { Known::Full } else { Known::New };
+            return if !self.has_room() && now < self.full_until {
+                RequestStatus::Full
+            } else {
+                RequestStatus::New
+            };
         };
         match session.answers.binary_search_by_key(&request.number, |remembered| remembered.number) {
-            Ok(at) => Known::Answered(session.answers[at].index, &session.answers[at].answer),
-            Err(_) if request.number < session.answered => Known::Over,
-            Err(_) => Known::New,
+            Ok(at) => RequestStatus::Answered(session.answers[at].index, &session.answers[at].answer),
+            Err(_) if request.number < session.answered => RequestStatus::Over,
+            Err(_) => RequestStatus::New,
         }
     }
 
@@ -114,7 +118,7 @@ impl<A: Clone> Sessions<A> {
         if now < self.full_until {
             return false;
         }
-        self.horizon = Time((now.0 + 1).saturating_sub(REMEMBERED.as_nanos()));
+        self.horizon = Time((now.0 + 1).saturating_sub(SESSION_TTL.as_nanos()));
         self.forgotten = self.clients.iter().filter(|(_, session)| session.used < self.horizon).count();
         if !self.has_room() {
             self.full_until = now + Duration::from_secs(1);
@@ -123,9 +127,9 @@ impl<A: Clone> Sessions<A> {
     }
 
     /// Frees some of the forgotten clients.
-    fn sweep(&mut self) {
+    fn free_expired(&mut self) {
         let mut next = self.clients.range(&self.swept);
-        let some = next.by_ref().take(SWEPT).filter(|(_, session)| session.used < self.horizon);
+        let some = next.by_ref().take(SWEEP_BATCH).filter(|(_, session)| session.used < self.horizon);
         let old: Vec<u64> = some.map(|(client, _)| *client).collect();
         self.swept = next.map(|(client, _)| *client).next().unwrap_or_default();
         self.forgotten -= old.len();
@@ -134,9 +138,9 @@ impl<A: Clone> Sessions<A> {
         }
     }
 
-    pub(super) fn remember(&mut self, request: Request, now: Time, index: u64, answer: A) {
+    pub(super) fn record_answer(&mut self, request: Request, now: Time, index: u64, answer: A) {
         if self.forgotten > 0 {
-            self.sweep();
+            self.free_expired();
         }
         if self.get(request.client).is_none() {
             // Most clients stand for one idempotency key, and a queue that grows would begin with room for four answers.
@@ -152,20 +156,20 @@ impl<A: Clone> Sessions<A> {
         if let Err(place) =
             session.answers.binary_search_by_key(&request.number, |remembered| remembered.number)
         {
-            session.answers.insert(place, Remembered { number: request.number, index, answer });
+            session.answers.insert(place, CachedAnswer { number: request.number, index, answer });
         }
     }
 
     /// The clients from this one on.
-    pub(super) fn from(&self, client: u64) -> impl Iterator<Item = (&u64, &Session<A>)> {
+    pub(super) fn iter_from(&self, client: u64) -> impl Iterator<Item = (&u64, &Session<A>)> {
         self.clients.range(&client).filter(|(_, session)| session.used >= self.horizon)
     }
 
-    pub(super) fn shed(&mut self) -> bool {
+    pub(super) fn free_some(&mut self) -> bool {
         self.clients.shed()
     }
 
-    pub(super) fn restore(&mut self, client: u64, session: Session<A>) {
+    pub(super) fn insert_loaded(&mut self, client: u64, session: Session<A>) {
         self.clients.insert(client, session);
     }
 }
@@ -179,15 +183,16 @@ mod tests {
         let mut sessions = Sessions::default();
         let request = |client| Request { client, number: 1, answered: 0 };
         let full = CLIENTS_MAX as u64;
-        (0..full).for_each(|client| sessions.remember(request(client), Time(u64::from(client == 7)), 1, ()));
+        (0..full)
+            .for_each(|client| sessions.record_answer(request(client), Time(u64::from(client == 7)), 1, ()));
         assert!(!sessions.make_room(full, Time(5)));
-        let later = Time::ZERO + REMEMBERED;
+        let later = Time::ZERO + SESSION_TTL;
         assert!(sessions.make_room(full, later));
-        sessions.remember(request(900), later, 2, ());
-        assert_eq!(sessions.from(0).map(|(client, _)| *client).collect::<Vec<_>>(), [7, 900]);
-        assert!(matches!(sessions.find(request(901), later), Known::New));
-        assert!(sessions.clients.len() >= CLIENTS_MAX - SWEPT);
-        (0..CLIENTS_MAX / SWEPT).for_each(|_| sessions.remember(request(7), later, 3, ()));
+        sessions.record_answer(request(900), later, 2, ());
+        assert_eq!(sessions.iter_from(0).map(|(client, _)| *client).collect::<Vec<_>>(), [7, 900]);
+        assert!(matches!(sessions.status_of(request(901), later), RequestStatus::New));
+        assert!(sessions.clients.len() >= CLIENTS_MAX - SWEEP_BATCH);
+        (0..CLIENTS_MAX / SWEEP_BATCH).for_each(|_| sessions.record_answer(request(7), later, 3, ()));
         assert_eq!((sessions.clients.len(), sessions.forgotten), (2, 0));
     }
 }

@@ -17,15 +17,15 @@ use super::group::{Cx, Group};
 use super::messages::Message;
 
 /// The [true kind](seedbed_contract::Wire::true_kind) of a message that carries a signal.
-pub const SIGNAL: &str = "LogSignal";
+pub const SIGNAL_KIND: &str = "LogSignal";
 
 /// The first byte of a signal. No [stamp](super::stamp) begins with it, so earlier releases drop the blob.
-const PREFIX: u8 = u8::MAX;
+const SIGNAL_PREFIX: u8 = u8::MAX;
 /// A node remembers at least this many of its long answers, and at most twice as many.
-const REMEMBERED: usize = 4096;
+const TRACKED_ANSWERS_MIN: usize = 4096;
 
 #[derive(Debug, Deserialize, Serialize)]
-pub(super) enum Signal {
+pub(super) enum RequestSignal {
     /// The receiver's requests with these numbers have arrived, and wait only for a busy link.
     UnderWay(Vec<u64>),
     /// Follows the long answer to this request on the bulk lane.
@@ -34,9 +34,9 @@ pub(super) enum Signal {
     MarkerArrived(u64),
 }
 
-impl Signal {
-    pub(super) fn read(blob: &Blob) -> Option<Self> {
-        postcard::from_bytes(blob.bytes()?.strip_prefix(&[PREFIX])?).ok()
+impl RequestSignal {
+    pub(super) fn decode(blob: &Blob) -> Option<Self> {
+        postcard::from_bytes(blob.bytes()?.strip_prefix(&[SIGNAL_PREFIX])?).ok()
     }
 
     pub(super) fn send<M: Machine>(&self, to: NodeId, cx: &mut Cx<'_, M>) {
@@ -45,7 +45,7 @@ impl Signal {
             Self::Marker(_) => Message::Fetch { at: Position::default(), place: Bytes::new() },
             Self::UnderWay(_) | Self::MarkerArrived(_) => Message::Apply,
         };
-        if let Ok(bytes) = postcard::to_allocvec(&(PREFIX, self)) {
+        if let Ok(bytes) = postcard::to_allocvec(&(SIGNAL_PREFIX, self)) {
             cx.send_blob_now(to, carrier, Blob::new(bytes));
         }
     }
@@ -65,7 +65,7 @@ impl LongAnswers {
 
     /// Returns false if this request has such an answer already.
     pub(super) fn insert(&mut self, asker: Asker) -> bool {
-        if self.recent.len() >= REMEMBERED {
+        if self.recent.len() >= TRACKED_ANSWERS_MIN {
             self.older = std::mem::take(&mut self.recent);
         }
         !self.older.contains(&asker) && self.recent.insert(asker)
@@ -78,23 +78,23 @@ impl LongAnswers {
 }
 
 impl<M: Machine> Group<M> {
-    pub(super) fn on_signal(&mut self, from: NodeId, signal: Signal, cx: &mut Cx<'_, M>) {
+    pub(super) fn on_signal(&mut self, from: NodeId, signal: RequestSignal, cx: &mut Cx<'_, M>) {
         match signal {
-            Signal::UnderWay(numbers) => self.requests.on_under_way(&numbers, cx.now),
-            Signal::Marker(number) => {
-                self.requests.on_marker(number);
-                Signal::MarkerArrived(number).send(from, cx);
+            RequestSignal::UnderWay(numbers) => self.requests.extend_timeouts(&numbers, cx.now),
+            RequestSignal::Marker(number) => {
+                self.requests.on_answer_marker(number);
+                RequestSignal::MarkerArrived(number).send(from, cx);
             }
-            Signal::MarkerArrived(number) => self.long_answers.remove(Asker { node: from, number }),
+            RequestSignal::MarkerArrived(number) => self.long_answers.remove(Asker { node: from, number }),
         }
     }
 
     /// Keeps a node from giving up these requests of its clients.
-    pub(super) fn tell_under_way(&mut self, node: NodeId, numbers: Vec<u64>, cx: &mut Cx<'_, M>) {
+    pub(super) fn extend_request_timeouts(&mut self, node: NodeId, numbers: Vec<u64>, cx: &mut Cx<'_, M>) {
         if node == self.me {
-            self.requests.on_under_way(&numbers, cx.now);
+            self.requests.extend_timeouts(&numbers, cx.now);
         } else {
-            Signal::UnderWay(numbers).send(node, cx);
+            RequestSignal::UnderWay(numbers).send(node, cx);
         }
     }
 }

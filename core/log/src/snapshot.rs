@@ -6,13 +6,13 @@ use bytes::Bytes;
 use seedbed_contract::{Machine, NodeId, Tag};
 use seedbed_core_elections::raft::{self, Position};
 
-use super::disk::part;
-use super::entry::{Entry, Payload, Shared};
-use super::group::{Group, VOTES};
+use super::disk::generation_tag;
+use super::disk_trust::DiskTrust;
+use super::entry::{Entry, Payload, SharedEntry};
+use super::group::{Group, VOTE_TAG};
 use super::members::Membership;
 use super::messages::Record;
-use super::standing::Standing;
-use super::state::{Part, State};
+use super::state::{PageContent, State};
 
 /// The machine and the remembered answers of a group, after one committed entry.
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ impl<M: Machine> Group<M> {
     /// position has all committed entries.
     #[must_use]
     pub fn last_position(&self) -> Option<Position> {
-        (self.halted.is_none() && matches!(self.standing, Standing::Sound)).then(|| self.log.last())
+        (self.halted.is_none() && matches!(self.standing, DiskTrust::Sound)).then(|| self.log.last())
     }
 
     /// The state after the [last entry](Self::last_position), committed or not. It needs no leader: it is the state that this
@@ -49,7 +49,7 @@ impl<M: Machine> Group<M> {
 
 impl<M: Machine> State<M> {
     /// Applies the entries that follow this state, and drops their outputs. Returns `None` if this program cannot decode one.
-    pub(super) fn apply_all(&mut self, entries: Vec<Shared<M::Entry>>) -> Option<()> {
+    pub(super) fn apply_all(&mut self, entries: Vec<SharedEntry<M::Entry>>) -> Option<()> {
         let mut parts = Vec::new();
         for (index, entry) in (self.at.index + 1..).zip(entries) {
             let whole = match &entry.payload {
@@ -85,7 +85,7 @@ impl<M: Machine> Snapshot<M> {
     /// Adds the next of the [pages](Self::into_pages). Returns false if this program cannot read it.
     #[must_use]
     pub fn load(&mut self, page: &[u8]) -> bool {
-        self.0.load(page)
+        self.0.load_page(page)
     }
 
     /// The entry after which it was taken.
@@ -102,8 +102,8 @@ impl<M: Machine> Snapshot<M> {
     /// Copies one of the [pages](Self::into_pages), and passes it through `change` if it is a page of the machine. Returns `None` if
     /// this program cannot read it.
     pub fn map_page(page: &[u8], change: impl FnOnce(&[u8]) -> Option<Bytes>) -> Option<Bytes> {
-        match postcard::from_bytes::<Part<M::Answer>>(page).ok()? {
-            Part::Machine(inner) => Self::wrap_page(change(&inner)?),
+        match postcard::from_bytes::<PageContent<M::Answer>>(page).ok()? {
+            PageContent::Machine(inner) => Self::wrap_page(change(&inner)?),
             _ => Some(Bytes::copy_from_slice(page)),
         }
     }
@@ -111,14 +111,14 @@ impl<M: Machine> Snapshot<M> {
     /// Turns a page of the machine into a page of a snapshot.
     #[must_use]
     pub fn wrap_page(page: Bytes) -> Option<Bytes> {
-        postcard::to_allocvec(&Part::<M::Answer>::Machine(page)).ok().map(Bytes::from)
+        postcard::to_allocvec(&PageContent::<M::Answer>::Machine(page)).ok().map(Bytes::from)
     }
 
     /// Encodes it, one page at a time.
     pub fn into_pages(mut self) -> impl Iterator<Item = Bytes> {
         let mut place = Some(Bytes::new());
         std::iter::from_fn(move || {
-            let page = self.0.page(&place.take()?)?;
+            let page = self.0.encode_page(&place.take()?)?;
             place = page.next;
             Some(page.bytes)
         })
@@ -136,25 +136,28 @@ pub fn founding_records<E>(
 }
 
 /// The generation of the checkpoint with which a new group begins.
-const FOUNDING: u32 = 1;
+const FOUNDING_GENERATION: u32 = 1;
 
 impl<E> Record<E> {
     /// The first of the [`founding_records`], for a caller that has one page at a time.
     #[must_use]
     pub const fn founding_vote(at: Position) -> (Tag, Self) {
-        (VOTES, Self::Vote(raft::Record { term: at.term, voted_for: None }))
+        (VOTE_TAG, Self::Vote(raft::Record { term: at.term, voted_for: None }))
     }
 
     /// The one of the [`founding_records`] that holds this page.
     #[must_use]
     pub const fn founding_page(bytes: Bytes) -> (Tag, Self) {
-        (part(FOUNDING), Self::Page { generation: FOUNDING, bytes })
+        (generation_tag(FOUNDING_GENERATION), Self::Page { generation: FOUNDING_GENERATION, bytes })
     }
 
     /// The last of the [`founding_records`], after this number of pages.
     #[must_use]
     pub fn founding_end(at: Position, pages: u32, voter: NodeId) -> (Tag, Self) {
         let members = Box::new(Membership::of([voter]));
-        (part(FOUNDING), Self::Checkpoint { generation: FOUNDING, at, pages, members })
+        (
+            generation_tag(FOUNDING_GENERATION),
+            Self::Checkpoint { generation: FOUNDING_GENERATION, at, pages, members },
+        )
     }
 }

@@ -10,13 +10,13 @@ use super::members::Membership;
 use super::recovery::Recovery;
 
 /// Why such a node is not ready.
-pub(super) const UNCONFIRMED: &str = "the node is recovering from an empty or restored disk on which it is the only voter, and \
+pub(super) const SOLE_VOTER_REASON: &str = "the node is recovering from an empty or restored disk on which it is the only voter, and \
     waits for the other nodes, which may have later writes. If no other voter is left, start it with `seedbed node --alone`: \
     those writes are then lost";
 
 impl<M: Machine> Group<M> {
     /// Whether the node has not finished its recovery from a restore.
-    pub(super) fn is_restored(&self) -> bool {
+    pub(super) fn is_restoring(&self) -> bool {
         self.is_recovering() && self.occasion.restore.is_some()
     }
 
@@ -42,7 +42,7 @@ impl<M: Machine> Group<M> {
         members: &Membership,
         now: Time,
     ) -> bool {
-        if !self.is_restored() || members.electorate().ids() != [self.me] {
+        if !self.is_restoring() || members.electorate().ids() != [self.me] {
             return false;
         }
         if self.nodes.is_empty() {
@@ -54,6 +54,6 @@ impl<M: Machine> Group<M> {
         let confirms = |node: NodeId| {
             last.index > 0 && recovery.answers.get(&node).is_some_and(|report| report.last <= last)
         };
-        !self.occasion.is_alone && !self.bystanders().all(confirms)
+        !self.occasion.is_alone && !self.other_cluster_nodes().all(confirms)
     }
 }

@@ -9,13 +9,13 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::group::{Cx, Group};
-use super::lineage::{Lineage, Mark};
+use super::lineage::{Lineage, TermMark};
 use super::messages::Message;
-use super::recovery::Report;
+use super::recovery::RecoveryReport;
 
 /// What the sender of a message says about its history.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) struct Stamp {
+pub(super) struct HistoryStamp {
     /// The identity of its log.
     pub(super) identity: Option<u64>,
     /// Whether it knows a committed entry. Until then, the log of another first leader may replace its own.
@@ -25,20 +25,20 @@ pub(super) struct Stamp {
     /// A committed entry that no voter holds any more.
     pub(super) lost_commit: Position,
     /// From a leader: the marks of its own term, and of the entries that the message names.
-    pub(super) marks: Vec<Mark>,
-    pub(super) detail: Detail,
+    pub(super) marks: Vec<TermMark>,
+    pub(super) detail: StampDetail,
 }
 
 /// What only some messages need.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) enum Detail {
+pub(super) enum StampDetail {
     None,
     /// With `Returned`: a number that tells this life of the sender from earlier ones.
     Question(u64),
     /// With `Seen`: the number of the question, and what a recovering node needs to know.
     Answer {
         question: u64,
-        report: Box<Report>,
+        report: Box<RecoveryReport>,
     },
     /// With `Offer`: the lineage of the state.
     Lineage(Box<Lineage>),
@@ -46,20 +46,20 @@ pub(super) enum Detail {
 
 /// The last stamp without a detail, encoded. Nearly every message gets the same one.
 #[derive(Clone, Debug)]
-pub(super) struct Encoded {
-    stamp: Stamp,
+pub(super) struct CachedStamp {
+    stamp: HistoryStamp,
     blob: Blob,
 }
 
-impl Stamp {
-    pub(super) fn read(blob: &Blob) -> Option<Self> {
+impl HistoryStamp {
+    pub(super) fn decode(blob: &Blob) -> Option<Self> {
         postcard::from_bytes(blob.bytes()?).ok()
     }
 
     /// The lineage of an offered state.
     pub(super) fn lineage(&self) -> Option<&Lineage> {
         match &self.detail {
-            Detail::Lineage(lineage) => Some(lineage),
+            StampDetail::Lineage(lineage) => Some(lineage),
             _ => None,
         }
     }
@@ -76,10 +76,10 @@ impl<M: Machine> Group<M> {
         to: NodeId,
         message: <Self as Protocol>::Message,
         terms: &[u64],
-        detail: Detail,
+        detail: StampDetail,
         cx: &mut Cx<'_, M>,
     ) {
-        match self.stamp(terms, detail) {
+        match self.stamp_blob(terms, detail) {
             Some(blob) => cx.send_blob_now(to, message, blob),
             None => cx.send_now(to, message),
         }
@@ -87,34 +87,34 @@ impl<M: Machine> Group<M> {
 
     /// Stamps the messages of the election among the effects after the first `count`. The answer to a heartbeat needs no
     /// stamp, because only a node of the same log answers.
-    pub(super) fn stamp_election(&mut self, count: usize, cx: &mut Cx<'_, M>) {
+    pub(super) fn stamp_election_messages(&mut self, count: usize, cx: &mut Cx<'_, M>) {
         for (message, blob) in cx.messages_since(count) {
             if !matches!(message, Message::Election { message: raft::Message::HeartbeatAck { .. }, .. }) {
-                *blob = self.stamp(&[], Detail::None);
+                *blob = self.stamp_blob(&[], StampDetail::None);
             }
         }
     }
 
-    fn stamp(&mut self, terms: &[u64], detail: Detail) -> Option<Blob> {
-        if !self.is_careful() {
+    fn stamp_blob(&mut self, terms: &[u64], detail: StampDetail) -> Option<Blob> {
+        if !self.handles_disk_loss() {
             return None;
         }
         let mut terms = SmallVec::<[u64; 4]>::from_slice(terms);
         terms.extend(self.leads().then(|| self.term()));
         terms.dedup();
-        let stamp = Stamp {
+        let stamp = HistoryStamp {
             identity: self.lineage.identity,
             is_established: self.known_commit().index > 0,
             version_floor: self.history.version_floor,
             lost_commit: self.lost_commit,
-            marks: terms.into_iter().filter_map(|term| self.lineage.mark(term)).collect(),
+            marks: terms.into_iter().filter_map(|term| self.lineage.mark_of_term(term)).collect(),
             detail,
         };
-        if stamp.detail != Detail::None {
+        if stamp.detail != StampDetail::None {
             return stamp.encode();
         }
         if self.last_stamp.as_ref().is_none_or(|last| last.stamp != stamp) {
-            self.last_stamp = Some(Encoded { blob: stamp.encode()?, stamp });
+            self.last_stamp = Some(CachedStamp { blob: stamp.encode()?, stamp });
         }
         self.last_stamp.as_ref().map(|last| last.blob.clone())
     }

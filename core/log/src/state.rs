@@ -9,9 +9,9 @@ use seedbed_core_elections::raft::Position;
 use serde::{Deserialize, Serialize};
 
 use super::Config;
-use super::entry::{Payload, Request, Shared};
+use super::entry::{Payload, Request, SharedEntry};
 use super::messages::Outcome;
-use super::sessions::{Known, Session, Sessions};
+use super::sessions::{RequestStatus, Session, Sessions};
 
 /// The state of a group after an entry of its log.
 #[derive(Clone, Debug, Serialize)]
@@ -27,7 +27,7 @@ pub(super) struct State<M: Machine> {
     pub(super) sessions: Sessions<M::Answer>,
     /// The next entry with its index, if the machine has applied a part of it.
     #[serde(skip)]
-    pub(super) unfinished: Option<(u64, Shared<M::Entry>)>,
+    pub(super) unfinished: Option<(u64, SharedEntry<M::Entry>)>,
     /// Whether the machine has done all that was due before that entry.
     #[serde(skip)]
     is_advanced: bool,
@@ -38,7 +38,7 @@ const CLIENTS_ON_A_PAGE: usize = 256;
 
 /// What a page holds. The first page is a head.
 #[derive(Deserialize, Serialize)]
-pub(super) enum Part<A> {
+pub(super) enum PageContent<A> {
     Head {
         now: Time,
         full_until: Time,
@@ -55,14 +55,14 @@ pub(super) enum Part<A> {
 
 /// The place of a page.
 #[derive(Deserialize, Serialize)]
-enum Place {
+enum PageCursor {
     Sessions(u64),
     Machine(Bytes),
 }
 
 impl<M: Machine> State<M> {
     pub(super) fn new(rules: &Arc<M::Rules>) -> Self {
-        Self::begun(M::new(rules), Position::default(), Time::ZERO)
+        Self::from_machine(M::new(rules), Position::default(), Time::ZERO)
     }
 
     /// The state with which a running replica begins.
@@ -73,7 +73,7 @@ impl<M: Machine> State<M> {
     }
 
     /// The state of a machine that has a past, after a first entry that stands for it.
-    pub(super) fn begun(machine: M, at: Position, now: Time) -> Self {
+    pub(super) fn from_machine(machine: M, at: Position, now: Time) -> Self {
         Self {
             at,
             now,
@@ -91,13 +91,13 @@ impl<M: Machine> State<M> {
     }
 
     /// The answer to a request that was carried out before.
-    pub(super) fn answer(&self, request: Request) -> Option<Outcome<M::Answer>> {
-        match self.sessions.find(request, self.now) {
-            Known::New => None,
-            Known::Answered(index, answer) => Some(Outcome::Done { index, answer: answer.clone() }),
+    pub(super) fn cached_outcome(&self, request: Request) -> Option<Outcome<M::Answer>> {
+        match self.sessions.status_of(request, self.now) {
+            RequestStatus::New => None,
+            RequestStatus::Answered(index, answer) => Some(Outcome::Done { index, answer: answer.clone() }),
             // The client repeats nothing that was answered. Whoever does has made a mistake.
-            Known::Over => Some(Outcome::Refused(Refusal::Repeated)),
-            Known::Full => Some(Outcome::Refused(Refusal::Busy)),
+            RequestStatus::Over => Some(Outcome::Refused(Refusal::Repeated)),
+            RequestStatus::Full => Some(Outcome::Refused(Refusal::Busy)),
         }
     }
 
@@ -105,7 +105,7 @@ impl<M: Machine> State<M> {
     pub(super) fn apply(
         &mut self,
         index: u64,
-        entry: &Shared<M::Entry>,
+        entry: &SharedEntry<M::Entry>,
         outputs: &mut Vec<M::Output>,
     ) -> Option<Outcome<M::Answer>> {
         debug_assert!(index > self.at.index, "a state applies its entries in order, and none twice");
@@ -126,7 +126,7 @@ impl<M: Machine> State<M> {
         }
         let Payload::Change { request, draw, entry: change } = &entry.payload else { return None };
         let request = Some(*request).filter(|request| *request != Request::default());
-        if let Some(known) = request.and_then(|request| self.answer(request)) {
+        if let Some(known) = request.and_then(|request| self.cached_outcome(request)) {
             return Some(known);
         }
         if request.is_some_and(|request| !self.sessions.make_room(request.client, self.now)) {
@@ -136,68 +136,68 @@ impl<M: Machine> State<M> {
             (self.at, self.unfinished) = (before, Some((index, Arc::clone(entry))));
             return None;
         };
-        self.sessions.remember(request?, self.now, version, answer.clone());
+        self.sessions.record_answer(request?, self.now, version, answer.clone());
         Some(Outcome::Done { index: version, answer })
     }
 
     /// A deliberate bug: see [`Flaw::Repeats`](super::Flaw::Repeats).
-    pub(super) fn forget_requests(&mut self) {
+    pub(super) fn clear_sessions(&mut self) {
         self.sessions = Sessions::default();
     }
 
     /// Encodes a part of the state: see [`Machine::page`].
-    pub(super) fn page(&mut self, place: &[u8]) -> Option<Page> {
-        let encode = |part: &Part<M::Answer>| postcard::to_allocvec(part).ok().map(Bytes::from);
-        let next = |place: &Place| postcard::to_allocvec(place).ok().map(Bytes::from);
+    pub(super) fn encode_page(&mut self, place: &[u8]) -> Option<Page> {
+        let encode = |part: &PageContent<M::Answer>| postcard::to_allocvec(part).ok().map(Bytes::from);
+        let next = |place: &PageCursor| postcard::to_allocvec(place).ok().map(Bytes::from);
         if place.is_empty() {
             let (now, full_until) = (self.now, self.sessions.full_until);
             let head = match self.offset {
-                0 => Part::Head { now, full_until },
-                offset => Part::RaisedHead { now, full_until, offset },
+                0 => PageContent::Head { now, full_until },
+                offset => PageContent::RaisedHead { now, full_until, offset },
             };
-            return Some(Page { bytes: encode(&head)?, next: next(&Place::Sessions(0)) });
+            return Some(Page { bytes: encode(&head)?, next: next(&PageCursor::Sessions(0)) });
         }
         match postcard::from_bytes(place).ok()? {
-            Place::Sessions(from) => {
-                let mut clients = self.sessions.from(from);
+            PageCursor::Sessions(from) => {
+                let mut clients = self.sessions.iter_from(from);
                 let some = clients
                     .by_ref()
                     .take(CLIENTS_ON_A_PAGE)
                     .map(|(client, session)| (*client, session.clone()));
-                let some = Part::Sessions(some.collect());
+                let some = PageContent::Sessions(some.collect());
                 let after = clients
                     .next()
-                    .map_or(Place::Machine(Bytes::new()), |(client, _)| Place::Sessions(*client));
+                    .map_or(PageCursor::Machine(Bytes::new()), |(client, _)| PageCursor::Sessions(*client));
                 Some(Page { bytes: encode(&some)?, next: next(&after) })
             }
-            Place::Machine(place) => {
+            PageCursor::Machine(place) => {
                 let page = self.machine.page(&place);
-                let next = page.next.and_then(|place| next(&Place::Machine(place)));
-                Some(Page { bytes: encode(&Part::Machine(page.bytes))?, next })
+                let next = page.next.and_then(|place| next(&PageCursor::Machine(place)));
+                Some(Page { bytes: encode(&PageContent::Machine(page.bytes))?, next })
             }
         }
     }
 
     /// See [`Machine::shed`].
-    pub(super) fn shed(&mut self) -> bool {
-        self.sessions.shed() && self.machine.shed()
+    pub(super) fn free_some(&mut self) -> bool {
+        self.sessions.free_some() && self.machine.shed()
     }
 
     /// Adds a page to a new state. Returns false if this program cannot read it.
-    pub(super) fn load(&mut self, page: &[u8]) -> bool {
-        match postcard::from_bytes::<Part<M::Answer>>(page) {
-            Ok(Part::Head { now, full_until }) => {
+    pub(super) fn load_page(&mut self, page: &[u8]) -> bool {
+        match postcard::from_bytes::<PageContent<M::Answer>>(page) {
+            Ok(PageContent::Head { now, full_until }) => {
                 (self.now, self.sessions.full_until) = (now, full_until);
             }
-            Ok(Part::RaisedHead { now, full_until, offset }) => {
+            Ok(PageContent::RaisedHead { now, full_until, offset }) => {
                 (self.now, self.sessions.full_until, self.offset) = (now, full_until, offset);
             }
-            Ok(Part::Sessions(clients)) => {
+            Ok(PageContent::Sessions(clients)) => {
                 for (client, session) in clients {
-                    self.sessions.restore(client, session);
+                    self.sessions.insert_loaded(client, session);
                 }
             }
-            Ok(Part::Machine(page)) => return self.machine.load(&page),
+            Ok(PageContent::Machine(page)) => return self.machine.load(&page),
             Err(_) => return false,
         }
         true

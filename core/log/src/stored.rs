@@ -6,11 +6,11 @@ use bytes::Bytes;
 use seedbed_contract::{Machine, Occasion};
 use seedbed_core_elections::raft::Position;
 
-use super::entry::{Entry, Payload, Shared};
+use super::entry::{Entry, Payload, SharedEntry};
 use super::lineage::Ancestry;
 use super::members::Membership;
 use super::messages::Record;
-use super::notes::{History, Notes, Trust};
+use super::notes::{DiskHistory, Notes, RecordedTrust};
 use super::replay::Replay;
 use super::snapshot::Snapshot;
 use super::state::State;
@@ -28,19 +28,19 @@ impl<E> StoredLog<E> {
     /// or if this program cannot read a note.
     #[must_use]
     pub fn of(mut records: Vec<Record<E>>) -> Option<Self> {
-        let Notes { committed, mut lineage, history, .. } = Notes::take(&mut records)?;
+        let Notes { committed, mut lineage, history, .. } = Notes::extract_from(&mut records)?;
         let is_empty = records.is_empty();
-        let replay = Replay::of(records, Entry::has_same_header);
+        let replay = Replay::from_records(records, Entry::has_same_header);
         if replay.lacks_pages || replay.has_gap {
             return None;
         }
-        let committed = committed.into_iter().rfind(|entry| replay.has(*entry)).unwrap_or(replay.base);
+        let committed = committed.into_iter().rfind(|entry| replay.contains(*entry)).unwrap_or(replay.base);
         // The note of the lineage is older than the latest commits.
         for (index, entry) in (replay.base.index + 1..=committed.index).zip(&replay.entries) {
-            lineage.extend(Position { term: entry.term, index });
+            lineage.record_commit(Position { term: entry.term, index });
         }
-        let history = History::at_start(history, is_empty, replay.last(), Occasion::default());
-        let is_recovering = matches!(history.trust, Trust::Recovering { .. });
+        let history = DiskHistory::at_start(history, is_empty, replay.last(), Occasion::default());
+        let is_recovering = matches!(history.trust, RecordedTrust::Recovering { .. });
         Some(Self { replay, ancestry: Ancestry { lineage, committed }, is_recovering })
     }
 
@@ -109,14 +109,14 @@ impl<E> StoredLog<E> {
     fn state_after<M: Machine<Entry = E>>(
         &self,
         pages: Vec<Bytes>,
-        entries: Vec<Shared<E>>,
+        entries: Vec<SharedEntry<E>>,
         rules: &Arc<M::Rules>,
     ) -> Option<State<M>>
     where
         E: serde::de::DeserializeOwned,
     {
         let mut state = State::<M>::new(rules);
-        if self.is_diverged() || !pages.into_iter().all(|page| state.load(&page)) {
+        if self.is_diverged() || !pages.into_iter().all(|page| state.load_page(&page)) {
             return None;
         }
         state.at = self.replay.base;

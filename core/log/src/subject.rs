@@ -139,7 +139,7 @@ impl<M: MachineSubject> Subject for Group<M> {
             "installed",
         ]);
         let mut declarations =
-            Declarations::default().with_directions(directions).with_following(crate::group::following);
+            Declarations::default().with_directions(directions).with_following(crate::group::followed_leader);
         declarations.may_excuse_history = true;
         declarations.has_throughput = true;
         // Any node of the cluster may become a member, and would then need the entries.
@@ -157,7 +157,7 @@ impl<M: MachineSubject> Subject for Group<M> {
                 must_agree: true,
             })
         };
-        declarations.footprint = |group, whole| Some(crate::disk::without_kept_entries(group, whole));
+        declarations.footprint = |group, whole| Some(crate::disk::without_retained_entries(group, whole));
         declarations
     }
 

@@ -10,17 +10,17 @@ use seedbed_contract::refusal::Refusal;
 use seedbed_contract::{Duration, Machine, NodeId, Time};
 use serde::Serialize;
 
-use super::{Leading, Proposal};
+use super::{LeaderState, Proposal};
 use crate::entry::{Asker, Request};
 use crate::group::{Cx, Group};
 use crate::messages::{Outcome, bulk_bytes};
 
 /// If more bytes of entries are not committed, the leader refuses all changes.
-const UNCOMMITTED_MAX: usize = 4 << 20;
+const UNCOMMITTED_BYTES_MAX: usize = 4 << 20;
 /// With fewer bytes that are not committed, no change waits outside the log.
-const UNCOMMITTED_MIN: usize = 64 << 10;
+const UNCOMMITTED_BYTES_MIN: usize = 64 << 10;
 /// Beyond that, as many bytes may be uncommitted as were committed in this period and in the last one.
-const PERIOD: Duration = Duration::from_millis(500);
+const THROUGHPUT_PERIOD: Duration = Duration::from_millis(500);
 /// If more bytes wait outside the log, the leader refuses long changes.
 const BACKLOG_BYTES_MAX: u64 = 4 << 20;
 /// The longest wait outside the log.
@@ -30,7 +30,7 @@ const BACKLOG_TIME_MAX: Duration = Duration::from_secs(4);
 pub(super) struct Admission<E> {
     /// Who waits for a change in the log or in the backlog.
     pending: OrderedSet<Asker>,
-    backlog: VecDeque<Deferred<E>>,
+    backlog: VecDeque<DeferredChange<E>>,
     backlog_bytes: u64,
     period_began: Time,
     /// The commit index at that time.
@@ -40,7 +40,7 @@ pub(super) struct Admission<E> {
 
 /// A long change that waits outside the log.
 #[derive(Clone, Debug, Serialize)]
-struct Deferred<E> {
+struct DeferredChange<E> {
     asker: Asker,
     request: Request,
     entry: E,
@@ -65,7 +65,7 @@ impl<E> Admission<E> {
     }
 }
 
-impl<M: Machine> Leading<M> {
+impl<M: Machine> LeaderState<M> {
     /// Whether this leader has a change already, and will answer it.
     pub(crate) fn is_pending(&self, asker: Asker) -> bool {
         self.admission.pending.contains(&asker)
@@ -90,15 +90,15 @@ impl<M: Machine> Group<M> {
         }
         let admission = &mut leading.admission;
         let bytes = if has_room && admission.has_no_backlog() { 0 } else { bulk_bytes(&entry) };
-        if bytes == 0 || self.state.answer(request).is_some() {
+        if bytes == 0 || self.state.cached_outcome(request).is_some() {
             return self.append_proposal(asker, request, entry, cx);
         }
         if admission.backlog_bytes > BACKLOG_BYTES_MAX {
-            return self.answer(asker, Outcome::Refused(Refusal::Busy), cx);
+            return self.send_answer(asker, Outcome::Refused(Refusal::Busy), cx);
         }
         admission.pending.insert(asker);
         admission.backlog_bytes += bytes;
-        admission.backlog.push_back(Deferred { asker, request, entry, bytes, since: cx.now });
+        admission.backlog.push_back(DeferredChange { asker, request, entry, bytes, since: cx.now });
     }
 
     fn has_room_for_long_changes(&self) -> bool {
@@ -106,53 +106,54 @@ impl<M: Machine> Group<M> {
         let Admission { period_index, committed_in_last_period, .. } = leading.admission;
         let committed = committed_in_last_period + self.log.bytes_between(period_index, self.commit_index);
         // The other half is left for short changes.
-        self.log.bytes_after(self.commit_index) < committed.clamp(UNCOMMITTED_MIN, UNCOMMITTED_MAX / 2)
+        self.log.bytes_after(self.commit_index)
+            < committed.clamp(UNCOMMITTED_BYTES_MIN, UNCOMMITTED_BYTES_MAX / 2)
     }
 
     /// Moves changes from the backlog into the log, and refuses those that have waited too long.
     pub(super) fn admit_backlog(&mut self, cx: &mut Cx<'_, M>) {
-        self.advance_period(cx);
+        self.advance_throughput_period(cx);
         loop {
             let has_room = self.has_room_for_long_changes();
             let Some(leading) = &mut self.leading else { return };
             let admission = &mut leading.admission;
             let is_due =
-                |change: &mut Deferred<_>| has_room || cx.now.since(change.since) >= BACKLOG_TIME_MAX;
+                |change: &mut DeferredChange<_>| has_room || cx.now.since(change.since) >= BACKLOG_TIME_MAX;
             let Some(change) = admission.backlog.pop_front_if(is_due) else { return };
             admission.backlog_bytes -= change.bytes;
             admission.pending.remove(&change.asker);
             if has_room {
                 self.append_proposal(change.asker, change.request, change.entry, cx);
             } else {
-                self.answer(change.asker, Outcome::Refused(Refusal::Busy), cx);
+                self.send_answer(change.asker, Outcome::Refused(Refusal::Busy), cx);
             }
         }
     }
 
-    fn advance_period(&mut self, cx: &mut Cx<'_, M>) {
+    fn advance_throughput_period(&mut self, cx: &mut Cx<'_, M>) {
         let Some(leading) = &mut self.leading else { return };
         let admission = &mut leading.admission;
-        if cx.now.since(admission.period_began) >= PERIOD {
+        if cx.now.since(admission.period_began) >= THROUGHPUT_PERIOD {
             admission.committed_in_last_period =
                 self.log.bytes_between(admission.period_index, self.commit_index);
             admission.period_index = self.commit_index;
             admission.period_began = cx.now;
-            self.excuse_proposals(cx);
+            self.extend_proposal_timeouts(cx);
         }
     }
 
     /// If only busy links keep the next entries from a quorum, tells the nodes that wait for entries to be patient.
-    fn excuse_proposals(&mut self, cx: &mut Cx<'_, M>) {
+    fn extend_proposal_timeouts(&mut self, cx: &mut Cx<'_, M>) {
         let Some(leading) = self.leading.as_ref().filter(|leading| !leading.askers.is_empty()) else {
             return;
         };
-        let awaits_link = |node| leading.followers.get(&node).is_some_and(|it| it.awaits_link(cx.now));
+        let is_congested = |node| leading.followers.get(&node).is_some_and(|it| it.is_congested(cx.now));
         let has_next = |node| match leading.followers.get(&node) {
             Some(progress) => progress.counts && progress.match_index > self.commit_index,
             None => leading.stored > self.commit_index,
         };
         let voters = self.raft.voters();
-        if voters.is_quorum(has_next) || !voters.is_quorum(|node| has_next(node) || awaits_link(node)) {
+        if voters.is_quorum(has_next) || !voters.is_quorum(|node| has_next(node) || is_congested(node)) {
             return;
         }
         let mut numbers = OrderedMap::<NodeId, Vec<u64>>::new();
@@ -160,26 +161,26 @@ impl<M: Machine> Group<M> {
             numbers.entry(asker.node).or_default().push(asker.number);
         }
         for (node, numbers) in numbers {
-            self.tell_under_way(node, numbers, cx);
+            self.extend_request_timeouts(node, numbers, cx);
         }
     }
 
     fn append_proposal(&mut self, asker: Asker, request: Request, entry: M::Entry, cx: &mut Cx<'_, M>) {
-        if let Some(known) = self.state.answer(request) {
-            return self.answer(asker, known, cx);
+        if let Some(known) = self.state.cached_outcome(request) {
+            return self.send_answer(asker, known, cx);
         }
-        if self.is_leaving() {
+        if self.is_transferring_lead() {
             // The successor gets it in a moment.
             return;
         }
         if let Some(answer) = self.state.machine.refuse(&entry) {
             let index = self.applied();
-            return self.answer(asker, Outcome::Done { index, answer }, cx);
+            return self.send_answer(asker, Outcome::Done { index, answer }, cx);
         }
-        let is_busy = self.log.bytes_after(self.commit_index) > UNCOMMITTED_MAX;
+        let is_busy = self.log.bytes_after(self.commit_index) > UNCOMMITTED_BYTES_MAX;
         let taken = if is_busy { Err(Refusal::Busy) } else { self.append_change(request, entry, cx) };
         if let Err(refusal) = taken {
-            return self.answer(asker, Outcome::Refused(refusal), cx);
+            return self.send_answer(asker, Outcome::Refused(refusal), cx);
         }
         let index = self.log.last().index;
         if let Some(leading) = &mut self.leading {

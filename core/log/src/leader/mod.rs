@@ -2,9 +2,9 @@
 
 mod admission;
 mod gauges;
-mod pages;
 mod progress;
 mod reconfiguration;
+mod snapshot_transfer;
 
 use std::collections::VecDeque;
 
@@ -15,13 +15,13 @@ use seedbed_core_elections::raft::{Position, Raft};
 use serde::Serialize;
 use smallvec::SmallVec;
 
-use super::apply::Read;
+use super::apply::PendingRead;
 use super::entry::{Asker, Entry, Payload};
 use super::group::{Cx, Group};
 use super::members::{MemberChange, Membership};
 use super::messages::{Message, Timer, Tip};
 use super::parameters::Flaw;
-use super::stamp::Detail;
+use super::stamp::StampDetail;
 use super::state::State;
 use admission::Admission;
 use progress::{BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, Progress};
@@ -29,16 +29,16 @@ use progress::{BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, Progress};
 /// The shortest wait for a batch. A timer may fire a moment early, and must not be set again for no time at all.
 const LINGER_MIN: Duration = Duration::from_micros(10);
 /// A disk that does not answer for this many election timeouts hangs. Now and then, a store takes long to tidy up.
-const DISK_PATIENCE: u64 = 10;
+const DISK_HANG_TIMEOUTS: u64 = 10;
 /// The checkpoints of which a leader compares the hashes.
-const CHECKS_MAX: usize = 4;
+const COMPARED_CHECKPOINTS_MAX: usize = 4;
 /// The maximum number of bytes of entries that a leader keeps in memory for a follower that is catching up.
 const RETAINED_BYTES_MAX: usize = 256 << 20;
 
 /// What a leader knows, from its election until it steps down.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
-pub(super) struct Leading<M: Machine> {
+pub(super) struct LeaderState<M: Machine> {
     /// The first entry of its term.
     ///
     /// Once that is committed, so are all before it. Until then, the leader does not know the commit index of the group, so it
@@ -52,15 +52,15 @@ pub(super) struct Leading<M: Machine> {
     #[serde(skip_serializing_if = "Admission::has_no_backlog")]
     admission: Admission<M::Entry>,
     /// The questions that wait until a majority has confirmed that this node leads.
-    pub(super) reads: VecDeque<Read<M::Query>>,
+    pub(super) reads: VecDeque<PendingRead<M::Query>>,
     /// When the round of heartbeats began that is to confirm them.
     pub(super) confirming: Option<Time>,
     /// Who waits for which change of members.
     changing: Vec<(Asker, MemberChange)>,
     /// The transfer of the leadership that is under way.
-    transfer: Option<Transfer>,
+    transfer: Option<LeadershipTransfer>,
     /// A state for followers that lack forgotten entries.
-    offer: Option<Snapshot<M>>,
+    offer: Option<OfferedSnapshot<M>>,
     /// Of the last checkpoints, the hash of each replica.
     checks: OrderedMap<u64, OrderedMap<NodeId, [u8; 32]>>,
     /// The last entry that asks for a checkpoint.
@@ -76,7 +76,7 @@ pub(super) struct Proposal {
 
 /// A transfer of the leadership (thesis 3.10).
 #[derive(Clone, Copy, Debug, Serialize)]
-struct Transfer {
+struct LeadershipTransfer {
     /// The voter that is to lead.
     to: NodeId,
     /// When the transfer began. The leader gives it up after an election timeout.
@@ -86,15 +86,15 @@ struct Transfer {
 /// What the leader sends in the place of entries that it has forgotten (paper 7).
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
-struct Snapshot<M: Machine> {
+struct OfferedSnapshot<M: Machine> {
     state: State<M>,
     /// The members at the last entry of that state.
     members: Membership,
 }
 
-impl<M: Machine> Leading<M> {
+impl<M: Machine> LeaderState<M> {
     /// The state that this leader has kept for followers.
-    pub(super) fn into_offer(self) -> Option<State<M>> {
+    pub(super) fn into_offered_state(self) -> Option<State<M>> {
         self.offer.map(|offer| offer.state)
     }
 }
@@ -104,11 +104,11 @@ impl<M: Machine> Group<M> {
     pub(super) fn become_leader(&mut self, cx: &mut Cx<'_, M>) {
         self.installing = None;
         self.foreigner = None;
-        self.mark_term(cx);
-        self.disk.await_nothing();
+        self.draw_term_mark(cx);
+        self.disk.clear_pending_writes();
         let first_index = self.log.last().index + 1;
-        self.clock.skip(self.leader_seen_at, cx.now);
-        self.leading = Some(Box::new(Leading {
+        self.clock.skip_leaderless_time(self.leader_seen_at, cx.now);
+        self.leading = Some(Box::new(LeaderState {
             first_index,
             followers: OrderedMap::new(),
             stored: 0,
@@ -122,27 +122,27 @@ impl<M: Machine> Group<M> {
             checks: OrderedMap::new(),
             checkpoint: 0,
         }));
-        self.follow_members(cx.now);
+        self.update_followers(cx.now);
         // The first entry of all names the members, so that the log alone says who they are.
-        let first = match self.members.since() {
+        let first = match self.members.current_index() {
             // Who has this bug also lacks the entry, which hides it.
-            _ if self.has(Flaw::OldTerms) && first_index > 1 => return self.replicate(cx),
+            _ if self.has_flaw(Flaw::OldTerms) && first_index > 1 => return self.replicate(cx),
             0 => Payload::Members(Box::new(self.members.current().clone())),
             _ => Payload::Begin,
         };
         let opening = Opening { now: self.clock(cx.now), wall: cx.wall, is_first: first_index == 1 };
-        self.write(first, cx);
+        self.append_and_replicate(first, cx);
         if self.applied() < self.history.version_floor {
-            self.write(Payload::Raise { floor: self.history.version_floor }, cx);
+            self.append_and_replicate(Payload::Raise { floor: self.history.version_floor }, cx);
         }
         if let Some(entry) = M::opening(&self.config.rules, opening) {
             self.change(entry, cx);
         }
-        self.send_again(cx);
+        self.resend_requests(cx);
     }
 
     /// Keeps a record of each member, and of nobody else.
-    fn follow_members(&mut self, now: Time) {
+    fn update_followers(&mut self, now: Time) {
         let next = self.log.last().index + 1;
         let Some(leading) = &mut self.leading else { return };
         let members = self.members.current().all();
@@ -155,13 +155,13 @@ impl<M: Machine> Group<M> {
     }
 
     /// Appends an entry to the log, and begins to replicate it.
-    pub(super) fn write(&mut self, payload: Payload<M::Entry>, cx: &mut Cx<'_, M>) {
-        let at = self.clock.read(cx.now);
-        self.append(Entry { term: self.term(), at, payload }, cx);
+    pub(super) fn append_and_replicate(&mut self, payload: Payload<M::Entry>, cx: &mut Cx<'_, M>) {
+        let at = self.clock.time_at(cx.now);
+        self.append_entry(Entry { term: self.term(), at, payload }, cx);
         self.replicate(cx);
     }
 
-    fn append(&mut self, entry: Entry<M::Entry>, cx: &mut Cx<'_, M>) {
+    fn append_entry(&mut self, entry: Entry<M::Entry>, cx: &mut Cx<'_, M>) {
         let index = self.log.last().index + 1;
         let members = match &entry.payload {
             Payload::Members(members) => Some((**members).clone()),
@@ -169,14 +169,14 @@ impl<M: Machine> Group<M> {
         };
         self.log.push(entry.into());
         if let Some(members) = members {
-            self.note_members(index, members, cx);
-            self.follow_members(cx.now);
+            self.add_membership(index, members, cx);
+            self.update_followers(cx.now);
         }
     }
 
     /// Brings new entries to the disk and to all followers that can take them.
     pub(super) fn replicate(&mut self, cx: &mut Cx<'_, M>) {
-        self.store_own(cx);
+        self.persist_as_leader(cx);
         let Some(leading) = &self.leading else { return };
         let mut ready = SmallVec::<[NodeId; 4]>::new();
         let mut next_batch = Time::MAX;
@@ -214,8 +214,8 @@ impl<M: Machine> Group<M> {
         }
         debug_assert!(node != self.me, "a leader is not its own follower");
         let after = progress.next_index - 1;
-        let Some(before) = self.log.term(after) else { return self.offer(node, cx) };
-        let entries = self.log.batch(progress.next_index, BATCH_ENTRIES_MAX, progress.batch_bytes());
+        let Some(before) = self.log.term(after) else { return self.offer_snapshot(node, cx) };
+        let entries = self.log.batch(progress.next_index, BATCH_ENTRIES_MAX, progress.batch_bytes_max());
         progress.on_sent(entries.len(), &self.log, cx.now);
         let after = Position { term: before, index: after };
         let mut terms = SmallVec::<[u64; 4]>::from_slice(&[before]);
@@ -228,13 +228,13 @@ impl<M: Machine> Group<M> {
             node,
             Message::Append { term, after, entries, committed },
             &terms,
-            Detail::None,
+            StampDetail::None,
             cx,
         );
     }
 
     /// The last entry that a follower has promised to keep, as far as this leader knows.
-    pub(super) fn has_promised(&self, node: NodeId) -> Option<Position> {
+    pub(super) fn promised_position(&self, node: NodeId) -> Option<Position> {
         let index = self.leading.as_ref()?.followers.get(&node)?.promised;
         Some(Position { term: self.log.term(index)?, index })
     }
@@ -244,7 +244,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Offers the leader's state to a follower that lacks forgotten entries.
-    fn offer(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
+    fn offer_snapshot(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
         let term = self.term();
         let Some(leading) = &mut self.leading else { return };
         // An older state is good enough as long as the log follows on it.
@@ -253,21 +253,21 @@ impl<M: Machine> Group<M> {
                 return;
             }
             let members = self.members.at(self.state.at.index).clone();
-            let older = leading.offer.replace(Snapshot { state: self.state.clone(), members });
-            self.retired.add(older.map(|offer| offer.state));
+            let older = leading.offer.replace(OfferedSnapshot { state: self.state.clone(), members });
+            self.retired.push_state(older.map(|offer| offer.state));
         }
         if let Some(progress) = leading.followers.get_mut(&node)
-            && let Some(Snapshot { state, members }) = &leading.offer
+            && let Some(OfferedSnapshot { state, members }) = &leading.offer
         {
             (progress.is_installing, progress.sent_at) = (true, cx.now);
             let (at, members) = (state.at, members.clone());
-            let lineage = Detail::Lineage(Box::new(self.lineage.clone()));
+            let lineage = StampDetail::Lineage(Box::new(self.lineage.clone()));
             self.send_stamped(node, Message::Offer { term, at, members }, &[at.term], lineage, cx);
         }
     }
 
     /// A follower has accepted `AppendEntries`, or tells a deposed leader of a later term.
-    pub(super) fn on_appended(
+    pub(super) fn on_append_accepted(
         &mut self,
         from: NodeId,
         term: u64,
@@ -275,7 +275,7 @@ impl<M: Machine> Group<M> {
         counts: bool,
         cx: &mut Cx<'_, M>,
     ) {
-        self.elect(|raft, cx| raft.hear_term(term, cx), cx);
+        self.step_election(|raft, cx| raft.hear_term(term, cx), cx);
         let (is_current, last) = (term == self.term(), self.log.last().index);
         let Some(leading) = self.leading.as_mut().filter(|_| is_current) else { return };
         let Some(progress) = leading.followers.get_mut(&from) else { return };
@@ -286,7 +286,7 @@ impl<M: Machine> Group<M> {
         progress.counts = counts;
         progress.is_spare = matched <= self.commit_index;
         if !leading.followers.values().any(|progress| progress.is_installing) {
-            self.retired.add(leading.offer.take().map(|offer| offer.state));
+            self.retired.push_state(leading.offer.take().map(|offer| offer.state));
         }
         self.advance_commit_index(cx);
         self.admit_backlog(cx);
@@ -302,9 +302,9 @@ impl<M: Machine> Group<M> {
         common: Position,
         cx: &mut Cx<'_, M>,
     ) {
-        self.elect(|raft, cx| raft.hear_term(term, cx), cx);
+        self.step_election(|raft, cx| raft.hear_term(term, cx), cx);
         let is_current = term == self.term();
-        let common = self.log.common(common).index;
+        let common = self.log.last_possible_match(common).index;
         let Some(leading) = self.leading.as_mut().filter(|_| is_current) else { return };
         let Some(progress) = leading.followers.get_mut(&from) else { return };
         if progress.is_stale_rejection(after) {
@@ -312,7 +312,7 @@ impl<M: Machine> Group<M> {
         }
         // A follower that lacks what it has acknowledged has lost it with its disk.
         progress.match_index = progress.match_index.min(common);
-        progress.probe();
+        progress.start_probing();
         progress.next_index = (common + 1).min(after.max(1));
         self.send_entries(from, cx);
     }
@@ -332,7 +332,7 @@ impl<M: Machine> Group<M> {
         if tip.last.index < progress.match_index {
             // The follower has lost entries with its disk.
             progress.match_index = tip.last.index;
-            progress.probe();
+            progress.start_probing();
         } else if progress.match_index >= last && progress.counts && !is_unsure {
             return;
         }
@@ -368,16 +368,16 @@ impl<M: Machine> Group<M> {
             flight.is_probed = true;
             progress.sent_at = cx.now;
             let probe = Message::loss_probe(term, Position { term: last_term, index: flight.last });
-            return self.send_stamped(node, probe, &[last_term], Detail::None, cx);
+            return self.send_stamped(node, probe, &[last_term], StampDetail::None, cx);
         }
-        progress.probe();
+        progress.start_probing();
         self.send_entries(node, cx);
     }
 
     /// The last entry that no follower needs which is catching up.
     ///
     /// Without the later ones, a transfer that takes longer than two checkpoints would start anew for ever.
-    pub(super) fn last_unneeded(&self, now: Time) -> u64 {
+    pub(super) fn compaction_limit(&self, now: Time) -> u64 {
         let Some(leading) = &self.leading else { return u64::MAX };
         let last_held = |progress: &Progress| match &leading.offer {
             Some(offer) if progress.is_installing => offer.state.at.index,
@@ -396,20 +396,20 @@ impl<M: Machine> Group<M> {
     }
 
     /// The leader's own disk has its entries up to this one.
-    pub(super) fn on_stored(&mut self, term: u64, last: u64, cx: &mut Cx<'_, M>) {
-        self.disk.has_stored();
+    pub(super) fn on_entries_stored(&mut self, term: u64, last: u64, cx: &mut Cx<'_, M>) {
+        self.disk.on_write_confirmed();
         self.on_disk_has_room(cx);
         let is_current = term == self.term();
         if let Some(leading) = self.leading.as_mut().filter(|_| is_current) {
             leading.stored = leading.stored.max(last);
             self.advance_commit_index(cx);
             self.admit_backlog(cx);
-            self.store_own(cx);
+            self.persist_as_leader(cx);
         }
     }
 
     /// A leader without a disk has its entries as soon as it has written them.
-    pub(super) fn take_as_stored(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn mark_all_stored(&mut self, cx: &mut Cx<'_, M>) {
         let last = self.log.last().index;
         if let Some(leading) = self.leading.as_mut().filter(|leading| leading.stored < last) {
             leading.stored = last;
@@ -418,15 +418,15 @@ impl<M: Machine> Group<M> {
     }
 
     /// The last entry that a quorum has on disk.
-    fn replicated(&self) -> Option<u64> {
+    fn quorum_match_index(&self) -> Option<u64> {
         let leading = self.leading.as_ref()?;
-        let own = if self.has(Flaw::Unsynced) { self.log.last().index } else { leading.stored };
+        let own = if self.has_flaw(Flaw::Unsynced) { self.log.last().index } else { leading.stored };
         let matched = |node: NodeId| match leading.followers.get(&node) {
             _ if node == self.me => Some(own),
             Some(progress) if progress.counts => Some(progress.match_index),
             _ => Some(0),
         };
-        match self.has(Flaw::LateMembers) {
+        match self.has_flaw(Flaw::LateMembers) {
             true => self.members.at(self.state.at.index).electorate().reached(matched),
             false => self.raft.voters().reached(matched),
         }
@@ -434,24 +434,25 @@ impl<M: Machine> Group<M> {
 
     /// Commits what a quorum has, if the last entry of it is of this term (paper 5.4.2).
     pub(super) fn advance_commit_index(&mut self, cx: &mut Cx<'_, M>) {
-        let Some(index) = self.replicated() else { return };
-        if self.log.term(index) == Some(self.term()) || self.has(Flaw::OldTerms) {
-            self.commit(index, cx);
+        let Some(index) = self.quorum_match_index() else { return };
+        if self.log.term(index) == Some(self.term()) || self.has_flaw(Flaw::OldTerms) {
+            self.commit_upto(index, cx);
         }
         self.advance_member_change(cx);
-        self.hand_over(cx);
+        self.try_finish_transfer(cx);
     }
 
     /// Continues with everything that takes long, at each heartbeat.
-    pub(super) fn tick(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn on_heartbeat_timer(&mut self, cx: &mut Cx<'_, M>) {
         let patience = self.config.parameters.timeout_max;
         if self.leading.is_some()
-            && self
-                .disk
-                .is_hanging(cx.now, Duration::from_nanos(patience.as_nanos().saturating_mul(DISK_PATIENCE)))
+            && self.disk.is_hanging(
+                cx.now,
+                Duration::from_nanos(patience.as_nanos().saturating_mul(DISK_HANG_TIMEOUTS)),
+            )
         {
             // Its heartbeats would keep the others from electing a leader that can write.
-            return self.elect(Raft::resign, cx);
+            return self.step_election(Raft::resign, cx);
         }
         // The successor needs one round trip to catch up, and one to campaign.
         let transfer_timeout = patience + round_trip_allowance(&self.raft) * 2;
@@ -485,7 +486,7 @@ impl<M: Machine> Group<M> {
             );
         }
         // Members that the log does not name are the word of a peer.
-        if self.members.since() > 0 {
+        if self.members.current_index() > 0 {
             let members = self.members.current();
             debug_assert!(
                 leading.followers.keys().all(|node| members.contains(*node)),
@@ -499,10 +500,16 @@ impl<M: Machine> Group<M> {
     }
 
     /// A replica has saved its state at a checkpoint. Whoever differs from a majority must stop.
-    pub(super) fn on_checked(&mut self, from: NodeId, index: u64, hash: [u8; 32], cx: &mut Cx<'_, M>) {
+    pub(super) fn on_checkpoint_hash(
+        &mut self,
+        from: NodeId,
+        index: u64,
+        hash: [u8; 32],
+        cx: &mut Cx<'_, M>,
+    ) {
         let is_compared = (self.is_compared)(&self.state.machine);
         let Some(leading) = self.leading.as_mut().filter(|_| is_compared) else { return };
-        if !leading.checks.contains_key(&index) && leading.checks.len() >= CHECKS_MAX {
+        if !leading.checks.contains_key(&index) && leading.checks.len() >= COMPARED_CHECKPOINTS_MAX {
             leading.checks.pop_first();
         }
         let hashes = leading.checks.entry(index).or_default();
@@ -510,9 +517,9 @@ impl<M: Machine> Group<M> {
         let is_agreed =
             |hash: &[u8; 32]| self.raft.voters().is_quorum(|node| hashes.get(&node) == Some(hash));
         if let Some(agreed) = hashes.values().find(|hash| is_agreed(hash)).copied() {
-            let odd: Vec<NodeId> =
+            let diverged: Vec<NodeId> =
                 hashes.iter().filter(|(_, hash)| **hash != agreed).map(|(node, _)| *node).collect();
-            for node in odd {
+            for node in diverged {
                 hashes.remove(&node);
                 cx.send_now(node, Message::Diverged { index, hash: agreed });
             }

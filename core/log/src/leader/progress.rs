@@ -7,7 +7,7 @@
 use seedbed_contract::{Duration, Time};
 use serde::Serialize;
 
-use super::pages::PageWindow;
+use super::snapshot_transfer::PageWindow;
 use crate::log::Log;
 use crate::messages::SHORT_BATCH_MAX;
 
@@ -17,21 +17,21 @@ pub(super) const BATCH_ENTRIES_MAX: usize = 1024;
 pub(super) const BATCH_BYTES_MAX: usize = 64 << 10;
 /// The maximum number of batches on their way to one follower, unless they are full. What is proposed meanwhile goes together into
 /// the next one.
-const WINDOW: u32 = 2;
+const WINDOW_BATCHES: u32 = 2;
 /// The maximum number of bytes of full batches on their way to one follower.
 const WINDOW_BYTES: usize = 2 << 20;
 /// The bulk lane is congested if a long batch has not arrived after this time, although heartbeats are answered.
 const CONGESTION_DELAY: Duration = Duration::from_secs(1);
 /// The follower then gets short batches for this long. They pass whatever else fills the lane, such as the chunks of files.
-const CONGESTION_MEMORY: Duration = Duration::from_secs(30);
+const CONGESTION_BACKOFF: Duration = Duration::from_secs(30);
 /// A longer entry takes the bulk lane in every protocol, even in a batch of its own.
-const PASSING_ENTRY_MAX: usize = 10 << 10;
+const CONTROL_LANE_ENTRY_MAX: usize = 10 << 10;
 /// A follower is catching up if it has acknowledged a long batch or asked for a long page within this time.
-const CATCHING_UP: Duration = Duration::from_secs(10);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Long batches on their way to a follower.
 #[derive(Clone, Copy, Debug, Serialize)]
-pub(super) struct BulkFlight {
+pub(super) struct BulkInFlight {
     /// The entry before the first of them.
     after: u64,
     /// Their last entry.
@@ -51,7 +51,7 @@ pub(super) struct Progress {
     pub(super) match_index: u64,
     /// Whether `match_index` counts towards a commit.
     ///
-    /// It does not while the follower has not found out yet what it has forgotten: see [`Standing`](crate::standing::Standing).
+    /// It does not while the follower has not found out yet what it has forgotten: see [`DiskTrust`](crate::disk_trust::DiskTrust).
     pub(super) counts: bool,
     /// The highest `match_index` of this term.
     ///
@@ -72,7 +72,7 @@ pub(super) struct Progress {
     /// Whether its last acknowledgement came when the entries were committed already: the quorum is faster without it.
     pub(super) is_spare: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) bulk: Option<BulkFlight>,
+    pub(super) bulk: Option<BulkInFlight>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) pages: Option<Box<PageWindow>>,
     /// When the follower last acknowledged a long batch, or asked for a long page.
@@ -107,7 +107,7 @@ impl Progress {
     }
 
     /// Starts anew after the last entry that both have.
-    pub(super) const fn probe(&mut self) {
+    pub(super) const fn start_probing(&mut self) {
         self.next_index = self.match_index + 1;
         self.in_flight = 0;
         self.is_probing = true;
@@ -118,29 +118,29 @@ impl Progress {
     /// The follower has answered a heartbeat, and its log ends at this entry. That need not be on disk, so a hung disk is not
     /// taken for a busy link.
     pub(super) fn on_heartbeat_ack<E: Serialize>(&mut self, last: u64, log: &Log<E>, now: Time) {
-        self.congested_at.take_if(|at| now.since(*at) >= CONGESTION_MEMORY);
+        self.congested_at.take_if(|at| now.since(*at) >= CONGESTION_BACKOFF);
         let is_stuck =
-            |flight: &BulkFlight| last <= flight.after && now.since(flight.since) >= CONGESTION_DELAY;
+            |flight: &BulkInFlight| last <= flight.after && now.since(flight.since) >= CONGESTION_DELAY;
         let Some(flight) = self.bulk.filter(is_stuck) else { return };
         let is_news = self.congested_at.replace(now).is_none();
         // The batch may wait for half a minute, and all commits with it. So its entries leave again, if they can pass it.
-        if is_news && log.bytes_between(flight.after, flight.after + 1) <= PASSING_ENTRY_MAX {
-            self.probe();
+        if is_news && log.bytes_between(flight.after, flight.after + 1) <= CONTROL_LANE_ENTRY_MAX {
+            self.start_probing();
             self.next_index = flight.after + 1;
         }
     }
 
     /// Whether the follower answers, and its next entries wait for the link.
-    pub(super) fn awaits_link(&self, now: Time) -> bool {
+    pub(super) fn is_congested(&self, now: Time) -> bool {
         self.congested_at.is_some_and(|at| now.since(at) < CONGESTION_DELAY)
     }
 
     pub(super) fn is_catching_up(&self, now: Time) -> bool {
-        self.awaits_link(now) || self.bulk_progress_at.is_some_and(|at| now.since(at) < CATCHING_UP)
+        self.is_congested(now) || self.bulk_progress_at.is_some_and(|at| now.since(at) < CATCH_UP_TIMEOUT)
     }
 
     /// The maximum number of bytes in the next batch, unless its first entry is longer.
-    pub(super) const fn batch_bytes(&self) -> usize {
+    pub(super) const fn batch_bytes_max(&self) -> usize {
         if self.congested_at.is_some() { SHORT_BATCH_MAX } else { BATCH_BYTES_MAX }
     }
 
@@ -155,19 +155,19 @@ impl Progress {
         let after = self.next_index - 1;
         let has_room = match self.bulk {
             _ if self.is_probing => false,
-            None => self.in_flight < WINDOW,
+            None => self.in_flight < WINDOW_BATCHES,
             Some(flight) => {
                 let is_full = self.congested_at.is_none() && log.bytes_after(after) >= BATCH_BYTES_MAX / 2;
                 let bytes_in_flight = log.bytes_between(flight.after, flight.last);
-                (self.in_flight < WINDOW || is_full) && bytes_in_flight < WINDOW_BYTES
+                (self.in_flight < WINDOW_BATCHES || is_full) && bytes_in_flight < WINDOW_BYTES
             }
         };
         if !has_room {
             return false;
         }
         // On the other lane, the batch could overtake those before it, and the follower would reject it.
-        let entries = log.batch_len(self.next_index, BATCH_ENTRIES_MAX, self.batch_bytes());
-        is_long(log, after, after + entries as u64) == self.bulk.is_some()
+        let entries = log.batch_len(self.next_index, BATCH_ENTRIES_MAX, self.batch_bytes_max());
+        is_bulk_batch(log, after, after + entries as u64) == self.bulk.is_some()
     }
 
     pub(super) const fn is_idle(&self) -> bool {
@@ -178,8 +178,8 @@ impl Progress {
     pub(super) fn on_sent<E: Serialize>(&mut self, entries: usize, log: &Log<E>, now: Time) {
         let after = self.next_index - 1;
         let last = after + entries as u64;
-        if is_long(log, after, last) {
-            self.bulk.get_or_insert(BulkFlight { after, last, is_probed: false, since: now }).last = last;
+        if is_bulk_batch(log, after, last) {
+            self.bulk.get_or_insert(BulkInFlight { after, last, is_probed: false, since: now }).last = last;
         }
         if !self.is_probing || self.bulk.is_some() {
             self.next_index = last + 1;
@@ -221,6 +221,6 @@ impl Progress {
     }
 }
 
-fn is_long<E: Serialize>(log: &Log<E>, after: u64, last: u64) -> bool {
+fn is_bulk_batch<E: Serialize>(log: &Log<E>, after: u64, last: u64) -> bool {
     log.bytes_between(after, last) > SHORT_BATCH_MAX
 }

@@ -190,7 +190,7 @@ fn a_blob_arrives_once_although_its_sender_was_forgotten_in_between() {
     let (mut sender, mut receiver) = pair();
     let sent = send(&mut sender, 7, 1);
     deliver(&sent, &mut receiver);
-    beat_after(&mut receiver, FORGOTTEN);
+    beat_after(&mut receiver, LOST_PEER_RETENTION);
     assert!(receiver.node.mesh.peers.is_empty());
     greet(&mut sender, &mut receiver);
     assert_eq!(deliver(&sent, &mut receiver).len(), 1);

@@ -5,7 +5,7 @@ use seedbed_contract::{Duration, Input, Members, NodeId, Occasion, Restore, Time
 use seedbed_core_elections::raft::Position;
 
 use super::network::{Network, at_once};
-use crate::standing::VoteFloor;
+use crate::disk_trust::VoteFloor;
 use crate::{Command, Flaw, Outcome, Parameters, Refusal, Timer};
 
 const ALONE: Occasion = Occasion { restore: None, is_alone: true };
@@ -410,9 +410,9 @@ fn the_vote_floor_ends_with_its_time_and_the_commit_of_the_cluster_only_when_it_
     let mut node = Network::new(3).node(0).clone();
     node.cluster_commit = at(5);
     node.vote_floor = VoteFloor { last: at(7), until: Time(100) };
-    assert_eq!(node.least_log_of_a_leader(Time(99)), at(7));
-    assert_eq!(node.least_log_of_a_leader(Time(100)), at(5));
+    assert_eq!(node.min_candidate_position(Time(99)), at(7));
+    assert_eq!(node.min_candidate_position(Time(100)), at(5));
     node.lost_commit = at(5);
-    assert_eq!(node.least_log_of_a_leader(Time(99)), at(7));
-    assert_eq!(node.least_log_of_a_leader(Time(100)), Position::default());
+    assert_eq!(node.min_candidate_position(Time(99)), at(7));
+    assert_eq!(node.min_candidate_position(Time(100)), Position::default());
 }

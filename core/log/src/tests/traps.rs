@@ -149,7 +149,7 @@ fn a_follower_that_lacks_forgotten_entries_gets_the_state() {
     }
     // The memory holds a part of the log longer than the disk.
     let upto = network.node(0).last_checkpoint();
-    network.nodes[0].node.as_mut().unwrap().log.forget(upto, 0, usize::MAX);
+    network.nodes[0].node.as_mut().unwrap().log.compact(upto, 0, usize::MAX);
     network.start(2);
     for _ in 0..40 {
         let Some((from, to, message, blob)) = network.queue.pop_front() else { break };
@@ -525,7 +525,7 @@ fn lose_the_end_of_a_change(writes: u64) {
     network.run();
     assert!(network.node(0).members().is_joint());
 
-    network.pass(crate::standing::VOTE_FLOOR_TIME);
+    network.pass(crate::disk_trust::VOTE_FLOOR_DURATION);
     network.campaign(0);
     assert!(network.node(0).leads());
 }

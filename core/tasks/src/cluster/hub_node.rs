@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Blob, CommandId, Context, Duration, Input, InputOf, NodeId, Time};
-use seedbed_core_log::__private::{answered, compare_only, has_unapplied_entries};
+use seedbed_core_log::__private::{compare_checkpoints_only_if, has_unapplied_entries, last_answered_index};
 use seedbed_core_log::{self as replication, Embedded, Stepped};
 use serde::{Serialize, Serializer};
 
@@ -129,7 +129,7 @@ pub(crate) const fn node(who: Identity) -> NodeId {
 /// The latest entry that a reply of this hub has reflected.
 #[must_use]
 pub const fn last_answered(hub_node: &HubNode) -> u64 {
-    answered(&hub_node.log)
+    last_answered_index(&hub_node.log)
 }
 
 /// The number of assignments that go into the next message.
@@ -264,7 +264,7 @@ impl HubNode {
             return;
         }
         if cx.program_version >= JOBS_ALWAYS_SAVED {
-            compare_only(&mut self.log, |machine| !machine.hub().rules().may_differ_in_jobs());
+            compare_checkpoints_only_if(&mut self.log, |machine| !machine.hub().rules().may_differ_in_jobs());
         } else {
             self.log = Embedded::boot(&self.config.log_of_earlier_release(), cx.me);
         }

@@ -135,7 +135,7 @@ impl Wire for Message {
 
     fn true_kinds() -> &'static [&'static str] {
         const ALL: [&str; 1 + Signal::KINDS.len()] = {
-            let mut all = [replication::__private::SIGNAL; _];
+            let mut all = [replication::__private::SIGNAL_KIND; _];
             all.split_at_mut(1).1.copy_from_slice(&Signal::KINDS);
             all
         };

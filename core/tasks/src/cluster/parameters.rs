@@ -232,8 +232,9 @@ impl Config {
     pub(crate) fn with_savings(&self) -> Option<Self> {
         let mut rules = Rules::clone(&self.rules);
         rules.topology.packs_finished_tasks = true;
-        let log =
-            replication::__private::with_savings(&log_config(&self.parameters, self.nodes, &rules).ok()?);
+        let log = replication::__private::with_packed_entries(
+            &log_config(&self.parameters, self.nodes, &rules).ok()?,
+        );
         Some(Self { rules: Arc::new(rules), log: Arc::new(log), ..self.clone() })
     }
 

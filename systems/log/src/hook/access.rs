@@ -8,7 +8,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use seedbed_contract::{Machine, NodeId, Subject, Tag};
 use seedbed_core_elections::raft::Position;
-use seedbed_core_log::__private::received_bytes;
+use seedbed_core_log::__private::received_snapshot_bytes;
 use seedbed_core_log::{EmbedsLog, Group, MachineSubject, Record, Snapshot, StoredLog};
 use seedbed_real::Registration;
 use seedbed_real::deploy::{FormatError, StoredService, StoredVoters};
@@ -130,7 +130,7 @@ impl<P: Subject, M: Machine> TypedLog for LogAccess<P, M> {
                 committed: group.committed(),
                 last: group.last_position(),
                 is_full: group.is_full(),
-                received: received_bytes(group),
+                received: received_snapshot_bytes(group),
             })
         };
         Box::pin(async move { service.handle::<P>()?.inspect(look).await? })

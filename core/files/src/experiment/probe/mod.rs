@@ -18,7 +18,7 @@ use seedbed_contract::{
     BlobId, BlobState, Check, CommandId, Directions, Findings, Metric, NodeId, Observation, Probe, RunEvent,
     Stopwatch, Time, View,
 };
-use seedbed_core_log::__private::{SECOND_LOG, has_second_founding};
+use seedbed_core_log::__private::{SECOND_LOG_REASON, has_founded_second_log};
 use seedbed_core_log::LogProbe;
 
 use self::availability::Availability;
@@ -450,7 +450,7 @@ impl Probe<Files> for FilesProbe {
         let reason = match check {
             "no-file-lost" if self.has_destroyed_file => DESTROYED,
             _ if counted.cases == 0 => counted.missing,
-            "downloads-are-right" if has_second_founding(&self.log) => SECOND_LOG,
+            "downloads-are-right" if has_founded_second_log(&self.log) => SECOND_LOG_REASON,
             "downloads-are-right" if self.cases.real_reads > 0 => {
                 "the probe cannot follow the downloads of a real gateway"
             }
@@ -665,7 +665,7 @@ impl FilesProbe {
                 let mut sizes = self.sizes.get(&(name.clone(), seed)).into_iter().flat_map(OrderedSet::iter);
                 // Two catalogues give the same numbers to different contents.
                 if !sizes.any(|size| self.content(seed, *size).digest() == digest)
-                    && !has_second_founding(&self.log)
+                    && !has_founded_second_log(&self.log)
                 {
                     findings.violation("downloads-are-right", view.now(), || {
                         format!("nobody has uploaded this content as {name}")

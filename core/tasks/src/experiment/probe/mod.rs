@@ -26,7 +26,7 @@ use seedbed_contract::__private::{CachedCondition, Scan, Summary};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Duration, Findings, NodeId, Observation, Probe, RunEvent, Time, View};
 use seedbed_core_elections as election;
-use seedbed_core_log::__private::{SECOND_LOG, has_second_founding};
+use seedbed_core_log::__private::{SECOND_LOG_REASON, has_founded_second_log};
 use seedbed_core_log::{self as replication, LogProbe};
 
 use crate::cluster::hub_node::node;
@@ -601,8 +601,8 @@ impl ClusterProbe {
         findings: &mut Findings,
         message: impl FnOnce() -> String,
     ) {
-        if has_second_founding(&self.log) {
-            self.unjudged.insert(check, SECOND_LOG);
+        if has_founded_second_log(&self.log) {
+            self.unjudged.insert(check, SECOND_LOG_REASON);
         } else {
             findings.violation(check, now, message);
         }

@@ -11,16 +11,16 @@ use seedbed_core_elections::raft::{Position, Raft};
 use serde::Serialize;
 
 use super::group::{Cx, Group};
-use super::members::{Membership, Memberships};
+use super::members::{Membership, MembershipLog};
 use super::messages::{Message, Notice};
-use super::notes::Trust;
+use super::notes::RecordedTrust;
 use super::parameters::Flaw;
-use super::recovery::{Recovery, Report};
-use super::stamp::{Detail, Stamp};
+use super::recovery::{Recovery, RecoveryReport};
+use super::stamp::{HistoryStamp, StampDetail};
 
 /// For this long, a node that has started helps only candidates that have everything which it may have had itself. Afterwards,
 /// whoever has it is permanently gone, and only what is known to be committed counts.
-pub(super) const VOTE_FLOOR_TIME: Duration = Duration::from_secs(4);
+pub(super) const VOTE_FLOOR_DURATION: Duration = Duration::from_secs(4);
 
 /// The entries that a node may have acknowledged before its disk was replaced by an older copy.
 ///
@@ -30,7 +30,7 @@ pub(super) const VOTE_FLOOR_TIME: Duration = Duration::from_secs(4);
 pub(super) struct VoteFloor {
     /// The last of these entries, as the other voters tell it.
     pub(super) last: Position,
-    /// When the floor ends: see [`VOTE_FLOOR_TIME`].
+    /// When the floor ends: see [`VOTE_FLOOR_DURATION`].
     pub(super) until: Time,
 }
 
@@ -38,13 +38,13 @@ impl VoteFloor {
     /// Takes the answer of a voter. The time of the floor begins anew.
     fn raise(&mut self, last: Position, now: Time) {
         self.last = self.last.max(last);
-        self.until = now + VOTE_FLOOR_TIME;
+        self.until = now + VOTE_FLOOR_DURATION;
     }
 }
 
 /// Whether a node can rely on its disk.
 #[derive(Clone, Debug, Serialize)]
-pub(super) enum Standing {
+pub(super) enum DiskTrust {
     /// The node takes part.
     Sound,
     /// The disk looks whole, but may be an old copy. The node waits for the other voters to tell it what it must have had.
@@ -59,18 +59,18 @@ pub(super) enum Standing {
 }
 
 /// The content of [`Message::Seen`].
-pub(super) struct Seen {
+pub(super) struct RecoveryResponse {
     pub(super) term: u64,
     pub(super) committed: Position,
     pub(super) had: Position,
     pub(super) members: Option<Box<Membership>>,
 }
 
-impl Seen {
+impl RecoveryResponse {
     /// What an answer without a stamp tells. A sender that knows of no entry may have lost its disk, too.
-    fn report(&self) -> Report {
+    fn to_report(&self) -> RecoveryReport {
         let last = self.committed.max(self.had);
-        Report {
+        RecoveryReport {
             is_recovering: last.index == 0,
             has_seen_log: last.index > 0,
             last,
@@ -83,87 +83,92 @@ impl Seen {
 impl<M: Machine> Group<M> {
     /// Asks the other voters what this node must have had. A node without a vote asks too, because it may have lost a log that
     /// gave it one.
-    pub(super) fn begin_to_ask_witnesses(&mut self, cx: &mut Cx<'_, M>) {
-        let may_have_grown =
-            matches!(self.history.trust, Trust::Recovering { .. }) && self.bystanders().next().is_some();
+    pub(super) fn begin_rejoin(&mut self, cx: &mut Cx<'_, M>) {
+        let may_have_grown = matches!(self.history.trust, RecordedTrust::Recovering { .. })
+            && self.other_cluster_nodes().next().is_some();
         let is_only_voter =
-            self.witnesses().others(self.me).next().is_none() && !may_have_grown && !self.is_restored();
-        if is_only_voter || self.has(Flaw::TrustsDisk) || self.has(Flaw::VoteBeforeDisk) {
+            self.recovery_peers().others(self.me).next().is_none() && !may_have_grown && !self.is_restoring();
+        if is_only_voter || self.has_flaw(Flaw::TrustsDisk) || self.has_flaw(Flaw::VoteBeforeDisk) {
             self.trust_own_disk(cx);
-            return self.take_part(cx);
+            return self.resume_voting(cx);
         }
         self.standing = match self.history.trust {
-            Trust::Whole { .. } => Standing::Restarted { since: cx.now, answered: OrderedSet::new() },
-            Trust::Recovering { .. } => Standing::Recovering(Box::new(Recovery {
+            RecordedTrust::Whole { .. } => {
+                DiskTrust::Restarted { since: cx.now, answered: OrderedSet::new() }
+            }
+            RecordedTrust::Recovering { .. } => DiskTrust::Recovering(Box::new(Recovery {
                 since: cx.now,
                 wall: cx.wall,
                 ..Recovery::default()
             })),
         };
         self.raft.bar(true);
-        self.ask_witnesses(cx);
-        self.set_retry(cx);
+        self.query_recovery_peers(cx);
+        self.set_retry_timer(cx);
     }
 
     /// Without other voters, nobody knows more than this disk.
     fn trust_own_disk(&mut self, cx: &mut Cx<'_, M>) {
-        if let Trust::Recovering { .. } = self.history.trust {
-            self.history.trust = Trust::default();
-            self.note_history(cx);
+        if let RecordedTrust::Recovering { .. } = self.history.trust {
+            self.history.trust = RecordedTrust::default();
+            self.persist_disk_history(cx);
             self.raise_version_floor(self.occasion.restore.map_or(0, |restore| restore.version_floor), cx);
         }
     }
 
     /// Whether this node knows only the voter with which the log began. The others may have got their votes since this disk was
     /// copied or lost.
-    fn knows_one_voter(&self) -> bool {
+    fn knows_only_first_voter(&self) -> bool {
         self.raft.voters().ids().len() == 1 && self.config.hosts.contains(self.me)
     }
 
     /// The nodes that know what this one must have had.
-    fn witnesses(&self) -> &Voters {
-        if self.knows_one_voter() { &self.config.hosts } else { self.raft.voters() }
+    fn recovery_peers(&self) -> &Voters {
+        if self.knows_only_first_voter() { &self.config.hosts } else { self.raft.voters() }
     }
 
     /// The same in a log with these members.
-    pub(super) fn witnesses_of(&self, members: &Membership) -> Voters {
+    pub(super) fn recovery_peers_of(&self, members: &Membership) -> Voters {
         let voters = members.electorate();
         let is_first_voter_alone = voters.ids().len() == 1 && self.config.hosts.contains(self.me);
         if is_first_voter_alone { self.config.hosts.clone() } else { voters }
     }
 
     /// The node relies on its disk again. The only voter leads at once.
-    fn take_part(&mut self, cx: &mut Cx<'_, M>) {
-        self.standing = Standing::Sound;
+    fn resume_voting(&mut self, cx: &mut Cx<'_, M>) {
+        self.standing = DiskTrust::Sound;
         self.raft.bar(false);
         if self.raft.voters().ids() == [self.me] {
-            self.elect(Raft::take_over, cx);
+            self.step_election(Raft::take_over, cx);
         }
     }
 
     /// Takes part after the others have answered, and tells the leader that its acknowledgements count again.
     pub(super) fn rejoin(&mut self, cx: &mut Cx<'_, M>) {
-        self.take_part(cx);
+        self.resume_voting(cx);
         cx.notify(Notice::Back);
         if let Some(leader) = self.leader().filter(|_| self.leader_match.index > 0) {
-            self.acknowledge(leader, self.leader_match.index, cx);
+            self.acknowledge_entries(leader, self.leader_match.index, cx);
         }
     }
 
     /// Sends [`Message::Returned`] to the nodes whose answer is missing.
-    pub(super) fn ask_witnesses(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn query_recovery_peers(&mut self, cx: &mut Cx<'_, M>) {
         let nodes = match &self.standing {
-            Standing::Sound => return,
-            Standing::Restarted { answered, .. } => {
-                self.witnesses().others(self.me).filter(|voter| !answered.contains(voter)).collect()
+            DiskTrust::Sound => return,
+            DiskTrust::Restarted { answered, .. } => {
+                self.recovery_peers().others(self.me).filter(|voter| !answered.contains(voter)).collect()
             }
-            Standing::Recovering(recovery) => self.nodes_to_ask(recovery),
+            DiskTrust::Recovering(recovery) => self.nodes_to_ask(recovery),
         };
         // Such a node needs no report. If it asked for one, the others would take this for its first start.
-        let is_earlier_founder = matches!(self.standing, Standing::Restarted { .. }) && !self.has_seen_log();
+        let is_earlier_founder = matches!(self.standing, DiskTrust::Restarted { .. }) && !self.has_seen_log();
         for node in nodes {
-            let detail =
-                if is_earlier_founder { Detail::None } else { Detail::Question(self.requests.life_number()) };
+            let detail = if is_earlier_founder {
+                StampDetail::None
+            } else {
+                StampDetail::Question(self.requests.incarnation())
+            };
             self.send_stamped(node, Message::Returned, &[], detail, cx);
         }
         self.rejoin_if_answered(cx);
@@ -174,10 +179,10 @@ impl<M: Machine> Group<M> {
     /// has promised last, so the others alone are not enough as long as the leader may answer. From now on, the node helps
     /// only a candidate that has everything which it must have had itself.
     fn rejoin_if_answered(&mut self, cx: &mut Cx<'_, M>) {
-        let Standing::Restarted { since, answered } = &self.standing else { return };
+        let DiskTrust::Restarted { since, answered } = &self.standing else { return };
         let has_answered = |node: NodeId| node == self.me || answered.contains(&node);
         let is_late = cx.now.since(*since) >= self.config.parameters.timeout_max;
-        let voters = self.witnesses();
+        let voters = self.recovery_peers();
         if voters.ids().iter().all(|voter| has_answered(*voter)) || is_late && voters.is_quorum(has_answered)
         {
             self.rejoin(cx);
@@ -185,17 +190,22 @@ impl<M: Machine> Group<M> {
     }
 
     /// Tells a node that has started what it may have forgotten.
-    pub(super) fn on_returned(&mut self, from: NodeId, stamp: Option<&Stamp>, cx: &mut Cx<'_, M>) {
+    pub(super) fn on_recovery_request(
+        &mut self,
+        from: NodeId,
+        stamp: Option<&HistoryStamp>,
+        cx: &mut Cx<'_, M>,
+    ) {
         // An empty node of a growing group knows only the configured voters. The only voter must not take them for those of its log.
         let knows_members = !self.is_host_of_growing_group() || self.log.last().index > 0;
         let members =
             Some(self.members.current()).filter(|members| knows_members && members.is_voter(self.me));
         // What others remember would hide this bug.
-        let is_hiding = self.has(Flaw::Unsynced);
+        let is_hiding = self.has_flaw(Flaw::Unsynced);
         let had = match self.leading {
             // Without a vote, the node has seen entries that nobody was promised.
             _ if members.is_none() => None,
-            Some(_) => self.has_promised(from),
+            Some(_) => self.promised_position(from),
             // Who led before may have counted any of these entries as stored by the receiver.
             None if self.leader().is_none() && !is_hiding => Some(self.log.last()),
             // A leader may have counted its own copy of whatever it has sent.
@@ -208,51 +218,59 @@ impl<M: Machine> Group<M> {
         let (term, committed, had) = (self.term(), self.cluster_commit, had.unwrap_or_default());
         let members = members.map(|members| Box::new(members.clone()));
         let detail = match stamp.map(|stamp| &stamp.detail) {
-            Some(Detail::Question(question)) => {
+            Some(StampDetail::Question(question)) => {
                 if !self.has_seen_log()
-                    && let Standing::Recovering(recovery) = &mut self.standing
+                    && let DiskTrust::Recovering(recovery) = &mut self.standing
                 {
                     recovery.fellow_founders.insert(from);
                 }
-                Detail::Answer { question: *question, report: Box::new(self.report()) }
+                StampDetail::Answer { question: *question, report: Box::new(self.recovery_report()) }
             }
-            _ => Detail::None,
+            _ => StampDetail::None,
         };
         self.send_stamped(from, Message::Seen { term, committed, had, members }, &[], detail, cx);
         self.on_follower_restarted(from, cx);
     }
 
     /// Takes an answer to this node's [`Message::Returned`].
-    pub(super) fn on_seen(&mut self, from: NodeId, seen: Seen, stamp: Option<Stamp>, cx: &mut Cx<'_, M>) {
+    pub(super) fn on_recovery_response(
+        &mut self,
+        from: NodeId,
+        seen: RecoveryResponse,
+        stamp: Option<HistoryStamp>,
+        cx: &mut Cx<'_, M>,
+    ) {
         let mut is_first_answer = true;
         match &mut self.standing {
-            Standing::Sound => return,
-            Standing::Restarted { answered, .. } => {
+            DiskTrust::Sound => return,
+            DiskTrust::Restarted { answered, .. } => {
                 answered.insert(from);
                 self.vote_floor.raise(seen.had, cx.now);
             }
-            Standing::Recovering(recovery) => {
+            DiskTrust::Recovering(recovery) => {
                 let report = match stamp.map(|stamp| stamp.detail) {
-                    Some(Detail::Answer { question, report }) if question == self.requests.life_number() => {
+                    Some(StampDetail::Answer { question, report })
+                        if question == self.requests.incarnation() =>
+                    {
                         *report
                     }
                     // It answers an earlier life, which may have made promises afterwards.
                     Some(_) => return,
-                    None => seen.report(),
+                    None => seen.to_report(),
                 };
                 is_first_answer = recovery.answers.insert(from, report).is_none();
             }
         }
         self.cluster_commit = self.cluster_commit.max(seen.committed);
-        let knows_one = self.knows_one_voter();
+        let knows_one = self.knows_only_first_voter();
         if let Some(members) = seen.members.filter(|members| knows_one && members.voters.len() > 1) {
             // This node must not decide without the others.
-            self.members = Memberships::of(0, *members);
-            self.adopt_members(cx);
+            self.members = MembershipLog::starting_at(0, *members);
+            self.update_electorate(cx);
         }
         if is_first_answer {
             // The node may have voted in that term.
-            self.elect(|raft, cx| raft.spend_vote(seen.term, cx), cx);
+            self.step_election(|raft, cx| raft.spend_vote(seen.term, cx), cx);
         }
         self.rejoin_if_answered(cx);
         self.advance_recovery(cx);

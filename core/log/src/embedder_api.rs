@@ -3,9 +3,9 @@
 use seedbed_contract::{Input, Machine, NodeId, Protocol, Time};
 use seedbed_core_elections::raft::{self, Position};
 
-use super::disk::part;
+use super::disk::generation_tag;
 use super::entry::{Asker, Request};
-use super::group::{Cx, Group, VOTES};
+use super::group::{Cx, Group, VOTE_TAG};
 use super::members::MemberChange;
 use super::messages::Record;
 use super::state::State;
@@ -13,7 +13,7 @@ use super::state::State;
 impl<M: Machine> Group<M> {
     /// Changes the machine, if this node leads. The change may get lost with the leader, and nobody gets its answer.
     pub fn change(&mut self, entry: M::Entry, cx: &mut Cx<'_, M>) {
-        if self.leading.is_some() && !self.is_leaving() {
+        if self.leading.is_some() && !self.is_transferring_lead() {
             // It cannot be too long: the protocol around the group makes it.
             let _ = self.append_change(Request::default(), entry, cx);
             self.replicate(cx);
@@ -23,20 +23,20 @@ impl<M: Machine> Group<M> {
     /// Begins the first life of a group whose machine has a past without a log. `now` is the log's clock.
     pub fn bootstrap(&mut self, machine: M, now: Time, cx: &mut Cx<'_, M>) {
         let at = Position { term: 1, index: 1 };
-        let mut state = State::begun(machine, at, now);
+        let mut state = State::from_machine(machine, at, now);
         let generation = 1;
         let vote = Record::Vote(raft::Record { term: 1, voted_for: None });
         let mut records = Vec::new();
         let (mut place, mut pages) = (Some(bytes::Bytes::new()), 0);
-        while let Some(page) = place.take().and_then(|place| state.page(&place)) {
+        while let Some(page) = place.take().and_then(|place| state.encode_page(&place)) {
             records.push(Record::Page { generation, bytes: page.bytes });
             (place, pages) = (page.next, pages + 1);
         }
         let members = Box::new(self.bootstrap_members());
         records.push(Record::Checkpoint { generation, at, pages, members });
         // The disk gets all pages or none, and takes them in the place of earlier ones.
-        cx.checkpoint_in(VOTES, vec![vote.clone()]);
-        cx.checkpoint_in(part(generation), records.clone());
+        cx.checkpoint_in(VOTE_TAG, vec![vote.clone()]);
+        cx.checkpoint_in(generation_tag(generation), records.clone());
         records.push(vote);
         self.step(Input::Start { log: records }, cx);
     }
@@ -49,7 +49,7 @@ impl<M: Machine> Group<M> {
     /// Brings the voters one step closer to these, if this node leads and no other change is under way.
     pub fn aim_for(&mut self, voters: &[NodeId], cx: &mut Cx<'_, M>) {
         let members = self.members();
-        if !self.is_settled() || members.is_joint() {
+        if !self.may_change_members() || members.is_joint() {
             return;
         }
         // One that does not come must not keep the others waiting.

@@ -2,7 +2,7 @@
 
 /// See [`Probe::cases`](seedbed_contract::Probe::cases).
 #[derive(Clone, Debug, Default)]
-pub(super) struct Cases {
+pub(super) struct CaseCounts {
     pub(super) leaders: u64,
     /// Votes for another node, and starts of a node that had stored a term.
     pub(super) votes: u64,
@@ -19,9 +19,9 @@ pub(super) struct Cases {
     pub(super) handovers: u64,
 }
 
-impl Cases {
+impl CaseCounts {
     /// The cases of a check or a condition, if it is one of the log.
-    pub(super) fn of(&self, check: &str) -> Option<u64> {
+    pub(super) fn count_of(&self, check: &str) -> Option<u64> {
         match check {
             // Both fail without a leader, so each run is a case.
             "has-leader" | "caught-up" => Some(1),
@@ -30,7 +30,7 @@ impl Cases {
     }
 
     /// What was missing, if a check has no case.
-    pub(super) fn why_none(&self, check: &str) -> Option<&'static str> {
+    pub(super) fn why_no_cases(&self, check: &str) -> Option<&'static str> {
         self.count_and_reason(check).and_then(|(count, reason)| (count == 0).then_some(reason))
     }
 

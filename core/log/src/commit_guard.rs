@@ -8,11 +8,11 @@ use seedbed_contract::refusal::Refusal;
 use seedbed_contract::{Machine, NodeId, Protocol};
 use seedbed_core_elections::raft::{self, Position};
 
-use super::entry::Shared;
+use super::entry::SharedEntry;
 use super::group::{Cx, Group};
-use super::lineage::{Lineage, Mark};
+use super::lineage::{Lineage, TermMark};
 use super::messages::{Message, Notice};
-use super::stamp::Stamp;
+use super::stamp::HistoryStamp;
 
 impl<M: Machine> Group<M> {
     /// The last entry in this node's log that it knows as committed, also from an earlier life.
@@ -30,7 +30,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Whether the sender of a stamp and this node have committed entries of different logs.
-    pub(super) fn is_foreign(&self, stamp: &Stamp) -> bool {
+    pub(super) fn is_from_other_log(&self, stamp: &HistoryStamp) -> bool {
         let identities = self.lineage.identity.zip(stamp.identity);
         identities.is_some_and(|(own, other)| own != other)
             && stamp.is_established
@@ -39,7 +39,7 @@ impl<M: Machine> Group<M> {
 
     /// A node of another log has sent a message. Its terms and positions mean nothing here. A log with a leader continues, so
     /// that one node with a wrong folder cannot stop a cluster.
-    pub(super) fn on_foreign(
+    pub(super) fn on_other_log_message(
         &mut self,
         from: NodeId,
         message: &<Self as Protocol>::Message,
@@ -57,7 +57,7 @@ impl<M: Machine> Group<M> {
         }
         self.foreigner = Some(from);
         if is_from_leader {
-            self.keep_data(from, Refusal::OtherLog, cx);
+            self.halt_on_conflict(from, Refusal::OtherLog, cx);
         }
     }
 
@@ -66,11 +66,11 @@ impl<M: Machine> Group<M> {
     /// Terms of two histories say nothing about which one is newer. The answer would depose that leader, this node could win the
     /// next election, and all who serve the other history would halt in its place. So a node without a leader first compares
     /// what the sender has committed with its own commits. In one history they never differ, however old the sender is.
-    pub(super) fn admits_earlier_leader(
+    pub(super) fn check_stale_leader(
         &mut self,
         from: NodeId,
         message: &<Self as Protocol>::Message,
-        stamp: Option<&Stamp>,
+        stamp: Option<&HistoryStamp>,
         cx: &mut Cx<'_, M>,
     ) -> bool {
         if self.leader().is_some() {
@@ -92,34 +92,36 @@ impl<M: Machine> Group<M> {
             && let Some(count) = committed.index.checked_sub(after.index)
         {
             let count = entries.len().min(usize::try_from(count).unwrap_or(usize::MAX));
-            if !self.admits_entries(from, *after, &entries[..count], cx) {
+            if !self.check_entries(from, *after, &entries[..count], cx) {
                 return false;
             }
         }
         let mark = stamp.and_then(|stamp| stamp.marks.iter().find(|mark| mark.term == committed.term));
-        let is_of_second_leader =
-            mark.is_some_and(|mark| self.lineage.rejects(*mark) && self.known_commit().term >= mark.term);
-        self.halt_if(is_of_second_leader, from, cx)
-            && self.admits_state(from, committed, stamp.and_then(Stamp::lineage), cx)
+        let is_of_second_leader = mark.is_some_and(|mark| {
+            self.lineage.has_other_leader(*mark) && self.known_commit().term >= mark.term
+        });
+        self.continue_unless(is_of_second_leader, from, cx)
+            && self.check_snapshot(from, committed, stamp.and_then(HistoryStamp::lineage), cx)
     }
 
     /// Whether the node may take these entries of its leader, which follow on `after`. If not, it has halted.
-    pub(super) fn admits_entries(
+    pub(super) fn check_entries(
         &mut self,
         leader: NodeId,
         after: Position,
-        entries: &[Shared<M::Entry>],
+        entries: &[SharedEntry<M::Entry>],
         cx: &mut Cx<'_, M>,
     ) -> bool {
         let known = self.known_commit().index;
         let positions = (after.index + 1..=known).zip(entries);
         let mut positions = positions.map(|(index, entry)| Position { term: entry.term, index });
-        let is_contradicted = self.contradicts(after) || positions.any(|entry| self.contradicts(entry));
-        self.halt_if(is_contradicted, leader, cx)
+        let is_contradicted =
+            self.contradicts_commit(after) || positions.any(|entry| self.contradicts_commit(entry));
+        self.continue_unless(is_contradicted, leader, cx)
     }
 
     /// Whether the node may take the state of its leader, which ends with the entry `at`. If not, it has halted.
-    pub(super) fn admits_state(
+    pub(super) fn check_snapshot(
         &mut self,
         leader: NodeId,
         at: Position,
@@ -127,31 +129,33 @@ impl<M: Machine> Group<M> {
         cx: &mut Cx<'_, M>,
     ) -> bool {
         let known = self.known_commit();
-        let is_lacking = lineage.is_some_and(|lineage| lineage.lacks(known, self.lineage.mark(known.term)));
+        let is_lacking = lineage
+            .is_some_and(|lineage| lineage.has_other_entry(known, self.lineage.mark_of_term(known.term)));
         // In one log, the terms never fall.
         let has_earlier_term = at.index >= known.index && at.term < known.term;
-        self.halt_if(is_lacking || has_earlier_term || self.contradicts(at), leader, cx)
+        self.continue_unless(is_lacking || has_earlier_term || self.contradicts_commit(at), leader, cx)
     }
 
     /// Whether the node may follow a leader with this stamp. If so, it adopts the leader's identity and marks. If not, it has
     /// halted.
-    pub(super) fn admits_leader(
+    pub(super) fn check_leader_stamp(
         &mut self,
         leader: NodeId,
-        stamp: Option<&Stamp>,
+        stamp: Option<&HistoryStamp>,
         cx: &mut Cx<'_, M>,
     ) -> bool {
-        let Some(stamp) = stamp.filter(|_| self.is_careful()) else { return true };
+        let Some(stamp) = stamp.filter(|_| self.handles_disk_loss()) else { return true };
         let known = self.known_commit();
-        let other_leaders = stamp.marks.iter().filter(|mark| self.lineage.rejects(**mark));
+        let other_leaders = stamp.marks.iter().filter(|mark| self.lineage.has_other_leader(**mark));
         if let Some(term) = other_leaders.map(|mark| mark.term).min() {
             // This node's entries from that term on are not those of the leader, although their positions may be the same.
-            if !self.halt_if(known.index > 0 && known.term >= term, leader, cx) {
+            if !self.continue_unless(known.index > 0 && known.term >= term, leader, cx) {
                 return false;
             }
-            let shared = self.log.common(Position { term: term.saturating_sub(1), index: u64::MAX });
-            self.truncate(shared.index + 1, cx);
-            self.store_truncation(shared.index + 1, cx);
+            let shared =
+                self.log.last_possible_match(Position { term: term.saturating_sub(1), index: u64::MAX });
+            self.truncate_log(shared.index + 1, cx);
+            self.persist_truncation(shared.index + 1, cx);
         }
         let mut is_changed = false;
         for mark in &stamp.marks {
@@ -161,24 +165,24 @@ impl<M: Machine> Group<M> {
             is_changed |= std::mem::replace(&mut self.lineage.identity, stamp.identity) != stamp.identity;
         }
         if is_changed {
-            self.note_lineage(cx);
+            self.persist_lineage(cx);
         }
         true
     }
 
     /// Draws the mark of this node's term as a leader. The first leader of a log draws its identity, too.
-    pub(super) fn mark_term(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn draw_term_mark(&mut self, cx: &mut Cx<'_, M>) {
         // The number of this life is a random draw. The clock tells lives apart where a scenario has fixed all draws.
-        let number = self.requests.life_number() ^ cx.wall.0;
-        self.lineage.set_mark(Mark { term: self.term(), number });
+        let number = self.requests.incarnation() ^ cx.wall.0;
+        self.lineage.set_mark(TermMark { term: self.term(), number });
         if self.log.last().index == 0 {
             self.lineage.identity = Some(number);
         }
-        self.note_lineage(cx);
+        self.persist_lineage(cx);
     }
 
     /// Whether an entry of the leader is another than the one that this node knows as committed at the same index.
-    fn contradicts(&self, entry: Position) -> bool {
+    fn contradicts_commit(&self, entry: Position) -> bool {
         let known = self.known_commit();
         if entry.index > known.index {
             return false;
@@ -188,15 +192,15 @@ impl<M: Machine> Group<M> {
     }
 
     /// Returns whether the node continues.
-    fn halt_if(&mut self, is_contradicted: bool, leader: NodeId, cx: &mut Cx<'_, M>) -> bool {
-        let halts = is_contradicted && self.is_careful();
+    fn continue_unless(&mut self, is_contradicted: bool, leader: NodeId, cx: &mut Cx<'_, M>) -> bool {
+        let halts = is_contradicted && self.handles_disk_loss();
         if halts {
-            self.keep_data(leader, Refusal::Contradicted, cx);
+            self.halt_on_conflict(leader, Refusal::Contradicted, cx);
         }
         !halts
     }
 
-    fn keep_data(&mut self, leader: NodeId, refusal: Refusal, cx: &mut Cx<'_, M>) {
+    fn halt_on_conflict(&mut self, leader: NodeId, refusal: Refusal, cx: &mut Cx<'_, M>) {
         cx.notify(Notice::Conflict { leader, committed: self.known_commit().index });
         self.halt(refusal, cx);
     }

@@ -8,33 +8,33 @@ use super::log::Log;
 use super::state::State;
 
 /// If more states wait, the oldest one goes at once.
-const STATES_MAX: usize = 4;
+const QUEUED_STATES_MAX: usize = 4;
 /// The bytes of entries that one step frees.
-pub(super) const FORGOTTEN_BYTES: usize = 32 << 10;
+pub(super) const FREED_BYTES_PER_STEP: usize = 32 << 10;
 
 #[derive(Clone, Debug)]
-pub(super) struct Retired<M: Machine> {
+pub(super) struct DeferredDrops<M: Machine> {
     states: VecDeque<State<M>>,
     pub(super) log: Option<Box<Log<M::Entry>>>,
 }
 
-impl<M: Machine> Retired<M> {
+impl<M: Machine> DeferredDrops<M> {
     pub(super) const fn new() -> Self {
         Self { states: VecDeque::new(), log: None }
     }
 
-    pub(super) fn add(&mut self, state: Option<State<M>>) {
+    pub(super) fn push_state(&mut self, state: Option<State<M>>) {
         self.states.extend(state);
-        if self.states.len() > STATES_MAX {
+        if self.states.len() > QUEUED_STATES_MAX {
             self.states.pop_front();
         }
     }
 
     /// Frees the next part.
-    pub(super) fn shed(&mut self) {
-        self.states.pop_front_if(State::shed);
+    pub(super) fn free_some(&mut self) {
+        self.states.pop_front_if(State::free_some);
         self.log.take_if(|log| {
-            log.forget(log.last().index, 0, FORGOTTEN_BYTES);
+            log.compact(log.last().index, 0, FREED_BYTES_PER_STEP);
             log.base() == log.last()
         });
     }

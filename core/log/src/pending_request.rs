@@ -9,15 +9,15 @@ use serde::Serialize;
 use super::messages::{Ask, SHORT_BATCH_MAX, SHORT_REQUEST_MAX, encoded_bytes};
 
 /// A short request that got no answer for this long is sent again, although the leader is the same.
-pub(super) const REPEAT: Duration = Duration::from_secs(1);
+pub(super) const RESEND_TIMEOUT: Duration = Duration::from_secs(1);
 /// A long request waits at most this much longer before its first retransmission, because it may be lost with a connection.
-const FIRST_ALLOWANCE_MAX: Duration = Duration::from_secs(30);
+const TRANSFER_ALLOWANCE_MAX: Duration = Duration::from_secs(30);
 /// That allowance doubles with each try, at most this many times.
-const DOUBLINGS_MAX: u32 = 6;
+const BACKOFF_DOUBLINGS_MAX: u32 = 6;
 
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
-pub(super) struct Waiting<M: Machine> {
+pub(super) struct PendingRequest<M: Machine> {
     pub(super) command: CommandId,
     pub(super) ask: Ask<M::Entry, M::Query>,
     pub(super) since: Time,
@@ -39,7 +39,7 @@ pub(super) struct Waiting<M: Machine> {
     pub(super) is_answer_lost: bool,
 }
 
-impl<M: Machine> Waiting<M> {
+impl<M: Machine> PendingRequest<M> {
     pub(super) fn new(command: CommandId, ask: Ask<M::Entry, M::Query>, now: Time) -> Self {
         let bytes = encoded_bytes(&ask);
         let is_long = bytes > SHORT_REQUEST_MAX;
@@ -58,15 +58,17 @@ impl<M: Machine> Waiting<M> {
 
     /// Whether the last try may still get its answer. `leader` is the one that this node follows, and `queueing` is the
     /// [`queueing_allowance`].
-    pub(super) fn is_under_way(&self, leader: Option<NodeId>, queueing: Duration, now: Time) -> bool {
+    pub(super) fn is_in_flight(&self, leader: Option<NodeId>, queueing: Duration, now: Time) -> bool {
         let Some((to, sent_at)) = self.sent else { return false };
-        let allowance = time_at_min_rate(self.bulk_bytes).min(FIRST_ALLOWANCE_MAX);
-        let timeout = REPEAT + queueing + allowance * (1 << self.tries.saturating_sub(1).min(DOUBLINGS_MAX));
+        let allowance = time_at_min_rate(self.bulk_bytes).min(TRANSFER_ALLOWANCE_MAX);
+        let timeout = RESEND_TIMEOUT
+            + queueing
+            + allowance * (1 << self.tries.saturating_sub(1).min(BACKOFF_DOUBLINGS_MAX));
         leader.is_none_or(|leader| leader == to) && now.since(sent_at.max(self.queued_until)) < timeout
     }
 
     /// Whether the client should learn that there is no answer. Without a leader nothing moves, so the length is no excuse.
-    pub(super) fn is_late(&self, patience: Duration, has_leader: bool, now: Time) -> bool {
+    pub(super) fn has_timed_out(&self, patience: Duration, has_leader: bool, now: Time) -> bool {
         // The request travels to the leader, and from there to the followers.
         let allowance = if has_leader { time_at_min_rate(2 * self.bulk_bytes) } else { Duration::ZERO };
         now.since(self.queued_until) >= patience + allowance

@@ -19,9 +19,9 @@ const WINDOW_BYTES: usize = 2 << 20;
 /// Each acknowledged page lets this many pages leave, so the window doubles in each round trip, and no step takes long.
 const PAGES_PER_FETCH: usize = 2;
 /// The window does not grow while pages take longer than this. So on a narrow link, a retransmission repeats few pages.
-const DELAY_MAX: Duration = Duration::from_secs(1);
+const PAGE_DELAY_MAX: Duration = Duration::from_secs(1);
 /// The timeout of a page doubles with each retransmission, at most this many times.
-const DOUBLINGS_MAX: u32 = 4;
+const BACKOFF_DOUBLINGS_MAX: u32 = 4;
 
 /// The pages that are on their way to one follower.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -46,19 +46,19 @@ struct SentPage {
 }
 
 impl PageWindow {
-    fn bytes(&self) -> usize {
+    fn bytes_in_flight(&self) -> usize {
         self.sent.iter().map(|page| page.length).sum()
     }
 
     /// Short pages cost little, so they leave one for each `Fetch`.
-    fn is_long(&self) -> bool {
-        self.bytes() > SHORT_BATCH_MAX
+    fn is_bulk(&self) -> bool {
+        self.bytes_in_flight() > SHORT_BATCH_MAX
     }
 
     fn is_overdue(&self, now: Time) -> bool {
         let length = self.sent.front().map_or(0, |page| page.length);
-        let timeout = (DELAY_MAX + time_at_min_rate(length as u64)) * (1 << self.doublings);
-        !self.is_long() || now.since(self.since) >= timeout
+        let timeout = (PAGE_DELAY_MAX + time_at_min_rate(length as u64)) * (1 << self.doublings);
+        !self.is_bulk() || now.since(self.since) >= timeout
     }
 
     /// The follower needs this page next. Returns how many pages may leave.
@@ -68,10 +68,10 @@ impl PageWindow {
         if is_repeated && !self.is_overdue(now) {
             return 0;
         }
-        let was_quick = self.sent.front().is_some_and(|page| now.since(page.sent_at) < DELAY_MAX);
+        let was_quick = self.sent.front().is_some_and(|page| now.since(page.sent_at) < PAGE_DELAY_MAX);
         let may_grow = was_quick && !is_repeated && !self.is_retransmitted;
-        if is_repeated && self.is_long() {
-            self.doublings = DOUBLINGS_MAX.min(self.doublings + 1);
+        if is_repeated && self.is_bulk() {
+            self.doublings = BACKOFF_DOUBLINGS_MAX.min(self.doublings + 1);
         } else if may_grow {
             self.doublings = 0;
         }
@@ -88,15 +88,15 @@ impl PageWindow {
     }
 
     /// The place of the next page, if that may leave.
-    fn take_next(&mut self) -> Option<Bytes> {
-        let has_room = self.sent.is_empty() || self.is_long() && self.bytes() < WINDOW_BYTES;
+    fn take_next_cursor(&mut self) -> Option<Bytes> {
+        let has_room = self.sent.is_empty() || self.is_bulk() && self.bytes_in_flight() < WINDOW_BYTES;
         self.next.take_if(|_| has_room)
     }
 }
 
 impl<M: Machine> Group<M> {
     /// A follower asks for a page of the offered state.
-    pub(crate) fn on_fetch(&mut self, from: NodeId, at: Position, place: &Bytes, cx: &mut Cx<'_, M>) {
+    pub(crate) fn on_page_request(&mut self, from: NodeId, at: Position, place: &Bytes, cx: &mut Cx<'_, M>) {
         let Some(leading) = &mut self.leading else { return };
         let Some(offer) = leading.offer.as_mut().filter(|offer| offer.state.at == at) else { return };
         let Some(progress) = leading.followers.get_mut(&from) else { return };
@@ -106,8 +106,8 @@ impl<M: Machine> Group<M> {
             progress.pages.get_or_insert_with(|| Box::new(PageWindow { at, ..PageWindow::default() }));
         progress.advances += u64::from(window.sent.front().is_some_and(|page| page.place != place));
         for _ in 0..window.on_fetch(place, cx.now) {
-            let Some(place) = window.take_next() else { break };
-            let Some(page) = offer.state.page(&place) else { break };
+            let Some(place) = window.take_next_cursor() else { break };
+            let Some(page) = offer.state.encode_page(&place) else { break };
             window.sent.push_back(SentPage {
                 place: place.clone(),
                 length: page.bytes.len(),
@@ -116,7 +116,7 @@ impl<M: Machine> Group<M> {
             window.next.clone_from(&page.next);
             cx.send_now(from, Message::Page { at, place, page });
         }
-        if window.is_long() {
+        if window.is_bulk() {
             progress.bulk_progress_at = Some(cx.now);
         }
     }

@@ -3,21 +3,21 @@
 use std::collections::VecDeque;
 use std::ops::{Index, IndexMut};
 
-const BLOCK: usize = 4096;
+const BLOCK_LEN: usize = 4096;
 
 /// All blocks but the first and the last are full. Only a single block may be empty.
 #[derive(Clone, Debug)]
-pub(super) struct Blocks<T> {
+pub(super) struct BlockQueue<T> {
     blocks: VecDeque<VecDeque<T>>,
     len: usize,
 }
 
-struct Position {
+struct Location {
     block: usize,
     offset: usize,
 }
 
-impl<T> Blocks<T> {
+impl<T> BlockQueue<T> {
     pub(super) const fn new() -> Self {
         Self { blocks: VecDeque::new(), len: 0 }
     }
@@ -31,15 +31,15 @@ impl<T> Blocks<T> {
     }
 
     pub(super) fn push_back(&mut self, item: T) {
-        match self.blocks.back_mut().filter(|last| last.len() < BLOCK) {
+        match self.blocks.back_mut().filter(|last| last.len() < BLOCK_LEN) {
             Some(last) => last.push_back(item),
             None => self.blocks.push_back(VecDeque::from([item])),
         }
         self.len += 1;
     }
 
-    pub(super) fn pop_front_if(&mut self, is_meant: impl FnOnce(&mut T) -> bool) -> Option<T> {
-        let item = self.blocks.front_mut()?.pop_front_if(is_meant)?;
+    pub(super) fn pop_front_if(&mut self, predicate: impl FnOnce(&mut T) -> bool) -> Option<T> {
+        let item = self.blocks.front_mut()?.pop_front_if(predicate)?;
         self.len -= 1;
         self.blocks.pop_front_if(|first| first.is_empty() && self.len > 0);
         Some(item)
@@ -58,34 +58,34 @@ impl<T> Blocks<T> {
     }
 
     /// The items from this place on.
-    pub(super) fn from(&self, place: usize) -> impl Iterator<Item = &T> {
-        let Position { block, offset } = self.position(place.min(self.len));
+    pub(super) fn iter_from(&self, index: usize) -> impl Iterator<Item = &T> {
+        let Location { block, offset } = self.locate(index.min(self.len));
         let first = self.blocks.get(block).map(|items| items.range(offset..));
         first.into_iter().flatten().chain(self.blocks.iter().skip(block + 1).flatten())
     }
 
     #[inline]
-    fn position(&self, place: usize) -> Position {
-        match place.checked_sub(self.blocks.front().map_or(0, VecDeque::len)) {
-            None => Position { block: 0, offset: place },
-            Some(rest) => Position { block: 1 + rest / BLOCK, offset: rest % BLOCK },
+    fn locate(&self, index: usize) -> Location {
+        match index.checked_sub(self.blocks.front().map_or(0, VecDeque::len)) {
+            None => Location { block: 0, offset: index },
+            Some(rest) => Location { block: 1 + rest / BLOCK_LEN, offset: rest % BLOCK_LEN },
         }
     }
 }
 
-impl<T> Index<usize> for Blocks<T> {
+impl<T> Index<usize> for BlockQueue<T> {
     type Output = T;
 
     #[inline]
-    fn index(&self, place: usize) -> &T {
-        let Position { block, offset } = self.position(place);
+    fn index(&self, index: usize) -> &T {
+        let Location { block, offset } = self.locate(index);
         &self.blocks[block][offset]
     }
 }
 
-impl<T> IndexMut<usize> for Blocks<T> {
-    fn index_mut(&mut self, place: usize) -> &mut T {
-        let Position { block, offset } = self.position(place);
+impl<T> IndexMut<usize> for BlockQueue<T> {
+    fn index_mut(&mut self, index: usize) -> &mut T {
+        let Location { block, offset } = self.locate(index);
         &mut self.blocks[block][offset]
     }
 }
@@ -96,8 +96,8 @@ mod tests {
 
     #[test]
     fn it_is_the_queue_of_the_standard_library() {
-        let (mut blocks, mut model, mut items) = (Blocks::new(), VecDeque::new(), 0..);
-        let counts = [0, 1, BLOCK - 1, BLOCK, 2 * BLOCK + 1];
+        let (mut blocks, mut model, mut items) = (BlockQueue::new(), VecDeque::new(), 0..);
+        let counts = [0, 1, BLOCK_LEN - 1, BLOCK_LEN, 2 * BLOCK_LEN + 1];
         for round in 0..counts.len().pow(3) {
             let [pushed, popped, cut] =
                 [0, 1, 2].map(|nth| counts[round / counts.len().pow(nth) % counts.len()]);
@@ -108,9 +108,9 @@ mod tests {
             (0..popped).for_each(|_| assert_eq!(blocks.pop_front_if(|_| true), model.pop_front()));
             model.truncate(model.len().saturating_sub(cut));
             blocks.truncate(model.len());
-            assert!(blocks.from(0).eq(&model) && blocks.back() == model.back(), "round {round}");
-            for place in counts {
-                assert_eq!(blocks.from(place).next(), model.get(place), "round {round}");
+            assert!(blocks.iter_from(0).eq(&model) && blocks.back() == model.back(), "round {round}");
+            for index in counts {
+                assert_eq!(blocks.iter_from(index).next(), model.get(index), "round {round}");
             }
         }
     }

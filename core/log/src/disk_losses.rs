@@ -8,39 +8,39 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Machine, NodeId, Time, View};
 use seedbed_core_elections::raft::Position;
 
+use super::disk_trust::{DiskTrust, VOTE_FLOOR_DURATION};
 use super::group::Group;
 use super::members::Membership;
-use super::standing::{Standing, VOTE_FLOOR_TIME};
 
 /// The disks of a group.
 #[derive(Clone, Debug)]
-pub(super) struct Losses {
-    disks: Vec<Durable>,
+pub(super) struct DiskLosses {
+    disks: Vec<DurableState>,
     /// The members of the latest leader.
     members: Membership,
     /// The first members. An empty disk knows no others.
     founders: Membership,
     /// The nodes that have lost data, and have not stored as much again.
-    lagging: OrderedMap<NodeId, Loss>,
+    lagging: OrderedMap<NodeId, DataLoss>,
     /// Whether one of the two cases has forked the history. Raft guarantees nothing across a fork.
     is_forked: bool,
     /// The checks that were broken since.
     excused: OrderedSet<&'static str>,
-    has_second_founding: bool,
+    has_founded_second_log: bool,
 }
 
 /// What a disk is known to hold.
 #[derive(Clone, Copy, Debug, Default)]
-struct Durable {
+struct DurableState {
     last: Position,
     term: u64,
 }
 
 /// A node that has lost data.
 #[derive(Clone, Copy, Debug)]
-struct Loss {
+struct DataLoss {
     /// What its disk held before.
-    before: Durable,
+    before: DurableState,
     is_old_copy: bool,
     /// Whether another node or a link has failed before the node has heard from the others.
     is_disturbed: bool,
@@ -54,17 +54,17 @@ struct Loss {
     back_at: Option<Time>,
 }
 
-impl Loss {
+impl DataLoss {
     /// Whether the node may break a promise of its earlier life without a fault of the protocol.
     fn is_excused(&self, now: Time) -> bool {
-        let has_waited = self.back_at.is_some_and(|back_at| now.since(back_at) >= VOTE_FLOOR_TIME);
+        let has_waited = self.back_at.is_some_and(|back_at| now.since(back_at) >= VOTE_FLOOR_DURATION);
         self.is_old_copy && (self.is_disturbed || has_waited) || self.is_founder && self.is_among_empty
     }
 }
 
-impl Losses {
+impl DiskLosses {
     pub(super) fn new(nodes: u32, members: Membership) -> Self {
-        let disks = vec![Durable::default(); nodes as usize];
+        let disks = vec![DurableState::default(); nodes as usize];
         Self {
             disks,
             founders: members.clone(),
@@ -72,14 +72,14 @@ impl Losses {
             lagging: OrderedMap::new(),
             is_forked: false,
             excused: OrderedSet::new(),
-            has_second_founding: false,
+            has_founded_second_log: false,
         }
     }
 
     /// Whether a violated safety property of Raft is the result of a fork that the group cannot prevent.
-    pub(super) fn excuses(&mut self, check: &'static str, now: Time) -> bool {
+    pub(super) fn excuse_if_forked(&mut self, check: &'static str, now: Time) -> bool {
         // A holder of the first log may return at any time.
-        self.is_forked |= self.has_second_founding;
+        self.is_forked |= self.has_founded_second_log;
         self.is_forked |= self.lagging.values().any(|loss| loss.is_excused(now));
         if self.is_forked {
             self.excused.insert(check);
@@ -88,8 +88,8 @@ impl Losses {
     }
 
     /// Whether a wiped node has helped a majority of empty disks to found a log, although there may be one.
-    pub(super) const fn has_second_founding(&self) -> bool {
-        self.has_second_founding
+    pub(super) const fn has_founded_second_log(&self) -> bool {
+        self.has_founded_second_log
     }
 
     /// Whether a fork has excused a violation of this check.
@@ -98,12 +98,12 @@ impl Losses {
     }
 
     /// Whether the log on the disk of a voter is known to reach this index.
-    pub(super) fn reaches(&self, index: u64) -> bool {
-        self.of_voters().any(|disk| disk.last.index >= index)
+    pub(super) fn any_voter_reaches(&self, index: u64) -> bool {
+        self.voter_disks().any(|disk| disk.last.index >= index)
     }
 
     /// Whether a leader may still count on entries that this node has lost.
-    pub(super) fn lags(&self, node: NodeId) -> bool {
+    pub(super) fn has_unrepaired_loss(&self, node: NodeId) -> bool {
         self.lagging.contains_key(&node)
     }
 
@@ -114,19 +114,20 @@ impl Losses {
     }
 
     /// The disk of a node holds this term, and its log reaches this position.
-    pub(super) fn stored(&mut self, node: NodeId, term: u64, last: Position) {
+    pub(super) fn on_stored(&mut self, node: NodeId, term: u64, last: Position) {
         let Some(disk) = self.disks.get_mut(node.0 as usize) else { return };
-        *disk = Durable { last: disk.last.max(last), term: disk.term.max(term) };
+        *disk = DurableState { last: disk.last.max(last), term: disk.term.max(term) };
         // The founders of a new log may hold the election of a forgotten term once more.
-        let safe_term = |loss: &Loss| loss.before.term + u64::from(loss.is_founder && loss.is_among_empty);
-        let has_all = |loss: &Loss| disk.last >= loss.before.last && disk.term >= safe_term(loss);
+        let safe_term =
+            |loss: &DataLoss| loss.before.term + u64::from(loss.is_founder && loss.is_among_empty);
+        let has_all = |loss: &DataLoss| disk.last >= loss.before.last && disk.term >= safe_term(loss);
         if self.lagging.get(&node).is_some_and(has_all) {
             self.lagging.remove(&node);
         }
     }
 
     /// A node starts with an empty disk, a backup or an old copy.
-    pub(super) fn lose<M: Machine>(&mut self, node: NodeId, view: &dyn View<Group<M>>) {
+    pub(super) fn on_data_lost<M: Machine>(&mut self, node: NodeId, view: &dyn View<Group<M>>) {
         // Nodes that are down may have lost their disks, too.
         for other in (0..view.nodes()).map(NodeId).filter(|other| view.lost_data(*other)) {
             let Some(disk) = self.disks.get_mut(other.0 as usize) else { continue };
@@ -134,13 +135,13 @@ impl Losses {
             let mut is_total = self.members.electorate().ids().iter().all(|voter| view.lost_data(*voter));
             if let Some(earlier) = self.lagging.get(&other) {
                 is_total |= earlier.is_total;
-                before = Durable {
+                before = DurableState {
                     last: before.last.max(earlier.before.last),
                     term: before.term.max(earlier.before.term),
                 };
             }
             let is_old_copy = view.has_old_copy(other);
-            let loss = Loss {
+            let loss = DataLoss {
                 before,
                 is_old_copy,
                 is_disturbed: false,
@@ -152,11 +153,12 @@ impl Losses {
             self.lagging.insert(other, loss);
         }
         let is_well = |other: NodeId| {
-            let takes_part = view.state(other).is_some_and(|state| matches!(state.standing, Standing::Sound));
+            let takes_part =
+                view.state(other).is_some_and(|state| matches!(state.standing, DiskTrust::Sound));
             other == node || takes_part && view.linked(node, other) && view.linked(other, node)
         };
         if !self.members.electorate().ids().iter().copied().all(is_well) {
-            self.disturb(None);
+            self.on_node_or_link_fault(None);
         }
         let is_empty =
             |voter: NodeId| self.disks.get(voter.0 as usize).is_none_or(|disk| disk.last.index == 0);
@@ -166,7 +168,7 @@ impl Losses {
     }
 
     /// This node has stopped, or links have changed.
-    pub(super) fn disturb(&mut self, stopped: Option<NodeId>) {
+    pub(super) fn on_node_or_link_fault(&mut self, stopped: Option<NodeId>) {
         let is_voter = stopped.is_none_or(|stopped| self.members.is_voter(stopped));
         for (node, loss) in self.lagging.iter_mut() {
             // A node that stops itself forgets what the others have told it, and asks them again.
@@ -179,33 +181,33 @@ impl Losses {
     }
 
     /// A node takes part again.
-    pub(super) fn back(&mut self, node: NodeId, has_seen_log: bool, now: Time) {
+    pub(super) fn on_rejoined(&mut self, node: NodeId, has_seen_log: bool, now: Time) {
         if let Some(loss) = self.lagging.get_mut(&node) {
             loss.is_founder |= !has_seen_log;
             // The probe may not know yet of the entries that a leader has stored.
             let had_log = self.disks.iter().chain([&loss.before]).any(|disk| disk.term > 0);
-            self.has_second_founding |=
+            self.has_founded_second_log |=
                 had_log && loss.is_founder && loss.is_among_empty && !loss.is_old_copy && !loss.is_total;
             loss.back_at.get_or_insert(now);
         }
     }
 
     /// Whether a voter has a committed entry on its disk.
-    pub(super) fn keeps(&self, entry: Position) -> bool {
-        self.of_voters().any(|disk| disk.last.index >= entry.index && disk.last.term >= entry.term)
+    pub(super) fn any_voter_holds(&self, entry: Position) -> bool {
+        self.voter_disks().any(|disk| disk.last.index >= entry.index && disk.last.term >= entry.term)
     }
 
     /// The latest term that this node has stored since it last lost data.
-    pub(super) fn term_of(&self, node: NodeId) -> u64 {
+    pub(super) fn stored_term(&self, node: NodeId) -> u64 {
         self.disks.get(node.0 as usize).map_or(0, |disk| disk.term)
     }
 
     /// The latest term on the disk of a voter.
     pub(super) fn latest_term(&self) -> u64 {
-        self.of_voters().map(|disk| disk.term).max().unwrap_or_default()
+        self.voter_disks().map(|disk| disk.term).max().unwrap_or_default()
     }
 
-    fn of_voters(&self) -> impl Iterator<Item = &Durable> {
+    fn voter_disks(&self) -> impl Iterator<Item = &DurableState> {
         let disks = (0..).map(NodeId).zip(&self.disks);
         disks.filter(|(node, _)| self.members.is_voter(*node)).map(|(_, disk)| disk)
     }

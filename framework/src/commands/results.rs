@@ -12,9 +12,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
 use seedbed_runner::__private::{
-    adopt_dependencies, arguments_of_whole, create_journal, default_notes, dependencies_in_journal,
-    dependencies_of, keep_in_journal, keep_reused_data, note_on_finding, note_on_idle_timers,
-    warning_of_repeated_folder, why_never_reused,
+    adopt_dependencies, append_to_journal, create_journal, default_notes, dependencies_in_journal,
+    dependencies_of, digest_mismatch_warning, full_run_arguments, note_on_idle_timers, track_data_for_reuse,
+    unreproduced_bug_note, why_never_reused,
 };
 use seedbed_runner::run::{Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally};
 
@@ -81,7 +81,7 @@ impl Filling {
         if let Some(reuse) = &mut reuse {
             reuse.spot_check(experiment);
             is_update = reuse.is_at(&dir) && prepare_update(experiment, &name, reuse, &dir, has_until)?;
-            keep_reused_data(experiment, &dir, is_update).map_err(anyhow::Error::msg)?;
+            track_data_for_reuse(experiment, &dir, is_update).map_err(anyhow::Error::msg)?;
             reuse.hand_over_dependencies(experiment);
         } else {
             experiment.keep_data_in(&dir).map_err(anyhow::Error::msg)?;
@@ -254,7 +254,7 @@ impl Filling {
     /// Keeps a run as soon as it ends.
     pub(super) fn keep(&self, experiment: &Experiment, run: &FinishedRun) {
         if let Some(journal) = &self.journal {
-            keep_in_journal(journal, experiment, run);
+            append_to_journal(journal, experiment, run);
             if journal.has_failed() && !self.is_warned.swap(true, Ordering::Relaxed) {
                 // Nobody may be listening.
                 let _ = writeln!(
@@ -283,11 +283,11 @@ impl Filling {
         let new = runs.len() - before;
         // What is not in the journal is still in memory.
         close(journal);
-        let note = if is_part { None } else { note_on_finding(experiment, &runs) };
+        let note = if is_part { None } else { unreproduced_bug_note(experiment, &runs) };
         let idle_timers = note_on_idle_timers(&runs);
         let data = experiment.finish_data().map_err(anyhow::Error::msg)?;
         if let Some(warning) =
-            warning_of_repeated_folder(experiment, &runs, |dir| folder::check_model(dir).is_ok())
+            digest_mismatch_warning(experiment, &runs, |dir| folder::check_model(dir).is_ok())
         {
             // Nobody may be listening.
             let _ = writeln!(stderr(), "warning: {warning}");
@@ -328,7 +328,7 @@ impl Filling {
         FINISHED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.into());
         if !is_part {
             print(&marked(&rendered.terminal(folder::width())))?;
-            if let Some(arguments) = arguments_of_whole(experiment)
+            if let Some(arguments) = full_run_arguments(experiment)
                 && let Some(program) = unoptimised::program_in_release()
             {
                 print(&format!("It runs much faster after a longer build:\n  {program} {arguments}\n"))?;

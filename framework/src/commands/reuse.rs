@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use seedbed_runner::__private::{
-    Dependencies, KeptRuns, SpotCheck, Update, adopt_dependencies, spot_check, why_never_reused,
+    CachedRuns, Dependencies, SpotCheck, Update, adopt_dependencies, spot_check, why_never_reused,
 };
 use seedbed_runner::run::{Experiment, FinishedRun, Job, Journal, Runs, Shard};
 
@@ -50,7 +50,7 @@ pub(super) fn keep(experiment: &Experiment, runs: &mut Runs, dir: &Path) -> Resu
     let path = dir.join(NEW_FILE);
     let mut write = || {
         let mut out = Sealing { file: BufWriter::new(File::create(&path)?), hasher: blake3::Hasher::new() };
-        KeptRuns::encode(experiment, runs, &mut out)?;
+        CachedRuns::encode(experiment, runs, &mut out)?;
         out.flush().map(|()| out.hasher.finalize())
     };
     let hash = write().with_context(|| format!("cannot write {}", path.display()))?;
@@ -66,7 +66,7 @@ pub(super) fn replace_cache(dir: &Path) -> Result<()> {
 }
 
 /// The runs of a folder's finished results, or why the experiment can use none of them.
-fn read_cache(experiment: &Experiment, dir: &Path) -> Result<KeptRuns, String> {
+fn read_cache(experiment: &Experiment, dir: &Path) -> Result<CachedRuns, String> {
     if let Some(reason) = why_never_reused(experiment) {
         return Err(reason.into());
     }
@@ -81,7 +81,7 @@ fn read_cache(experiment: &Experiment, dir: &Path) -> Result<KeptRuns, String> {
     let bytes = files.find(|bytes| blake3::hash(bytes).to_string() == hash.trim());
     let observations = serde_json::from_value(note[OBSERVED].take()).ok();
     let kept =
-        bytes.zip(observations).and_then(|(bytes, observations)| KeptRuns::decode(&bytes, observations));
+        bytes.zip(observations).and_then(|(bytes, observations)| CachedRuns::decode(&bytes, observations));
     let kept = kept.ok_or("its runs.cache is missing or damaged")?;
     kept.check_scenario(experiment).map(|()| kept)
 }
@@ -90,7 +90,7 @@ fn read_cache(experiment: &Experiment, dir: &Path) -> Result<KeptRuns, String> {
 /// reused again.
 pub(super) fn known(experiment: &Experiment, dir: &Path, jobs: &[Job]) -> (Vec<FinishedRun>, Dependencies) {
     let Ok(mut kept) = read_cache(experiment, dir) else { return Default::default() };
-    (kept.take(experiment, jobs).runs, kept.dependencies)
+    (kept.take_runs(experiment, jobs).runs, kept.dependencies)
 }
 
 /// The journals that updates have set aside in a folder.
@@ -119,7 +119,7 @@ pub(super) struct Reuse {
     /// Without links, because `latest` is about to move.
     dir: PathBuf,
     /// The runs of its cache and of its journals, as far as nothing has changed that they depend on.
-    sources: Vec<KeptRuns>,
+    sources: Vec<CachedRuns>,
     /// Why the first of the other runs is not reused.
     reason: Option<String>,
     /// The number of runs that were repeated to check the sources.
@@ -146,7 +146,7 @@ impl Reuse {
         let build = if may_be_reused { build_name(experiment) } else { None };
         for path in [dir.join(JOURNAL)].into_iter().chain(older_journals(&dir)) {
             let bytes = std::fs::read(&path).unwrap_or_default();
-            let kept = build.as_ref().and_then(|build| KeptRuns::of_journal(&bytes, build));
+            let kept = build.as_ref().and_then(|build| CachedRuns::from_journal(&bytes, build));
             if let Some(kept) = kept.filter(|kept| kept.last_seed().is_some()) {
                 // The side effects of an interrupted command have happened, as in a command that is resumed without `--reuse`.
                 let is_resumed = Journal::experiment(&path).is_some_and(|known| known.starts_with(name));
@@ -157,7 +157,7 @@ impl Reuse {
         reuse
     }
 
-    fn add_source(&mut self, experiment: &Experiment, source: Result<KeptRuns, String>, is_resumed: bool) {
+    fn add_source(&mut self, experiment: &Experiment, source: Result<CachedRuns, String>, is_resumed: bool) {
         let mut kept = match source {
             Ok(kept) => kept,
             Err(reason) => return self.note_reason(Some(reason)),
@@ -198,13 +198,13 @@ impl Reuse {
     }
 
     /// The sources whose points the experiment still has, all of them unchanged.
-    fn unchanged_sources<'a>(&'a self, experiment: &'a Experiment) -> impl Iterator<Item = &'a KeptRuns> {
-        self.sources.iter().filter(|kept| kept.is_part_of(experiment))
+    fn unchanged_sources<'a>(&'a self, experiment: &'a Experiment) -> impl Iterator<Item = &'a CachedRuns> {
+        self.sources.iter().filter(|kept| kept.is_subset_of(experiment))
     }
 
     /// The highest seed that the folder has of an experiment with the same points or fewer.
     pub(super) fn last_seed(&self, experiment: &Experiment) -> Option<u64> {
-        self.unchanged_sources(experiment).filter_map(KeptRuns::last_seed).max()
+        self.unchanged_sources(experiment).filter_map(CachedRuns::last_seed).max()
     }
 
     /// A document may read the folder, so only its scenario file may replace its results. A trial on the command line may not.
@@ -231,7 +231,7 @@ impl Reuse {
         let missing = runs.missing(experiment, Shard::WHOLE).len();
         let mut reason = self.reason.clone();
         for kept in &mut self.sources {
-            let reused = kept.take(experiment, &runs.missing(experiment, Shard::WHOLE));
+            let reused = kept.take_runs(experiment, &runs.missing(experiment, Shard::WHOLE));
             runs.add(reused.runs).map_err(anyhow::Error::msg)?;
             reason = reason.or(reused.reason);
         }

@@ -29,7 +29,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 use seedbed_framework::__private::{MachineTools, Machines};
-use seedbed_runner::__private::{finish_on_machines, warn_of_results};
+use seedbed_runner::__private::{finish_multi_machine_run, warn_of_results};
 use seedbed_runner::run::{Experiment, FinishedRun, Job, Registry, RunOutcome};
 
 use self::clocks::Offset;
@@ -88,7 +88,7 @@ impl Machines for MachinesFile {
             warn_of_results(&mut outcome.findings, warning.into());
         }
         measured::note_run(results, job, &distances, &offsets, &run.journal)?;
-        Ok(finish_on_machines(experiment, job, outcome, &alternatives))
+        Ok(finish_multi_machine_run(experiment, job, outcome, &alternatives))
     }
 
     fn finish(&self, experiment: &Experiment, results: &Path) -> Result<Vec<String>> {

@@ -38,20 +38,20 @@ pub mod run;
 /// For the other crates of this workspace only.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::batch::machines::finish_on_machines;
-    pub use crate::batch::overload::excuse_bounds;
+    pub use crate::batch::clock_uncertainty::finish_multi_machine_run;
+    pub use crate::batch::overload::void_verdict_if_overloaded;
     pub use crate::batch::precision::precision_remarks;
-    pub use crate::batch::preview::arguments_of_whole;
+    pub use crate::batch::preview::full_run_arguments;
     pub use crate::batch::reuse::{
-        KeptRuns, Reused, create_journal, dependencies_in_journal, keep_in_journal, why_never_reused,
+        CachedRuns, ReusedRuns, append_to_journal, create_journal, dependencies_in_journal, why_never_reused,
     };
     pub use crate::batch::runs::note_on_idle_timers;
-    pub use crate::batch::spot_check::{SpotCheck, spot_check, warning_of_repeated_folder};
+    pub use crate::batch::spot_check::{SpotCheck, digest_mismatch_warning, spot_check};
     pub use crate::batch::supervise::replay_with_tables;
-    pub use crate::batch::verdicts::note_on_finding;
+    pub use crate::batch::verdicts::unreproduced_bug_note;
     pub use crate::batch::workers::data_file::{module_of_data_file, note_data_file};
     pub use crate::batch::workers::dependencies::{
-        Dependencies, adopt_dependencies, dependencies_of, keep_reused_data,
+        Dependencies, adopt_dependencies, dependencies_of, track_data_for_reuse,
     };
     pub use crate::batch::workers::observation::{Observation, Question, SideEffect};
     pub use crate::common::event_log::SyscallLog;

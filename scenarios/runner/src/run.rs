@@ -76,8 +76,8 @@ pub mod guests {
 
     pub use crate::batch::supervise::{describe_hangs_with, wait_for_debugger};
     pub use crate::batch::workers::data_file::DataFile;
-    pub use crate::batch::workers::seeds::note_generator_seed;
-    pub use crate::batch::workers::warm::begin_warm_command;
+    pub use crate::batch::workers::fixed_seeds::note_generator_seed;
+    pub use crate::batch::workers::warm_pool::begin_warm_command;
     pub use crate::batch::workers::{Parent, Start, serve, serve_each};
     pub use crate::common::run_context::print_to_log;
     pub use crate::registry::guests::{DebuggerStop, GuestName, Loader, NEEDS_WHEEL, warn};

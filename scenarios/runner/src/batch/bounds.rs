@@ -6,7 +6,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_reports as reports;
 use seedbed_reports::{Extent, Formula, Place, Quantity, Relation, Unit};
 
-use super::judgement::{CheckOutcome, excuse_of_failure};
+use super::judgement::{CheckOutcome, not_judged_reason};
 use super::runs::{FinishedRun, value_columns};
 use crate::common::run_outcome::{RuleViolation, RunOutcome};
 use crate::experiment::charts::parameter_at;
@@ -16,41 +16,46 @@ use crate::scenario::{Rule, Threshold};
 
 /// What a bound comes to in one run.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Kept {
-    Yes,
+pub(super) enum BoundOutcome {
+    Held,
     /// With what was seen.
-    No(String),
+    Violated(String),
     /// A figure has no value.
     Undefined,
     /// It depends on how long censored values would have become.
     Censored,
     /// It needs other runs.
-    Later,
+    NeedsOtherPoints,
 }
 
-impl Kept {
+impl BoundOutcome {
     /// Why the bound is not judged, if it is not.
-    pub(crate) fn excuse(&self) -> Option<String> {
+    pub(crate) fn not_judged_reason(&self) -> Option<String> {
         let excuse = match self {
-            Self::Yes | Self::No(_) => return None,
+            Self::Held | Self::Violated(_) => return None,
             Self::Undefined => "its figure has no value",
             Self::Censored => "it depends on censored values, which timed out or had not ended with the run",
-            Self::Later => "it needs the runs of other points",
+            Self::NeedsOtherPoints => "it needs the runs of other points",
         };
         Some(excuse.into())
     }
 
-    fn of(holds: Option<bool>, message: String) -> Self {
+    fn from_comparison(holds: Option<bool>, message: String) -> Self {
         match holds {
-            Some(true) => Self::Yes,
-            Some(false) => Self::No(message),
+            Some(true) => Self::Held,
+            Some(false) => Self::Violated(message),
             None => Self::Censored,
         }
     }
 }
 
 /// Judges a bound by one run alone.
-pub(super) fn judge(experiment: &Experiment, point: &Point, outcome: &RunOutcome, bound: &Threshold) -> Kept {
+pub(super) fn judge_in_run(
+    experiment: &Experiment,
+    point: &Point,
+    outcome: &RunOutcome,
+    bound: &Threshold,
+) -> BoundOutcome {
     let of_run = |name: &str| Figure::named(&experiment.columns, name)?.of_run(outcome);
     match of_run(&bound.metric) {
         Some(seen) if bound.formula.is_none() => {
@@ -59,18 +64,18 @@ pub(super) fn judge(experiment: &Experiment, point: &Point, outcome: &RunOutcome
                 false => Relation::split(&bound.to_string())
                     .and_then(|it| seen.compare(it.sign, Extent::exactly(bound.bound))),
             };
-            Kept::of(holds, format!("{} is {}", bound.metric, shown(seen)))
+            BoundOutcome::from_comparison(holds, format!("{} is {}", bound.metric, format_extent(seen)))
         }
-        _ if !bound.has_formula() => Kept::Undefined,
-        _ if compares_points(bound) => Kept::Later,
+        _ if !bound.has_formula() => BoundOutcome::Undefined,
+        _ if compares_points(bound) => BoundOutcome::NeedsOtherPoints,
         _ => {
-            let names = Names::new(experiment);
-            names.judge(point, bound, &|name, _| names.value(point, name, &of_run))
+            let scope = FormulaScope::new(experiment);
+            scope.judge_bound(point, bound, &|name, _| scope.value_in_base_unit(point, name, &of_run))
         }
     }
 }
 
-fn shown(extent: Extent) -> String {
+fn format_extent(extent: Extent) -> String {
     match extent {
         Extent { low, .. } if extent.is_exact() => low.to_string(),
         Extent { low, high: f64::INFINITY, .. } => format!("at least {low}"),
@@ -81,7 +86,7 @@ fn shown(extent: Extent) -> String {
 
 /// Judges the bounds that compare points of the sweep. That replaces the outcomes which runs have from an earlier folder.
 pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedRun]) {
-    let names = Names::new(experiment);
+    let scope = FormulaScope::new(experiment);
     let columns = value_columns(experiment);
     let of_point = |point: &Point| {
         let rules = point.ready.rules().iter().zip(&point.checks).enumerate();
@@ -108,20 +113,20 @@ pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedR
                 let other =
                     &runs[*index.get(&(runs[at].run.seed, point.labels.iter().map(label).collect()))?];
                 let of_run = |name: &str| figure_of(other, experiment, &columns, name);
-                names.value(&experiment.points[other.run.point as usize], name, &of_run)
+                scope.value_in_base_unit(&experiment.points[other.run.point as usize], name, &of_run)
             };
-            let outcome = match names.judge(point, bound, &value) {
-                Kept::No(message) => {
+            let outcome = match scope.judge_bound(point, bound, &value) {
+                BoundOutcome::Violated(message) => {
                     CheckOutcome::Violated(vec![RuleViolation { rule: *rule, at: None, message }])
                 }
-                kept => runs[at]
+                outcome => runs[at]
                     .failed
-                    .map(excuse_of_failure)
-                    .or(kept.excuse())
+                    .map(not_judged_reason)
+                    .or(outcome.not_judged_reason())
                     .map_or(CheckOutcome::Held, CheckOutcome::NotJudged),
             };
-            runs[at].forget(&point.checks[*rule].label, *role);
-            runs[at].note_rule(experiment, *rule, outcome);
+            runs[at].remove_check_rows(&point.checks[*rule].label, *role);
+            runs[at].record_rule_outcome(experiment, *rule, outcome);
         }
     }
 }
@@ -132,7 +137,7 @@ fn figure_of(run: &FinishedRun, experiment: &Experiment, columns: &[String], nam
         return None;
     }
     let figure = Figure::named(&experiment.columns, name)?;
-    let values = run.sampled(figure.metric());
+    let values = run.sampled_values(figure.metric());
     let censored: Vec<f64> = values.censored.repeated().collect();
     if !censored.is_empty() && name.strip_prefix(figure.metric()) == Some(".mean") {
         // Thinned values keep their ranks, but not their sum.
@@ -148,30 +153,32 @@ fn compares_points(bound: &Threshold) -> bool {
 }
 
 /// What the names of formulas stand for.
-struct Names {
+struct FormulaScope {
     columns: Vec<reports::Column>,
 }
 
-impl Names {
+impl FormulaScope {
     fn new(experiment: &Experiment) -> Self {
         Self { columns: experiment.columns.iter().flat_map(|column| column.rows()).collect() }
     }
 
     /// `value` gives a name's value at a place, in the base unit.
-    fn judge(
+    fn judge_bound(
         &self,
         point: &Point,
         bound: &Threshold,
         value: &dyn Fn(&str, &[Place]) -> Option<Extent>,
-    ) -> Kept {
+    ) -> BoundOutcome {
         let text = bound.to_string();
         let judged = || {
             let (left, sign) = (Formula::parse(&bound.metric).ok()?, Relation::split(&text)?.sign);
-            let unit = left.unit(&|name| self.unit(point, name)).ok()?;
+            let unit = left.unit(&|name| self.unit_of(point, name)).ok()?;
             let side = |formula: &Formula| Some(formula.extent(value)?.map(|base| unit.shown(base)));
             let seen = side(&left)?;
             let with_unit = |extent: Extent| {
-                format!("{} {}", shown(extent.map(rounded)), unit.name()).trim_end().to_owned()
+                format!("{} {}", format_extent(extent.map(round_to_12_digits)), unit.name())
+                    .trim_end()
+                    .to_owned()
             };
             let mut message = format!("{} is {}", bound.metric, with_unit(seen));
             let mut limit = Extent::exactly(bound.bound);
@@ -179,26 +186,31 @@ impl Names {
                 limit = side(&Formula::parse(right).ok()?)?;
                 message += &format!(", and {right} is {}", with_unit(limit));
             }
-            Some(Kept::of(seen.compare(sign, limit), message))
+            Some(BoundOutcome::from_comparison(seen.compare(sign, limit), message))
         };
-        judged().unwrap_or(Kept::Undefined)
+        judged().unwrap_or(BoundOutcome::Undefined)
     }
 
     fn column(&self, name: &str) -> Option<&reports::Column> {
         self.columns.iter().find(|column| column.name == name)
     }
 
-    fn unit(&self, point: &Point, name: &str) -> Option<Unit> {
+    fn unit_of(&self, point: &Point, name: &str) -> Option<Unit> {
         match self.column(name) {
             Some(column) => Some(Unit::named(&column.unit)),
-            None => setting(point, name).map(|quantity| Unit::of(&quantity)),
+            None => axis_or_parameter(point, name).map(|quantity| Unit::of(&quantity)),
         }
     }
 
     /// The value of a name in the base unit, where `of_run` gives the columns of a run. Of many values it is their mean.
-    fn value(&self, point: &Point, name: &str, of_run: &dyn Fn(&str) -> Option<Extent>) -> Option<Extent> {
+    fn value_in_base_unit(
+        &self,
+        point: &Point,
+        name: &str,
+        of_run: &dyn Fn(&str) -> Option<Extent>,
+    ) -> Option<Extent> {
         let Some(column) = self.column(name) else {
-            return setting(point, name).map(|it| Extent::exactly(Unit::base(&it)));
+            return axis_or_parameter(point, name).map(|it| Extent::exactly(Unit::base(&it)));
         };
         let shown =
             if column.role == reports::Role::Sample { of_run(&format!("{name}.mean")) } else { of_run(name) };
@@ -207,12 +219,12 @@ impl Names {
 }
 
 /// The value of an axis of the sweep, or else of a parameter.
-fn setting(point: &Point, name: &str) -> Option<Quantity> {
+fn axis_or_parameter(point: &Point, name: &str) -> Option<Quantity> {
     let label = point.labels.iter().find(|(axis, _)| axis == name).map(|(_, label)| label.as_str());
     Quantity::parse(label.or_else(|| parameter_at(point, name))?.trim_matches('"'))
 }
 
 /// A computed number without the last digits, which a change of units may have changed.
-pub(super) fn rounded(number: f64) -> f64 {
+pub(super) fn round_to_12_digits(number: f64) -> f64 {
     format!("{number:.11e}").parse().unwrap_or(number)
 }

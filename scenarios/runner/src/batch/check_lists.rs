@@ -9,23 +9,23 @@ use crate::plan::metrics::free_name;
 
 /// One such column.
 pub(super) struct CheckList {
-    place: Option<usize>,
+    index: Option<usize>,
 }
 
 impl CheckList {
     pub(super) fn of(experiment: &Experiment, column: Metric) -> Self {
         let name = free_name(column, &experiment.columns);
-        Self { place: value_columns(experiment).iter().position(|other| other == name) }
+        Self { index: value_columns(experiment).iter().position(|other| other == name) }
     }
 
-    pub(super) fn set(&self, run: &mut FinishedRun, labels: &[&str]) {
-        if let Some(value) = self.place.and_then(|place| run.run.values.get_mut(place)) {
+    pub(super) fn set_checks(&self, run: &mut FinishedRun, labels: &[&str]) {
+        if let Some(value) = self.index.and_then(|index| run.run.values.get_mut(index)) {
             *value = if labels.is_empty() { Value::Empty } else { Value::Text(labels.join(";")) };
         }
     }
 
-    pub(super) fn has(&self, run: &FinishedRun, label: &str) -> bool {
-        self.place.and_then(|place| run.run.values.get(place)).is_some_and(|list| is_listed(list, label))
+    pub(super) fn contains_check(&self, run: &FinishedRun, label: &str) -> bool {
+        self.index.and_then(|index| run.run.values.get(index)).is_some_and(|list| is_listed(list, label))
     }
 }
 

@@ -17,48 +17,50 @@ use crate::scenario::Rule;
 
 /// Up to N checks are named. More are counted.
 const CHECKS_NAMED_MAX: usize = 3;
-const BYTES: &str = "B";
+const BYTES_UNIT: &str = "B";
 
 /// A protocol with its custom policies, which declare metrics too.
-struct Rival<'e> {
+struct ProtocolVariant<'e> {
     first_point: &'e Point,
     name: String,
     metrics: Vec<Metric>,
 }
 
-pub(super) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
-    let mut rivals: Vec<Rival<'_>> = Vec::new();
-    let mut rival_of_point = Vec::new();
+pub(super) fn fairness_notes(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
+    let mut variants: Vec<ProtocolVariant<'_>> = Vec::new();
+    let mut variant_of_point = Vec::new();
     for point in &experiment.points {
         let policies = point.ready.policies();
         let name =
             policies.identities().fold(format!("`{}`", point.scenario.protocol.value), |name, policy| {
                 format!("{name} with `{}`", policy.name)
             });
-        rival_of_point.push(rivals.iter().position(|rival| rival.name == name).unwrap_or_else(|| {
-            rivals.push(Rival { first_point: point, name, metrics: point.ready.metrics() });
-            rivals.len() - 1
-        }));
+        variant_of_point.push(variants.iter().position(|variant| variant.name == name).unwrap_or_else(
+            || {
+                variants.push(ProtocolVariant { first_point: point, name, metrics: point.ready.metrics() });
+                variants.len() - 1
+            },
+        ));
     }
-    let safety = Vec::from_iter(lacks_safety(experiment, runs).then(no_safety_row));
-    if rivals.len() < 2 {
+    let safety = Vec::from_iter(lacks_safety_verdict(experiment, runs).then(no_safety_row));
+    if variants.len() < 2 {
         return safety;
     }
     let compared = compared_metrics(experiment);
     [
-        unjudged(experiment, runs),
-        unlike(experiment, &rivals, &rival_of_point, &compared),
-        missing(&rivals, &compared),
-        unlike_workloads(experiment),
-        unlike_clients(experiment),
-        unlike_encodings(experiment, &rivals, &compared),
-        messages_to_oneself(experiment, runs, &compared),
+        unjudged_check_rows(experiment, runs),
+        metric_definition_warnings(experiment, &variants, &variant_of_point, &compared),
+        missing_metric_warnings(&variants, &compared),
+        workload_warnings(experiment),
+        client_retry_note(experiment),
+        encoding_note(experiment, &variants, &compared),
+        self_message_note(experiment, runs, &compared),
         safety,
     ]
     .concat()
 }
 
-impl Rival<'_> {
+impl ProtocolVariant<'_> {
     fn metric(&self, name: &str) -> Option<&Metric> {
         self.metrics.iter().find(|metric| metric.name == name)
     }
@@ -79,7 +81,7 @@ fn compared_metrics(experiment: &Experiment) -> OrderedSet<String> {
 }
 
 /// Whether no run has judged a safety check or an invariant.
-fn lacks_safety(experiment: &Experiment, runs: &[FinishedRun]) -> bool {
+fn lacks_safety_verdict(experiment: &Experiment, runs: &[FinishedRun]) -> bool {
     !runs.iter().any(|run| {
         let rules = experiment.points[run.run.point as usize].ready.rules();
         rules.iter().zip(&run.held).any(|(rule, held)| rule.is_of_safety() && held.is_some())
@@ -87,7 +89,7 @@ fn lacks_safety(experiment: &Experiment, runs: &[FinishedRun]) -> bool {
 }
 
 /// Protocols read `[workload.command]` in their own ways, and each has its default. A sweep of the workload itself is no concern.
-fn unlike_workloads(experiment: &Experiment) -> Vec<About> {
+fn workload_warnings(experiment: &Experiment) -> Vec<About> {
     let points = &experiment.points;
     let protocol = |point: usize| points[point].scenario.protocol.as_str();
     if (0..points.len()).all(|point| protocol(point) == protocol(0)) {
@@ -114,9 +116,9 @@ fn unlike_workloads(experiment: &Experiment) -> Vec<About> {
                 "`{}` {}, and `{}` {}. The workloads differ, so no winner is named between them: let `[workload.command]` give both \
                  the same commands",
                 pair[0],
-                commands_in_words(sides.0),
+                describe_commands(sides.0),
                 pair[1],
-                commands_in_words(sides.1)
+                describe_commands(sides.1)
             )));
         }
         groups.push((0..=other).find(|group| !barred.contains(group)));
@@ -126,7 +128,7 @@ fn unlike_workloads(experiment: &Experiment) -> Vec<About> {
 }
 
 /// A client that may repeat a write fails less often, and waits less for a node that has crashed.
-fn unlike_clients(experiment: &Experiment) -> Vec<About> {
+fn client_retry_note(experiment: &Experiment) -> Vec<About> {
     let (mut repeating, mut others) = (OrderedSet::new(), OrderedSet::new());
     let has_attempts = |point: &&Point| point.scenario.workload.iter().any(|workload| workload.attempts > 1);
     for point in experiment.points.iter().filter(has_attempts) {
@@ -148,7 +150,7 @@ fn unlike_clients(experiment: &Experiment) -> Vec<About> {
     ))]
 }
 
-fn messages_to_oneself(
+fn self_message_note(
     experiment: &Experiment,
     runs: &[FinishedRun],
     compared: &OrderedSet<String>,
@@ -174,7 +176,7 @@ fn messages_to_oneself(
     ))]
 }
 
-fn commands_in_words(sample: &CommandSample) -> String {
+fn describe_commands(sample: &CommandSample) -> String {
     match (sample.own, sample.read_share) {
         (Some(_), _) => "gets commands of its own".into(),
         (None, Some(share)) => format!("gets a mix with about {:.0} % reads", share * 100.0),
@@ -183,18 +185,18 @@ fn commands_in_words(sample: &CommandSample) -> String {
 }
 
 /// The same message has other sizes in other languages, which may be enough to change a ranking.
-fn unlike_encodings(
+fn encoding_note(
     experiment: &Experiment,
-    rivals: &[Rival<'_>],
+    variants: &[ProtocolVariant<'_>],
     compared: &OrderedSet<String>,
 ) -> Vec<About> {
     let metrics = experiment.columns.iter().map(|column| column.metric());
-    let of_bytes = metrics.filter(|metric| metric.unit == BYTES && compared.contains(metric.name));
+    let of_bytes = metrics.filter(|metric| metric.unit == BYTES_UNIT && compared.contains(metric.name));
     let names: Vec<String> = of_bytes.map(|metric| format!("`{}`", metric.name)).collect();
     let mut users: OrderedMap<String, OrderedSet<String>> = OrderedMap::new();
-    for rival in rivals {
-        let protocol = format!("`{}`", rival.protocol());
-        let shared = rival.first_point.ready.encoding().map(|language| format!("that for {language}"));
+    for variant in variants {
+        let protocol = format!("`{}`", variant.protocol());
+        let shared = variant.first_point.ready.encoding().map(|language| format!("that for {language}"));
         users.entry(shared.unwrap_or_else(|| format!("that of {protocol}"))).or_default().insert(protocol);
     }
     if names.is_empty() || users.len() < 2 {
@@ -211,7 +213,7 @@ fn unlike_encodings(
 }
 
 /// A check that has held says nothing of the protocols that lack it.
-fn unjudged(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
+fn unjudged_check_rows(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
     let mut judged: OrderedMap<&str, OrderedSet<&str>> = OrderedMap::new();
     // Who writes a check for some protocols knows that it skips the others.
     let mut of_all = OrderedSet::new();
@@ -253,10 +255,10 @@ fn unjudged(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
 }
 
 /// A definition is all that Seedbed knows of a metric: its description, its unit and its kind.
-fn unlike(
+fn metric_definition_warnings(
     experiment: &Experiment,
-    rivals: &[Rival<'_>],
-    rival_of_point: &[usize],
+    variants: &[ProtocolVariant<'_>],
+    variant_of_point: &[usize],
     compared: &OrderedSet<String>,
 ) -> Vec<About> {
     let mut rows = Vec::new();
@@ -266,7 +268,7 @@ fn unlike(
     let names = experiment.columns.iter().map(|column| column.metric().name);
     for name in names.filter(|name| !experiment.replaced_metrics.contains(name)) {
         let mut definitions: Vec<&Metric> = Vec::new();
-        for metric in rivals.iter().filter_map(|rival| rival.metric(name)) {
+        for metric in variants.iter().filter_map(|variant| variant.metric(name)) {
             if !definitions.contains(&metric) {
                 definitions.push(metric);
             }
@@ -275,11 +277,11 @@ fn unlike(
             continue;
         }
         let number =
-            |rival: &usize| definitions.iter().position(|it| Some(*it) == rivals[*rival].metric(name));
-        rows.push(definitions_row(name, &rival_of_point.iter().map(number).collect::<Vec<_>>()));
+            |variant: &usize| definitions.iter().position(|it| Some(*it) == variants[*variant].metric(name));
+        rows.push(definitions_row(name, &variant_of_point.iter().map(number).collect::<Vec<_>>()));
         let owners = |metric: &Metric| {
-            let owners = rivals.iter().filter(|rival| rival.metric(name) == Some(metric));
-            listed(&owners.map(|rival| rival.name.clone()).collect::<Vec<_>>(), "and")
+            let owners = variants.iter().filter(|variant| variant.metric(name) == Some(metric));
+            listed(&owners.map(|variant| variant.name.clone()).collect::<Vec<_>>(), "and")
         };
         if let [one, other] = definitions[..]
             && by_roles(*one) == by_roles(*other)
@@ -294,12 +296,12 @@ fn unlike(
         if definitions.contains(&&Leadership::ELECTION) && !compared.is_empty() && !compared.contains(name) {
             continue;
         }
-        let told = |metric: &&Metric| {
+        let describe = |metric: &&Metric| {
             let is_ambiguous = definitions.iter().filter(|other| other.about == metric.about).count() > 1;
-            let form = if is_ambiguous { form_of(metric) } else { String::new() };
+            let form = if is_ambiguous { describe_kind_and_unit(metric) } else { String::new() };
             format!("For {}: \"{}\"{form}", owners(metric), metric.about)
         };
-        let all: Vec<String> = definitions.iter().map(told).collect();
+        let all: Vec<String> = definitions.iter().map(describe).collect();
         rows.push(About::warning(format!(
             "`{name}` has {} definitions, so it names no winner among them. {}",
             all.len(),
@@ -317,17 +319,21 @@ fn unlike(
     rows
 }
 
-fn form_of(metric: &Metric) -> String {
+fn describe_kind_and_unit(metric: &Metric) -> String {
     let kind = if metric.is_total { "total".into() } else { format!("{:?}", metric.yields).to_lowercase() };
     format!(" ({kind}, unit \"{}\")", metric.unit)
 }
 
 /// Nobody expects the metric of one policy from another one, so only whole protocols can lack a metric.
-fn missing(rivals: &[Rival<'_>], compared: &OrderedSet<String>) -> Vec<About> {
+fn missing_metric_warnings(variants: &[ProtocolVariant<'_>], compared: &OrderedSet<String>) -> Vec<About> {
     let warning = |name: &String| {
-        let owners: OrderedSet<&str> =
-            rivals.iter().filter(|rival| rival.metric(name).is_some()).map(Rival::protocol).collect();
-        let others = rivals.iter().map(Rival::protocol).filter(|protocol| !owners.contains(protocol));
+        let owners: OrderedSet<&str> = variants
+            .iter()
+            .filter(|variant| variant.metric(name).is_some())
+            .map(ProtocolVariant::protocol)
+            .collect();
+        let others =
+            variants.iter().map(ProtocolVariant::protocol).filter(|protocol| !owners.contains(protocol));
         let others: OrderedSet<String> = others.map(|protocol| format!("`{protocol}`")).collect();
         // A protocol may declare what the runner measures for all.
         if owners.is_empty() || others.is_empty() || EVERY_RUN.iter().any(|metric| metric.name == name) {

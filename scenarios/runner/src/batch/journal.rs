@@ -18,9 +18,9 @@ use super::runs::FinishedRun;
 
 const MAGIC: &str = "seedbed runs 1 ";
 /// Runs that end within this time are synced together.
-const TOGETHER: Duration = Duration::from_millis(50);
+const SYNC_INTERVAL: Duration = Duration::from_millis(50);
 /// The length and the checksum of a record.
-const HEAD: usize = 8;
+const HEADER_BYTES: usize = 8;
 
 /// Keeps runs as they finish. A thread writes and syncs them, so no run waits for the disk.
 #[derive(Debug)]
@@ -34,20 +34,20 @@ pub struct Journal {
 
 /// What the file of a journal holds.
 #[derive(Default)]
-pub(super) struct Content<'a> {
+pub(super) struct JournalContent<'a> {
     pub(super) notes: Vec<&'a [u8]>,
     pub(super) runs: Vec<FinishedRun>,
     /// Whether any record is damaged. It may have been a note.
     pub(super) is_damaged: bool,
     /// The length up to the end of the last whole record.
-    length: usize,
+    valid_length: usize,
 }
 
-impl<'a> Content<'a> {
-    pub(super) fn of(bytes: &'a [u8]) -> Self {
-        let length = bytes.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1);
-        let mut content = Self { length, ..Self::default() };
-        while let Some((payload, checksum)) = first_record(&bytes[content.length..]) {
+impl<'a> JournalContent<'a> {
+    pub(super) fn parse(bytes: &'a [u8]) -> Self {
+        let valid_length = bytes.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1);
+        let mut content = Self { valid_length, ..Self::default() };
+        while let Some((payload, checksum)) = parse_first_record(&bytes[content.valid_length..]) {
             if checksum == !crc32c::crc32c(payload) {
                 content.notes.push(payload);
             } else if let Some(run) = decode_run(payload, checksum) {
@@ -55,7 +55,7 @@ impl<'a> Content<'a> {
             } else {
                 content.is_damaged = true;
             }
-            content.length += HEAD + payload.len();
+            content.valid_length += HEADER_BYTES + payload.len();
         }
         content
     }
@@ -83,18 +83,18 @@ impl Journal {
         // A file that is not whole yet has another name.
         let new = path.with_extension("new");
         let mut file = File::create(&new)?;
-        lock(&file)?;
+        lock_file(&file)?;
         writeln!(file, "{MAGIC}{experiment}")?;
-        let mut notes: Vec<u8> = notes.iter().flat_map(|note| record_of_note(note)).collect();
+        let mut notes: Vec<u8> = notes.iter().flat_map(|note| note_record(note)).collect();
         let mut kept = 0;
         for run in runs {
             file.write_all(&std::mem::take(&mut notes))?;
-            file.write_all(&record(run)?)?;
+            file.write_all(&encode_run(run)?)?;
             kept += 1;
         }
         file.sync_all()?;
         std::fs::rename(&new, path)?;
-        Ok(Self { notes: Mutex::new(notes), ..Self::write_to(file, kept)? })
+        Ok(Self { notes: Mutex::new(notes), ..Self::spawn_writer(file, kept)? })
     }
 
     /// Reads the runs of an interrupted experiment, and continues. A run whose record is damaged is done again.
@@ -103,19 +103,19 @@ impl Journal {
     /// If the file cannot be read or written.
     pub fn resume(path: &Path) -> io::Result<(Self, Vec<FinishedRun>)> {
         let mut file = OpenOptions::new().read(true).write(true).open(path)?;
-        lock(&file)?;
+        lock_file(&file)?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
-        let Content { runs, length, .. } = Content::of(&bytes);
-        file.set_len(length as u64)?;
+        let JournalContent { runs, valid_length, .. } = JournalContent::parse(&bytes);
+        file.set_len(valid_length as u64)?;
         file.seek(SeekFrom::End(0))?;
-        Ok((Self::write_to(file, runs.len())?, runs))
+        Ok((Self::spawn_writer(file, runs.len())?, runs))
     }
 
     /// Whether no process writes to the file.
     #[must_use]
     pub fn is_free(path: &Path) -> bool {
-        File::open(path).is_ok_and(|file| file.try_lock_shared().inspect(|()| unlock(&file)).is_ok())
+        File::open(path).is_ok_and(|file| file.try_lock_shared().inspect(|()| unlock_file(&file)).is_ok())
     }
 
     /// The experiment whose runs are in a file, if it is such a file.
@@ -127,13 +127,13 @@ impl Journal {
         Some(std::str::from_utf8(line).ok()?.strip_prefix(MAGIC)?.to_owned())
     }
 
-    fn write_to(mut file: File, kept: usize) -> io::Result<Self> {
+    fn spawn_writer(mut file: File, kept: usize) -> io::Result<Self> {
         let (give, records) = channel();
         let kept = Arc::new(AtomicUsize::new(kept));
         let count = Arc::clone(&kept);
         let write = move || {
-            let written = write(&mut file, &records, &count);
-            unlock(&file);
+            let written = write_and_sync(&mut file, &records, &count);
+            unlock_file(&file);
             written
         };
         let writer = std::thread::Builder::new().name("journal".into()).spawn(write)?;
@@ -154,7 +154,7 @@ impl Journal {
 
     /// Keeps a run.
     pub fn keep(&self, run: &FinishedRun) {
-        if let Ok(record) = record(run) {
+        if let Ok(record) = encode_run(run) {
             // The lock keeps the run of another thread from overtaking these notes.
             let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
             // A writer that has failed says so at the end.
@@ -163,8 +163,8 @@ impl Journal {
     }
 
     /// Keeps a note, before all later runs.
-    pub(super) fn note(&self, note: &[u8]) {
-        self.notes.lock().unwrap_or_else(PoisonError::into_inner).extend(record_of_note(note));
+    pub(super) fn queue_note(&self, note: &[u8]) {
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner).extend(note_record(note));
     }
 
     /// Waits until all runs are on the disk.
@@ -179,7 +179,7 @@ impl Journal {
     }
 }
 
-fn lock(file: &File) -> io::Result<()> {
+fn lock_file(file: &File) -> io::Result<()> {
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(io::Error::other("another process runs this experiment")),
         // Some file systems have no locks.
@@ -188,12 +188,12 @@ fn lock(file: &File) -> io::Result<()> {
 }
 
 /// Closing the file would not be enough. While another thread starts a program, that process shares the file and its lock.
-fn unlock(file: &File) {
+fn unlock_file(file: &File) {
     // Some file systems have no locks.
     let _ = file.unlock();
 }
 
-fn write(file: &mut File, records: &Receiver<Vec<u8>>, kept: &AtomicUsize) -> io::Result<()> {
+fn write_and_sync(file: &mut File, records: &Receiver<Vec<u8>>, kept: &AtomicUsize) -> io::Result<()> {
     while let Ok(first) = records.recv() {
         file.write_all(&first)?;
         let mut count = 1;
@@ -207,36 +207,36 @@ fn write(file: &mut File, records: &Receiver<Vec<u8>>, kept: &AtomicUsize) -> io
         file.sync_data()?;
         kept.fetch_add(count, Ordering::Relaxed);
         if ending == TryRecvError::Empty {
-            std::thread::park_timeout(TOGETHER);
+            std::thread::park_timeout(SYNC_INTERVAL);
         }
     }
     Ok(())
 }
 
-pub(super) fn record(run: &FinishedRun) -> io::Result<Vec<u8>> {
+pub(super) fn encode_run(run: &FinishedRun) -> io::Result<Vec<u8>> {
     let run = postcard::to_allocvec(run).map_err(io::Error::other)?;
-    frame(&run, crc32c::crc32c(&run))
+    frame_record(&run, crc32c::crc32c(&run))
 }
 
-fn record_of_note(note: &[u8]) -> Vec<u8> {
-    frame(note, !crc32c::crc32c(note)).expect("the numbers of points and of dependencies are limited")
+fn note_record(note: &[u8]) -> Vec<u8> {
+    frame_record(note, !crc32c::crc32c(note)).expect("the numbers of points and of dependencies are limited")
 }
 
-fn frame(payload: &[u8], checksum: u32) -> io::Result<Vec<u8>> {
+fn frame_record(payload: &[u8], checksum: u32) -> io::Result<Vec<u8>> {
     let length = u32::try_from(payload.len()).map_err(io::Error::other)?;
     Ok([&length.to_le_bytes(), &checksum.to_le_bytes(), payload].concat())
 }
 
 /// The run at the beginning of some bytes, unless it is damaged, and the length of its record; none if that is not whole.
-pub(super) fn first_run(bytes: &[u8]) -> Option<(Option<FinishedRun>, usize)> {
-    let (payload, checksum) = first_record(bytes)?;
-    Some((decode_run(payload, checksum), HEAD + payload.len()))
+pub(super) fn decode_first_run(bytes: &[u8]) -> Option<(Option<FinishedRun>, usize)> {
+    let (payload, checksum) = parse_first_record(bytes)?;
+    Some((decode_run(payload, checksum), HEADER_BYTES + payload.len()))
 }
 
 /// The payload and the checksum of the record at the beginning of some bytes; none if it is not whole.
-fn first_record(bytes: &[u8]) -> Option<(&[u8], u32)> {
+fn parse_first_record(bytes: &[u8]) -> Option<(&[u8], u32)> {
     let number = |at: usize| Some(u32::from_le_bytes(bytes.get(at..at + 4)?.try_into().ok()?));
-    Some((bytes.get(HEAD..HEAD + number(0)? as usize)?, number(4)?))
+    Some((bytes.get(HEADER_BYTES..HEADER_BYTES + number(0)? as usize)?, number(4)?))
 }
 
 fn decode_run(payload: &[u8], checksum: u32) -> Option<FinishedRun> {

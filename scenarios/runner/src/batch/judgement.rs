@@ -6,7 +6,7 @@ use seedbed_contract::Time;
 use seedbed_reports::__private::PACKETS;
 use seedbed_reports::{self as reports, CheckRole};
 
-use super::bounds::{self, Kept};
+use super::bounds::{self, BoundOutcome};
 use crate::common::remarks::Remarks;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::{RuleViolation, RunOutcome};
@@ -66,7 +66,7 @@ impl Experiment {
         };
         let of_failure =
             |RunFailure { owed, at, message }| DebuggerStop { check: owed.name().into(), at, message };
-        let broken = outcomes(self, point, outcome).into_iter().flat_map(|outcome| match outcome {
+        let broken = check_outcomes(self, point, outcome).into_iter().flat_map(|outcome| match outcome {
             Some(CheckOutcome::Violated(seen)) => seen,
             _ => Vec::new(),
         });
@@ -98,7 +98,7 @@ impl Experiment {
             ));
         }
         let remarks = Remarks::of(&outcome.findings);
-        let outcomes = outcomes(self, point, outcome);
+        let outcomes = check_outcomes(self, point, outcome);
         let rules = point.ready.rules();
         let violated =
             rules.iter().zip(&outcomes).filter(|(_, it)| matches!(it, Some(CheckOutcome::Violated(_))));
@@ -122,18 +122,18 @@ impl Experiment {
             note,
             warnings: remarks.warnings.into_iter().collect(),
             is_strict: self.is_strict(),
-            is_stalled: outcome.failure.as_ref().is_some_and(|failure| self.is_stall(failure.owed)),
+            is_stalled: outcome.failure.as_ref().is_some_and(|failure| self.is_machine_failure(failure.owed)),
         }
     }
 
     /// Whether this failure is the machine's, such as a lack of time or of sockets. It says nothing of the protocol.
-    pub(super) fn is_stall(&self, owed: RunGuarantee) -> bool {
+    pub(super) fn is_machine_failure(&self, owed: RunGuarantee) -> bool {
         owed == RunGuarantee::Machine
     }
 
     pub(super) fn judge_failure(&self, point: &Point, failure: &RunFailure) -> JudgedCheck {
         let RunFailure { owed, at, message } = failure.clone();
-        let outcome = match self.is_stall(owed) {
+        let outcome = match self.is_machine_failure(owed) {
             true => CheckOutcome::NotJudged(message),
             false => CheckOutcome::Violated(vec![RuleViolation { rule: point.checks.len(), at, message }]),
         };
@@ -226,16 +226,16 @@ impl fmt::Display for Judgement {
 }
 
 /// What each rule of a point came to in a run. `None` for those that are not meant for the point.
-pub(super) fn outcomes(
+pub(super) fn check_outcomes(
     experiment: &Experiment,
     point: &Point,
     run: &RunOutcome,
 ) -> Vec<Option<CheckOutcome>> {
-    let Remarks { unjudged: excuses, unexercised, .. } = Remarks::of(&run.findings);
-    let is_stalled = run.failure.as_ref().is_some_and(|failure| experiment.is_stall(failure.owed));
+    let Remarks { unjudged: reasons, unexercised, .. } = Remarks::of(&run.findings);
+    let is_stalled = run.failure.as_ref().is_some_and(|failure| experiment.is_machine_failure(failure.owed));
     let outcome = |index: usize, rule: &Rule| {
         let mut seen: Vec<RuleViolation> = run.broken.iter().filter(|it| it.rule == index).cloned().collect();
-        let excuse = match rule {
+        let reason = match rule {
             Rule::Promise(name) => {
                 let violations = run.findings.violations.iter().filter(|violation| violation.check == name);
                 seen.extend(violations.map(|it| RuleViolation {
@@ -243,37 +243,37 @@ pub(super) fn outcomes(
                     at: Some(it.at),
                     message: it.message.clone(),
                 }));
-                excuses.get(name).cloned()
+                reasons.get(name).cloned()
             }
             Rule::Always(_, from) if Time::ZERO + *from >= run.end => {
                 Some(format!("the run has ended before `from` = {from}"))
             }
-            Rule::Always(name, _) | Rule::Eventually(name, _) => excuses.get(name).cloned(),
+            Rule::Always(name, _) | Rule::Eventually(name, _) => reasons.get(name).cloned(),
             // The machine has decided how far its metrics got.
             Rule::Metric(_) if is_stalled => None,
-            Rule::Metric(bound) => match bounds::judge(experiment, point, run, bound) {
-                Kept::No(message) => {
+            Rule::Metric(bound) => match bounds::judge_in_run(experiment, point, run, bound) {
+                BoundOutcome::Violated(message) => {
                     seen.push(RuleViolation { rule: index, at: None, message });
                     None
                 }
-                kept => kept.excuse(),
+                kept => kept.not_judged_reason(),
             },
         };
         if !seen.is_empty() {
             return CheckOutcome::Violated(seen);
         }
-        let failure = run.failure.as_ref().map(|failure| excuse_of_failure(failure.owed));
+        let failure = run.failure.as_ref().map(|failure| not_judged_reason(failure.owed));
         if failure.is_none() && rule.is_among(&unexercised) && !point.checks[index].is_written() {
             return CheckOutcome::NotExercised;
         }
-        failure.or(excuse).map_or(CheckOutcome::Held, CheckOutcome::NotJudged)
+        failure.or(reason).map_or(CheckOutcome::Held, CheckOutcome::NotJudged)
     };
     let rules = point.ready.rules().iter().zip(&point.checks).enumerate();
     rules.map(|(index, (rule, check))| check.role.is_some().then(|| outcome(index, rule))).collect()
 }
 
 /// Why nobody can say that a check has held in a run without a proper end.
-pub(super) fn excuse_of_failure(owed: RunGuarantee) -> String {
+pub(super) fn not_judged_reason(owed: RunGuarantee) -> String {
     match owed {
         RunGuarantee::Machine => "Seedbed could not finish the run".into(),
         owed => format!("the run violates `{}`", owed.name()),

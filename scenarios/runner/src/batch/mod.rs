@@ -2,20 +2,20 @@
 
 pub(crate) mod bounds;
 mod check_lists;
-pub(crate) mod delegated;
+pub(crate) mod clock_uncertainty;
+pub(crate) mod delegated_runs;
 mod fairness;
-pub(crate) mod graphs;
-mod idle_axes;
-pub(crate) mod inputs;
+pub(crate) mod input_usage;
 pub(crate) mod journal;
 pub(crate) mod judgement;
-pub(crate) mod machines;
+mod no_effect_axes;
 mod open_work;
+pub(crate) mod overlay_graphs;
 pub(crate) mod overload;
 pub(crate) mod precision;
 pub(crate) mod preview;
-mod recorded;
 mod requests;
+mod retention;
 pub(crate) mod reuse;
 pub(crate) mod runs;
 pub(crate) mod setup;
@@ -24,9 +24,9 @@ pub(crate) mod supervise;
 pub(crate) mod tables;
 mod thinning;
 pub(crate) mod timeline;
+pub(crate) mod unused_parts;
 pub(crate) mod verdicts;
 mod warm_up;
-pub(crate) mod warnings;
 pub mod watchdog;
 pub(crate) mod workers;
 
@@ -36,10 +36,10 @@ use rayon::prelude::*;
 use seedbed_contract::Time;
 use seedbed_reports as reports;
 
-use self::bounds::Kept;
+use self::bounds::BoundOutcome;
 use self::check_lists::CheckList;
 use self::judgement::CheckOutcome;
-use self::recorded::{Demand, Recorded, Sizes};
+use self::retention::{RetainedData, RetentionNeeds, RowCounts};
 use self::runs::{FinishedRun, Runs, Shard};
 use self::timeline::Timeline;
 use crate::common::engine::Engine;
@@ -120,7 +120,7 @@ pub fn run_some(
     run_each(jobs, (progress, keep), &|job| {
         let point = &experiment.points[job.point];
         match experiment.workers_of(point) {
-            Some(workers) => delegated::run_in_worker(experiment, workers, job),
+            Some(workers) => delegated_runs::run_in_worker(experiment, workers, job),
             None => run_here(experiment, job),
         }
     })
@@ -159,7 +159,7 @@ pub(crate) fn run_here(experiment: &Experiment, job: Job) -> FinishedRun {
     finish(experiment, job, simulate(experiment, job))
 }
 
-/// The worker's part of [`delegated::run_in_worker`].
+/// The worker's part of [`delegated_runs::run_in_worker`].
 pub(crate) fn run_for_parent(experiment: &Experiment, job: Job, difference: Option<String>) -> FinishedRun {
     let (mut outcome, _) = run_for_report(experiment, job, FirstPart::Ignored);
     if let Some(difference) = difference
@@ -180,7 +180,7 @@ fn run_for_report(
         &experiment.points[job.point].ready,
         job.seed,
         first_part,
-        requests::detail(experiment, job),
+        requests::request_detail(experiment, job),
     )
 }
 
@@ -231,7 +231,7 @@ impl Repetitions {
     fn of(point: &Point, seed: u64) -> Option<Self> {
         let mut fingerprints = Vec::new();
         while fingerprints.len() < Self::MAX {
-            let (again, fingerprint) = supervise::repeat(&point.ready, seed, FirstPart::Alone);
+            let (again, fingerprint) = supervise::repeat_run(&point.ready, seed, FirstPart::Alone);
             if again.failure.is_some_and(|failure| failure.owed == RunGuarantee::Machine) {
                 return None;
             }
@@ -272,7 +272,8 @@ pub fn run_some_real(
 ) -> Vec<FinishedRun> {
     run_each(jobs, (progress, keep), &|job| {
         let point = &experiment.points[job.point];
-        let outcome = overload::excuse_bounds(experiment, point, point.ready.run_real(job.seed, scratch));
+        let outcome =
+            overload::void_verdict_if_overloaded(experiment, point, point.ready.run_real(job.seed, scratch));
         let mut run = finish(experiment, job, outcome);
         if experiment.workers_of(point).is_some() {
             // The nodes of a guest have run on many threads of this process.
@@ -322,7 +323,7 @@ fn finish_judged(
             forget_metric(&mut outcome.findings, name);
         }
     }
-    let mut outcomes = judgement::outcomes(experiment, point, &outcome);
+    let mut outcomes = judgement::check_outcomes(experiment, point, &outcome);
     revise(&mut outcomes);
     let remarks = Remarks::of(&outcome.findings);
     let mut without_case = Vec::new();
@@ -340,7 +341,7 @@ fn finish_judged(
         }
         if let (Rule::Metric(bound), Some(index), Some(CheckOutcome::NotJudged(_))) =
             (rule, check.index, judged)
-            && bounds::judge(experiment, point, &outcome, bound) == Kept::Undefined
+            && bounds::judge_in_run(experiment, point, &outcome, bound) == BoundOutcome::Undefined
         {
             Unused { part: Part::Check(index), reason: Reason::Undefined }.note(&mut outcome.findings);
             without_case.push(label);
@@ -350,18 +351,18 @@ fn finish_judged(
     let mut run = row(experiment, job, outcome);
     // A run that has ended early might have had cases later.
     if failure.is_none() && !without_case.is_empty() {
-        CheckList::of(experiment, NOT_EXERCISED).set(&mut run, &without_case);
+        CheckList::of(experiment, NOT_EXERCISED).set_checks(&mut run, &without_case);
     }
     if !uncounted.is_empty() {
-        CheckList::of(experiment, UNCOUNTED).set(&mut run, &uncounted);
+        CheckList::of(experiment, UNCOUNTED).set_checks(&mut run, &uncounted);
     }
     for (rule, outcome) in outcomes.into_iter().enumerate() {
         if let Some(outcome) = outcome {
-            run.note_rule(experiment, rule, outcome);
+            run.record_rule_outcome(experiment, rule, outcome);
         }
     }
     if let Some(failure) = failure {
-        run.note(experiment, failure);
+        run.record_check(experiment, failure);
     }
     run
 }
@@ -406,14 +407,14 @@ impl Experiment {
 fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
     let point = &experiment.points[job.point];
     let (index, seed) = (job.point as u32, job.seed);
-    let demand = Demand::of(experiment, job);
-    let Sizes { values: kept, timeline: rows_max, bars: bars_max } = demand.limits;
+    let demand = RetentionNeeds::of(experiment, job);
+    let RowCounts { values: kept, timeline: rows_max, bars: bars_max } = demand.limits;
     let timeline = Timeline { point: index, seed, cluster: &point.scenario.cluster, rows_max };
-    let recorded = Recorded::new(experiment, point, demand, &outcome);
+    let recorded = RetainedData::new(experiment, point, demand, &outcome);
     let charted = recorded.cut_series.iter().filter(|name| charts::is_over_time(experiment, name));
     let findings = &outcome.findings;
     let remarks = Remarks::of(findings);
-    let (samples, thinned) = thinning::of_findings(experiment, job, findings, kept);
+    let (samples, thinned) = thinning::thinned_samples(experiment, job, findings, kept);
     FinishedRun {
         samples,
         thinned,
@@ -436,14 +437,14 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
             violated: Vec::new(),
             values: experiment.columns.iter().flat_map(|column| column.values(&outcome)).collect(),
         },
-        requests: requests::tables(job, findings),
+        requests: requests::request_tables(job, findings),
         violations: Vec::new(),
         held: vec![None; point.checks.len()],
         verdicts: Vec::new(),
         warnings: remarks
             .warnings
             .into_iter()
-            .chain(charted.map(|name| thinning::warning_of_series(name)))
+            .chain(charted.map(|name| thinning::truncated_series_warning(name)))
             .collect(),
         recorded: Some(recorded),
         idle_timers: remarks.idle_timers,

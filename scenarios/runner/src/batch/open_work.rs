@@ -6,12 +6,12 @@ use super::runs::{FinishedRun, value_columns};
 use crate::experiment::{Experiment, Point};
 
 /// The advice for the first run with open work. The report shows it if its table has censored values.
-pub(super) fn advice(experiment: &Experiment, runs: &[FinishedRun]) -> Option<&'static str> {
+pub(super) fn open_work_advice(experiment: &Experiment, runs: &[FinishedRun]) -> Option<&'static str> {
     let columns = value_columns(experiment);
-    runs.iter().find_map(|run| advice_for(run, &experiment.points[run.run.point as usize], &columns))
+    runs.iter().find_map(|run| advice_for_run(run, &experiment.points[run.run.point as usize], &columns))
 }
 
-fn advice_for(run: &FinishedRun, point: &Point, columns: &[String]) -> Option<&'static str> {
+fn advice_for_run(run: &FinishedRun, point: &Point, columns: &[String]) -> Option<&'static str> {
     let scenario = &point.scenario;
     // With `run.end_when`, a warning says it.
     if scenario.workload.is_empty() || point.ready.additions().end_when.is_some() {

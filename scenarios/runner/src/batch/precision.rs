@@ -13,20 +13,20 @@ use crate::plan::metrics::Column;
 #[derive(Clone, Debug, PartialEq)]
 pub struct Precision {
     metric: String,
-    figure: Figure,
-    width: Width,
+    figure: Statistic,
+    width: HalfWidth,
 }
 
 /// What the interval is about.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Figure {
+enum Statistic {
     Mean,
     Quantile(f64),
 }
 
 /// The greatest half width.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Width {
+enum HalfWidth {
     /// As a share of the figure.
     Share(f64),
     /// In the unit of the metric.
@@ -34,9 +34,9 @@ enum Width {
 }
 
 /// The fewest seeds: with fewer, an interval can be narrow by chance.
-const SEEDS_FIRST: u64 = 30;
+const SEEDS_MIN: u64 = 30;
 /// A metric that has had one value with N seeds is taken for constant. Without a limit, a true constant would never end.
-const SEEDS_CONSTANT: usize = 1_000;
+const CONSTANT_AFTER_SEEDS: usize = 1_000;
 
 impl FromStr for Precision {
     type Err = String;
@@ -46,12 +46,12 @@ impl FromStr for Precision {
             || format!("expected `METRIC = WIDTH`, such as `unavailable_ms.p95 = 5%`, found `{text}`");
         let (name, width) = text.split_once('=').ok_or_else(expected)?;
         let (metric, figure) = match name.trim().rsplit_once('.') {
-            Some((metric, "mean")) => (metric, Figure::Mean),
-            Some((metric, "p50" | "median")) => (metric, Figure::Quantile(0.5)),
-            Some((metric, "p95")) => (metric, Figure::Quantile(0.95)),
-            Some((metric, "p99")) => (metric, Figure::Quantile(0.99)),
+            Some((metric, "mean")) => (metric, Statistic::Mean),
+            Some((metric, "p50" | "median")) => (metric, Statistic::Quantile(0.5)),
+            Some((metric, "p95")) => (metric, Statistic::Quantile(0.95)),
+            Some((metric, "p99")) => (metric, Statistic::Quantile(0.99)),
             Some((_, other)) => return Err(format!("expected .mean, .p50, .p95 or .p99, found `.{other}`")),
-            None => (name.trim(), Figure::Mean),
+            None => (name.trim(), Statistic::Mean),
         };
         let (number, share) = match width.trim().strip_suffix('%') {
             Some(percent) => (percent, true),
@@ -61,7 +61,7 @@ impl FromStr for Precision {
         if !(number > 0.0 && number.is_finite()) || metric.is_empty() {
             return Err(expected());
         }
-        let width = if share { Width::Share(number / 100.0) } else { Width::Absolute(number) };
+        let width = if share { HalfWidth::Share(number / 100.0) } else { HalfWidth::Absolute(number) };
         Ok(Self { metric: metric.into(), figure, width })
     }
 }
@@ -70,7 +70,7 @@ impl Precision {
     /// The number of seeds of the first round, if the scenario asks for this number.
     #[must_use]
     pub fn first(seeds: u64) -> u64 {
-        seeds.max(SEEDS_FIRST)
+        seeds.max(SEEDS_MIN)
     }
 
     /// The number of seeds of the next round: half as many again, whatever was found.
@@ -82,32 +82,32 @@ impl Precision {
     /// Whether the interval of these values is narrow enough. A mean of equal values needs up to 1,000 runs.
     #[must_use]
     pub fn is_met(&self, pool: &Pool) -> bool {
-        if let Some(value) = self.constant(pool) {
+        if let Some(value) = self.constant_value(pool) {
             // The interval has no width, but a rare event may be missing. It is taken to change the value by its own size, as a
             // failure changes an availability of 1. A value of 0 gives no such scale.
             let runs = pool.means().len();
-            return runs >= SEEDS_CONSTANT
-                || (value != 0.0 && unseen_share(runs) * value.abs() <= self.width.around(value));
+            return runs >= CONSTANT_AFTER_SEEDS
+                || (value != 0.0 && unseen_share(runs) * value.abs() <= self.width.in_metric_unit(value));
         }
-        self.excess(pool).is_some_and(|excess| excess <= 1.0)
+        self.width_ratio(pool).is_some_and(|width_ratio| width_ratio <= 1.0)
     }
 
     /// The value of all runs, if a mean is asked for and they do not differ. The interval of a quantile is right for equal values, too.
-    fn constant(&self, pool: &Pool) -> Option<f64> {
+    fn constant_value(&self, pool: &Pool) -> Option<f64> {
         let (first, others) = pool.means().split_first()?;
-        (self.figure == Figure::Mean && !others.is_empty() && others.iter().all(|other| other == first))
+        (self.figure == Statistic::Mean && !others.is_empty() && others.iter().all(|other| other == first))
             .then_some(*first)
     }
 
     /// The width of the interval, as a multiple of the width that is asked for.
-    fn excess(&self, pool: &Pool) -> Option<f64> {
+    fn width_ratio(&self, pool: &Pool) -> Option<f64> {
         let (value, interval) = match self.figure {
-            Figure::Mean => (pool.mean(), pool.mean_interval()),
-            Figure::Quantile(p) => (pool.quantile(p), rank_interval(pool, p)),
+            Statistic::Mean => (pool.mean(), pool.mean_interval()),
+            Statistic::Quantile(p) => (pool.quantile(p), rank_interval(pool, p)),
         };
         let Interval { low, high } = interval?;
-        let most = self.width.around(value?);
-        Some(if high == low { 0.0 } else { (high - low) / 2.0 / most })
+        let allowed = self.width.in_metric_unit(value?);
+        Some(if high == low { 0.0 } else { (high - low) / 2.0 / allowed })
     }
 
     /// The number of seeds of the first round that is not over, if this number of seeds has runs.
@@ -147,8 +147,8 @@ impl Precision {
     }
 }
 
-impl Width {
-    fn around(self, value: f64) -> f64 {
+impl HalfWidth {
+    fn in_metric_unit(self, value: f64) -> f64 {
         match self {
             Self::Share(share) => share * value.abs(),
             Self::Absolute(width) => width,
@@ -160,12 +160,14 @@ impl Width {
 #[must_use]
 pub fn precision_remarks(precision: &Precision, runs: &Runs, experiment: &Experiment) -> Vec<String> {
     /// An interval that is N times too wide takes many more rounds.
-    const EXCESS_FAR: f64 = 3.0;
+    const FAR_WIDTH_RATIO: f64 = 3.0;
 
     let points = runs.values(experiment, &precision.metric);
     let mut remarks = Vec::new();
-    let constants: Vec<(f64, usize)> =
-        points.iter().filter_map(|pool| Some((precision.constant(pool)?, pool.means().len()))).collect();
+    let constants: Vec<(f64, usize)> = points
+        .iter()
+        .filter_map(|pool| Some((precision.constant_value(pool)?, pool.means().len())))
+        .collect();
     if let Some((value, runs)) = constants.iter().min_by_key(|(_, runs)| *runs) {
         let what = match points.len() {
             1 => format!("{value} in all {runs} runs"),
@@ -177,10 +179,10 @@ pub fn precision_remarks(precision: &Precision, runs: &Runs, experiment: &Experi
             precision.metric
         ));
     }
-    let excess = points.iter().filter_map(|pool| precision.excess(pool)).fold(0.0, f64::max);
-    if excess.is_finite() && excess > EXCESS_FAR {
+    let width_ratio = points.iter().filter_map(|pool| precision.width_ratio(pool)).fold(0.0, f64::max);
+    if width_ratio.is_finite() && width_ratio > FAR_WIDTH_RATIO {
         // An interval shrinks with the root of the number of runs.
-        let seeds = (experiment.seeds.end - experiment.seeds.start) as f64 * excess * excess;
+        let seeds = (experiment.seeds.end - experiment.seeds.start) as f64 * width_ratio * width_ratio;
         remarks.push(format!("this width may take about {:.0} seeds", (seeds / 100.0).ceil() * 100.0));
     }
     remarks

@@ -10,16 +10,16 @@ use crate::experiment::Experiment;
 /// A longer value, such as the cases of a sweep, is not shown.
 const VALUE_BYTES_MAX: usize = 30;
 /// These only adapt the report to the shorter runs.
-const TEXT_KEYS: [&str; 2] = ["question", "chart"];
+const REPORT_ONLY_KEYS: [&str; 2] = ["question", "chart"];
 
 /// The rows of `about.csv` that mark a preview. `None` unless `--quick` has set something.
-pub(super) fn rows(experiment: &Experiment, program: &str) -> Option<[About; 2]> {
-    let whole_command = format!("{program} {}", arguments_of_whole(experiment)?);
-    Some(Preview { changes: &changes(experiment).join(", "), whole_command: &whole_command }.rows())
+pub(super) fn preview_rows(experiment: &Experiment, program: &str) -> Option<[About; 2]> {
+    let whole_command = format!("{program} {}", full_run_arguments(experiment)?);
+    Some(Preview { changes: &quick_overrides(experiment).join(", "), whole_command: &whole_command }.rows())
 }
 
 /// The assignments of `[quick]` that have shaped the runs.
-fn changes(experiment: &Experiment) -> Vec<String> {
+fn quick_overrides(experiment: &Experiment) -> Vec<String> {
     let seeds = (experiment.seeds.end - experiment.seeds.start).to_string();
     let mut changes = Vec::new();
     for (key, node) in &experiment.quick.0 {
@@ -27,7 +27,7 @@ fn changes(experiment: &Experiment) -> Vec<String> {
         let value = node.value.to_string();
         let is_overridden = experiment.plain_sets.iter().any(|(set_key, _)| set_key == key)
             || (key == "run.seeds" && value != seeds);
-        if !is_overridden && !TEXT_KEYS.contains(&top_key(key)) {
+        if !is_overridden && !REPORT_ONLY_KEYS.contains(&top_key(key)) {
             changes
                 .push(format!("{key} = {}", if value.len() <= VALUE_BYTES_MAX { &value } else { "(...)" }));
         }
@@ -37,8 +37,8 @@ fn changes(experiment: &Experiment) -> Vec<String> {
 
 /// The arguments that run the whole experiment, if this is a preview of it.
 #[must_use]
-pub fn arguments_of_whole(experiment: &Experiment) -> Option<String> {
-    if changes(experiment).is_empty() {
+pub fn full_run_arguments(experiment: &Experiment) -> Option<String> {
+    if quick_overrides(experiment).is_empty() {
         return None;
     }
     // The copy in a result folder would apply `--quick` again.

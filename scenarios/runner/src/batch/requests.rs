@@ -11,22 +11,22 @@ use crate::experiment::{Experiment, Point};
 use crate::scenario::ChartSpec;
 
 /// The report's own chart chooses among at most N points, which are spread evenly over the sweep.
-const POINTS_MAX: usize = 64;
+const CHARTED_POINTS_MAX: usize = 64;
 
 /// Like timelines, these charts show the first run of a point.
-pub(super) fn detail(experiment: &Experiment, job: Job) -> RequestDetail {
+pub(super) fn request_detail(experiment: &Experiment, job: Job) -> RequestDetail {
     let is_charted = job.seed == experiment.seeds.start
-        && (job.point.is_multiple_of(experiment.points.len().div_ceil(POINTS_MAX))
+        && (job.point.is_multiple_of(experiment.points.len().div_ceil(CHARTED_POINTS_MAX))
             || experiment
                 .scenario()
                 .chart
                 .iter()
-                .any(|chart| is_shown(chart, &experiment.points, job.point)));
+                .any(|chart| is_shown_in_chart(chart, &experiment.points, job.point)));
     if is_charted { RequestDetail::Charts } else { RequestDetail::Reasons }
 }
 
 /// Whether a point is the first one of its line or panel in a chart of requests.
-fn is_shown(chart: &ChartSpec, points: &[Point], point: usize) -> bool {
+fn is_shown_in_chart(chart: &ChartSpec, points: &[Point], point: usize) -> bool {
     let separates = |axis: &String| chart.group.iter().chain(&chart.panels).any(|name| name.value == *axis);
     let shares_place = |other: &Point| {
         let mut labels = points[point].labels.iter().filter(|(axis, _)| separates(axis));
@@ -35,7 +35,7 @@ fn is_shown(chart: &ChartSpec, points: &[Point], point: usize) -> bool {
     shows_requests(&chart.chart()) && points.iter().position(shares_place) == Some(point)
 }
 
-pub(super) fn tables(job: Job, findings: &Findings) -> RequestTables {
+pub(super) fn request_tables(job: Job, findings: &Findings) -> RequestTables {
     let mut tables = hidden_metrics::requests(findings);
     tables.place(job.point as u32, job.seed);
     tables

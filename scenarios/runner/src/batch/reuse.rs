@@ -11,8 +11,8 @@ use seedbed_reports::__private::{RequestChart, shows_requests};
 use seedbed_reports::{Role, Value};
 use serde::{Deserialize, Serialize};
 
-use super::journal::{Content, Journal};
-use super::recorded::Demand;
+use super::journal::{Journal, JournalContent};
+use super::retention::RetentionNeeds;
 use super::runs::{FinishedRun, Runs};
 use super::workers::dependencies::{Dependencies, dependencies_of};
 use super::workers::observation::Observation;
@@ -27,8 +27,8 @@ use crate::scenario::ChartSpec;
 
 /// The runs of a result folder's cache, or of one of its journals. Only the build that has encoded them can decode them.
 #[derive(Debug)]
-pub struct KeptRuns {
-    origin: Origin,
+pub struct CachedRuns {
+    summary: ScenarioSummary,
     /// What the runs of guests have found on their machine.
     pub dependencies: Dependencies,
     /// The positions of the points in `origin`.
@@ -39,7 +39,7 @@ pub struct KeptRuns {
 
 /// The runs that an experiment has taken.
 #[derive(Debug, Default)]
-pub struct Reused {
+pub struct ReusedRuns {
     /// With the numbers of its own points.
     pub runs: Vec<FinishedRun>,
     /// Why the first of the others could not be taken.
@@ -48,18 +48,18 @@ pub struct Reused {
 
 /// All that the scenario decides about runs, apart from their seeds.
 #[derive(Debug, Deserialize, Serialize)]
-struct Origin {
+struct ScenarioSummary {
     files: BTreeMap<String, Hash>,
     /// Those of [`seedbed_reports::Run::values`].
-    cells: Vec<Cell>,
+    cells: Vec<ValueColumn>,
     replaced_metrics: Vec<String>,
     request_charts: Vec<RequestChart>,
-    points: Vec<KeptPoint>,
+    points: Vec<CachedPoint>,
 }
 
 /// A column of `runs.csv`.
 #[derive(Debug, Deserialize, PartialEq, Serialize)]
-struct Cell {
+struct ValueColumn {
     name: String,
     role: Role,
     metric: String,
@@ -68,14 +68,14 @@ struct Cell {
 }
 
 #[derive(Debug, Deserialize, Serialize)]
-struct KeptPoint {
+struct CachedPoint {
     labels: Vec<(String, String)>,
     keys: Fingerprint,
     /// The metrics that are measured only because the scenario names them.
     parts: OrderedSet<String>,
 }
 
-impl KeptPoint {
+impl CachedPoint {
     fn of(point: &Point) -> Self {
         let additions = point.ready.additions();
         let latencies = additions.latencies.into_iter().map(|part| part.metric);
@@ -84,13 +84,13 @@ impl KeptPoint {
     }
 }
 
-impl Origin {
+impl ScenarioSummary {
     fn of(experiment: &Experiment) -> Self {
         let mut cells = Vec::new();
         for column in &experiment.columns {
             let rows = column.rows().into_iter().filter(|row| [Role::Metric, Role::Text].contains(&row.role));
             for (row, absent) in rows.zip(column.values(&RunOutcome::default())) {
-                cells.push(Cell {
+                cells.push(ValueColumn {
                     name: row.name,
                     role: row.role,
                     metric: column.metric().name.into(),
@@ -104,7 +104,7 @@ impl Origin {
             cells,
             replaced_metrics: experiment.replaced_metrics.iter().map(|name| (*name).to_owned()).collect(),
             request_charts: request_charts.map(|chart| RequestChart::of(&chart)).collect(),
-            points: experiment.points.iter().map(KeptPoint::of).collect(),
+            points: experiment.points.iter().map(CachedPoint::of).collect(),
         }
     }
 }
@@ -119,37 +119,39 @@ pub fn why_never_reused(experiment: &Experiment) -> Option<&'static str> {
     has_programs.then_some("runs of programs and servers are never reused")
 }
 
-impl KeptRuns {
+impl CachedRuns {
     /// Writes the runs of an experiment. The same runs give the same bytes, in whatever parts they were done.
     ///
     /// # Errors
     /// If `to` fails.
     pub fn encode(experiment: &Experiment, runs: &mut Runs, to: &mut dyn io::Write) -> io::Result<()> {
-        runs.fit(experiment);
-        let head = (Origin::of(experiment), dependencies_of(experiment).data_files);
+        runs.trim_to_limits(experiment);
+        let head = (ScenarioSummary::of(experiment), dependencies_of(experiment).data_files);
         to.write_all(&postcard::to_allocvec(&head).map_err(io::Error::other)?)?;
-        runs.iter().try_for_each(|run| to.write_all(&journal::record(run)?))
+        runs.iter().try_for_each(|run| to.write_all(&journal::encode_run(run)?))
     }
 
     /// Reads what [`encode`](Self::encode) has written. `None` if the bytes are damaged.
     #[must_use]
     pub fn decode(bytes: &[u8], observations: OrderedSet<Observation>) -> Option<Self> {
-        let ((origin, data_files), mut rest) = postcard::take_from_bytes(bytes).ok()?;
+        let ((summary, data_files), mut rest) = postcard::take_from_bytes(bytes).ok()?;
         let mut runs = Vec::new();
         while !rest.is_empty() {
-            let (Some(run), length) = journal::first_run(rest)? else { return None };
+            let (Some(run), length) = journal::decode_first_run(rest)? else { return None };
             runs.push(run);
             rest = &rest[length..];
         }
-        Some(Self::new(origin, Dependencies { data_files, observations }, runs))
+        Some(Self::new(summary, Dependencies { data_files, observations }, runs))
     }
 
     /// Reads a journal of [`create_journal`]. `None` if it is damaged, or if another build has written it.
     #[must_use]
-    pub fn of_journal(bytes: &[u8], build: &str) -> Option<Self> {
-        let Content { notes, runs, is_damaged: false, .. } = Content::of(bytes) else { return None };
+    pub fn from_journal(bytes: &[u8], build: &str) -> Option<Self> {
+        let JournalContent { notes, runs, is_damaged: false, .. } = JournalContent::parse(bytes) else {
+            return None;
+        };
         let (first, others) = notes.split_first()?;
-        let (writer, origin) = postcard::take_from_bytes::<&str>(first).ok()?;
+        let (writer, summary) = postcard::take_from_bytes::<&str>(first).ok()?;
         if writer != build {
             return None;
         }
@@ -157,14 +159,14 @@ impl KeptRuns {
         for note in others {
             dependencies.extend(postcard::from_bytes(note).ok()?);
         }
-        Some(Self::new(postcard::from_bytes(origin).ok()?, dependencies, runs))
+        Some(Self::new(postcard::from_bytes(summary).ok()?, dependencies, runs))
     }
 
-    fn new(origin: Origin, dependencies: Dependencies, runs: Vec<FinishedRun>) -> Self {
+    fn new(summary: ScenarioSummary, dependencies: Dependencies, runs: Vec<FinishedRun>) -> Self {
         let runs = runs.into_iter().map(|run| ((run.run.point, run.run.seed), run)).collect();
-        let by_labels = origin.points.iter().map(|point| point.labels.clone()).zip(0..).collect();
-        let by_keys = origin.points.iter().map(|point| point.keys.clone()).zip(0..).collect();
-        Self { origin, dependencies, by_labels, by_keys, runs }
+        let by_labels = summary.points.iter().map(|point| point.labels.clone()).zip(0..).collect();
+        let by_keys = summary.points.iter().map(|point| point.keys.clone()).zip(0..).collect();
+        Self { summary, dependencies, by_labels, by_keys, runs }
     }
 
     /// The highest seed of its runs. `None` if it has no runs.
@@ -186,7 +188,7 @@ impl KeptRuns {
     /// # Errors
     /// What has changed.
     pub fn check_dependencies(&self, experiment: &Experiment) -> Result<(), String> {
-        self.dependencies.check(experiment)
+        self.dependencies.check_unchanged(experiment)
     }
 
     /// Checks those parts of the scenario that all runs depend on.
@@ -194,14 +196,14 @@ impl KeptRuns {
     /// # Errors
     /// Why the experiment can use none of them.
     pub fn check_scenario(&self, experiment: &Experiment) -> Result<(), String> {
-        let (old, new) = (&self.origin, Origin::of(experiment));
-        let known = new.points.iter().filter_map(|point| Some((point, self.place_of(point)?.1)));
-        let shared = known.clone().filter(|(point, kept)| point.keys == kept.keys).count();
+        let (old, new) = (&self.summary, ScenarioSummary::of(experiment));
+        let known = new.points.iter().filter_map(|point| Some((point, self.matching_point(point)?.1)));
+        let shared = known.clone().filter(|(point, cached)| point.keys == cached.keys).count();
         if shared == 0 {
-            let changed = known.into_iter().find_map(|(point, kept)| point.keys.changed_key(&kept.keys));
-            return Err(changed.map_or_else(|| "it has other points of the sweep".into(), has_changed));
+            let changed = known.into_iter().find_map(|(point, cached)| point.keys.changed_key(&cached.keys));
+            return Err(changed.map_or_else(|| "it has other points of the sweep".into(), changed_message));
         }
-        let is_part = self.is_part_of(experiment);
+        let is_part = self.is_subset_of(experiment);
         // Nothing says which point reads a file. So only new points explain a new file, and only lost points a lost one.
         let is_changed = |name: &&String| match (old.files.get(*name), new.files.get(*name)) {
             (Some(old), Some(new)) => old != new,
@@ -209,7 +211,7 @@ impl KeptRuns {
             (_, None) => is_part,
         };
         if let Some(name) = new.files.keys().chain(old.files.keys()).find(is_changed) {
-            return Err(has_changed(name));
+            return Err(changed_message(name));
         }
         if old.replaced_metrics != new.replaced_metrics {
             return Err("a policy gives a metric another meaning".into());
@@ -222,55 +224,62 @@ impl KeptRuns {
 
     /// Whether the experiment has all of its points, with the same keys.
     #[must_use]
-    pub fn is_part_of(&self, experiment: &Experiment) -> bool {
+    pub fn is_subset_of(&self, experiment: &Experiment) -> bool {
         let keys: OrderedSet<&Fingerprint> =
             experiment.points.iter().map(|point| &point.fingerprint).collect();
-        self.origin.points.iter().all(|point| keys.contains(&point.keys))
+        self.summary.points.iter().all(|point| keys.contains(&point.keys))
     }
 
     /// The point with the same keys, whatever it was called. Without one, that with the same labels tells what has changed.
-    fn place_of(&self, point: &KeptPoint) -> Option<(u32, &KeptPoint)> {
-        let kept = |place: &u32| (*place, &self.origin.points[*place as usize]);
-        let named = self.by_labels.get(&point.labels).map(kept);
+    fn matching_point(&self, point: &CachedPoint) -> Option<(u32, &CachedPoint)> {
+        let cached = |place: &u32| (*place, &self.summary.points[*place as usize]);
+        let named = self.by_labels.get(&point.labels).map(cached);
         named
-            .filter(|(_, kept)| kept.keys == point.keys)
-            .or(self.by_keys.get(&point.keys).map(kept))
+            .filter(|(_, cached)| cached.keys == point.keys)
+            .or(self.by_keys.get(&point.keys).map(cached))
             .or(named)
     }
 
     /// For each cell of another experiment, its position among those of these runs.
-    fn sources_of(&self, new: &Origin) -> Vec<Option<usize>> {
-        new.cells.iter().map(|cell| self.origin.cells.iter().position(|old| old == cell)).collect()
+    fn old_cell_indices(&self, new: &ScenarioSummary) -> Vec<Option<usize>> {
+        new.cells.iter().map(|cell| self.summary.cells.iter().position(|old| old == cell)).collect()
     }
 
-    /// The run that [`take`](Self::take) may give for a job. Only its digest and its cells are of use.
-    pub(super) fn peek(&self, experiment: &Experiment, job: Job) -> Option<FinishedRun> {
-        let point = KeptPoint::of(&experiment.points[job.point]);
-        let (place, _) = self.place_of(&point).filter(|(_, kept)| kept.keys == point.keys)?;
+    /// The run that [`take_runs`](Self::take_runs) may give for a job. Only its digest and its cells are of use.
+    pub(super) fn peek_run(&self, experiment: &Experiment, job: Job) -> Option<FinishedRun> {
+        let point = CachedPoint::of(&experiment.points[job.point]);
+        let (place, _) = self.matching_point(&point).filter(|(_, cached)| cached.keys == point.keys)?;
         let mut run = self.runs.get(&(place, job.seed))?.clone();
         // A later round of `--until` keeps fewer values of each run than this one, and may then take it.
         run.recorded.as_mut()?.demand.limits.values = usize::MAX;
-        let new = Origin::of(experiment);
-        Change { experiment, job, old: &self.origin, new: &new, sources: &self.sources_of(&new) }
-            .apply(run)
-            .ok()
+        let new = ScenarioSummary::of(experiment);
+        RunConversion {
+            experiment,
+            job,
+            old: &self.summary,
+            new: &new,
+            old_indices: &self.old_cell_indices(&new),
+        }
+        .convert(run)
+        .ok()
     }
 
     /// Takes the runs for these jobs. [`check_scenario`](Self::check_scenario) must have passed.
-    pub fn take(&mut self, experiment: &Experiment, jobs: &[Job]) -> Reused {
-        let new = Origin::of(experiment);
-        let sources = self.sources_of(&new);
-        let mut reused = Reused::default();
+    pub fn take_runs(&mut self, experiment: &Experiment, jobs: &[Job]) -> ReusedRuns {
+        let new = ScenarioSummary::of(experiment);
+        let old_indices = self.old_cell_indices(&new);
+        let mut reused = ReusedRuns::default();
         for &job in jobs {
             let point = &new.points[job.point];
-            let Some((place, kept)) = self.place_of(point) else { continue };
-            if let Some(key) = point.keys.changed_key(&kept.keys) {
-                reused.reason.get_or_insert_with(|| has_changed(key));
+            let Some((place, cached)) = self.matching_point(point) else { continue };
+            if let Some(key) = point.keys.changed_key(&cached.keys) {
+                reused.reason.get_or_insert_with(|| changed_message(key));
                 continue;
             }
             let Some(run) = self.runs.remove(&(place, job.seed)) else { continue };
-            let change = Change { experiment, job, old: &self.origin, new: &new, sources: &sources };
-            match change.apply(run) {
+            let conversion =
+                RunConversion { experiment, job, old: &self.summary, new: &new, old_indices: &old_indices };
+            match conversion.convert(run) {
                 Ok(run) => reused.runs.push(run),
                 Err(reason) => _ = reused.reason.get_or_insert(reason),
             }
@@ -290,14 +299,14 @@ pub fn create_journal(
     experiment: &Experiment,
     runs: &Runs,
 ) -> io::Result<Journal> {
-    let mut notes = vec![encode_note(&(build, Origin::of(experiment)))];
-    experiment.journal_dependencies(|dependencies| notes.push(encode_note(&dependencies)));
+    let mut notes = vec![encode_note(&(build, ScenarioSummary::of(experiment)))];
+    experiment.drain_new_dependencies(|dependencies| notes.push(encode_note(&dependencies)));
     Journal::create_with_notes(path, name, &notes, runs.iter())
 }
 
 /// Like [`Journal::keep`], after the dependencies that the journal lacks.
-pub fn keep_in_journal(journal: &Journal, experiment: &Experiment, run: &FinishedRun) {
-    experiment.journal_dependencies(|dependencies| journal.note(&encode_note(&dependencies)));
+pub fn append_to_journal(journal: &Journal, experiment: &Experiment, run: &FinishedRun) {
+    experiment.drain_new_dependencies(|dependencies| journal.queue_note(&encode_note(&dependencies)));
     journal.keep(run);
 }
 
@@ -305,7 +314,7 @@ pub fn keep_in_journal(journal: &Journal, experiment: &Experiment, run: &Finishe
 #[must_use]
 pub fn dependencies_in_journal(bytes: &[u8]) -> Dependencies {
     let mut dependencies = Dependencies::default();
-    for note in Content::of(bytes).notes.iter().skip(1) {
+    for note in JournalContent::parse(bytes).notes.iter().skip(1) {
         dependencies.extend(postcard::from_bytes(note).unwrap_or_default());
     }
     dependencies
@@ -315,32 +324,32 @@ fn encode_note(note: &impl Serialize) -> Vec<u8> {
     postcard::to_allocvec(note).expect("a note holds only plain values, and paths that are texts")
 }
 
-fn has_changed(what: &str) -> String {
+fn changed_message(what: &str) -> String {
     format!("`{what}` has changed")
 }
 
 /// Turns a run of one experiment into that of another.
-struct Change<'a> {
+struct RunConversion<'a> {
     experiment: &'a Experiment,
     job: Job,
-    old: &'a Origin,
-    new: &'a Origin,
+    old: &'a ScenarioSummary,
+    new: &'a ScenarioSummary,
     /// For each new cell, its position among the old ones.
-    sources: &'a [Option<usize>],
+    old_indices: &'a [Option<usize>],
 }
 
-impl Change<'_> {
-    fn apply(&self, mut run: FinishedRun) -> Result<FinishedRun, String> {
+impl RunConversion<'_> {
+    fn convert(&self, mut run: FinishedRun) -> Result<FinishedRun, String> {
         const NOT_RECORDED: &str = "the report needs data that were not recorded";
         let Self { experiment, job, old, new, .. } = *self;
         let (before, now) = (&old.points[run.run.point as usize], &new.points[job.point]);
         if matches!(run.failed, Some(RunGuarantee::Machine | RunGuarantee::NoHang)) {
             return Err("a run had not ended in time".into());
         }
-        let wanted = Demand::of(experiment, job);
-        let mut recorded = run.recorded.take().filter(|it| it.meets(wanted)).ok_or(NOT_RECORDED)?;
+        let wanted = RetentionNeeds::of(experiment, job);
+        let mut recorded = run.recorded.take().filter(|it| it.satisfies(wanted)).ok_or(NOT_RECORDED)?;
         let has_same_warning = |name: &String| {
-            run.warnings.contains(&thinning::warning_of_series(name))
+            run.warnings.contains(&thinning::truncated_series_warning(name))
                 == charts::is_over_time(experiment, name)
         };
         let has_own_warnings =
@@ -359,19 +368,19 @@ impl Change<'_> {
         }
         let is_dropped = |metric: &String| before.parts.contains(metric) && !now.parts.contains(metric);
         let mut values = Vec::new();
-        for (cell, source) in new.cells.iter().zip(self.sources) {
+        for (cell, old_index) in new.cells.iter().zip(self.old_indices) {
             let was_measured = || {
                 recorded.unlisted.contains(&cell.metric)
                     || old.cells.iter().any(|old| old.metric == cell.metric)
             };
-            values.push(match source {
+            values.push(match old_index {
                 Some(at) if !is_dropped(&cell.metric) => run.run.values[*at].clone(),
                 None if was_measured() => return Err(NOT_RECORDED.into()),
                 _ => cell.absent.clone(),
             });
         }
         for (at, (cell, value)) in old.cells.iter().zip(&run.run.values).enumerate() {
-            if *value != cell.absent && !is_dropped(&cell.metric) && !self.sources.contains(&Some(at)) {
+            if *value != cell.absent && !is_dropped(&cell.metric) && !self.old_indices.contains(&Some(at)) {
                 recorded.unlisted.insert(cell.metric.clone());
             }
         }

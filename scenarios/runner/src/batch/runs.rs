@@ -6,7 +6,7 @@ use seedbed_reports::{self as reports, CheckRole};
 use serde::{Deserialize, Serialize};
 
 use super::check_lists::is_listed;
-use super::recorded::{Demand, Recorded};
+use super::retention::{RetainedData, RetentionNeeds};
 use super::workers::observation::SideEffect;
 use super::{Job, JudgedResults, Results, requests, tables};
 use crate::common::run_failure::RunGuarantee;
@@ -41,7 +41,7 @@ pub struct FinishedRun {
     pub(super) thinned: Vec<Thinned>,
     /// `None` if the run was read from tables, which lack some of its rows. Such a run is never reused.
     #[serde(default, deserialize_with = "requests::read_if_there")]
-    pub(super) recorded: Option<Recorded>,
+    pub(super) recorded: Option<RetainedData>,
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) has_messages_to_oneself: bool,
     /// A run with a side effect is never reused.
@@ -142,13 +142,13 @@ impl Runs {
     /// The tables of an experiment with these runs, and those of its verdicts.
     #[must_use]
     pub fn judged_results(mut self, experiment: &Experiment) -> JudgedResults {
-        self.fit(experiment);
+        self.trim_to_limits(experiment);
         tables::assemble(experiment, self.into_runs())
     }
 
     /// Leaves each run the rows for which an experiment of this size has room.
-    pub(super) fn fit(&mut self, experiment: &Experiment) {
-        self.0.values_mut().for_each(|run| run.fit(experiment));
+    pub(super) fn trim_to_limits(&mut self, experiment: &Experiment) {
+        self.0.values_mut().for_each(|run| run.trim_to_limits(experiment));
     }
 
     /// The values of a metric at each point, over all its runs.
@@ -157,7 +157,7 @@ impl Runs {
         let place = value_columns(experiment).iter().position(|name| name == metric);
         let mut points = vec![Vec::new(); experiment.points.len()];
         for run in self.iter() {
-            let mut found = run.sampled(metric);
+            let mut found = run.sampled_values(metric);
             if let Some(reports::Value::Number(number)) = place.map(|place| &run.run.values[place]) {
                 found = RunValues::new(vec![*number], found.censored.repeated().collect());
             }
@@ -328,12 +328,13 @@ impl FinishedRun {
     /// Whether the machine has kept the run from ending.
     #[must_use]
     pub fn is_stalled(&self, experiment: &Experiment) -> bool {
-        self.failed.is_some_and(|owed| experiment.is_stall(owed))
+        self.failed.is_some_and(|owed| experiment.is_machine_failure(owed))
     }
 
-    fn fit(&mut self, experiment: &Experiment) {
-        let demand = Demand::of(experiment, Job { point: self.run.point as usize, seed: self.run.seed });
-        self.thin(demand.limits.values);
+    fn trim_to_limits(&mut self, experiment: &Experiment) {
+        let demand =
+            RetentionNeeds::of(experiment, Job { point: self.run.point as usize, seed: self.run.seed });
+        self.thin_rows(demand.limits.values);
         if demand.limits.timeline == 0 {
             self.spans.clear();
             self.faults.clear();
@@ -345,7 +346,7 @@ impl FinishedRun {
         if !demand.has_request_charts {
             self.requests.clear_charts();
         }
-        self.recorded = self.recorded.take().filter(|recorded| recorded.meets(demand));
+        self.recorded = self.recorded.take().filter(|recorded| recorded.satisfies(demand));
         self.recorded.iter_mut().for_each(|recorded| recorded.demand = demand);
     }
 }

@@ -14,9 +14,9 @@ use crate::scenario::{ClassSpec, Fault, Scenario};
 /// The maximum number of values of one key that are listed.
 const VALUES_MAX: usize = 8;
 /// The longest value that is told whole, in characters.
-const VALUE_MAX: usize = 200;
+const VALUE_CHARS_MAX: usize = 200;
 
-pub(crate) fn setup(experiment: &Experiment) -> Vec<About> {
+pub(crate) fn setup_rows(experiment: &Experiment) -> Vec<About> {
     let points = &experiment.points;
     let mut rows = Vec::new();
     let mut add = |key: &str, value: String| {
@@ -24,35 +24,35 @@ pub(crate) fn setup(experiment: &Experiment) -> Vec<About> {
     };
     // The labels for LaTeX follow from this name, so a copy keeps that of its original.
     add("scenario", experiment.copy_of.as_ref().unwrap_or(&experiment.path).display().to_string());
-    let protocols = protocols(experiment);
+    let protocols = protocol_names(experiment);
     add("protocols", protocols.join(", "));
     for protocol in &protocols {
-        let rows = parameters(experiment, protocol);
+        let rows = parameter_rows(experiment, protocol);
         let all = rows.iter().map(|row| format!("{} = {}", row.name, row.value));
         add(&format!("{PARAMETERS_OF}{protocol}"), all.collect::<Vec<_>>().join(", "));
     }
-    add("nodes", distinct(points, |scenario| scenario.cluster.nodes.to_string()));
+    add("nodes", distinct_values(points, |scenario| scenario.cluster.nodes.to_string()));
     let further = [
-        ("cluster", told(points, &["nodes"], |scenario| Some(&scenario.cluster))),
-        ("classes", classes(points)),
-        ("network", told(points, &[], |scenario| Some(&scenario.network))),
-        ("overlay", told(points, &[], |scenario| scenario.overlay.as_ref())),
-        ("disks", told(points, &[], |scenario| Some(&scenario.disk))),
-        ("clocks", told(points, &[], |scenario| Some(&scenario.clocks))),
-        ("CPUs", told(points, &[], |scenario| Some(&scenario.cpu))),
-        ("workload", told(points, &[], |scenario| scenario.workload.first())),
-        ("maelstrom", told(points, &[], |scenario| scenario.maelstrom.as_ref())),
-        ("run", told(points, &["duration", "heal", "seeds"], |scenario| Some(&scenario.run))),
+        ("cluster", describe_section(points, &["nodes"], |scenario| Some(&scenario.cluster))),
+        ("classes", describe_classes(points)),
+        ("network", describe_section(points, &[], |scenario| Some(&scenario.network))),
+        ("overlay", describe_section(points, &[], |scenario| scenario.overlay.as_ref())),
+        ("disks", describe_section(points, &[], |scenario| Some(&scenario.disk))),
+        ("clocks", describe_section(points, &[], |scenario| Some(&scenario.clocks))),
+        ("CPUs", describe_section(points, &[], |scenario| Some(&scenario.cpu))),
+        ("workload", describe_section(points, &[], |scenario| scenario.workload.first())),
+        ("maelstrom", describe_section(points, &[], |scenario| scenario.maelstrom.as_ref())),
+        ("run", describe_section(points, &["duration", "heal", "seeds"], |scenario| Some(&scenario.run))),
     ];
-    let is_shown = |(section, told): &&(&str, String)| match *section {
+    let is_shown = |(section, text): &&(&str, String)| match *section {
         "network" | "disks" if experiment.machines.is_some() => false,
-        _ => *section == "network" || !told.is_empty(),
+        _ => *section == "network" || !text.is_empty(),
     };
-    for (section, told) in further.iter().filter(is_shown) {
-        add(section, if told.is_empty() { "1ms between all nodes".into() } else { told.clone() });
+    for (section, text) in further.iter().filter(is_shown) {
+        add(section, if text.is_empty() { "1ms between all nodes".into() } else { text.clone() });
     }
-    for (label, told) in faults(points) {
-        add(&label, told);
+    for (label, text) in describe_faults(points) {
+        add(&label, text);
     }
     let time = match experiment.request.engine {
         Engine::Sim => "simulated time per run",
@@ -70,7 +70,7 @@ pub(crate) fn setup(experiment: &Experiment) -> Vec<About> {
             "real time per run"
         }
     };
-    add(time, distinct(points, duration));
+    add(time, distinct_values(points, describe_duration));
     let conditions: OrderedSet<String> =
         points.iter().filter_map(|point| point.ready.additions().end_when).collect();
     if !conditions.is_empty() {
@@ -85,7 +85,7 @@ pub(crate) fn setup(experiment: &Experiment) -> Vec<About> {
 }
 
 /// All protocols that run, by name.
-pub(crate) fn protocols(experiment: &Experiment) -> Vec<&str> {
+pub(crate) fn protocol_names(experiment: &Experiment) -> Vec<&str> {
     let mut protocols: Vec<&str> =
         experiment.points.iter().map(|point| point.scenario.protocol.as_str()).collect();
     protocols.cold_sort();
@@ -95,13 +95,13 @@ pub(crate) fn protocols(experiment: &Experiment) -> Vec<&str> {
 
 /// Values by key, each once, in the order of points; `None` where nothing is said.
 #[derive(Default)]
-struct Said {
+struct ValuesByKey {
     keys: Vec<(String, Vec<Option<String>>)>,
     tables: usize,
 }
 
-impl Said {
-    fn add(&mut self, table: &[(String, String)]) {
+impl ValuesByKey {
+    fn add_table(&mut self, table: &[(String, String)]) {
         for (key, _) in table {
             if !self.keys.iter().any(|(known, _)| known == key) {
                 // Earlier tables did not say it.
@@ -118,16 +118,16 @@ impl Said {
     }
 
     /// All of it, except some keys.
-    fn told(&self, except: &[&str], shape: &Shape) -> String {
-        let keys = self.values(shape).filter(|(key, _)| !except.contains(key));
+    fn describe(&self, except: &[&str], shape: &Shape) -> String {
+        let keys = self.joined_values(shape).filter(|(key, _)| !except.contains(key));
         keys.map(|(key, values)| format!("{key} = {values}")).collect::<Vec<_>>().join(", ")
     }
 
     /// Each key with its values; where nothing is said, what the shape says of defaults.
-    fn values(&self, shape: &Shape) -> impl Iterator<Item = (&str, String)> {
+    fn joined_values(&self, shape: &Shape) -> impl Iterator<Item = (&str, String)> {
         self.keys.iter().map(move |(key, values)| {
             let shown = values.iter().take(VALUES_MAX);
-            let shown = shown.map(|value| value.clone().unwrap_or_else(|| default(shape, key)));
+            let shown = shown.map(|value| value.clone().unwrap_or_else(|| default_value(shape, key)));
             let more = if values.len() > VALUES_MAX { " / ..." } else { "" };
             (key.as_str(), format!("{}{more}", shown.collect::<Vec<_>>().join(" / ")))
         })
@@ -135,14 +135,14 @@ impl Said {
 }
 
 /// What a key is where nobody says anything.
-fn default(shape: &Shape, key: &str) -> String {
+fn default_value(shape: &Shape, key: &str) -> String {
     let Shape::Table(fields) = shape else { return "none".into() };
     let field = fields.plain.iter().find(|field| field.name == key);
     field.and_then(|field| field.default.clone()).unwrap_or_else(|| "none".into())
 }
 
 /// What differs between points, each once.
-fn distinct(points: &[Point], what: impl Fn(&Scenario) -> String) -> String {
+fn distinct_values(points: &[Point], what: impl Fn(&Scenario) -> String) -> String {
     let mut all: Vec<String> = Vec::new();
     for text in points.iter().map(|point| what(&point.scenario)) {
         if all.len() <= VALUES_MAX && !all.contains(&text) {
@@ -155,7 +155,7 @@ fn distinct(points: &[Point], what: impl Fn(&Scenario) -> String) -> String {
     all.join(" / ")
 }
 
-fn duration(scenario: &Scenario) -> String {
+fn describe_duration(scenario: &Scenario) -> String {
     match scenario.run.heal {
         heal if heal.is_zero() => scenario.run.duration.to_string(),
         heal => format!("{} and {heal} after healing", scenario.run.duration),
@@ -163,92 +163,104 @@ fn duration(scenario: &Scenario) -> String {
 }
 
 /// What is said of a section beyond its defaults.
-fn told<T: Setting>(points: &[Point], except: &[&str], section: impl Fn(&Scenario) -> Option<&T>) -> String {
-    let mut said = Said::default();
-    points.iter().filter_map(|point| section(&point.scenario)).for_each(|section| said.add(&keys(section)));
-    if said.keys.is_empty() { String::new() } else { said.told(except, &T::shape()) }
+fn describe_section<T: Setting>(
+    points: &[Point],
+    except: &[&str],
+    section: impl Fn(&Scenario) -> Option<&T>,
+) -> String {
+    let mut by_key = ValuesByKey::default();
+    points
+        .iter()
+        .filter_map(|point| section(&point.scenario))
+        .for_each(|section| by_key.add_table(&non_default_keys(section)));
+    if by_key.keys.is_empty() { String::new() } else { by_key.describe(except, &T::shape()) }
 }
 
-fn classes(points: &[Point]) -> String {
-    let braced = |class: &ClassSpec| format!("{{ {} }}", written(class));
-    distinct(points, |scenario| scenario.class.iter().map(braced).collect::<Vec<_>>().join(", "))
+fn describe_classes(points: &[Point]) -> String {
+    let braced = |class: &ClassSpec| format!("{{ {} }}", describe_non_defaults(class));
+    distinct_values(points, |scenario| scenario.class.iter().map(braced).collect::<Vec<_>>().join(", "))
 }
 
 /// Faults by their names. Those without a name can only be told as the list that they are in.
-fn faults(points: &[Point]) -> Vec<(String, String)> {
+fn describe_faults(points: &[Point]) -> Vec<(String, String)> {
     let all = || points.iter().flat_map(|point| &point.scenario.fault);
     if all().next().is_none() {
         return vec![("faults".into(), "none".into())];
     }
     if all().any(|fault| fault.name.is_none()) {
-        let braced = |fault: &Fault| format!("{{ {} }}", written(fault));
+        let braced = |fault: &Fault| format!("{{ {} }}", describe_non_defaults(fault));
         let list = |scenario: &Scenario| match scenario.fault.as_slice() {
             [] => "none".to_owned(),
             faults => faults.iter().map(braced).collect::<Vec<_>>().join(", "),
         };
-        return vec![("faults".into(), distinct(points, list))];
+        return vec![("faults".into(), distinct_values(points, list))];
     }
-    let mut said: Vec<(&str, Said)> = Vec::new();
+    let mut by_key: Vec<(&str, ValuesByKey)> = Vec::new();
     for fault in all() {
-        let keys = keys(fault);
-        match said.iter_mut().find(|(label, _)| *label == fault.label()) {
-            Some((_, said)) => said.add(&keys),
+        let keys = non_default_keys(fault);
+        match by_key.iter_mut().find(|(label, _)| *label == fault.label()) {
+            Some((_, by_key)) => by_key.add_table(&keys),
             None => {
-                let mut first = Said::default();
-                first.add(&keys);
-                said.push((fault.label(), first));
+                let mut first = ValuesByKey::default();
+                first.add_table(&keys);
+                by_key.push((fault.label(), first));
             }
         }
     }
-    said.into_iter()
-        .map(|(label, said)| (format!("fault {label}"), said.told(&["name"], &Fault::shape())))
+    by_key
+        .into_iter()
+        .map(|(label, by_key)| (format!("fault {label}"), by_key.describe(&["name"], &Fault::shape())))
         .collect()
 }
 
 /// The keys that were said to be other than by default.
-fn keys<T: Setting>(section: &T) -> Vec<(String, String)> {
-    let Some(Value::Table(table)) = section.write().map(|value| said(&value, &T::shape())) else {
+fn non_default_keys<T: Setting>(section: &T) -> Vec<(String, String)> {
+    let Some(Value::Table(table)) = section.write().map(|value| without_defaults(&value, &T::shape())) else {
         return Vec::new();
     };
-    let text = |entry: &seedbed_contract::settings::Entry| (entry.key.clone(), shortened(&entry.node.value));
+    let text = |entry: &seedbed_contract::settings::Entry| (entry.key.clone(), truncated(&entry.node.value));
     table.entries().iter().map(text).collect()
 }
 
 /// These keys with their values, in one line.
-pub(crate) fn written<T: Setting>(section: &T) -> String {
-    keys(section).iter().map(|(key, value)| format!("{key} = {value}")).collect::<Vec<_>>().join(", ")
+pub(crate) fn describe_non_defaults<T: Setting>(section: &T) -> String {
+    non_default_keys(section)
+        .iter()
+        .map(|(key, value)| format!("{key} = {value}"))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
-fn shortened(value: &Value) -> String {
+fn truncated(value: &Value) -> String {
     let text = value.to_string();
-    match text.char_indices().nth(VALUE_MAX) {
+    match text.char_indices().nth(VALUE_CHARS_MAX) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text,
     }
 }
 
 /// A value without the keys that are as by default.
-fn said(value: &Value, shape: &Shape) -> Value {
+fn without_defaults(value: &Value, shape: &Shape) -> Value {
     match (value, shape) {
-        (Value::Table(table), Shape::Table(fields)) => Value::Table(beyond_defaults(table, fields)),
+        (Value::Table(table), Shape::Table(fields)) => Value::Table(table_without_defaults(table, fields)),
         (Value::Table(table), Shape::Either(shapes)) => {
             // The short form of a distribution that is constant.
             let is_constant = table.find("distribution").and_then(Node::text) == Some("constant");
             let whole = shapes.iter().find(|shape| matches!(shape, Shape::Table(_)));
             match (table.find("value"), whole) {
                 (Some(short), _) if is_constant => short.value.clone(),
-                (_, Some(shape)) => said(value, shape),
+                (_, Some(shape)) => without_defaults(value, shape),
                 (_, None) => value.clone(),
             }
         }
         (Value::List(nodes), Shape::List { of, .. }) => {
-            Value::List(nodes.iter().map(|node| Node::unwritten(said(&node.value, of))).collect())
+            Value::List(nodes.iter().map(|node| Node::unwritten(without_defaults(&node.value, of))).collect())
         }
         _ => value.clone(),
     }
 }
 
-fn beyond_defaults(table: &Table, fields: &Fields) -> Table {
+fn table_without_defaults(table: &Table, fields: &Fields) -> Table {
     let chosen = fields.tagged.iter().filter_map(|tagged| {
         let name = table.find(&tagged.tag)?.text()?;
         tagged.variants.iter().find(|variant| variant.name == name)
@@ -262,43 +274,45 @@ fn beyond_defaults(table: &Table, fields: &Fields) -> Table {
         if default == Some(entry.node.value.to_string().as_str()) {
             continue;
         }
-        let value =
-            field.map_or_else(|| entry.node.value.clone(), |field| said(&entry.node.value, &field.shape));
+        let value = field.map_or_else(
+            || entry.node.value.clone(),
+            |field| without_defaults(&entry.node.value, &field.shape),
+        );
         beyond.insert(&entry.key, entry.node.span, Node::unwritten(value));
     }
     beyond
 }
 
 /// Every parameter of a protocol, with all values that the sweep gives it.
-pub(crate) fn parameters(experiment: &Experiment, protocol: &str) -> Vec<Parameter> {
+pub(crate) fn parameter_rows(experiment: &Experiment, protocol: &str) -> Vec<Parameter> {
     let points = || experiment.points.iter().filter(|point| point.scenario.protocol.as_str() == protocol);
-    let mut said = Said::default();
+    let mut by_key = ValuesByKey::default();
     for point in points() {
         let lines = point.ready.parameters().lines();
         let pair = |line: &str| line.split_once(" = ").map(|(key, value)| (key.to_owned(), value.to_owned()));
-        said.add(&lines.filter_map(pair).collect::<Vec<_>>());
+        by_key.add_table(&lines.filter_map(pair).collect::<Vec<_>>());
     }
     let row = |(name, value): (&str, String)| Parameter {
         protocol: protocol.into(),
         name: name.into(),
         value,
-        set: points().any(|point| is_set(&point.scenario, name)),
+        set: points().any(|point| sets_parameter(&point.scenario, name)),
     };
-    said.values(&Shape::Any).map(row).chain(policy_parameters(experiment, protocol)).collect()
+    by_key.joined_values(&Shape::Any).map(row).chain(policy_parameter_rows(experiment, protocol)).collect()
 }
 
 /// The custom policies of a protocol, and their parameters, with all values that the sweep gives them.
-fn policy_parameters(experiment: &Experiment, protocol: &str) -> Vec<Parameter> {
+fn policy_parameter_rows(experiment: &Experiment, protocol: &str) -> Vec<Parameter> {
     #[derive(Default)]
-    struct Key {
-        said: Said,
+    struct PolicyKey {
+        by_key: ValuesByKey,
         is_set: bool,
     }
-    // Each key has its own `Said`, because a point without the key has no default for it.
-    let mut keys = std::collections::BTreeMap::<String, Key>::new();
+    // Each key has its own `ValuesByKey`, because a point without the key has no default for it.
+    let mut keys = std::collections::BTreeMap::<String, PolicyKey>::new();
     let mut add = |name: String, value: String, is_set: bool| {
         let key = keys.entry(name.clone()).or_default();
-        key.said.add(&[(name, value)]);
+        key.by_key.add_table(&[(name, value)]);
         key.is_set |= is_set;
     };
     for point in experiment.points.iter().filter(|point| point.scenario.protocol.as_str() == protocol) {
@@ -309,13 +323,13 @@ fn policy_parameters(experiment: &Experiment, protocol: &str) -> Vec<Parameter> 
             for entry in params.entries() {
                 let is_set =
                     written.params.find(kind).and_then(|own| own.table()?.find(&entry.key)).is_some();
-                add(format!("policy.params.{kind}.{}", entry.key), shortened(&entry.node.value), is_set);
+                add(format!("policy.params.{kind}.{}", entry.key), truncated(&entry.node.value), is_set);
             }
         }
     }
     let mut rows = Vec::new();
     for key in keys.values() {
-        for (name, value) in key.said.values(&Shape::Any) {
+        for (name, value) in key.by_key.joined_values(&Shape::Any) {
             rows.push(Parameter { protocol: protocol.into(), name: name.into(), value, set: key.is_set });
         }
     }
@@ -323,7 +337,7 @@ fn policy_parameters(experiment: &Experiment, protocol: &str) -> Vec<Parameter> 
 }
 
 /// Whether a scenario sets a parameter, for every protocol or for its own.
-fn is_set(scenario: &Scenario, name: &str) -> bool {
+fn sets_parameter(scenario: &Scenario, name: &str) -> bool {
     let shared = scenario.params.as_ref().and_then(Node::table);
     let own = shared.and_then(|table| table.find(scenario.protocol.as_str())).and_then(Node::table);
     [shared, own].into_iter().flatten().any(|table| table.find(name).is_some())

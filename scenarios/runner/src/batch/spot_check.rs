@@ -5,9 +5,9 @@ use std::path::Path;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_reports as reports;
 
-use super::reuse::KeptRuns;
+use super::reuse::CachedRuns;
 use super::runs::{FinishedRun, Runs, Shard};
-use super::{Job, delegated, run_for_parent};
+use super::{Job, delegated_runs, run_for_parent};
 use crate::experiment::Experiment;
 use crate::experiment::copy::unchanged_result_folder;
 
@@ -22,15 +22,17 @@ pub struct SpotCheck {
 
 /// Repeats one of the kept runs for each class and each policy of the user. It stops at the first difference.
 #[must_use]
-pub fn spot_check(experiment: &Experiment, kept: &KeptRuns) -> SpotCheck {
+pub fn spot_check(experiment: &Experiment, cached: &CachedRuns) -> SpotCheck {
     let mut outcome = SpotCheck::default();
     let mut checked: OrderedSet<&String> = OrderedSet::new();
     for job in Runs::default().missing(experiment, Shard::WHOLE) {
         let users_code = &experiment.points[job.point].users_code;
         let Some(name) = users_code.iter().find(|name| !checked.contains(name)) else { continue };
-        let Some(run) = kept.peek(experiment, job).filter(|run| run.side_effect.is_none()) else { continue };
+        let Some(run) = cached.peek_run(experiment, job).filter(|run| run.side_effect.is_none()) else {
+            continue;
+        };
         outcome.repeated += 1;
-        if !has_same_row(&run, &repeat(experiment, job)) {
+        if !has_same_row(&run, &repeat_run(experiment, job)) {
             outcome.difference = Some(format!(
                 "`{name}` gives another result when seed {} is repeated, so something that it depends on has changed",
                 job.seed
@@ -42,9 +44,9 @@ pub fn spot_check(experiment: &Experiment, kept: &KeptRuns) -> SpotCheck {
     outcome
 }
 
-fn repeat(experiment: &Experiment, job: Job) -> FinishedRun {
+fn repeat_run(experiment: &Experiment, job: Job) -> FinishedRun {
     match experiment.workers_of(&experiment.points[job.point]) {
-        Some(workers) => delegated::run_apart(experiment, workers, job),
+        Some(workers) => delegated_runs::run_unrecorded(experiment, workers, job),
         None => run_for_parent(experiment, job, None),
     }
 }
@@ -57,7 +59,7 @@ fn has_same_row(one: &FinishedRun, other: &FinishedRun) -> bool {
 
 /// If the experiment repeats a result folder: a warning if any run has another digest than there. The caller checks the model version.
 #[must_use]
-pub fn warning_of_repeated_folder(
+pub fn digest_mismatch_warning(
     experiment: &Experiment,
     runs: &Runs,
     has_same_model: impl Fn(&Path) -> bool,

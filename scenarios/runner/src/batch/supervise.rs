@@ -23,28 +23,28 @@ use crate::execution::trial::{Examined, Listener, Trial};
 use crate::experiment::Point;
 
 /// How often a run is looked at.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a step may compute or be blocked, unless `run.step_limit` says it. Most take microseconds.
 const STEP_TIME_MAX: Duration = Duration::from_millis(if cfg!(test) { 500 } else { 10_000 });
 /// A guest ends its own step at `run.step_limit`, and can tell the line. It gets this extra time to do that.
 const GUEST_GRACE: Duration = Duration::from_secs(2);
 /// The time for the repetition that finds the input of a step that does not return: at least this, and that of N steps.
-const RETRACE_TIME_MIN: Duration = Duration::from_secs(60);
-const RETRACE_STEPS: u32 = 6;
+const HANG_REPLAY_TIME_MIN: Duration = Duration::from_secs(60);
+const HANG_REPLAY_STEPS: u32 = 6;
 /// A step is starved if the real time is N times its limit, and at least [`REAL_TIME_MAX`].
 const STARVED_FACTOR: u32 = 60;
 /// The longest input that is told, in bytes.
-const INPUT_MAX: usize = 500;
+const INPUT_BYTES_MAX: usize = 500;
 
-type Job = Box<dyn FnOnce() + Send>;
+type ThreadJob = Box<dyn FnOnce() + Send>;
 
 thread_local! {
     /// Carries out the runs of this thread, one after the other.
-    static RUNNER: Cell<Option<Runner>> = const { Cell::new(None) };
+    static RUN_THREAD: Cell<Option<RunThread>> = const { Cell::new(None) };
 }
 
 static WAITS_FOR_DEBUGGER: AtomicBool = AtomicBool::new(false);
-static HAS_GIVEN_UP: AtomicBool = AtomicBool::new(false);
+static HAS_ABANDONED_THREAD: AtomicBool = AtomicBool::new(false);
 static DESCRIBE_HANG: OnceLock<fn() -> Option<String>> = OnceLock::new();
 
 /// From now on, a step may take any time, because somebody looks at it in a debugger.
@@ -63,51 +63,51 @@ fn step_limit_of(ready: &dyn Ready) -> Option<Duration> {
 }
 
 /// The words for a step of this scenario that has reached its limit.
-fn too_long(ready: &dyn Ready) -> String {
+fn step_limit_message(ready: &dyn Ready) -> String {
     let seconds = step_limit_of(ready).unwrap_or(STEP_TIME_MAX).as_secs_f64();
     format!("a step did not return within the `run.step_limit` of {seconds} s")
 }
 
 /// Whether a thread of this process was left alone in its step.
-pub(super) fn has_given_up() -> bool {
-    HAS_GIVEN_UP.load(Ordering::Relaxed)
+pub(super) fn has_abandoned_thread() -> bool {
+    HAS_ABANDONED_THREAD.load(Ordering::Relaxed)
 }
 
 /// The end of a run that a guest does not let continue.
-fn hang_of_guest() -> Option<RunOutcome> {
+fn guest_hang_outcome() -> Option<RunOutcome> {
     let message = format!("{}\nIf the step needs more time, raise `run.step_limit`", DESCRIBE_HANG.get()?()?);
     let failure = Some(RunFailure { owed: RunGuarantee::NoHang, at: None, message });
     Some(RunOutcome { failure, ..RunOutcome::default() })
 }
 
 /// A thread for runs.
-struct Runner {
-    jobs: Sender<Job>,
+struct RunThread {
+    jobs: Sender<ThreadJob>,
     thread: Thread,
 }
 
-impl Runner {
+impl RunThread {
     fn start() -> Self {
-        let (jobs, queue) = channel::<Job>();
-        let (introduce, introduction) = channel();
+        let (jobs, queue) = channel::<ThreadJob>();
+        let (id_sender, id_receiver) = channel();
         std::thread::spawn(move || {
-            let _ = introduce.send(Thread::current());
+            let _ = id_sender.send(Thread::current());
             queue.into_iter().for_each(|job| job());
         });
-        Self { jobs, thread: introduction.recv().expect("a new thread tells its number") }
+        Self { jobs, thread: id_receiver.recv().expect("a new thread tells its number") }
     }
 }
 
 /// What has a limited time.
 #[derive(Clone, Copy)]
-enum Limit {
+enum TimeLimit {
     EachStep,
-    WholeRetrace,
+    WholeReplay,
 }
 
 /// Why a thread was left alone in its step.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Abandoned {
+enum AbandonReason {
     Hangs,
     /// The machine has given it too little time to tell: less than `limit` in the time `real`.
     Starved {
@@ -116,10 +116,10 @@ enum Abandoned {
     },
 }
 
-impl Abandoned {
+impl AbandonReason {
     /// The end of its run. `of_hang` gives that of a step that hangs, unless a guest knows better.
     fn outcome(self, of_hang: impl FnOnce() -> RunOutcome) -> RunOutcome {
-        let Self::Starved { limit, real } = self else { return hang_of_guest().unwrap_or_else(of_hang) };
+        let Self::Starved { limit, real } = self else { return guest_hang_outcome().unwrap_or_else(of_hang) };
         let message = format!(
             "the machine is too busy for a verdict: a step got less than {} s of CPU time in {} s. Repeat the command when it is idle",
             limit.as_secs(),
@@ -131,14 +131,14 @@ impl Abandoned {
 }
 
 /// Does something on another thread, unless it takes too long there.
-fn apart<T: Send + 'static>(
+fn run_supervised<T: Send + 'static>(
     ready: &dyn Ready,
     monitor: &Arc<Monitor>,
-    limit: Limit,
-    act: impl FnOnce() -> T + Send + 'static,
-) -> Result<T, Abandoned> {
-    let (tell, told) = channel();
-    let runner = RUNNER.take().unwrap_or_else(Runner::start);
+    limit: TimeLimit,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, AbandonReason> {
+    let (sender, receiver) = channel();
+    let runner = RUN_THREAD.take().unwrap_or_else(RunThread::start);
     let shared = Arc::clone(monitor);
     let step_limit = step_limit_of(ready);
     let grace = if DESCRIBE_HANG.get().is_some() { GUEST_GRACE } else { Duration::ZERO };
@@ -147,39 +147,41 @@ fn apart<T: Send + 'static>(
     let _ = runner.jobs.send(Box::new(move || {
         MONITOR.set(Some(shared));
         let _context = RunContext { step_limit, ..RunContext::default() }.enter();
-        drop(tell.send(act()));
+        drop(sender.send(work()));
     }));
     let mut last_step = None;
     let mut step_time = None;
     loop {
-        match told.recv_timeout(LOOK_EVERY) {
+        match receiver.recv_timeout(POLL_INTERVAL) {
             Ok(done) => {
-                RUNNER.set(Some(runner));
+                RUN_THREAD.set(Some(runner));
                 return Ok(done);
             }
             Err(RecvTimeoutError::Disconnected) => panic!("the thread of a run has ended"),
             Err(RecvTimeoutError::Timeout) => {}
         }
         let step = monitor.under_way();
-        let is_still = std::mem::replace(&mut last_step, step) == step && step.is_some();
+        let is_same_step = std::mem::replace(&mut last_step, step) == step && step.is_some();
         let time_max = match limit {
-            Limit::WholeRetrace => RETRACE_TIME_MIN.max(step_time_max * RETRACE_STEPS),
-            Limit::EachStep if is_still && !WAITS_FOR_DEBUGGER.load(Ordering::Relaxed) => step_time_max,
-            Limit::EachStep => {
+            TimeLimit::WholeReplay => HANG_REPLAY_TIME_MIN.max(step_time_max * HANG_REPLAY_STEPS),
+            TimeLimit::EachStep if is_same_step && !WAITS_FOR_DEBUGGER.load(Ordering::Relaxed) => {
+                step_time_max
+            }
+            TimeLimit::EachStep => {
                 step_time = None;
                 continue;
             }
         };
         let time = step_time.get_or_insert_with(|| StepTime::new(runner.thread));
-        time.look(LOOK_EVERY);
+        time.look(POLL_INTERVAL);
         let hangs = time.charged() >= time_max;
         let real = REAL_TIME_MAX.max(step_time_max * STARVED_FACTOR);
-        if hangs || time.real() >= real {
-            HAS_GIVEN_UP.store(true, Ordering::Relaxed);
+        if hangs || time.real_time() >= real {
+            HAS_ABANDONED_THREAD.store(true, Ordering::Relaxed);
             return Err(if hangs {
-                Abandoned::Hangs
+                AbandonReason::Hangs
             } else {
-                Abandoned::Starved { limit: step_time_max, real }
+                AbandonReason::Starved { limit: step_time_max, real }
             });
         }
     }
@@ -187,14 +189,14 @@ fn apart<T: Send + 'static>(
 
 /// Repeats one point with one seed, and tells its fingerprint after the first part if that is asked, or at its end if
 /// it came before.
-pub(crate) fn repeat(
+pub(crate) fn repeat_run(
     ready: &Arc<dyn Ready>,
     seed: u64,
     first_part: FirstPart,
 ) -> (RunOutcome, Option<Fingerprint>) {
     let mut monitor = Monitor::of_repetition(first_part, u64::MAX);
     monitor.wants_fingerprint = first_part != FirstPart::Ignored;
-    run(ready, seed, monitor)
+    run_with_monitor(ready, seed, monitor)
 }
 
 /// The same for the run that a report describes.
@@ -207,16 +209,21 @@ pub(crate) fn run_for_report(
     let mut monitor = Monitor::new(first_part, u64::MAX);
     monitor.requests = requests;
     monitor.wants_fingerprint = first_part != FirstPart::Ignored;
-    run(ready, seed, monitor)
+    run_with_monitor(ready, seed, monitor)
 }
 
-fn run(ready: &Arc<dyn Ready>, seed: u64, monitor: Monitor) -> (RunOutcome, Option<Fingerprint>) {
+fn run_with_monitor(
+    ready: &Arc<dyn Ready>,
+    seed: u64,
+    monitor: Monitor,
+) -> (RunOutcome, Option<Fingerprint>) {
     let monitor = Arc::new(monitor);
-    let (there, seen) = (Arc::clone(ready), Arc::clone(&monitor));
-    let ran = apart(&**ready, &monitor, Limit::EachStep, move || {
-        there.run_watched(seed, Options::default(), &seen)
+    let (own_ready, own_monitor) = (Arc::clone(ready), Arc::clone(&monitor));
+    let result = run_supervised(&**ready, &monitor, TimeLimit::EachStep, move || {
+        own_ready.run_watched(seed, Options::default(), &own_monitor)
     });
-    let outcome = ran.unwrap_or_else(|why| why.outcome(|| stuck(ready, seed, None, &monitor)));
+    let outcome =
+        result.unwrap_or_else(|reason| reason.outcome(|| diagnose_hang(ready, seed, None, &monitor)));
     // A `Ready` of another crate tells only its digest.
     let of_digest = || Some(Fingerprint { digest: outcome.digest?, contents: 0, state_bytes: 0 });
     let fingerprint = monitor.fingerprint.get().copied().or_else(of_digest);
@@ -224,43 +231,43 @@ fn run(ready: &Arc<dyn Ready>, seed: u64, monitor: Monitor) -> (RunOutcome, Opti
 }
 
 /// Runs a trial, unless a step hangs: then the listener is lost.
-pub(crate) fn examine<L: Listener + Send + 'static>(
+pub(crate) fn run_trial<L: Listener + Send + 'static>(
     ready: &Arc<dyn Ready>,
     trial: Trial,
     listener: Option<L>,
 ) -> (Examined, Option<L>) {
-    examine_with(ready, trial, listener, &Arc::default())
+    run_trial_with_monitor(ready, trial, listener, &Arc::default())
 }
 
 /// The same for the first part of a trial.
-pub(crate) fn examine_first_part<L: Listener + Send + 'static>(
+pub(crate) fn run_trial_first_part<L: Listener + Send + 'static>(
     ready: &Arc<dyn Ready>,
     trial: Trial,
     listener: Option<L>,
 ) -> (Examined, Option<L>) {
     let monitor = Arc::new(Monitor::new(FirstPart::Alone, u64::MAX));
-    let (mut examined, listener) = examine_with(ready, trial, listener, &monitor);
+    let (mut examined, listener) = run_trial_with_monitor(ready, trial, listener, &monitor);
     examined.outcome.digest = monitor.digest().or(examined.outcome.digest);
     (examined, listener)
 }
 
-fn examine_with<L: Listener + Send + 'static>(
+fn run_trial_with_monitor<L: Listener + Send + 'static>(
     ready: &Arc<dyn Ready>,
     trial: Trial,
     mut listener: Option<L>,
     monitor: &Arc<Monitor>,
 ) -> (Examined, Option<L>) {
-    let (there, seen) = (Arc::clone(ready), Arc::clone(monitor));
-    let ran = apart(&**ready, monitor, Limit::EachStep, move || {
-        (there.examine(&trial, listener.as_mut().map(|it| it as _), &seen), listener)
+    let (own_ready, own_monitor) = (Arc::clone(ready), Arc::clone(monitor));
+    let result = run_supervised(&**ready, monitor, TimeLimit::EachStep, move || {
+        (own_ready.examine(&trial, listener.as_mut().map(|it| it as _), &own_monitor), listener)
     });
-    ran.unwrap_or_else(|why| {
+    result.unwrap_or_else(|reason| {
         let failure = Some(RunFailure {
             owed: RunGuarantee::NoHang,
             at: None,
             message: "a step does not return within `run.step_limit`".into(),
         });
-        (why.outcome(|| RunOutcome { failure, ..RunOutcome::default() }).into(), None)
+        (reason.outcome(|| RunOutcome { failure, ..RunOutcome::default() }).into(), None)
     })
 }
 
@@ -299,30 +306,31 @@ pub fn replay_with_tables(
     syscalls: Option<SyscallLog>,
 ) -> (RunOutcome, io::Result<()>) {
     let monitor = Arc::new(Monitor::default());
-    let (ready, seen) = (Arc::clone(&point.ready), Arc::clone(&monitor));
+    let (ready, own_monitor) = (Arc::clone(&point.ready), Arc::clone(&monitor));
     let Replay { faults, audit, log } = how;
-    let log = log.map(|log| Shared { out: Arc::new(Mutex::new(log)), monitor: Arc::clone(&monitor) });
-    let (there, struck) = (log.clone(), faults.clone());
-    let ran = apart(&*point.ready, &monitor, Limit::EachStep, move || {
+    let log = log.map(|log| SharedLog { out: Arc::new(Mutex::new(log)), monitor: Arc::clone(&monitor) });
+    let (own_log, own_faults) = (log.clone(), faults.clone());
+    let result = run_supervised(&*point.ready, &monitor, TimeLimit::EachStep, move || {
         let _context = RunContext { raw, ..RunContext::inherited() }.enter();
-        let mut log = there.map(|log| EventLog::new(Box::new(log)).with_syscalls(syscalls));
-        let outcome = ready.run_watched(seed, Options { faults: struck, log: log.as_mut(), audit }, &seen);
+        let mut log = own_log.map(|log| EventLog::new(Box::new(log)).with_syscalls(syscalls));
+        let outcome =
+            ready.run_watched(seed, Options { faults: own_faults, log: log.as_mut(), audit }, &own_monitor);
         (outcome, log.map_or(Ok(()), |log| log.finish().map(drop)))
     });
-    ran.unwrap_or_else(|why| {
+    result.unwrap_or_else(|reason| {
         let written = log.map_or(Ok(()), |mut log| log.flush());
-        (why.outcome(|| stuck(&point.ready, seed, faults, &monitor)), written)
+        (reason.outcome(|| diagnose_hang(&point.ready, seed, faults, &monitor)), written)
     })
 }
 
 /// A log that two threads can reach. Its reader may take its time, which is not the fault of a step.
 #[derive(Clone)]
-struct Shared {
+struct SharedLog {
     out: Arc<Mutex<Box<dyn Write + Send>>>,
     monitor: Arc<Monitor>,
 }
 
-impl Write for Shared {
+impl Write for SharedLog {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.monitor.rest();
         self.out.lock().unwrap_or_else(PoisonError::into_inner).write(bytes)
@@ -334,12 +342,17 @@ impl Write for Shared {
 
 /// What a run came to whose step does not return. The same run comes to the same step: it is repeated up to
 /// there, to tell the input.
-fn stuck(ready: &Arc<dyn Ready>, seed: u64, faults: Option<Vec<Timed>>, seen: &Monitor) -> RunOutcome {
-    let step = seen.under_way().unwrap_or(u64::MAX);
+fn diagnose_hang(
+    ready: &Arc<dyn Ready>,
+    seed: u64,
+    faults: Option<Vec<Timed>>,
+    hung: &Monitor,
+) -> RunOutcome {
+    let step = hung.under_way().unwrap_or(u64::MAX);
     let monitor = Arc::new(Monitor::of_repetition(FirstPart::Ignored, step));
-    let (there, told) = (Arc::clone(ready), Arc::clone(&monitor));
-    let _ = apart(&**ready, &monitor, Limit::WholeRetrace, move || {
-        drop(there.run_watched(seed, Options { faults, ..Options::default() }, &told));
+    let (own_ready, own_monitor) = (Arc::clone(ready), Arc::clone(&monitor));
+    let _ = run_supervised(&**ready, &monitor, TimeLimit::WholeReplay, move || {
+        drop(own_ready.run_watched(seed, Options { faults, ..Options::default() }, &own_monitor));
     });
     let (at, mut input) = match monitor.input() {
         Some((at, input)) => (Some(at), input),
@@ -349,8 +362,8 @@ fn stuck(ready: &Arc<dyn Ready>, seed: u64, faults: Option<Vec<Timed>>, seen: &M
     };
     // It may still be on its way there.
     monitor.end();
-    input.truncate(input.floor_char_boundary(INPUT_MAX));
-    let message = format!("{}: {input}", too_long(&**ready));
+    input.truncate(input.floor_char_boundary(INPUT_BYTES_MAX));
+    let message = format!("{}: {input}", step_limit_message(&**ready));
     RunOutcome {
         failure: Some(RunFailure { owed: RunGuarantee::NoHang, at, message }),
         ..RunOutcome::default()
@@ -387,9 +400,9 @@ mod tests {
                     }
                 }
             };
-            let ran = crate::common::panics::caught(steps);
+            let result = crate::common::panics::caught(steps);
             monitor.rest();
-            RunOutcome { digest: ran.ok().map(|()| seed), ..RunOutcome::default() }
+            RunOutcome { digest: result.ok().map(|()| seed), ..RunOutcome::default() }
         }
         fn run_real(&self, _: u64, _: &crate::common::scratch::Scratch) -> RunOutcome {
             RunOutcome::default()
@@ -405,7 +418,7 @@ mod tests {
     #[test]
     fn a_step_that_does_not_return_ends_its_run_alone() {
         let ready: Arc<dyn Ready> = Arc::new(Stubborn);
-        let run = |seed| repeat(&ready, seed, FirstPart::Ignored).0;
+        let run = |seed| repeat_run(&ready, seed, FirstPart::Ignored).0;
         assert_eq!(run(2).digest, Some(2));
         let failure = run(3).failure.expect("it never returns");
         assert_eq!((failure.owed, failure.at), (RunGuarantee::NoHang, Some(Time(3))));

@@ -8,9 +8,11 @@ use seedbed_reports::__private::{
 use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdicts};
 
 use super::runs::{FinishedRun, value_columns};
-use super::setup::{parameters, protocols, setup};
-use super::warnings::{drop_warnings_of_seen_lines, warnings};
-use super::{JudgedResults, Results, Tally, bounds, graphs, inputs, open_work, preview, verdicts};
+use super::setup::{parameter_rows, protocol_names, setup_rows};
+use super::unused_parts::{drop_refuted_pattern_warnings, no_effect_warnings};
+use super::{
+    JudgedResults, Results, Tally, bounds, input_usage, open_work, overlay_graphs, preview, verdicts,
+};
 use crate::common::engine::Engine;
 use crate::common::run_failure::RunGuarantee;
 use crate::common::shell::{quoted, quoted_assignment};
@@ -27,14 +29,17 @@ const VIOLATIONS_MAX: usize = 1_000;
 
 pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> JudgedResults {
     bounds::judge_across_points(experiment, &mut rows);
-    verdicts::fill_columns(experiment, &mut rows);
-    drop_warnings_of_seen_lines(experiment, &mut rows);
-    let mut verdicts = verdicts::count(experiment, &rows);
+    verdicts::fill_check_columns(experiment, &mut rows);
+    drop_refuted_pattern_warnings(experiment, &mut rows);
+    let mut verdicts = verdicts::count_verdicts(experiment, &rows);
     let strict_failure = verdicts::strict_failure(experiment, &rows, &verdicts);
     let stalled_runs = rows.iter().filter(|row| row.is_stalled(experiment)).count();
     let mut tables = reports::Experiment {
         about: about(experiment),
-        parameters: protocols(experiment).iter().flat_map(|name| parameters(experiment, name)).collect(),
+        parameters: protocol_names(experiment)
+            .iter()
+            .flat_map(|name| parameter_rows(experiment, name))
+            .collect(),
         columns: columns(experiment),
         checks: checks(experiment, &rows, &verdicts),
         flaws: flaws(experiment, &rows),
@@ -44,16 +49,17 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
         answers: experiment.scenario().answer.0.iter().map(|part| part.answer()).collect(),
         ..reports::Experiment::default()
     };
-    tables.about.extend(inputs::about(experiment, &rows));
+    tables.about.extend(input_usage::input_notes(experiment, &rows));
     tables.about.extend(server_figures::about(&experiment.points, &experiment.columns));
-    let warnings =
-        warnings(experiment, &rows).into_iter().chain(verdicts::warnings(experiment, &rows, &verdicts));
+    let warnings = no_effect_warnings(experiment, &rows)
+        .into_iter()
+        .chain(verdicts::verdict_warnings(experiment, &rows, &verdicts));
     tables.about.extend(warnings.map(reports::About::warning));
-    tables.about.extend(super::fairness::about(experiment, &rows));
+    tables.about.extend(super::fairness::fairness_notes(experiment, &rows));
     tables.about.extend(experiment.model_notes.iter().copied().map(model_note));
-    tables.about.extend(super::warm_up::note(experiment, &rows));
-    tables.about.extend(super::idle_axes::flat_charts(experiment, &rows));
-    tables.about.extend(open_work::advice(experiment, &rows).map(advice_on_open_work));
+    tables.about.extend(super::warm_up::warm_up_note(experiment, &rows));
+    tables.about.extend(super::no_effect_axes::flat_chart_notes(experiment, &rows));
+    tables.about.extend(open_work::open_work_advice(experiment, &rows).map(advice_on_open_work));
     let mut tally = Tally { runs: rows.len(), ..Tally::default() };
     for row in rows {
         tally.broken_runs += usize::from(!row.run.violated.is_empty());
@@ -71,7 +77,7 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
     tables.violations.truncate(VIOLATIONS_MAX);
     expected(experiment, &mut tables);
     idle(experiment, &mut tables);
-    graphs::add(experiment, &mut tables);
+    overlay_graphs::add_overlay_rows(experiment, &mut tables);
     if let Some(failure) = strict_failure {
         tables.checks.push(failure.check);
         tables.violations.extend(failure.violations);
@@ -115,7 +121,8 @@ pub(super) fn gantt(experiment: &Experiment) -> reports::Chart {
 /// How often each named check held and was violated, over all points.
 fn checks(experiment: &Experiment, rows: &[FinishedRun], verdicts: &Verdicts) -> Vec<reports::Check> {
     let mut failures: OrderedMap<RunGuarantee, u64> = OrderedMap::new();
-    for owed in rows.iter().filter_map(|row| row.failed).filter(|owed| !experiment.is_stall(*owed)) {
+    for owed in rows.iter().filter_map(|row| row.failed).filter(|owed| !experiment.is_machine_failure(*owed))
+    {
         *failures.entry(owed).or_default() += 1;
     }
     let checks = verdicts.checks.iter().cloned().filter_map(|verdict| {
@@ -327,8 +334,9 @@ fn words(tables: &reports::Experiment, cell: &str) -> Vec<String> {
     if let Some(index) = columns.position(|column| column.name == cell) {
         return tables.runs.iter().map(|run| run.values[index].to_string()).collect();
     }
-    let word =
-        |value: Option<f64>| value.map_or_else(String::new, |value| bounds::rounded(value).to_string());
+    let word = |value: Option<f64>| {
+        value.map_or_else(String::new, |value| bounds::round_to_12_digits(value).to_string())
+    };
     // A metric with many values in each run has no word.
     let is_formula = tables.columns.iter().all(|column| column.name != cell);
     tables.computed(cell).ok().filter(|_| is_formula).unwrap_or_default().into_iter().map(word).collect()
@@ -398,7 +406,7 @@ fn about(experiment: &Experiment) -> Vec<reports::About> {
     if !scenario.question.is_empty() {
         add(Section::Head, "question", scenario.question.clone());
     }
-    rows.extend(setup(experiment));
+    rows.extend(setup_rows(experiment));
     let mut add = |section, key: &str, value: String| {
         rows.push(reports::About { section, key: key.into(), value });
     };
@@ -406,7 +414,7 @@ fn about(experiment: &Experiment) -> Vec<reports::About> {
     for note in &scenario.notes {
         add(Section::Note, "", note.clone());
     }
-    for protocol in protocols(experiment) {
+    for protocol in protocol_names(experiment) {
         let point = experiment.points.iter().find(|point| point.scenario.protocol.as_str() == protocol);
         for caveat in point.map_or(&[][..], |point| point.caveats) {
             add(Section::Note, protocol, (*caveat).into());
@@ -430,7 +438,7 @@ fn about(experiment: &Experiment) -> Vec<reports::About> {
     let one_run = (experiment.request.engine == Engine::Sim)
         .then(|| format!("{name} replay {COPY} --seed {}{axes} --log -", seeds.start));
     rows.extend(folder_commands(format!("{name} run {COPY}"), one_run));
-    rows.extend(preview::rows(experiment, &path).into_iter().flatten());
+    rows.extend(preview::preview_rows(experiment, &path).into_iter().flatten());
     rows.extend(label_prefix_row(&experiment.label_prefix));
     rows.extend(inapplicable_row(&experiment.inapplicable_checks));
     // These change no figure.

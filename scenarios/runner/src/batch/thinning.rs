@@ -14,24 +14,24 @@ use crate::experiment::server_figures::shown_series_name;
 const CHANGES_MAX: usize = 100_000;
 
 /// The series that end before their run does.
-pub(super) fn cut_series(findings: &Findings) -> Vec<String> {
+pub(super) fn truncated_series(findings: &Findings) -> Vec<String> {
     let full = findings.series.iter().filter(|(_, changes)| changes.len() == CHANGES_MAX);
     full.map(|(name, _)| shown_series_name(name).into()).collect()
 }
 
 /// The warning if a chart shows such a series.
-pub(super) fn warning_of_series(name: &str) -> String {
+pub(super) fn truncated_series_warning(name: &str) -> String {
     format!(
         "the chart of `{name}` over time has only the first {CHANGES_MAX} changes of a run: shorten the run"
     )
 }
 
 /// The rows for at most `most` values of each metric.
-pub(super) fn of_findings(
+pub(super) fn thinned_samples(
     experiment: &Experiment,
     job: Job,
     findings: &Findings,
-    most: usize,
+    rows_max: usize,
 ) -> (Vec<Sample>, Vec<Thinned>) {
     let names: OrderedSet<&str> =
         findings.samples.keys().chain(findings.unfinished.keys()).copied().collect();
@@ -42,30 +42,32 @@ pub(super) fn of_findings(
             .map(|all| all.get(name).into_iter().flatten().copied().filter(|it| it.is_finite()).collect());
         (name, RunValues::new(finished, censored))
     });
-    thin(job.point as u32, job.seed, &metrics.collect::<Vec<_>>(), most)
+    thin(job.point as u32, job.seed, &metrics.collect::<Vec<_>>(), rows_max)
 }
 
 impl FinishedRun {
     /// What it has kept of a metric.
-    pub(super) fn sampled(&self, metric: &str) -> RunValues {
+    pub(super) fn sampled_values(&self, metric: &str) -> RunValues {
         let samples = gather(self.samples.iter().filter(|row| row.metric == metric), &self.thinned);
         samples.into_values().flatten().next().map(|(_, values)| values).unwrap_or_default()
     }
 
     /// Keeps at most `most` rows of each metric.
-    pub(super) fn thin(&mut self, most: usize) {
-        if self.samples.len() > most {
+    pub(super) fn thin_rows(&mut self, rows_max: usize) {
+        if self.samples.len() > rows_max {
             let counts = self.samples.chunk_by(|one, other| one.metric == other.metric);
             let mut rows: OrderedMap<&str, usize> = OrderedMap::new();
             counts.for_each(|of_metric| *rows.entry(&of_metric[0].metric).or_default() += of_metric.len());
-            if rows.values().any(|count| *count > most) {
-                let metrics: Vec<_> = rows.into_iter().map(|(name, _)| (name, self.sampled(name))).collect();
-                (self.samples, self.thinned) = thin(self.run.point, self.run.seed, &metrics, most);
+            if rows.values().any(|count| *count > rows_max) {
+                let metrics: Vec<_> =
+                    rows.into_iter().map(|(name, _)| (name, self.sampled_values(name))).collect();
+                (self.samples, self.thinned) = thin(self.run.point, self.run.seed, &metrics, rows_max);
             }
         }
-        if self.series.len() > most {
+        if self.series.len() > rows_max {
             let fewer = self.series.chunk_by(|one, other| one.name == other.name).flat_map(|rows| {
-                let changes = averaged(rows.iter().map(|row| (row.t_s, row.value)).collect(), most);
+                let changes =
+                    downsample_series(rows.iter().map(|row| (row.t_s, row.value)).collect(), rows_max);
                 changes.into_iter().map(|(t_s, value)| Series { t_s, value, ..rows[0].clone() })
             });
             self.series = fewer.collect();
@@ -75,8 +77,8 @@ impl FinishedRun {
 
 /// Replaces neighbours among the times and values of a series by their mean over time, until at most `most` are left. The last one stays.
 /// Leaving out every second change would show only one state of a number that goes up and down.
-pub(super) fn averaged(mut changes: Vec<(f64, f64)>, most: usize) -> Vec<(f64, f64)> {
-    while changes.len() > most.max(2) {
+pub(super) fn downsample_series(mut changes: Vec<(f64, f64)>, rows_max: usize) -> Vec<(f64, f64)> {
+    while changes.len() > rows_max.max(2) {
         let last = changes.len() - 1;
         let joined = (0..last).step_by(2).map(|at| match changes[at..] {
             [(from, first), (middle, second), (to, _), ..] if from < to => {
@@ -98,7 +100,7 @@ mod tests {
         // The number is 1 for a quarter of each second.
         let pulses = (0..64).flat_map(|second| [(f64::from(second), 1.0), (f64::from(second) + 0.25, 0.0)]);
         let all: Vec<_> = pulses.chain([(64.0, 7.0)]).collect();
-        assert_eq!(averaged(all.clone(), 3), [(0.0, 0.25), (32.0, 0.25), (64.0, 7.0)]);
-        assert_eq!(averaged(averaged(all.clone(), 50), 10), averaged(all, 10));
+        assert_eq!(downsample_series(all.clone(), 3), [(0.0, 0.25), (32.0, 0.25), (64.0, 7.0)]);
+        assert_eq!(downsample_series(downsample_series(all.clone(), 50), 10), downsample_series(all, 10));
     }
 }

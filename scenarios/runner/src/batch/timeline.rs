@@ -98,8 +98,10 @@ impl Timeline<'_> {
         let mut rows = Vec::new();
         for (name, changes) in &outcome.findings.series {
             let finite = changes.iter().filter(|(_, value)| value.is_finite());
-            let kept =
-                thinning::averaged(finite.map(|&(at, value)| (seconds(at), value)).collect(), changes_max);
+            let kept = thinning::downsample_series(
+                finite.map(|&(at, value)| (seconds(at), value)).collect(),
+                changes_max,
+            );
             rows.extend(kept.into_iter().map(|(t_s, value)| reports::Series {
                 point: self.point,
                 seed: self.seed,

@@ -16,17 +16,22 @@ use crate::plan::metrics::{ALSO_VIOLATED, JUDGED_OPERATIONS, NOT_EXERCISED, NOT_
 use crate::scenario::Rule;
 
 /// The maximum number of runs that `run_verdicts.csv` lists for each check and outcome. `runs.csv` has all.
-const LISTED_MAX: usize = 1_000;
+const LISTED_RUNS_MAX: usize = 1_000;
 /// The maximum number of different warnings of runs that are kept.
 const WARNINGS_MAX: usize = 50;
 /// The check that fails in strict mode.
-const STRICT: &str = "strict";
-const NOTHING_EXERCISED: &str =
+const STRICT_CHECK: &str = "strict";
+const NOT_EXERCISED_REASON: &str =
     "nothing happened that could have violated it. Add a workload, or raise `run.duration`";
 
 impl FinishedRun {
     /// Notes what a rule of its point came to.
-    pub(super) fn note_rule(&mut self, experiment: &Experiment, rule: usize, outcome: CheckOutcome) {
+    pub(super) fn record_rule_outcome(
+        &mut self,
+        experiment: &Experiment,
+        rule: usize,
+        outcome: CheckOutcome,
+    ) {
         let check = &experiment.points[self.run.point as usize].checks[rule];
         let Some(role) = check.role else { return };
         self.held[rule] = match outcome {
@@ -34,11 +39,11 @@ impl FinishedRun {
             CheckOutcome::Violated(_) => Some(false),
             CheckOutcome::NotJudged(_) | CheckOutcome::NotExercised => None,
         };
-        self.note(experiment, JudgedCheck { label: check.label.clone(), role, outcome });
+        self.record_check(experiment, JudgedCheck { label: check.label.clone(), role, outcome });
     }
 
     /// Adds the rows for the outcome of a check.
-    pub(crate) fn note(
+    pub(crate) fn record_check(
         &mut self,
         experiment: &Experiment,
         JudgedCheck { label, role, outcome }: JudgedCheck,
@@ -74,7 +79,7 @@ impl FinishedRun {
     }
 
     /// Removes the rows of a check that is judged again.
-    pub(super) fn forget(&mut self, label: &str, role: CheckRole) {
+    pub(super) fn remove_check_rows(&mut self, label: &str, role: CheckRole) {
         self.verdicts.retain(|row| row.check != label || row.role != role);
         if role == CheckRole::Named {
             self.run.violated.retain(|violated| violated != label);
@@ -87,7 +92,7 @@ impl FinishedRun {
 }
 
 /// Fills in the columns `not_judged` and `also_violated`.
-pub(super) fn fill_columns(experiment: &Experiment, runs: &mut [FinishedRun]) {
+pub(super) fn fill_check_columns(experiment: &Experiment, runs: &mut [FinishedRun]) {
     let without_case = CheckList::of(experiment, NOT_EXERCISED);
     let not_judged_column = CheckList::of(experiment, NOT_JUDGED);
     let also_violated_column = CheckList::of(experiment, ALSO_VIOLATED);
@@ -96,20 +101,21 @@ pub(super) fn fill_columns(experiment: &Experiment, runs: &mut [FinishedRun]) {
         let mut also_violated = Vec::new();
         for (check, held) in experiment.points[run.run.point as usize].checks.iter().zip(&run.held) {
             match (check.role, held) {
-                (Some(_), None) if !check.is_written() && without_case.has(run, &check.label) => {}
+                (Some(_), None) if !check.is_written() && without_case.contains_check(run, &check.label) => {}
                 (Some(_), None) => not_judged.push(check.label.as_str()),
                 (Some(CheckRole::Unnamed), Some(false)) => also_violated.push(check.label.as_str()),
                 _ => {}
             }
         }
-        not_judged.extend(run.failed.filter(|owed| experiment.is_stall(*owed)).map(|owed| owed.name()));
-        not_judged_column.set(run, &not_judged);
-        also_violated_column.set(run, &also_violated);
+        not_judged
+            .extend(run.failed.filter(|owed| experiment.is_machine_failure(*owed)).map(|owed| owed.name()));
+        not_judged_column.set_checks(run, &not_judged);
+        also_violated_column.set_checks(run, &also_violated);
     }
 }
 
 /// Counts the outcomes of each check, in the order in which points first have them.
-pub(crate) fn count(experiment: &Experiment, runs: &[FinishedRun]) -> Verdicts {
+pub(crate) fn count_verdicts(experiment: &Experiment, runs: &[FinishedRun]) -> Verdicts {
     let mut verdicts = Verdicts::default();
     let operations = value_columns(experiment).iter().position(|name| name == JUDGED_OPERATIONS.name);
     let without_case = CheckList::of(experiment, NOT_EXERCISED);
@@ -119,15 +125,17 @@ pub(crate) fn count(experiment: &Experiment, runs: &[FinishedRun]) -> Verdicts {
         let point = &experiment.points[run.run.point as usize];
         for ((check, held), rule) in point.checks.iter().zip(&run.held).zip(point.ready.rules()) {
             let Some(role) = check.role else { continue };
-            let row = row_of(&mut verdicts, &check.label, role, &check.about);
+            let row = find_or_add_row(&mut verdicts, &check.label, role, &check.about);
             row.implied = !check.is_written() && (row.implied || row.runs() == 0);
             match held {
                 Some(true) => {
                     row.held += 1;
-                    row.uncounted += u64::from(uncounted.has(run, &check.label));
+                    row.uncounted += u64::from(uncounted.contains_check(run, &check.label));
                 }
                 Some(false) => row.violated += 1,
-                None if !check.is_written() && without_case.has(run, &check.label) => row.not_exercised += 1,
+                None if !check.is_written() && without_case.contains_check(run, &check.label) => {
+                    row.not_exercised += 1
+                }
                 None => row.not_judged += 1,
             }
             if matches!(rule, Rule::Promise(name) if name == LINEARIZABLE.name)
@@ -138,12 +146,12 @@ pub(crate) fn count(experiment: &Experiment, runs: &[FinishedRun]) -> Verdicts {
             }
         }
         for unchecked in &point.unchecked {
-            let row = row_of(&mut verdicts, &unchecked.check, CheckRole::Unchecked, "");
+            let row = find_or_add_row(&mut verdicts, &unchecked.check, CheckRole::Unchecked, "");
             row.not_judged += 1;
             row.reason.clone_from(&unchecked.reason);
         }
-        if let Some(owed) = run.failed.filter(|owed| experiment.is_stall(*owed)) {
-            let row = row_of(
+        if let Some(owed) = run.failed.filter(|owed| experiment.is_machine_failure(*owed)) {
+            let row = find_or_add_row(
                 &mut verdicts,
                 owed.name(),
                 CheckRole::Named,
@@ -155,7 +163,7 @@ pub(crate) fn count(experiment: &Experiment, runs: &[FinishedRun]) -> Verdicts {
         for row in &run.verdicts {
             let count = listed.entry((&row.check, row.role, row.outcome)).or_default();
             *count += 1;
-            if *count <= LISTED_MAX {
+            if *count <= LISTED_RUNS_MAX {
                 verdicts.runs.push(row.clone());
             }
         }
@@ -181,7 +189,12 @@ pub(crate) fn count(experiment: &Experiment, runs: &[FinishedRun]) -> Verdicts {
     verdicts
 }
 
-fn row_of<'v>(verdicts: &'v mut Verdicts, label: &str, role: CheckRole, about: &str) -> &'v mut CheckVerdict {
+fn find_or_add_row<'v>(
+    verdicts: &'v mut Verdicts,
+    label: &str,
+    role: CheckRole,
+    about: &str,
+) -> &'v mut CheckVerdict {
     let checks = &mut verdicts.checks;
     let place = checks.iter().position(|row| row.check == label && row.role == role).unwrap_or_else(|| {
         checks.push(CheckVerdict::new(label.into(), role, about.into()));
@@ -192,7 +205,7 @@ fn row_of<'v>(verdicts: &'v mut Verdicts, label: &str, role: CheckRole, about: &
 
 /// The checks that a run has left in doubt, or that `[[check]]` asks of a point at which they never have a case. That only some seeds
 /// give a check a case is no reason to act.
-fn worth_a_warning<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> OrderedSet<&'e str> {
+fn checks_to_warn_of<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> OrderedSet<&'e str> {
     let without_case = CheckList::of(experiment, NOT_EXERCISED);
     let mut labels = OrderedSet::new();
     for of_point in runs.chunk_by(|one, next| one.run.point == next.run.point) {
@@ -201,7 +214,7 @@ fn worth_a_warning<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> Orde
             let mut unjudged = of_point.iter().filter(|run| run.held[rule].is_none());
             let is_never_judged = unjudged.clone().count() == of_point.len();
             if (check.is_written() && is_never_judged)
-                || unjudged.any(|run| !without_case.has(run, &check.label))
+                || unjudged.any(|run| !without_case.contains_check(run, &check.label))
             {
                 labels.insert(check.label.as_str());
             }
@@ -213,7 +226,7 @@ fn worth_a_warning<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> Orde
 
 /// What to tell the user if the experiment is a saved finding, and none of its runs shows the bug.
 #[must_use]
-pub fn note_on_finding(experiment: &Experiment, runs: &Runs) -> Option<String> {
+pub fn unreproduced_bug_note(experiment: &Experiment, runs: &Runs) -> Option<String> {
     if runs.iter().any(|run| run.is_stalled(experiment)) {
         return None;
     }
@@ -225,8 +238,12 @@ pub fn note_on_finding(experiment: &Experiment, runs: &Runs) -> Option<String> {
 }
 
 /// The warnings of unnamed checks that are violated, of checks that were not judged, and of the runs themselves.
-pub(crate) fn warnings(experiment: &Experiment, runs: &[FinishedRun], verdicts: &Verdicts) -> Vec<String> {
-    let worth_a_warning = worth_a_warning(experiment, runs);
+pub(crate) fn verdict_warnings(
+    experiment: &Experiment,
+    runs: &[FinishedRun],
+    verdicts: &Verdicts,
+) -> Vec<String> {
+    let checks_to_warn_of = checks_to_warn_of(experiment, runs);
     let share = |count: u64, check: &CheckVerdict| {
         format!("{count} of {} run{}", check.runs(), if check.runs() == 1 { "" } else { "s" })
     };
@@ -242,7 +259,8 @@ pub(crate) fn warnings(experiment: &Experiment, runs: &[FinishedRun], verdicts: 
             ));
         }
         let is_broken_as_expected = check.role == CheckRole::Expected && check.violated > 0;
-        if check.not_judged > 0 && worth_a_warning.contains(check.check.as_str()) && !is_broken_as_expected {
+        if check.not_judged > 0 && checks_to_warn_of.contains(check.check.as_str()) && !is_broken_as_expected
+        {
             let why = format!("{}: {}", share(check.not_judged, check), check.reason);
             unjudged.entry(why).or_default().push(format!("`{}`", check.check));
         }
@@ -279,7 +297,7 @@ pub(super) fn strict_failure(
     let never_judged: OrderedSet<&str> =
         verdicts.checks.iter().filter(is_never_judged).map(|it| it.check.as_str()).collect();
     let mut violations = Vec::new();
-    let mut told = OrderedSet::new();
+    let mut reported = OrderedSet::new();
     let mut violated = 0;
     for run in runs {
         let reports::Run { point, seed, .. } = run.run;
@@ -298,13 +316,14 @@ pub(super) fn strict_failure(
                 _ => continue,
             };
             fails = true;
-            if told.insert(label) {
+            if reported.insert(label) {
                 let row = run.verdicts.iter().find(|row| row.check == label);
                 let is_unexercised = held.is_none() && !check.is_written();
-                let why = row.map(|row| row.message.as_str()).or(is_unexercised.then_some(NOTHING_EXERCISED));
+                let why =
+                    row.map(|row| row.message.as_str()).or(is_unexercised.then_some(NOT_EXERCISED_REASON));
                 let why = why.map_or_else(String::new, |why| format!(": {why}"));
                 violations.push(reports::Violation {
-                    check: STRICT.into(),
+                    check: STRICT_CHECK.into(),
                     point,
                     seed,
                     at_s: row.and_then(|row| row.at_s),
@@ -316,6 +335,7 @@ pub(super) fn strict_failure(
         violated += u64::from(fails);
     }
     let about = "no unnamed safety check is violated, and some run has judged each named check".into();
-    let check = reports::Check { name: STRICT.into(), about, holds: runs.len() as u64 - violated, violated };
+    let check =
+        reports::Check { name: STRICT_CHECK.into(), about, holds: runs.len() as u64 - violated, violated };
     (violated > 0).then_some(StrictFailure { check, violations })
 }

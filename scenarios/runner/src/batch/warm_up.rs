@@ -10,14 +10,14 @@ use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::JUDGED_OPERATIONS;
 
 /// Those that any protocol may have.
-const OF_RUNNER: [&str; 2] = [Leadership::SETTLED.name, JUDGED_OPERATIONS.name];
+const COMMON_WHOLE_RUN_METRICS: [&str; 2] = [Leadership::SETTLED.name, JUDGED_OPERATIONS.name];
 
 /// Leaves out the figures that are always 0 or empty, to which the warm-up has added nothing.
-pub(super) fn note(experiment: &Experiment, runs: &[FinishedRun]) -> Option<About> {
+pub(super) fn warm_up_note(experiment: &Experiment, runs: &[FinishedRun]) -> Option<About> {
     let columns = value_columns(experiment);
     let of_point = |point: &Point| match point.scenario.run.warmup.is_zero() {
         true => Vec::new(),
-        false => [point.ready.model_remarks().whole_run_metrics, &OF_RUNNER].concat(),
+        false => [point.ready.model_remarks().whole_run_metrics, &COMMON_WHOLE_RUN_METRICS].concat(),
     };
     let by_point: Vec<Vec<&str>> = experiment.points.iter().map(of_point).collect();
     let mut names = OrderedSet::new();

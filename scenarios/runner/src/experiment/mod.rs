@@ -47,7 +47,7 @@ use self::server_figures::TakenNames;
 use self::sets::{Assigned, Set};
 use self::source::{STANDARD_INPUT, Source};
 use self::spelling::Spelling;
-use crate::batch::workers::{SentExperiment, Workers};
+use crate::batch::workers::{SentExperiment, WorkerPool};
 use crate::common::engine::Engine;
 use crate::common::run_context::RunContext;
 use crate::execution::ready::Ready;
@@ -146,7 +146,7 @@ pub struct Experiment {
     /// The metrics of its protocols that have given their columns to those of policies.
     pub(crate) replaced_metrics: Vec<&'static str>,
     /// The processes for the runs of its guests, if it has any.
-    pub(crate) workers: Option<Arc<Workers>>,
+    pub(crate) workers: Option<Arc<WorkerPool>>,
     /// None unless its nodes run on the machines of a cluster file.
     pub(crate) machines: Option<OnMachines>,
 }
@@ -391,7 +391,7 @@ impl Experiment {
             program: request.program.clone(),
         };
         let loader = registry.loader().filter(|_| points.iter().any(Point::has_guests));
-        let workers = loader.map(|loader| Arc::new(Workers::new(loader.clone(), sent())));
+        let workers = loader.map(|loader| Arc::new(WorkerPool::new(loader.clone(), sent())));
         let machines = cluster.map(|cluster| OnMachines {
             cluster: cluster.into(),
             sent: sent(),
@@ -425,7 +425,7 @@ impl Experiment {
     }
 
     /// The processes that do the simulated runs of a point. `None` if this process does them.
-    pub(crate) fn workers_of(&self, point: &Point) -> Option<&Arc<Workers>> {
+    pub(crate) fn workers_of(&self, point: &Point) -> Option<&Arc<WorkerPool>> {
         if point.has_guests() { self.workers.as_ref() } else { None }
     }
 

@@ -21,9 +21,9 @@ use super::strategy::Strategy;
 use super::tally::{Reach, Scope};
 use super::variants::Invented;
 use crate::batch::ARBITRARY;
-use crate::batch::supervise::{examine, examine_first_part};
-use crate::batch::workers::transcript::Extent;
-use crate::batch::workers::{AuditedRun, Workers};
+use crate::batch::supervise::{run_trial, run_trial_first_part};
+use crate::batch::workers::transcript::AuditExtent;
+use crate::batch::workers::{AuditedRun, WorkerPool};
 use crate::common::description::Nature;
 use crate::common::run_failure::RunGuarantee;
 use crate::execution::branches::COPIES_DIFFER;
@@ -76,7 +76,7 @@ pub struct Case {
     /// The settings that the hunt has invented.
     pub(super) invented: Vec<Invented>,
     /// The processes that do its runs, if its protocol is a guest.
-    pub(super) workers: Option<Arc<Workers>>,
+    pub(super) workers: Option<Arc<WorkerPool>>,
     /// Whether only the checks that its scenario names count.
     pub(super) ignores_unnamed: bool,
 }
@@ -427,13 +427,13 @@ impl Case {
     /// Runs it in this process. Returns its digest with the contents of messages, and the listener.
     pub(crate) fn audit<L: Listener + Send + 'static>(
         &self,
-        extent: Extent,
+        extent: AuditExtent,
         listener: Option<L>,
     ) -> (Option<u64>, Option<L>) {
         let trial = Trial { is_audit: true, ..self.trial(Encoding::AsConfigured) };
         let (examined, listener) = match extent {
-            Extent::FirstPart => examine_first_part(&self.ready, trial, listener),
-            Extent::Whole => examine(&self.ready, trial, listener),
+            AuditExtent::FirstPart => run_trial_first_part(&self.ready, trial, listener),
+            AuditExtent::Whole => run_trial(&self.ready, trial, listener),
         };
         // The run itself reports a step that hangs. To wait for it in a second process would show nothing more.
         let hangs = examined.outcome.failure.is_some_and(|failure| failure.owed == RunGuarantee::NoHang);
@@ -465,7 +465,7 @@ impl Case {
         }
         let branches = Branches::Crashes { crashes: crashes.to_vec(), length };
         let trial = Trial { branches, ..self.trial(Encoding::AsConfigured) };
-        let (examined, _) = examine::<()>(&self.ready, trial, None);
+        let (examined, _) = run_trial::<()>(&self.ready, trial, None);
         let mut ends = examined.branches;
         // A branch that has not run is a suspect, too.
         ends.resize(crashes.len(), BranchEnd::Suspect);
@@ -495,7 +495,7 @@ impl Case {
     /// What is known of a run that differs when it is repeated.
     pub(super) fn why_unrepeatable(&self) -> String {
         let difference =
-            |workers: &Arc<Workers>| workers.difference(&AuditedRun::Case(SentCase::of(self).into()));
+            |workers: &Arc<WorkerPool>| workers.find_divergence(&AuditedRun::Case(SentCase::of(self).into()));
         self.workers.as_ref().and_then(difference).unwrap_or_else(|| ARBITRARY.into())
     }
 
@@ -510,7 +510,7 @@ impl Case {
             branches: Branches::Copies(times.into()),
             ..self.trial(Encoding::AsConfigured)
         };
-        let (Examined { copies, outcome, .. }, _) = examine::<()>(&self.ready, trial, None);
+        let (Examined { copies, outcome, .. }, _) = run_trial::<()>(&self.ready, trial, None);
         if let Some(failure) = &outcome.failure {
             Failure::of_run(failure.owed, None, failure.message.clone()).ensure_verdict()?;
         }
@@ -535,7 +535,7 @@ impl Case {
     }
 
     fn judge<L: Listener + Send + 'static>(&self, trial: Trial, listener: Option<L>) -> Ran<L> {
-        let (mut examined, listener) = examine(&self.ready, trial, listener);
+        let (mut examined, listener) = run_trial(&self.ready, trial, listener);
         let undecided =
             examined.outcome.failure.take_if(|it| it.owed == RunGuarantee::BoundedRun && it.at.is_none());
         let is_undecided = undecided.is_some();

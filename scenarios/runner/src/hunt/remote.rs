@@ -15,7 +15,7 @@ use super::strategy::Strategy;
 use super::tally::Reach;
 use super::{Case, Failure, Line};
 use crate::batch::workers::executor::Remote;
-use crate::batch::workers::{NoAnswer, Order};
+use crate::batch::workers::{WorkOrder, WorkerFailure};
 use crate::common::run_failure::RunFailure;
 use crate::execution::ready::Ready;
 use crate::execution::trial::BranchEnd;
@@ -120,8 +120,8 @@ impl Case {
         coverage_seed: Option<u64>,
     ) -> Option<Ran<Coverage>> {
         let workers = self.workers.as_ref()?;
-        let order = Order::Case(SentCase::of(self), CaseOrder::Judge { variation, coverage_seed });
-        match workers.ask(&order) {
+        let order = WorkOrder::Case(SentCase::of(self), CaseOrder::Judge { variation, coverage_seed });
+        match workers.execute(&order) {
             Ok(CaseAnswer(outcome)) => outcome.judged(),
             Err(cause) => Some(lost(cause)),
         }
@@ -131,7 +131,7 @@ impl Case {
     pub(super) fn audit_in_workers(&self) -> Option<[Ran<Coverage>; 2]> {
         let workers = self.workers.as_ref()?;
         let audit = CaseOrder::Judge { variation: Variation::Audit, coverage_seed: None };
-        match workers.ask_two(&Order::Case(SentCase::of(self), audit)) {
+        match workers.execute_twice(&WorkOrder::Case(SentCase::of(self), audit)) {
             Ok([CaseAnswer(first), CaseAnswer(second)]) => Some([first.judged()?, second.judged()?]),
             Err(cause) => Some([lost(cause.clone()), lost(cause)]),
         }
@@ -140,7 +140,7 @@ impl Case {
     pub(super) fn branch_in_worker(&self, crashes: &[CrashSpec], length: Duration) -> Option<Vec<BranchEnd>> {
         let workers = self.workers.as_ref()?;
         let branch = CaseOrder::Branch { crashes: crashes.iter().map(StoredValue::of).collect(), length };
-        match workers.ask(&Order::Case(SentCase::of(self), branch)) {
+        match workers.execute(&WorkOrder::Case(SentCase::of(self), branch)) {
             Ok(CaseAnswer(Outcome::Branched(ends))) => Some(ends),
             Ok(_) => None,
             // Any of the branches may have ended the process.
@@ -164,10 +164,10 @@ impl SearchRun<'_> {
 /// Lets an executor do these runs. The results have their order.
 pub(super) fn run_round(remote: &Remote<'_>, runs: &[SearchRun<'_>]) -> Result<Vec<Ran<Coverage>>, String> {
     let orders = runs.iter().map(|run| {
-        Order::Case(SentCase::of(run.case), CaseOrder::Search { coverage_seed: run.coverage_seed })
+        WorkOrder::Case(SentCase::of(run.case), CaseOrder::Search { coverage_seed: run.coverage_seed })
     });
     let mut results: Vec<Option<Ran<Coverage>>> = runs.iter().map(|_| None).collect();
-    remote.ask_all(orders, None, |place, answer| {
+    remote.execute_all(orders, None, |place, answer| {
         results[place] = match answer {
             Ok(CaseAnswer(outcome)) => outcome.judged(),
             // The worker may just have too little memory, so this machine does the run again.
@@ -184,7 +184,7 @@ impl Outcome {
 }
 
 /// A run that has ended its process, or has got none.
-fn lost(cause: NoAnswer) -> Ran<Coverage> {
+fn lost(cause: WorkerFailure) -> Ran<Coverage> {
     let RunFailure { owed, message, .. } = cause.into_failure();
     let failure = Failure { is_late: true, ..Failure::of_run(owed, None, message) };
     Ran {

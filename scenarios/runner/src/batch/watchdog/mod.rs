@@ -30,7 +30,7 @@ pub fn exempt_step() {
 }
 
 /// The threads that time a step. No step waits for them.
-fn watchers() -> MutexGuard<'static, OrderedSet<Thread>> {
+fn watchdog_threads() -> MutexGuard<'static, OrderedSet<Thread>> {
     static WATCHERS: Mutex<OrderedSet<Thread>> = Mutex::new(OrderedSet::new());
     WATCHERS.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -68,18 +68,18 @@ impl StepTime {
     /// Intervals count and not the clock, so the time in which the machine was suspended does not.
     pub fn look(&mut self, interval: Duration) {
         self.real += interval;
-        watchers().insert(self.watcher);
-        let mut threads = threads::with_descendants(std::process::id());
+        watchdog_threads().insert(self.watcher);
+        let mut threads = threads::process_tree_threads(std::process::id());
         if threads.contains_key(&self.thread) {
-            let watchers = watchers().clone();
-            threads.retain(|thread, _| *thread == self.thread || !watchers.contains(thread));
-            self.charge(threads, interval);
+            let watchdog_threads = watchdog_threads().clone();
+            threads.retain(|thread, _| *thread == self.thread || !watchdog_threads.contains(thread));
+            self.charge_interval(threads, interval);
         } else {
-            self.own += interval.mul_f64(share_of_core());
+            self.own += interval.mul_f64(measure_core_share());
         }
     }
 
-    fn charge(&mut self, threads: OrderedMap<Thread, Usage>, interval: Duration) {
+    fn charge_interval(&mut self, threads: OrderedMap<Thread, Usage>, interval: Duration) {
         let is_asleep = !threads[&self.thread].is_runnable;
         let has_new_worker =
             threads.iter().any(|(thread, usage)| usage.is_runnable && !self.last.contains_key(thread));
@@ -87,7 +87,7 @@ impl StepTime {
             self.own += interval;
         } else if is_asleep && has_new_worker && !self.last.is_empty() {
             // Threads that live for less than an interval take their CPU times with them.
-            self.own += interval.mul_f64(share_of_core());
+            self.own += interval.mul_f64(measure_core_share());
         } else if !self.last.is_empty() {
             for (thread, usage) in &threads {
                 // A thread that is new to the list may have computed long before this step.
@@ -116,27 +116,27 @@ impl StepTime {
     }
 
     /// The real time for which it has been watched.
-    pub(super) const fn real(&self) -> Duration {
+    pub(super) const fn real_time(&self) -> Duration {
         self.real
     }
 }
 
 impl Drop for StepTime {
     fn drop(&mut self) {
-        watchers().remove(&self.watcher);
+        watchdog_threads().remove(&self.watcher);
     }
 }
 
 /// Where `/proc` does not tell: the share of a core that a thread of this process gets now. It spins, and sees how much of the time
 /// it was away.
-fn share_of_core() -> f64 {
-    const SPIN: Duration = Duration::from_millis(50);
+fn measure_core_share() -> f64 {
+    const SPIN_TIME: Duration = Duration::from_millis(50);
     /// Two readings of the clock that are further apart had a preemption between them.
     const GAP_MAX: Duration = Duration::from_micros(200);
     let began = Instant::now();
     let mut elapsed = Duration::ZERO;
     let mut running = Duration::ZERO;
-    while elapsed < SPIN {
+    while elapsed < SPIN_TIME {
         let gap = began.elapsed().saturating_sub(elapsed);
         elapsed += gap;
         if gap < GAP_MAX {
@@ -162,7 +162,7 @@ mod tests {
         for look in 0..100 {
             let seen =
                 |(id, usage): (u32, &Usage)| (Thread(Some(id)), Usage { cpu: usage.cpu * look, ..*usage });
-            time.charge((0..).zip(threads).map(seen).collect(), Duration::from_secs(1));
+            time.charge_interval((0..).zip(threads).map(seen).collect(), Duration::from_secs(1));
         }
         time.charged().as_millis()
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use seedbed_contract::ordered::OrderedMap;
 
 /// The unit of CPU times in `/proc`.
-const TICK: Duration = Duration::from_millis(10);
+const CLOCK_TICK: Duration = Duration::from_millis(10);
 /// The fields of `stat` between the state and the time in user mode. See `proc_pid_stat(5)`.
 const FIELDS_BEFORE_TIMES: usize = 10;
 
@@ -37,7 +37,7 @@ impl Usage {
     /// That of the living threads of a process and its descendants. Nothing, if the system does not tell.
     #[must_use]
     pub fn of_process(process: u32) -> Self {
-        let threads = with_descendants(process);
+        let threads = process_tree_threads(process);
         Self {
             cpu: threads.values().map(|usage| usage.cpu).sum(),
             is_runnable: threads.values().any(|usage| usage.is_runnable),
@@ -50,12 +50,12 @@ impl Usage {
         let is_runnable = matches!(fields.next()?, "R" | "D");
         let user: u32 = fields.nth(FIELDS_BEFORE_TIMES)?.parse().ok()?;
         let system: u32 = fields.next()?.parse().ok()?;
-        Some(Self { cpu: TICK * user + TICK * system, is_runnable })
+        Some(Self { cpu: CLOCK_TICK * user + CLOCK_TICK * system, is_runnable })
     }
 }
 
 /// The threads of a process and of its descendants. Any of them may end meanwhile, and is then left out.
-pub(super) fn with_descendants(process: u32) -> OrderedMap<Thread, Usage> {
+pub(super) fn process_tree_threads(process: u32) -> OrderedMap<Thread, Usage> {
     let mut threads = OrderedMap::new();
     let mut processes = vec![process];
     while let Some(process) = processes.pop() {

@@ -13,7 +13,7 @@ use seedbed_contract::ordered::OrderedSet;
 use serde::{Deserialize, Serialize};
 
 use super::lock;
-use super::observation::moved_path;
+use super::observation::resolve_path;
 use crate::experiment::copy::{FOLDER as COPIES, modules_of_older_folder};
 use crate::experiment::result_folders::is_result_folder;
 use crate::registry::guests;
@@ -26,7 +26,7 @@ const COPY_BYTES_MAX: u64 = 256 << 20;
 pub(super) const FOLDER_DIGITS: usize = 16;
 
 /// The files that this process has read, and that no experiment has taken yet.
-static READ: Mutex<Vec<DataFile>> = Mutex::new(Vec::new());
+static NEWLY_READ_FILES: Mutex<Vec<DataFile>> = Mutex::new(Vec::new());
 
 /// One version of a file that a guest has read.
 #[derive(Clone, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
@@ -58,8 +58,8 @@ pub fn note_data_file(
     content: &Path,
     module: Option<String>,
 ) -> io::Result<()> {
-    let file = DataFile::describe(name, is_from_working_folder, path, content)?;
-    lock(&READ).push(DataFile { module, ..file });
+    let file = DataFile::from_content(name, is_from_working_folder, path, content)?;
+    lock(&NEWLY_READ_FILES).push(DataFile { module, ..file });
     Ok(())
 }
 
@@ -69,7 +69,7 @@ pub fn module_of_data_file(file: &DataFile) -> Option<String> {
     file.module.clone()
 }
 
-pub(super) fn hash_of(path: &Path) -> io::Result<String> {
+pub(super) fn hash_file(path: &Path) -> io::Result<String> {
     if !path.metadata()?.is_file() {
         return Err(io::Error::other("it is not a regular file"));
     }
@@ -116,14 +116,14 @@ impl DataFile {
         note_data_file(&name, is_from_working_folder, path, content, None)
     }
 
-    fn describe(
+    fn from_content(
         name: &Path,
         is_from_working_folder: bool,
         path: PathBuf,
         content: &Path,
     ) -> io::Result<Self> {
         let bytes = content.metadata()?.len();
-        let hash = hash_of(content)?;
+        let hash = hash_file(content)?;
         let name = with_slashes(name);
         // People pass results on, and files such as `.env` hold secrets.
         let is_hidden = name
@@ -155,10 +155,10 @@ impl DataFile {
         if !is_result_folder(folder) {
             return Ok(Vec::new());
         }
-        let files = listed_in(folder)?;
+        let files = read_manifest(folder)?;
         for file in &files {
-            let path = file.place_in(folder);
-            if !file.is_at(&path) {
+            let path = file.path_in_results(folder);
+            if !file.matches_file_at(&path) {
                 return Err(format!(
                     "{} is not the file that the results were made with: it is missing or has changed",
                     path.display()
@@ -168,7 +168,7 @@ impl DataFile {
         let older = modules_of_older_folder(folder).into_iter().filter_map(|(path, copy)| {
             let content = folder.join(&copy);
             let bytes = content.metadata().ok()?.len();
-            let hash = hash_of(&content).ok()?;
+            let hash = hash_file(&content).ok()?;
             let name = path.clone();
             let copy = Some(copy);
             Some(Self { name, is_from_working_folder: false, path, copy, bytes, hash, module: None })
@@ -178,20 +178,20 @@ impl DataFile {
 
     /// Whether the code would read the same content now, if the scenario is in `folder`.
     pub(super) fn is_unchanged(&self, folder: &Path) -> bool {
-        let moved = moved_path(&self.name, self.is_from_working_folder, folder);
+        let moved = resolve_path(&self.name, self.is_from_working_folder, folder);
         if self.is_from_working_folder || moved == self.path {
-            return self.is_at(&moved);
+            return self.matches_file_at(&moved);
         }
         // The project has moved or was copied. The code may have derived the path from `__file__`, or may spell it out.
         let mut places = [&moved, &self.path].into_iter().filter(|place| place.exists()).peekable();
-        places.peek().is_some() && places.all(|place| self.is_at(place))
+        places.peek().is_some() && places.all(|place| self.matches_file_at(place))
     }
 
-    fn is_at(&self, path: &Path) -> bool {
-        hash_of(path).is_ok_and(|hash| hash == self.hash)
+    fn matches_file_at(&self, path: &Path) -> bool {
+        hash_file(path).is_ok_and(|hash| hash == self.hash)
     }
 
-    fn place_in(&self, results: &Path) -> PathBuf {
+    fn path_in_results(&self, results: &Path) -> PathBuf {
         self.copy.as_ref().map_or_else(|| self.path.clone(), |copy| results.join(copy))
     }
 
@@ -203,7 +203,7 @@ impl DataFile {
     }
 
     /// Makes its copy in `results`, unless that has one. It takes the copy in the folder `from`, or else the file itself. In an update,
-    /// the older version stays until [`replace_copy`](Self::replace_copy): it may be the only one that is left.
+    /// the older version stays until [`commit_staged_copy`](Self::commit_staged_copy): it may be the only one that is left.
     pub(super) fn copy_to(
         &self,
         results: &Path,
@@ -211,39 +211,41 @@ impl DataFile {
         folder: &Path,
         is_update: bool,
     ) -> Result<(), String> {
-        let mut target = self.place_in(results);
-        if self.copy.is_none() || self.is_at(&target) {
+        let mut target = self.path_in_results(results);
+        if self.copy.is_none() || self.matches_file_at(&target) {
             return Ok(());
         }
         if is_update {
-            target = self.next_copy_in(results);
+            target = self.staged_copy_path(results);
         }
-        let originals = [self.path.clone(), moved_path(&self.name, self.is_from_working_folder, folder)];
-        let mut sources = from.map(|from| self.place_in(from)).into_iter().chain(originals);
-        let source = sources.find(|source| self.is_at(source)).ok_or_else(|| self.two_versions())?;
+        let originals = [self.path.clone(), resolve_path(&self.name, self.is_from_working_folder, folder)];
+        let mut sources = from.map(|from| self.path_in_results(from)).into_iter().chain(originals);
+        let source = sources
+            .find(|source| self.matches_file_at(source))
+            .ok_or_else(|| self.version_conflict_message())?;
         // A copy has the permissions of its original, which may be read-only.
         let _ = std::fs::remove_file(&target);
         std::fs::create_dir_all(target.with_file_name(""))
             .and_then(|()| std::fs::copy(&source, &target))
             .map_err(|error| format!("cannot copy {} to {}: {error}", source.display(), target.display()))?;
-        if self.is_at(&target) { Ok(()) } else { Err(self.two_versions()) }
+        if self.matches_file_at(&target) { Ok(()) } else { Err(self.version_conflict_message()) }
     }
 
-    fn next_copy_in(&self, results: &Path) -> PathBuf {
-        self.place_in(results).with_added_extension("next-copy")
+    fn staged_copy_path(&self, results: &Path) -> PathBuf {
+        self.path_in_results(results).with_added_extension("next-copy")
     }
 
     /// At the end of an update: puts the new copy in its place, if there is one.
-    pub(super) fn replace_copy(&self, results: &Path) -> Result<(), String> {
-        let next = self.next_copy_in(results);
-        let target = self.place_in(results);
-        if self.copy.is_none() || self.is_at(&target) {
+    pub(super) fn commit_staged_copy(&self, results: &Path) -> Result<(), String> {
+        let next = self.staged_copy_path(results);
+        let target = self.path_in_results(results);
+        if self.copy.is_none() || self.matches_file_at(&target) {
             return Ok(());
         }
         std::fs::rename(next, &target).map_err(|error| format!("cannot write {}: {error}", target.display()))
     }
 
-    pub(super) fn two_versions(&self) -> String {
+    pub(super) fn version_conflict_message(&self) -> String {
         format!(
             "the data file {} has changed between the runs, so they are not of one experiment: run it again in a new folder. \
              Your code reads its bytes, so other line ends are a change, too",
@@ -253,11 +255,11 @@ impl DataFile {
 }
 
 /// The files that this process has read since the last call.
-pub(super) fn take_read() -> Vec<DataFile> {
-    std::mem::take(&mut *lock(&READ))
+pub(super) fn take_newly_read() -> Vec<DataFile> {
+    std::mem::take(&mut *lock(&NEWLY_READ_FILES))
 }
 
-pub(super) fn listed_in(results: &Path) -> Result<OrderedSet<DataFile>, String> {
+pub(super) fn read_manifest(results: &Path) -> Result<OrderedSet<DataFile>, String> {
     let path = results.join(MANIFEST);
     let files: io::Result<OrderedSet<DataFile>> = match std::fs::read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(OrderedSet::new()),

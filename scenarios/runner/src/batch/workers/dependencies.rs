@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use seedbed_contract::ordered::OrderedSet;
 use serde::{Deserialize, Serialize};
 
-use super::data_file::{DataFile, FOLDER_DIGITS, MANIFEST, listed_in, take_read};
+use super::data_file::{DataFile, FOLDER_DIGITS, MANIFEST, read_manifest, take_newly_read};
 use super::lock;
 use super::observation::{Observation, Question};
 use crate::common::engine::Engine;
@@ -28,10 +28,10 @@ pub struct Dependencies {
 
 impl Dependencies {
     /// Returns those that this process has noted since the last call.
-    pub(super) fn take_noted() -> Self {
+    pub(super) fn take_pending() -> Self {
         Self {
-            data_files: take_read().into_iter().collect(),
-            observations: Observation::take_all().into_iter().collect(),
+            data_files: take_newly_read().into_iter().collect(),
+            observations: Observation::take_pending().into_iter().collect(),
         }
     }
 
@@ -45,19 +45,20 @@ impl Dependencies {
     }
 
     /// Checks that the guests of an experiment would find everything as it was.
-    pub(crate) fn check(&self, experiment: &Experiment) -> Result<(), String> {
+    pub(crate) fn check_unchanged(&self, experiment: &Experiment) -> Result<(), String> {
         let Some(workers) = &experiment.workers else { return Ok(()) };
         if let Some(name) = experiment.changed_data_file(&self.data_files)? {
             return Err(format!("`{}` has changed", name.display()));
         }
-        match self.observations.iter().find(|observation| !observation.still_holds(workers.folder())) {
-            Some(changed) => Err(format!("{} has changed", changed.subject())),
+        match self.observations.iter().find(|observation| !observation.still_holds(workers.scenario_folder()))
+        {
+            Some(changed) => Err(format!("{} has changed", changed.describe_subject())),
             None => Ok(()),
         }
     }
 
     /// What the user's code has found on this machine, and would not find in a result folder.
-    fn not_kept(&self) -> impl Iterator<Item = &Observation> {
+    fn inputs_missing_from_results(&self) -> impl Iterator<Item = &Observation> {
         let is_kept = |it: &Observation| {
             self.data_files.iter().any(|file| file.path == it.path || file.name == it.name)
         };
@@ -68,7 +69,7 @@ impl Dependencies {
                 // Only these three are ever direct. A listing has a warning of its own.
                 _ => false,
             };
-            it.is_direct && it.is_present() && is_input
+            it.is_direct && it.was_found() && is_input
         })
     }
 }
@@ -95,7 +96,10 @@ impl DependencyStore {
     pub(super) fn add(&mut self, added: Dependencies, from: Option<&Path>) {
         let count = self.all.data_files.len();
         added.data_files.into_iter().for_each(|file| self.add_file(file, from));
-        added.observations.into_iter().for_each(|observation| self.add_observation(observation.answered()));
+        added
+            .observations
+            .into_iter()
+            .for_each(|observation| self.add_observation(observation.with_answer()));
         if self.all.data_files.len() > count && !self.is_update {
             self.write_manifest();
         }
@@ -113,7 +117,7 @@ impl DependencyStore {
             ));
         }
         let copied = if known.iter().any(|known| known.conflicts_with(&file)) {
-            Err(file.two_versions())
+            Err(file.version_conflict_message())
         } else {
             file.copy_to(&self.results, from, &self.scenario_folder, self.is_update)
         };
@@ -133,7 +137,7 @@ impl DependencyStore {
         {
             self.warnings.push(format!(
                 "the runs have read two values of {}, so the results mix two experiments",
-                observation.subject()
+                observation.describe_subject()
             ));
         }
         known.insert(observation.clone());
@@ -181,9 +185,9 @@ impl DependencyStore {
 ///
 /// # Errors
 /// If this is no update, and the runs in the folder have read other data.
-pub fn keep_reused_data(experiment: &Experiment, results: &Path, is_update: bool) -> Result<(), String> {
+pub fn track_data_for_reuse(experiment: &Experiment, results: &Path, is_update: bool) -> Result<(), String> {
     match is_update {
-        true => experiment.begin_store(results, OrderedSet::new()),
+        true => experiment.init_dependency_store(results, OrderedSet::new()),
         false => experiment.keep_data_in(results)?,
     }
     experiment.with_store(|store| (store.is_continued, store.is_update) = (false, is_update));
@@ -210,7 +214,7 @@ impl Experiment {
         if self.workers.is_none() {
             return Ok(());
         }
-        let Some(name) = self.changed_data_file(&listed_in(results)?)? else { return Ok(()) };
+        let Some(name) = self.changed_data_file(&read_manifest(results)?)? else { return Ok(()) };
         Err(format!(
             "{} holds results of another version of the data file {}, which are not replaced: choose another folder \
              with --out, or remove this one",
@@ -221,10 +225,10 @@ impl Experiment {
 
     fn changed_data_file(&self, files: &OrderedSet<DataFile>) -> Result<Option<PathBuf>, String> {
         let Some(workers) = &self.workers else { return Ok(None) };
-        let kept = DataFile::kept_in(workers.folder())?;
+        let kept = DataFile::kept_in(workers.scenario_folder())?;
         let is_unchanged = |file: &DataFile| match kept.iter().any(|own| own.name == file.name) {
             true => !kept.iter().any(|own| own.conflicts_with(file)),
-            false => file.is_unchanged(workers.folder()),
+            false => file.is_unchanged(workers.scenario_folder()),
         };
         Ok(files.iter().find(|file| !is_unchanged(file)).map(|file| file.name.clone()))
     }
@@ -236,17 +240,17 @@ impl Experiment {
     pub fn keep_data_in(&self, results: &Path) -> Result<(), String> {
         if self.workers.is_some() {
             self.check_data_of(results)?;
-            self.begin_store(results, listed_in(results)?);
+            self.init_dependency_store(results, read_manifest(results)?);
         }
         Ok(())
     }
 
-    fn begin_store(&self, results: &Path, data_files: OrderedSet<DataFile>) {
+    fn init_dependency_store(&self, results: &Path, data_files: OrderedSet<DataFile>) {
         let Some(workers) = &self.workers else { return };
         let all = Dependencies { data_files, observations: OrderedSet::new() };
         *lock(&workers.dependencies) = Some(DependencyStore {
             results: results.into(),
-            scenario_folder: workers.folder().into(),
+            scenario_folder: workers.scenario_folder().into(),
             unjournalled: all.clone(),
             all,
             is_continued: ["runs.csv", "runs.journal"].iter().any(|name| results.join(name).exists()),
@@ -263,7 +267,7 @@ impl Experiment {
 
     /// Gives `write` the dependencies that no earlier call has got. No other call returns meanwhile, so no thread can put its run into
     /// the journal before the dependencies of that run.
-    pub(crate) fn journal_dependencies(&self, write: impl FnOnce(Dependencies)) {
+    pub(crate) fn drain_new_dependencies(&self, write: impl FnOnce(Dependencies)) {
         self.with_store(|store| {
             if !store.unjournalled.is_empty() {
                 write(std::mem::take(&mut store.unjournalled));
@@ -277,7 +281,7 @@ impl Experiment {
     /// If their list cannot be read.
     pub fn merge_data_of(&self, other: &Path) -> Result<(), String> {
         if self.workers.is_some() {
-            let data_files = listed_in(other)?;
+            let data_files = read_manifest(other)?;
             adopt_dependencies(self, Dependencies { data_files, observations: OrderedSet::new() }, other);
         }
         Ok(())
@@ -289,20 +293,20 @@ impl Experiment {
     /// If the runs have read different versions of a file, or if a copy could not be made.
     pub fn finish_data(&self) -> Result<Vec<String>, String> {
         let Some(workers) = &self.workers else { return Ok(Vec::new()) };
-        let data_files = DataFile::kept_in(workers.folder())?.into_iter().collect();
+        let data_files = DataFile::kept_in(workers.scenario_folder())?.into_iter().collect();
         adopt_dependencies(
             self,
             Dependencies { data_files, observations: OrderedSet::new() },
-            workers.folder(),
+            workers.scenario_folder(),
         );
         let Some(store) = &mut *lock(&workers.dependencies) else { return Ok(Vec::new()) };
         if self.request.engine == Engine::Real {
             // Its nodes run in this process.
-            store.add(Dependencies::take_noted(), None);
+            store.add(Dependencies::take_pending(), None);
         }
         if store.is_update && store.problem.is_none() {
             store.problem =
-                store.all.data_files.iter().find_map(|file| file.replace_copy(&store.results).err());
+                store.all.data_files.iter().find_map(|file| file.commit_staged_copy(&store.results).err());
             store.write_manifest();
             store.remove_unlisted_copies();
         }
@@ -311,10 +315,10 @@ impl Experiment {
         if let Some(problem) = store.problem.take() {
             return Err(problem);
         }
-        for observation in store.all.not_kept() {
+        for observation in store.all.inputs_missing_from_results() {
             guests::warn(format!(
                 "the result folder may not repeat alone: the code depends on {}, which results do not keep",
-                observation.subject()
+                observation.describe_subject()
             ));
         }
         let data =

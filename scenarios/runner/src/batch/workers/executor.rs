@@ -9,7 +9,7 @@ use std::path::Path;
 
 use serde::de::DeserializeOwned;
 
-use super::{Order, SentExperiment, accept};
+use super::{SentExperiment, WorkOrder, accept_answer};
 use crate::common::description::Nature;
 use crate::common::engine::Engine;
 use crate::experiment::Experiment;
@@ -90,7 +90,7 @@ impl<'a> Remote<'a> {
                     .into(),
             );
         }
-        let guest_folder = experiment.workers.as_ref().map(|workers| workers.folder());
+        let guest_folder = experiment.workers.as_ref().map(|workers| workers.scenario_folder());
         let sent = SentExperiment {
             text: crate::experiment::copy::for_workers(&experiment.text, experiment.copy_of.is_some()),
             path: experiment.path.clone().into(),
@@ -109,10 +109,10 @@ impl<'a> Remote<'a> {
     }
 
     /// Calls `take` with the place and the answer of each order, as they arrive. `workers` keep the data files of the runs.
-    pub(crate) fn ask_all<T: DeserializeOwned>(
+    pub(crate) fn execute_all<T: DeserializeOwned>(
         &self,
-        orders: impl Iterator<Item = Order>,
-        workers: Option<&super::Workers>,
+        orders: impl Iterator<Item = WorkOrder>,
+        workers: Option<&super::WorkerPool>,
         mut take: impl FnMut(usize, Result<T, String>),
     ) -> Result<(), String> {
         let orders: Vec<Vec<u8>> = orders.map(|order| order.encode()).collect();
@@ -130,7 +130,7 @@ impl<'a> Remote<'a> {
                 open -= 1;
                 match answer {
                     // An answer that nobody can read is the executor's failure, and not that of the run.
-                    Ok(encoded) => take(place, Ok(accept(&encoded, workers)?)),
+                    Ok(encoded) => take(place, Ok(accept_answer(&encoded, workers)?)),
                     Err(ending) => take(place, Err(ending)),
                 }
             }

@@ -3,19 +3,19 @@
 //! The threads of one Python interpreter take turns, so only processes use several cores. They also keep the command alive if
 //! a guest ends its interpreter, and show what depends on the addresses of a process.
 //!
-//! Each worker reads the experiment again, from the texts that its parent has read. Then it gets one [`Order`] at a time on its
+//! Each worker reads the experiment again, from the texts that its parent has read. Then it gets one [`WorkOrder`] at a time on its
 //! standard input, and answers on its standard output. It ends as soon as its input ends, so it never outlives its parent.
 
 pub(crate) mod data_file;
 pub(crate) mod dependencies;
 pub(crate) mod executor;
+pub(crate) mod fixed_seeds;
 pub(crate) mod observation;
 mod pipe;
 pub(crate) mod process;
-pub(crate) mod seeds;
 mod serve;
 pub(crate) mod transcript;
-pub(crate) mod warm;
+pub(crate) mod warm_pool;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -52,7 +52,7 @@ pub(crate) struct SentExperiment {
 impl SentExperiment {
     fn into_greeting(self) -> Vec<u8> {
         let is_copy = crate::experiment::result_folders::is_result_folder(Path::new(&self.folder));
-        Order::Read(Greeting { experiment: self, is_copy }).encode()
+        WorkOrder::Read(Greeting { experiment: self, is_copy }).encode()
     }
 }
 
@@ -66,7 +66,7 @@ pub(crate) struct Greeting {
 
 /// What a worker is to do.
 #[derive(Deserialize, Serialize)]
-pub(crate) enum Order {
+pub(crate) enum WorkOrder {
     /// All later orders refer to this experiment. The answer is `()`.
     Read(Greeting),
     /// One run without guests, as the parent itself would do it. The answer is a `FinishedRun`.
@@ -86,7 +86,7 @@ pub(crate) enum Order {
     Audit { run: AuditedRun, has_steps: bool },
 }
 
-impl Order {
+impl WorkOrder {
     fn encode(&self) -> Vec<u8> {
         postcard::to_allocvec(self).expect("an order holds only plain values")
     }
@@ -103,7 +103,7 @@ pub(crate) enum AuditedRun {
 
 /// What two processes have found in the same run.
 #[derive(Default)]
-pub(crate) struct Audit {
+pub(crate) struct AuditFindings {
     /// The value that differs first, if any does.
     pub(crate) difference: Option<String>,
     /// The warnings about generators that ignore the seed, if the audit comes before its run.
@@ -111,7 +111,7 @@ pub(crate) struct Audit {
 }
 
 #[derive(Deserialize, Serialize)]
-struct Answer<T> {
+struct WorkerAnswer<T> {
     /// A step has not returned, and still occupies the interpreter. This comes first, so that one can read it without knowing `T`.
     is_spoilt: bool,
     result: Result<T, String>,
@@ -121,14 +121,14 @@ struct Answer<T> {
 
 /// Why no worker has answered an order.
 #[derive(Clone, Debug)]
-pub(crate) enum NoAnswer {
+pub(crate) enum WorkerFailure {
     /// No process could be started, or made ready. The order has had no part in that.
     NotStarted(String),
     /// The process has failed while it carried out the order.
     Failed(String),
 }
 
-impl NoAnswer {
+impl WorkerFailure {
     /// The failure of the run that was ordered. One that ends its process counts as a panic.
     pub(crate) fn into_failure(self) -> RunFailure {
         match self {
@@ -139,7 +139,7 @@ impl NoAnswer {
 }
 
 /// The workers of one experiment. They start when runs need them, so there are about as many as runs at a time.
-pub(crate) struct Workers {
+pub(crate) struct WorkerPool {
     loader: Arc<dyn Loader>,
     experiment: SentExperiment,
     idle: Mutex<Vec<WorkerProcess>>,
@@ -147,13 +147,13 @@ pub(crate) struct Workers {
     dependencies: Mutex<Option<DependencyStore>>,
 }
 
-impl Workers {
+impl WorkerPool {
     pub(crate) const fn new(loader: Arc<dyn Loader>, experiment: SentExperiment) -> Self {
         Self { loader, experiment, idle: Mutex::new(Vec::new()), dependencies: Mutex::new(None) }
     }
 
     /// The folder of the scenario.
-    fn folder(&self) -> &Path {
+    fn scenario_folder(&self) -> &Path {
         Path::new(&self.experiment.folder)
     }
 
@@ -161,20 +161,23 @@ impl Workers {
     ///
     /// # Errors
     /// Why its process has not answered.
-    pub(crate) fn ask<T: DeserializeOwned>(&self, order: &Order) -> Result<T, NoAnswer> {
-        let mut worker = self.take().map_err(NoAnswer::NotStarted)?;
+    pub(crate) fn execute<T: DeserializeOwned>(&self, order: &WorkOrder) -> Result<T, WorkerFailure> {
+        let mut worker = self.acquire_worker().map_err(WorkerFailure::NotStarted)?;
         let answer = worker.ask(&order.encode());
-        self.put_back(worker);
-        answer.and_then(|answer| accept(&answer, Some(self))).map_err(NoAnswer::Failed)
+        self.release_worker(worker);
+        answer.and_then(|answer| accept_answer(&answer, Some(self))).map_err(WorkerFailure::Failed)
     }
 
-    /// Like [`ask`](Self::ask), for an order whose run is none of the experiment.
-    pub(crate) fn ask_apart<T: DeserializeOwned>(&self, order: &Order) -> Result<T, NoAnswer> {
-        let mut worker = self.take().map_err(NoAnswer::NotStarted)?;
+    /// Like [`execute`](Self::execute), for an order whose run is none of the experiment.
+    pub(crate) fn execute_unrecorded<T: DeserializeOwned>(
+        &self,
+        order: &WorkOrder,
+    ) -> Result<T, WorkerFailure> {
+        let mut worker = self.acquire_worker().map_err(WorkerFailure::NotStarted)?;
         let answer = worker.ask(&order.encode());
         // It would not report the dependencies of this run again, so it must not serve the experiment without a new greeting.
-        warm::release(if worker.is_usable() { vec![worker] } else { Vec::new() });
-        answer.and_then(|answer| accept(&answer, None)).map_err(NoAnswer::Failed)
+        warm_pool::release_workers(if worker.is_usable() { vec![worker] } else { Vec::new() });
+        answer.and_then(|answer| accept_answer(&answer, None)).map_err(WorkerFailure::Failed)
     }
 
     /// The warnings about the data files of the result folder since the last call.
@@ -187,45 +190,50 @@ impl Workers {
     ///
     /// # Errors
     /// Why one of them has not answered.
-    pub(crate) fn ask_two<T: DeserializeOwned>(&self, order: &Order) -> Result<[T; 2], NoAnswer> {
-        let (first, second) = self.ask_two_if(order, |_| true)?;
+    pub(crate) fn execute_twice<T: DeserializeOwned>(
+        &self,
+        order: &WorkOrder,
+    ) -> Result<[T; 2], WorkerFailure> {
+        let (first, second) = self.execute_twice_if(order, |_| true)?;
         Ok([first, second.expect("the second is always needed")])
     }
 
     /// The same, but asks the second process only if the answer of the first one `needs_second`.
-    fn ask_two_if<T: DeserializeOwned>(
+    fn execute_twice_if<T: DeserializeOwned>(
         &self,
-        order: &Order,
+        order: &WorkOrder,
         needs_second: fn(&T) -> bool,
-    ) -> Result<(T, Option<T>), NoAnswer> {
-        let mut worker = self.take().map_err(NoAnswer::NotStarted)?;
+    ) -> Result<(T, Option<T>), WorkerFailure> {
+        let mut worker = self.acquire_worker().map_err(WorkerFailure::NotStarted)?;
         let answer = worker.ask(&order.encode());
-        let first = answer.and_then(|answer| accept(&answer, Some(self))).map_err(NoAnswer::Failed)?;
+        let first =
+            answer.and_then(|answer| accept_answer(&answer, Some(self))).map_err(WorkerFailure::Failed)?;
         if !needs_second(&first) {
-            self.put_back(worker);
+            self.release_worker(worker);
             return Ok((first, None));
         }
-        if !warm::is_on() {
+        if !warm_pool::is_enabled() {
             // The memory of a large run should not be taken twice.
             worker.end();
         }
-        let second = self.ask(order);
-        self.put_back(worker);
+        let second = self.execute(order);
+        self.release_worker(worker);
         Ok((first, Some(second?)))
     }
 
     /// Does a run in two processes. If they differ, says which value differs first.
-    pub(crate) fn difference(&self, run: &AuditedRun) -> Option<String> {
-        self.audit(run).difference
+    pub(crate) fn find_divergence(&self, run: &AuditedRun) -> Option<String> {
+        self.audit_determinism(run).difference
     }
 
     /// The same with all that the two processes have found.
-    pub(crate) fn audit(&self, run: &AuditedRun) -> Audit {
+    pub(crate) fn audit_determinism(&self, run: &AuditedRun) -> AuditFindings {
         let audit = |has_steps| {
             let has_digest =
                 |first: &Option<Transcript>| first.as_ref().is_some_and(|it| it.digest.is_some());
-            let answers = self.ask_two_if(&Order::Audit { run: run.clone(), has_steps }, has_digest);
-            if let Err(NoAnswer::NotStarted(cause)) = &answers {
+            let answers =
+                self.execute_twice_if(&WorkOrder::Audit { run: run.clone(), has_steps }, has_digest);
+            if let Err(WorkerFailure::NotStarted(cause)) = &answers {
                 guests::warn(format!(
                     "two processes could not compare a run, so it may not be deterministic: {cause}"
                 ));
@@ -233,23 +241,23 @@ impl Workers {
             let (first, second) = answers.ok()?;
             first.zip(second?)
         };
-        let Some((first, second)) = audit(false) else { return Audit::default() };
+        let Some((first, second)) = audit(false) else { return AuditFindings::default() };
         // A run that the machine did not let finish has no digest, and proves no difference.
         let differs = second.digest.is_some() && first.digest != second.digest;
         let difference = differs.then(|| {
             // The steps take much longer to note, so only a run that differs has them.
             let (first, second) = audit(true).unwrap_or_default();
-            first.difference(&second)
+            first.describe_divergence(&second)
         });
-        Audit { difference, seed_warnings: first.seed_warnings }
+        AuditFindings { difference, seed_warnings: first.seed_warnings }
     }
 
-    fn take(&self) -> Result<WorkerProcess, String> {
+    fn acquire_worker(&self) -> Result<WorkerProcess, String> {
         if let Some(worker) = lock(&self.idle).pop() {
             return Ok(worker);
         }
         let greeting = self.experiment.clone().into_greeting();
-        while let Some(mut worker) = warm::take() {
+        while let Some(mut worker) = warm_pool::take_spare_worker() {
             // It may have ended meanwhile, or may choose to end now. Only the failure of a new process counts.
             if worker.greet(&greeting).is_ok() {
                 return Ok(worker);
@@ -260,22 +268,22 @@ impl Workers {
         Ok(worker)
     }
 
-    fn put_back(&self, worker: WorkerProcess) {
+    fn release_worker(&self, worker: WorkerProcess) {
         if worker.is_usable() {
             lock(&self.idle).push(worker);
         }
     }
 }
 
-impl Drop for Workers {
+impl Drop for WorkerPool {
     fn drop(&mut self) {
-        warm::release(std::mem::take(&mut *lock(&self.idle)));
+        warm_pool::release_workers(std::mem::take(&mut *lock(&self.idle)));
     }
 }
 
 /// Opens an answer. It prints the warnings, and gives the dependencies to the result folder of `workers`.
-fn accept<T: DeserializeOwned>(encoded: &[u8], workers: Option<&Workers>) -> Result<T, String> {
-    let Answer::<T> { result, warnings, dependencies, .. } = decode(encoded)?;
+fn accept_answer<T: DeserializeOwned>(encoded: &[u8], workers: Option<&WorkerPool>) -> Result<T, String> {
+    let WorkerAnswer::<T> { result, warnings, dependencies, .. } = decode_answer(encoded)?;
     warnings.into_iter().for_each(guests::warn);
     if let Some(workers) = workers
         && let Some(store) = &mut *lock(&workers.dependencies)
@@ -286,7 +294,7 @@ fn accept<T: DeserializeOwned>(encoded: &[u8], workers: Option<&Workers>) -> Res
 }
 
 /// Reads the value at the start of an answer.
-fn decode<T: DeserializeOwned>(encoded: &[u8]) -> Result<T, String> {
+fn decode_answer<T: DeserializeOwned>(encoded: &[u8]) -> Result<T, String> {
     postcard::from_bytes(encoded).map_err(|error| format!("cannot read the answer of a worker: {error}"))
 }
 

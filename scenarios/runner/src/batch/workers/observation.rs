@@ -10,7 +10,7 @@ use std::time::UNIX_EPOCH;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use serde::{Deserialize, Serialize};
 
-use super::data_file::hash_of;
+use super::data_file::hash_file;
 use super::lock;
 
 /// The answer for a path or a variable that does not exist.
@@ -19,7 +19,7 @@ const ABSENT: &str = "absent";
 const BYTECODE_FOLDER: &str = "__pycache__";
 
 /// The observations of this process that no experiment has taken yet.
-static OBSERVED: Mutex<Vec<Observation>> = Mutex::new(Vec::new());
+static PENDING_OBSERVATIONS: Mutex<Vec<Observation>> = Mutex::new(Vec::new());
 /// The first side effect of the present run.
 static SIDE_EFFECT: Mutex<Option<SideEffect>> = Mutex::new(None);
 
@@ -89,49 +89,50 @@ impl SideEffect {
 impl Observation {
     /// Makes it part of the experiment whose guest asks now.
     pub fn note(self) {
-        lock(&OBSERVED).push(self);
+        lock(&PENDING_OBSERVATIONS).push(self);
     }
 
     /// Returns the observations of this process since the last call.
-    pub(super) fn take_all() -> Vec<Self> {
-        std::mem::take(&mut *lock(&OBSERVED))
+    pub(super) fn take_pending() -> Vec<Self> {
+        std::mem::take(&mut *lock(&PENDING_OBSERVATIONS))
     }
 
     /// Adds the present answer of this machine, unless it has one.
     #[must_use]
-    pub(super) fn answered(mut self) -> Self {
+    pub(super) fn with_answer(mut self) -> Self {
         if self.answer.is_none() {
-            self.answer = Some(self.answer_at(&self.path));
+            self.answer = Some(self.current_answer(&self.path));
         }
         self
     }
 
     /// The same in the process that runs the code. A package gets the answer of the time when this process has imported it.
     #[must_use]
-    pub fn answered_for_guest(mut self) -> Self {
+    pub fn with_answer_in_guest(mut self) -> Self {
         static IMPORTED: Mutex<OrderedMap<PathBuf, String>> = Mutex::new(OrderedMap::new());
         if self.question == Question::Package {
             let mut imported = lock(&IMPORTED);
-            self.answer =
-                Some(imported.entry(self.path.clone()).or_insert_with(|| self.answer_at(&self.path)).clone());
+            self.answer = Some(
+                imported.entry(self.path.clone()).or_insert_with(|| self.current_answer(&self.path)).clone(),
+            );
         }
-        self.answered()
+        self.with_answer()
     }
 
-    pub(super) fn is_present(&self) -> bool {
+    pub(super) fn was_found(&self) -> bool {
         self.answer.as_deref() != Some(ABSENT)
     }
 
     /// Whether the code would get the same answer now, if the scenario is in `folder`.
     pub(super) fn still_holds(&self, folder: &Path) -> bool {
-        let holds_at = |path: &Path| self.answer.as_deref() == Some(&self.answer_at(path));
+        let holds_at = |path: &Path| self.answer.as_deref() == Some(&self.current_answer(path));
         if matches!(
             self.question,
             Question::Package | Question::Variable | Question::VariableNames | Question::PythonPath
         ) {
             return holds_at(&self.path);
         }
-        let moved = moved_path(&self.name, self.is_from_working_folder, folder);
+        let moved = resolve_path(&self.name, self.is_from_working_folder, folder);
         if self.is_from_working_folder || moved == self.path {
             return holds_at(&moved);
         }
@@ -143,7 +144,7 @@ impl Observation {
     }
 
     /// Names what the code has asked about, for people.
-    pub(super) fn subject(&self) -> String {
+    pub(super) fn describe_subject(&self) -> String {
         match self.question {
             Question::Variable => format!("the environment variable `{}`", self.name.display()),
             Question::VariableNames => "the list of environment variables".into(),
@@ -156,12 +157,12 @@ impl Observation {
         }
     }
 
-    fn answer_at(&self, path: &Path) -> String {
+    fn current_answer(&self, path: &Path) -> String {
         let answer = match self.question {
             Question::Entry => describe_entry(path).ok(),
             Question::Modified => modified_ns(path).ok().map(|time| time.to_string()),
-            Question::Content => hash_of(path).ok(),
-            Question::Listing => list(path).ok().map(|entries| {
+            Question::Content => hash_file(path).ok(),
+            Question::Listing => list_folder(path).ok().map(|entries| {
                 hash_parts(entries.iter().map(|entry| format!("{:?} {}", entry.file_name(), entry.is_dir())))
             }),
             Question::Package => {
@@ -184,7 +185,7 @@ impl Observation {
 }
 
 /// The absolute path that a relative name has now, if the scenario is in `folder`.
-pub(super) fn moved_path(name: &Path, is_from_working_folder: bool, folder: &Path) -> PathBuf {
+pub(super) fn resolve_path(name: &Path, is_from_working_folder: bool, folder: &Path) -> PathBuf {
     let base = Path::new(".").join(if is_from_working_folder { Path::new("") } else { folder });
     let mut path = real_path(&base).unwrap_or(base);
     for part in name.components() {
@@ -231,7 +232,7 @@ fn modified_ns(path: &Path) -> io::Result<u128> {
     Ok(path.metadata()?.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos())
 }
 
-fn list(folder: &Path) -> io::Result<OrderedSet<PathBuf>> {
+fn list_folder(folder: &Path) -> io::Result<OrderedSet<PathBuf>> {
     let paths = std::fs::read_dir(folder)?.flatten().map(|entry| entry.path());
     Ok(paths.filter(|path| !path.ends_with(BYTECODE_FOLDER)).collect())
 }
@@ -244,7 +245,7 @@ fn describe_files(path: &Path, lines: &mut Vec<String>) -> io::Result<()> {
         return Ok(());
     }
     // A link to a folder may form a cycle. An entry that cannot be read is left out now and later.
-    for entry in list(path)?.iter().filter(|entry| !(entry.is_symlink() && entry.is_dir())) {
+    for entry in list_folder(path)?.iter().filter(|entry| !(entry.is_symlink() && entry.is_dir())) {
         let _ = describe_files(entry, lines);
     }
     Ok(())

@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 /// Begins each value. Whatever else a process has written to its standard output does not pass for one.
-const MARK: [u8; 4] = *b"\0sb\n";
+const FRAME_MARKER: [u8; 4] = *b"\0sb\n";
 
 pub(super) fn send(to: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
     send_encoded(to, &postcard::to_allocvec(value).map_err(io::Error::other)?)
@@ -14,7 +14,7 @@ pub(super) fn send(to: &mut impl Write, value: &impl Serialize) -> io::Result<()
 
 pub(super) fn send_encoded(to: &mut impl Write, encoded: &[u8]) -> io::Result<()> {
     let length = u32::try_from(encoded.len()).map_err(io::Error::other)?;
-    to.write_all(&[&MARK[..], &length.to_le_bytes(), encoded].concat())
+    to.write_all(&[&FRAME_MARKER[..], &length.to_le_bytes(), encoded].concat())
 }
 
 pub(super) fn receive<T: DeserializeOwned>(from: &mut impl Read) -> io::Result<T> {
@@ -23,10 +23,10 @@ pub(super) fn receive<T: DeserializeOwned>(from: &mut impl Read) -> io::Result<T
 
 pub(super) fn receive_encoded(from: &mut impl Read) -> io::Result<Vec<u8>> {
     // An interpreter may print something while it starts.
-    let mut last = [u8::MAX; MARK.len()];
-    while last != MARK {
+    let mut last = [u8::MAX; FRAME_MARKER.len()];
+    while last != FRAME_MARKER {
         last.rotate_left(1);
-        from.read_exact(&mut last[MARK.len() - 1..])?;
+        from.read_exact(&mut last[FRAME_MARKER.len() - 1..])?;
     }
     let mut length = [0; 4];
     from.read_exact(&mut length)?;

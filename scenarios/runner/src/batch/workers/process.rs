@@ -3,7 +3,7 @@
 use std::io::BufReader;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
-use super::{Answer, decode, pipe};
+use super::{WorkerAnswer, decode_answer, pipe};
 
 /// A process that calls [`serve`](super::serve()). It is killed when this is dropped.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ impl WorkerProcess {
     /// # Errors
     /// Why it has not.
     pub fn greet(&mut self, greeting: &[u8]) -> Result<(), String> {
-        decode::<Answer<()>>(&self.ask(greeting)?)?.result
+        decode_answer::<WorkerAnswer<()>>(&self.ask(greeting)?)?.result
     }
 
     /// Returns the encoded answer to an encoded order.
@@ -46,7 +46,7 @@ impl WorkerProcess {
         let answer = pipe::send_encoded(&mut self.orders, order)
             .and_then(|()| pipe::receive_encoded(&mut self.answers))
             .map_err(|_| format!("the process of this run has ended before the run ({})", self.end()))?;
-        let is_spoilt: bool = decode(&answer)?;
+        let is_spoilt: bool = decode_answer(&answer)?;
         self.is_usable = !is_spoilt;
         Ok(answer)
     }

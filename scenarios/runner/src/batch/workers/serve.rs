@@ -11,8 +11,8 @@ use serde::Serialize;
 
 use super::dependencies::Dependencies;
 use super::observation::SideEffect;
-use super::transcript::{Extent, Scribe, Transcript};
-use super::{Answer, AuditedRun, Greeting, Order, SentExperiment, pipe, seeds, warm};
+use super::transcript::{AuditExtent, StepRecorder, Transcript};
+use super::{AuditedRun, Greeting, SentExperiment, WorkOrder, WorkerAnswer, fixed_seeds, pipe, warm_pool};
 use crate::batch::runs::FinishedRun;
 use crate::batch::{self, Job, supervise};
 use crate::experiment::source::Source;
@@ -81,23 +81,23 @@ pub fn serve_each<R: Borrow<Registry>>(
     // A worker prints no warnings.
     guests::take_warnings();
     let mut orders = BufReader::new(orders);
-    let Order::Read(first) = pipe::receive(&mut orders)? else {
+    let WorkOrder::Read(first) = pipe::receive(&mut orders)? else {
         return Err(io::Error::other("an order has come before its experiment"));
     };
-    let (give, given) = channel::<Order>();
+    let (sender, receiver) = channel::<WorkOrder>();
     std::thread::Builder::new().name("orders".into()).spawn(move || {
-        while pipe::receive(&mut orders).is_ok_and(|order| give.send(order).is_ok()) {}
+        while pipe::receive(&mut orders).is_ok_and(|order| sender.send(order).is_ok()) {}
         std::process::exit(0)
     })?;
     let mut next = Some(first);
     while let Some(mut greeting) = next {
-        warm::forget_experiments();
+        warm_pool::reset_process_state();
         let Start { registry, files } = match start() {
             Ok(start) => start,
             Err(problem) => return answer_greeting(&mut answers, Err(problem)),
         };
         greeting.experiment.files.extend(files);
-        next = serve_experiment(registry.borrow(), greeting, &given, &mut answers)?;
+        next = serve_experiment(registry.borrow(), greeting, &receiver, &mut answers)?;
     }
     Ok(())
 }
@@ -106,13 +106,13 @@ pub fn serve_each<R: Borrow<Registry>>(
 fn serve_experiment(
     registry: &Registry,
     Greeting { experiment: sent, is_copy }: Greeting,
-    given: &Receiver<Order>,
+    receiver: &Receiver<WorkOrder>,
     answers: &mut File,
 ) -> io::Result<Option<Greeting>> {
     if is_copy {
         crate::experiment::result_folders::note_result_folder(Path::new(&sent.folder));
     }
-    let mut experiment = match read(sent, registry) {
+    let mut experiment = match read_experiment(sent, registry) {
         Ok(experiment) => experiment,
         Err(problem) => return answer_greeting(answers, Err(problem)).map(|()| None),
     };
@@ -120,47 +120,47 @@ fn serve_experiment(
     let warnings_of_load = guests::take_warnings();
     answer_greeting(answers, Ok(()))?;
     let mut cases = CaseReceiver::new(registry, experiment.files.clone());
-    for order in given {
+    for order in receiver {
         match order {
-            Order::Read(next) => return Ok(Some(next)),
-            Order::Simulate { point, seed, seeds } => {
+            WorkOrder::Read(next) => return Ok(Some(next)),
+            WorkOrder::Simulate { point, seed, seeds } => {
                 experiment.seeds = seeds;
-                answer(answers, Ok(batch::run_here(&experiment, Job { point, seed })))
+                send_answer(answers, Ok(batch::run_here(&experiment, Job { point, seed })))
             }
-            Order::Run { point, seed, seeds, difference } => {
+            WorkOrder::Run { point, seed, seeds, difference } => {
                 experiment.seeds = seeds;
                 let mut run = run_with_warnings(&experiment, Job { point, seed }, difference);
                 run.warnings.splice(..0, warnings_of_load.iter().cloned());
-                answer(answers, Ok(run))
+                send_answer(answers, Ok(run))
             }
-            Order::Case(case, order) => answer(answers, Ok(cases.carry_out(&case, &order))),
-            Order::Audit { run, has_steps } => {
+            WorkOrder::Case(case, order) => send_answer(answers, Ok(cases.carry_out(&case, &order))),
+            WorkOrder::Audit { run, has_steps } => {
                 let compared = match run {
                     AuditedRun::Point { point, seed } => Some((&experiment.points[point], seed)),
                     AuditedRun::Case(_) => None,
                 };
                 let (case, extent) = match run {
-                    AuditedRun::Case(case) => (cases.case(&case), Extent::Whole),
+                    AuditedRun::Case(case) => (cases.case(&case), AuditExtent::Whole),
                     AuditedRun::Point { point, seed } => {
                         let target = Target::new(&experiment, &experiment.points[point], registry);
-                        (target.ok().map(|target| target.seed(seed)), Extent::FirstPart)
+                        (target.ok().map(|target| target.seed(seed)), AuditExtent::FirstPart)
                     }
                 };
                 let transcript = case.map(|case| {
-                    seeds::take();
-                    let (digest, scribe) = case.audit(extent, has_steps.then(Scribe::default));
-                    let mut transcript = Transcript::new(digest, scribe);
+                    fixed_seeds::take_noted_seeds();
+                    let (digest, recorder) = case.audit(extent, has_steps.then(StepRecorder::default));
+                    let mut transcript = Transcript::new(digest, recorder);
                     if let Some((point, seed)) = compared
                         && batch::is_audited_first(point)
                         && digest.is_some()
                     {
-                        transcript.seed_warnings = seeds::warnings_of_audit(&point.ready, seed);
+                        transcript.seed_warnings = fixed_seeds::warnings_after_audit(&point.ready, seed);
                     }
                     transcript
                 });
                 // The run that this repeats gives the same ones.
                 guests::take_warnings();
-                answer(answers, Ok(transcript))
+                send_answer(answers, Ok(transcript))
             }
         }?;
     }
@@ -168,21 +168,21 @@ fn serve_experiment(
 }
 
 fn run_with_warnings(experiment: &Experiment, job: Job, difference: Option<String>) -> FinishedRun {
-    seeds::take();
+    fixed_seeds::take_noted_seeds();
     SideEffect::take();
     let mut run = batch::run_for_parent(experiment, job, difference);
     run.side_effect = SideEffect::take();
     run.warnings.extend(guests::take_warnings());
     let point = &experiment.points[job.point];
     if job.seed == experiment.seeds.start && run.failed.is_none() && !batch::is_audited_first(point) {
-        run.warnings.extend(seeds::warnings(&point.ready, job.seed));
+        run.warnings.extend(fixed_seeds::warnings_after_run(&point.ready, job.seed));
         // The second run is none of the experiment.
         guests::take_warnings();
     }
     run
 }
 
-fn read(sent: SentExperiment, registry: &Registry) -> Result<Experiment, String> {
+fn read_experiment(sent: SentExperiment, registry: &Registry) -> Result<Experiment, String> {
     let SentExperiment { text, path, folder, files, sets, is_quick, program } = sent;
     let path = PathBuf::from(path);
     // Each order has its own seeds.
@@ -199,7 +199,7 @@ fn read(sent: SentExperiment, registry: &Registry) -> Result<Experiment, String>
 fn answer_greeting(to: &mut File, result: Result<(), String>) -> io::Result<()> {
     pipe::send(
         to,
-        &Answer {
+        &WorkerAnswer {
             is_spoilt: result.is_err(),
             result,
             warnings: Vec::new(),
@@ -208,14 +208,14 @@ fn answer_greeting(to: &mut File, result: Result<(), String>) -> io::Result<()> 
     )
 }
 
-fn answer<T: Serialize>(to: &mut File, result: Result<T, String>) -> io::Result<()> {
+fn send_answer<T: Serialize>(to: &mut File, result: Result<T, String>) -> io::Result<()> {
     pipe::send(
         to,
-        &Answer {
+        &WorkerAnswer {
             result,
             warnings: guests::take_warnings(),
-            dependencies: Dependencies::take_noted(),
-            is_spoilt: supervise::has_given_up(),
+            dependencies: Dependencies::take_pending(),
+            is_spoilt: supervise::has_abandoned_thread(),
         },
     )
 }

@@ -11,7 +11,7 @@ use crate::execution::trial::{Happening, Listener};
 /// Later steps are not noted.
 const STEPS_MAX: usize = 200_000;
 /// The maximum number of characters of a value in a message.
-const SHOWN_MAX: usize = 150;
+const VALUE_CHARS_MAX: usize = 150;
 
 const ADVICE: &str = "Look for `id()`, for `hash()` of objects, for a set that holds None or objects without a `__hash__` of \
                       their own, for a library with a generator or a clock in native code, for state in globals, and for files \
@@ -19,7 +19,7 @@ const ADVICE: &str = "Look for `id()`, for `hash()` of objects, for a set that h
 
 /// How much of a run is compared.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Extent {
+pub(crate) enum AuditExtent {
     FirstPart,
     Whole,
 }
@@ -31,11 +31,11 @@ pub(super) struct Transcript {
     pub(super) digest: Option<u64>,
     /// The warnings about generators that ignore the seed, if the audit comes before its run.
     pub(super) seed_warnings: Vec<String>,
-    steps: Vec<Step>,
+    steps: Vec<RecordedStep>,
 }
 
 #[derive(Deserialize, PartialEq, Serialize)]
-struct Step {
+struct RecordedStep {
     at: Time,
     node: NodeId,
     input: String,
@@ -46,13 +46,13 @@ struct Step {
 
 /// Notes the steps of a run.
 #[derive(Default)]
-pub(super) struct Scribe {
-    steps: Vec<Step>,
+pub(super) struct StepRecorder {
+    steps: Vec<RecordedStep>,
     input: String,
     states: OrderedMap<NodeId, BTreeMap<String, String>>,
 }
 
-impl Listener for Scribe {
+impl Listener for StepRecorder {
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
         match what {
             _ if self.steps.len() >= STEPS_MAX => {}
@@ -62,7 +62,7 @@ impl Listener for Scribe {
                 let changed = new.keys().chain(old.keys()).filter(|path| new.get(*path) != old.get(*path));
                 let changes = changed.map(|path| (path.clone(), new.get(path).cloned())).collect();
                 let input = std::mem::take(&mut self.input);
-                self.steps.push(Step { at: now, node, input, effects: after.effects(), changes });
+                self.steps.push(RecordedStep { at: now, node, input, effects: after.effects(), changes });
                 self.states.insert(node, new);
             }
             _ => {}
@@ -71,36 +71,36 @@ impl Listener for Scribe {
 }
 
 impl Transcript {
-    pub(super) fn new(digest: Option<u64>, scribe: Option<Scribe>) -> Self {
+    pub(super) fn new(digest: Option<u64>, recorder: Option<StepRecorder>) -> Self {
         Self {
             digest,
             seed_warnings: Vec::new(),
-            steps: scribe.map(|scribe| scribe.steps).unwrap_or_default(),
+            steps: recorder.map(|recorder| recorder.steps).unwrap_or_default(),
         }
     }
 
     /// Says where two runs with different digests part.
-    pub(super) fn difference(&self, other: &Self) -> String {
+    pub(super) fn describe_divergence(&self, other: &Self) -> String {
         let Some((here, there)) = self.steps.iter().zip(&other.steps).find(|(here, there)| here != there)
         else {
             return format!("No single step shows the difference. {ADVICE}");
         };
-        let Step { at, node, input, .. } = here;
-        let (at, input) = (at.since(Time::ZERO), shortened(input));
-        format!("At {at}, {node} gets {input}, and {}. {ADVICE}", here.difference(there))
+        let RecordedStep { at, node, input, .. } = here;
+        let (at, input) = (at.since(Time::ZERO), truncated(input));
+        format!("At {at}, {node} gets {input}, and {}. {ADVICE}", here.describe_divergence(there))
     }
 }
 
-impl Step {
-    fn difference(&self, other: &Self) -> String {
+impl RecordedStep {
+    fn describe_divergence(&self, other: &Self) -> String {
         if (self.at, self.node, &self.input) != (other.at, other.node, &other.input) {
-            return format!("in the other process {} gets {}", other.node, shortened(&other.input));
+            return format!("in the other process {} gets {}", other.node, truncated(&other.input));
         }
         let paths: OrderedSet<&String> = self.changes.keys().chain(other.changes.keys()).collect();
         if let Some(path) = paths.into_iter().find(|path| self.changes.get(*path) != other.changes.get(*path))
         {
             let [here, there] = [self, other].map(|step| match step.changes.get(path) {
-                Some(Some(value)) => shortened(value),
+                Some(Some(value)) => truncated(value),
                 Some(None) => "missing".into(),
                 None => "unchanged".into(),
             });
@@ -110,14 +110,14 @@ impl Step {
         let [here, there] = [self, other].map(|step| {
             step.effects
                 .get(equal)
-                .map_or_else(|| "nothing".into(), |effect| format!("`{}`", shortened(effect)))
+                .map_or_else(|| "nothing".into(), |effect| format!("`{}`", truncated(effect)))
         });
         format!("its effect number {} is {here} in one process and {there} in the other", equal + 1)
     }
 }
 
-fn shortened(text: &str) -> String {
-    match text.char_indices().nth(SHOWN_MAX) {
+fn truncated(text: &str) -> String {
+    match text.char_indices().nth(VALUE_CHARS_MAX) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text.into(),
     }

@@ -8,28 +8,30 @@ use super::{Job, finish_judged, overload};
 use crate::common::run_outcome::RunOutcome;
 use crate::experiment::Experiment;
 
-const UNCERTAIN: &str =
+const CLOCK_UNCERTAINTY_REASON: &str =
     "its outcome depends on the offsets of the machines' clocks, within their uncertainty";
 
 /// Judges a run, and makes its rows. `alternatives` are what the same run comes to with other offsets of the clocks. A check that
 /// has another outcome in one of them is not judged.
 #[must_use]
-pub fn finish_on_machines(
+pub fn finish_multi_machine_run(
     experiment: &Experiment,
     job: Job,
     outcome: RunOutcome,
     alternatives: &[RunOutcome],
 ) -> FinishedRun {
     let point = &experiment.points[job.point];
-    let outcome = overload::excuse_bounds(experiment, point, outcome);
+    let outcome = overload::void_verdict_if_overloaded(experiment, point, outcome);
     let mut run = finish_judged(experiment, job, outcome, &|outcomes| {
         for alternative in alternatives {
-            for (own, other) in outcomes.iter_mut().zip(judgement::outcomes(experiment, point, alternative)) {
+            for (own, other) in
+                outcomes.iter_mut().zip(judgement::check_outcomes(experiment, point, alternative))
+            {
                 if let (Some(own @ (CheckOutcome::Held | CheckOutcome::Violated(_))), Some(other)) =
                     (own, other)
                     && discriminant(own) != discriminant(&other)
                 {
-                    *own = CheckOutcome::NotJudged(UNCERTAIN.into());
+                    *own = CheckOutcome::NotJudged(CLOCK_UNCERTAINTY_REASON.into());
                 }
             }
         }

@@ -15,13 +15,13 @@ use crate::execution::ready::Ready;
 const SEEDS_MAX: usize = 1000;
 
 /// The hashes of seeds, by the warning that names their place.
-type Noted = OrderedMap<String, OrderedSet<u64>>;
+type SeedsByCallSite = OrderedMap<String, OrderedSet<u64>>;
 
-static NOTED: Mutex<Noted> = Mutex::new(OrderedMap::new());
+static NOTED_SEEDS: Mutex<SeedsByCallSite> = Mutex::new(OrderedMap::new());
 
 /// Notes the hash of a seed that a guest gives a generator. The warning is for the case that all runs have the same.
 pub fn note_generator_seed(warning: String, seed: u64) {
-    let mut noted = NOTED.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut noted = NOTED_SEEDS.lock().unwrap_or_else(PoisonError::into_inner);
     let seeds = noted.entry(warning).or_default();
     if seeds.len() < SEEDS_MAX {
         seeds.insert(seed);
@@ -29,29 +29,29 @@ pub fn note_generator_seed(warning: String, seed: u64) {
 }
 
 /// What has been noted since the last call.
-pub(super) fn take() -> Noted {
-    std::mem::take(&mut *NOTED.lock().unwrap_or_else(PoisonError::into_inner))
+pub(super) fn take_noted_seeds() -> SeedsByCallSite {
+    std::mem::take(&mut *NOTED_SEEDS.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 /// The warnings about the run with this seed, which has just ended.
-pub(super) fn warnings(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
-    compare(ready, seed, FirstPart::Ignored)
+pub(super) fn warnings_after_run(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
+    compare_with_next_seed(ready, seed, FirstPart::Ignored)
 }
 
 /// The same after an audit has done the first part of that run. It serves points with policies: these may save files, so no other
 /// run may follow the whole one.
-pub(super) fn warnings_of_audit(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
-    compare(ready, seed, FirstPart::Alone)
+pub(super) fn warnings_after_audit(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
+    compare_with_next_seed(ready, seed, FirstPart::Alone)
 }
 
 /// Compares what has been noted with what the next seed gives.
-fn compare(ready: &Arc<dyn Ready>, seed: u64, extent: FirstPart) -> Vec<String> {
-    let mut first = take();
+fn compare_with_next_seed(ready: &Arc<dyn Ready>, seed: u64, extent: FirstPart) -> Vec<String> {
+    let mut first = take_noted_seeds();
     if first.is_empty() {
         return Vec::new();
     }
-    supervise::repeat(ready, seed.wrapping_add(1), extent);
-    let second = take();
+    supervise::repeat_run(ready, seed.wrapping_add(1), extent);
+    let second = take_noted_seeds();
     // Drawn seeds may be equal by chance, but not most of them.
     first.retain(|warning, seeds| {
         second

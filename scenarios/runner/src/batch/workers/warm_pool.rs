@@ -9,31 +9,31 @@ use crate::experiment::result_folders;
 use crate::registry::guests;
 
 /// The processes that earlier experiments have left. `None` if each ends with its experiment.
-static SPARE: Mutex<Option<Vec<WorkerProcess>>> = Mutex::new(None);
+static SPARE_WORKERS: Mutex<Option<Vec<WorkerProcess>>> = Mutex::new(None);
 
 /// Prepares this process for one of many commands. It forgets what earlier ones have read and warned of, and reuses their workers.
 pub fn begin_warm_command() {
-    lock(&SPARE).get_or_insert_default();
-    forget_experiments();
+    lock(&SPARE_WORKERS).get_or_insert_default();
+    reset_process_state();
 }
 
-pub(super) fn forget_experiments() {
+pub(super) fn reset_process_state() {
     guests::forget_warnings();
-    Dependencies::take_noted();
+    Dependencies::take_pending();
     result_folders::forget_all();
 }
 
-pub(super) fn is_on() -> bool {
-    lock(&SPARE).is_some()
+pub(super) fn is_enabled() -> bool {
+    lock(&SPARE_WORKERS).is_some()
 }
 
-pub(super) fn take() -> Option<WorkerProcess> {
-    lock(&SPARE).as_mut()?.pop()
+pub(super) fn take_spare_worker() -> Option<WorkerProcess> {
+    lock(&SPARE_WORKERS).as_mut()?.pop()
 }
 
 /// Keeps the processes for later experiments, or ends them.
-pub(super) fn release(processes: Vec<WorkerProcess>) {
-    if let Some(spare) = &mut *lock(&SPARE) {
+pub(super) fn release_workers(processes: Vec<WorkerProcess>) {
+    if let Some(spare) = &mut *lock(&SPARE_WORKERS) {
         spare.extend(processes);
     }
 }

@@ -11,7 +11,7 @@ use crate::scenario::Cluster;
 const DEGREES_NODES_MAX: u32 = 100_000;
 
 /// Adds the first run of each different overlay to the tables.
-pub(crate) fn add(experiment: &Experiment, tables: &mut reports::Experiment) {
+pub(crate) fn add_overlay_rows(experiment: &Experiment, tables: &mut reports::Experiment) {
     let mut seen = OrderedSet::new();
     for runs in tables.runs.chunk_by(|one, other| one.point == other.point) {
         let (run, point) = (&runs[0], &experiment.points[runs[0].point as usize]);
@@ -21,13 +21,13 @@ pub(crate) fn add(experiment: &Experiment, tables: &mut reports::Experiment) {
             continue;
         }
         if let Some(overlay) = point.ready.overlay(run.seed) {
-            tables.degrees.extend(degrees(&overlay, run));
-            tables.links.extend(links(&overlay, cluster, run));
+            tables.degrees.extend(degree_rows(&overlay, run));
+            tables.links.extend(link_rows(&overlay, cluster, run));
         }
     }
 }
 
-fn degrees(overlay: &Overlay, run: &reports::Run) -> Vec<reports::Degree> {
+fn degree_rows(overlay: &Overlay, run: &reports::Run) -> Vec<reports::Degree> {
     let mut counts: OrderedMap<u32, u32> = OrderedMap::new();
     for node in (0..overlay.nodes()).map(NodeId) {
         *counts.entry(overlay.neighbours(node).len() as u32).or_default() += 1;
@@ -37,7 +37,7 @@ fn degrees(overlay: &Overlay, run: &reports::Run) -> Vec<reports::Degree> {
 }
 
 /// Each link once, and each node without a link. An overlay that is too large to draw has no rows.
-fn links(overlay: &Overlay, cluster: &Cluster, run: &reports::Run) -> Vec<reports::Link> {
+fn link_rows(overlay: &Overlay, cluster: &Cluster, run: &reports::Run) -> Vec<reports::Link> {
     if overlay.nodes() as usize > reports::Link::NODES_MAX || overlay.links() > reports::Link::LINKS_MAX {
         return Vec::new();
     }

@@ -16,16 +16,16 @@ use crate::plan::network_metrics::OF_OVERLAY;
 use crate::scenario::ChartSpec;
 
 /// One warning for each such axis, unless all keys that it varies have a warning of their own.
-pub(super) fn warnings(
+pub(super) fn axis_warnings(
     experiment: &Experiment,
     runs: &[FinishedRun],
     has_warning: &dyn Fn(&str) -> bool,
 ) -> Vec<String> {
-    let figures = Figures::of(experiment, runs);
+    let figures = SweepFigures::of(experiment, runs);
     let mut warnings = Vec::new();
     for axis in &experiment.axes {
         let lines = lines_along(axis, &experiment.points);
-        if !figures.is_idle(&lines) {
+        if !figures.has_no_effect(&lines) {
             continue;
         }
         let varied = varied_keys(&lines, &experiment.points);
@@ -45,12 +45,12 @@ pub(super) fn warnings(
 
 /// Names each charted figure that is identical along an axis which changes other figures. That is a warning if no chart shows an
 /// effect of the axis. Otherwise it is a note, because the contrast may be the result.
-pub(super) fn flat_charts(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
-    let figures = Figures::of(experiment, runs);
+pub(super) fn flat_chart_notes(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
+    let figures = SweepFigures::of(experiment, runs);
     let mut rows = Vec::new();
     for axis in &experiment.axes {
         let lines = lines_along(axis, &experiment.points);
-        if figures.is_idle(&lines) {
+        if figures.has_no_effect(&lines) {
             continue;
         }
         let mut flat = OrderedSet::new();
@@ -75,10 +75,10 @@ pub(super) fn flat_charts(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<
 }
 
 /// The indices of points that differ in one axis only.
-type Line = Vec<usize>;
+type SweepLine = Vec<usize>;
 
-fn lines_along(axis: &str, points: &[Point]) -> Vec<Line> {
-    let mut lines: OrderedMap<Vec<&str>, Line> = OrderedMap::new();
+fn lines_along(axis: &str, points: &[Point]) -> Vec<SweepLine> {
+    let mut lines: OrderedMap<Vec<&str>, SweepLine> = OrderedMap::new();
     for (index, point) in points.iter().enumerate() {
         let others = point.labels.iter().filter(|(name, _)| name != axis);
         lines.entry(others.map(|(_, label)| label.as_str()).collect()).or_default().push(index);
@@ -87,7 +87,7 @@ fn lines_along(axis: &str, points: &[Point]) -> Vec<Line> {
 }
 
 /// The keys that the sweep sets differently within a line.
-fn varied_keys<'a>(lines: &[Line], points: &'a [Point]) -> OrderedSet<&'a str> {
+fn varied_keys<'a>(lines: &[SweepLine], points: &'a [Point]) -> OrderedSet<&'a str> {
     let mut keys = OrderedSet::new();
     for pair in lines.iter().flat_map(|line| line.windows(2)) {
         let [one, other] = [pair[0], pair[1]].map(|index| BTreeSet::from_iter(&points[index].overlay));
@@ -96,7 +96,7 @@ fn varied_keys<'a>(lines: &[Line], points: &'a [Point]) -> OrderedSet<&'a str> {
     keys
 }
 
-struct Figures<'a> {
+struct SweepFigures<'a> {
     points: &'a [Point],
     /// The name of each value of a run.
     columns: Vec<String>,
@@ -106,7 +106,7 @@ struct Figures<'a> {
     is_figure: Vec<bool>,
 }
 
-impl<'a> Figures<'a> {
+impl<'a> SweepFigures<'a> {
     fn of(experiment: &'a Experiment, runs: &'a [FinishedRun]) -> Self {
         let columns = value_columns(experiment);
         let is_of_overlay = |name: &str| {
@@ -135,12 +135,12 @@ impl<'a> Figures<'a> {
         Formula::parse(formula).is_ok_and(|formula| formula.names().iter().any(is_measured))
     }
 
-    fn is_idle(&self, lines: &[Line]) -> bool {
-        lines.iter().all(|line| self.agree(line, &|one, other| self.are_equal_runs(one, other)))
+    fn has_no_effect(&self, lines: &[SweepLine]) -> bool {
+        lines.iter().all(|line| self.points_agree(line, &|one, other| self.are_equal_runs(one, other)))
     }
 
     /// Whether several points agree in all the seeds that they share. In a shard, they may share none, which shows nothing.
-    fn agree(&self, line: &[usize], are_equal: &dyn Fn(&FinishedRun, &FinishedRun) -> bool) -> bool {
+    fn points_agree(&self, line: &[usize], are_equal: &dyn Fn(&FinishedRun, &FinishedRun) -> bool) -> bool {
         let agree = |&[point, next]: &[usize; 2]| {
             let ones = &self.by_point[point];
             let others = &self.by_point[next];
@@ -162,13 +162,13 @@ impl<'a> Figures<'a> {
     }
 
     /// Whether a chart has values of its figure, and they are equal within each line that it shows.
-    fn is_flat(&self, chart: &ChartSpec, figure: &str, lines: &[Line]) -> bool {
+    fn is_flat(&self, chart: &ChartSpec, figure: &str, lines: &[SweepLine]) -> bool {
         let Ok(formula) = Formula::parse(figure) else { return false };
         let names = formula.names();
         let shown = lines.iter().filter(|line| chart.selects(&self.points[line[0]].labels));
         let mut runs = shown.clone().flat_map(|line| self.by_point[line[0]].values());
         let all_agree = |are_equal: &dyn Fn(&FinishedRun, &FinishedRun) -> bool| {
-            shown.clone().all(|line| self.agree(line, are_equal))
+            shown.clone().all(|line| self.points_agree(line, are_equal))
         };
         if chart.is_over_time() {
             return runs.any(|run| run.series.iter().any(|step| step.name == figure))
@@ -177,16 +177,16 @@ impl<'a> Figures<'a> {
         // The first of several columns is a count, which is 0 if there are no values.
         let has_value = |run: &FinishedRun| {
             names.iter().all(|name| {
-                let inputs = self.inputs(name, run);
+                let inputs = self.values_of_name(name, run);
                 inputs.iter().skip(usize::from(inputs.len() > 1)).any(|value| *value != Value::Empty)
             })
         };
         let has_equal_inputs = |one: &FinishedRun, other: &FinishedRun| {
-            names.iter().all(|name| self.inputs(name, one) == self.inputs(name, other))
+            names.iter().all(|name| self.values_of_name(name, one) == self.values_of_name(name, other))
         };
         // `late / submitted` may stay 0 while its divisor changes.
         let result = |run: &FinishedRun| {
-            formula.value(&|name, places| match (&self.inputs(name, run)[..], places) {
+            formula.value(&|name, places| match (&self.values_of_name(name, run)[..], places) {
                 ([Value::Number(number)], []) => Some(*number),
                 _ => None,
             })
@@ -200,7 +200,7 @@ impl<'a> Figures<'a> {
     }
 
     /// What a name in a formula stands for in a run: one column, all those of a metric with many values, or a setting.
-    fn inputs(&self, name: &str, FinishedRun { run, .. }: &FinishedRun) -> Vec<Value> {
+    fn values_of_name(&self, name: &str, FinishedRun { run, .. }: &FinishedRun) -> Vec<Value> {
         let is_named = |column: &str| {
             column.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
         };

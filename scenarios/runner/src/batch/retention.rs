@@ -11,7 +11,7 @@ use crate::scenario::{ChartSpec, Kind};
 
 /// Numbers of rows in the tables that an experiment limits.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
-pub(super) struct Sizes {
+pub(super) struct RowCounts {
     /// Of one metric or series.
     pub(super) values: usize,
     /// Spans, or faults.
@@ -22,8 +22,8 @@ pub(super) struct Sizes {
 
 /// What an experiment asks of one run. It depends on the charts, and on the number of runs.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
-pub(super) struct Demand {
-    pub(super) limits: Sizes,
+pub(super) struct RetentionNeeds {
+    pub(super) limits: RowCounts,
     pub(super) has_request_charts: bool,
     /// The first run of a guest is repeated with another seed, which may give a warning.
     pub(super) is_first: bool,
@@ -32,21 +32,21 @@ pub(super) struct Demand {
 
 /// What the tables of a run leave out.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-pub(super) struct Recorded {
-    pub(super) demand: Demand,
+pub(super) struct RetainedData {
+    pub(super) demand: RetentionNeeds,
     /// The sizes without any limit.
-    sizes: Sizes,
+    sizes: RowCounts,
     /// The metrics with values for which the experiment has no column.
     pub(super) unlisted: OrderedSet<String>,
     /// The series that ended before the run did.
     pub(super) cut_series: Vec<String>,
 }
 
-impl Demand {
+impl RetentionNeeds {
     pub(super) fn of(experiment: &Experiment, job: Job) -> Self {
         // A timeline shows one run of each point: the first.
         let is_first = job.seed == experiment.seeds.start;
-        let limits = Sizes {
+        let limits = RowCounts {
             values: samples_max(experiment),
             timeline: if is_first { (ROWS_ALL_MAX / experiment.points.len()).clamp(1, ROWS_MAX) } else { 0 },
             bars: if is_first { bars_max(experiment, job.point) } else { 0 },
@@ -54,7 +54,7 @@ impl Demand {
         let has_guests = experiment.points[job.point].has_guests();
         Self {
             limits,
-            has_request_charts: requests::detail(experiment, job) == RequestDetail::Charts,
+            has_request_charts: requests::request_detail(experiment, job) == RequestDetail::Charts,
             is_first: has_guests && is_first,
             is_audited: has_guests && is_repeated(experiment, job),
         }
@@ -71,8 +71,13 @@ fn bars_max(experiment: &Experiment, point: usize) -> usize {
     }
 }
 
-impl Recorded {
-    pub(super) fn new(experiment: &Experiment, point: &Point, demand: Demand, outcome: &RunOutcome) -> Self {
+impl RetainedData {
+    pub(super) fn new(
+        experiment: &Experiment,
+        point: &Point,
+        demand: RetentionNeeds,
+        outcome: &RunOutcome,
+    ) -> Self {
         let findings = &outcome.findings;
         let nodes = point.scenario.cluster.nodes as usize;
         let sampled = findings.samples.iter().chain(&findings.unfinished).filter(|(_, all)| !all.is_empty());
@@ -80,7 +85,7 @@ impl Recorded {
             [&findings.samples, &findings.unfinished].iter().flat_map(|all| all.get(name)).map(Vec::len).sum()
         };
         let counts = sampled.clone().map(|(name, _)| count(name));
-        let sizes = Sizes {
+        let sizes = RowCounts {
             values: counts.chain(findings.series.values().map(Vec::len)).max().unwrap_or(0),
             timeline: outcome.faults.len().max(findings.spans.len()).max(nodes),
             bars: findings.bars.len().max(nodes),
@@ -88,13 +93,13 @@ impl Recorded {
         let names = sampled.map(|(name, _)| name).chain(findings.numbers.keys()).chain(findings.words.keys());
         let is_listed = |name: &str| experiment.columns.iter().any(|column| column.metric().name == name);
         let unlisted = names.filter(|name| !is_listed(name)).map(|name| (*name).to_owned()).collect();
-        Self { demand, sizes, unlisted, cut_series: thinning::cut_series(findings) }
+        Self { demand, sizes, unlisted, cut_series: thinning::truncated_series(findings) }
     }
 
     /// Whether the rows for another demand follow from those of this run.
-    pub(super) fn meets(&self, wanted: Demand) -> bool {
+    pub(super) fn satisfies(&self, wanted: RetentionNeeds) -> bool {
         let (had, sizes) = (self.demand, self.sizes);
-        let is_alike = |of: fn(Sizes) -> usize| {
+        let is_alike = |of: fn(RowCounts) -> usize| {
             let [wanted, had] = [wanted, had].map(|demand| of(demand.limits).min(of(sizes)));
             wanted == 0 || wanted == had
         };

@@ -3,7 +3,7 @@
 use super::runs::FinishedRun;
 use super::workers::executor::Remote;
 use super::workers::observation::SideEffect;
-use super::workers::{Audit, AuditedRun, NoAnswer, Order, Workers};
+use super::workers::{AuditFindings, AuditedRun, WorkOrder, WorkerFailure, WorkerPool};
 use super::{Job, finish, is_audited_first, is_repeated};
 use crate::common::run_outcome::RunOutcome;
 use crate::experiment::Experiment;
@@ -22,19 +22,19 @@ impl Remote<'_> {
         keep: &dyn Fn(&FinishedRun),
     ) -> Result<Vec<FinishedRun>, String> {
         let workers_of = |job: Job| experiment.workers_of(&experiment.points[job.point]);
-        let before = |&job: &Job| workers_of(job).map(|workers| audit_before(experiment, workers, job));
-        let audits: Vec<Audit> = jobs.iter().map(|job| before(job).unwrap_or_default()).collect();
+        let before = |&job: &Job| workers_of(job).map(|workers| audit_before_run(experiment, workers, job));
+        let audits: Vec<AuditFindings> = jobs.iter().map(|job| before(job).unwrap_or_default()).collect();
         let orders = jobs.iter().zip(&audits).map(|(&job, audit)| match workers_of(job) {
-            Some(_) => order_of_guest(experiment, job, audit.difference.clone()),
-            None => Order::Simulate { point: job.point, seed: job.seed, seeds: experiment.seeds.clone() },
+            Some(_) => guest_order(experiment, job, audit.difference.clone()),
+            None => WorkOrder::Simulate { point: job.point, seed: job.seed, seeds: experiment.seeds.clone() },
         });
         let mut runs: Vec<Option<FinishedRun>> = jobs.iter().map(|_| None).collect();
         let mut done = 0;
         let mut lost = None;
-        self.ask_all(orders, experiment.workers.as_deref(), |place, answer| {
+        self.execute_all(orders, experiment.workers.as_deref(), |place, answer| {
             let job = jobs[place];
             let run = match (answer, workers_of(job)) {
-                (Ok(run), Some(workers)) => audited(experiment, workers, job, run, &audits[place]),
+                (Ok(run), Some(workers)) => audit_after_run(experiment, workers, job, run, &audits[place]),
                 (Ok(run), None) => run,
                 // The worker may just have too little memory. The code is at fault only if it ends a process here, too.
                 (Err(ending), Some(workers)) => {
@@ -61,23 +61,27 @@ impl Remote<'_> {
 }
 
 /// Does the run of a guest on this machine.
-pub(super) fn run_in_worker(experiment: &Experiment, workers: &Workers, job: Job) -> FinishedRun {
-    let audit = audit_before(experiment, workers, job);
-    let order = order_of_guest(experiment, job, audit.difference.clone());
-    let run = or_lost(experiment, job, workers.ask(&order));
-    audited(experiment, workers, job, run, &audit)
+pub(super) fn run_in_worker(experiment: &Experiment, workers: &WorkerPool, job: Job) -> FinishedRun {
+    let audit = audit_before_run(experiment, workers, job);
+    let order = guest_order(experiment, job, audit.difference.clone());
+    let run = run_or_failure(experiment, job, workers.execute(&order));
+    audit_after_run(experiment, workers, job, run, &audit)
 }
 
 /// Repeats the run of a guest, without its audit and without any trace in the result folder.
-pub(super) fn run_apart(experiment: &Experiment, workers: &Workers, job: Job) -> FinishedRun {
-    or_lost(experiment, job, workers.ask_apart(&order_of_guest(experiment, job, None)))
+pub(super) fn run_unrecorded(experiment: &Experiment, workers: &WorkerPool, job: Job) -> FinishedRun {
+    run_or_failure(experiment, job, workers.execute_unrecorded(&guest_order(experiment, job, None)))
 }
 
-fn order_of_guest(experiment: &Experiment, Job { point, seed }: Job, difference: Option<String>) -> Order {
-    Order::Run { point, seed, seeds: experiment.seeds.clone(), difference }
+fn guest_order(experiment: &Experiment, Job { point, seed }: Job, difference: Option<String>) -> WorkOrder {
+    WorkOrder::Run { point, seed, seeds: experiment.seeds.clone(), difference }
 }
 
-fn or_lost(experiment: &Experiment, job: Job, answer: Result<FinishedRun, NoAnswer>) -> FinishedRun {
+fn run_or_failure(
+    experiment: &Experiment,
+    job: Job,
+    answer: Result<FinishedRun, WorkerFailure>,
+) -> FinishedRun {
     answer.unwrap_or_else(|cause| {
         let failure = Some(cause.into_failure());
         // What it has read is lost with its process, so nothing would show that its cause is mended.
@@ -90,21 +94,21 @@ fn or_lost(experiment: &Experiment, job: Job, answer: Result<FinishedRun, NoAnsw
     })
 }
 
-/// Does the repetitions of [`audited`], if they come before the run.
-fn audit_before(experiment: &Experiment, workers: &Workers, job: Job) -> Audit {
+/// Does the repetitions of [`audit_after_run`], if they come before the run.
+fn audit_before_run(experiment: &Experiment, workers: &WorkerPool, job: Job) -> AuditFindings {
     if !is_repeated(experiment, job) || !is_audited_first(&experiment.points[job.point]) {
-        return Audit::default();
+        return AuditFindings::default();
     }
-    workers.audit(&AuditedRun::Point { point: job.point, seed: job.seed })
+    workers.audit_determinism(&AuditedRun::Point { point: job.point, seed: job.seed })
 }
 
 /// Repeats the first run of a guest in two processes, in which objects have different addresses.
-fn audited(
+fn audit_after_run(
     experiment: &Experiment,
-    workers: &Workers,
+    workers: &WorkerPool,
     job: Job,
     mut run: FinishedRun,
-    before: &Audit,
+    before: &AuditFindings,
 ) -> FinishedRun {
     run.warnings.extend(before.seed_warnings.iter().cloned());
     run.warnings.extend(workers.take_data_warnings());
@@ -117,8 +121,10 @@ fn audited(
     {
         return run;
     }
-    match workers.difference(&AuditedRun::Point { point: job.point, seed: job.seed }) {
+    match workers.find_divergence(&AuditedRun::Point { point: job.point, seed: job.seed }) {
         None => run,
-        difference => or_lost(experiment, job, workers.ask(&order_of_guest(experiment, job, difference))),
+        difference => {
+            run_or_failure(experiment, job, workers.execute(&guest_order(experiment, job, difference)))
+        }
     }
 }

@@ -9,9 +9,9 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::Spanned;
 use seedbed_reports::Value;
 
-use super::idle_axes;
+use super::no_effect_axes;
 use super::runs::{FinishedRun, value_columns};
-use super::setup::written;
+use super::setup::describe_non_defaults;
 use crate::common::description::Nature;
 use crate::execution::no_effect::{Part, Reason, Unused};
 use crate::experiment::server_figures::{no_line_warning, output_metrics};
@@ -22,25 +22,25 @@ use crate::scenario::{CpuOf, CpuSpec, Scenario};
 /// The maximum number of warnings that are told one by one.
 const WARNINGS_MAX: usize = 50;
 /// The maximum number of points that a warning names.
-const POINTS_NAMED: usize = 3;
+const POINTS_NAMED_MAX: usize = 3;
 
 /// All warnings of an experiment with these runs: those that the file alone shows, then those of the runs.
-pub(crate) fn warnings(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<String> {
+pub(crate) fn no_effect_warnings(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<String> {
     let mut warnings = experiment.warnings().to_vec();
     let points = unused_at_points(experiment, runs);
     let parts: OrderedSet<Part> = points.values().flat_map(|unused| unused.keys().copied()).collect();
     // A protocol that runs no jobs may have said so itself.
     let is_cpu_named =
-        experiment.unused_keys.iter().any(|key| has_key(Part::Cpu, key, experiment.scenario()));
+        experiment.unused_keys.iter().any(|key| is_set_by_key(Part::Cpu, key, experiment.scenario()));
     for part in parts.iter().filter(|part| **part != Part::Cpu || !is_cpu_named) {
-        warnings.extend(of_part(experiment, *part, &points));
+        warnings.extend(part_warnings(experiment, *part, &points));
     }
     let is_never_used = |part: &&Part| points.values().all(|unused| unused.contains_key(*part));
     let has_warning = |key: &str| {
         experiment.ignored_swept_keys.contains(key)
-            || parts.iter().filter(is_never_used).any(|part| has_key(*part, key, experiment.scenario()))
+            || parts.iter().filter(is_never_used).any(|part| is_set_by_key(*part, key, experiment.scenario()))
     };
-    warnings.extend(idle_axes::warnings(experiment, runs, &has_warning));
+    warnings.extend(no_effect_axes::axis_warnings(experiment, runs, &has_warning));
     if warnings.len() > WARNINGS_MAX {
         let more = warnings.split_off(WARNINGS_MAX).len();
         warnings.push(format!("{more} more parts had no effect: see the column `no_effect` of runs.csv"));
@@ -49,7 +49,7 @@ pub(crate) fn warnings(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<Str
 }
 
 /// A run without a line for a count warns that the pattern may be wrong. Once another run has such a line, the 0 is a result.
-pub(super) fn drop_warnings_of_seen_lines(experiment: &Experiment, runs: &mut [FinishedRun]) {
+pub(super) fn drop_refuted_pattern_warnings(experiment: &Experiment, runs: &mut [FinishedRun]) {
     let columns = value_columns(experiment);
     for count in
         output_metrics(&experiment.points).iter().filter(|metric| metric.yields == MetricKind::Number)
@@ -86,54 +86,61 @@ fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> OrderedMap
 }
 
 /// A part as it is written at some points, and what their runs say of it.
-struct Version<'e> {
+struct PartVersion<'e> {
     text: String,
     /// The points at which it had no effect, each with the reasons.
-    idle: Vec<(&'e Point, &'e OrderedSet<Reason>)>,
+    unused_at: Vec<(&'e Point, &'e OrderedSet<Reason>)>,
     has_effect: bool,
 }
 
 /// One warning for each version of a part that had no effect.
-fn of_part(experiment: &Experiment, part: Part, points: &OrderedMap<usize, UnusedParts>) -> Vec<String> {
-    let mut versions: Vec<Version<'_>> = Vec::new();
+fn part_warnings(
+    experiment: &Experiment,
+    part: Part,
+    points: &OrderedMap<usize, UnusedParts>,
+) -> Vec<String> {
+    let mut versions: Vec<PartVersion<'_>> = Vec::new();
     for (index, unused) in points {
         let point = &experiment.points[*index];
-        let Some(text) = text(part, point) else { continue };
+        let Some(text) = describe_part(part, point) else { continue };
         let place = versions.iter().position(|version| version.text == text).unwrap_or_else(|| {
-            versions.push(Version { text, idle: Vec::new(), has_effect: false });
+            versions.push(PartVersion { text, unused_at: Vec::new(), has_effect: false });
             versions.len() - 1
         });
         let version = &mut versions[place];
         match unused.get(&part) {
-            Some(reasons) => version.idle.push((point, reasons)),
+            Some(reasons) => version.unused_at.push((point, reasons)),
             None => version.has_effect = true,
         }
     }
     for version in versions.iter_mut().filter(|version| version.has_effect) {
-        version.idle.retain(|(_, reasons)| spares_point(part, reasons));
+        version.unused_at.retain(|(_, reasons)| has_missed_event(part, reasons));
     }
-    let warning = |version: &Version<'_>| {
-        let points: Vec<&Point> = version.idle.iter().map(|(point, _)| *point).collect();
-        let reasons: OrderedSet<&Reason> = version.idle.iter().flat_map(|(_, reasons)| *reasons).collect();
+    let warning = |version: &PartVersion<'_>| {
+        let points: Vec<&Point> = version.unused_at.iter().map(|(point, _)| *point).collect();
+        let reasons: OrderedSet<&Reason> =
+            version.unused_at.iter().flat_map(|(_, reasons)| *reasons).collect();
         let scenario = &points[0].scenario;
-        let at = if points.len() < experiment.points.len() { places(&points) } else { String::new() };
-        let reasons: Vec<String> = reasons.into_iter().map(|reason| why(part, *reason, points[0])).collect();
+        let at =
+            if points.len() < experiment.points.len() { describe_points(&points) } else { String::new() };
+        let reasons: Vec<String> =
+            reasons.into_iter().map(|reason| describe_reason(part, *reason, points[0])).collect();
         format!(
             "{} had no effect in any run{at}: {}",
-            name(part, scenario, &version.text),
+            part_name(part, scenario, &version.text),
             reasons.join(", or ")
         )
     };
-    versions.iter().filter(|version| !version.idle.is_empty()).map(warning).collect()
+    versions.iter().filter(|version| !version.unused_at.is_empty()).map(warning).collect()
 }
 
 /// Whether a point has missed an event that others got. A point that needs no disk, or lacks a link, has missed nothing.
-fn spares_point(part: Part, reasons: &OrderedSet<Reason>) -> bool {
+fn has_missed_event(part: Part, reasons: &OrderedSet<Reason>) -> bool {
     !matches!(part, Part::Link(_)) && !reasons.contains(&Reason::NotUsed)
 }
 
 /// Whether a key of the sweep sets this part or something in it. A key may call an element of a list by its index or its name.
-fn has_key(part: Part, key: &str, scenario: &Scenario) -> bool {
+fn is_set_by_key(part: Part, key: &str, scenario: &Scenario) -> bool {
     let named = |list: &str, name: &Option<Spanned<String>>| Some(format!("{list}.{}", name.as_ref()?.value));
     let other_path = match part {
         Part::Cpu if key.starts_with("class.") => {
@@ -154,35 +161,39 @@ fn has_key(part: Part, key: &str, scenario: &Scenario) -> bool {
 }
 
 /// The part as it is written at a point, unless the point lacks it.
-fn text(part: Part, point: &Point) -> Option<String> {
+fn describe_part(part: Part, point: &Point) -> Option<String> {
     let scenario = &point.scenario;
     let text = match part {
-        Part::Fault(index) => written(scenario.fault.get(index)?),
-        Part::Message(index) => written(scenario.script.message.get(index)?),
-        Part::Command(index) => written(scenario.script.command.get(index)?),
-        Part::Crash(index) => written(scenario.script.crash.get(index)?),
-        Part::Workload(index) => written(scenario.workload.get(index)?),
-        Part::Link(index) => written(scenario.network.link.get(index)?),
+        Part::Fault(index) => describe_non_defaults(scenario.fault.get(index)?),
+        Part::Message(index) => describe_non_defaults(scenario.script.message.get(index)?),
+        Part::Command(index) => describe_non_defaults(scenario.script.command.get(index)?),
+        Part::Crash(index) => describe_non_defaults(scenario.script.crash.get(index)?),
+        Part::Workload(index) => describe_non_defaults(scenario.workload.get(index)?),
+        Part::Link(index) => describe_non_defaults(scenario.network.link.get(index)?),
         // Such a check is not judged, which has a warning of its own.
         Part::Check(_) => return None,
-        Part::Network => written(&scenario.network),
-        Part::Disk => written(&scenario.disk),
-        Part::Cpu => written_cpus(scenario),
+        Part::Network => describe_non_defaults(&scenario.network),
+        Part::Disk => describe_non_defaults(&scenario.disk),
+        Part::Cpu => describe_cpus(scenario),
     };
     (!text.is_empty()).then_some(text)
 }
 
 /// The cores, speeds and the discipline, with those of classes.
-fn written_cpus(scenario: &Scenario) -> String {
-    let mut texts = vec![written(&CpuSpec { step: None, ..scenario.cpu.clone() })];
+fn describe_cpus(scenario: &Scenario) -> String {
+    let mut texts = vec![describe_non_defaults(&CpuSpec { step: None, ..scenario.cpu.clone() })];
     texts.retain(|text| !text.is_empty());
     let classes = scenario.class.iter().filter(|class| class.cpu != CpuOf::default());
-    texts.extend(classes.map(|class| format!("{} of the class `{}`", written(&class.cpu), class.name.value)));
+    texts.extend(
+        classes.map(|class| {
+            format!("{} of the class `{}`", describe_non_defaults(&class.cpu), class.name.value)
+        }),
+    );
     texts.join("; ")
 }
 
 /// What the user calls a part: its name, or else its key and what is written there.
-fn name(part: Part, scenario: &Scenario, text: &str) -> String {
+fn part_name(part: Part, scenario: &Scenario, text: &str) -> String {
     let named =
         |list: &str, name: &Option<Spanned<String>>| Some(format!("the {list} `{}`", name.as_ref()?.value));
     let own = match part {
@@ -194,19 +205,19 @@ fn name(part: Part, scenario: &Scenario, text: &str) -> String {
 }
 
 /// ` at protocol = bully; protocol = ring`.
-fn places(points: &[&Point]) -> String {
+fn describe_points(points: &[&Point]) -> String {
     let place = |point: &&Point| {
         let labels = point.labels.iter().map(|(axis, label)| format!("{axis} = {label}"));
         labels.collect::<Vec<_>>().join(", ")
     };
-    let named: Vec<String> = points.iter().take(POINTS_NAMED).map(place).collect();
+    let named: Vec<String> = points.iter().take(POINTS_NAMED_MAX).map(place).collect();
     match points.len() - named.len() {
         0 => format!(" at {}", named.join("; ")),
         more => format!(" at {} and {more} more", named.join("; ")),
     }
 }
 
-fn why(part: Part, reason: Reason, point: &Point) -> String {
+fn describe_reason(part: Part, reason: Reason, point: &Point) -> String {
     let run = &point.scenario.run;
     let ends_early = point.ready.additions().end_when.is_some();
     match (part, reason) {

@@ -14,11 +14,11 @@ use crate::registry::summaries::Summary;
 use crate::scenario::{Arrivals, Scenario, Workload};
 
 /// The maximum number of ways of reading one file that its line names.
-const WAYS_MAX: usize = 4;
+const USAGES_MAX: usize = 4;
 
 /// One line for each file, and a warning for each trace that is cut short.
-pub(crate) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
-    let mut lines = about_streams(experiment);
+pub(crate) fn input_notes(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
+    let mut lines = streamed_input_notes(experiment);
     for (name, text) in experiment.files.iter().filter(|(name, text)| Summary::of(name, text).is_none()) {
         let Some(points) = experiment.readings.files.get(name) else {
             let is_code = name.starts_with(programs::PREFIX) || name.ends_with(".py");
@@ -28,11 +28,14 @@ pub(crate) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About>
             }
             continue;
         };
-        let ways = ways(name, points, experiment, runs);
-        let mut described: Vec<String> =
-            ways.iter().take(WAYS_MAX).map(|way| format!("{}; {}", way.description, way.share())).collect();
-        if ways.len() > WAYS_MAX {
-            described.push(format!("in {} more ways", ways.len() - WAYS_MAX));
+        let usages = file_usages(name, points, experiment, runs);
+        let mut described: Vec<String> = usages
+            .iter()
+            .take(USAGES_MAX)
+            .map(|usage| format!("{}; {}", usage.description, usage.describe_used_rows()))
+            .collect();
+        if usages.len() > USAGES_MAX {
+            described.push(format!("in {} more ways", usages.len() - USAGES_MAX));
         }
         lines.push(About::input(format!("{name}: {}", described.join("; also "))));
         let doubts = points
@@ -41,15 +44,15 @@ pub(crate) fn about(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About>
             .flat_map(|reading| &reading.doubts)
             .map(|doubt| format!("{name}: {doubt}"));
         let warnings: OrderedSet<String> =
-            ways.iter().filter_map(|way| way.warning(name)).chain(doubts).collect();
-        lines.extend(warnings.into_iter().take(WAYS_MAX).map(About::warning));
+            usages.iter().filter_map(|usage| usage.truncation_warning(name)).chain(doubts).collect();
+        lines.extend(warnings.into_iter().take(USAGES_MAX).map(About::warning));
     }
-    lines.extend(about_later_commands(experiment, runs));
+    lines.extend(later_commands_note(experiment, runs));
     lines
 }
 
 /// One line for each file or folder that was streamed, however many settings have done so, and the protocol's doubts of it.
-fn about_streams(experiment: &Experiment) -> Vec<About> {
+fn streamed_input_notes(experiment: &Experiment) -> Vec<About> {
     let mut streamed = OrderedSet::new();
     let mut warnings = OrderedSet::new();
     for summary in experiment.files.iter().filter_map(|(name, text)| Summary::of(name, text)) {
@@ -65,21 +68,21 @@ fn about_streams(experiment: &Experiment) -> Vec<About> {
 }
 
 /// One way in which a file was read, and what the runs have used of it.
-struct Way<'e> {
+struct FileUsage<'e> {
     reading: &'e Reading,
     description: String,
     /// The numbers of rows that runs have used.
-    used: OrderedSet<u64>,
+    rows_used: OrderedSet<u64>,
     /// The keys that have cut it short.
     limits: OrderedSet<&'static str>,
 }
 
-fn ways<'e>(
+fn file_usages<'e>(
     name: &str,
     points: &'e OrderedMap<usize, Vec<Reading>>,
     experiment: &Experiment,
     runs: &[FinishedRun],
-) -> Vec<Way<'e>> {
+) -> Vec<FileUsage<'e>> {
     let column = value_columns(experiment).iter().position(|name| name == COMMANDS_BY_WORKLOAD.name);
     // For each point, the different lists of commands that its runs have.
     let mut sent: OrderedMap<usize, OrderedSet<Vec<u64>>> = OrderedMap::new();
@@ -92,32 +95,38 @@ fn ways<'e>(
         };
         sent.entry(run.run.point as usize).or_default().insert(counts);
     }
-    let mut ways: Vec<Way<'e>> = Vec::new();
+    let mut usages: Vec<FileUsage<'e>> = Vec::new();
     for (point, readings) in points {
         for reading in readings {
             let description = reading.to_string();
-            let place = ways.iter().position(|way| way.description == description).unwrap_or_else(|| {
-                ways.push(Way { reading, description, used: OrderedSet::new(), limits: OrderedSet::new() });
-                ways.len() - 1
-            });
+            let place =
+                usages.iter().position(|usage| usage.description == description).unwrap_or_else(|| {
+                    usages.push(FileUsage {
+                        reading,
+                        description,
+                        rows_used: OrderedSet::new(),
+                        limits: OrderedSet::new(),
+                    });
+                    usages.len() - 1
+                });
             for counts in sent.get(point).into_iter().flatten() {
-                ways[place].add(name, &reading.used, &experiment.points[*point].scenario, counts);
+                usages[place].add_run(name, &reading.used, &experiment.points[*point].scenario, counts);
             }
         }
     }
-    ways
+    usages
 }
 
-impl Way<'_> {
+impl FileUsage<'_> {
     /// Adds a run whose workloads have sent these numbers of commands.
-    fn add(&mut self, name: &str, used: &RowsUsed, scenario: &Scenario, sent: &[u64]) {
+    fn add_run(&mut self, name: &str, used: &RowsUsed, scenario: &Scenario, sent: &[u64]) {
         let rows = self.reading.rows;
         let workloads = scenario.workload.iter().zip(sent.iter().copied());
         match used {
-            RowsUsed::Chosen(count) => _ = self.used.insert(*count),
+            RowsUsed::Chosen(count) => _ = self.rows_used.insert(*count),
             RowsUsed::Faults(times) => {
                 let due = times.iter().filter(|at| **at < Time::ZERO + scenario.run.duration).count();
-                self.used.insert(due as u64);
+                self.rows_used.insert(due as u64);
                 self.limits.extend((due < times.len()).then_some("`run.duration`"));
                 self.limits
                     .extend(((times.len() as u64) < rows).then_some("the fault's `target` and `from`"));
@@ -125,35 +134,35 @@ impl Way<'_> {
             RowsUsed::Arrivals => {
                 for (workload, count) in workloads {
                     if matches!(&workload.arrivals, Arrivals::Trace { file, .. } if file.value == name) {
-                        self.used.insert(count.min(rows));
-                        self.limits.extend((count < rows).then(|| limit(workload, count)));
+                        self.rows_used.insert(count.min(rows));
+                        self.limits.extend((count < rows).then(|| limiting_keys(workload, count)));
                     }
                 }
             }
             RowsUsed::Commands => {
                 // The commands of all workloads are numbered together, so no two of them take the same row.
                 let own = workloads.filter(|(workload, _)| {
-                    workload.command.as_ref().is_some_and(|command| names(command, name))
+                    workload.command.as_ref().is_some_and(|command| mentions_file(command, name))
                 });
                 let Some(count) = own.clone().map(|(_, count)| count).reduce(|sum, count| sum + count) else {
                     return;
                 };
-                self.used.insert(count.min(rows));
+                self.rows_used.insert(count.min(rows));
                 if sent.iter().sum::<u64>() < rows {
-                    self.limits.extend(own.map(|(workload, count)| limit(workload, count)));
+                    self.limits.extend(own.map(|(workload, count)| limiting_keys(workload, count)));
                 } else if count < rows {
                     self.limits.insert("the other workloads, each of whose commands skips a row");
                 }
             }
-            _ => _ = self.used.insert(rows),
+            _ => _ = self.rows_used.insert(rows),
         }
     }
 
-    fn share(&self) -> String {
+    fn describe_used_rows(&self) -> String {
         let Reading { rows, noun, .. } = *self.reading;
         // Rounded down, so that 100 % means all.
         let percent = |count: u64| (count * 1000 / rows.max(1)) as f64 / 10.0;
-        match self.used.first().copied().zip(self.used.last().copied()) {
+        match self.rows_used.first().copied().zip(self.rows_used.last().copied()) {
             None => "no run says how much it used".into(),
             Some((least, _)) if least >= rows => "the runs used 100 %".into(),
             Some((least, most)) if least == most => {
@@ -167,19 +176,19 @@ impl Way<'_> {
         }
     }
 
-    fn warning(&self, name: &str) -> Option<String> {
+    fn truncation_warning(&self, name: &str) -> Option<String> {
         let limits = Vec::from_iter(self.limits.iter().copied()).join("; ");
         (!limits.is_empty()).then(|| {
             format!(
                 "{name} is cut short: {}, so the figures are not those of the whole trace: check {limits}",
-                self.share()
+                self.describe_used_rows()
             )
         })
     }
 }
 
 /// What may have stopped a workload after `sent` commands.
-fn limit(workload: &Workload, sent: u64) -> &'static str {
+fn limiting_keys(workload: &Workload, sent: u64) -> &'static str {
     match workload.stop {
         _ if sent >= workload.count => "`workload.count`",
         Some(_) => "`workload.stop` and `run.duration`",
@@ -188,16 +197,16 @@ fn limit(workload: &Workload, sent: u64) -> &'static str {
 }
 
 /// Whether a setting has the name of a file among its values.
-fn names(node: &Node, file: &str) -> bool {
+fn mentions_file(node: &Node, file: &str) -> bool {
     match &node.value {
-        Value::Table(table) => table.entries().iter().any(|entry| names(&entry.node, file)),
-        Value::List(items) => items.iter().any(|item| names(item, file)),
+        Value::Table(table) => table.entries().iter().any(|entry| mentions_file(&entry.node, file)),
+        Value::List(items) => items.iter().any(|item| mentions_file(item, file)),
         _ => node.text() == Some(file),
     }
 }
 
 /// What the futures have made of the recorded commands. It is a warning if any has ended otherwise.
-fn about_later_commands(experiment: &Experiment, runs: &[FinishedRun]) -> Option<About> {
+fn later_commands_note(experiment: &Experiment, runs: &[FinishedRun]) -> Option<About> {
     let columns = value_columns(experiment);
     let [recorded, otherwise] = OF_LATER_COMMANDS.map(|metric| -> Vec<u64> {
         let column = columns.iter().position(|name| name == metric.name);

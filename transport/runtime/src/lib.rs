@@ -54,7 +54,7 @@ pub mod __private {
     pub use crate::recording::timeline::{complete_span, has_entries_of, open_with_offsets};
     pub use crate::spool::Spool;
     pub use crate::store::activity::DiskActivity;
-    pub use crate::store::pack::reader::read_packed;
+    pub use crate::store::pack::reader::read_packed_blob;
 
     /// The peers for which bulk data waits, or whose bulk lane is down, and for how long none has left.
     #[must_use]

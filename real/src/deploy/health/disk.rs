@@ -30,7 +30,7 @@ impl DiskWatch {
     /// Looks again after this time. Returns the reason for not being ready, if the disk hangs.
     pub(super) fn look(&mut self, passed: Duration) -> Option<String> {
         for watched in &mut self.0 {
-            let operation = watched.activity.operation();
+            let operation = watched.activity.current_operation();
             let is_same = operation.is_some() && operation == watched.operation;
             watched.seen_for = if is_same { watched.seen_for + passed } else { Duration::ZERO };
             watched.operation = operation;
@@ -55,10 +55,10 @@ mod tests {
         watch.add(DiskActivity::default(), "idle".into());
         watch.add(activity.clone(), "data".into());
         for _ in 0..3 {
-            let slow = activity.during(|| [watch.look(HUNG_AFTER), watch.look(HUNG_AFTER * 9 / 10)]);
+            let slow = activity.track(|| [watch.look(HUNG_AFTER), watch.look(HUNG_AFTER * 9 / 10)]);
             assert_eq!(slow, [None, None]);
         }
-        let hung = activity.during(|| (0..3).filter_map(|_| watch.look(HUNG_AFTER / 2)).collect::<Vec<_>>());
+        let hung = activity.track(|| (0..3).filter_map(|_| watch.look(HUNG_AFTER / 2)).collect::<Vec<_>>());
         assert_eq!(hung, ["the disk hangs: an operation has not returned for over 10 s in data"]);
         assert_eq!(watch.look(HUNG_AFTER), None);
     }

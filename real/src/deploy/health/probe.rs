@@ -58,13 +58,13 @@ fn run(targets: &[Target], is_alive: &mpsc::Receiver<Infallible>) {
     let mut written = Instant::now();
     while is_alive.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
         for target in targets {
-            let measured = target.activity.during(|| room(&target.folder));
+            let measured = target.activity.track(|| room(&target.folder));
             *target.room.lock().unwrap_or_else(PoisonError::into_inner) = measured;
         }
         if written.elapsed() >= WRITE_EVERY {
             for Target { folder, activity, .. } in targets {
-                let of_store = activity.during(|| write_to_store(folder));
-                let of_pack = activity.during(|| File::open(folder.join(pack::FOLDER))?.sync_all());
+                let of_store = activity.track(|| write_to_store(folder));
+                let of_pack = activity.track(|| File::open(folder.join(pack::FOLDER))?.sync_all());
                 // Most services have no pack. The store meets any other error at its next write, and decides whether to stop.
                 if let Err(error) = of_store.and(of_pack)
                     && error.kind() != io::ErrorKind::NotFound

@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{AbortHandle, JoinError};
 
 use super::Counters;
-use super::disk::Activities;
+use super::disk::DiskActivities;
 use crate::store::StoreError;
 use crate::store::activity::DiskActivity;
 
@@ -18,8 +18,8 @@ use crate::store::activity::DiskActivity;
 /// nothing.
 pub struct Handle<P: Protocol> {
     life: LifeHandle,
-    ask: mpsc::Sender<Ask<P>>,
-    limit: Duration,
+    requests: mpsc::Sender<ClientRequest<P>>,
+    timeout: Duration,
     pub(crate) config: Arc<P::Config>,
 }
 
@@ -31,7 +31,7 @@ pub struct LifeHandle {
     pub(super) counters: Arc<Mutex<Counters>>,
     ended: watch::Receiver<Option<ExitReason>>,
     task: Arc<OnceLock<AbortHandle>>,
-    pub(super) activities: Activities,
+    pub(super) activities: DiskActivities,
 }
 
 /// This is written by hand, because a derive would require `P: Clone`.
@@ -39,8 +39,8 @@ impl<P: Protocol> Clone for Handle<P> {
     fn clone(&self) -> Self {
         Self {
             life: self.life.clone(),
-            ask: self.ask.clone(),
-            limit: self.limit,
+            requests: self.requests.clone(),
+            timeout: self.timeout,
             config: Arc::clone(&self.config),
         }
     }
@@ -68,18 +68,18 @@ impl fmt::Debug for LifeHandle {
 /// What whoever runs a node wants of it.
 #[derive(Debug)]
 pub(super) enum Control {
-    Members(Members),
+    SetMembers(Members),
     Pause,
     Resume,
-    Jump(i64),
-    Drift(i64),
-    Speak(u16),
+    JumpClock(i64),
+    SetDrift(i64),
+    SetVersion(u16),
     FillDisk(bool),
     Stop,
 }
 
 /// What the clients of a node want of it.
-pub(super) enum Ask<P: Protocol> {
+pub(super) enum ClientRequest<P: Protocol> {
     Command(CommandRequest<P>),
     Inspection(Box<dyn FnOnce(&P) + Send>),
     /// Asks whether the node still works.
@@ -96,9 +96,9 @@ pub(super) enum DiskProgress {
 }
 
 /// Ends the wait for a transfer that its protocol has forgotten.
-const TRANSFER_MAX: Duration = Duration::from_hours(1);
+const TRANSFER_TIMEOUT: Duration = Duration::from_hours(1);
 /// How often the node is probed within the timeout of a transfer.
-const PROBES: u32 = 10;
+const PROBES_PER_TIMEOUT: u32 = 10;
 
 /// A command, and where its reply goes.
 pub(super) struct CommandRequest<P: Protocol> {
@@ -172,21 +172,21 @@ pub enum ExitReason {
 /// The reason that a protocol has given for its halt. Programs match [`ExitReason`] exhaustively, so it is not a variant of that.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-struct Halt(String);
+struct HaltReason(String);
 
 impl ExitReason {
-    pub(super) fn halted(reason: &str) -> Self {
-        Self::Equipment(std::io::Error::other(Halt(reason.into())).into())
+    pub(super) fn from_halt(reason: &str) -> Self {
+        Self::Equipment(std::io::Error::other(HaltReason(reason.into())).into())
     }
 
     /// The reason that the protocol has given, if it has halted itself.
     #[must_use]
     pub fn halt(&self) -> Option<&str> {
         let Self::Equipment(error) = self else { return None };
-        error.get_ref()?.downcast_ref().map(|Halt(reason)| reason.as_str())
+        error.get_ref()?.downcast_ref().map(|HaltReason(reason)| reason.as_str())
     }
 
-    pub(super) fn from_join(error: JoinError) -> Self {
+    pub(super) fn from_join_error(error: JoinError) -> Self {
         match error.try_into_panic() {
             Err(_) => Self::Killed,
             Ok(panic) => Self::Panicked(seedbed_contract::policy::Failure::message_of(&*panic)),
@@ -197,11 +197,11 @@ impl ExitReason {
 impl<P: Protocol> Handle<P> {
     pub(super) fn new(
         life: LifeHandle,
-        ask: mpsc::Sender<Ask<P>>,
-        limit: Duration,
+        requests: mpsc::Sender<ClientRequest<P>>,
+        timeout: Duration,
         config: Arc<P::Config>,
     ) -> Self {
-        Self { life, ask, limit, config }
+        Self { life, requests, timeout, config }
     }
 
     /// The life without the protocol's types.
@@ -215,7 +215,7 @@ impl<P: Protocol> Handle<P> {
     /// # Errors
     /// If there is no answer within the knob `command`, or the life ends before.
     pub async fn command(&self, command: P::Command) -> Result<P::Reply, CommandError> {
-        self.command_within(self.limit, command).await
+        self.command_within(self.timeout, command).await
     }
 
     /// The same, if this time is shorter than the knob.
@@ -227,7 +227,7 @@ impl<P: Protocol> Handle<P> {
         limit: Duration,
         command: P::Command,
     ) -> Result<P::Reply, CommandError> {
-        self.deliver(self.bounded(limit), command).await.map_err(Unanswered::into_error)
+        self.send_command(self.cap_timeout(limit), command).await.map_err(Unanswered::into_error)
     }
 
     /// Looks at the state of the node between two steps. The node waits meanwhile, so the look must be short. Returns none if
@@ -235,21 +235,25 @@ impl<P: Protocol> Handle<P> {
     pub async fn inspect<T: Send + 'static>(&self, look: impl FnOnce(&P) -> T + Send + 'static) -> Option<T> {
         let (reply, answer) = oneshot::channel();
         let inspection = Box::new(move |state: &P| drop(reply.send(look(state))));
-        self.ask.send(Ask::Inspection(inspection)).await.ok()?;
+        self.requests.send(ClientRequest::Inspection(inspection)).await.ok()?;
         answer.await.ok()
     }
 
     /// This time, or the knob `command` if that is shorter.
-    pub(crate) fn bounded(&self, limit: Duration) -> Duration {
-        limit.min(self.limit)
+    pub(crate) fn cap_timeout(&self, limit: Duration) -> Duration {
+        limit.min(self.timeout)
     }
 
     /// Gives the node a command, and waits up to `limit` for the reply, whatever the knob says.
-    pub(crate) async fn deliver(&self, limit: Duration, command: P::Command) -> Result<P::Reply, Unanswered> {
+    pub(crate) async fn send_command(
+        &self,
+        limit: Duration,
+        command: P::Command,
+    ) -> Result<P::Reply, Unanswered> {
         let (reply, answer) = oneshot::channel();
         let answered = async {
-            self.ask
-                .send(Ask::Command(CommandRequest { command, reply }))
+            self.requests
+                .send(ClientRequest::Command(CommandRequest { command, reply }))
                 .await
                 .map_err(|_| Unanswered::Undelivered)?;
             answer.await.unwrap_or(Err(CommandError::Ended)).map_err(Unanswered::Delivered)
@@ -259,27 +263,27 @@ impl<P: Protocol> Handle<P> {
     }
 
     /// Gives the node a command, and waits for the reply until the node itself has stood still for `limit`.
-    pub(crate) async fn deliver_transfer(
+    pub(crate) async fn send_transfer(
         &self,
         limit: Duration,
         command: P::Command,
     ) -> Result<P::Reply, Unanswered> {
         tokio::select! {
             biased;
-            reply = self.deliver(TRANSFER_MAX.max(limit), command) => reply,
-            () = self.stalled(limit) => Err(Unanswered::Delivered(CommandError::TimedOut)),
+            reply = self.send_command(TRANSFER_TIMEOUT.max(limit), command) => reply,
+            () = self.until_stalled(limit) => Err(Unanswered::Delivered(CommandError::TimedOut)),
         }
     }
 
     /// Returns when the node has taken no input for `limit`, or has waited that long for one sync.
-    async fn stalled(&self, limit: Duration) {
+    async fn until_stalled(&self, limit: Duration) {
         let mut deadline = tokio::time::Instant::now() + limit;
         let mut before = None;
         loop {
             let probe = async {
-                tokio::time::sleep(limit / PROBES).await;
+                tokio::time::sleep(limit / PROBES_PER_TIMEOUT).await;
                 let (reply, answer) = oneshot::channel();
-                self.ask.send(Ask::Probe(reply)).await.ok()?;
+                self.requests.send(ClientRequest::Probe(reply)).await.ok()?;
                 answer.await.ok()
             };
             let Ok(Some(disk)) = tokio::time::timeout_at(deadline, probe).await else { return };
@@ -296,13 +300,13 @@ pub async fn command_transfer<P: Protocol>(
     handle: &Handle<P>,
     command: P::Command,
 ) -> Result<P::Reply, CommandError> {
-    handle.deliver_transfer(handle.limit, command).await.map_err(Unanswered::into_error)
+    handle.send_transfer(handle.timeout, command).await.map_err(Unanswered::into_error)
 }
 
 /// What each thread of a life does with the disk.
 #[must_use]
 pub fn disk_activities(life: &LifeHandle) -> Vec<DiskActivity> {
-    let Activities { log, pack_writer, pack_reader } = life.activities.clone();
+    let DiskActivities { log, pack_writer, pack_reader } = life.activities.clone();
     vec![log, pack_writer, pack_reader]
 }
 
@@ -312,47 +316,47 @@ impl LifeHandle {
         counters: Arc<Mutex<Counters>>,
         ended: watch::Receiver<Option<ExitReason>>,
     ) -> Self {
-        Self { control, counters, ended, task: Arc::default(), activities: Activities::default() }
+        Self { control, counters, ended, task: Arc::default(), activities: DiskActivities::default() }
     }
 
-    pub(super) fn attach(&self, task: AbortHandle) {
+    pub(super) fn set_abort_handle(&self, task: AbortHandle) {
         let _ = self.task.set(task);
     }
 
     /// Tells the node who belongs to the system now.
     pub fn members(&self, members: Members) {
-        self.control(Control::Members(members));
+        self.send_control(Control::SetMembers(members));
     }
 
     /// Stops the node where it stands: it takes nothing in and gives nothing out until
     /// [`resume`](Self::resume). Its disk and its connections work on.
     pub fn pause(&self) {
-        self.control(Control::Pause);
+        self.send_control(Control::Pause);
     }
 
     /// Lets a paused node continue.
     pub fn resume(&self) {
-        self.control(Control::Resume);
+        self.send_control(Control::Resume);
     }
 
     /// Lets the node's wall clock jump by `by` nanoseconds.
     pub fn jump(&self, by: i64) {
-        self.control(Control::Jump(by));
+        self.send_control(Control::JumpClock(by));
     }
 
     /// Lets the node's clocks run `ppb` parts per billion faster than the machine's.
     pub fn drift(&self, ppb: i64) {
-        self.control(Control::Drift(ppb));
+        self.send_control(Control::SetDrift(ppb));
     }
 
     /// Lets the disk have no room for records from now on, or have room again.
     pub fn fill_disk(&self, is_full: bool) {
-        self.control(Control::FillDisk(is_full));
+        self.send_control(Control::FillDisk(is_full));
     }
 
     /// Tells the node that all members read this version of the protocol now.
     pub fn speak(&self, version: u16) {
-        self.control(Control::Speak(version));
+        self.send_control(Control::SetVersion(version));
     }
 
     /// Ends the life at once: what waits is lost, the link is torn down.
@@ -365,7 +369,7 @@ impl LifeHandle {
     /// Ends the life gracefully: the node takes nothing in any more, what waits for the disk leaves,
     /// outboxes empty, all within the knob `stop`. A paused node stops, too.
     pub async fn stop(&self) -> ExitReason {
-        self.control(Control::Stop);
+        self.send_control(Control::Stop);
         self.ended().await
     }
 
@@ -385,7 +389,7 @@ impl LifeHandle {
         }
     }
 
-    fn control(&self, control: Control) {
+    fn send_control(&self, control: Control) {
         // After the end of the life there is nobody to hear it.
         let _ = self.control.send(control);
     }

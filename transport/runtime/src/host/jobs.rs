@@ -23,30 +23,30 @@ pub type Service<P> = dyn Fn(&<P as Protocol>::Config, &<P as Protocol>::Job, &d
 
 /// The services of a node, by name, and which one does a job.
 pub struct JobRunner<P: Protocol> {
-    named: Vec<(&'static str, Arc<Service<P>>)>,
+    services: Vec<(&'static str, Arc<Service<P>>)>,
     choose: fn(&P::Job) -> &'static str,
 }
 
 impl<P: Protocol> Clone for JobRunner<P> {
     fn clone(&self) -> Self {
-        Self { named: self.named.clone(), choose: self.choose }
+        Self { services: self.services.clone(), choose: self.choose }
     }
 }
 
 impl<P: Protocol> fmt::Debug for JobRunner<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.named.iter().map(|(name, _)| name)).finish()
+        f.debug_list().entries(self.services.iter().map(|(name, _)| name)).finish()
     }
 }
 
 /// The service that does what [`Subject::perform`] does.
-const PERFORM: &str = "perform";
+const DEFAULT_SERVICE: &str = "perform";
 
 impl<P: Subject> JobRunner<P> {
     /// Every job is done by the protocol's own [`Subject::perform`], under the name `perform`.
     #[must_use]
     pub fn registered() -> Self {
-        Self::none().with(PERFORM, P::perform)
+        Self::none().with(DEFAULT_SERVICE, P::perform)
     }
 }
 
@@ -54,7 +54,7 @@ impl<P: Protocol> JobRunner<P> {
     /// No services: no job is ever done.
     #[must_use]
     pub fn none() -> Self {
-        Self { named: Vec::new(), choose: |_| PERFORM }
+        Self { services: Vec::new(), choose: |_| DEFAULT_SERVICE }
     }
 
     /// Knows one more; a name given before means this one from now on.
@@ -64,8 +64,8 @@ impl<P: Protocol> JobRunner<P> {
         name: &'static str,
         service: impl Fn(&P::Config, &P::Job, &dyn Store) -> Option<P::Outcome> + Send + Sync + 'static,
     ) -> Self {
-        self.named.retain(|(other, _)| *other != name);
-        self.named.push((name, Arc::new(service)));
+        self.services.retain(|(other, _)| *other != name);
+        self.services.push((name, Arc::new(service)));
         self
     }
 
@@ -78,12 +78,12 @@ impl<P: Protocol> JobRunner<P> {
 
     /// Does a job on this thread. `None` if it fails, or if no service does it.
     pub fn perform(&self, config: &P::Config, job: &P::Job, store: &dyn Store) -> Option<P::Outcome> {
-        self.find(job)?(config, job, store)
+        self.service_for(job)?(config, job, store)
     }
 
-    fn find(&self, job: &P::Job) -> Option<Arc<Service<P>>> {
+    fn service_for(&self, job: &P::Job) -> Option<Arc<Service<P>>> {
         let name = (self.choose)(job);
-        self.named.iter().find(|(other, _)| *other == name).map(|(_, service)| Arc::clone(service))
+        self.services.iter().find(|(other, _)| *other == name).map(|(_, service)| Arc::clone(service))
     }
 }
 
@@ -95,20 +95,20 @@ pub(super) struct Jobs<P: Protocol> {
     limits: JobLimits,
     running: usize,
     /// The running jobs whose outcomes are still awaited.
-    awaited: Vec<Awaited<P::Job>>,
+    awaited: Vec<AwaitedJob<P::Job>>,
     waiting: VecDeque<(Arc<Service<P>>, P::Job, JobBlobs)>,
     /// At most two for each job that runs.
-    news: UnboundedReceiver<JobEvent<P>>,
-    tell: UnboundedSender<JobEvent<P>>,
+    events: UnboundedReceiver<JobEvent<P>>,
+    event_sender: UnboundedSender<JobEvent<P>>,
 }
 
 /// A running job. Dropping this cancels it.
-struct Awaited<J> {
+struct AwaitedJob<J> {
     job: J,
     is_cancelled: Arc<AtomicBool>,
 }
 
-impl<J> Drop for Awaited<J> {
+impl<J> Drop for AwaitedJob<J> {
     fn drop(&mut self) {
         self.is_cancelled.store(true, Ordering::Relaxed);
     }
@@ -116,19 +116,19 @@ impl<J> Drop for Awaited<J> {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct JobLimits {
-    pub(super) running: usize,
-    pub(super) waiting: usize,
-    pub(super) time: Duration,
+    pub(super) running_max: usize,
+    pub(super) waiting_max: usize,
+    pub(super) timeout: Duration,
 }
 
 /// What becomes of a job that was asked for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum JobAdmission {
-    Taken,
+    Accepted,
     /// Too many wait.
-    Overflowed,
+    QueueFull,
     /// No service does it.
-    Unknown,
+    NoService,
 }
 
 /// What became of a job that ran.
@@ -140,12 +140,12 @@ pub(super) enum JobEvent<P: Protocol> {
     Failed,
     TimedOut,
     /// One that had timed out or was cancelled has ended at last.
-    Freed,
+    SlotFreed,
 }
 
 impl<P: Protocol> Jobs<P> {
     pub(super) fn new(services: JobRunner<P>, config: Arc<P::Config>, limits: JobLimits) -> Self {
-        let (tell, news) = unbounded_channel();
+        let (event_sender, events) = unbounded_channel();
         Self {
             services,
             config,
@@ -153,54 +153,54 @@ impl<P: Protocol> Jobs<P> {
             running: 0,
             awaited: Vec::new(),
             waiting: VecDeque::new(),
-            news,
-            tell,
+            events,
+            event_sender,
         }
     }
 
     /// Begins a job, now or when its turn comes.
-    pub(super) fn ask(&mut self, job: P::Job, blobs: JobBlobs) -> JobAdmission {
-        let Some(service) = self.services.find(&job) else { return JobAdmission::Unknown };
-        if self.running < self.limits.running.max(1) {
-            self.begin(service, job, blobs);
-        } else if self.waiting.len() < self.limits.waiting {
+    pub(super) fn submit(&mut self, job: P::Job, blobs: JobBlobs) -> JobAdmission {
+        let Some(service) = self.services.service_for(&job) else { return JobAdmission::NoService };
+        if self.running < self.limits.running_max.max(1) {
+            self.spawn_job(service, job, blobs);
+        } else if self.waiting.len() < self.limits.waiting_max {
             self.waiting.push_back((service, job, blobs));
         } else {
-            return JobAdmission::Overflowed;
+            return JobAdmission::QueueFull;
         }
-        JobAdmission::Taken
+        JobAdmission::Accepted
     }
 
     /// Cancels the jobs that the node no longer wants.
-    pub(super) fn keep_wanted(&mut self, state: &P) {
+    pub(super) fn cancel_unwanted(&mut self, state: &P) {
         self.waiting.retain(|(_, job, _)| state.wants_job(job));
         self.awaited.retain(|it| !it.is_cancelled.load(Ordering::Relaxed) && state.wants_job(&it.job));
     }
 
     /// What becomes of a job next.
-    pub(super) async fn next(&mut self) -> JobEvent<P> {
-        match self.news.recv().await {
-            Some(news) => news,
+    pub(super) async fn next_event(&mut self) -> JobEvent<P> {
+        match self.events.recv().await {
+            Some(event) => event,
             // Cannot be: one sender is here.
             None => std::future::pending().await,
         }
     }
 
     /// To be called with every news: a job that waits may begin.
-    pub(super) fn heed(&mut self, news: &JobEvent<P>) {
-        if matches!(news, JobEvent::TimedOut) {
+    pub(super) fn on_event(&mut self, event: &JobEvent<P>) {
+        if matches!(event, JobEvent::TimedOut) {
             return;
         }
         self.running = self.running.saturating_sub(1);
         if let Some((service, job, blobs)) = self.waiting.pop_front() {
-            self.begin(service, job, blobs);
+            self.spawn_job(service, job, blobs);
         }
     }
 
-    fn begin(&mut self, service: Arc<Service<P>>, job: P::Job, blobs: JobBlobs) {
+    fn spawn_job(&mut self, service: Arc<Service<P>>, job: P::Job, blobs: JobBlobs) {
         self.running += 1;
         let is_cancelled = Arc::clone(&blobs.is_cancelled);
-        self.awaited.push(Awaited { job: job.clone(), is_cancelled: Arc::clone(&is_cancelled) });
+        self.awaited.push(AwaitedJob { job: job.clone(), is_cancelled: Arc::clone(&is_cancelled) });
         let (config, (done, ended)) = (Arc::clone(&self.config), oneshot::channel());
         let work: Box<dyn FnOnce() + Send> = Box::new(move || {
             let outcome = catch_unwind(AssertUnwindSafe(|| service(&config, &job, &blobs)));
@@ -210,30 +210,30 @@ impl<P: Protocol> Jobs<P> {
         if let Err(error) = thread::Builder::new().name("job".into()).spawn(work) {
             note_job_without_thread(&error);
         }
-        task::spawn(attend(ended, self.limits.time, is_cancelled, self.tell.clone()));
+        task::spawn(supervise_job(ended, self.limits.timeout, is_cancelled, self.event_sender.clone()));
     }
 }
 
 /// Waits for a job, but not for ever.
-async fn attend<P: Protocol>(
+async fn supervise_job<P: Protocol>(
     mut ended: oneshot::Receiver<Option<(P::Job, P::Outcome)>>,
     limit: Duration,
     is_cancelled: Arc<AtomicBool>,
-    tell: UnboundedSender<JobEvent<P>>,
+    event_sender: UnboundedSender<JobEvent<P>>,
 ) {
     let result = tokio::time::timeout(limit, &mut ended).await;
     // Nobody waits for it from now on. That stops a job that has timed out, and lets `Jobs` forget one that has ended.
     let was_cancelled = is_cancelled.swap(true, Ordering::Relaxed);
-    let news = match result {
+    let event = match result {
         // Whatever a cancelled job returns is not its true outcome.
-        Ok(_) if was_cancelled => JobEvent::Freed,
+        Ok(_) if was_cancelled => JobEvent::SlotFreed,
         Ok(Ok(Some((job, outcome)))) => JobEvent::Done { job, outcome },
         Ok(_) => JobEvent::Failed,
         Err(_) => {
-            let _ = tell.send(JobEvent::TimedOut);
+            let _ = event_sender.send(JobEvent::TimedOut);
             let _ = ended.await;
-            JobEvent::Freed
+            JobEvent::SlotFreed
         }
     };
-    let _ = tell.send(news);
+    let _ = event_sender.send(event);
 }

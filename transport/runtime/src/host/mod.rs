@@ -10,18 +10,18 @@
 mod counters;
 mod disk;
 mod effects;
-mod gate;
 pub(crate) mod handle;
 mod jobs;
-mod lazy;
+mod lazy_records;
 mod node;
-mod packing;
+mod pack_threads;
 mod setup;
 mod stopwatch;
+mod sync_barrier;
 mod timers;
 
 pub use counters::Counters;
-pub(crate) use effects::SENDS_BITS;
+pub(crate) use effects::SEND_INDEX_BITS;
 pub(crate) use handle::Unanswered;
 pub use handle::{CommandError, ExitReason, Handle, LifeHandle};
 pub use jobs::{JobRunner, Service};

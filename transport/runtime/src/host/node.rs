@@ -14,12 +14,12 @@ use seedbed_contract::{
 };
 use tokio::sync::{mpsc, oneshot};
 
-use super::disk::{Change, Disk, Report, Write};
-use super::gate::Gate;
-use super::handle::{Ask, CommandError, CommandRequest, Control, DiskProgress, ExitReason};
+use super::disk::{DiskReport, DiskThread, LogChange, LogWrite};
+use super::handle::{ClientRequest, CommandError, CommandRequest, Control, DiskProgress, ExitReason};
 use super::jobs::{JobEvent, Jobs};
-use super::lazy::{LazyRecord, LazyRecords};
+use super::lazy_records::{LazyRecord, LazyRecords};
 use super::stopwatch::Stopwatch;
+use super::sync_barrier::SyncBarrier;
 use super::timers::Timers;
 use super::{Counters, Moment, Watch};
 use crate::Limits;
@@ -30,7 +30,7 @@ use crate::link::{Frames, Incoming, Link};
 pub(super) struct Node<P: Protocol> {
     pub(super) link: Box<dyn Link>,
     /// The number in the header of its frames.
-    pub(super) protocol: u16,
+    pub(super) protocol_id: u16,
     pub(super) state: P,
     pub(super) me: NodeId,
     pub(super) life: Life,
@@ -46,58 +46,58 @@ pub(super) struct Node<P: Protocol> {
     pub(super) effects: VecDeque<EffectOf<P>>,
     pub(super) timers: Timers<P::Timer>,
     /// When this turn began.
-    pub(super) turned: Time,
+    pub(super) turn_start: Time,
     /// When the turn before it began: what is due by then waits for nothing any more.
-    pub(super) overdue: Time,
+    pub(super) previous_turn_start: Time,
     pub(super) alarm: Alarm,
-    pub(super) gate: Gate<P>,
+    pub(super) barrier: SyncBarrier<P>,
     pub(super) lazy: LazyRecords,
-    pub(super) disk: Disk,
+    pub(super) disk: DiskThread,
     /// What the node has sent to itself.
-    pub(super) own: VecDeque<(P::Message, Option<Blob>)>,
+    pub(super) loopback: VecDeque<(P::Message, Option<Blob>)>,
     /// Who waits for a reply.
-    pub(super) asked: HashMap<CommandId, oneshot::Sender<Result<P::Reply, CommandError>>>,
+    pub(super) pending_replies: HashMap<CommandId, oneshot::Sender<Result<P::Reply, CommandError>>>,
     /// Beyond it, those are forgotten who no longer wait.
-    pub(super) asked_max: usize,
-    pub(super) commands: u64,
+    pub(super) prune_replies_at: usize,
+    pub(super) last_command: u64,
     pub(super) jobs: Jobs<P>,
     pub(super) counters: Counters,
     /// Where the counters can be seen from outside.
-    pub(super) shared: Arc<Mutex<Counters>>,
+    pub(super) shared_counters: Arc<Mutex<Counters>>,
     pub(super) inbox: Inbox<P>,
     pub(super) is_paused: bool,
     /// Why the protocol has halted, if it has. It takes no further step.
-    pub(super) halted: Option<String>,
+    pub(super) halt_reason: Option<String>,
     /// The version of the protocol that all members read.
     pub(super) version: u16,
     /// Where the message comes from that is handled now.
     pub(super) origin: Option<(Life, u64)>,
-    pub(super) watch: Watcher<P>,
+    pub(super) watch: WatchGuard<P>,
 }
 
 /// Where commands and wishes come in.
 pub(super) struct Inbox<P: Protocol> {
     pub(super) controls: mpsc::UnboundedReceiver<Control>,
-    pub(super) asks: mpsc::Receiver<Ask<P>>,
+    pub(super) requests: mpsc::Receiver<ClientRequest<P>>,
     /// Kept, so that the channels do not close when all handles are gone.
-    pub(super) _control: mpsc::UnboundedSender<Control>,
-    pub(super) _ask: mpsc::Sender<Ask<P>>,
+    pub(super) _control_tx: mpsc::UnboundedSender<Control>,
+    pub(super) _request_tx: mpsc::Sender<ClientRequest<P>>,
 }
 
 /// Tells the observer when the life is over, whatever ends it.
-pub(super) struct Watcher<P: Protocol> {
+pub(super) struct WatchGuard<P: Protocol> {
     pub(super) watch: Box<dyn Watch<P>>,
     node: NodeId,
     life: Life,
 }
 
-impl<P: Protocol> Watcher<P> {
+impl<P: Protocol> WatchGuard<P> {
     pub(super) fn new(watch: Box<dyn Watch<P>>, node: NodeId, life: Life) -> Self {
         Self { watch, node, life }
     }
 }
 
-impl<P: Protocol> Drop for Watcher<P> {
+impl<P: Protocol> Drop for WatchGuard<P> {
     fn drop(&mut self) {
         self.watch.down(self.node, self.life);
     }
@@ -106,61 +106,61 @@ impl<P: Protocol> Drop for Watcher<P> {
 /// What a node can turn to next.
 enum Event<P: Protocol> {
     Control(Control),
-    Ask(Ask<P>),
+    Request(ClientRequest<P>),
     Incoming(Option<Incoming>),
-    Report(Report),
+    Disk(DiskReport),
     Job(JobEvent<P>),
     /// A timer is due.
     Timer,
     /// The alarm rang: there may be.
-    Rang,
+    Alarm,
     /// A message from the node itself.
-    Own,
+    Loopback,
 }
 
 /// Events between two flushes.
-const BATCH: usize = 64;
+const TURN_EVENTS_MAX: usize = 64;
 /// A turn ends after this time, and the tasks that send its frames run before the next one.
-const TURN: seedbed_contract::Duration = seedbed_contract::Duration::from_millis(2);
+const TURN_TIME_MAX: seedbed_contract::Duration = seedbed_contract::Duration::from_millis(2);
 
 impl<P: Protocol> Node<P> {
     /// The whole life.
-    pub(super) async fn live(mut self, log: Vec<P::Record>) -> ExitReason {
-        let Err(end) = self.turns(log).await;
+    pub(super) async fn run(mut self, log: Vec<P::Record>) -> ExitReason {
+        let Err(end) = self.event_loop(log).await;
         if !matches!(end, ExitReason::Stopped) && end.halt().is_none() {
             return end;
         }
         let limit = self.limits.stop.into();
-        let _ = tokio::time::timeout(limit, self.drain()).await;
+        let _ = tokio::time::timeout(limit, self.drain_writes()).await;
         self.end_turn();
         let Self { link, .. } = self;
         let _ = tokio::time::timeout(limit, link.close()).await;
         end
     }
 
-    async fn turns(&mut self, log: Vec<P::Record>) -> Result<std::convert::Infallible, ExitReason> {
+    async fn event_loop(&mut self, log: Vec<P::Record>) -> Result<std::convert::Infallible, ExitReason> {
         self.step(Input::Start { log });
         if let Some(members) = self.members.take() {
             self.step(Input::Members(members));
         }
         loop {
             self.end_turn();
-            if let Some(reason) = &self.halted {
-                return Err(ExitReason::halted(reason));
+            if let Some(reason) = &self.halt_reason {
+                return Err(ExitReason::from_halt(reason));
             }
             self.set_alarm();
-            self.overdue = std::mem::replace(&mut self.turned, self.clock.steady());
-            let event = self.next().await;
+            self.previous_turn_start = std::mem::replace(&mut self.turn_start, self.clock.steady());
+            let event = self.next_event().await;
             let began = self.clock.steady();
-            self.handle(event)?;
-            for _ in 1..BATCH {
-                if self.now.since(began) >= TURN {
+            self.on_event(event)?;
+            for _ in 1..TURN_EVENTS_MAX {
+                if self.now.since(began) >= TURN_TIME_MAX {
                     self.end_turn();
                     tokio::task::yield_now().await;
                     break;
                 }
-                let Some(event) = self.ready().await else { break };
-                self.handle(event)?;
+                let Some(event) = self.try_next_event().await else { break };
+                self.on_event(event)?;
             }
         }
     }
@@ -168,52 +168,59 @@ impl<P: Protocol> Node<P> {
     /// What was asked of others in this turn goes to them.
     fn end_turn(&mut self) {
         self.watch.watch.flush();
-        self.jobs.keep_wanted(&self.state);
-        if self.lazy.alarm().is_some() && self.lazy.are_due(self.clock.steady()) {
+        self.jobs.cancel_unwanted(&self.state);
+        if self.lazy.next_check().is_some() && self.lazy.poll_due(self.clock.steady()) {
             self.write_lazy_records(self.steps - 1);
         }
-        self.disk.submit();
+        self.disk.submit_staged();
         self.link.flush();
-        *self.shared.lock().unwrap_or_else(PoisonError::into_inner) = self.counters;
+        *self.shared_counters.lock().unwrap_or_else(PoisonError::into_inner) = self.counters;
     }
 
     fn set_alarm(&mut self) {
-        let next = self.timers.next().into_iter().chain(self.lazy.alarm()).min().filter(|_| !self.is_paused);
+        let next = self
+            .timers
+            .next_deadline()
+            .into_iter()
+            .chain(self.lazy.next_check())
+            .min()
+            .filter(|_| !self.is_paused);
         self.alarm.set(next.map(|at| self.clock.instant(at)));
     }
 
     /// Waits for something to do. A timer lets others go first that have something for the node, for a turn or two: where
     /// the machine was late, the silence that a timer measures may be its own.
-    async fn next(&mut self) -> Event<P> {
-        match self.look().await {
-            Event::Timer if !self.is_due(self.overdue) => {
+    async fn next_event(&mut self) -> Event<P> {
+        match self.select_event().await {
+            Event::Timer if !self.is_timer_due(self.previous_turn_start) => {
                 tokio::task::yield_now().await;
-                self.look().await
+                self.select_event().await
             }
             event => event,
         }
     }
 
-    fn is_due(&self, now: Time) -> bool {
-        self.timers.next().is_some_and(|at| at <= now)
+    fn is_timer_due(&self, now: Time) -> bool {
+        self.timers.next_deadline().is_some_and(|at| at <= now)
     }
 
     /// Waits for something to do. Whoever runs the node comes first, timers last that are not overdue; of all else that
     /// is ready, any may.
-    async fn look(&mut self) -> Event<P> {
+    async fn select_event(&mut self) -> Event<P> {
         let is_awake = !self.is_paused;
-        let is_open = self.has_room();
-        let (is_due, is_overdue) = (self.is_due(self.clock.steady()), self.is_due(self.overdue));
-        let Self { inbox: Inbox { controls, asks, .. }, disk, link, jobs, alarm, own, .. } = self;
+        let is_open = self.can_take_input();
+        let (is_due, is_overdue) =
+            (self.is_timer_due(self.clock.steady()), self.is_timer_due(self.previous_turn_start));
+        let Self { inbox: Inbox { controls, requests, .. }, disk, link, jobs, alarm, loopback, .. } = self;
         let inputs = async {
             tokio::select! {
-                report = disk.report() => Event::Report(report),
-                Some(ask) = asks.recv(), if is_open => Event::Ask(ask),
+                report = disk.next_report() => Event::Disk(report),
+                Some(request) = requests.recv(), if is_open => Event::Request(request),
                 incoming = poll_fn(|cx| link.poll_receive(cx)), if is_open => Event::Incoming(incoming),
-                news = jobs.next(), if is_open => Event::Job(news),
-                () = alarm.rang(), if is_open => Event::Rang,
+                event = jobs.next_event(), if is_open => Event::Job(event),
+                () = alarm.rang(), if is_open => Event::Alarm,
                 () = ready(()), if is_open && is_overdue => Event::Timer,
-                () = ready(()), if is_open && !own.is_empty() => Event::Own,
+                () = ready(()), if is_open && !loopback.is_empty() => Event::Loopback,
             }
         };
         tokio::select! {
@@ -225,8 +232,8 @@ impl<P: Protocol> Node<P> {
     }
 
     /// Something to do, if there is anything now.
-    async fn ready(&mut self) -> Option<Event<P>> {
-        let mut next = pin!(self.next());
+    async fn try_next_event(&mut self) -> Option<Event<P>> {
+        let mut next = pin!(self.next_event());
         poll_fn(|cx| match next.as_mut().poll(cx) {
             Poll::Ready(event) => Poll::Ready(Some(event)),
             Poll::Pending => Poll::Ready(None),
@@ -235,60 +242,60 @@ impl<P: Protocol> Node<P> {
     }
 
     /// Whether the disk keeps up.
-    fn has_room(&self) -> bool {
-        self.disk.backlog() < self.limits.unsynced_max.0 as usize
-            && self.gate.waiting() < self.limits.inbox_max
+    fn can_take_input(&self) -> bool {
+        self.disk.backlog_bytes() < self.limits.unsynced_max.0 as usize
+            && self.barrier.held_count() < self.limits.inbox_max
     }
 
-    fn handle(&mut self, event: Event<P>) -> Result<(), ExitReason> {
+    fn on_event(&mut self, event: Event<P>) -> Result<(), ExitReason> {
         match event {
-            Event::Control(control) => return self.control(control),
-            Event::Report(report) => return self.heed(report),
+            Event::Control(control) => return self.on_control(control),
+            Event::Disk(report) => return self.on_disk_report(report),
             Event::Incoming(None) => return Err(ExitReason::Unlinked),
-            _ => self.hear_refusals()?,
+            _ => self.drain_disk_refusals()?,
         }
         match event {
-            Event::Ask(ask) => self.ask(ask),
-            Event::Incoming(Some(Incoming::Frames(frames))) => self.frames(&frames)?,
+            Event::Request(request) => self.on_request(request),
+            Event::Incoming(Some(Incoming::Frames(frames))) => self.on_frames(&frames)?,
             Event::Incoming(Some(Incoming::Up(peer))) => self.step(Input::Link { peer, up: true }),
             Event::Incoming(Some(Incoming::Down(peer))) => self.step(Input::Link { peer, up: false }),
-            Event::Job(news) => self.job(news),
-            Event::Timer => self.fire(self.clock.steady()),
-            Event::Own => {
-                if let Some((message, blob)) = self.own.pop_front() {
+            Event::Job(event) => self.on_job_event(event),
+            Event::Timer => self.fire_due_timer(self.clock.steady()),
+            Event::Loopback => {
+                if let Some((message, blob)) = self.loopback.pop_front() {
                     self.counters.received += 1;
                     self.step(Input::Message { from: self.me, message, blob });
                 }
             }
-            Event::Rang | Event::Control(_) | Event::Report(_) | Event::Incoming(None) => {}
+            Event::Alarm | Event::Control(_) | Event::Disk(_) | Event::Incoming(None) => {}
         }
         Ok(())
     }
 
-    fn control(&mut self, control: Control) -> Result<(), ExitReason> {
+    fn on_control(&mut self, control: Control) -> Result<(), ExitReason> {
         match control {
-            Control::Members(members) => {
-                self.hear_refusals()?;
+            Control::SetMembers(members) => {
+                self.drain_disk_refusals()?;
                 self.step(Input::Members(members));
             }
             Control::Pause => self.is_paused = true,
             Control::Resume => self.is_paused = false,
-            Control::Jump(by) => self.clock.jump(by),
-            Control::Drift(ppb) => self.clock.set_drift(ppb),
-            Control::Speak(version) => self.version = version,
-            Control::FillDisk(is_full) => self.disk.fill(is_full),
+            Control::JumpClock(by) => self.clock.jump(by),
+            Control::SetDrift(ppb) => self.clock.set_drift(ppb),
+            Control::SetVersion(version) => self.version = version,
+            Control::FillDisk(is_full) => self.disk.set_full(is_full),
             Control::Stop => return Err(ExitReason::Stopped),
         }
         Ok(())
     }
 
-    fn ask(&mut self, ask: Ask<P>) {
-        let CommandRequest { command, reply } = match ask {
-            Ask::Command(request) => request,
-            Ask::Inspection(look) => return look(&self.state),
-            Ask::Probe(reply) => {
+    fn on_request(&mut self, request: ClientRequest<P>) {
+        let CommandRequest { command, reply } = match request {
+            ClientRequest::Command(request) => request,
+            ClientRequest::Inspection(inspect) => return inspect(&self.state),
+            ClientRequest::Probe(reply) => {
                 let syncing = DiskProgress::Syncing(self.counters.syncs);
-                let _ = reply.send(if self.gate.is_open() { DiskProgress::Idle } else { syncing });
+                let _ = reply.send(if self.barrier.is_open() { DiskProgress::Idle } else { syncing });
                 return;
             }
         };
@@ -296,28 +303,28 @@ impl<P: Protocol> Node<P> {
             return;
         }
         self.counters.commands += 1;
-        self.commands += 1;
-        let id = CommandId(u64::from(self.life.0) << 40 | self.commands);
-        if self.asked.len() >= self.asked_max {
-            self.asked.retain(|_, reply| !reply.is_closed());
-            self.asked_max = (2 * self.asked.len()).max(1024);
+        self.last_command += 1;
+        let id = CommandId(u64::from(self.life.0) << 40 | self.last_command);
+        if self.pending_replies.len() >= self.prune_replies_at {
+            self.pending_replies.retain(|_, reply| !reply.is_closed());
+            self.prune_replies_at = (2 * self.pending_replies.len()).max(1024);
         }
-        self.asked.insert(id, reply);
+        self.pending_replies.insert(id, reply);
         self.step(Input::Command { id, command });
     }
 
     /// Takes the frames of a peer, one after another; timers that are overdue do not wait for them all.
-    fn frames(&mut self, frames: &Frames) -> Result<(), ExitReason> {
+    fn on_frames(&mut self, frames: &Frames) -> Result<(), ExitReason> {
         let from = frames.from;
         let mut rest = &frames.bytes[..];
         while !rest.is_empty() {
-            let size = match read(rest, &frames.bytes, self.protocol) {
+            let size = match decode_frame(rest, &frames.bytes, self.protocol_id) {
                 Ok(Frame { message, blob, size, header }) => {
                     self.counters.received += 1;
-                    self.hear_refusals()?;
+                    self.drain_disk_refusals()?;
                     self.origin = Some((header.life, header.ordinal));
                     self.step(Input::Message { from, message, blob });
-                    self.fire(self.overdue);
+                    self.fire_due_timer(self.previous_turn_start);
                     size
                 }
                 Err(FrameError::UnknownKind { skip, .. }) => {
@@ -335,62 +342,62 @@ impl<P: Protocol> Node<P> {
         Ok(())
     }
 
-    fn fire(&mut self, now: Time) {
-        if let Some(timer) = self.timers.due(now) {
+    fn fire_due_timer(&mut self, now: Time) {
+        if let Some(timer) = self.timers.pop_due(now) {
             self.step(Input::Timer { timer });
         }
     }
 
-    fn job(&mut self, news: JobEvent<P>) {
-        self.jobs.heed(&news);
-        match news {
+    fn on_job_event(&mut self, event: JobEvent<P>) {
+        self.jobs.on_event(&event);
+        match event {
             JobEvent::Done { job, outcome } => self.step(Input::Ran { job, outcome }),
             JobEvent::Failed => self.counters.jobs_failed += 1,
             JobEvent::TimedOut => self.counters.jobs_timed_out += 1,
-            JobEvent::Freed => {}
+            JobEvent::SlotFreed => {}
         }
     }
 
     /// A refusal that is known is heard before anything else.
     #[inline]
-    fn hear_refusals(&mut self) -> Result<(), ExitReason> {
+    fn drain_disk_refusals(&mut self) -> Result<(), ExitReason> {
         while self.disk.is_refusing()
-            && let Some(report) = self.disk.reported()
+            && let Some(report) = self.disk.try_next_report()
         {
-            self.heed(report)?;
+            self.on_disk_report(report)?;
         }
         Ok(())
     }
 
     /// The disk has done something.
-    fn heed(&mut self, report: Report) -> Result<(), ExitReason> {
+    fn on_disk_report(&mut self, report: DiskReport) -> Result<(), ExitReason> {
         match report {
-            Report::Durable(upto, took) => {
+            DiskReport::Durable(upto, took) => {
                 self.counters.syncs += 1;
                 self.counters.sync_durations.add(took);
-                if let Some(step) = self.gate.commit(upto, self.steps) {
+                if let Some(step) = self.barrier.mark_durable(upto, self.steps) {
                     self.watch.watch.durable(step);
                 }
-                self.keep_promises();
+                self.release_outputs();
             }
-            Report::Blob(news) => self.step(Input::Blob(news)),
-            Report::Dropped => {}
-            Report::Failed(error) => return Err(ExitReason::Disk(Arc::new(error))),
-            Report::Refused(writes) => return self.refused(writes),
+            DiskReport::Blob(input) => self.step(Input::Blob(input)),
+            DiskReport::BlobDropped => {}
+            DiskReport::Failed(error) => return Err(ExitReason::Disk(Arc::new(error))),
+            DiskReport::Refused(writes) => return self.on_disk_full(writes),
         }
         Ok(())
     }
 
     /// The disk had no room for these writes, nor for what came after them. Of each step the node hears of the first
     /// record.
-    fn refused(&mut self, mut writes: Vec<Write>) -> Result<(), ExitReason> {
-        writes.append(&mut self.disk.accept());
-        let unanswered = self.gate.refuse();
-        self.keep_lazy_records(&mut writes);
+    fn on_disk_full(&mut self, mut writes: Vec<LogWrite>) -> Result<(), ExitReason> {
+        writes.append(&mut self.disk.resume_after_refusal());
+        let unanswered = self.barrier.abort_pending();
+        self.requeue_lazy_records(&mut writes);
         self.counters.refused += writes.len() as u64;
         writes.dedup_by(|next, first| {
             if next.step == first.step
-                && matches!(&first.change, Change::Replace(records) if records.is_empty())
+                && matches!(&first.change, LogChange::Checkpoint(records) if records.is_empty())
             {
                 std::mem::swap(next, first);
             }
@@ -398,8 +405,8 @@ impl<P: Protocol> Node<P> {
         });
         for write in writes {
             let bytes = match write.change {
-                Change::Append(record) | Change::AppendLazy(record) => Some(record),
-                Change::Replace(records) => records.into_iter().next(),
+                LogChange::Append(record) | LogChange::AppendLazy(record) => Some(record),
+                LogChange::Checkpoint(records) => records.into_iter().next(),
             };
             match bytes.and_then(|bytes| postcard::from_bytes(&bytes).ok()) {
                 Some(record) => self.step(Input::Full { record }),
@@ -408,7 +415,7 @@ impl<P: Protocol> Node<P> {
             }
         }
         // Unless the node itself has told them by now.
-        for client in unanswered.iter().filter_map(|id| self.asked.remove(id)) {
+        for client in unanswered.iter().filter_map(|id| self.pending_replies.remove(id)) {
             let _ = client.send(Err(CommandError::DiskFull));
         }
         Ok(())
@@ -416,23 +423,23 @@ impl<P: Protocol> Node<P> {
 
     /// Takes the lazy records out of refused writes. Those before the first other write wait for room. The others share the
     /// fate of the write that they follow, because they may speak of it.
-    fn keep_lazy_records(&mut self, refused: &mut Vec<Write>) {
-        let is_lazy = |write: &Write| matches!(write.change, Change::AppendLazy(_));
+    fn requeue_lazy_records(&mut self, refused: &mut Vec<LogWrite>) {
+        let is_lazy = |write: &LogWrite| matches!(write.change, LogChange::AppendLazy(_));
         let leading = refused.iter().take_while(|write| is_lazy(write)).count();
         if leading < refused.len() {
-            self.lazy.take();
+            self.lazy.take_all();
         }
-        let kept = refused.drain(..leading).filter_map(|write| match write.change {
-            Change::AppendLazy(bytes) => Some(LazyRecord { tag: write.tag, bytes }),
-            Change::Append(_) | Change::Replace(_) => None,
+        let records = refused.drain(..leading).filter_map(|write| match write.change {
+            LogChange::AppendLazy(bytes) => Some(LazyRecord { tag: write.tag, bytes }),
+            LogChange::Append(_) | LogChange::Checkpoint(_) => None,
         });
-        self.lazy.put_back(kept.collect(), self.clock.steady());
+        self.lazy.requeue(records.collect(), self.clock.steady());
         refused.retain(|write| !is_lazy(write));
     }
 
     /// One step of the node, and its effects.
     pub(super) fn step(&mut self, input: InputOf<P>) {
-        if self.halted.is_some() {
+        if self.halt_reason.is_some() {
             return;
         }
         let number = self.steps;
@@ -458,29 +465,29 @@ impl<P: Protocol> Node<P> {
         }
         self.watch.watch.stepped(moment, &self.state, &self.effects);
         self.counters.steps += 1;
-        self.carry_out(number, moment.origin.is_some());
+        self.apply_effects(number, moment.origin.is_some());
     }
 
     /// Waits for the disk, so that what rests on it can leave; the node hears of nothing any more.
-    async fn drain(&mut self) {
+    async fn drain_writes(&mut self) {
         self.write_lazy_records(self.steps - 1);
-        self.gate.ask_for_sync();
-        self.disk.submit();
-        while !self.gate.is_open() {
-            match self.disk.report().await {
-                Report::Durable(upto, _) => {
-                    if let Some(step) = self.gate.commit(upto, self.steps) {
+        self.barrier.request_sync();
+        self.disk.submit_staged();
+        while !self.barrier.is_open() {
+            match self.disk.next_report().await {
+                DiskReport::Durable(upto, _) => {
+                    if let Some(step) = self.barrier.mark_durable(upto, self.steps) {
                         self.watch.watch.durable(step);
                     }
-                    self.keep_promises();
+                    self.release_outputs();
                     self.link.flush();
                 }
-                Report::Refused(_) => {
-                    self.disk.accept();
-                    self.gate.refuse();
+                DiskReport::Refused(_) => {
+                    self.disk.resume_after_refusal();
+                    self.barrier.abort_pending();
                 }
-                Report::Failed(_) => return,
-                Report::Blob(_) | Report::Dropped => {}
+                DiskReport::Failed(_) => return,
+                DiskReport::Blob(_) | DiskReport::BlobDropped => {}
             }
         }
     }
@@ -488,7 +495,7 @@ impl<P: Protocol> Node<P> {
 
 /// The first frame of these bytes, which are a part of all. One of another protocol is unknown here, and so is not looked
 /// into; a blob is what its address says, or the frame is damaged.
-fn read<M: Wire>(bytes: &[u8], all: &Bytes, protocol: u16) -> Result<Frame<M>, FrameError> {
+fn decode_frame<M: Wire>(bytes: &[u8], all: &Bytes, protocol: u16) -> Result<Frame<M>, FrameError> {
     let sealed = frame::open(bytes)?;
     if sealed.header.protocol != protocol {
         return Err(FrameError::UnknownKind { kind: sealed.kind, skip: sealed.size });

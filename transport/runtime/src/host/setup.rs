@@ -10,12 +10,12 @@ use seedbed_contract::{Keys, Members, NodeId, Protocol, Subject};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::AbortHandle;
 
-use super::disk::Disk;
-use super::gate::Gate;
+use super::disk::DiskThread;
 use super::handle::{ExitReason, Handle, LifeHandle};
 use super::jobs::{JobLimits, JobRunner, Jobs};
-use super::lazy::LazyRecords;
-use super::node::{Inbox, Node, Watcher};
+use super::lazy_records::LazyRecords;
+use super::node::{Inbox, Node, WatchGuard};
+use super::sync_barrier::SyncBarrier;
 use super::timers::Timers;
 use super::{Counters, Watch};
 use crate::Limits;
@@ -82,11 +82,17 @@ pub fn start_with_policies<P: Protocol>(
     watch: impl Watch<P>,
 ) -> Handle<P> {
     let OpenedStore { store, log, life } = opened;
-    begin(setup, policies, Box::new(link), OpenedStore { store: Box::new(store), log, life }, Box::new(watch))
+    start_boxed(
+        setup,
+        policies,
+        Box::new(link),
+        OpenedStore { store: Box::new(store), log, life },
+        Box::new(watch),
+    )
 }
 
 /// Compiled once for each protocol, whatever it stands on.
-fn begin<P: Protocol>(
+fn start_boxed<P: Protocol>(
     setup: Setup<P>,
     policies: &Policies,
     link: Box<dyn Link>,
@@ -94,25 +100,27 @@ fn begin<P: Protocol>(
     watch: Box<dyn Watch<P>>,
 ) -> Handle<P> {
     let (control, controls) = mpsc::unbounded_channel();
-    let (ask, asks) = mpsc::channel(setup.limits.inbox_max.max(1));
+    let (request_tx, requests) = mpsc::channel(setup.limits.inbox_max.max(1));
     let (ended, is_ended) = watch::channel(None);
     let counters = Arc::new(Mutex::new(Counters::default()));
-    let inbox = Inbox { controls, asks, _control: control.clone(), _ask: ask.clone() };
+    let inbox = Inbox { controls, requests, _control_tx: control.clone(), _request_tx: request_tx.clone() };
     let handle = Handle::new(
         LifeHandle::new(control, counters, is_ended),
-        ask,
+        request_tx,
         setup.limits.command.into(),
         Arc::clone(&setup.config),
     );
-    match equip(setup, policies, link, opened, watch, inbox, handle.life()) {
+    match build_node(setup, policies, link, opened, watch, inbox, handle.life()) {
         Err(end) => drop(ended.send(Some(end))),
-        Ok((node, log, closed)) => handle.attach(run(Box::pin(node.live(log)), closed, ended)),
+        Ok((node, log, closed)) => {
+            handle.set_abort_handle(spawn_life(Box::pin(node.run(log)), closed, ended))
+        }
     }
     handle
 }
 
 /// Runs a life as a task, and tells of its end.
-fn run(
+fn spawn_life(
     life: Pin<Box<dyn Future<Output = ExitReason> + Send>>,
     closed: oneshot::Receiver<()>,
     ended: watch::Sender<Option<ExitReason>>,
@@ -120,7 +128,7 @@ fn run(
     let task = tokio::spawn(life);
     let abort = task.abort_handle();
     tokio::spawn(async move {
-        let end = task.await.unwrap_or_else(ExitReason::from_join);
+        let end = task.await.unwrap_or_else(ExitReason::from_join_error);
         // The store is closed before anybody hears that the life is over, so that the next may open it.
         let _ = closed.await;
         let _ = ended.send(Some(end));
@@ -137,7 +145,7 @@ pub fn encoded_start_record<P: Protocol>(occasion: seedbed_contract::Occasion) -
 type PreparedNode<P> = (Node<P>, Vec<<P as Protocol>::Record>, oneshot::Receiver<()>);
 
 /// Puts together what a node needs.
-fn equip<P: Protocol>(
+fn build_node<P: Protocol>(
     setup: Setup<P>,
     policies: &Policies,
     link: Box<dyn Link>,
@@ -156,16 +164,19 @@ fn equip<P: Protocol>(
             postcard::from_bytes(&record).map_err(|_| ExitReason::Undecodable { place })
         })
         .collect::<Result<Vec<P::Record>, _>>()?;
-    let key = key.map_or_else(draw_key, Ok)?;
+    let key = key.map_or_else(random_run_key, Ok)?;
     let keys = Keys::new(key);
     let alarm = Alarm::new().map_err(|error| ExitReason::Equipment(Arc::new(error)))?;
-    let (disk, closed) = Disk::new(store, handle.activities.clone())
+    let (disk, closed) = DiskThread::new(store, handle.activities.clone())
         .map_err(|error| ExitReason::Equipment(Arc::new(error)))?;
-    let job_limits =
-        JobLimits { running: limits.jobs_max, waiting: limits.jobs_waiting_max, time: limits.job.into() };
+    let job_limits = JobLimits {
+        running_max: limits.jobs_max,
+        waiting_max: limits.jobs_waiting_max,
+        timeout: limits.job.into(),
+    };
     watch.up(me, life, &key);
     let node = Node {
-        protocol: link.protocol(),
+        protocol_id: link.protocol(),
         link,
         state: policies.boot(&config, me),
         me,
@@ -178,30 +189,30 @@ fn equip<P: Protocol>(
         now: seedbed_contract::Time::ZERO,
         effects: VecDeque::new(),
         timers: Timers::default(),
-        turned: seedbed_contract::Time::ZERO,
-        overdue: seedbed_contract::Time::ZERO,
+        turn_start: seedbed_contract::Time::ZERO,
+        previous_turn_start: seedbed_contract::Time::ZERO,
         alarm,
-        gate: Gate::default(),
+        barrier: SyncBarrier::default(),
         lazy: LazyRecords::default(),
         disk,
-        own: VecDeque::new(),
-        asked: HashMap::new(),
-        asked_max: 0,
-        commands: 0,
+        loopback: VecDeque::new(),
+        pending_replies: HashMap::new(),
+        prune_replies_at: 0,
+        last_command: 0,
         jobs: Jobs::new(services, config, job_limits),
         counters: Counters::default(),
-        shared: Arc::clone(&handle.counters),
+        shared_counters: Arc::clone(&handle.counters),
         inbox,
         is_paused: false,
-        halted: None,
+        halt_reason: None,
         version,
         origin: None,
-        watch: Watcher::new(watch, me, life),
+        watch: WatchGuard::new(watch, me, life),
     };
     Ok((node, log, closed))
 }
 
-fn draw_key() -> Result<[u8; 32], ExitReason> {
+fn random_run_key() -> Result<[u8; 32], ExitReason> {
     let mut key = [0; 32];
     SystemRandom::new().fill(&mut key).map_err(|_| {
         ExitReason::Equipment(Arc::new(std::io::Error::other(

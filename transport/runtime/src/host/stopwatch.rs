@@ -11,30 +11,31 @@ const RESOLUTION: Duration = Duration::from_micros(500);
 
 thread_local! {
     /// When this thread last read its CPU clock, and the reading.
-    static READ: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
+    static LAST_READ: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
 }
 
 /// Measures one step.
 pub(super) struct Stopwatch {
     began: Instant,
-    cpu: Duration,
+    cpu_at_start: Duration,
 }
 
-fn cpu() -> Duration {
+fn cpu_time() -> Duration {
     clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }
 
 impl Stopwatch {
     pub(super) fn start() -> Self {
         let began = Instant::now();
-        let read = READ.get().filter(|(at, _)| began - *at < RESOLUTION).unwrap_or_else(|| (began, cpu()));
-        READ.set(Some(read));
-        Self { began, cpu: read.1 }
+        let reading =
+            LAST_READ.get().filter(|(at, _)| began - *at < RESOLUTION).unwrap_or_else(|| (began, cpu_time()));
+        LAST_READ.set(Some(reading));
+        Self { began, cpu_at_start: reading.1 }
     }
 
     /// The CPU time since the start, unless the step was short.
     pub(super) fn stop(self) -> Option<Duration> {
         let wall = self.began.elapsed();
-        (wall >= RESOLUTION).then(|| cpu().saturating_sub(self.cpu).min(wall))
+        (wall >= RESOLUTION).then(|| cpu_time().saturating_sub(self.cpu_at_start).min(wall))
     }
 }

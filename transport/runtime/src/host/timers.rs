@@ -10,43 +10,43 @@ use seedbed_contract::{Data, Time};
 pub(super) struct Timers<T> {
     /// Deadlines, with a number that tells apart those of the same moment.
     queue: OrderedMap<(Time, u64), T>,
-    set: HashMap<T, (Time, u64)>,
-    numbered: u64,
+    queue_keys: HashMap<T, (Time, u64)>,
+    last_sequence: u64,
 }
 
 impl<T> Default for Timers<T> {
     fn default() -> Self {
-        Self { queue: OrderedMap::new(), set: HashMap::new(), numbered: 0 }
+        Self { queue: OrderedMap::new(), queue_keys: HashMap::new(), last_sequence: 0 }
     }
 }
 
 impl<T: Data + Copy> Timers<T> {
     /// Sets a timer, or sets it anew.
     pub(super) fn set(&mut self, timer: T, at: Time) {
-        self.numbered += 1;
-        let place = (at, self.numbered);
-        if let Some(before) = self.set.insert(timer, place) {
+        self.last_sequence += 1;
+        let key = (at, self.last_sequence);
+        if let Some(before) = self.queue_keys.insert(timer, key) {
             self.queue.remove(&before);
         }
-        self.queue.insert(place, timer);
+        self.queue.insert(key, timer);
     }
 
     pub(super) fn cancel(&mut self, timer: T) {
-        if let Some(place) = self.set.remove(&timer) {
-            self.queue.remove(&place);
+        if let Some(key) = self.queue_keys.remove(&timer) {
+            self.queue.remove(&key);
         }
     }
 
     /// When the next one fires.
-    pub(super) fn next(&self) -> Option<Time> {
+    pub(super) fn next_deadline(&self) -> Option<Time> {
         self.queue.first_key_value().map(|((at, _), _)| *at)
     }
 
     /// A timer that is due by `now`: it is no longer set.
-    pub(super) fn due(&mut self, now: Time) -> Option<T> {
+    pub(super) fn pop_due(&mut self, now: Time) -> Option<T> {
         let entry = self.queue.first_entry().filter(|entry| entry.key().0 <= now)?;
         let timer = entry.remove();
-        self.set.remove(&timer);
+        self.queue_keys.remove(&timer);
         Some(timer)
     }
 }
@@ -61,10 +61,10 @@ mod tests {
         for (timer, at) in [('c', 3), ('a', 1), ('b', 3), ('d', 9)] {
             timers.set(timer, Time(at));
         }
-        assert_eq!(timers.next(), Some(Time(1)));
-        let fired: Vec<char> = std::iter::from_fn(|| timers.due(Time(3))).collect();
+        assert_eq!(timers.next_deadline(), Some(Time(1)));
+        let fired: Vec<char> = std::iter::from_fn(|| timers.pop_due(Time(3))).collect();
         assert_eq!(fired, ['a', 'c', 'b']);
-        assert_eq!((timers.next(), timers.due(Time(8))), (Some(Time(9)), None));
+        assert_eq!((timers.next_deadline(), timers.pop_due(Time(8))), (Some(Time(9)), None));
     }
 
     #[test]
@@ -75,8 +75,8 @@ mod tests {
         timers.set('b', Time(2));
         timers.cancel('b');
         timers.cancel('z');
-        assert_eq!(timers.due(Time(4)), None);
-        assert_eq!(timers.due(Time(5)), Some('a'));
-        assert_eq!(timers.next(), None);
+        assert_eq!(timers.pop_due(Time(4)), None);
+        assert_eq!(timers.pop_due(Time(5)), Some('a'));
+        assert_eq!(timers.next_deadline(), None);
     }
 }

@@ -97,12 +97,12 @@ struct ApiOf<P: Subject> {
 impl<P: Subject> TypedApi for ApiOf<P> {
     fn command(&self, command: Value) -> BoxFuture<'_, Result<Value, NodeError>> {
         Box::pin(async move {
-            let limit = self.handle.bounded(std::time::Duration::MAX);
+            let limit = self.handle.cap_timeout(std::time::Duration::MAX);
             if self.is_of_scenario {
                 let unreadable =
                     || NodeError::Unreadable("this node takes only the commands of its scenario".into());
                 let command = value_of_scenario(&command).ok_or_else(unreadable)?;
-                return Ok(scenario_value(&self.handle.deliver(limit, command).await?));
+                return Ok(scenario_value(&self.handle.send_command(limit, command).await?));
             }
             let command = serde_json::from_value(command).map_err(|error| {
                 NodeError::Unreadable(format!("invalid command for this protocol: {error}"))
@@ -111,7 +111,7 @@ impl<P: Subject> TypedApi for ApiOf<P> {
                 let reason = "this command exists only for scenarios: use the commands or REST resources of the service";
                 return Err(NodeError::Unreadable(reason.into()));
             }
-            let reply = self.handle.deliver(limit, command).await?;
+            let reply = self.handle.send_command(limit, command).await?;
             Ok(super::events::value(&reply))
         })
     }

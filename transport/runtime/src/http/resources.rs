@@ -97,7 +97,7 @@ impl<P: Subject> fmt::Debug for ApiState<P> {
 impl<P: Subject> ApiState<P> {
     /// For another service of the node, which calls handlers itself.
     pub fn internal(handle: Handle<P>) -> Self {
-        let command = handle.bounded(std::time::Duration::MAX);
+        let command = handle.cap_timeout(std::time::Duration::MAX);
         let limits = super::HttpLimits { command, ..super::HttpLimits::default() };
         let app = AppState::new(limits, super::stop::StopSignal::new().1);
         Self(Arc::new(Inner { handle, durable: watch::channel(0).1, app }))
@@ -107,7 +107,7 @@ impl<P: Subject> ApiState<P> {
     pub async fn ask_patiently(&self, command: P::Command) -> Result<P::Reply, Problem> {
         self.0
             .handle
-            .deliver(std::time::Duration::from_mins(15), command)
+            .send_command(std::time::Duration::from_mins(15), command)
             .await
             .map_err(|error| NodeError::from(error).into())
     }
@@ -165,7 +165,7 @@ impl<P: Subject> ApiState<P> {
     pub async fn ask(&self, command: P::Command) -> Result<P::Reply, Problem> {
         self.0
             .handle
-            .deliver(command_timeout(self), command)
+            .send_command(command_timeout(self), command)
             .await
             .map_err(|error| NodeError::from(error).into())
     }
@@ -227,14 +227,14 @@ impl<P: Subject> ApiState<P> {
 pub async fn ask_transfer<P: Subject>(api: &ApiState<P>, command: P::Command) -> Result<P::Reply, Problem> {
     api.0
         .handle
-        .deliver_transfer(command_timeout(api), command)
+        .send_transfer(command_timeout(api), command)
         .await
         .map_err(|error| NodeError::from(error).into())
 }
 
 /// The time after which [`ApiState::ask`] gives up.
 pub fn command_timeout<P: Subject>(api: &ApiState<P>) -> std::time::Duration {
-    api.0.handle.bounded(api.0.app.limits().command)
+    api.0.handle.cap_timeout(api.0.app.limits().command)
 }
 
 /// The clocks of the node's cluster.

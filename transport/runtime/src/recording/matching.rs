@@ -5,7 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use seedbed_contract::{Effect, EffectOf, Life, NodeId, Protocol};
 
-use crate::host::SENDS_BITS;
+use crate::host::SEND_INDEX_BITS;
 
 /// The sender of a message, its life, and the ordinal of the message.
 type Address = (NodeId, Life, u64);
@@ -59,7 +59,7 @@ impl Messages {
         sent: impl Iterator<Item = (NodeId, &'a M)>,
     ) {
         self.steps.insert((from, life), step + 1);
-        let others = (step << SENDS_BITS..).zip(sent).filter(|(_, (to, _))| *to != from);
+        let others = (step << SEND_INDEX_BITS..).zip(sent).filter(|(_, (to, _))| *to != from);
         self.sent.extend(others.map(|(ordinal, (to, message))| ((from, life, ordinal), hash(to, message))));
     }
 
@@ -86,7 +86,7 @@ impl Messages {
         for copies in self.received.chunk_by(PartialEq::eq) {
             let (address @ (from, life, ordinal), content) = copies[0];
             let is_replayed =
-                self.steps.get(&(from, life)).is_some_and(|steps| ordinal >> SENDS_BITS < *steps);
+                self.steps.get(&(from, life)).is_some_and(|steps| ordinal >> SEND_INDEX_BITS < *steps);
             *if self.sent.get(&address) == Some(&content) {
                 counts.lost -= 1;
                 &mut counts.matched
@@ -108,9 +108,9 @@ mod tests {
     fn each_message_is_counted_by_what_has_become_of_it() {
         let (mut messages, [a, b], life) = (Messages::default(), [0, 1].map(NodeId), Life(2));
         messages.stepped((a, life, 3), [(a, &"own"), (b, &"twice"), (b, &"lost"), (b, &"sent")].into_iter());
-        let first = 3 << SENDS_BITS;
+        let first = 3 << SEND_INDEX_BITS;
         for (ordinal, text) in
-            [(first + 1, "twice"), (first + 1, "twice"), (first + 3, "other"), (4 << SENDS_BITS, "late")]
+            [(first + 1, "twice"), (first + 1, "twice"), (first + 3, "other"), (4 << SEND_INDEX_BITS, "late")]
         {
             messages.received((a, b), Some((life, ordinal)), &text);
         }

@@ -14,7 +14,7 @@ use super::cluster::Recordings;
 use super::entry::{About, Entry, digest};
 use super::matching::{Messages, sent};
 use super::reader::{Next, Reader, RecordingError, lives};
-use crate::host::SENDS_BITS;
+use crate::host::SEND_INDEX_BITS;
 
 /// Maximum number of steps of all nodes together: each takes up to 40 bytes while the clocks are compared.
 const STEPS_MAX: usize = 50_000_000;
@@ -141,7 +141,7 @@ impl Survey {
                     if let (Input::Message { from, .. }, Some((life, ordinal))) = (input, step.origin) {
                         survey.received.extend((from != me).then_some((
                             (from, life),
-                            ordinal >> SENDS_BITS,
+                            ordinal >> SEND_INDEX_BITS,
                             cursor.time,
                         )));
                     }
@@ -350,7 +350,9 @@ impl<P: Protocol> Timeline<P> {
             return false;
         };
         let sender = self.tracks.get(from).filter(|_| *from != node);
-        sender.is_some_and(|sender| sender.head.is_some() && sender.place <= (*life, ordinal >> SENDS_BITS))
+        sender.is_some_and(|sender| {
+            sender.head.is_some() && sender.place <= (*life, ordinal >> SEND_INDEX_BITS)
+        })
     }
 
     /// Notes the effects that a step has now. Returns whether they are the recorded ones.

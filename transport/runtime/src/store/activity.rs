@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 thread_local! {
-    /// The activity of this thread, while it is within [`DiskActivity::during`].
-    static CURRENT: RefCell<Option<DiskActivity>> = const { RefCell::new(None) };
+    /// The activity of this thread, while it is within [`DiskActivity::track`].
+    static CURRENT_ACTIVITY: RefCell<Option<DiskActivity>> = const { RefCell::new(None) };
 }
 
 /// What one thread does with the disk. Clones are the same.
@@ -19,34 +19,34 @@ pub struct DiskActivity(Arc<AtomicU64>);
 
 impl DiskActivity {
     /// Does work that waits for the disk. Calls must not be nested.
-    pub fn during<T>(&self, work: impl FnOnce() -> T) -> T {
-        debug_assert!(self.operation().is_none(), "an activity belongs to one thread");
-        CURRENT.set(Some(self.clone()));
+    pub fn track<T>(&self, work: impl FnOnce() -> T) -> T {
+        debug_assert!(self.current_operation().is_none(), "an activity belongs to one thread");
+        CURRENT_ACTIVITY.set(Some(self.clone()));
         self.0.fetch_add(1, Relaxed);
-        let _end = End(self);
+        let _guard = OperationGuard(self);
         work()
     }
 
     /// A number for the operation that is under way. No other operation has the same.
     #[must_use]
-    pub fn operation(&self) -> Option<u64> {
+    pub fn current_operation(&self) -> Option<u64> {
         Some(self.0.load(Relaxed)).filter(|count| count % 2 == 1)
     }
 }
 
 /// Ends an operation, also in a panic.
-struct End<'a>(&'a DiskActivity);
+struct OperationGuard<'a>(&'a DiskActivity);
 
-impl Drop for End<'_> {
+impl Drop for OperationGuard<'_> {
     fn drop(&mut self) {
         self.0.0.fetch_add(1, Relaxed);
-        CURRENT.set(None);
+        CURRENT_ACTIVITY.set(None);
     }
 }
 
 /// One operation of this thread has returned, and the next one begins. Thus long work, such as a compaction, does not look hung.
 pub(crate) fn note_progress() {
-    CURRENT.with_borrow(|current| {
+    CURRENT_ACTIVITY.with_borrow(|current| {
         if let Some(activity) = current {
             activity.0.fetch_add(2, Relaxed);
         }
@@ -60,14 +60,14 @@ mod tests {
     #[test]
     fn an_operation_keeps_its_number_until_there_is_progress() {
         let activity = DiskActivity::default();
-        let numbers = activity.during(|| {
-            let (first, same) = (activity.operation(), activity.operation());
+        let numbers = activity.track(|| {
+            let (first, same) = (activity.current_operation(), activity.current_operation());
             note_progress();
-            [first, same, activity.operation()]
+            [first, same, activity.current_operation()]
         });
         note_progress();
         assert_eq!(numbers, [Some(1), Some(1), Some(3)]);
-        assert_eq!(activity.operation(), None);
-        assert_eq!(activity.during(|| activity.operation()), Some(5));
+        assert_eq!(activity.current_operation(), None);
+        assert_eq!(activity.track(|| activity.current_operation()), Some(5));
     }
 }

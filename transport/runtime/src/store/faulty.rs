@@ -14,9 +14,9 @@ use std::time::{Duration, Instant};
 
 use seedbed_contract::{Blob, BlobId, Tag, splitmix};
 
-use super::memory::gone;
-use super::tail::Tail;
-use super::{Ledger, Loss, OpenedStore, Store, StoreError, weight};
+use super::memory::crashed_error;
+use super::unsynced::UnsyncedWrites;
+use super::{Loss, OpenedStore, RecordSizes, Store, StoreError, record_size};
 
 /// How a disk behaves. The default is the disk as it is.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -37,51 +37,51 @@ pub struct Settings {
 }
 
 /// A store with faults.
-pub struct FaultyStore<S>(Arc<Shared<S>>);
+pub struct FaultyStore<S>(Arc<SharedDisk<S>>);
 
 /// Lets faults strike, from another thread.
-pub struct Faults<S>(Arc<Shared<S>>);
+pub struct Faults<S>(Arc<SharedDisk<S>>);
 
-struct Shared<S> {
-    disk: Mutex<Disk<S>>,
+struct SharedDisk<S> {
+    disk: Mutex<FaultyDisk<S>>,
     /// A stall ends, or a crash strikes.
-    changed: Condvar,
+    wakeup: Condvar,
 }
 
-struct Disk<S> {
+struct FaultyDisk<S> {
     /// None after a crash.
     store: Option<S>,
     settings: Settings,
-    tail: Tail,
+    unsynced: UnsyncedWrites,
     /// Bytes that the next sync has to write.
-    unsynced: u64,
-    records: Ledger,
-    blobs: BTreeMap<BlobId, u64>,
+    unsynced_bytes: u64,
+    records: RecordSizes,
+    blob_sizes: BTreeMap<BlobId, u64>,
     operations: u64,
     stalled_until: Option<Instant>,
     is_full: bool,
-    fails_next: bool,
+    fails_next_sync: bool,
 }
 
 impl<S: Store> FaultyStore<S> {
     /// Puts faults around a store.
     pub fn around(opened: OpenedStore<S>, settings: Settings) -> (OpenedStore<Self>, Faults<S>) {
         let OpenedStore { store, log, life } = opened;
-        let mut records = Ledger::default();
-        log.iter().for_each(|(tag, record)| records.add(*tag, weight(record)));
-        let disk = Disk {
+        let mut records = RecordSizes::default();
+        log.iter().for_each(|(tag, record)| records.add(*tag, record_size(record)));
+        let disk = FaultyDisk {
             store: Some(store),
             settings,
-            tail: Tail::default(),
-            unsynced: 0,
+            unsynced: UnsyncedWrites::default(),
+            unsynced_bytes: 0,
             records,
-            blobs: BTreeMap::new(),
+            blob_sizes: BTreeMap::new(),
             operations: 0,
             stalled_until: None,
             is_full: false,
-            fails_next: false,
+            fails_next_sync: false,
         };
-        let shared = Arc::new(Shared { disk: Mutex::new(disk), changed: Condvar::new() });
+        let shared = Arc::new(SharedDisk { disk: Mutex::new(disk), wakeup: Condvar::new() });
         (OpenedStore { store: Self(Arc::clone(&shared)), log, life }, Faults(shared))
     }
 }
@@ -89,31 +89,31 @@ impl<S: Store> FaultyStore<S> {
 impl<S: Store> Faults<S> {
     /// The disk finishes nothing until then.
     pub fn stall(&self, until: Instant) {
-        self.0.disk().stalled_until = Some(until);
+        self.0.lock().stalled_until = Some(until);
     }
 
     /// A stall is over at once.
     pub fn resume(&self) {
-        self.0.disk().stalled_until = None;
-        self.0.changed.notify_all();
+        self.0.lock().stalled_until = None;
+        self.0.wakeup.notify_all();
     }
 
     /// The disk has no more room, or has again.
     pub fn fill(&self, is_full: bool) {
-        self.0.disk().is_full = is_full;
+        self.0.lock().is_full = is_full;
     }
 
     /// The next sync fails.
     pub fn fail_next_sync(&self) {
-        self.0.disk().fails_next = true;
+        self.0.lock().fails_next_sync = true;
     }
 
     /// Ends every fault: there is room, nothing stalls, and no sync fails any more.
     pub fn heal(&self) {
-        let mut disk = self.0.disk();
-        (disk.stalled_until, disk.is_full, disk.fails_next) = (None, false, false);
+        let mut disk = self.0.lock();
+        (disk.stalled_until, disk.is_full, disk.fails_next_sync) = (None, false, false);
         disk.settings.sync_error = 0;
-        self.0.changed.notify_all();
+        self.0.wakeup.notify_all();
     }
 
     /// The node crashes: every later operation fails, and the store is closed when this returns.
@@ -121,84 +121,84 @@ impl<S: Store> Faults<S> {
     /// # Errors
     /// If the store underneath fails to write what survives.
     pub fn crash(&self, loss: Loss) -> Result<(), StoreError> {
-        let disk = &mut *self.0.disk();
-        self.0.changed.notify_all();
+        let disk = &mut *self.0.lock();
+        self.0.wakeup.notify_all();
         let Some(mut store) = disk.store.take() else { return Ok(()) };
-        disk.tail.lose(loss);
-        disk.tail.write_to(&mut store)?;
+        disk.unsynced.apply_crash(loss);
+        disk.unsynced.write_to(&mut store)?;
         store.sync()
     }
 }
 
-impl<S: Store> Shared<S> {
-    fn disk(&self) -> MutexGuard<'_, Disk<S>> {
+impl<S: Store> SharedDisk<S> {
+    fn lock(&self) -> MutexGuard<'_, FaultyDisk<S>> {
         self.disk.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Runs `act`, which takes at least the time that `plan` returns, and no shorter than a stall.
-    fn act<T>(
+    fn run_delayed<T>(
         &self,
-        plan: impl FnOnce(&mut Disk<S>) -> Result<Duration, StoreError>,
-        act: impl FnOnce(&mut Disk<S>) -> Result<T, StoreError>,
+        plan: impl FnOnce(&mut FaultyDisk<S>) -> Result<Duration, StoreError>,
+        operation: impl FnOnce(&mut FaultyDisk<S>) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         let start = Instant::now();
-        let mut disk = self.disk();
+        let mut disk = self.lock();
         disk.store()?;
         disk.operations += 1;
-        let lasts = plan(&mut disk)?;
-        let done = act(&mut disk)?;
+        let duration = plan(&mut disk)?;
+        let done = operation(&mut disk)?;
         loop {
             disk.store()?;
-            let until = disk.stalled_until.map_or(start + lasts, |stalled| stalled.max(start + lasts));
+            let until = disk.stalled_until.map_or(start + duration, |stalled| stalled.max(start + duration));
             let left = until.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 return Ok(done);
             }
-            disk = self.changed.wait_timeout(disk, left).unwrap_or_else(PoisonError::into_inner).0;
+            disk = self.wakeup.wait_timeout(disk, left).unwrap_or_else(PoisonError::into_inner).0;
         }
     }
 }
 
-impl<S: Store> Disk<S> {
+impl<S: Store> FaultyDisk<S> {
     fn store(&mut self) -> Result<&mut S, StoreError> {
-        self.store.as_mut().ok_or_else(gone)
+        self.store.as_mut().ok_or_else(crashed_error)
     }
 
     fn has_room(&self, freed: u64, bytes: u64) -> bool {
-        let used = self.records.total + self.blobs.values().sum::<u64>();
+        let used = self.records.total + self.blob_sizes.values().sum::<u64>();
         let used = (used - freed).saturating_add(bytes);
         !self.is_full && self.settings.capacity.is_none_or(|capacity| used <= capacity)
     }
 
     /// How long it takes to move these bytes, as drawn.
-    fn lasts(&self, bytes: u64) -> Duration {
+    fn io_time(&self, bytes: u64) -> Duration {
         let transfer = self.settings.throughput.map_or(0, |rate| {
             let nanos = u128::from(bytes) * 1_000_000_000 / u128::from(rate.max(1));
             u64::try_from(nanos).unwrap_or(u64::MAX)
         });
-        self.draw(&self.settings.write, 0) + Duration::from_nanos(transfer)
+        self.draw_duration(&self.settings.write, 0) + Duration::from_nanos(transfer)
     }
 
-    fn draw(&self, table: &[Duration], purpose: u64) -> Duration {
-        let place = (u128::from(self.roll(purpose)) * table.len() as u128) >> 64;
+    fn draw_duration(&self, table: &[Duration], purpose: u64) -> Duration {
+        let place = (u128::from(self.draw_u64(purpose)) * table.len() as u128) >> 64;
         table.get(place as usize).copied().unwrap_or_default()
     }
 
-    fn roll(&self, purpose: u64) -> u64 {
+    fn draw_u64(&self, purpose: u64) -> u64 {
         let address = self.operations.wrapping_mul(4).wrapping_add(purpose);
         splitmix::mix(self.settings.seed.wrapping_add(address.wrapping_mul(splitmix::GAMMA)))
     }
 
     fn sync(&mut self) -> Result<(), StoreError> {
-        let is_unlucky = self.roll(2) < self.settings.sync_error;
-        if std::mem::take(&mut self.fails_next) || is_unlucky {
+        let is_unlucky = self.draw_u64(2) < self.settings.sync_error;
+        if std::mem::take(&mut self.fails_next_sync) || is_unlucky {
             let error = io::Error::other("an injected fault made the sync fail");
             return Err(StoreError::Failed { path: PathBuf::from("store"), error });
         }
-        let Self { store, tail, .. } = self;
-        let store = store.as_mut().ok_or_else(gone)?;
-        tail.write_to(store)?;
-        self.unsynced = 0;
+        let Self { store, unsynced, .. } = self;
+        let store = store.as_mut().ok_or_else(crashed_error)?;
+        unsynced.write_to(store)?;
+        self.unsynced_bytes = 0;
         self.store()?.sync()
     }
 }
@@ -206,65 +206,70 @@ impl<S: Store> Disk<S> {
 impl<S: Store> Store for FaultyStore<S> {
     /// No fault reaches the blobs of a pack.
     fn take_pack(&mut self) -> Option<super::pack::Pack> {
-        self.0.disk().store().ok()?.take_pack()
+        self.0.lock().store().ok()?.take_pack()
     }
 
     fn append(&mut self, tag: Tag, record: &[u8]) -> Result<(), StoreError> {
-        let disk = &mut *self.0.disk();
+        let disk = &mut *self.0.lock();
         disk.store()?;
-        let bytes = weight(record);
+        let bytes = record_size(record);
         if !disk.has_room(0, bytes) {
             return Err(StoreError::Full);
         }
         disk.records.add(tag, bytes);
-        disk.unsynced += bytes;
-        disk.tail.append(tag, record);
+        disk.unsynced_bytes += bytes;
+        disk.unsynced.append(tag, record);
         Ok(())
     }
 
     fn checkpoint(&mut self, tag: Tag, records: &[Vec<u8>]) -> Result<(), StoreError> {
-        let disk = &mut *self.0.disk();
+        let disk = &mut *self.0.lock();
         disk.store()?;
-        let bytes = records.iter().map(|record| weight(record)).sum();
-        if !disk.has_room(disk.records.of(tag), bytes) {
+        let bytes = records.iter().map(|record| record_size(record)).sum();
+        if !disk.has_room(disk.records.of_tag(tag), bytes) {
             return Err(StoreError::Full);
         }
         disk.records.clear(tag);
         disk.records.add(tag, bytes);
-        disk.unsynced += bytes;
-        disk.tail.checkpoint(tag, records);
+        disk.unsynced_bytes += bytes;
+        disk.unsynced.checkpoint(tag, records);
         Ok(())
     }
 
     fn sync(&mut self) -> Result<(), StoreError> {
-        self.0.act(|disk| Ok(disk.lasts(disk.unsynced) + disk.draw(&disk.settings.sync, 1)), Disk::sync)
+        self.0.run_delayed(
+            |disk| Ok(disk.io_time(disk.unsynced_bytes) + disk.draw_duration(&disk.settings.sync, 1)),
+            FaultyDisk::sync,
+        )
     }
 
     fn put(&mut self, blob: &Blob) -> Result<(), StoreError> {
-        let plan = |disk: &mut Disk<S>| {
-            let old = disk.blobs.get(&blob.id()).copied().unwrap_or_default();
+        let plan = |disk: &mut FaultyDisk<S>| {
+            let old = disk.blob_sizes.get(&blob.id()).copied().unwrap_or_default();
             if disk.has_room(old, blob.length()) {
-                Ok(disk.lasts(blob.length()))
+                Ok(disk.io_time(blob.length()))
             } else {
                 Err(StoreError::Full)
             }
         };
-        self.0.act(plan, |disk| {
+        self.0.run_delayed(plan, |disk| {
             disk.store()?.put(blob)?;
-            disk.blobs.insert(blob.id(), blob.length());
+            disk.blob_sizes.insert(blob.id(), blob.length());
             Ok(())
         })
     }
 
     fn load(&mut self, id: BlobId) -> Result<Option<Blob>, StoreError> {
-        let plan = |disk: &mut Disk<S>| Ok(disk.lasts(disk.blobs.get(&id).copied().unwrap_or_default()));
-        self.0.act(plan, |disk| disk.store()?.load(id))
+        let plan = |disk: &mut FaultyDisk<S>| {
+            Ok(disk.io_time(disk.blob_sizes.get(&id).copied().unwrap_or_default()))
+        };
+        self.0.run_delayed(plan, |disk| disk.store()?.load(id))
     }
 
     fn remove(&mut self, id: BlobId) -> Result<(), StoreError> {
-        let disk = &mut *self.0.disk();
+        let disk = &mut *self.0.lock();
         disk.store()?.remove(id)?;
-        disk.blobs.remove(&id);
+        disk.blob_sizes.remove(&id);
         Ok(())
     }
 }

@@ -7,12 +7,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use seedbed_contract::{Blob, BlobId, Life, Tag};
 
-use super::tail::Tail;
+use super::unsynced::UnsyncedWrites;
 use super::{Loss, OpenedStore, Store, StoreError};
 
 /// A disk in memory. Clones share it.
 #[derive(Clone, Debug, Default)]
-pub struct Memory(Arc<Mutex<Disk>>);
+pub struct Memory(Arc<Mutex<MemoryDisk>>);
 
 /// A disk that a life has open. When the next one opens it, or a crash strikes, every operation fails.
 #[derive(Debug)]
@@ -22,9 +22,9 @@ pub struct Session {
 }
 
 #[derive(Debug, Default)]
-struct Disk {
+struct MemoryDisk {
     synced: Vec<(Tag, Vec<u8>)>,
-    tail: Tail,
+    tail: UnsyncedWrites,
     blobs: BTreeMap<BlobId, Blob>,
     lives: u32,
     /// The session that counts.
@@ -54,19 +54,19 @@ impl Memory {
     pub fn crash(&self, loss: Loss) {
         let disk = &mut *self.disk();
         disk.session += 1;
-        disk.tail.lose(loss);
+        disk.tail.apply_crash(loss);
         disk.tail.apply_to(&mut disk.synced);
     }
 
-    fn disk(&self) -> MutexGuard<'_, Disk> {
+    fn disk(&self) -> MutexGuard<'_, MemoryDisk> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Session {
-    fn disk(&self) -> Result<MutexGuard<'_, Disk>, StoreError> {
+    fn disk(&self) -> Result<MutexGuard<'_, MemoryDisk>, StoreError> {
         let disk = self.disk.disk();
-        if disk.session == self.number { Ok(disk) } else { Err(gone()) }
+        if disk.session == self.number { Ok(disk) } else { Err(crashed_error()) }
     }
 }
 
@@ -109,6 +109,6 @@ impl Store for Session {
 }
 
 /// The life that used this store is over.
-pub(super) fn gone() -> StoreError {
+pub(super) fn crashed_error() -> StoreError {
     StoreError::Failed { path: PathBuf::from("store"), error: io::Error::other("the node has crashed") }
 }

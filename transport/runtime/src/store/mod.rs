@@ -3,18 +3,18 @@
 pub(crate) mod activity;
 pub mod faulty;
 mod files;
-mod ledger;
 pub mod log;
 pub mod memory;
 pub mod pack;
-mod tail;
+mod record_sizes;
+mod unsynced;
 
 use std::path::PathBuf;
 
 use seedbed_contract::{Blob, BlobId, Life, Tag};
 
-use self::ledger::{Ledger, weight};
-pub use self::tail::Loss;
+use self::record_sizes::{RecordSizes, record_size};
+pub use self::unsynced::Loss;
 
 /// A durable store. It blocks, so a host gives it a thread of its own.
 pub trait Store: Send + 'static {

@@ -9,7 +9,7 @@ use seedbed_contract::{Blob, BlobId};
 
 use super::Options;
 use crate::store::StoreError;
-use crate::store::files::{self, damaged, failed};
+use crate::store::files::{self, damaged, io_failure};
 
 /// The blobs of a store.
 #[derive(Debug)]
@@ -26,18 +26,18 @@ pub(super) struct Blobs {
 impl Blobs {
     /// Opens the folder, and removes what a crash left unfinished.
     pub(super) fn open(dir: &Path, options: &Options) -> Result<Self, StoreError> {
-        let folder = folder(dir);
-        files::make_folder(&folder)?;
-        let shelves = files::list(&folder)?;
+        let folder = blobs_dir(dir);
+        files::ensure_folder(&folder)?;
+        let subfolders = files::list_folder(&folder)?;
         for leftover in
-            shelves.iter().filter(|path| path.extension().is_some_and(|ext| ext == files::TEMPORARY))
+            subfolders.iter().filter(|path| path.extension().is_some_and(|ext| ext == files::TEMP_EXTENSION))
         {
-            files::remove(leftover)?;
+            files::remove_if_exists(leftover)?;
         }
         let mut used = 0;
         if options.blobs_max < u64::MAX {
-            for path in paths(dir)? {
-                used += fs::metadata(&path).map_err(failed(&path))?.len();
+            for path in list_files(dir)? {
+                used += fs::metadata(&path).map_err(io_failure(&path))?.len();
             }
         }
         Ok(Self { folder, blob_max: options.blob_max, total_max: options.blobs_max, used })
@@ -48,7 +48,7 @@ impl Blobs {
         let Some(bytes) = blob.bytes() else {
             let error =
                 std::io::Error::new(ErrorKind::InvalidInput, "a synthetic blob has no bytes to store");
-            return Err(failed(&path)(error));
+            return Err(io_failure(&path)(error));
         };
         // What is there is not written again, unless it has rotted.
         let old = match fs::metadata(&path) {
@@ -60,23 +60,23 @@ impl Blobs {
         if blob.length() > self.blob_max || used > self.total_max {
             return Err(StoreError::Full);
         }
-        if let Some(shelf) = path.parent() {
-            files::make_folder(shelf)?;
+        if let Some(subfolder) = path.parent() {
+            files::ensure_folder(subfolder)?;
         }
-        let temporary = self.folder.join(hex(blob.id())).with_extension(files::TEMPORARY);
-        files::place(&temporary, &path, bytes)?;
+        let temporary = self.folder.join(id_to_hex(blob.id())).with_extension(files::TEMP_EXTENSION);
+        files::write_atomically(&temporary, &path, bytes)?;
         self.used = used;
         Ok(())
     }
 
     pub(super) fn load(&self, id: BlobId) -> Result<Option<Blob>, StoreError> {
-        read(&self.path(id), id, self.blob_max)
+        read_verified(&self.path(id), id, self.blob_max)
     }
 
     pub(super) fn remove(&mut self, id: BlobId) -> Result<(), StoreError> {
         let path = self.path(id);
         let length = fs::metadata(&path).map_or(0, |found| found.len());
-        if files::remove(&path)? {
+        if files::remove_if_exists(&path)? {
             self.used = self.used.saturating_sub(length);
             path.parent().map_or(Ok(()), files::sync_folder)?;
         }
@@ -84,12 +84,12 @@ impl Blobs {
     }
 
     fn path(&self, id: BlobId) -> PathBuf {
-        path_in(&self.folder, id)
+        blob_path(&self.folder, id)
     }
 }
 
-fn path_in(folder: &Path, id: BlobId) -> PathBuf {
-    let name = hex(id);
+fn blob_path(folder: &Path, id: BlobId) -> PathBuf {
+    let name = id_to_hex(id);
     folder.join(&name[..2]).join(name)
 }
 
@@ -98,7 +98,7 @@ fn path_in(folder: &Path, id: BlobId) -> PathBuf {
 /// # Errors
 /// If the folder cannot be read.
 pub fn blob_ids(dir: &Path) -> Result<Vec<BlobId>, StoreError> {
-    Ok(paths(dir)?.iter().filter_map(|path| parse(path.file_name()?.to_str()?)).collect())
+    Ok(list_files(dir)?.iter().filter_map(|path| id_from_hex(path.file_name()?.to_str()?)).collect())
 }
 
 /// Adds a blob to the store in this folder, which may be in use. It is durable when this returns.
@@ -106,12 +106,12 @@ pub fn blob_ids(dir: &Path) -> Result<Vec<BlobId>, StoreError> {
 /// # Errors
 /// If the disk fails or is full.
 pub fn import_blob(dir: &Path, blob: &Blob) -> Result<(), StoreError> {
-    let (folder, id) = (folder(dir), blob.id());
-    let path = path_in(&folder, id);
-    files::make_folder(files::parent(&path))?;
+    let (folder, id) = (blobs_dir(dir), blob.id());
+    let path = blob_path(&folder, id);
+    files::ensure_folder(files::parent(&path))?;
     // The owner of the store may write the same blob just now, so the temporary file has another name than its own.
-    let temporary = folder.join(format!("import-{}", hex(id))).with_extension(files::TEMPORARY);
-    files::place(&temporary, &path, blob.bytes().unwrap_or_default())
+    let temporary = folder.join(format!("import-{}", id_to_hex(id))).with_extension(files::TEMP_EXTENSION);
+    files::write_atomically(&temporary, &path, blob.bytes().unwrap_or_default())
 }
 
 /// One of the [`blob_ids`].
@@ -119,50 +119,50 @@ pub fn import_blob(dir: &Path, blob: &Blob) -> Result<(), StoreError> {
 /// # Errors
 /// If the blob is damaged, or cannot be read.
 pub fn read_blob(dir: &Path, id: BlobId) -> Result<Option<Blob>, StoreError> {
-    read(&path_in(&folder(dir), id), id, Options::default().blob_max)
+    read_verified(&blob_path(&blobs_dir(dir), id), id, Options::default().blob_max)
 }
 
 /// Where the blobs of a store are.
-pub(super) fn folder(dir: &Path) -> PathBuf {
+pub(super) fn blobs_dir(dir: &Path) -> PathBuf {
     dir.join("blobs")
 }
 
 /// The files of all blobs.
-pub(super) fn paths(dir: &Path) -> Result<Vec<PathBuf>, StoreError> {
-    let shelves = files::list(&folder(dir))?;
-    let shelves = shelves.iter().filter(|shelf| shelf.is_dir()).map(|shelf| files::list(shelf));
-    Ok(shelves.collect::<Result<Vec<_>, _>>()?.concat())
+pub(super) fn list_files(dir: &Path) -> Result<Vec<PathBuf>, StoreError> {
+    let subfolders = files::list_folder(&blobs_dir(dir))?;
+    let subfolders = subfolders.iter().filter(|path| path.is_dir()).map(|path| files::list_folder(path));
+    Ok(subfolders.collect::<Result<Vec<_>, _>>()?.concat())
 }
 
 /// What is wrong with the blob at this path, if anything.
-pub(super) fn check(path: &Path) -> Result<(), StoreError> {
-    let name = path.file_name().and_then(|name| name.to_str()).and_then(parse);
+pub(super) fn verify_file(path: &Path) -> Result<(), StoreError> {
+    let name = path.file_name().and_then(|name| name.to_str()).and_then(id_from_hex);
     let id = name.ok_or_else(|| damaged(path, "it is not a blob: remove it"))?;
-    read(path, id, u64::MAX).map(drop)
+    read_verified(path, id, u64::MAX).map(drop)
 }
 
-fn read(path: &Path, id: BlobId, length_max: u64) -> Result<Option<Blob>, StoreError> {
+fn read_verified(path: &Path, id: BlobId, length_max: u64) -> Result<Option<Blob>, StoreError> {
     let length = match fs::metadata(path) {
         Ok(found) => found.len(),
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(failed(path)(error)),
+        Err(error) => return Err(io_failure(path)(error)),
     };
     let what = "its content does not match its name: remove it, so that the node can fetch it again";
     if length > length_max {
         return Err(damaged(path, what));
     }
-    let blob = Blob::new(fs::read(path).map_err(failed(path))?);
+    let blob = Blob::new(fs::read(path).map_err(io_failure(path))?);
     if blob.id() == id { Ok(Some(blob)) } else { Err(damaged(path, what)) }
 }
 
-fn hex(id: BlobId) -> String {
+fn id_to_hex(id: BlobId) -> String {
     id.0.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-fn parse(name: &str) -> Option<BlobId> {
+fn id_from_hex(name: &str) -> Option<BlobId> {
     let mut id = [0; 32];
     for (nth, byte) in id.iter_mut().enumerate() {
         *byte = u8::from_str_radix(name.get(2 * nth..2 * nth + 2)?, 16).ok()?;
     }
-    (hex(BlobId(id)) == name).then_some(BlobId(id))
+    (id_to_hex(BlobId(id)) == name).then_some(BlobId(id))
 }

@@ -8,16 +8,16 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use super::manifest::Manifest;
-use super::{Log, blobs, missing, segment, segments};
+use super::{Log, blobs, no_store_error, segment, segments_dir};
 use crate::store::StoreError;
-use crate::store::files::{self, failed};
+use crate::store::files::{self, io_failure};
 
 /// A segment is read in pieces of this size.
-const PIECE: u64 = 4096;
+const READ_SIZE: u64 = 4096;
 /// The number of attempts. One fails if the store leaves old segments behind meanwhile.
-const ATTEMPTS: u32 = 10;
+const ATTEMPTS_MAX: u32 = 10;
 /// The pause after an attempt grows by this time, because a store removes its old segments over many syncs.
-const PAUSE: std::time::Duration = std::time::Duration::from_millis(50);
+const BACKOFF_STEP: std::time::Duration = std::time::Duration::from_millis(50);
 
 /// Copies the store in `from` to the folder `to`, which must not exist.
 ///
@@ -28,50 +28,50 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), StoreError> {
     loop {
         let copied = copy_once(from, to).and_then(|()| match Log::verify(to)?.into_iter().next() {
             // Checking it has made it.
-            None => files::remove(&to.join("lock")).map(drop),
+            None => files::remove_if_exists(&to.join("lock")).map(drop),
             Some(problem) => Err(problem),
         });
         match copied {
             Err(StoreError::Full) => return Err(StoreError::Full),
-            Err(_) if attempt < ATTEMPTS => attempt += 1,
+            Err(_) if attempt < ATTEMPTS_MAX => attempt += 1,
             done => return done,
         }
-        fs::remove_dir_all(to).map_err(failed(to))?;
-        std::thread::sleep(PAUSE * attempt);
+        fs::remove_dir_all(to).map_err(io_failure(to))?;
+        std::thread::sleep(BACKOFF_STEP * attempt);
     }
 }
 
 fn copy_once(from: &Path, to: &Path) -> Result<(), StoreError> {
-    fs::create_dir(to).map_err(files::refused(to))?;
-    let manifest = Manifest::load(from)?.ok_or_else(|| missing(from))?;
-    let (old, new) = (segments(from), segments(to));
-    fs::create_dir(&new).map_err(files::refused(&new))?;
+    fs::create_dir(to).map_err(files::full_or_failure(to))?;
+    let manifest = Manifest::load(from)?.ok_or_else(|| no_store_error(from))?;
+    let (old, new) = (segments_dir(from), segments_dir(to));
+    fs::create_dir(&new).map_err(files::full_or_failure(&new))?;
     for number in manifest.first..=manifest.last {
         copy_segment(&segment::path(&old, number), &segment::path(&new, number))?;
     }
-    for blob in blobs::paths(from)? {
+    for blob in blobs::list_files(from)? {
         let Ok(name) = blob.strip_prefix(from) else { continue };
         let path = to.join(name);
-        fs::create_dir_all(files::parent(&path)).map_err(files::refused(&path))?;
-        fs::copy(&blob, &path).map_err(files::refused(&path))?;
+        fs::create_dir_all(files::parent(&path)).map_err(files::full_or_failure(&path))?;
+        fs::copy(&blob, &path).map_err(files::full_or_failure(&path))?;
     }
     manifest.save(to)
 }
 
 fn copy_segment(from: &Path, to: &Path) -> Result<(), StoreError> {
-    let old = File::open(from).map_err(failed(from))?;
-    let length = old.metadata().map_err(failed(from))?.len();
-    let new = File::create_new(to).map_err(files::refused(to))?;
-    new.set_len(length).map_err(files::refused(to))?;
-    let mut piece = [0; PIECE as usize];
-    for start in (0..length.div_ceil(PIECE)).rev().map(|nth| nth * PIECE) {
-        let piece = &mut piece[..PIECE.min(length - start) as usize];
-        old.read_exact_at(piece, start).map_err(failed(from))?;
+    let old = File::open(from).map_err(io_failure(from))?;
+    let length = old.metadata().map_err(io_failure(from))?.len();
+    let new = File::create_new(to).map_err(files::full_or_failure(to))?;
+    new.set_len(length).map_err(files::full_or_failure(to))?;
+    let mut piece = [0; READ_SIZE as usize];
+    for start in (0..length.div_ceil(READ_SIZE)).rev().map(|nth| nth * READ_SIZE) {
+        let piece = &mut piece[..READ_SIZE.min(length - start) as usize];
+        old.read_exact_at(piece, start).map_err(io_failure(from))?;
         if piece.iter().any(|byte| *byte != 0) {
-            new.write_all_at(piece, start).map_err(files::refused(to))?;
+            new.write_all_at(piece, start).map_err(files::full_or_failure(to))?;
         }
     }
     // A rescue reports this time as the age of the data. The copy is sound without it.
     let _ = old.metadata().and_then(|metadata| new.set_modified(metadata.modified()?));
-    new.sync_all().map_err(files::refused(to))
+    new.sync_all().map_err(files::full_or_failure(to))
 }

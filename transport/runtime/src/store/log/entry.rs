@@ -14,13 +14,13 @@
 use seedbed_contract::Tag;
 
 /// The bytes before the payload.
-pub(super) const HEADER: usize = 40;
+pub(super) const HEADER_SIZE: usize = 40;
 /// Entries begin at multiples of this.
 pub(super) const ALIGNMENT: usize = 8;
 
 /// What an entry is.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Kind {
+pub(super) enum EntryKind {
     /// A record.
     Record,
     /// All records of a tag, in place of those before.
@@ -28,13 +28,13 @@ pub(super) enum Kind {
     /// Several records of a tag.
     Batch,
     /// The first of all records of a tag, in place of those before: once the last of them are there.
-    First,
+    FirstPart,
     /// More of them.
-    More,
+    MiddlePart,
     /// The last of them.
-    Last,
+    LastPart,
     /// Nothing but word that everything before it is durable. The next entry is written over it.
-    Mark,
+    SyncMark,
 }
 
 /// An entry as it is read or written.
@@ -43,7 +43,7 @@ pub(super) struct Entry<'a> {
     pub(super) sequence: u64,
     pub(super) synced: u64,
     pub(super) tag: Tag,
-    pub(super) kind: Kind,
+    pub(super) kind: EntryKind,
     pub(super) payload: &'a [u8],
 }
 
@@ -52,13 +52,13 @@ impl<'a> Entry<'a> {
     pub(super) fn encode(&self, salt: u64, out: &mut Vec<u8>) {
         let start = out.len();
         let kind: u32 = match self.kind {
-            Kind::Record => 1,
-            Kind::Checkpoint => 2,
-            Kind::Mark => 3,
-            Kind::Batch => 4,
-            Kind::First => 5,
-            Kind::More => 6,
-            Kind::Last => 7,
+            EntryKind::Record => 1,
+            EntryKind::Checkpoint => 2,
+            EntryKind::SyncMark => 3,
+            EntryKind::Batch => 4,
+            EntryKind::FirstPart => 5,
+            EntryKind::MiddlePart => 6,
+            EntryKind::LastPart => 7,
         };
         out.extend_from_slice(&[0; 4]);
         out.extend_from_slice(&(self.payload.len() as u32).to_le_bytes());
@@ -70,90 +70,90 @@ impl<'a> Entry<'a> {
         out.extend_from_slice(self.payload);
         let checksum = crc32c::crc32c(&out[start + 4..]);
         out[start..start + 4].copy_from_slice(&checksum.to_le_bytes());
-        out.resize(start + size(self.payload.len()) as usize, 0);
+        out.resize(start + padded_size(self.payload.len()) as usize, 0);
     }
 
     /// The entry at the beginning of these bytes, if there is a whole one of this segment.
     pub(super) fn decode(bytes: &'a [u8], salt: u64) -> Option<Self> {
-        let header = bytes.get(..HEADER)?;
-        if word(header, 8) != salt {
+        let header = bytes.get(..HEADER_SIZE)?;
+        if u64_at(header, 8) != salt {
             return None;
         }
-        let length = half(header, 4) as usize;
-        let end = HEADER.checked_add(length)?;
+        let length = u32_at(header, 4) as usize;
+        let end = HEADER_SIZE.checked_add(length)?;
         let checked = bytes.get(4..end)?;
-        if crc32c::crc32c(checked) != half(header, 0) {
+        if crc32c::crc32c(checked) != u32_at(header, 0) {
             return None;
         }
-        let kind = match half(header, 36) {
-            1 => Kind::Record,
-            2 => Kind::Checkpoint,
-            3 => Kind::Mark,
-            4 => Kind::Batch,
-            5 => Kind::First,
-            6 => Kind::More,
-            7 => Kind::Last,
+        let kind = match u32_at(header, 36) {
+            1 => EntryKind::Record,
+            2 => EntryKind::Checkpoint,
+            3 => EntryKind::SyncMark,
+            4 => EntryKind::Batch,
+            5 => EntryKind::FirstPart,
+            6 => EntryKind::MiddlePart,
+            7 => EntryKind::LastPart,
             _ => return None,
         };
         Some(Self {
-            sequence: word(header, 16),
-            synced: word(header, 24),
-            tag: Tag(half(header, 32)),
+            sequence: u64_at(header, 16),
+            synced: u64_at(header, 24),
+            tag: Tag(u32_at(header, 32)),
             kind,
-            payload: &bytes[HEADER..end],
+            payload: &bytes[HEADER_SIZE..end],
         })
     }
 
     /// The bytes it takes in a segment.
     pub(super) fn size(&self) -> u64 {
-        size(self.payload.len())
+        padded_size(self.payload.len())
     }
 }
 
 /// The bytes that an entry with a payload of this length takes.
-pub(super) const fn size(payload: usize) -> u64 {
-    (HEADER + payload).next_multiple_of(ALIGNMENT) as u64
+pub(super) const fn padded_size(payload: usize) -> u64 {
+    (HEADER_SIZE + payload).next_multiple_of(ALIGNMENT) as u64
 }
 
 /// The bytes that the entry with this header takes, if it is of this segment.
-pub(super) fn announced_size(header: &[u8], salt: u64) -> Option<u64> {
-    (word(header, 8) == salt).then(|| size(half(header, 4) as usize))
+pub(super) fn size_from_header(header: &[u8], salt: u64) -> Option<u64> {
+    (u64_at(header, 8) == salt).then(|| padded_size(u32_at(header, 4) as usize))
 }
 
 /// Several records as one payload.
-pub(super) fn pack(records: &[Vec<u8>]) -> Vec<u8> {
-    let mut packed = Vec::with_capacity(packed_length(records));
+pub(super) fn encode_records(records: &[Vec<u8>]) -> Vec<u8> {
+    let mut encoded = Vec::with_capacity(encoded_length(records));
     for record in records {
-        packed.extend_from_slice(&(record.len() as u32).to_le_bytes());
-        packed.extend_from_slice(record);
+        encoded.extend_from_slice(&(record.len() as u32).to_le_bytes());
+        encoded.extend_from_slice(record);
     }
-    packed
+    encoded
 }
 
 /// The length of these records as one payload.
-pub(super) fn packed_length(records: &[Vec<u8>]) -> usize {
+pub(super) fn encoded_length(records: &[Vec<u8>]) -> usize {
     records.iter().map(|record| 4 + record.len()).sum()
 }
 
 /// Several records again, if these bytes are some.
-pub(super) fn unpack(mut packed: &[u8]) -> Option<Vec<Vec<u8>>> {
+pub(super) fn decode_records(mut encoded: &[u8]) -> Option<Vec<Vec<u8>>> {
     let mut records = Vec::new();
-    while !packed.is_empty() {
-        let (length, rest) = packed.split_first_chunk::<4>()?;
+    while !encoded.is_empty() {
+        let (length, rest) = encoded.split_first_chunk::<4>()?;
         let (record, rest) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
         records.push(record.to_vec());
-        packed = rest;
+        encoded = rest;
     }
     Some(records)
 }
 
 /// The eight bytes at this place as a number.
-pub(super) fn word(bytes: &[u8], at: usize) -> u64 {
+pub(super) fn u64_at(bytes: &[u8], at: usize) -> u64 {
     bytes[at..].first_chunk().copied().map_or(0, u64::from_le_bytes)
 }
 
 /// The four bytes at this place as a number.
-pub(super) fn half(bytes: &[u8], at: usize) -> u32 {
+pub(super) fn u32_at(bytes: &[u8], at: usize) -> u32 {
     bytes[at..].first_chunk().copied().map_or(0, u32::from_le_bytes)
 }
 
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     fn entry(payload: &[u8]) -> Entry<'_> {
-        Entry { sequence: 7, synced: 5, tag: Tag(3), kind: Kind::Record, payload }
+        Entry { sequence: 7, synced: 5, tag: Tag(3), kind: EntryKind::Record, payload }
     }
 
     #[test]
@@ -196,9 +196,9 @@ mod tests {
     #[test]
     fn a_checkpoint_is_read_as_it_was_written() {
         let records = vec![b"one".to_vec(), Vec::new(), vec![0; 300]];
-        let packed = pack(&records);
-        assert_eq!(packed.len(), packed_length(&records));
-        assert_eq!(unpack(&packed), Some(records));
-        assert_eq!(unpack(&packed[..packed.len() - 1]), None);
+        let encoded = encode_records(&records);
+        assert_eq!(encoded.len(), encoded_length(&records));
+        assert_eq!(decode_records(&encoded), Some(records));
+        assert_eq!(decode_records(&encoded[..encoded.len() - 1]), None);
     }
 }

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use seedbed_contract::Tag;
 
-use super::entry::{self, Entry, Kind};
+use super::entry::{self, Entry, EntryKind};
 use super::manifest::{self, Manifest, StoreId};
-use super::segment::{self, Header, START};
-use super::{Options, batches, recover, segments};
+use super::segment::{self, ENTRIES_OFFSET, SegmentHeader};
+use super::{Options, group_into_batches, recover, segments_dir};
 use crate::store::StoreError;
 use crate::store::files::damaged;
 
@@ -23,29 +23,33 @@ impl Image {
         let root = Path::new("");
         let mut image = Self::default();
         let mut manifest = Manifest::new(StoreId(id));
-        let mut batches = batches(records).into_iter().peekable();
+        let mut batches = group_into_batches(records).into_iter().peekable();
         while batches.peek().is_some() {
             manifest.last += 1;
-            let mut header =
-                Header { id: manifest.id, number: manifest.last, first: manifest.synced + 1, length: 0 };
-            let mut bytes = vec![0; START as usize];
+            let mut header = SegmentHeader {
+                id: manifest.id,
+                number: manifest.last,
+                first: manifest.synced + 1,
+                length: 0,
+            };
+            let mut bytes = vec![0; ENTRIES_OFFSET as usize];
             while (bytes.len() as u64) < Options::default().segment
                 && let Some((tag, records)) = batches.next()
             {
                 let synced = manifest.synced;
-                let payload = entry::pack(&records);
-                Entry { sequence: synced + 1, synced, tag, kind: Kind::Batch, payload: &payload }
+                let payload = entry::encode_records(&records);
+                Entry { sequence: synced + 1, synced, tag, kind: EntryKind::Batch, payload: &payload }
                     .encode(header.salt(), &mut bytes);
                 manifest.synced += 1;
             }
             // Whoever opens the store writes a mark after its last entry.
-            header.length = (bytes.len() as u64 + entry::size(0)).next_multiple_of(START);
+            header.length = (bytes.len() as u64 + entry::padded_size(0)).next_multiple_of(ENTRIES_OFFSET);
             bytes.resize(header.length as usize, 0);
             let encoded = header.encode();
             bytes[..encoded.len()].copy_from_slice(&encoded);
-            image.insert(segment::path(&segments(root), header.number), bytes);
+            image.insert(segment::path(&segments_dir(root), header.number), bytes);
         }
-        image.insert(manifest::path(root), manifest.render().into_bytes());
+        image.insert(manifest::path(root), manifest.to_text().into_bytes());
         image
     }
 
@@ -65,17 +69,17 @@ impl Image {
     /// If a file is missing or damaged.
     pub fn into_records(mut self) -> Result<Vec<(Tag, Vec<u8>)>, StoreError> {
         let root = Path::new("");
-        let folder = segments(root);
-        let manifest = Manifest::decode(&self.take(&manifest::path(root))?, manifest::path(root))?;
+        let folder = segments_dir(root);
+        let manifest = Manifest::decode(&self.take_file(&manifest::path(root))?, manifest::path(root))?;
         let recovered = recover::recover_with(&folder, &manifest, &mut |number| {
             let path = segment::path(&folder, number);
-            let bytes = self.take(&path)?;
+            let bytes = self.take_file(&path)?;
             Ok((segment::check_header(&path, &bytes, bytes.len() as u64, manifest.id, number)?, bytes))
         })?;
         Ok(recovered.replay.into_records())
     }
 
-    fn take(&mut self, path: &Path) -> Result<Vec<u8>, StoreError> {
+    fn take_file(&mut self, path: &Path) -> Result<Vec<u8>, StoreError> {
         self.0.remove(path).ok_or_else(|| damaged(path, "it is missing"))
     }
 }

@@ -7,7 +7,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use crate::store::StoreError;
-use crate::store::files::{self, damaged, failed};
+use crate::store::files::{self, damaged, io_failure};
 
 /// A marker is never longer.
 const LENGTH_MAX: u64 = 1024;
@@ -17,7 +17,7 @@ const MAGIC: &str = "seedbed store ";
 const VERSION: u32 = 1;
 
 /// The version of a marker, of this format or a later one.
-fn version(text: &str) -> Option<u32> {
+fn parse_version(text: &str) -> Option<u32> {
     text.lines().next()?.strip_prefix(MAGIC)?.parse().ok()
 }
 
@@ -49,36 +49,36 @@ impl Manifest {
     pub(super) fn load(dir: &Path) -> Result<Option<Self>, StoreError> {
         let path = path(dir);
         match fs::metadata(&path) {
-            Ok(found) if found.len() > LENGTH_MAX => return Err(damaged(&path, unreadable())),
+            Ok(found) if found.len() > LENGTH_MAX => return Err(damaged(&path, checksum_message())),
             Ok(_) => {}
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(failed(&path)(error)),
+            Err(error) => return Err(io_failure(&path)(error)),
         }
-        let bytes = fs::read(&path).map_err(failed(&path))?;
+        let bytes = fs::read(&path).map_err(io_failure(&path))?;
         Self::decode(&bytes, path).map(Some)
     }
 
     /// The marker in the bytes of the file at this path.
     pub(super) fn decode(bytes: &[u8], path: PathBuf) -> Result<Self, StoreError> {
         let text = std::str::from_utf8(bytes).unwrap_or_default();
-        if version(text).is_some_and(|version| version > VERSION) {
+        if parse_version(text).is_some_and(|version| version > VERSION) {
             return Err(StoreError::Later { path });
         }
         let manifest = Self::parse(text);
         // What is not written exactly as we write it was not written by us.
-        match manifest.filter(|manifest| manifest.render().as_bytes() == bytes) {
+        match manifest.filter(|manifest| manifest.to_text().as_bytes() == bytes) {
             Some(manifest) => Ok(manifest),
-            None => Err(damaged(&path, unreadable())),
+            None => Err(damaged(&path, checksum_message())),
         }
     }
 
     /// Takes the place of the marker before.
     pub(super) fn save(&self, dir: &Path) -> Result<(), StoreError> {
         let path = path(dir);
-        files::place(&path.with_extension(files::TEMPORARY), &path, self.render().as_bytes())
+        files::write_atomically(&path.with_extension(files::TEMP_EXTENSION), &path, self.to_text().as_bytes())
     }
 
-    pub(super) fn render(&self) -> String {
+    pub(super) fn to_text(&self) -> String {
         let Self { id, lives, first, last, synced } = self;
         let id = u128::from_be_bytes(id.0);
         let text = format!(
@@ -106,7 +106,7 @@ pub(super) fn path(dir: &Path) -> PathBuf {
     dir.join("store")
 }
 
-fn unreadable() -> String {
+fn checksum_message() -> String {
     format!("its checksum does not match. {}", super::ADVICE)
 }
 
@@ -131,7 +131,7 @@ mod tests {
     #[test]
     fn a_marker_is_read_as_it_was_written() {
         let manifest = Manifest { id: StoreId([0x0a; 16]), lives: 4, first: 2, last: 3, synced: 128 };
-        let text = manifest.render();
+        let text = manifest.to_text();
         assert!(text.starts_with("seedbed store 1\nid 0a0a"), "{text}");
         assert_eq!(Manifest::parse(&text), Some(manifest));
     }

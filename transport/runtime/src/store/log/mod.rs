@@ -18,11 +18,11 @@
 
 mod blobs;
 mod copy;
+mod dead_prefix;
 mod entry;
 mod image;
-mod live;
+mod live_records;
 mod manifest;
-mod prefix;
 mod recover;
 mod salvage;
 mod segment;
@@ -41,16 +41,16 @@ use seedbed_contract::{Blob, BlobId, Life, Tag};
 use self::blobs::Blobs;
 pub use self::blobs::{blob_ids, import_blob, read_blob};
 pub use self::copy::copy;
-use self::entry::Kind;
+use self::dead_prefix::DeadPrefix;
+use self::entry::EntryKind;
 pub use self::image::Image;
 use self::manifest::{Manifest, StoreId};
-use self::prefix::Prefix;
 pub use self::salvage::Salvaged;
 pub use self::stopped::StoppedStore;
 use self::writer::Writer;
-use super::files::{self, damaged, failed, refused};
+use super::files::{self, damaged, full_or_failure, io_failure};
 use super::pack::Pack;
-use super::{Ledger, OpenedStore, Store, StoreError, weight};
+use super::{OpenedStore, RecordSizes, Store, StoreError, record_size};
 
 /// What to do with a store that has lost something.
 const ADVICE: &str = "If other nodes have the data, move away this node's folder `data`, or in a cloud only \
@@ -60,7 +60,7 @@ const ADVICE: &str = "If other nodes have the data, move away this node's folder
 /// What waits for a sync is written to the file, not yet synced, when it is more than this.
 pub const WRITE_MAX: usize = 1 << 20;
 /// Records are rewritten in batches of this size.
-const BATCH: usize = 64 << 10;
+const BATCH_BYTES_MAX: usize = 64 << 10;
 
 /// How a store is opened, and its bounds. The defaults are meant to be kept.
 #[derive(Clone, Debug, PartialEq)]
@@ -99,7 +99,7 @@ impl Default for Options {
 
 impl Options {
     /// What an entry can hold is limited by its form.
-    fn bounded(mut self) -> Self {
+    fn clamped(mut self) -> Self {
         const ENTRY_MAX: usize = 1 << 30;
         self.record_max = self.record_max.min(ENTRY_MAX);
         self.part = self.part.min(ENTRY_MAX);
@@ -114,10 +114,10 @@ pub struct Log {
     options: Options,
     manifest: Manifest,
     writer: Writer,
-    live: Ledger,
+    live: RecordSizes,
     /// The same at the last sync.
-    durable: Ledger,
-    prefix: Prefix,
+    durable: RecordSizes,
+    prefix: DeadPrefix,
     blobs: Blobs,
     pack: Option<Pack>,
     /// An operation has failed, and what is on disk is unknown.
@@ -132,38 +132,40 @@ impl Log {
     /// # Errors
     /// If it is damaged, in use, or the disk fails; then nothing of it is changed.
     pub fn open(dir: &Path, options: Options) -> Result<OpenedStore<Self>, StoreError> {
-        let options = options.bounded();
+        let options = options.clamped();
         if options.create && !dir.exists() {
-            fs::create_dir_all(dir).map_err(refused(dir))?;
+            fs::create_dir_all(dir).map_err(full_or_failure(dir))?;
             files::sync_folder(files::parent(dir))?;
         }
-        let lock = lock(dir)?;
+        let lock = lock_store(dir)?;
         let mut manifest = match Manifest::load(dir)? {
             Some(manifest) => manifest,
-            None => first_start(dir, &options)?,
+            None => create_manifest(dir, &options)?,
         };
-        let folder = segments(dir);
+        let folder = segments_dir(dir);
         let recovered = recover::recover(&folder, &manifest)?;
-        files::make_folder(&folder)?;
-        sweep(&folder, &manifest)?;
+        files::ensure_folder(&folder)?;
+        remove_stray_files(&folder, &manifest)?;
         let blobs = Blobs::open(dir, &options)?;
         let mut writer = match &recovered.last {
-            Some(last) => Writer::resume(&folder, last, recovered.next, recovered.used, &options)?,
-            None => Writer::start(&folder, manifest.id, manifest.first, recovered.next, &options)?,
+            Some(last) => {
+                Writer::resume(&folder, last, recovered.next_sequence, recovered.entry_bytes, &options)?
+            }
+            None => Writer::start(&folder, manifest.id, manifest.first, recovered.next_sequence, &options)?,
         };
         let life = Life(manifest.lives);
-        let spent = || {
+        let too_many_lives = || {
             damaged(&manifest::path(dir), "it has been opened too often: let the machine join as a new node")
         };
-        manifest.lives = manifest.lives.checked_add(1).ok_or_else(spent)?;
-        manifest.last = writer.number();
-        manifest.synced = recovered.next - 1;
+        manifest.lives = manifest.lives.checked_add(1).ok_or_else(too_many_lives)?;
+        manifest.last = writer.segment_number();
+        manifest.synced = recovered.next_sequence - 1;
         manifest.save(dir)?;
-        writer.mark()?;
-        let live = recovered.replay.ledger();
+        writer.write_sync_mark()?;
+        let live = recovered.replay.sizes();
         let log = recovered.replay.into_records();
         let dir = dir.to_owned();
-        let prefix = Prefix::new(log.iter().map(|(tag, _)| *tag), manifest.first);
+        let prefix = DeadPrefix::new(log.iter().map(|(tag, _)| *tag), manifest.first);
         let durable = live.clone();
         let store = Self {
             dir,
@@ -186,14 +188,14 @@ impl Log {
     /// # Errors
     /// If the store is in use or there is none.
     pub fn verify(dir: &Path) -> Result<Vec<StoreError>, StoreError> {
-        let _lock = lock(dir)?;
+        let _lock = lock_store(dir)?;
         let mut problems = Vec::new();
         match Manifest::load(dir) {
-            Ok(Some(manifest)) => problems.extend(recover::recover(&segments(dir), &manifest).err()),
-            Ok(None) => problems.push(missing(dir)),
+            Ok(Some(manifest)) => problems.extend(recover::recover(&segments_dir(dir), &manifest).err()),
+            Ok(None) => problems.push(no_store_error(dir)),
             Err(problem) => problems.push(problem),
         }
-        problems.extend(blobs::paths(dir)?.iter().filter_map(|path| blobs::check(path).err()));
+        problems.extend(blobs::list_files(dir)?.iter().filter_map(|path| blobs::verify_file(path).err()));
         Ok(problems)
     }
 
@@ -202,9 +204,9 @@ impl Log {
     /// # Errors
     /// If the store is damaged or in use, or there is none.
     pub fn read(dir: &Path) -> Result<Vec<(Tag, Vec<u8>)>, StoreError> {
-        let _lock = lock(dir)?;
-        let manifest = Manifest::load(dir)?.ok_or_else(|| missing(dir))?;
-        Ok(recover::recover(&segments(dir), &manifest)?.replay.into_records())
+        let _lock = lock_store(dir)?;
+        let manifest = Manifest::load(dir)?.ok_or_else(|| no_store_error(dir))?;
+        Ok(recover::recover(&segments_dir(dir), &manifest)?.replay.into_records())
     }
 
     /// Lets the host keep all blobs in this pack.
@@ -213,13 +215,16 @@ impl Log {
     }
 
     /// Does something, unless something has failed before.
-    fn attempt<T>(&mut self, act: impl FnOnce(&mut Self) -> Result<T, StoreError>) -> Result<T, StoreError> {
+    fn unless_broken<T>(
+        &mut self,
+        operation: impl FnOnce(&mut Self) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
         if self.is_broken {
-            return Err(failed(&self.dir)(std::io::Error::other(
+            return Err(io_failure(&self.dir)(std::io::Error::other(
                 "an earlier disk operation failed: restart the node",
             )));
         }
-        let done = act(self);
+        let done = operation(self);
         self.is_broken = matches!(done, Err(StoreError::Failed { .. }));
         done
     }
@@ -229,109 +234,117 @@ impl Log {
         if self.writer.fits(payload) {
             return Ok(());
         }
-        self.tidy()?;
+        self.collect_garbage()?;
         if !self.writer.fits(payload) {
-            self.go_on(payload)?;
-            self.prefix.add_cut(self.writer.number(), self.writer.used);
+            self.roll_over_if_full(payload)?;
+            self.prefix.add_cut_point(self.writer.segment_number(), self.writer.used);
         }
         Ok(())
     }
 
     /// Removes some of the oldest segments, if nothing in them counts. The log must be synced.
-    fn trim(&mut self) -> Result<(), StoreError> {
+    fn trim_dead_prefix(&mut self) -> Result<(), StoreError> {
         let Some((first, bytes)) = self.prefix.next_cut() else { return Ok(()) };
-        self.begin_at(Manifest { first, ..self.manifest.clone() })?;
-        self.prefix.cut(first, bytes);
-        self.writer.forget(bytes);
-        self.remove_earlier()
+        self.switch_manifest(Manifest { first, ..self.manifest.clone() })?;
+        self.prefix.apply_cut(first, bytes);
+        self.writer.on_segments_removed(bytes);
+        self.remove_old_segments()
     }
 
-    fn begin_at(&mut self, manifest: Manifest) -> Result<(), StoreError> {
+    fn switch_manifest(&mut self, manifest: Manifest) -> Result<(), StoreError> {
         manifest.save(&self.dir)?;
         self.manifest = manifest;
         Ok(())
     }
 
     /// Removes the segments before the first. One is kept: the next segment goes over it.
-    fn remove_earlier(&self) -> Result<(), StoreError> {
-        let folder = segments(&self.dir);
-        files::rename(&segment::path(&folder, self.manifest.first - 1), &segment::spare(&folder))?;
-        sweep(&folder, &self.manifest)
+    fn remove_old_segments(&self) -> Result<(), StoreError> {
+        let folder = segments_dir(&self.dir);
+        files::rename_durably(
+            &segment::path(&folder, self.manifest.first - 1),
+            &segment::spare_path(&folder),
+        )?;
+        remove_stray_files(&folder, &self.manifest)
     }
 
     /// Leaves behind what does not count, if it is more than what does.
-    fn tidy(&mut self) -> Result<(), StoreError> {
-        if !self.is_wasteful() {
+    fn collect_garbage(&mut self) -> Result<(), StoreError> {
+        if !self.is_mostly_garbage() {
             return Ok(());
         }
         self.writer.sync()?;
-        match self.shrink() {
-            Err(StoreError::Full) => sweep(&segments(&self.dir), &self.manifest),
+        match self.trim_or_compact() {
+            Err(StoreError::Full) => remove_stray_files(&segments_dir(&self.dir), &self.manifest),
             done => done,
         }
     }
 
-    const fn is_wasteful(&self) -> bool {
+    const fn is_mostly_garbage(&self) -> bool {
         self.writer.used > self.live.total.saturating_mul(2)
     }
 
     /// Rewrites the synced log, unless it is enough to remove old segments.
-    fn shrink(&mut self) -> Result<(), StoreError> {
+    fn trim_or_compact(&mut self) -> Result<(), StoreError> {
         // If entries were given up, what they replaced still counts.
-        while self.is_wasteful() && !self.writer.is_short && self.prefix.next_cut().is_some() {
-            self.trim()?;
+        while self.is_mostly_garbage() && !self.writer.is_short && self.prefix.next_cut().is_some() {
+            self.trim_dead_prefix()?;
         }
-        if self.is_wasteful() { self.compact() } else { Ok(()) }
+        if self.is_mostly_garbage() { self.compact() } else { Ok(()) }
     }
 
     /// As [`make_room`](Self::make_room), and leaves alone what is there.
-    fn go_on(&mut self, payload: usize) -> Result<(), StoreError> {
+    fn roll_over_if_full(&mut self, payload: usize) -> Result<(), StoreError> {
         if self.writer.fits(payload) {
             return Ok(());
         }
         // A segment follows only on one that is whole.
         self.writer.sync()?;
-        let next = self.writer.following(payload)?;
-        let manifest = Manifest { last: next.number, synced: self.writer.synced(), ..self.manifest.clone() };
+        let next = self.writer.create_next_segment(payload)?;
+        let manifest =
+            Manifest { last: next.number, synced: self.writer.last_synced(), ..self.manifest.clone() };
         if let Err(error) = manifest.save(&self.dir) {
-            sweep(&segments(&self.dir), &self.manifest)?;
+            remove_stray_files(&segments_dir(&self.dir), &self.manifest)?;
             return Err(error);
         }
         self.manifest = manifest;
-        self.writer.turn_to(next);
+        self.writer.switch_segment(next);
         Ok(())
     }
 
     /// Writes what counts into new segments and leaves the old ones.
     fn compact(&mut self) -> Result<(), StoreError> {
-        let folder = segments(&self.dir);
-        let mut next = self.writer.synced() + 1;
-        let records = match live::records(&folder, &self.manifest, next) {
+        let folder = segments_dir(&self.dir);
+        let mut next = self.writer.last_synced() + 1;
+        let records = match live_records::read(&folder, &self.manifest, next) {
             Some(records) => records,
             None => {
                 let recovered = recover::recover(&folder, &self.manifest)?;
-                next = recovered.next;
+                next = recovered.next_sequence;
                 recovered.replay.into_records()
             }
         };
         let (id, first) = (self.manifest.id, self.manifest.last + 1);
         let mut writer = Writer::start(&folder, id, first, next, &self.options)?;
-        let prefix = Prefix::new(records.iter().map(|(tag, _)| *tag), first);
-        for (tag, records) in batches(records) {
-            let payload = entry::pack(&records);
+        let prefix = DeadPrefix::new(records.iter().map(|(tag, _)| *tag), first);
+        for (tag, records) in group_into_batches(records) {
+            let payload = entry::encode_records(&records);
             if !writer.fits(payload.len()) {
                 writer.sync()?;
-                let next = writer.following(payload.len())?;
-                writer.turn_to(next);
+                let next = writer.create_next_segment(payload.len())?;
+                writer.switch_segment(next);
             }
-            writer.push(tag, Kind::Batch, &payload)?;
+            writer.push(tag, EntryKind::Batch, &payload)?;
         }
         writer.sync()?;
-        let manifest =
-            Manifest { first, last: writer.number(), synced: writer.synced(), ..self.manifest.clone() };
-        self.begin_at(manifest)?;
+        let manifest = Manifest {
+            first,
+            last: writer.segment_number(),
+            synced: writer.last_synced(),
+            ..self.manifest.clone()
+        };
+        self.switch_manifest(manifest)?;
         (self.writer, self.prefix) = (writer, prefix);
-        self.remove_earlier()
+        self.remove_old_segments()
     }
 }
 
@@ -341,63 +354,63 @@ impl Store for Log {
     }
 
     fn append(&mut self, tag: Tag, record: &[u8]) -> Result<(), StoreError> {
-        let weight = weight(record);
-        self.attempt(|log| {
-            if record.len() > log.options.record_max || log.live.total + weight > log.options.records_max {
+        let size = record_size(record);
+        self.unless_broken(|log| {
+            if record.len() > log.options.record_max || log.live.total + size > log.options.records_max {
                 return Err(StoreError::Full);
             }
             log.make_room(record.len())?;
-            log.writer.push(tag, Kind::Record, record)?;
-            log.prefix.add(tag, log.writer.number());
-            log.live.add(tag, weight);
+            log.writer.push(tag, EntryKind::Record, record)?;
+            log.prefix.add_record(tag, log.writer.segment_number());
+            log.live.add(tag, size);
             Ok(())
         })
     }
 
     fn checkpoint(&mut self, tag: Tag, records: &[Vec<u8>]) -> Result<(), StoreError> {
-        let weight: u64 = records.iter().map(|record| weight(record)).sum();
-        self.attempt(|log| {
-            let total = log.live.total - log.live.of(tag) + weight;
+        let size: u64 = records.iter().map(|record| record_size(record)).sum();
+        self.unless_broken(|log| {
+            let total = log.live.total - log.live.of_tag(tag) + size;
             let is_long = records.iter().any(|record| record.len() > log.options.record_max);
             if is_long || total > log.options.records_max {
                 return Err(StoreError::Full);
             }
-            let parts = parts(records, log.options.part);
+            let parts = split_into_parts(records, log.options.part);
             if parts.len() > 1 {
-                log.tidy()?;
+                log.collect_garbage()?;
             }
             let mut begun = None;
             for (nth, part) in parts.iter().enumerate() {
-                let (payload, is_last) = (entry::pack(part), nth + 1 == parts.len());
+                let (payload, is_last) = (entry::encode_records(part), nth + 1 == parts.len());
                 let kind = match (nth, is_last) {
-                    (0, true) => Kind::Checkpoint,
-                    (0, false) => Kind::First,
-                    (_, false) => Kind::More,
-                    (_, true) => Kind::Last,
+                    (0, true) => EntryKind::Checkpoint,
+                    (0, false) => EntryKind::FirstPart,
+                    (_, false) => EntryKind::MiddlePart,
+                    (_, true) => EntryKind::LastPart,
                 };
                 // What has begun and not ended counts for nothing, and must not be left behind.
                 if nth == 0 {
                     log.make_room(payload.len())?
                 } else {
-                    log.go_on(payload.len())?
+                    log.roll_over_if_full(payload.len())?
                 }
                 log.writer.push(tag, kind, &payload)?;
-                begun.get_or_insert(log.writer.number());
+                begun.get_or_insert(log.writer.segment_number());
             }
-            log.prefix.clear(tag);
+            log.prefix.clear_tag(tag);
             if let Some(segment) = begun.filter(|_| !records.is_empty()) {
-                log.prefix.add(tag, segment);
+                log.prefix.add_record(tag, segment);
             }
             log.live.clear(tag);
-            log.live.add(tag, weight);
+            log.live.add(tag, size);
             Ok(())
         })
     }
 
     fn sync(&mut self) -> Result<(), StoreError> {
-        self.attempt(|log| {
+        self.unless_broken(|log| {
             let synced = log.writer.sync();
-            if log.writer.take_short() {
+            if log.writer.take_rolled_back() {
                 log.live.clone_from(&log.durable);
                 log.prefix.roll_back();
                 return Err(StoreError::Full);
@@ -405,7 +418,7 @@ impl Store for Log {
             synced?;
             log.durable.clone_from(&log.live);
             log.prefix.commit();
-            match log.trim() {
+            match log.trim_dead_prefix() {
                 // The entries are durable all the same.
                 Err(StoreError::Full) => Ok(()),
                 trimmed => trimmed,
@@ -414,83 +427,84 @@ impl Store for Log {
     }
 
     fn put(&mut self, blob: &Blob) -> Result<(), StoreError> {
-        self.attempt(|log| log.blobs.put(blob))
+        self.unless_broken(|log| log.blobs.put(blob))
     }
 
     fn load(&mut self, id: BlobId) -> Result<Option<Blob>, StoreError> {
-        self.attempt(|log| log.blobs.load(id))
+        self.unless_broken(|log| log.blobs.load(id))
     }
 
     fn remove(&mut self, id: BlobId) -> Result<(), StoreError> {
-        self.attempt(|log| log.blobs.remove(id))
+        self.unless_broken(|log| log.blobs.remove(id))
     }
 }
 
-fn segments(dir: &Path) -> PathBuf {
+fn segments_dir(dir: &Path) -> PathBuf {
     dir.join("log")
 }
 
 /// Takes the store for this process.
-fn lock(dir: &Path) -> Result<File, StoreError> {
+fn lock_store(dir: &Path) -> Result<File, StoreError> {
     let path = dir.join("lock");
     let file = match File::options().write(true).create(true).truncate(false).open(&path) {
         Ok(file) => file,
-        Err(error) if error.kind() == ErrorKind::NotFound => return Err(missing(dir)),
-        Err(error) => return Err(failed(&path)(error)),
+        Err(error) if error.kind() == ErrorKind::NotFound => return Err(no_store_error(dir)),
+        Err(error) => return Err(io_failure(&path)(error)),
     };
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => Err(StoreError::InUse { path: dir.to_owned() }),
-        Err(TryLockError::Error(error)) => Err(failed(&path)(error)),
+        Err(TryLockError::Error(error)) => Err(io_failure(&path)(error)),
     }
 }
 
 /// The marker of a store that begins now, if it may.
-fn first_start(dir: &Path, options: &Options) -> Result<Manifest, StoreError> {
-    let has_segments = files::list(&segments(dir))?.iter().any(|path| segment::number(path).is_some());
-    if has_segments || !blobs::paths(dir)?.is_empty() {
+fn create_manifest(dir: &Path, options: &Options) -> Result<Manifest, StoreError> {
+    let has_segments =
+        files::list_folder(&segments_dir(dir))?.iter().any(|path| segment::parse_number(path).is_some());
+    if has_segments || !blobs::list_files(dir)?.is_empty() {
         return Err(damaged(
             &manifest::path(dir),
             format!("it is missing, but the folder contains data. {ADVICE}"),
         ));
     }
     if !options.create {
-        return Err(missing(dir));
+        return Err(no_store_error(dir));
     }
     let mut id = [0; 16];
-    let error = |_| failed(dir)(std::io::Error::other("the operating system provides no random bytes"));
+    let error = |_| io_failure(dir)(std::io::Error::other("the operating system provides no random bytes"));
     SystemRandom::new().fill(&mut id).map_err(error)?;
     let manifest = Manifest::new(StoreId(id));
     manifest.save(dir)?;
     Ok(manifest)
 }
 
-fn missing(dir: &Path) -> StoreError {
+fn no_store_error(dir: &Path) -> StoreError {
     let what = "there is no store in this folder. If this node has run before, check that its disk is mounted. If the \
                 store is lost, see \"A node has lost data\" in docs/cloud/troubleshooting.md";
     damaged(dir, what)
 }
 
 /// Removes what a crash left unfinished, and segments that the marker does not name.
-fn sweep(folder: &Path, manifest: &Manifest) -> Result<(), StoreError> {
-    for path in files::list(folder)? {
-        let is_ours = match segment::number(&path) {
+fn remove_stray_files(folder: &Path, manifest: &Manifest) -> Result<(), StoreError> {
+    for path in files::list_folder(folder)? {
+        let is_ours = match segment::parse_number(&path) {
             Some(number) => (manifest.first..=manifest.last).contains(&number),
-            None => path.extension().is_none_or(|extension| extension != files::TEMPORARY),
+            None => path.extension().is_none_or(|extension| extension != files::TEMP_EXTENSION),
         };
         if !is_ours {
-            files::remove(&path)?;
+            files::remove_if_exists(&path)?;
         }
     }
     Ok(())
 }
 
 /// The same records in parts that are not longer than this, unless it is a single record. At least one part.
-fn parts(records: &[Vec<u8>], most: usize) -> Vec<&[Vec<u8>]> {
+fn split_into_parts(records: &[Vec<u8>], length_max: usize) -> Vec<&[Vec<u8>]> {
     let (mut parts, mut begin, mut length) = (Vec::new(), 0, 0);
     for (at, record) in records.iter().enumerate() {
         length += 4 + record.len();
-        if at > begin && length > most {
+        if at > begin && length > length_max {
             parts.push(&records[begin..at]);
             (begin, length) = (at, 4 + record.len());
         }
@@ -500,13 +514,13 @@ fn parts(records: &[Vec<u8>], most: usize) -> Vec<&[Vec<u8>]> {
 }
 
 /// Neighbours of one tag, together.
-fn batches(records: Vec<(Tag, Vec<u8>)>) -> Vec<(Tag, Vec<Vec<u8>>)> {
+fn group_into_batches(records: Vec<(Tag, Vec<u8>)>) -> Vec<(Tag, Vec<Vec<u8>>)> {
     let mut batches: Vec<(Tag, Vec<Vec<u8>>)> = Vec::new();
     let mut length = 0;
     for (tag, record) in records {
         length += record.len() + 4;
         match batches.last_mut() {
-            Some((last, batch)) if *last == tag && length <= BATCH => batch.push(record),
+            Some((last, batch)) if *last == tag && length <= BATCH_BYTES_MAX => batch.push(record),
             _ => {
                 length = record.len() + 4;
                 batches.push((tag, vec![record]));

@@ -11,32 +11,32 @@ use std::path::Path;
 use seedbed_contract::Tag;
 
 use super::ADVICE;
-use super::entry::{self, ALIGNMENT, Entry, Kind};
+use super::entry::{self, ALIGNMENT, Entry, EntryKind};
 use super::manifest::Manifest;
-use super::segment::{self, Header, START};
+use super::segment::{self, ENTRIES_OFFSET, SegmentHeader};
 use crate::store::files::damaged;
-use crate::store::{Ledger, StoreError, weight};
+use crate::store::{RecordSizes, StoreError, record_size};
 
 /// What a log holds.
 #[derive(Debug, Default)]
 pub(super) struct RecoveredLog {
     pub(super) replay: Replay,
     /// The number of the next entry.
-    pub(super) next: u64,
+    pub(super) next_sequence: u64,
     /// Bytes of all entries.
-    pub(super) used: u64,
+    pub(super) entry_bytes: u64,
     /// The segment to append to, unless there is none.
-    pub(super) last: Option<Last>,
+    pub(super) last: Option<LastSegment>,
 }
 
 /// The end of a log.
 #[derive(Debug)]
-pub(super) struct Last {
-    pub(super) header: Header,
+pub(super) struct LastSegment {
+    pub(super) header: SegmentHeader,
     /// Where the next entry goes.
     pub(super) end: u64,
     /// Where entries stand that were never synced and come after one that is torn: they must not come back.
-    pub(super) stale: Vec<u64>,
+    pub(super) stale_offsets: Vec<u64>,
     /// The entries that no sync is known to have covered, and their place. After a failed sync, the system may hold
     /// them in memory alone, and take them for written (Rebello et al., USENIX ATC 2020).
     pub(super) unsynced: (u64, Vec<u8>),
@@ -48,7 +48,7 @@ pub(super) fn recover(folder: &Path, manifest: &Manifest) -> Result<RecoveredLog
 }
 
 /// A segment with all its bytes.
-type SegmentResult = Result<(Header, Vec<u8>), StoreError>;
+type SegmentResult = Result<(SegmentHeader, Vec<u8>), StoreError>;
 
 /// The same with segments that `read` provides by their numbers.
 pub(super) fn recover_with(
@@ -56,44 +56,49 @@ pub(super) fn recover_with(
     manifest: &Manifest,
     read: &mut dyn FnMut(u64) -> SegmentResult,
 ) -> Result<RecoveredLog, StoreError> {
-    let mut recovered = RecoveredLog { next: 1, ..RecoveredLog::default() };
+    let mut recovered = RecoveredLog { next_sequence: 1, ..RecoveredLog::default() };
     for number in manifest.first..=manifest.last {
         let path = segment::path(folder, number);
         let (header, bytes) = read(number)?;
         if number == manifest.first {
-            recovered.next = header.first;
-        } else if header.first != recovered.next {
+            recovered.next_sequence = header.first;
+        } else if header.first != recovered.next_sequence {
             let before = segment::path(folder, number - 1);
-            return Err(unreadable(&before, recovered.next));
+            return Err(lost_entry_error(&before, recovered.next_sequence));
         }
-        let end = recovered.scan(&path, &header, &bytes)?;
+        let end = recovered.replay_segment(&path, &header, &bytes)?;
         if number == manifest.last {
-            let stale = stale(&path, &bytes, end, header.salt(), recovered.next)?;
-            let unsynced = unsynced(&bytes, end, header.salt(), manifest.synced);
-            recovered.last = Some(Last { header, end: end as u64, stale, unsynced });
+            let stale_offsets = stale_entries(&path, &bytes, end, header.salt(), recovered.next_sequence)?;
+            let unsynced = unsynced_entries(&bytes, end, header.salt(), manifest.synced);
+            recovered.last = Some(LastSegment { header, end: end as u64, stale_offsets, unsynced });
         }
     }
     if let Some(last) = &recovered.last
-        && recovered.next <= manifest.synced
+        && recovered.next_sequence <= manifest.synced
     {
-        return Err(unreadable(&segment::path(folder, last.header.number), recovered.next));
+        return Err(lost_entry_error(&segment::path(folder, last.header.number), recovered.next_sequence));
     }
     Ok(recovered)
 }
 
 impl RecoveredLog {
     /// Takes the entries of a segment in turn; gives the place of the first that is none.
-    pub(super) fn scan(&mut self, path: &Path, header: &Header, bytes: &[u8]) -> Result<usize, StoreError> {
-        let mut at = START as usize;
+    pub(super) fn replay_segment(
+        &mut self,
+        path: &Path,
+        header: &SegmentHeader,
+        bytes: &[u8],
+    ) -> Result<usize, StoreError> {
+        let mut at = ENTRIES_OFFSET as usize;
         while let Some(entry) = bytes.get(at..).and_then(|bytes| Entry::decode(bytes, header.salt())) {
-            if entry.kind == Kind::Mark || entry.sequence != self.next {
+            if entry.kind == EntryKind::SyncMark || entry.sequence != self.next_sequence {
                 break;
             }
-            if self.replay.take(&entry).is_none() {
-                return Err(unreadable(path, entry.sequence));
+            if self.replay.apply(&entry).is_none() {
+                return Err(lost_entry_error(path, entry.sequence));
             }
-            self.next += 1;
-            self.used += entry.size();
+            self.next_sequence += 1;
+            self.entry_bytes += entry.size();
             at += entry.size() as usize;
         }
         Ok(at)
@@ -101,8 +106,8 @@ impl RecoveredLog {
 }
 
 /// The entries of a segment after the last one that is said to be durable.
-fn unsynced(bytes: &[u8], end: usize, salt: u64, synced: u64) -> (u64, Vec<u8>) {
-    let (mut at, mut durable, mut entries) = (START as usize, synced, Vec::new());
+fn unsynced_entries(bytes: &[u8], end: usize, salt: u64, synced: u64) -> (u64, Vec<u8>) {
+    let (mut at, mut durable, mut entries) = (ENTRIES_OFFSET as usize, synced, Vec::new());
     while let Some(entry) = bytes.get(at..).and_then(|bytes| Entry::decode(bytes, salt)) {
         durable = durable.max(entry.synced);
         if at >= end {
@@ -117,21 +122,27 @@ fn unsynced(bytes: &[u8], end: usize, salt: u64, synced: u64) -> (u64, Vec<u8>) 
 }
 
 /// Looks at what comes after the first entry that cannot be read.
-fn stale(path: &Path, bytes: &[u8], end: usize, salt: u64, next: u64) -> Result<Vec<u64>, StoreError> {
+fn stale_entries(
+    path: &Path,
+    bytes: &[u8],
+    end: usize,
+    salt: u64,
+    next: u64,
+) -> Result<Vec<u64>, StoreError> {
     let mut stale = Vec::new();
     for at in (end..bytes.len()).step_by(ALIGNMENT) {
         let Some(entry) = Entry::decode(&bytes[at..], salt) else { continue };
         if entry.synced >= next {
-            return Err(unreadable(path, next));
+            return Err(lost_entry_error(path, next));
         }
-        if entry.kind != Kind::Mark {
+        if entry.kind != EntryKind::SyncMark {
             stale.push(at as u64);
         }
     }
     Ok(stale)
 }
 
-fn unreadable(path: &Path, sequence: u64) -> StoreError {
+fn lost_entry_error(path: &Path, sequence: u64) -> StoreError {
     damaged(path, format!("entry {sequence} was durable, but cannot be read. {ADVICE}"))
 }
 
@@ -140,50 +151,52 @@ fn unreadable(path: &Path, sequence: u64) -> StoreError {
 pub(super) struct Replay {
     records: Vec<Option<(Tag, Vec<u8>)>>,
     /// Where those of a tag are.
-    places: BTreeMap<Tag, Vec<usize>>,
+    indices_by_tag: BTreeMap<Tag, Vec<usize>>,
     /// What is to take the place of the records of a tag, once the last of it is there.
-    begun: BTreeMap<Tag, Vec<Vec<u8>>>,
+    incomplete: BTreeMap<Tag, Vec<Vec<u8>>>,
 }
 
 impl Replay {
     /// Takes the next entry; none if it makes no sense.
-    pub(super) fn take(&mut self, entry: &Entry<'_>) -> Option<()> {
+    pub(super) fn apply(&mut self, entry: &Entry<'_>) -> Option<()> {
         let tag = entry.tag;
         match entry.kind {
-            Kind::Mark => {}
-            Kind::Record => self.add(tag, vec![entry.payload.to_vec()]),
-            Kind::Batch => self.add(tag, entry::unpack(entry.payload)?),
-            Kind::Checkpoint => self.replace(tag, entry::unpack(entry.payload)?),
+            EntryKind::SyncMark => {}
+            EntryKind::Record => self.add_records(tag, vec![entry.payload.to_vec()]),
+            EntryKind::Batch => self.add_records(tag, entry::decode_records(entry.payload)?),
+            EntryKind::Checkpoint => self.replace_records(tag, entry::decode_records(entry.payload)?),
             // One before it was not written to its end.
-            Kind::First => drop(self.begun.insert(tag, entry::unpack(entry.payload)?)),
-            Kind::More => self.begun.get_mut(&tag)?.extend(entry::unpack(entry.payload)?),
-            Kind::Last => {
-                let mut records = self.begun.remove(&tag)?;
-                records.extend(entry::unpack(entry.payload)?);
-                self.replace(tag, records);
+            EntryKind::FirstPart => drop(self.incomplete.insert(tag, entry::decode_records(entry.payload)?)),
+            EntryKind::MiddlePart => {
+                self.incomplete.get_mut(&tag)?.extend(entry::decode_records(entry.payload)?)
+            }
+            EntryKind::LastPart => {
+                let mut records = self.incomplete.remove(&tag)?;
+                records.extend(entry::decode_records(entry.payload)?);
+                self.replace_records(tag, records);
             }
         }
         Some(())
     }
 
-    fn replace(&mut self, tag: Tag, records: Vec<Vec<u8>>) {
-        for place in self.places.entry(tag).or_default().drain(..) {
+    fn replace_records(&mut self, tag: Tag, records: Vec<Vec<u8>>) {
+        for place in self.indices_by_tag.entry(tag).or_default().drain(..) {
             self.records[place] = None;
         }
-        self.add(tag, records);
+        self.add_records(tag, records);
     }
 
-    fn add(&mut self, tag: Tag, records: Vec<Vec<u8>>) {
+    fn add_records(&mut self, tag: Tag, records: Vec<Vec<u8>>) {
         let first = self.records.len();
-        self.places.entry(tag).or_default().extend(first..first + records.len());
+        self.indices_by_tag.entry(tag).or_default().extend(first..first + records.len());
         self.records.extend(records.into_iter().map(|record| Some((tag, record))));
     }
 
     /// What they weigh.
-    pub(super) fn ledger(&self) -> Ledger {
-        let mut ledger = Ledger::default();
-        self.records.iter().flatten().for_each(|(tag, record)| ledger.add(*tag, weight(record)));
-        ledger
+    pub(super) fn sizes(&self) -> RecordSizes {
+        let mut sizes = RecordSizes::default();
+        self.records.iter().flatten().for_each(|(tag, record)| sizes.add(*tag, record_size(record)));
+        sizes
     }
 
     /// All that count.

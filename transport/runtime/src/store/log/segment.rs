@@ -13,24 +13,24 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use super::ADVICE;
-use super::entry::{half, word};
+use super::entry::{u32_at, u64_at};
 use super::manifest::StoreId;
 use crate::store::StoreError;
 use crate::store::activity::note_progress;
-use crate::store::files::{self, damaged, failed, refused};
+use crate::store::files::{self, damaged, full_or_failure, io_failure};
 
 /// Where entries begin. The header has a page of its own, which is never written again.
-pub(super) const START: u64 = 4096;
+pub(super) const ENTRIES_OFFSET: u64 = 4096;
 const MAGIC: &[u8; 8] = b"SEEDBEDL";
 const VERSION: u32 = 1;
-const HEADER: usize = 56;
+const HEADER_SIZE: usize = 56;
 /// No segment is longer: the longest checkpoint and then some.
 pub(super) const LENGTH_MAX: u64 = 2 << 30;
 
 #[cfg(test)]
 thread_local! {
     /// Whether the disk has no room for the next sync, as a thin or copy-on-write one may say.
-    pub(super) static FULL: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
+    pub(super) static IS_NEXT_SYNC_FULL: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
 
 /// A segment that is written to.
@@ -45,7 +45,7 @@ pub(super) struct Segment {
 
 /// What the first page says.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Header {
+pub(super) struct SegmentHeader {
     pub(super) id: StoreId,
     pub(super) number: u64,
     /// The sequence number of the first entry.
@@ -55,26 +55,30 @@ pub(super) struct Header {
 
 impl Segment {
     /// Makes a segment, in the place of the spare one if that is as long.
-    pub(super) fn create(folder: &Path, header: Header) -> Result<Self, StoreError> {
-        let (path, spare) = (path(folder, header.number), spare(folder));
-        let temporary = path.with_extension(files::TEMPORARY);
+    pub(super) fn create(folder: &Path, header: SegmentHeader) -> Result<Self, StoreError> {
+        let (path, spare) = (path(folder, header.number), spare_path(folder));
+        let temporary = path.with_extension(files::TEMP_EXTENSION);
         let has_spare = fs::metadata(&spare).is_ok_and(|spare| spare.len() == header.length);
-        let file = if has_spare { overwrite(&spare, &temporary, &header) } else { fill(&temporary, &header) };
+        let file = if has_spare {
+            recycle_spare(&spare, &temporary, &header)
+        } else {
+            create_zeroed(&temporary, &header)
+        };
         let file = file.inspect_err(|_| drop(fs::remove_file(&temporary)))?;
-        files::rename(&temporary, &path)?;
+        files::rename_durably(&temporary, &path)?;
         Ok(Self { salt: header.salt(), number: header.number, length: header.length, path, file })
     }
 
     /// Opens a segment that has been read.
-    pub(super) fn open(folder: &Path, header: &Header) -> Result<Self, StoreError> {
+    pub(super) fn open(folder: &Path, header: &SegmentHeader) -> Result<Self, StoreError> {
         let path = path(folder, header.number);
-        let file = File::options().read(true).write(true).open(&path).map_err(failed(&path))?;
+        let file = File::options().read(true).write(true).open(&path).map_err(io_failure(&path))?;
         Ok(Self { salt: header.salt(), number: header.number, length: header.length, path, file })
     }
 
     /// Writes over what is there. A thin or copy-on-write disk may have no room for that.
     pub(super) fn write(&self, bytes: &[u8], at: u64) -> Result<(), StoreError> {
-        self.file.write_all_at(bytes, at).map_err(refused(&self.path))?;
+        self.file.write_all_at(bytes, at).map_err(full_or_failure(&self.path))?;
         note_progress();
         Ok(())
     }
@@ -82,24 +86,24 @@ impl Segment {
     /// Returns once everything written is durable.
     pub(super) fn sync(&self) -> Result<(), StoreError> {
         #[cfg(test)]
-        if FULL.take() {
+        if IS_NEXT_SYNC_FULL.take() {
             return Err(StoreError::Full);
         }
-        self.file.sync_data().map_err(refused(&self.path))?;
+        self.file.sync_data().map_err(full_or_failure(&self.path))?;
         note_progress();
         Ok(())
     }
 }
 
-impl Header {
+impl SegmentHeader {
     /// Marks the entries of this segment: never the same twice in a store, and unlikely in another.
     pub(super) fn salt(&self) -> u64 {
-        let (base, step) = (word(&self.id.0, 0), word(&self.id.0, 8) | 1);
+        let (base, step) = (u64_at(&self.id.0, 0), u64_at(&self.id.0, 8) | 1);
         base.wrapping_add(step.wrapping_mul(self.number))
     }
 
-    pub(super) fn encode(&self) -> [u8; HEADER] {
-        let mut bytes = [0; HEADER];
+    pub(super) fn encode(&self) -> [u8; HEADER_SIZE] {
+        let mut bytes = [0; HEADER_SIZE];
         bytes[..8].copy_from_slice(MAGIC);
         bytes[8..12].copy_from_slice(&VERSION.to_le_bytes());
         bytes[16..32].copy_from_slice(&self.id.0);
@@ -112,9 +116,10 @@ impl Header {
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        let bytes = bytes.get(..HEADER)?;
+        let bytes = bytes.get(..HEADER_SIZE)?;
         let id = StoreId(*bytes[16..].first_chunk()?);
-        let header = Self { id, number: word(bytes, 32), first: word(bytes, 40), length: word(bytes, 48) };
+        let header =
+            Self { id, number: u64_at(bytes, 32), first: u64_at(bytes, 40), length: u64_at(bytes, 48) };
         (header.encode() == bytes).then_some(header)
     }
 }
@@ -125,31 +130,31 @@ pub(super) fn path(folder: &Path, number: u64) -> PathBuf {
 }
 
 /// Where a segment that has had its time waits to be written over.
-pub(super) fn spare(folder: &Path) -> PathBuf {
+pub(super) fn spare_path(folder: &Path) -> PathBuf {
     folder.join("spare")
 }
 
 /// The number of the segment at this path, if it is one.
-pub(super) fn number(path: &Path) -> Option<u64> {
+pub(super) fn parse_number(path: &Path) -> Option<u64> {
     let name = path.file_name()?.to_str()?;
     let number = name.strip_suffix(".log")?;
     (number.len() == 12).then(|| number.parse().ok())?
 }
 
 /// A segment with all its bytes, the header checked.
-pub(super) fn read(folder: &Path, id: StoreId, number: u64) -> Result<(Header, Vec<u8>), StoreError> {
+pub(super) fn read(folder: &Path, id: StoreId, number: u64) -> Result<(SegmentHeader, Vec<u8>), StoreError> {
     let path = path(folder, number);
     let mut file = File::open(&path).map_err(|error| match error.kind() {
         ErrorKind::NotFound => damaged(&path, format!("it is missing. {ADVICE}")),
-        _ => failed(&path)(error),
+        _ => io_failure(&path)(error),
     })?;
     let mut bytes = Vec::new();
-    Read::take(&mut file, START).read_to_end(&mut bytes).map_err(failed(&path))?;
-    let length = file.metadata().map_err(failed(&path))?.len();
+    Read::take(&mut file, ENTRIES_OFFSET).read_to_end(&mut bytes).map_err(io_failure(&path))?;
+    let length = file.metadata().map_err(io_failure(&path))?.len();
     let header = check_header(&path, &bytes, length, id, number)?;
     Read::take(&mut file, header.length - bytes.len() as u64)
         .read_to_end(&mut bytes)
-        .map_err(failed(&path))?;
+        .map_err(io_failure(&path))?;
     note_progress();
     Ok((header, bytes))
 }
@@ -161,11 +166,12 @@ pub(super) fn check_header(
     length: u64,
     id: StoreId,
     number: u64,
-) -> Result<Header, StoreError> {
-    if bytes.get(..8).is_some_and(|magic| magic == MAGIC) && half(bytes, 8) > VERSION {
+) -> Result<SegmentHeader, StoreError> {
+    if bytes.get(..8).is_some_and(|magic| magic == MAGIC) && u32_at(bytes, 8) > VERSION {
         return Err(StoreError::Later { path: path.into() });
     }
-    let header = Header::decode(bytes).filter(|header| (START..=LENGTH_MAX).contains(&header.length));
+    let header =
+        SegmentHeader::decode(bytes).filter(|header| (ENTRIES_OFFSET..=LENGTH_MAX).contains(&header.length));
     let Some(header) = header else {
         return Err(damaged(path, format!("its header is damaged. {ADVICE}")));
     };
@@ -180,12 +186,12 @@ pub(super) fn check_header(
 }
 
 /// A new file, all zeros after the header, and on disk.
-fn fill(path: &Path, header: &Header) -> Result<File, StoreError> {
+fn create_zeroed(path: &Path, header: &SegmentHeader) -> Result<File, StoreError> {
     let zeros = vec![0; 1 << 16];
     let write = || {
         let mut file = File::options().read(true).write(true).create(true).truncate(true).open(path)?;
         file.write_all(&header.encode())?;
-        let mut left = header.length - HEADER as u64;
+        let mut left = header.length - HEADER_SIZE as u64;
         while left > 0 {
             let part = left.min(zeros.len() as u64);
             file.write_all(&zeros[..part as usize])?;
@@ -195,17 +201,17 @@ fn fill(path: &Path, header: &Header) -> Result<File, StoreError> {
         file.sync_all()?;
         Ok(file)
     };
-    write().map_err(refused(path))
+    write().map_err(full_or_failure(path))
 }
 
 /// A file whose bytes are on disk already. Its old entries have another salt.
-fn overwrite(spare: &Path, path: &Path, header: &Header) -> Result<File, StoreError> {
-    files::rename(spare, path)?;
+fn recycle_spare(spare: &Path, path: &Path, header: &SegmentHeader) -> Result<File, StoreError> {
+    files::rename_durably(spare, path)?;
     let write = || {
         let file = File::options().read(true).write(true).open(path)?;
         file.write_all_at(&header.encode(), 0)?;
         file.sync_all()?;
         Ok(file)
     };
-    write().map_err(failed(path))
+    write().map_err(io_failure(path))
 }

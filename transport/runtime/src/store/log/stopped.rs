@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::salvage::{Salvaged, salvage};
-use super::{ADVICE, segments};
+use super::{ADVICE, segments_dir};
 use crate::store::StoreError;
-use crate::store::files::{self, damaged, failed};
+use crate::store::files::{self, damaged, io_failure};
 
-const LOCK: &str = "lock";
+const LOCK_FILE: &str = "lock";
 
 /// A store that no node has open. None can open it while this value exists.
 #[derive(Debug)]
@@ -26,15 +26,15 @@ impl StoppedStore {
     /// # Errors
     /// If it is in use, or its lock cannot be read.
     pub fn lock(dir: &Path) -> Result<Self, StoreError> {
-        let path = dir.join(LOCK);
+        let path = dir.join(LOCK_FILE);
         let lock = match File::open(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
-            opened => Some(opened.map_err(failed(&path))?),
+            opened => Some(opened.map_err(io_failure(&path))?),
         };
         match lock.as_ref().map_or(Ok(()), File::try_lock_shared) {
             Ok(()) => Ok(Self { dir: dir.into(), lock }),
             Err(TryLockError::WouldBlock) => Err(StoreError::InUse { path: dir.into() }),
-            Err(TryLockError::Error(error)) => Err(failed(&path)(error)),
+            Err(TryLockError::Error(error)) => Err(io_failure(&path)(error)),
         }
     }
 
@@ -49,7 +49,7 @@ impl StoppedStore {
     /// # Errors
     /// If a node has opened the store since [`lock`](Self::lock).
     pub fn check_unused(&self) -> Result<(), StoreError> {
-        if self.lock.is_none() && self.dir.join(LOCK).exists() {
+        if self.lock.is_none() && self.dir.join(LOCK_FILE).exists() {
             return Err(StoreError::InUse { path: self.dir.clone() });
         }
         Ok(())
@@ -66,7 +66,7 @@ impl StoppedStore {
     /// When its records were last written, according to the file system.
     #[must_use]
     pub fn modified(&self) -> Option<SystemTime> {
-        let paths = files::list(&segments(&self.dir)).ok()?;
+        let paths = files::list_folder(&segments_dir(&self.dir)).ok()?;
         paths.iter().filter_map(|path| path.metadata().ok()?.modified().ok()).max()
     }
 }

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use proptest::test_runner::TestCaseError;
 use seedbed_contract::Tag;
 
-use super::{Log, Options, live, recover, segment, segments};
+use super::{Log, Options, live_records, recover, segment, segments_dir};
 use crate::store::{OpenedStore, Store, StoreError};
 
 const SECTOR: usize = 512;
@@ -198,10 +198,10 @@ proptest! {
 fn what_was_torn_never_comes_back() {
     let mut bench = Bench::new();
     // Two entries of one sector each; the disk has the second alone. Then the first is written again, and its like.
-    let append = Operation::Append { tag: 0, length: SECTOR - super::entry::HEADER };
+    let append = Operation::Append { tag: 0, length: SECTOR - super::entry::HEADER_SIZE };
     bench.apply(&append).expect("a disk");
     bench.apply(&append).expect("a disk");
-    let second = 1 << (super::segment::START as usize / SECTOR + 1);
+    let second = 1 << (super::segment::ENTRIES_OFFSET as usize / SECTOR + 1);
     bench.crash(&Tear::Sectors(second)).expect("an empty log");
     assert_eq!(bench.states, [Records::new()]);
     bench.apply(&append).expect("a disk");
@@ -259,7 +259,7 @@ fn a_sync_without_room_takes_back_what_it_was_for() {
         let mut store = open(&dir).store;
         let mut append = |record: &[u8]| store.append(Tag(0), record).and_then(|()| store.sync());
         append(b"first").unwrap();
-        segment::FULL.set(true);
+        segment::IS_NEXT_SYNC_FULL.set(true);
         assert!(matches!(append(b"a longer one that has no room"), Err(StoreError::Full)));
         append(&vec![7; length]).unwrap();
         drop(store);
@@ -276,7 +276,7 @@ fn old_segments_go_without_a_rewrite_of_later_ones() {
         (0..count).for_each(|_| bench.apply(&Operation::Append { tag, length: 600 }).unwrap())
     };
     fill(&mut bench, 0, 100);
-    let begun = bench.log().writer.number();
+    let begun = bench.log().writer.segment_number();
     fill(&mut bench, 1, 20);
     bench.apply(&Operation::Checkpoint { tag: 0, lengths: Vec::new() }).unwrap();
     assert_eq!(bench.log().manifest.first, 1, "nothing goes before the sync");
@@ -293,7 +293,7 @@ fn a_log_never_begins_within_a_checkpoint() {
         bench.apply(&Operation::Checkpoint { tag: 0, lengths: vec![190; count] }).unwrap();
         bench.apply(&Operation::Sync).unwrap();
         let log = bench.log();
-        super::recover::recover(&super::segments(&log.dir), &log.manifest).unwrap();
+        super::recover::recover(&super::segments_dir(&log.dir), &log.manifest).unwrap();
     }
     bench.crash(&Tear::Nothing).unwrap();
 }
@@ -302,7 +302,7 @@ fn a_log_never_begins_within_a_checkpoint() {
 fn a_compaction_reads_the_records_of_a_recovery_and_leaves_damage_to_it() {
     let dir = std::env::temp_dir().join(format!("seedbed-live-records-{}", std::process::id()));
     let mut log = open(&dir).store;
-    let folder = segments(&dir);
+    let folder = segments_dir(&dir);
     for round in 0..100_u8 {
         let tag = Tag(u32::from(round % 3));
         let record = vec![round; 100 + usize::from(round)];
@@ -313,12 +313,12 @@ fn a_compaction_reads_the_records_of_a_recovery_and_leaves_damage_to_it() {
         }
         log.sync().unwrap();
         let recovered = recover::recover(&folder, &log.manifest).unwrap().replay.into_records();
-        assert_eq!(live::records(&folder, &log.manifest, log.writer.synced() + 1), Some(recovered));
+        assert_eq!(live_records::read(&folder, &log.manifest, log.writer.last_synced() + 1), Some(recovered));
     }
     let path = segment::path(&folder, log.manifest.first);
     let mut bytes = fs::read(&path).unwrap();
-    bytes[segment::START as usize] ^= 1;
+    bytes[segment::ENTRIES_OFFSET as usize] ^= 1;
     fs::write(&path, bytes).unwrap();
-    assert_eq!(live::records(&folder, &log.manifest, log.writer.synced() + 1), None);
+    assert_eq!(live_records::read(&folder, &log.manifest, log.writer.last_synced() + 1), None);
     fs::remove_dir_all(dir).unwrap();
 }

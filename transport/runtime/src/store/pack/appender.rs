@@ -12,35 +12,35 @@ use std::path::Path;
 use seedbed_contract::Blob;
 
 use super::Caching;
-use super::segment::{self, BLOCK, Extent, SIZE, SLOTS, TABLE};
+use super::segment::{self, BLOCK_SIZE, Extent, SEGMENT_SIZE, SLOT_COUNT, TABLE_SIZE};
 use crate::store::activity::note_progress;
 
 /// Maximum number of bytes in one direct write: a chunk of a file, or many short ones.
-const RUN_MAX: usize = 5 << 18;
+const DIRECT_IO_MAX: usize = 5 << 18;
 
 #[derive(Debug)]
 pub(super) struct Appender {
     file: File,
     /// The same file for direct I/O, if it is preallocated and its file system allows that.
     direct: Option<File>,
-    run: Run,
+    run: DirectBuffer,
     /// The place of the next blob.
     pub(super) next: Extent,
 }
 
 /// Blobs that follow each other, and wait for one direct write.
 #[derive(Debug)]
-struct Run {
+struct DirectBuffer {
     /// It never grows, because the bytes from `start` on must be aligned in memory.
     buffer: Vec<u8>,
     start: usize,
     offset: u32,
 }
 
-impl Run {
+impl DirectBuffer {
     fn new() -> Self {
-        let mut buffer = Vec::<u8>::with_capacity(BLOCK as usize + RUN_MAX);
-        let start = buffer.as_ptr().addr().wrapping_neg() % BLOCK as usize;
+        let mut buffer = Vec::<u8>::with_capacity(BLOCK_SIZE as usize + DIRECT_IO_MAX);
+        let start = buffer.as_ptr().addr().wrapping_neg() % BLOCK_SIZE as usize;
         buffer.resize(start, 0);
         Self { buffer, start, offset: 0 }
     }
@@ -51,7 +51,7 @@ impl Run {
 
     fn is_continued_by(&self, extent: Extent) -> bool {
         self.offset + self.bytes().len() as u32 == extent.offset
-            && (extent.end() - self.offset) as usize <= RUN_MAX
+            && (extent.end() - self.offset) as usize <= DIRECT_IO_MAX
     }
 }
 
@@ -61,25 +61,25 @@ impl Appender {
         note_progress();
         // Without preallocation, each write must tell at once whether there is room.
         let direct = is_preallocated.then(|| segment::open_direct(dir, number).ok()).flatten();
-        let next = Extent { segment: number, slot: 0, offset: TABLE, length: 0 };
-        Ok(Self { file, direct, run: Run::new(), next })
+        let next = Extent { segment: number, slot: 0, offset: TABLE_SIZE, length: 0 };
+        Ok(Self { file, direct, run: DirectBuffer::new(), next })
     }
 
     pub(super) const fn has_room(&self, length: u32) -> bool {
-        self.next.slot < SLOTS && self.next.offset + length <= SIZE
+        self.next.slot < SLOT_COUNT && self.next.offset + length <= SEGMENT_SIZE
     }
 
     /// The blob is readable and durable after the next sync.
     pub(super) fn append(&mut self, blob: &Blob, caching: Caching) -> io::Result<Extent> {
         let bytes = blob.bytes().unwrap_or_default();
         let extent = Extent { length: bytes.len() as u32, ..self.next };
-        if caching == Caching::Bypass && self.direct.is_some() && bytes.len() <= RUN_MAX {
+        if caching == Caching::Bypass && self.direct.is_some() && bytes.len() <= DIRECT_IO_MAX {
             if !self.run.is_continued_by(extent) {
                 self.flush()?;
                 self.run.offset = extent.offset;
             }
             extent.write_slot(&self.file, blob.id())?;
-            let Run { buffer, start, offset } = &mut self.run;
+            let DirectBuffer { buffer, start, offset } = &mut self.run;
             buffer.extend_from_slice(bytes);
             buffer.resize(*start + (extent.end() - *offset) as usize, 0);
         } else {
@@ -111,7 +111,7 @@ impl Appender {
     }
 
     /// Gives the unused room back, and syncs.
-    pub(super) fn finish(&mut self) -> io::Result<()> {
+    pub(super) fn seal(&mut self) -> io::Result<()> {
         self.file.set_len(self.next.offset.into())?;
         self.sync()
     }
@@ -127,7 +127,8 @@ mod tests {
         std::fs::create_dir_all(&dir).unwrap();
         let mut appender = Appender::create(&dir, 1).unwrap();
         prepare(&mut appender, &dir);
-        let lengths = [1, 4096, 0, 65_564, 4097, RUN_MAX, 1 << 20, RUN_MAX + 1, 1 << 20, 1 << 20, 7];
+        let lengths =
+            [1, 4096, 0, 65_564, 4097, DIRECT_IO_MAX, 1 << 20, DIRECT_IO_MAX + 1, 1 << 20, 1 << 20, 7];
         let mut written = Vec::new();
         for (number, length) in (1..).zip(lengths.repeat(3)) {
             let blob = Blob::new(vec![number; length]);
@@ -140,10 +141,10 @@ mod tests {
                 assert!(extent.read(&segment::open(&dir, 1).unwrap(), blob.id()).unwrap().is_some());
             }
         }
-        appender.finish().unwrap();
+        appender.seal().unwrap();
         let file = segment::open(&dir, 1).unwrap();
         let table: Vec<_> = written.iter().map(|(extent, blob)| (blob.id(), *extent)).collect();
-        assert_eq!(segment::table(&file, 1).unwrap(), table);
+        assert_eq!(segment::read_table(&file, 1).unwrap(), table);
         for (id, extent) in table {
             assert!(extent.read(&file, id).unwrap().is_some(), "{extent:?}");
         }

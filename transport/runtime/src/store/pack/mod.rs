@@ -4,7 +4,7 @@
 //! unsynced writes, so a node verifies only its blobs at the start, and those of a segment that somebody has restored.
 
 mod appender;
-mod losses;
+mod lost_segments;
 pub(crate) mod reader;
 mod segment;
 
@@ -18,33 +18,33 @@ use rustix::io::Errno;
 use seedbed_contract::{Blob, BlobId};
 
 use self::appender::Appender;
-use self::losses::{Lengths, needed_length};
+use self::lost_segments::{SegmentLengths, needed_length};
 pub use self::reader::PackReader;
-use self::segment::{EXTENSION, Extent, SIZE, TABLE};
+use self::segment::{EXTENSION, Extent, SEGMENT_SIZE, TABLE_SIZE};
 use super::StoreError;
 use super::activity::note_progress;
-use super::files::{self, damaged, failed, refused};
+use super::files::{self, damaged, full_or_failure, io_failure};
 use crate::background_errors::note_background_error;
 
 /// The folder of a pack, beside the store of its node.
 pub const FOLDER: &str = "chunks";
 /// The extension of a segment that the disk could not read.
-const UNREADABLE: &str = "unreadable";
+const UNREADABLE_EXT: &str = "unreadable";
 /// The number of bytes of the disk that blobs leave to the logs, or a quarter of a small disk.
-const RESERVE: u64 = 1 << 30;
+const LOG_RESERVE: u64 = 1 << 30;
 
 /// The blobs of a node. One thread writes, and any thread reads.
 #[derive(Debug)]
 pub struct Pack {
     dir: PathBuf,
     index: Mutex<BTreeMap<BlobId, Extent>>,
-    writer: Mutex<Writer>,
+    writer: Mutex<WriterState>,
     /// The segments that could not be read at the start, and have kept their names.
     left_out: Vec<PathBuf>,
 }
 
 #[derive(Debug, Default)]
-struct Writer {
+struct WriterState {
     open: Option<Appender>,
     /// The highest number of a segment, also of an unreadable one.
     last: u32,
@@ -52,7 +52,7 @@ struct Writer {
     used: BTreeMap<u32, usize>,
     /// What is deleted, and still on disk.
     deleted: BTreeMap<u32, Vec<Extent>>,
-    lengths: Lengths,
+    lengths: SegmentLengths,
 }
 
 /// Whether a new blob goes into the page cache.
@@ -63,7 +63,7 @@ pub(crate) enum Caching {
 }
 
 /// The errors that tell of the process or of the whole disk, and not of one file.
-const UNSPECIFIC: [Errno; 8] = [
+const SYSTEM_WIDE_ERRORS: [Errno; 8] = [
     Errno::MFILE,
     Errno::NFILE,
     Errno::NOMEM,
@@ -76,27 +76,27 @@ const UNSPECIFIC: [Errno; 8] = [
 
 /// Whether an error says that a file is lost, or a part of it. File systems have many codes for that: `EIO` for a bad
 /// sector, `EBADMSG` and `EUCLEAN` for bad metadata, `ESTALE` over a network, and more.
-fn is_loss(error: &io::Error) -> bool {
-    Errno::from_io_error(error).is_some_and(|code| !UNSPECIFIC.contains(&code))
+fn is_data_loss(error: &io::Error) -> bool {
+    Errno::from_io_error(error).is_some_and(|code| !SYSTEM_WIDE_ERRORS.contains(&code))
 }
 
 /// The bytes that blobs may still take on a disk. Some file systems, such as ramfs, tell a size of 0 because they know none.
-fn room_on(size: u64, available: u64) -> Option<u64> {
-    (size > 0).then(|| available.saturating_sub(RESERVE.min(size / 4)))
+fn blob_space(size: u64, available: u64) -> Option<u64> {
+    (size > 0).then(|| available.saturating_sub(LOG_RESERVE.min(size / 4)))
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn segments(dir: &Path, extension: &str) -> Result<Vec<u32>, StoreError> {
-    Ok(files::list(dir)?.iter().filter_map(|path| segment::number(path, extension)).collect())
+fn segment_numbers(dir: &Path, extension: &str) -> Result<Vec<u32>, StoreError> {
+    Ok(files::list_folder(dir)?.iter().filter_map(|path| segment::parse_number(path, extension)).collect())
 }
 
 /// The table of a segment; empty if the disk has lost it.
-fn readable_table(dir: &Path, number: u32) -> io::Result<Vec<(BlobId, Extent)>> {
-    match File::open(segment::path(dir, number)).and_then(|file| segment::table(&file, number)) {
-        Err(error) if is_loss(&error) => Ok(Vec::new()),
+fn table_or_empty(dir: &Path, number: u32) -> io::Result<Vec<(BlobId, Extent)>> {
+    match File::open(segment::path(dir, number)).and_then(|file| segment::read_table(&file, number)) {
+        Err(error) if is_data_loss(&error) => Ok(Vec::new()),
         table => table,
     }
 }
@@ -107,33 +107,33 @@ fn readable_table(dir: &Path, number: u32) -> io::Result<Vec<(BlobId, Extent)>> 
 /// If the folder cannot be read.
 pub fn listed(dir: &Path) -> Result<Vec<BlobId>, StoreError> {
     let mut blobs = Vec::new();
-    for number in segments(dir, EXTENSION)? {
-        blobs.extend(readable_table(dir, number).map_err(failed(dir))?.into_iter().map(|(id, _)| id));
+    for number in segment_numbers(dir, EXTENSION)? {
+        blobs.extend(table_or_empty(dir, number).map_err(io_failure(dir))?.into_iter().map(|(id, _)| id));
     }
     Ok(blobs)
 }
 
 /// The blobs of a segment. If its last writes may be torn, it loses the blobs that do not have their hashes.
-fn recover(dir: &Path, number: u32, may_be_torn: bool) -> io::Result<Vec<(BlobId, Extent)>> {
+fn recover_segment(dir: &Path, number: u32, may_be_torn: bool) -> io::Result<Vec<(BlobId, Extent)>> {
     let file = segment::open(dir, number)?;
-    let mut table = segment::table(&file, number)?;
+    let mut table = segment::read_table(&file, number)?;
     if !may_be_torn {
         // Somebody may have truncated it.
         let length = file.metadata()?.len();
         table.retain(|(_, extent)| needed_length(*extent) <= length);
         return Ok(table);
     }
-    let mut whole = Vec::new();
+    let mut intact = Vec::new();
     for (id, extent) in table {
         match extent.read(&file, id) {
-            Ok(None) => extent.clear(&file)?,
+            Ok(None) => extent.clear_slot(&file)?,
             // After an error, the next read of the blob decides.
-            Ok(Some(_)) | Err(_) => whole.push((id, extent)),
+            Ok(Some(_)) | Err(_) => intact.push((id, extent)),
         }
     }
-    file.set_len(whole.last().map_or(TABLE, |(_, extent)| extent.end()).into())?;
+    file.set_len(intact.last().map_or(TABLE_SIZE, |(_, extent)| extent.end()).into())?;
     file.sync_all()?;
-    Ok(whole)
+    Ok(intact)
 }
 
 impl Pack {
@@ -142,32 +142,32 @@ impl Pack {
     /// # Errors
     /// If the disk fails as a whole. The pack opens without the blobs of segments that cannot be read.
     pub fn open(dir: &Path) -> Result<Self, StoreError> {
-        files::make_folder(dir)?;
-        let (numbers, unreadable) = (segments(dir, EXTENSION)?, segments(dir, UNREADABLE)?);
+        files::ensure_folder(dir)?;
+        let (numbers, unreadable) = (segment_numbers(dir, EXTENSION)?, segment_numbers(dir, UNREADABLE_EXT)?);
         let last = numbers.last().max(unreadable.last()).copied().unwrap_or_default();
-        let writer = Mutex::new(Writer { last, ..Writer::default() });
+        let writer = Mutex::new(WriterState { last, ..WriterState::default() });
         let mut pack = Self { dir: dir.into(), index: Mutex::default(), writer, left_out: Vec::new() };
         for number in numbers {
             // A segment that somebody has restored may have been the newest one.
             let may_be_torn = number == last || unreadable.contains(&number);
             let path = segment::path(dir, number);
-            match recover(dir, number, may_be_torn) {
-                Ok(table) => pack.take_in(number, table),
-                Err(error) if is_loss(&error) => pack.set_aside(path, &error),
-                Err(error) => return Err(failed(&path)(error)),
+            match recover_segment(dir, number, may_be_torn) {
+                Ok(table) => pack.index_segment(number, table),
+                Err(error) if is_data_loss(&error) => pack.quarantine_segment(path, &error),
+                Err(error) => return Err(io_failure(&path)(error)),
             }
         }
         Ok(pack)
     }
 
-    fn take_in(&self, number: u32, table: Vec<(BlobId, Extent)>) {
+    fn index_segment(&self, number: u32, table: Vec<(BlobId, Extent)>) {
         let (mut index, mut writer) = (lock(&self.index), lock(&self.writer));
         writer.used.insert(number, table.len());
         if table.is_empty() {
             writer.deleted.entry(number).or_default();
         }
         for (id, extent) in table {
-            writer.lengths.include(extent);
+            writer.lengths.add_extent(extent);
             if let Some(older) = index.insert(id, extent) {
                 writer.deleted.entry(older.segment).or_default().push(older);
             }
@@ -175,11 +175,11 @@ impl Pack {
     }
 
     /// The node starts without the blobs of this segment, and repair replaces them. The bytes stay, because the error may pass.
-    fn set_aside(&mut self, path: PathBuf, error: &io::Error) {
+    fn quarantine_segment(&mut self, path: PathBuf, error: &io::Error) {
         // Wrong permissions are not damage: the segment is back at the next start after they are right.
         let is_damaged = error.kind() != io::ErrorKind::PermissionDenied;
         // A file whose inode is damaged cannot be renamed either.
-        if !is_damaged || files::rename(&path, &path.with_extension(UNREADABLE)).is_err() {
+        if !is_damaged || files::rename_durably(&path, &path.with_extension(UNREADABLE_EXT)).is_err() {
             self.left_out.push(path);
         }
     }
@@ -187,16 +187,16 @@ impl Pack {
     /// The segments that the pack has set aside, because the disk could not read them.
     #[must_use]
     pub fn unreadable(&self) -> Vec<PathBuf> {
-        let numbers = segments(&self.dir, UNREADABLE).unwrap_or_default();
+        let numbers = segment_numbers(&self.dir, UNREADABLE_EXT).unwrap_or_default();
         let renamed =
-            numbers.iter().map(|number| segment::path(&self.dir, *number).with_extension(UNREADABLE));
+            numbers.iter().map(|number| segment::path(&self.dir, *number).with_extension(UNREADABLE_EXT));
         renamed.chain(self.left_out.iter().cloned()).collect()
     }
 
     /// How many more bytes the disk takes, if it tells.
-    pub(crate) fn room(&self) -> Option<u64> {
+    pub(crate) fn free_space(&self) -> Option<u64> {
         let disk = rustix::fs::statvfs(&self.dir).ok()?;
-        room_on(disk.f_blocks.saturating_mul(disk.f_frsize), disk.f_bavail.saturating_mul(disk.f_frsize))
+        blob_space(disk.f_blocks.saturating_mul(disk.f_frsize), disk.f_bavail.saturating_mul(disk.f_frsize))
     }
 
     pub(crate) fn list(&self, after: Option<BlobId>, limit: usize) -> Vec<(BlobId, u64)> {
@@ -211,7 +211,7 @@ impl Pack {
         let path = segment::path(&self.dir, extent.segment);
         match File::open(&path).and_then(|file| extent.read(&file, id)) {
             Ok(Some(blob)) => Ok(Some(blob)),
-            Err(error) if !is_loss(&error) => Err(failed(&path)(error)),
+            Err(error) if !is_data_loss(&error) => Err(io_failure(&path)(error)),
             Err(error) => {
                 // The error may pass. The bytes stay, so that the next life finds them.
                 lock(&self.index).remove(&id);
@@ -242,24 +242,25 @@ impl Pack {
         let length = blob
             .bytes()
             .map(<[u8]>::len)
-            .filter(|length| *length <= (SIZE - TABLE) as usize)
+            .filter(|length| *length <= (SEGMENT_SIZE - TABLE_SIZE) as usize)
             .ok_or(StoreError::Full)? as u32;
         let writer = &mut *lock(&self.writer);
         if let Some(open) = writer.open.as_mut().filter(|open| !open.has_room(length)) {
-            open.finish().map_err(failed(&self.dir))?;
+            open.seal().map_err(io_failure(&self.dir))?;
             writer.open = None;
         }
         let open = match &mut writer.open {
             Some(open) => open,
-            None if self.room() == Some(0) => return Err(StoreError::Full),
+            None if self.free_space() == Some(0) => return Err(StoreError::Full),
             none => {
-                let open = Appender::create(&self.dir, writer.last + 1).map_err(refused(&self.dir))?;
+                let open =
+                    Appender::create(&self.dir, writer.last + 1).map_err(full_or_failure(&self.dir))?;
                 writer.last += 1;
                 none.insert(open)
             }
         };
-        let extent = open.append(blob, caching).map_err(refused(&self.dir))?;
-        writer.lengths.include(extent);
+        let extent = open.append(blob, caching).map_err(full_or_failure(&self.dir))?;
+        writer.lengths.add_extent(extent);
         *writer.used.entry(extent.segment).or_default() += 1;
         if let Some(older) = lock(&self.index).insert(blob.id(), extent) {
             writer.deleted.entry(older.segment).or_default().push(older);
@@ -272,7 +273,7 @@ impl Pack {
         let Some(open) = &mut writer.open else { return Ok(()) };
         // Writes to a file that somebody has removed would succeed, and be lost.
         let path = segment::path(&self.dir, open.next.segment);
-        open.sync().and_then(|()| fs::metadata(&path)).map(drop).map_err(failed(&path))
+        open.sync().and_then(|()| fs::metadata(&path)).map(drop).map_err(io_failure(&path))
     }
 
     pub(crate) fn remove(&self, id: BlobId) {
@@ -281,7 +282,7 @@ impl Pack {
     }
 
     /// Frees the deleted blobs of one segment, unless a backup runs. Returns whether it did.
-    pub(crate) fn reclaim(&self) -> io::Result<bool> {
+    pub(crate) fn reclaim_space(&self) -> io::Result<bool> {
         let mut writer = lock(&self.writer);
         if writer.deleted.is_empty() || File::open(&self.dir)?.try_lock().is_err() {
             return Ok(false);
@@ -294,13 +295,13 @@ impl Pack {
         }
         writer.used.insert(number, used);
         let file = segment::open(&self.dir, number)?;
-        extents.iter().try_for_each(|extent| extent.clear(&file).inspect(|()| note_progress()))?;
+        extents.iter().try_for_each(|extent| extent.clear_slot(&file).inspect(|()| note_progress()))?;
         // Otherwise, a crash could leave a slot that names a hole.
         file.sync_data()?;
         for extent in &extents {
             note_progress();
             // The blob is gone either way, and its blocks return with the segment.
-            if let Err(error) = extent.punch(&file) {
+            if let Err(error) = extent.punch_hole(&file) {
                 let folder = self.dir.display();
                 note_background_error(format!("cannot free the space of deleted blobs in {folder}: {error}"));
             }
@@ -322,8 +323,8 @@ impl Pinned {
     /// # Errors
     /// If there is none.
     pub fn new(dir: &Path) -> Result<Self, StoreError> {
-        let folder = File::open(dir).map_err(failed(dir))?;
-        folder.lock_shared().map_err(failed(dir))?;
+        let folder = File::open(dir).map_err(io_failure(dir))?;
+        folder.lock_shared().map_err(io_failure(dir))?;
         Ok(Self { dir: dir.into(), _lock: folder })
     }
 
@@ -332,18 +333,18 @@ impl Pinned {
     /// # Errors
     /// If a disk fails or is full.
     pub fn copy(&self, to: &Path) -> Result<(), StoreError> {
-        files::make_folder(to)?;
+        files::ensure_folder(to)?;
         let copy = |number| {
-            let table = readable_table(&self.dir, number)?;
+            let table = table_or_empty(&self.dir, number)?;
             if table.is_empty() {
                 return Ok(());
             }
             let (old, new) =
                 (File::open(segment::path(&self.dir, number))?, File::create(segment::path(to, number))?);
-            let mut offset = TABLE;
+            let mut offset = TABLE_SIZE;
             for (id, extent) in table {
                 let blob = match extent.read(&old, id) {
-                    Err(error) if is_loss(&error) => None,
+                    Err(error) if is_data_loss(&error) => None,
                     read => read?,
                 };
                 let Some(blob) = blob else { continue };
@@ -353,7 +354,7 @@ impl Pinned {
             }
             Ok(())
         };
-        segments(&self.dir, EXTENSION)?.into_iter().try_for_each(copy).map_err(refused(to))
+        segment_numbers(&self.dir, EXTENSION)?.into_iter().try_for_each(copy).map_err(full_or_failure(to))
     }
 }
 
@@ -361,34 +362,34 @@ impl Pinned {
 mod tests {
     use std::os::unix::fs::FileExt;
 
-    use super::segment::SLOTS;
+    use super::segment::SLOT_COUNT;
     use super::*;
 
     #[test]
     fn a_pack_keeps_synced_blobs_and_forgets_deleted_and_torn_ones() {
         let dir = std::env::temp_dir().join(format!("seedbed-pack-{}", std::process::id()));
-        let blobs: Vec<Blob> = (0..SLOTS + 2).map(|number| Blob::new(number.to_le_bytes())).collect();
+        let blobs: Vec<Blob> = (0..SLOT_COUNT + 2).map(|number| Blob::new(number.to_le_bytes())).collect();
         let pack = Pack::open(&dir).unwrap();
         blobs.iter().for_each(|blob| pack.put(blob, Caching::Bypass).unwrap());
         pack.sync().unwrap();
         pack.remove(blobs[1].id());
         let pinned = Pinned::new(&dir).unwrap();
-        assert!(!pack.reclaim().unwrap());
+        assert!(!pack.reclaim_space().unwrap());
         drop(pinned);
-        assert!(pack.reclaim().unwrap());
+        assert!(pack.reclaim_space().unwrap());
         for number in [1, 2] {
-            segment::open(&dir, number).unwrap().write_all_at(b"x", TABLE.into()).unwrap();
+            segment::open(&dir, number).unwrap().write_all_at(b"x", TABLE_SIZE.into()).unwrap();
         }
         let pack = Pack::open(&dir).unwrap();
         assert!(matches!(pack.load(blobs[0].id()), Err(StoreError::Damaged { .. })));
         for (number, blob) in (0..).zip(&blobs).skip(1) {
             assert_eq!(
                 pack.load(blob.id()).unwrap().as_ref(),
-                (number != 1 && number != SLOTS).then_some(blob)
+                (number != 1 && number != SLOT_COUNT).then_some(blob)
             );
         }
         blobs.iter().for_each(|blob| pack.remove(blob.id()));
-        while pack.reclaim().unwrap() {}
+        while pack.reclaim_space().unwrap() {}
         fs::remove_dir(&dir).expect("no segment is left");
     }
 
@@ -401,18 +402,18 @@ mod tests {
         pack.put(&stored, Caching::Bypass).unwrap();
         pack.sync().unwrap();
         let reader = PackReader::open(&dir);
-        assert_eq!(reader::read_packed(&reader, stored.id()).unwrap().as_ref(), Some(&stored));
+        assert_eq!(reader::read_packed_blob(&reader, stored.id()).unwrap().as_ref(), Some(&stored));
         fs::remove_dir_all(&dir).unwrap();
-        assert!(matches!(reader::read_packed(&reader, stored.id()), Err(StoreError::Failed { .. })));
-        assert_eq!(reader::read_packed(&reader, missing.id()).unwrap(), None);
+        assert!(matches!(reader::read_packed_blob(&reader, stored.id()), Err(StoreError::Failed { .. })));
+        assert_eq!(reader::read_packed_blob(&reader, missing.id()).unwrap(), None);
     }
 
     #[test]
     fn errors_of_one_file_are_losses_and_a_disk_without_a_size_has_no_limit() {
-        let loses = |code: Errno| is_loss(&code.into());
+        let loses = |code: Errno| is_data_loss(&code.into());
         assert!([Errno::IO, Errno::NOENT, Errno::BADMSG, Errno::STALE].into_iter().all(loses));
         assert!(![Errno::MFILE, Errno::NOMEM, Errno::NOSPC].into_iter().any(loses));
-        assert_eq!([room_on(0, 0), room_on(400, 300), room_on(400, 0)], [None, Some(200), Some(0)]);
+        assert_eq!([blob_space(0, 0), blob_space(400, 300), blob_space(400, 0)], [None, Some(200), Some(0)]);
     }
 
     #[test]
@@ -427,7 +428,7 @@ mod tests {
         assert_eq!(pack.unreadable(), [dir.join("0000000002.unreadable")]);
         // Nor does a later life take the number, so that the file can be restored under it.
         Pack::open(&dir).unwrap().put(&new, Caching::Keep).unwrap();
-        assert_eq!(segments(&dir, EXTENSION).unwrap(), [1, 3]);
+        assert_eq!(segment_numbers(&dir, EXTENSION).unwrap(), [1, 3]);
         Pinned::new(&dir).unwrap().copy(&dir.join("backup")).unwrap();
         let pack = Pack::open(&dir.join("backup")).unwrap();
         for blob in [old, new] {
@@ -435,7 +436,7 @@ mod tests {
         }
         // It comes back with a slot whose blob never reached the disk.
         let (torn, (file, _)) = (Blob::new(*b"torn"), segment::create(&dir, 2).unwrap());
-        Extent { segment: 2, slot: 0, offset: TABLE, length: 4 }.write_slot(&file, torn.id()).unwrap();
+        Extent { segment: 2, slot: 0, offset: TABLE_SIZE, length: 4 }.write_slot(&file, torn.id()).unwrap();
         assert_eq!(Pack::open(&dir).unwrap().load(torn.id()).unwrap(), None);
         fs::remove_dir_all(&dir).unwrap();
     }

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use seedbed_contract::{Blob, BlobId};
 use seedbed_sort::ColdSort;
 
-use super::UNREADABLE;
+use super::UNREADABLE_EXT;
 use super::segment::{self, EXTENSION, Extent};
 use crate::store::StoreError;
-use crate::store::files::{self, failed};
+use crate::store::files::{self, io_failure};
 
 /// The blobs in a pack that no node has open.
 #[derive(Debug, Default)]
@@ -26,17 +26,17 @@ impl PackReader {
     #[must_use]
     pub fn open(dir: &Path) -> Self {
         let mut reader = Self::default();
-        match files::list(dir) {
+        match files::list_folder(dir) {
             Ok(paths) => reader.paths = paths,
             Err(error) => reader.failures.push(error),
         }
-        reader
-            .paths
-            .retain(|path| [EXTENSION, UNREADABLE].iter().any(|end| segment::number(path, end).is_some()));
+        reader.paths.retain(|path| {
+            [EXTENSION, UNREADABLE_EXT].iter().any(|end| segment::parse_number(path, end).is_some())
+        });
         for (index, path) in (0..).zip(&reader.paths) {
-            match File::open(path).and_then(|file| segment::table(&file, index)) {
+            match File::open(path).and_then(|file| segment::read_table(&file, index)) {
                 Ok(table) => reader.extents.extend(table),
-                Err(error) => reader.failures.push(failed(path)(error)),
+                Err(error) => reader.failures.push(io_failure(path)(error)),
             }
         }
         reader.extents.cold_sort_by_key(|(id, _)| *id);
@@ -52,7 +52,7 @@ impl PackReader {
     /// The blob, if the pack has an intact copy that the disk can read.
     #[must_use]
     pub fn load(&self, id: BlobId) -> Option<Blob> {
-        read_packed(self, id).ok().flatten()
+        read_packed_blob(self, id).ok().flatten()
     }
 }
 
@@ -60,7 +60,7 @@ impl PackReader {
 ///
 /// # Errors
 /// If no copy was intact, and one could not be read.
-pub fn read_packed(pack: &PackReader, id: BlobId) -> Result<Option<Blob>, StoreError> {
+pub fn read_packed_blob(pack: &PackReader, id: BlobId) -> Result<Option<Blob>, StoreError> {
     let first = pack.extents.partition_point(|(other, _)| *other < id);
     let mut failure = None;
     for (_, extent) in pack.extents[first..].iter().take_while(|(other, _)| *other == id) {
@@ -68,7 +68,7 @@ pub fn read_packed(pack: &PackReader, id: BlobId) -> Result<Option<Blob>, StoreE
         match File::open(path).and_then(|file| extent.read(&file, id)) {
             Ok(Some(blob)) => return Ok(Some(blob)),
             Ok(None) => {}
-            Err(error) => failure = Some(failed(path)(error)),
+            Err(error) => failure = Some(io_failure(path)(error)),
         }
     }
     failure.map_or(Ok(None), Err)

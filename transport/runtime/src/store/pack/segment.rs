@@ -9,12 +9,12 @@ use rustix::fs::{FallocateFlags, fallocate};
 use seedbed_contract::{Blob, BlobId};
 
 pub(super) const EXTENSION: &str = "pack";
-pub(super) const SLOTS: u32 = 1024;
+pub(super) const SLOT_COUNT: u32 = 1024;
 /// The hash of a blob, its offset and its length, zeros, and a CRC of all that. An empty slot has a wrong CRC.
-const SLOT: usize = 64;
-pub(super) const TABLE: u32 = SLOTS * SLOT as u32;
-pub(super) const SIZE: u32 = 32 << 20;
-pub(super) const BLOCK: u32 = 4096;
+const SLOT_SIZE: usize = 64;
+pub(super) const TABLE_SIZE: u32 = SLOT_COUNT * SLOT_SIZE as u32;
+pub(super) const SEGMENT_SIZE: u32 = 32 << 20;
+pub(super) const BLOCK_SIZE: u32 = 4096;
 
 /// Where a blob is.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -29,7 +29,7 @@ pub(super) fn path(dir: &Path, number: u32) -> PathBuf {
     dir.join(format!("{number:010}.{EXTENSION}"))
 }
 
-pub(super) fn number(path: &Path, extension: &str) -> Option<u32> {
+pub(super) fn parse_number(path: &Path, extension: &str) -> Option<u32> {
     path.file_stem().filter(|_| path.extension().is_some_and(|own| own == extension))?.to_str()?.parse().ok()
 }
 
@@ -54,20 +54,20 @@ pub(super) fn open_direct(_: &Path, _: u32) -> io::Result<File> {
 /// Also tells whether the file system has preallocated the segment.
 pub(super) fn create(dir: &Path, number: u32) -> io::Result<(File, bool)> {
     let file = File::create(path(dir, number))?;
-    let is_preallocated = fallocate(&file, FallocateFlags::empty(), 0, SIZE.into()).is_ok();
+    let is_preallocated = fallocate(&file, FallocateFlags::empty(), 0, SEGMENT_SIZE.into()).is_ok();
     File::open(dir)?.sync_all()?;
     Ok((file, is_preallocated))
 }
 
 /// The blobs in a file that was just opened. A damaged slot loses its own blob, and no other.
-pub(super) fn table(file: &File, segment: u32) -> io::Result<Vec<(BlobId, Extent)>> {
-    let mut bytes = Vec::with_capacity(TABLE as usize);
-    file.take(TABLE.into()).read_to_end(&mut bytes)?;
-    let read = |(slot, bytes): (u32, &[u8; SLOT])| {
+pub(super) fn read_table(file: &File, segment: u32) -> io::Result<Vec<(BlobId, Extent)>> {
+    let mut bytes = Vec::with_capacity(TABLE_SIZE as usize);
+    file.take(TABLE_SIZE.into()).read_to_end(&mut bytes)?;
+    let read = |(slot, bytes): (u32, &[u8; SLOT_SIZE])| {
         let word = |at: usize| u32::from_le_bytes(bytes.as_chunks().0[at]);
         let extent = Extent { segment, slot, offset: word(8), length: word(9) };
-        let is_valid =
-            word(15) == crc32c::crc32c(&bytes[..60]) && extent.offset.saturating_add(extent.length) <= SIZE;
+        let is_valid = word(15) == crc32c::crc32c(&bytes[..60])
+            && extent.offset.saturating_add(extent.length) <= SEGMENT_SIZE;
         is_valid.then(|| (BlobId(bytes.as_chunks().0[0]), extent))
     };
     Ok((0..).zip(bytes.as_chunks().0).filter_map(read).collect())
@@ -75,7 +75,7 @@ pub(super) fn table(file: &File, segment: u32) -> io::Result<Vec<(BlobId, Extent
 
 impl Extent {
     pub(super) const fn end(self) -> u32 {
-        self.offset + self.length.next_multiple_of(BLOCK)
+        self.offset + self.length.next_multiple_of(BLOCK_SIZE)
     }
 
     pub(super) fn write(self, file: &File, blob: &Blob) -> io::Result<()> {
@@ -86,7 +86,7 @@ impl Extent {
     pub(super) fn write_slot(self, file: &File, id: BlobId) -> io::Result<()> {
         let mut slot = [&id.0[..], &self.offset.to_le_bytes(), &self.length.to_le_bytes(), &[0; 20]].concat();
         slot.extend(crc32c::crc32c(&slot).to_le_bytes());
-        file.write_all_at(&slot, u64::from(self.slot) * SLOT as u64)
+        file.write_all_at(&slot, u64::from(self.slot) * SLOT_SIZE as u64)
     }
 
     /// The blob, if its bytes have this hash.
@@ -97,13 +97,13 @@ impl Extent {
         Ok(Some(Blob::shared(id, bytes.into())).filter(Blob::is_intact))
     }
 
-    pub(super) fn clear(self, file: &File) -> io::Result<()> {
-        file.write_all_at(&[0; SLOT], u64::from(self.slot) * SLOT as u64)
+    pub(super) fn clear_slot(self, file: &File) -> io::Result<()> {
+        file.write_all_at(&[0; SLOT_SIZE], u64::from(self.slot) * SLOT_SIZE as u64)
     }
 
     /// Gives the blocks back. A file system that cannot do that frees them with the segment.
     #[cfg(target_os = "linux")]
-    pub(super) fn punch(self, file: &File) -> io::Result<()> {
+    pub(super) fn punch_hole(self, file: &File) -> io::Result<()> {
         let hole = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
         match fallocate(file, hole, self.offset.into(), (self.end() - self.offset).into()) {
             Ok(()) | Err(rustix::io::Errno::OPNOTSUPP) => Ok(()),
@@ -113,7 +113,7 @@ impl Extent {
 
     /// Other systems free the blocks with the segment.
     #[cfg(not(target_os = "linux"))]
-    pub(super) fn punch(self, _: &File) -> io::Result<()> {
+    pub(super) fn punch_hole(self, _: &File) -> io::Result<()> {
         Ok(())
     }
 }

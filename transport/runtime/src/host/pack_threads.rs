@@ -7,38 +7,38 @@ use std::{io, thread};
 
 use seedbed_contract::{BlobId, BlobInput, Tag};
 
-use super::disk::{BlobTask, Report, Shared};
+use super::disk::{BlobTask, DiskReport, DiskShared};
 use crate::background_errors::note_background_error;
 use crate::store::StoreError;
 use crate::store::activity::note_progress;
 use crate::store::pack::Pack;
 
 /// Maximum number of tasks before a sync.
-const BATCH: usize = 256;
+const BATCH_TASKS_MAX: usize = 256;
 /// While several clients write blobs up to this size, the writer waits for more of them, for as long as its last commit took.
-const SHORT: usize = 256 << 10;
-const DELAY_MAX: Duration = Duration::from_millis(2);
+const SMALL_BLOB_MAX: usize = 256 << 10;
+const COMMIT_DELAY_MAX: Duration = Duration::from_millis(2);
 /// The pause before another attempt to read, to free room, or to find lost segments.
-const PAUSE: Duration = Duration::from_millis(500);
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
 /// The node's side of the threads, which end with it.
-pub(super) struct Packing {
+pub(super) struct PackThreads {
     pub(super) pack: Arc<Pack>,
     writes: Sender<BlobTask>,
     reads: Sender<(Tag, BlobId)>,
 }
 
-impl Packing {
+impl PackThreads {
     /// Also returns the thread that writes. The store must stay locked until it has ended.
-    pub(super) fn start(pack: Pack, shared: &Arc<Shared>) -> io::Result<(Self, thread::JoinHandle<()>)> {
+    pub(super) fn start(pack: Pack, shared: &Arc<DiskShared>) -> io::Result<(Self, thread::JoinHandle<()>)> {
         let (pack, (writes, tasks), (reads, loads)) = (Arc::new(pack), channel(), channel());
         let [writer, reader] = [(); 2].map(|()| (Arc::clone(&pack), Arc::clone(shared)));
         thread::Builder::new()
             .name("pack-read".into())
-            .spawn(move || loads.iter().for_each(|(tag, id)| read(&reader.0, &reader.1, tag, id)))?;
+            .spawn(move || loads.iter().for_each(|(tag, id)| serve_load(&reader.0, &reader.1, tag, id)))?;
         let thread = thread::Builder::new().name("pack-write".into()).spawn(move || {
-            if let Err(error) = write(&writer.0, &writer.1, &tasks) {
-                writer.1.report(Report::Failed(error));
+            if let Err(error) = write_loop(&writer.0, &writer.1, &tasks) {
+                writer.1.send_report(DiskReport::Failed(error));
             }
         })?;
         Ok((Self { pack, writes, reads }, thread))
@@ -53,38 +53,38 @@ impl Packing {
     }
 }
 
-fn read(pack: &Pack, shared: &Shared, tag: Tag, id: BlobId) {
-    let load = || shared.activities.pack_reader.during(|| pack.load(id));
+fn serve_load(pack: &Pack, shared: &DiskShared, tag: Tag, id: BlobId) {
+    let load = || shared.activities.pack_reader.track(|| pack.load(id));
     let loaded = match load() {
         Err(StoreError::Failed { .. }) => {
-            thread::sleep(PAUSE);
+            thread::sleep(RETRY_PAUSE);
             load()
         }
         loaded => loaded,
     };
-    shared.report(match loaded {
-        Ok(Some(blob)) => Report::Blob(BlobInput::Loaded { tag, blob }),
-        Ok(None) => Report::Blob(BlobInput::Missing { tag, id }),
-        Err(StoreError::Damaged { .. }) => Report::Blob(BlobInput::Damaged { tag, id }),
-        Err(error) => Report::Failed(error),
+    shared.send_report(match loaded {
+        Ok(Some(blob)) => DiskReport::Blob(BlobInput::Loaded { tag, blob }),
+        Ok(None) => DiskReport::Blob(BlobInput::Missing { tag, id }),
+        Err(StoreError::Damaged { .. }) => DiskReport::Blob(BlobInput::Damaged { tag, id }),
+        Err(error) => DiskReport::Failed(error),
     });
 }
 
-fn write(pack: &Pack, shared: &Shared, tasks: &Receiver<BlobTask>) -> Result<(), StoreError> {
+fn write_loop(pack: &Pack, shared: &DiskShared, tasks: &Receiver<BlobTask>) -> Result<(), StoreError> {
     let (mut batch, mut delay) = (Vec::new(), Duration::ZERO);
     let mut checked = Instant::now();
     let activity = &shared.activities.pack_writer;
     loop {
-        if checked.elapsed() >= PAUSE {
+        if checked.elapsed() >= RETRY_PAUSE {
             checked = Instant::now();
-            report_lost(shared, activity.during(|| pack.check_next_segments()));
+            report_lost_blobs(shared, activity.track(|| pack.check_next_segments()));
         }
         // What cannot be freed is listed again in the next life, which deletes it anew.
-        let has_freed = activity.during(|| pack.reclaim()).unwrap_or_else(|error| {
+        let has_freed = activity.track(|| pack.reclaim_space()).unwrap_or_else(|error| {
             note_background_error(format!("cannot free the space of deleted chunks: {error}"));
             false
         });
-        let pause = if has_freed { Duration::ZERO } else { PAUSE };
+        let pause = if has_freed { Duration::ZERO } else { RETRY_PAUSE };
         if batch.is_empty() {
             match tasks.recv_timeout(pause) {
                 Err(RecvTimeoutError::Disconnected) => return Ok(()),
@@ -92,27 +92,27 @@ fn write(pack: &Pack, shared: &Shared, tasks: &Receiver<BlobTask>) -> Result<(),
             }
         }
         thread::sleep(delay);
-        batch.extend(tasks.try_iter().take(BATCH));
-        let bytes: usize = batch.iter().map(BlobTask::size).sum();
+        batch.extend(tasks.try_iter().take(BATCH_TASKS_MAX));
+        let bytes: usize = batch.iter().map(BlobTask::backlog_size).sum();
         let began = Instant::now();
-        let stored = activity.during(|| commit(pack, shared, std::mem::take(&mut batch)))?;
+        let stored = activity.track(|| commit_batch(pack, shared, std::mem::take(&mut batch)))?;
         batch.extend(tasks.try_recv().ok());
         // One client never waits for company, and neither do long blobs, whose sync is worth its time.
-        let has_company = stored > 0 && stored + batch.len() > 1 && bytes / stored <= SHORT;
-        delay = if has_company { began.elapsed().min(DELAY_MAX) } else { Duration::ZERO };
+        let expects_more = stored > 0 && stored + batch.len() > 1 && bytes / stored <= SMALL_BLOB_MAX;
+        delay = if expects_more { began.elapsed().min(COMMIT_DELAY_MAX) } else { Duration::ZERO };
     }
 }
 
 /// Tells the node's own protocol of lost blobs, although it has not loaded them.
-fn report_lost(shared: &Shared, lost: Vec<BlobId>) {
+fn report_lost_blobs(shared: &DiskShared, lost: Vec<BlobId>) {
     for id in lost {
-        shared.report(Report::Blob(BlobInput::Damaged { tag: Tag::default(), id }));
+        shared.send_report(DiskReport::Blob(BlobInput::Damaged { tag: Tag::default(), id }));
     }
 }
 
 /// Carries out tasks with one sync. Returns the number of blobs among them.
-fn commit(pack: &Pack, shared: &Shared, tasks: Vec<BlobTask>) -> Result<usize, StoreError> {
-    report_lost(shared, pack.check_open_segment());
+fn commit_batch(pack: &Pack, shared: &DiskShared, tasks: Vec<BlobTask>) -> Result<usize, StoreError> {
+    report_lost_blobs(shared, pack.check_open_segment());
     let mut results = Vec::new();
     for task in tasks {
         match task {
@@ -126,13 +126,13 @@ fn commit(pack: &Pack, shared: &Shared, tasks: Vec<BlobTask>) -> Result<usize, S
                 })
             }
             BlobTask::Drop { id } => pack.remove(id),
-            BlobTask::Load { .. } | BlobTask::Show { .. } => {}
+            BlobTask::Load { .. } | BlobTask::LoadForJob { .. } => {}
         }
     }
     if !results.is_empty() {
         pack.sync()?;
     }
     let count = results.len();
-    results.into_iter().for_each(|news| shared.report(Report::Blob(news)));
+    results.into_iter().for_each(|input| shared.send_report(DiskReport::Blob(input)));
     Ok(count)
 }

@@ -18,25 +18,25 @@ pub enum Loss {
 
 /// Writes that wait for a sync.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Tail(Vec<Write>);
+pub(super) struct UnsyncedWrites(Vec<UnsyncedWrite>);
 
 #[derive(Clone, Debug)]
-enum Write {
+enum UnsyncedWrite {
     Append(Tag, Vec<u8>),
     Checkpoint(Tag, Vec<Vec<u8>>),
 }
 
-impl Tail {
+impl UnsyncedWrites {
     pub(super) fn append(&mut self, tag: Tag, record: &[u8]) {
-        self.0.push(Write::Append(tag, record.to_vec()));
+        self.0.push(UnsyncedWrite::Append(tag, record.to_vec()));
     }
 
     pub(super) fn checkpoint(&mut self, tag: Tag, records: &[Vec<u8>]) {
-        self.0.push(Write::Checkpoint(tag, records.to_vec()));
+        self.0.push(UnsyncedWrite::Checkpoint(tag, records.to_vec()));
     }
 
     /// Drops what a crash takes.
-    pub(super) fn lose(&mut self, loss: Loss) {
+    pub(super) fn apply_crash(&mut self, loss: Loss) {
         let count = self.0.len();
         let survive = match loss {
             Loss::Unsynced => 0,
@@ -49,8 +49,8 @@ impl Tail {
     /// Hands all writes on to a store.
     pub(super) fn write_to(&mut self, store: &mut impl Store) -> Result<(), StoreError> {
         self.0.drain(..).try_for_each(|write| match write {
-            Write::Append(tag, record) => store.append(tag, &record),
-            Write::Checkpoint(tag, records) => store.checkpoint(tag, &records),
+            UnsyncedWrite::Append(tag, record) => store.append(tag, &record),
+            UnsyncedWrite::Checkpoint(tag, records) => store.checkpoint(tag, &records),
         })
     }
 
@@ -58,8 +58,8 @@ impl Tail {
     pub(super) fn apply_to(&mut self, log: &mut Vec<(Tag, Vec<u8>)>) {
         for write in self.0.drain(..) {
             match write {
-                Write::Append(tag, record) => log.push((tag, record)),
-                Write::Checkpoint(tag, records) => {
+                UnsyncedWrite::Append(tag, record) => log.push((tag, record)),
+                UnsyncedWrite::Checkpoint(tag, records) => {
                     log.retain(|(other, _)| *other != tag);
                     log.extend(records.into_iter().map(|record| (tag, record)));
                 }

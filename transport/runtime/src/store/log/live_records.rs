@@ -10,32 +10,32 @@ use std::path::Path;
 
 use seedbed_contract::Tag;
 
-use super::entry::{self, Entry, HEADER, Kind};
+use super::entry::{self, Entry, EntryKind, HEADER_SIZE};
 use super::manifest::Manifest;
 use super::recover::Replay;
-use super::segment::{self, START};
+use super::segment::{self, ENTRIES_OFFSET};
 use crate::store::activity::note_progress;
 
-const BUFFER: usize = 64 << 10;
+const READ_BUFFER_SIZE: usize = 64 << 10;
 
 /// The records of a synced log whose next entry has this number. None if anything is amiss: a recovery then finds out what.
-pub(super) fn records(folder: &Path, manifest: &Manifest, next: u64) -> Option<Vec<(Tag, Vec<u8>)>> {
+pub(super) fn read(folder: &Path, manifest: &Manifest, next: u64) -> Option<Vec<(Tag, Vec<u8>)>> {
     // For each tag, the first entry of its latest checkpoint, and of its latest whole one.
     let mut begun = BTreeMap::new();
-    let mut whole = BTreeMap::new();
+    let mut complete = BTreeMap::new();
     visit_entries(folder, manifest, next, &mut |entry| {
-        if matches!(entry.kind, Kind::Checkpoint | Kind::First) {
+        if matches!(entry.kind, EntryKind::Checkpoint | EntryKind::FirstPart) {
             begun.insert(entry.tag, entry.sequence);
         }
-        if matches!(entry.kind, Kind::Checkpoint | Kind::Last) {
-            whole.insert(entry.tag, begun.remove(&entry.tag)?);
+        if matches!(entry.kind, EntryKind::Checkpoint | EntryKind::LastPart) {
+            complete.insert(entry.tag, begun.remove(&entry.tag)?);
         }
         Some(())
     })?;
     let mut replay = Replay::default();
     visit_entries(folder, manifest, next, &mut |entry| {
-        let is_replaced = whole.get(&entry.tag).is_some_and(|first| entry.sequence < *first);
-        if is_replaced { Some(()) } else { replay.take(entry) }
+        let is_replaced = complete.get(&entry.tag).is_some_and(|first| entry.sequence < *first);
+        if is_replaced { Some(()) } else { replay.apply(entry) }
     })?;
     Some(replay.into_records())
 }
@@ -53,8 +53,8 @@ fn visit_entries(
         let path = segment::path(folder, number);
         let file = File::open(&path).ok()?;
         let length = file.metadata().ok()?.len();
-        let mut file = BufReader::with_capacity(BUFFER, file);
-        bytes.resize(START as usize, 0);
+        let mut file = BufReader::with_capacity(READ_BUFFER_SIZE, file);
+        bytes.resize(ENTRIES_OFFSET as usize, 0);
         file.read_exact(&mut bytes).ok()?;
         let header = segment::check_header(&path, &bytes, length, manifest.id, number).ok()?;
         let next = next.get_or_insert(header.first);
@@ -62,7 +62,7 @@ fn visit_entries(
             return None;
         }
         while let Some(entry) = read_entry(&mut file, header.salt(), &mut bytes)
-            && entry.kind != Kind::Mark
+            && entry.kind != EntryKind::SyncMark
             && entry.sequence == *next
         {
             visit(&entry)?;
@@ -74,10 +74,10 @@ fn visit_entries(
 }
 
 fn read_entry<'a>(file: &mut impl Read, salt: u64, bytes: &'a mut Vec<u8>) -> Option<Entry<'a>> {
-    bytes.resize(HEADER, 0);
+    bytes.resize(HEADER_SIZE, 0);
     file.read_exact(bytes).ok()?;
     // The length is not verified yet, so the buffer grows only with what the file has.
-    let rest = entry::announced_size(bytes, salt)? - HEADER as u64;
+    let rest = entry::size_from_header(bytes, salt)? - HEADER_SIZE as u64;
     file.take(rest).read_to_end(bytes).ok()?;
     Entry::decode(bytes, salt)
 }

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, VecDeque};
 use seedbed_contract::Tag;
 
 /// Maximum number of places at which a log is cut after one sync, so that no sync waits for many files to be removed.
-const CUTS_MAX: usize = 4;
+const CUTS_PER_SYNC_MAX: usize = 4;
 
 /// What a log knows of its oldest segments.
 #[derive(Debug)]
-pub(super) struct Prefix {
+pub(super) struct DeadPrefix {
     /// For each tag with records, a segment before which it has none that count.
     live: BTreeMap<Tag, u64>,
     /// The same at the last sync.
@@ -19,7 +19,7 @@ pub(super) struct Prefix {
     cuts: VecDeque<(u64, u64)>,
 }
 
-impl Prefix {
+impl DeadPrefix {
     /// Of a log whose first segment may have records of all these tags.
     pub(super) fn new(tags: impl Iterator<Item = Tag>, first: u64) -> Self {
         let mut live = BTreeMap::new();
@@ -27,15 +27,15 @@ impl Prefix {
         Self { durable: live.clone(), live, cuts: VecDeque::new() }
     }
 
-    pub(super) fn add(&mut self, tag: Tag, segment: u64) {
+    pub(super) fn add_record(&mut self, tag: Tag, segment: u64) {
         self.live.entry(tag).or_insert(segment);
     }
 
-    pub(super) fn clear(&mut self, tag: Tag) {
+    pub(super) fn clear_tag(&mut self, tag: Tag) {
         self.live.remove(&tag);
     }
 
-    pub(super) fn add_cut(&mut self, segment: u64, bytes_before: u64) {
+    pub(super) fn add_cut_point(&mut self, segment: u64, bytes_before: u64) {
         self.cuts.push_back((segment, bytes_before));
     }
 
@@ -53,11 +53,11 @@ impl Prefix {
     /// The segment with which the log can begin once it is synced, and the bytes before it.
     pub(super) fn next_cut(&self) -> Option<(u64, u64)> {
         let is_free = |(cut, _): &(u64, u64)| self.live.values().all(|first| first >= cut);
-        self.cuts.iter().copied().take(CUTS_MAX).take_while(is_free).last()
+        self.cuts.iter().copied().take(CUTS_PER_SYNC_MAX).take_while(is_free).last()
     }
 
     /// The log begins there now.
-    pub(super) fn cut(&mut self, segment: u64, bytes: u64) {
+    pub(super) fn apply_cut(&mut self, segment: u64, bytes: u64) {
         self.cuts.retain(|(cut, _)| *cut > segment);
         self.cuts.iter_mut().for_each(|(_, before)| *before -= bytes);
     }

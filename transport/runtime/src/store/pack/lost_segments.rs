@@ -8,22 +8,22 @@ use std::fs;
 use seedbed_contract::BlobId;
 
 use super::segment::{self, Extent};
-use super::{Pack, Writer, is_loss, lock};
+use super::{Pack, WriterState, is_data_loss, lock};
 use crate::store::activity::note_progress;
 
 /// The segments of one check, so that it does not delay writes on a large disk.
-const CHECKED_MAX: usize = 256;
+const SEGMENTS_PER_CHECK: usize = 256;
 
 /// The length that each segment needs to hold its blobs.
 #[derive(Debug, Default)]
-pub(super) struct Lengths {
+pub(super) struct SegmentLengths {
     needed: BTreeMap<u32, u64>,
     /// The segment at which the next check begins.
     next: u32,
 }
 
-impl Lengths {
-    pub(super) fn include(&mut self, extent: Extent) {
+impl SegmentLengths {
+    pub(super) fn add_extent(&mut self, extent: Extent) {
         let needed = self.needed.entry(extent.segment).or_default();
         *needed = needed_length(extent).max(*needed);
     }
@@ -41,7 +41,7 @@ impl Pack {
         let mut writer = lock(&self.writer);
         let lengths = &mut writer.lengths;
         let mut rest = lengths.needed.range(lengths.next..).map(|(number, _)| *number);
-        let numbers: Vec<u32> = rest.by_ref().take(CHECKED_MAX).collect();
+        let numbers: Vec<u32> = rest.by_ref().take(SEGMENTS_PER_CHECK).collect();
         lengths.next = rest.next().unwrap_or_default();
         self.check_segments(&mut writer, &numbers)
     }
@@ -53,7 +53,7 @@ impl Pack {
         self.check_segments(&mut writer, number.as_slice())
     }
 
-    fn check_segments(&self, writer: &mut Writer, numbers: &[u32]) -> Vec<BlobId> {
+    fn check_segments(&self, writer: &mut WriterState, numbers: &[u32]) -> Vec<BlobId> {
         let mut shortened = BTreeMap::new();
         for &number in numbers {
             if !writer.used.contains_key(&number) {
@@ -64,7 +64,7 @@ impl Pack {
             note_progress();
             let length = match fs::metadata(segment::path(&self.dir, number)) {
                 Ok(metadata) => metadata.len(),
-                Err(error) if is_loss(&error) => 0,
+                Err(error) if is_data_loss(&error) => 0,
                 Err(_) => continue,
             };
             if length < *needed {

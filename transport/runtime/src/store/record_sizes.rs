@@ -6,18 +6,18 @@ use seedbed_contract::Tag;
 
 /// Their weight, together and by tag.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Ledger {
+pub(super) struct RecordSizes {
     pub(super) total: u64,
     of: BTreeMap<Tag, u64>,
 }
 
-impl Ledger {
-    pub(super) fn add(&mut self, tag: Tag, weight: u64) {
-        self.total += weight;
-        *self.of.entry(tag).or_default() += weight;
+impl RecordSizes {
+    pub(super) fn add(&mut self, tag: Tag, size: u64) {
+        self.total += size;
+        *self.of.entry(tag).or_default() += size;
     }
 
-    pub(super) fn of(&self, tag: Tag) -> u64 {
+    pub(super) fn of_tag(&self, tag: Tag) -> u64 {
         self.of.get(&tag).copied().unwrap_or_default()
     }
 
@@ -27,6 +27,6 @@ impl Ledger {
 }
 
 /// What a record counts against a bound: as in the simulator.
-pub(super) const fn weight(record: &[u8]) -> u64 {
+pub(super) const fn record_size(record: &[u8]) -> u64 {
     record.len() as u64 + 8
 }

@@ -82,7 +82,7 @@ struct Computed {
 
 /// The parts of an answer that the results support.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Said {
+pub(crate) struct AnswerText {
     pub(crate) parts: Vec<String>,
     /// What qualifies them, and what is left out.
     pub(crate) notes: Vec<String>,
@@ -124,28 +124,32 @@ impl Answer {
 }
 
 /// Fills in the figures of an experiment's answer.
-pub(crate) fn say(data: &Data<'_>) -> Result<Said> {
+pub(crate) fn fill_answer(data: &Data<'_>) -> Result<AnswerText> {
     let terms = Terms::new(data);
-    let mut said = Said::default();
+    let mut filled = AnswerText::default();
     let mut notes = Vec::new();
     for (index, answer) in data.experiment.answers.iter().enumerate() {
         let part =
             part(answer, data, &terms).map_err(|problem| Error::record(Answer::FILE, index, problem))?;
-        said.parts.extend(part.parts);
+        filled.parts.extend(part.parts);
         notes.extend(part.notes);
     }
-    for note in (!said.parts.is_empty()).then(|| ESTIMATES.to_owned()).into_iter().chain(notes) {
-        if !said.notes.contains(&note) {
-            said.notes.push(note);
+    for note in (!filled.parts.is_empty()).then(|| ESTIMATES.to_owned()).into_iter().chain(notes) {
+        if !filled.notes.contains(&note) {
+            filled.notes.push(note);
         }
     }
-    Ok(said)
+    Ok(filled)
 }
 
 /// One part of an answer, or why it is left out.
-fn part<'e>(answer: &Answer, data: &Data<'e>, terms: &Terms<'_, 'e>) -> std::result::Result<Said, String> {
+fn part<'e>(
+    answer: &Answer,
+    data: &Data<'e>,
+    terms: &Terms<'_, 'e>,
+) -> std::result::Result<AnswerText, String> {
     let left_out = |why: &str| {
-        Ok(Said {
+        Ok(AnswerText {
             parts: Vec::new(),
             notes: vec![format!("A part of the scenario's answer is left out, because {why}.")],
         })
@@ -199,7 +203,7 @@ fn part<'e>(answer: &Answer, data: &Data<'e>, terms: &Terms<'_, 'e>) -> std::res
             }
         }
     }
-    Ok(Said { parts: vec![text + caveat], notes })
+    Ok(AnswerText { parts: vec![text + caveat], notes })
 }
 
 fn is_true<'e>(

@@ -3,7 +3,7 @@
 //! A scenario need not have any of them. Its first chart then gives the question and the answer, and without a chart its
 //! first metric does.
 
-use crate::answer::Said;
+use crate::answer::AnswerText;
 use crate::broken::{self, CheckResult};
 use crate::chart::{Figure, Finding, finding, grouped};
 use crate::data::Data;
@@ -49,7 +49,7 @@ impl Opening {
         data: &Data<'_>,
         verdicts: &Verdicts,
         figures: &[Figure],
-        said: Said,
+        filled: AnswerText,
         winners: Vec<String>,
     ) -> Opening {
         let experiment = data.experiment;
@@ -58,7 +58,7 @@ impl Opening {
                 |row: &&About| row.section == Section::Head && row.key == key && !row.value.is_empty();
             experiment.about.iter().find(is_it).map(|row| row.value.clone())
         };
-        let Said { parts: mut answer, notes: mut caveats } = said;
+        let AnswerText { parts: mut answer, notes: mut caveats } = filled;
         let mut question = head("question");
         if answer.is_empty() || question.is_none() {
             let found = data.charts.chunk_by(|one, next| one.name == next.name).find_map(|metrics| {

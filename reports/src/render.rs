@@ -1,6 +1,6 @@
 //! Draws everything that a run folder's CSV files say, and nothing else: the same again from a copied folder.
 
-use crate::answer::{self, Said};
+use crate::answer::{self, AnswerText};
 use crate::chart::{Drawing, Figure};
 use crate::data::Data;
 use crate::grid::Grid;
@@ -36,7 +36,7 @@ pub struct Rendered {
     /// What is said of failed commands.
     pub(crate) failures: Option<String>,
     pub(crate) matrices: Vec<Grid>,
-    pub(crate) answer: Said,
+    pub(crate) answer: AnswerText,
 }
 
 /// All that a page or a text is made of.
@@ -125,7 +125,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let mut files = vec![dir.join("summary.csv")];
     files.extend(paired::write(&differences, &data, dir)?);
     matrices.extend(differences.iter().map(|table| table.grid(&data)));
-    let answer = answer::say(&data)?;
+    let answer = answer::fill_answer(&data)?;
     if extent == Extent::Csv {
         drop(data);
         return Ok(Rendered {

@@ -1,6 +1,6 @@
 //! What a terminal shows when a run is over.
 
-use crate::answer::Said;
+use crate::answer::AnswerText;
 use crate::figures::ESTIMATES;
 use crate::grid::{terminal_line, wrapped};
 use crate::preview::Preview;
@@ -41,7 +41,7 @@ pub(crate) fn print(rendered: &Rendered, width: usize) -> String {
 }
 
 /// The scenario's own answer, with all that qualifies it.
-fn answer_lines(experiment: &Experiment, answer: &Said, table_note: &str, width: usize) -> String {
+fn answer_lines(experiment: &Experiment, answer: &AnswerText, table_note: &str, width: usize) -> String {
     if answer.parts.is_empty() {
         return String::new();
     }

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use seedbed_contract::{GaugeValue, Members, NodeId};
-use seedbed_runtime::__private::Excuse;
+use seedbed_runtime::__private::BenignFailure;
 use seedbed_runtime::agreement::agree;
 use seedbed_runtime::host::LifeHandle;
 use seedbed_runtime::http;
@@ -219,7 +219,7 @@ pub(super) fn membership<IO: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
                 // A new member of a cloud introduces itself. At its start, it gives up on members that are slow.
                 (Err(error), Caller::Joiner(key)) if is_for_roster => {
                     let failure = format!("the machine with the key {key:?} could not join: {error}");
-                    refusals.report(failure, Excuse::UnknownCaller(key));
+                    refusals.report(failure, BenignFailure::UnknownCaller(key));
                 }
                 (Err(error), Caller::Joiner(key)) => {
                     log.warn(format_args!("the machine with the key {key:?} could not join: {error}"))

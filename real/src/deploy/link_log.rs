@@ -4,7 +4,7 @@ use std::sync::{Mutex, PoisonError};
 
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_runtime::__private::{Excuse, MemberEvents};
+use seedbed_runtime::__private::{BenignFailure, MemberEvents};
 use seedbed_runtime::http::Lanes;
 use seedbed_runtime::identity::RosterService;
 use seedbed_runtime::link::{Event, Events, HelloError};
@@ -29,7 +29,7 @@ impl LinkLog {
 }
 
 impl MemberEvents for LinkLog {
-    fn tell_excused(&self, event: Event, excuse: Excuse) {
+    fn on_benign_failure(&self, event: Event, excuse: BenignFailure) {
         self.refusals.report(event.to_string(), excuse);
     }
 }

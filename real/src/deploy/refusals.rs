@@ -1,4 +1,4 @@
-//! Warns of a failed handshake only if no news explains it: see [`Excuse`].
+//! Warns of a failed handshake only if no news explains it: see [`BenignFailure`].
 //!
 //! This decides the level of a line in the log, and never who is admitted.
 
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_runtime::__private::Excuse;
+use seedbed_runtime::__private::BenignFailure;
 use seedbed_runtime::identity::{PublicKey, Roster};
 use tokio::time::{Instant, sleep};
 
@@ -28,7 +28,7 @@ pub(super) struct Refusals {
 
 #[derive(Default)]
 struct State {
-    open: OrderedSet<Excuse>,
+    open: OrderedSet<BenignFailure>,
     /// When each member has last made a connection.
     connected: OrderedMap<NodeId, Instant>,
 }
@@ -43,8 +43,8 @@ impl Refusals {
     }
 
     /// Logs a failure as information now, and as a warning after [`GRACE`] unless its excuse has come true by then.
-    pub(super) fn report(&self, failure: String, excuse: Excuse) {
-        if excuse == Excuse::CallerLeft {
+    pub(super) fn report(&self, failure: String, excuse: BenignFailure) {
+        if excuse == BenignFailure::CallerLeft {
             return self.log.info(failure);
         }
         if self.state().open.len() >= OPEN_MAX {
@@ -69,20 +69,20 @@ impl Refusals {
         });
     }
 
-    fn has_come_true(&self, excuse: Excuse, failed_at: Instant) -> bool {
+    fn has_come_true(&self, excuse: BenignFailure, failed_at: Instant) -> bool {
         // Both nodes dial, so the connection that succeeds may be a little older than the failure.
         let is_recent = |connected_at: &Instant| *connected_at + GRACE >= failed_at;
         let has_connected = |peer| self.state().connected.get(&peer).is_some_and(is_recent);
         match excuse {
-            Excuse::CallerLeft => true,
+            BenignFailure::CallerLeft => true,
             // A member uses an expired key until it notices the end of the overlap.
-            Excuse::UnknownCaller(key) => {
+            BenignFailure::UnknownCaller(key) => {
                 self.roster.node_of(&key).is_some() || self.former_owner(key).is_some_and(has_connected)
             }
-            Excuse::UnknownToCaller => self.state().connected.values().any(is_recent),
-            Excuse::PeerLeft(peer) | Excuse::UnknownPeer(peer) | Excuse::UnknownToPeer(peer) => {
-                has_connected(peer)
-            }
+            BenignFailure::UnknownToCaller => self.state().connected.values().any(is_recent),
+            BenignFailure::PeerLeft(peer)
+            | BenignFailure::UnknownPeer(peer)
+            | BenignFailure::UnknownToPeer(peer) => has_connected(peer),
         }
     }
 

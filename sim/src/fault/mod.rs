@@ -5,8 +5,8 @@
 //! and shrunk.
 
 mod actions;
+mod active_faults;
 mod byzantine;
-mod covers;
 mod generator;
 mod heal;
 mod hosts;

@@ -47,7 +47,7 @@ pub mod __private {
         refused_as_duplicate, start_member_link, until_refused_as_duplicate,
     };
     pub use crate::identity::roster_service::open_founder;
-    pub use crate::link::excuse::{Excuse, MemberEvents};
+    pub use crate::link::benign_failure::{BenignFailure, MemberEvents};
     pub use crate::open_files::{raise_file_limit, require_open_files};
     pub use crate::recording::bound::{bounded_recorder, has_removed_lives, is_cut_short};
     pub use crate::recording::entry::path as recording_path;
@@ -59,6 +59,6 @@ pub mod __private {
     /// The peers for which bulk data waits, or whose bulk lane is down, and for how long none has left.
     #[must_use]
     pub fn waiting_peers(peers: &crate::link::Peers) -> Vec<(seedbed_contract::NodeId, std::time::Duration)> {
-        peers.stalled()
+        peers.bulk_stalls()
     }
 }

@@ -372,7 +372,7 @@ impl Protocol for Replica {
                 self.give_up_reads(cx);
                 cx.set(Timer::Save, FULL_PAUSE);
             }
-            Input::Members(members) => self.admit(&members, cx),
+            Input::Members(members) => self.on_members(&members, cx),
             Input::Command { id, .. } if self.is_full => cx.reply_now(id, Reply::Refused(Refusal::NoRoom)),
             Input::Command { id, command } => {
                 if let Some(command) = self.hold(id, command) {
@@ -389,7 +389,7 @@ impl Protocol for Replica {
             Input::Timer { timer: Timer::Answer(session) } => self.ask_again(session, cx),
             Input::Timer { timer: Timer::Tell } => self.push_fresh(cx),
             Input::Timer { timer: Timer::Copies(write) } => self.check_write(write, cx),
-            Input::Link { peer, up } if !self.is_full => self.connected(peer, up, cx),
+            Input::Link { peer, up } if !self.is_full => self.on_link(peer, up, cx),
             Input::Message { from, message, .. } if !self.is_full => self.receive(from, message, cx),
             _ => {}
         }
@@ -437,7 +437,7 @@ impl Replica {
         self.replay(log);
         let is_empty = self.store.collections().next().is_none();
         self.begin_first_sync(is_empty, cx.now);
-        // If the driver names members, `admit` takes this back.
+        // If the driver names members, `on_members` takes this back.
         if self.others.is_empty() && !self.expects_members(cx.wall) {
             self.indexes.keys().for_each(|name| self.store.complete(name));
         }
@@ -512,7 +512,7 @@ impl Replica {
     }
 
     /// Adopts a new membership: all members, with or without a vote.
-    fn admit(&mut self, members: &Members, cx: &mut Context<'_, Self>) {
+    fn on_members(&mut self, members: &Members, cx: &mut Context<'_, Self>) {
         let all = members.voters.iter().chain(members.others.iter()).copied();
         let others = all.filter(|&member| member != self.me).collect();
         let before = std::mem::replace(&mut self.others, others);

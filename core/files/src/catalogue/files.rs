@@ -56,7 +56,7 @@ fn inline_bytes(file: &File) -> u64 {
 
 impl Catalogue {
     /// Checks a name and its condition. Returns the size of the file that is there.
-    pub(super) fn expect(&self, name: &str, condition: Condition) -> Result<u64, FileError> {
+    pub(super) fn check_precondition(&self, name: &str, condition: Condition) -> Result<u64, FileError> {
         check_name(name)?;
         self.check_condition(name, condition)
     }
@@ -133,7 +133,7 @@ impl Catalogue {
         let size = self.files.get(from).ok_or(FileError::NoFile)?.metadata.size;
         // The bytes count already in the folders that hold both names.
         let entered = folders(to).filter(|folder| !from.starts_with(folder));
-        self.usage.check(entered, size, self.expect(to, condition)?)?;
+        self.usage.check(entered, size, self.check_precondition(to, condition)?)?;
         let file = File { version: self.index, ..Arc::unwrap_or_clone(self.unlink(from)?) };
         Ok(self.link(to, file))
     }

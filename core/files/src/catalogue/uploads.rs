@@ -53,7 +53,7 @@ impl Catalogue {
         metadata: &Metadata,
         tag: Option<[u8; 16]>,
     ) -> Result<Answer, FileError> {
-        self.expect(name, condition)?;
+        self.check_precondition(name, condition)?;
         if tag.is_some()
             && let Some((id, upload)) =
                 self.uploads.iter().find(|(_, upload)| upload.tag == tag && upload.name == name)

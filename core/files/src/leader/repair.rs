@@ -100,7 +100,7 @@ impl Files {
             coordinator.is_complete = false;
         }
         debug_assert!(coordinator.memo.is_valid(&chunks.placement, &chunks.layout));
-        let verdicts = coordinator.judge(chunks, parameters, cx.now, clock);
+        let verdicts = coordinator.detect_state_changes(chunks, parameters, cx.now, clock);
         coordinator.settle(chunks, parameters, cx.now);
         let deadline = cx.now + parameters.timeout * 2 + parameters.heartbeat * BACKLOG as u64;
         // The last copy of a younger chunk is probably on its way from the gateway.
@@ -174,7 +174,13 @@ impl Coordinator {
     }
 
     /// The entries for nodes whose state has changed.
-    fn judge(&mut self, chunks: &Chunks, parameters: &Parameters, now: Time, clock: Time) -> Vec<Entry> {
+    fn detect_state_changes(
+        &mut self,
+        chunks: &Chunks,
+        parameters: &Parameters,
+        now: Time,
+        clock: Time,
+    ) -> Vec<Entry> {
         let silence = parameters.heartbeat * SILENCE;
         let mut verdicts = Vec::new();
         self.progress.delay = Duration::ZERO;

@@ -410,7 +410,7 @@ impl<P: Subject> Stepped for After<'_, P> {
     }
 
     fn leaves(&self) -> BTreeMap<String, String> {
-        crate::common::leaves::of(self.state)
+        crate::common::flattened_state::of(self.state)
     }
 }
 

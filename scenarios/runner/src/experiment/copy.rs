@@ -17,7 +17,7 @@ use super::fingerprint::OF_REPORT;
 use super::readings::Readings;
 use super::{Experiment, Request};
 use crate::format::Document;
-use crate::registry::beside::Beside;
+use crate::registry::scenario_files::Beside;
 use crate::registry::summaries;
 use crate::scenario::RunSpec;
 

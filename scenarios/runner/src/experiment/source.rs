@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use super::copy::{Asked, COPY};
 use crate::format::{Document, Report};
 use crate::library::{self, Library};
-use crate::registry::beside::Beside;
+use crate::registry::scenario_files::Beside;
 
 /// What stands for standard input where a file is asked for.
 pub(super) const STANDARD_INPUT: &str = "-";

@@ -49,6 +49,7 @@ mod contents;
 mod crash_stop;
 mod crashpoints;
 pub(crate) mod failure;
+mod failure_signature;
 mod lasting;
 mod liars;
 mod line;
@@ -65,7 +66,6 @@ pub(crate) mod tally;
 mod text;
 mod variants;
 mod vet;
-mod way;
 
 pub use case::{Case, Target};
 pub use crashpoints::{Crashed, crashpoints, try_crashpoints};

@@ -11,12 +11,12 @@ use seedbed_sort::ColdSort;
 
 use super::concrete::{self, Traffic};
 use super::crash_stop::has_restart;
+use super::failure_signature::Way;
 use super::lasting;
 use super::liars::union;
 use super::line::{Part, kind_of, left_down};
 use super::servers::with_earlier_crash;
 use super::variants::{FEW_NODES, Invented, resize};
-use super::way::Way;
 use super::{Case, Failure, Line, Target};
 use crate::execution::prepared_run::Encoding;
 use crate::scenario::{ClockSpec, DiskLoss, DiskSpec, Fault, NodeDice, Scenario, What};

@@ -1,7 +1,6 @@
 //! The protocols that scenarios can name.
 
 mod aliases;
-pub(crate) mod beside;
 mod class_params;
 pub(crate) mod entry;
 pub(crate) mod guests;
@@ -12,6 +11,7 @@ pub(crate) mod policies;
 pub mod programs;
 pub(crate) mod refuse;
 pub(crate) mod registration;
+pub(crate) mod scenario_files;
 pub mod servers;
 pub(crate) mod streams;
 pub(crate) mod summaries;
@@ -25,10 +25,10 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::{Node, Problem, Shape, Spanned, Table, Value};
 use seedbed_sim::distribution::Files;
 
-use self::beside::Beside;
 use self::entry::Entry;
 use self::guests::{GuestName, Loader, NEEDS_WHEEL, load_problem, table_name};
 use self::registration::Registration;
+use self::scenario_files::Beside;
 use crate::common::description::{Description, OfType};
 use crate::execution::driver::Driver;
 use crate::library::Library;

@@ -10,9 +10,9 @@ use seedbed_contract::settings::{Aliases, Node, Problem, Problems, Setting, Span
 use seedbed_sim::distribution::Files;
 
 use super::Registry;
-use super::beside::Beside;
 use super::entry::Entry;
 use super::guests::{GuestName, load_problem};
+use super::scenario_files::Beside;
 use crate::format;
 use crate::scenario::{PolicyChoice, PolicySpec};
 

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use seedbed_sim::distribution::{Files, StreamVisitor, Streams};
 
-use super::beside::FILE_MAX;
+use super::scenario_files::FILE_MAX;
 use super::streams::{self, Walk};
 
 /// Turns the name of a summary into that of its stored text.
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
     use crate::common::scratch::Scratch;
     use crate::experiment::copy::Remembered;
-    use crate::registry::beside::Beside;
+    use crate::registry::scenario_files::Beside;
 
     #[test]
     fn a_summary_is_made_once_for_each_name() {

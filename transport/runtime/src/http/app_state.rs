@@ -17,8 +17,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::caller::Caller;
 use super::credentials::Credentials;
-use super::crowd::Connection;
 use super::inside::FromMember;
+use super::open_connections::Connection;
 use super::pace::{TooSlow, is_too_slow, paced};
 use super::problem::Problem;
 use super::rest::excerpt;

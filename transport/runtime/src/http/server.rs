@@ -23,9 +23,9 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
 use super::app::App;
-use super::crowd::{Connection, Crowd};
 use super::inside::{Extension, Inside};
 use super::node::Node;
+use super::open_connections::{Connection, OpenConnections};
 use super::problem::{PROBLEM_JSON, Problem};
 use super::routes;
 use super::settings::{HttpLimits, Settings};
@@ -207,7 +207,7 @@ struct Port {
 
 async fn serve(listener: TcpListener, port: Port, mut stop: StopSignal) {
     let app = &port.app;
-    let mut crowd = Crowd::default();
+    let mut open_connections = OpenConnections::default();
     let spare = Arc::new(Semaphore::new(SPARE_CONNECTIONS));
     let probes = Port {
         router: port.router.clone().layer(middleware::from_fn(probes_only)),
@@ -233,9 +233,9 @@ async fn serve(listener: TcpListener, port: Port, mut stop: StopSignal) {
             tokio::task::yield_now().await;
         }
         let connection = Connection::default();
-        if crowd.make_room(app.limits().connections_max) {
+        if open_connections.make_room(app.limits().connections_max) {
             let task = connections.spawn(converse(stream, connection.clone(), port.clone(), stop.clone()));
-            crowd.add(connection, task);
+            open_connections.add(connection, task);
         } else if let Ok(place) = Arc::clone(&spare).try_acquire_owned() {
             let conversation = converse(stream, connection, probes.clone(), stop.clone());
             connections.spawn(async move {

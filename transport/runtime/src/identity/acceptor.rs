@@ -16,7 +16,7 @@ use super::tls::{serving_except, serving_members};
 use super::{
     ALPN_API, ALPN_JOIN, ALPN_PEER, ALPN_ROSTER, PublicKey, Roster, SecretKey, Trust, peer_key, serving,
 };
-use crate::link::excuse::UnknownKey;
+use crate::link::benign_failure::UnknownKey;
 
 /// Accepts connections of members, and, with another TLS configuration, of machines that want to join. Clones
 /// share it.

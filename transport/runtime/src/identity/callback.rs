@@ -22,7 +22,7 @@ use tokio_rustls::client::TlsStream;
 
 use super::key::random;
 use super::{RosterService, SecretKey, Trust, dialling, nobody};
-use crate::link::signals::Ticket;
+use crate::link::signals::CallbackTicket;
 use crate::link::{Peers, tcp};
 
 /// The first byte of a callback. No TLS record begins with it.
@@ -42,7 +42,7 @@ pub(crate) struct Callbacks(Arc<Mutex<State>>);
 struct State {
     /// Those of the node's link, once that runs.
     peers: Option<Peers>,
-    awaited: OrderedMap<Ticket, oneshot::Sender<TcpStream>>,
+    awaited: OrderedMap<CallbackTicket, oneshot::Sender<TcpStream>>,
     /// The members whose last connection was a callback.
     callers: BTreeSet<NodeId>,
 }
@@ -63,7 +63,7 @@ impl Callbacks {
         if first != [MARK] {
             return Ok(Some(stream));
         }
-        let mut preamble = [0; 1 + size_of::<Ticket>()];
+        let mut preamble = [0; 1 + size_of::<CallbackTicket>()];
         stream.read_exact(&mut preamble).await?;
         let [_, ticket @ ..] = preamble;
         // A callback that comes too late is just closed.
@@ -90,7 +90,7 @@ impl Callbacks {
 }
 
 /// Opens the connection that the member at this address has asked for.
-pub(super) async fn call_back(address: &str, ticket: Ticket) -> io::Result<TcpStream> {
+pub(super) async fn call_back(address: &str, ticket: CallbackTicket) -> io::Result<TcpStream> {
     let mut stream = tcp::dial(address).await?;
     stream.write_all(&[&[MARK][..], &ticket].concat()).await?;
     Ok(stream)

@@ -9,8 +9,8 @@ use tokio::time::timeout;
 
 use super::RosterService;
 use super::callback::call_back;
-use crate::link::excuse::MemberEvents;
-use crate::link::signals::Request;
+use crate::link::benign_failure::MemberEvents;
+use crate::link::signals::SignalRequest;
 use crate::link::tls::Tls;
 use crate::link::{Config, ServiceVersions, StreamLink};
 
@@ -25,25 +25,25 @@ pub fn start_member_link(
 ) -> StreamLink {
     let limits = config.limits.clone();
     let roster = roster_service.roster().clone();
-    let reception = tls.reception();
+    let server_handshake = tls.server_handshake();
     let tls = tls.with_callbacks(roster_service.callbacks().clone());
-    let link = StreamLink::with_excuses(config, services, tls, events);
-    let mut requests = link.peers().receive_signals(roster_service.instance());
+    let link = StreamLink::with_member_events(config, services, tls, events);
+    let mut requests = link.peers().enable_signals(roster_service.instance());
     roster_service.callbacks().attach(link.peers());
     tokio::spawn(async move {
         let mut handshakes = JoinSet::new();
         while let Some(request) = requests.recv().await {
             match request {
-                Request::ReportDuplicate { node, address } => on_duplicate(node, &address),
-                Request::CallBack { peer, ticket } => {
+                SignalRequest::ReportDuplicate { node, address } => on_duplicate(node, &address),
+                SignalRequest::CallBack { peer, ticket } => {
                     let Some(member) = roster.member(peer) else { continue };
                     // The member that has asked notices a failure, and reports it.
                     if handshakes.len() >= limits.handshakes_max {
                         handshakes.join_next().await;
                     }
-                    let reception = reception.clone();
+                    let server_handshake = server_handshake.clone();
                     handshakes.spawn(timeout(Duration::from(limits.handshake), async move {
-                        reception.admit(call_back(&member.address, ticket).await?).await.map(drop)
+                        server_handshake.admit(call_back(&member.address, ticket).await?).await.map(drop)
                     }));
                 }
             }

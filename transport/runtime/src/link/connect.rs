@@ -2,7 +2,7 @@
 //!
 //! Either node of a pair dials, because the other may be behind NAT or at a new address. Three rules leave one connection per lane:
 //!
-//! 1. The higher node dials only after [`HEAD_START`] without a connection.
+//! 1. The higher node dials only after [`DIAL_HEAD_START`] without a connection.
 //! 2. A node that has got a connection while it dialled gives up before its hello.
 //! 3. If two hellos cross, both nodes keep the connection that the lower node has dialled.
 //!
@@ -21,50 +21,50 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
 
+use super::benign_failure::{BenignFailure, is_hang_up};
 use super::connection;
 use super::counters::Count;
 use super::events::{DisconnectReason, Event};
-use super::excuse::{Excuse, is_hang_up};
 use super::hello::{self, ConnectError, Hello};
 use super::peers::Peer;
-use super::stream::{Carrier, Session, Shared, Stage};
+use super::stream::{Carrier, LinkState, Session, Stage};
 use super::window::Windows;
 use crate::Limits;
 use crate::background_errors::note_accept_error;
 
 /// How long the higher node leaves the dialling to the lower one.
-const HEAD_START: Duration = Duration::from_millis(500);
+const DIAL_HEAD_START: Duration = Duration::from_millis(500);
 
 /// Held by every task of a link; the link has ended when all are dropped.
-type Running = mpsc::Sender<()>;
+type TaskGuard = mpsc::Sender<()>;
 
 /// Starts to accept connections, and to dial peers.
-pub(super) fn start<C: Carrier>(
-    shared: Arc<Shared>,
+pub(super) fn spawn_tasks<C: Carrier>(
+    shared: Arc<LinkState>,
     carrier: Arc<C>,
     new_peers: mpsc::UnboundedReceiver<Arc<Peer>>,
-    running: Running,
+    running: TaskGuard,
 ) {
-    tokio::spawn(accept(Arc::clone(&shared), Arc::clone(&carrier), running.clone()));
-    tokio::spawn(dial_all(shared, carrier, new_peers, running));
+    tokio::spawn(accept_loop(Arc::clone(&shared), Arc::clone(&carrier), running.clone()));
+    tokio::spawn(dial_new_peers(shared, carrier, new_peers, running));
 }
 
-impl Shared {
+impl LinkState {
     /// Returns once the link is so far with its end.
-    pub(super) async fn until(&self, stage: Stage) {
+    pub(super) async fn until_stage(&self, stage: Stage) {
         // If nobody holds the link any more, everything ends.
         let _ = self.stage.clone().wait_for(|now| *now >= stage).await;
     }
 
     /// Runs what belongs to a lane where that lane runs.
-    fn spawn(&self, lane: Lane, task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
+    fn spawn_on_lane(&self, lane: Lane, task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
         match &self.config.bulk_runtime {
             Some(bulk_runtime) if lane == Lane::Bulk => bulk_runtime.spawn(task),
             _ => tokio::spawn(task),
         }
     }
 
-    fn hello(&self, lane: Lane) -> Hello {
+    fn own_hello(&self, lane: Lane) -> Hello {
         let config = &self.config;
         Hello {
             cluster: config.cluster.clone(),
@@ -74,48 +74,48 @@ impl Shared {
             life: config.life,
             lane,
             credits: config.limits.bulk_credits,
-            oldest: config.oldest.max(self.peers.oldest()),
+            oldest: config.oldest.max(self.peers.oldest_version()),
             services: self.peers.services().clone(),
             windows: Some(Windows::new(&config.limits)),
             instance: self.peers.instance(),
         }
     }
 
-    fn report(&self, other: String, excuse: Option<Excuse>, failure: ConnectError) {
-        let late = || String::from("timeout");
+    fn report_failure(&self, other: String, benign: Option<BenignFailure>, failure: ConnectError) {
+        let timed_out = || String::from("timeout");
         let event = match failure {
             ConnectError::Io(error) => Event::Failed { other, error: error.to_string() },
-            ConnectError::Late => Event::Failed { other, error: late() },
+            ConnectError::TimedOut => Event::Failed { other, error: timed_out() },
             ConnectError::Refused(why) => Event::Refused { other, why },
             ConnectError::RefusedBy(why) => Event::RefusedBy { other, why },
         };
-        self.counters.one(match event {
+        self.counters.increment(match event {
             Event::Refused { .. } => Count::Refused,
             _ => Count::HandshakesFailed,
         });
-        match excuse {
-            Some(excuse) => self.events.tell_excused(event, excuse),
+        match benign {
+            Some(benign) => self.events.on_benign_failure(event, benign),
             None => self.events.tell(event),
         }
     }
 }
 
 /// A connection after its hello.
-struct Handshake<S> {
+struct NewConnection<S> {
     session: Session<S>,
     peer: Arc<Peer>,
     hello: Hello,
     /// What came after the hello.
-    spare: BytesMut,
+    leftover: BytesMut,
     /// The precedence in its lane, if the lower node has dialled it.
     precedence: Option<Arc<()>>,
 }
 
-async fn accept<C: Carrier>(shared: Arc<Shared>, carrier: Arc<C>, running: Running) {
-    let places = Arc::new(Semaphore::new(shared.config.limits.handshakes_max));
+async fn accept_loop<C: Carrier>(shared: Arc<LinkState>, carrier: Arc<C>, running: TaskGuard) {
+    let permits = Arc::new(Semaphore::new(shared.config.limits.handshakes_max));
     loop {
         let accepted = tokio::select! {
-            () = shared.until(Stage::Closing) => return,
+            () = shared.until_stage(Stage::Closing) => return,
             accepted = carrier.accept() => accepted,
         };
         let Ok((raw, from)) = accepted.inspect_err(|error| note_accept_error("other nodes", error)) else {
@@ -123,50 +123,53 @@ async fn accept<C: Carrier>(shared: Arc<Shared>, carrier: Arc<C>, running: Runni
             tokio::time::sleep(shared.config.limits.reconnect_min.into()).await;
             continue;
         };
-        let Ok(place) = Arc::clone(&places).try_acquire_owned() else {
-            shared.counters.one(Count::TurnedAway);
+        let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
+            shared.counters.increment(Count::TurnedAway);
             shared.events.tell(Event::TurnedAway { other: from });
             continue;
         };
         let (shared, carrier, running) = (Arc::clone(&shared), Arc::clone(&carrier), running.clone());
         tokio::spawn(async move {
             let _running = running;
-            let greeted = tokio::select! {
-                () = shared.until(Stage::Closing) => return,
-                greeted = greet(&shared, &*carrier, raw) => greeted,
+            let opened = tokio::select! {
+                () = shared.until_stage(Stage::Closing) => return,
+                opened = handshake_inbound(&shared, &*carrier, raw) => opened,
             };
-            drop(place);
-            match greeted {
-                Ok(Some(greeted)) => {
-                    let lane = greeted.hello.lane;
-                    let carried = Arc::clone(&shared);
+            drop(permit);
+            match opened {
+                Ok(Some(opened)) => {
+                    let lane = opened.hello.lane;
+                    let link = Arc::clone(&shared);
                     // It fails only if the runtime is shut down, and with it the link.
-                    let _ = shared.spawn(lane, async move { carry(&carried, greeted).await }).await;
+                    let _ =
+                        shared.spawn_on_lane(lane, async move { run_connection(&link, opened).await }).await;
                 }
                 Ok(None) => {}
-                Err(failure) => shared.report(from, Excuse::of_accepted(&failure), failure),
+                Err(failure) => shared.report_failure(from, BenignFailure::of_inbound(&failure), failure),
             }
         });
     }
 }
 
-async fn greet<C: Carrier>(
-    shared: &Shared,
+async fn handshake_inbound<C: Carrier>(
+    shared: &LinkState,
     carrier: &C,
     raw: C::Raw,
-) -> Result<Option<Handshake<C::Stream>>, ConnectError> {
+) -> Result<Option<NewConnection<C::Stream>>, ConnectError> {
     let limits = &shared.config.limits;
-    let Some(mut session) = within(limits.handshake.into(), carrier.greet(raw)).await? else {
+    let Some(mut session) = with_timeout(limits.handshake.into(), carrier.greet(raw)).await? else {
         return Ok(None);
     };
-    let mut spare = BytesMut::new();
-    let knows = |node: NodeId| shared.peers.find(node).is_some();
+    let mut leftover = BytesMut::new();
+    let is_peer = |node: NodeId| shared.peers.find(node).is_some();
     // The lane is the dialler's choice.
-    let me = shared.hello(Lane::Control);
-    let answer = hello::answer(&mut session.stream, &me, session.peer, knows, &mut spare);
-    let hello = match within(limits.hello.into(), answer).await {
+    let me = shared.own_hello(Lane::Control);
+    let answer = hello::respond(&mut session.stream, &me, session.peer, is_peer, &mut leftover);
+    let hello = match with_timeout(limits.hello.into(), answer).await {
         // A member has given up, by the second rule.
-        Err(ConnectError::Io(error)) if session.peer.is_some() && is_hang_up(&error) && spare.is_empty() => {
+        Err(ConnectError::Io(error))
+            if session.peer.is_some() && is_hang_up(&error) && leftover.is_empty() =>
+        {
             return Ok(None);
         }
         outcome => outcome?,
@@ -174,106 +177,106 @@ async fn greet<C: Carrier>(
     let gone = || ConnectError::Refused(hello::HelloError::Stranger(hello.node));
     let peer = shared.peers.find(hello.node).ok_or_else(gone)?;
     let precedence = (peer.node < shared.config.me).then(|| Arc::clone(&peer.lane(hello.lane).precedence));
-    Ok(Some(Handshake { session, peer, hello, spare, precedence }))
+    Ok(Some(NewConnection { session, peer, hello, leftover, precedence }))
 }
 
 /// Starts to dial each new peer.
-async fn dial_all<C: Carrier>(
-    shared: Arc<Shared>,
+async fn dial_new_peers<C: Carrier>(
+    shared: Arc<LinkState>,
     carrier: Arc<C>,
     mut new_peers: mpsc::UnboundedReceiver<Arc<Peer>>,
-    running: Running,
+    running: TaskGuard,
 ) {
     loop {
         let peer = tokio::select! {
-            () = shared.until(Stage::Closing) => return,
+            () = shared.until_stage(Stage::Closing) => return,
             Some(peer) = new_peers.recv() => peer,
         };
         for lane in [Lane::Control, Lane::Bulk] {
             let (shared, carrier) = (Arc::clone(&shared), Arc::clone(&carrier));
             let (peer, running) = (Arc::clone(&peer), running.clone());
             let link = Arc::clone(&shared);
-            link.spawn(lane, async move {
+            link.spawn_on_lane(lane, async move {
                 let _running = running;
-                dial_on(&shared, &*carrier, &peer, lane).await;
+                keep_connected(&shared, &*carrier, &peer, lane).await;
             });
         }
     }
 }
 
 /// Returns once the link closes, or the peer is none any more.
-async fn is_over(shared: &Shared, peer: &Peer, lane: Lane) {
-    let mut turns = peer.lane(lane).turns.subscribe();
+async fn until_closed_or_removed(shared: &LinkState, peer: &Peer, lane: Lane) {
+    let mut epochs = peer.lane(lane).epochs.subscribe();
     tokio::select! {
-        () = shared.until(Stage::Closing) => {}
-        _ = turns.wait_for(|turn| turn.why == DisconnectReason::Removed) => {}
+        () = shared.until_stage(Stage::Closing) => {}
+        _ = epochs.wait_for(|epoch| epoch.why == DisconnectReason::Removed) => {}
     }
 }
 
 /// Keeps one lane of a peer connected, as long as it is one.
-async fn dial_on<C: Carrier>(shared: &Shared, carrier: &C, peer: &Arc<Peer>, lane: Lane) {
+async fn keep_connected<C: Carrier>(shared: &LinkState, carrier: &C, peer: &Arc<Peer>, lane: Lane) {
     let mut addresses = peer.address.subscribe();
-    let mut pause = Pause::new(&shared.config.limits);
+    let mut backoff = Backoff::new(&shared.config.limits);
     loop {
         let address = tokio::select! {
-            () = is_over(shared, peer, lane) => return,
+            () = until_closed_or_removed(shared, peer, lane) => return,
             address = async {
-                until_turn_to_dial(shared, peer, lane, &mut pause).await;
+                until_turn_to_dial(shared, peer, lane, &mut backoff).await;
                 addresses.wait_for(Option::is_some).await.ok().and_then(|address| address.clone())
             } => address,
         };
         let Some(address) = address else { return };
-        let greeted = tokio::select! {
-            () = is_over(shared, peer, lane) => return,
-            greeted = dial(shared, carrier, peer, &address, lane) => greeted,
+        let opened = tokio::select! {
+            () = until_closed_or_removed(shared, peer, lane) => return,
+            opened = dial_once(shared, carrier, peer, &address, lane) => opened,
         };
-        match greeted {
-            Ok(greeted) => {
+        match opened {
+            Ok(opened) => {
                 let since = Instant::now();
-                carry(shared, greeted).await;
-                pause.after(since.elapsed());
+                run_connection(shared, opened).await;
+                backoff.reset_if_stable(since.elapsed());
             }
             Err(None) => {}
             Err(Some(failure)) => {
-                let excuse = Excuse::of_dialled(&failure, peer.node);
-                shared.report(format!("{} at {address}", peer.node), excuse, failure);
+                let benign = BenignFailure::of_outbound(&failure, peer.node);
+                shared.report_failure(format!("{} at {address}", peer.node), benign, failure);
             }
         }
         tokio::select! {
-            () = is_over(shared, peer, lane) => return,
-            () = pause.wait() => {}
-            Ok(()) = addresses.changed() => pause = Pause::new(&shared.config.limits),
+            () = until_closed_or_removed(shared, peer, lane) => return,
+            () = backoff.wait() => {}
+            Ok(()) = addresses.changed() => backoff = Backoff::new(&shared.config.limits),
         }
     }
 }
 
 /// Waits while the lane has a connection that the peer has dialled, and then for the head start of a lower peer.
-async fn until_turn_to_dial(shared: &Shared, peer: &Peer, lane: Lane, pause: &mut Pause<'_>) {
+async fn until_turn_to_dial(shared: &LinkState, peer: &Peer, lane: Lane, backoff: &mut Backoff<'_>) {
     let lane = peer.lane(lane);
     loop {
         let since = Instant::now();
-        drop(lane.seat.lock().await);
-        pause.after(since.elapsed());
+        drop(lane.connection_lock.lock().await);
+        backoff.reset_if_stable(since.elapsed());
         if peer.node < shared.config.me {
-            tokio::time::sleep(HEAD_START).await;
+            tokio::time::sleep(DIAL_HEAD_START).await;
         }
-        if !lane.is_taken() {
+        if !lane.has_connection() {
             return;
         }
     }
 }
 
 /// Connects once. The error is none if there is nothing left to report.
-async fn dial<C: Carrier>(
-    shared: &Shared,
+async fn dial_once<C: Carrier>(
+    shared: &LinkState,
     carrier: &C,
     peer: &Arc<Peer>,
     address: &str,
     lane: Lane,
-) -> Result<Handshake<C::Stream>, Option<ConnectError>> {
+) -> Result<NewConnection<C::Stream>, Option<ConnectError>> {
     let limits = &shared.config.limits;
-    let dialled = within(limits.handshake.into(), carrier.dial(peer.node, address)).await;
-    if peer.lane(lane).is_taken() {
+    let dialled = with_timeout(limits.handshake.into(), carrier.dial(peer.node, address)).await;
+    if peer.lane(lane).has_connection() {
         return Err(None);
     }
     let mut session = match dialled {
@@ -287,85 +290,85 @@ async fn dial<C: Carrier>(
                 ConnectError::Io(error) => error.to_string(),
                 _ => "timeout".into(),
             };
-            shared.counters.one(Count::DialsFailed);
+            shared.counters.increment(Count::DialsFailed);
             shared.events.tell(Event::Unreachable { peer: peer.node, error });
             return Err(None);
         }
     };
-    let mut spare = BytesMut::new();
+    let mut leftover = BytesMut::new();
     let precedence = (shared.config.me < peer.node).then(|| Arc::clone(&peer.lane(lane).precedence));
-    let me = shared.hello(lane);
-    let dialled = hello::dial(&mut session.stream, &me, peer.node, &mut spare);
-    let hello = within(limits.hello.into(), dialled).await?;
-    Ok(Handshake { session, peer: Arc::clone(peer), hello, spare, precedence })
+    let me = shared.own_hello(lane);
+    let dialled = hello::initiate(&mut session.stream, &me, peer.node, &mut leftover);
+    let hello = with_timeout(limits.hello.into(), dialled).await?;
+    Ok(NewConnection { session, peer: Arc::clone(peer), hello, leftover, precedence })
 }
 
 /// Carries frames, once it is this connection's turn. It replaces the older ones of its lane, unless it must give way.
-async fn carry<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Send + Unpin>(
-    shared: &Shared,
-    greeted: Handshake<S>,
+async fn run_connection<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Send + Unpin>(
+    shared: &LinkState,
+    opened: NewConnection<S>,
 ) {
-    let Handshake { session, peer, hello, spare, precedence } = greeted;
+    let NewConnection { session, peer, hello, leftover, precedence } = opened;
     let lane = peer.lane(hello.lane);
     // Two processes of one node would replace each other for ever. The second learns the reason in its membership exchange.
     if peer.has_other_process(hello.instance).await {
         return;
     }
-    if precedence.is_none() && lane.is_claimed() {
+    if precedence.is_none() && lane.has_preferred_connection() {
         return;
     }
-    let Some(number) = lane.next_turn(DisconnectReason::Replaced) else { return };
-    let _seat = tokio::select! {
-        () = shared.until(Stage::Closing) => return,
-        seat = lane.seat.lock() => seat,
+    let Some(number) = lane.advance_epoch(DisconnectReason::Replaced) else { return };
+    let _lock = tokio::select! {
+        () = shared.until_stage(Stage::Closing) => return,
+        lock = lane.connection_lock.lock() => lock,
     };
-    let turns = lane.turns.subscribe();
-    if turns.borrow().number != number {
+    let epochs = lane.epochs.subscribe();
+    if epochs.borrow().number != number {
         return;
     }
     let carries_signals = hello.lane == Lane::Control;
     if carries_signals {
         peer.signals.reset(hello.instance);
     }
-    connection::run(shared, &peer, &hello, session, spare, turns).await;
+    connection::run(shared, &peer, &hello, session, leftover, epochs).await;
     if carries_signals {
         peer.signals.reset(None);
     }
 }
 
-async fn within<T, E: Into<ConnectError>>(
+async fn with_timeout<T, E: Into<ConnectError>>(
     limit: Duration,
     what: impl Future<Output = Result<T, E>>,
 ) -> Result<T, ConnectError> {
     match timeout(limit, what).await {
         Ok(outcome) => outcome.map_err(Into::into),
-        Err(_) => Err(ConnectError::Late),
+        Err(_) => Err(ConnectError::TimedOut),
     }
 }
 
 /// The pause before dialling again: longer each time, and never the same for two.
-struct Pause<'a> {
+struct Backoff<'a> {
     limits: &'a Limits,
-    next: Duration,
+    next_delay: Duration,
 }
 
-impl<'a> Pause<'a> {
+impl<'a> Backoff<'a> {
     fn new(limits: &'a Limits) -> Self {
-        Self { limits, next: limits.reconnect_min.into() }
+        Self { limits, next_delay: limits.reconnect_min.into() }
     }
 
-    /// Notes that a connection was up for the time `up`.
-    fn after(&mut self, up: Duration) {
-        if up >= Duration::from(self.limits.reconnect_reset) {
-            self.next = self.limits.reconnect_min.into();
+    /// Notes that a connection was up for the time `uptime`.
+    fn reset_if_stable(&mut self, uptime: Duration) {
+        if uptime >= Duration::from(self.limits.reconnect_reset) {
+            self.next_delay = self.limits.reconnect_min.into();
         }
     }
 
     async fn wait(&mut self) {
         // Hashers differ by chance, and that is chance enough here.
         let jitter = 0.8 + 0.4 * (RandomState::new().hash_one(()) as f64 / u64::MAX as f64);
-        let pause = self.next.mul_f64(jitter);
-        self.next = self.next.mul_f64(1.6).min(self.limits.reconnect_max.into());
-        tokio::time::sleep(pause).await;
+        let delay = self.next_delay.mul_f64(jitter);
+        self.next_delay = self.next_delay.mul_f64(1.6).min(self.limits.reconnect_max.into());
+        tokio::time::sleep(delay).await;
     }
 }

@@ -31,7 +31,7 @@ pub(super) const SIGNAL: u8 = KIND_LINK_MIN + 12;
 /// The longest summary, in bytes.
 pub const SUMMARY_MAX: usize = 900;
 /// The longest of these frames in bytes.
-pub(super) const OWN_MAX: usize = 1 << 10;
+pub(super) const LINK_FRAME_MAX: usize = 1 << 10;
 
 /// Gives back a part of the window of a service.
 #[derive(Deserialize, Serialize)]
@@ -58,7 +58,7 @@ pub(super) struct Ack {
 
 /// Appends a frame with one of these bodies.
 pub(super) fn encode(kind: u8, body: &impl Serialize, out: &mut Vec<u8>) {
-    push(kind, postcard::to_slice(body, &mut [0; 32]).expect("three numbers fit"), out);
+    push_frame(kind, postcard::to_slice(body, &mut [0; 32]).expect("three numbers fit"), out);
 }
 
 /// Reads one of these bodies.
@@ -67,18 +67,18 @@ pub(super) fn decode<T: DeserializeOwned>(body: &[u8]) -> Option<T> {
 }
 
 /// Appends a frame of the link's own.
-pub(super) fn push(kind: u8, body: &[u8], out: &mut Vec<u8>) {
+pub(super) fn push_frame(kind: u8, body: &[u8], out: &mut Vec<u8>) {
     let header = Header { protocol: 0, life: Life(0), ordinal: 0 };
     let fits = frame::seal(header, kind, body, out);
     debug_assert!(fits.is_ok(), "own frames are short");
 }
 
 /// A frame of the link's own, if it is whole and undamaged.
-pub(super) fn open(bytes: &[u8]) -> Option<Sealed<'_>> {
-    frame::open(bytes).ok().filter(|sealed| sealed.size <= OWN_MAX)
+pub(super) fn open_frame(bytes: &[u8]) -> Option<Sealed<'_>> {
+    frame::open(bytes).ok().filter(|sealed| sealed.size <= LINK_FRAME_MAX)
 }
 
 /// How many credits a frame gives.
-pub(super) fn credits(body: &[u8]) -> Option<u32> {
+pub(super) fn decode_credits(body: &[u8]) -> Option<u32> {
     body.try_into().ok().map(u32::from_le_bytes)
 }

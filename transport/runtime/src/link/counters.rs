@@ -129,7 +129,7 @@ impl Counters {
         self.0[count as usize].fetch_add(more, Relaxed);
     }
 
-    pub(super) fn one(&self, count: Count) {
+    pub(super) fn increment(&self, count: Count) {
         self.add(count, 1);
     }
 }

@@ -81,9 +81,9 @@ pub enum Event {
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Connected { peer, lane } => write!(f, "connected to {peer} ({})", name(*lane)),
+            Self::Connected { peer, lane } => write!(f, "connected to {peer} ({})", lane_name(*lane)),
             Self::Ended { peer, lane, why } => {
-                write!(f, "connection to {peer} ({}) ended: {why}", name(*lane))
+                write!(f, "connection to {peer} ({}) ended: {why}", lane_name(*lane))
             }
             Self::Unreachable { peer, error } => write!(f, "cannot reach {peer}: {error}"),
             Self::Failed { other, error } => write!(f, "handshake with {other} failed: {error}"),
@@ -94,7 +94,7 @@ impl fmt::Display for Event {
     }
 }
 
-fn name(lane: Lane) -> &'static str {
+fn lane_name(lane: Lane) -> &'static str {
     match lane {
         Lane::Control => "control",
         Lane::Bulk => "bulk",
@@ -150,7 +150,7 @@ pub enum DisconnectReason {
 
 impl DisconnectReason {
     /// What it counts as, besides [`Count::Disconnected`].
-    pub(super) fn count(&self) -> Option<Count> {
+    pub(super) fn counter(&self) -> Option<Count> {
         match self {
             Self::BadLength(_) => Some(Count::BadLengths),
             Self::Damaged => Some(Count::Damaged),

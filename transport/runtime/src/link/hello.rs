@@ -8,7 +8,7 @@ use seedbed_contract::{Lane, Life, NodeId};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-use super::control::{self, HELLO, OWN_MAX, REFUSE};
+use super::control::{self, HELLO, LINK_FRAME_MAX, REFUSE};
 use super::window::Windows;
 
 /// The version of everything between two links: the frame, the hello, kinds of their own, credits. Since 2 a
@@ -87,7 +87,7 @@ pub(super) enum ConnectError {
     /// The network or the handshake failed.
     Io(std::io::Error),
     /// It took too long.
-    Late,
+    TimedOut,
     /// What the other end said does not fit.
     Refused(HelloError),
     /// The other end says that what we said does not fit.
@@ -100,57 +100,57 @@ impl From<std::io::Error> for ConnectError {
     }
 }
 
-/// Speaks first. `spare` holds what came after the hello.
-pub(super) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
+/// Speaks first. `buffer` holds what came after the hello.
+pub(super) async fn initiate<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     me: &Hello,
     peer: NodeId,
-    spare: &mut BytesMut,
+    buffer: &mut BytesMut,
 ) -> Result<Hello, ConnectError> {
-    say(stream, me).await?;
-    let other = match hear(stream, spare).await? {
-        HelloAnswer::Hello(other) => other,
-        HelloAnswer::Refusal(why) => return Err(ConnectError::RefusedBy(why)),
-        HelloAnswer::Other(why) => return refuse(stream, why).await,
+    send_hello(stream, me).await?;
+    let other = match read_first_frame(stream, buffer).await? {
+        FirstFrame::Hello(other) => other,
+        FirstFrame::Refusal(why) => return Err(ConnectError::RefusedBy(why)),
+        FirstFrame::Invalid(why) => return send_refusal(stream, why).await,
     };
-    let why = match differs(me, &other) {
+    let why = match find_mismatch(me, &other) {
         None if other.node != peer => Some(HelloError::NotThatNode(other.node)),
         None if other.lane != me.lane => Some(HelloError::Lane),
-        differs => differs,
+        mismatch => mismatch,
     };
     match why {
-        Some(why) => refuse(stream, why).await,
+        Some(why) => send_refusal(stream, why).await,
         None => Ok(other),
     }
 }
 
-/// Speaks second. `proved` is who the other end has proved to be, if it has; `knows` tells who is a peer. The
+/// Speaks second. `proved` is who the other end has proved to be, if it has; `is_peer` tells who is a peer. The
 /// lane is the dialler's choice.
-pub(super) async fn answer<S: AsyncRead + AsyncWrite + Unpin>(
+pub(super) async fn respond<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     me: &Hello,
     proved: Option<NodeId>,
-    knows: impl Fn(NodeId) -> bool,
-    spare: &mut BytesMut,
+    is_peer: impl Fn(NodeId) -> bool,
+    buffer: &mut BytesMut,
 ) -> Result<Hello, ConnectError> {
-    let other = match hear(stream, spare).await? {
-        HelloAnswer::Hello(other) => other,
-        HelloAnswer::Refusal(why) => return Err(ConnectError::RefusedBy(why)),
-        HelloAnswer::Other(why) => return refuse(stream, why).await,
+    let other = match read_first_frame(stream, buffer).await? {
+        FirstFrame::Hello(other) => other,
+        FirstFrame::Refusal(why) => return Err(ConnectError::RefusedBy(why)),
+        FirstFrame::Invalid(why) => return send_refusal(stream, why).await,
     };
-    let why = match differs(me, &other) {
+    let why = match find_mismatch(me, &other) {
         None if proved.is_some_and(|node| node != other.node) => Some(HelloError::NotThatNode(other.node)),
-        None if other.node == me.node || !knows(other.node) => Some(HelloError::Stranger(other.node)),
-        differs => differs,
+        None if other.node == me.node || !is_peer(other.node) => Some(HelloError::Stranger(other.node)),
+        mismatch => mismatch,
     };
     if let Some(why) = why {
-        return refuse(stream, why).await;
+        return send_refusal(stream, why).await;
     }
-    say(stream, &Hello { lane: other.lane, ..me.clone() }).await?;
+    send_hello(stream, &Hello { lane: other.lane, ..me.clone() }).await?;
     Ok(other)
 }
 
-fn differs(me: &Hello, other: &Hello) -> Option<HelloError> {
+fn find_mismatch(me: &Hello, other: &Hello) -> Option<HelloError> {
     if other.cluster != me.cluster {
         Some(HelloError::Cluster(me.cluster.clone()))
     } else if other.protocol != me.protocol {
@@ -167,72 +167,76 @@ fn differs(me: &Hello, other: &Hello) -> Option<HelloError> {
     }
 }
 
-async fn say<S: AsyncWrite + Unpin>(stream: &mut S, me: &Hello) -> Result<(), ConnectError> {
+async fn send_hello<S: AsyncWrite + Unpin>(stream: &mut S, me: &Hello) -> Result<(), ConnectError> {
     let body = postcard::to_extend(
         &(me, me.oldest, &me.services, me.windows, me.instance),
         LINK_VERSION.to_le_bytes().to_vec(),
     );
     let body = body.unwrap_or_default();
-    write(stream, HELLO, &body).await
+    write_frame(stream, HELLO, &body).await
 }
 
-async fn refuse<S: AsyncWrite + Unpin>(stream: &mut S, why: HelloError) -> Result<Hello, ConnectError> {
+async fn send_refusal<S: AsyncWrite + Unpin>(stream: &mut S, why: HelloError) -> Result<Hello, ConnectError> {
     let body = postcard::to_extend(&why, Vec::new()).unwrap_or_default();
     // The reason counts, even if it cannot be told any more.
-    if write(stream, REFUSE, &body).await.is_ok() {
+    if write_frame(stream, REFUSE, &body).await.is_ok() {
         let _ = stream.shutdown().await;
     }
     Err(ConnectError::Refused(why))
 }
 
-async fn write<S: AsyncWrite + Unpin>(stream: &mut S, kind: u8, body: &[u8]) -> Result<(), ConnectError> {
+async fn write_frame<S: AsyncWrite + Unpin>(
+    stream: &mut S,
+    kind: u8,
+    body: &[u8],
+) -> Result<(), ConnectError> {
     let mut out = Vec::new();
-    control::push(kind, body, &mut out);
+    control::push_frame(kind, body, &mut out);
     stream.write_all(&out).await?;
     Ok(stream.flush().await?)
 }
 
-enum HelloAnswer {
+enum FirstFrame {
     Hello(Hello),
     Refusal(HelloError),
-    Other(HelloError),
+    Invalid(HelloError),
 }
 
-async fn hear<S: AsyncRead + Unpin>(
+async fn read_first_frame<S: AsyncRead + Unpin>(
     stream: &mut S,
-    spare: &mut BytesMut,
-) -> Result<HelloAnswer, ConnectError> {
-    while spare.len() < 4 {
-        read(stream, spare).await?;
+    buffer: &mut BytesMut,
+) -> Result<FirstFrame, ConnectError> {
+    while buffer.len() < 4 {
+        read_more(stream, buffer).await?;
     }
-    let length = u32::from_le_bytes([spare[0], spare[1], spare[2], spare[3]]) as usize;
-    if length > OWN_MAX - 4 {
-        return Ok(HelloAnswer::Other(HelloError::Nonsense));
+    let length = u32::from_le_bytes([buffer[0], buffer[1], buffer[2], buffer[3]]) as usize;
+    if length > LINK_FRAME_MAX - 4 {
+        return Ok(FirstFrame::Invalid(HelloError::Nonsense));
     }
-    while spare.len() < 4 + length {
-        read(stream, spare).await?;
+    while buffer.len() < 4 + length {
+        read_more(stream, buffer).await?;
     }
-    let heard = control::open(spare).map(|sealed| understand(sealed.kind, sealed.body));
-    spare.advance(4 + length);
-    Ok(heard.unwrap_or(HelloAnswer::Other(HelloError::Nonsense)))
+    let decoded = control::open_frame(buffer).map(|sealed| decode_first_frame(sealed.kind, sealed.body));
+    buffer.advance(4 + length);
+    Ok(decoded.unwrap_or(FirstFrame::Invalid(HelloError::Nonsense)))
 }
 
-fn understand(kind: u8, body: &[u8]) -> HelloAnswer {
-    let nonsense = HelloAnswer::Other(HelloError::Nonsense);
+fn decode_first_frame(kind: u8, body: &[u8]) -> FirstFrame {
+    let invalid = FirstFrame::Invalid(HelloError::Nonsense);
     match kind {
         HELLO => match body.split_first_chunk() {
             Some((version, _)) if u16::from_le_bytes(*version) != LINK_VERSION => {
-                HelloAnswer::Other(HelloError::Link(LINK_VERSION))
+                FirstFrame::Invalid(HelloError::Link(LINK_VERSION))
             }
-            Some((_, rest)) => read_hello(rest).map_or(nonsense, HelloAnswer::Hello),
-            None => nonsense,
+            Some((_, rest)) => decode_hello(rest).map_or(invalid, FirstFrame::Hello),
+            None => invalid,
         },
-        REFUSE => refusal(body).map_or(nonsense, HelloAnswer::Refusal),
-        _ => nonsense,
+        REFUSE => decode_refusal(body).map_or(invalid, FirstFrame::Refusal),
+        _ => invalid,
     }
 }
 
-fn read_hello(body: &[u8]) -> Option<Hello> {
+fn decode_hello(body: &[u8]) -> Option<Hello> {
     let (hello, rest): (Hello, _) = postcard::take_from_bytes(body).ok()?;
     let (oldest, rest) =
         if rest.is_empty() { (hello.version, rest) } else { postcard::take_from_bytes(rest).ok()? };
@@ -245,13 +249,13 @@ fn read_hello(body: &[u8]) -> Option<Hello> {
 }
 
 /// What a [`REFUSE`] says.
-pub(super) fn refusal(body: &[u8]) -> Option<HelloError> {
+pub(super) fn decode_refusal(body: &[u8]) -> Option<HelloError> {
     postcard::from_bytes(body).ok()
 }
 
-async fn read<S: AsyncRead + Unpin>(stream: &mut S, spare: &mut BytesMut) -> Result<(), ConnectError> {
-    spare.reserve(OWN_MAX);
-    match stream.read_buf(spare).await? {
+async fn read_more<S: AsyncRead + Unpin>(stream: &mut S, buffer: &mut BytesMut) -> Result<(), ConnectError> {
+    buffer.reserve(LINK_FRAME_MAX);
+    match stream.read_buf(buffer).await? {
         0 => Err(ConnectError::Io(std::io::ErrorKind::UnexpectedEof.into())),
         _ => Ok(()),
     }

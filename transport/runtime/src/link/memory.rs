@@ -12,22 +12,22 @@ use super::events::Events;
 use super::stream::{Carrier, Config, Session, StreamLink};
 
 /// What a pipe holds before its writer waits, in bytes.
-const PIPE: usize = 64 << 10;
+const PIPE_CAPACITY: usize = 64 << 10;
 /// Connections that may wait to be accepted.
 const BACKLOG: usize = 64;
 
 /// A network within this process. Clones are the same network.
 #[derive(Clone, Debug, Default)]
-pub struct Net(Arc<Wires>);
+pub struct Net(Arc<NetState>);
 
 #[derive(Debug, Default)]
-struct Wires {
-    nodes: Mutex<BTreeMap<NodeId, mpsc::Sender<Call>>>,
+struct NetState {
+    listeners: Mutex<BTreeMap<NodeId, mpsc::Sender<IncomingPipe>>>,
     cuts: watch::Sender<BTreeSet<(NodeId, NodeId)>>,
 }
 
 /// A pipe, and who is at its other end.
-type Call = (DuplexStream, NodeId);
+type IncomingPipe = (DuplexStream, NodeId);
 
 impl Net {
     /// Starts the link of a node, with these peers. One that joined before under its name hears nothing any more.
@@ -51,9 +51,9 @@ impl Net {
     /// What carries the streams of a node.
     #[must_use]
     pub fn carrier(&self, me: NodeId) -> Memory {
-        let (calls, waiting) = mpsc::channel(BACKLOG);
-        self.nodes().insert(me, calls);
-        Memory { net: self.clone(), me, waiting: tokio::sync::Mutex::new(waiting) }
+        let (listener, backlog) = mpsc::channel(BACKLOG);
+        self.listeners().insert(me, listener);
+        Memory { net: self.clone(), me, backlog: tokio::sync::Mutex::new(backlog) }
     }
 
     /// Ends all connections between two nodes, and makes none until they are [healed](Self::heal).
@@ -70,11 +70,11 @@ impl Net {
         });
     }
 
-    fn nodes(&self) -> MutexGuard<'_, BTreeMap<NodeId, mpsc::Sender<Call>>> {
-        self.0.nodes.lock().unwrap_or_else(PoisonError::into_inner)
+    fn listeners(&self) -> MutexGuard<'_, BTreeMap<NodeId, mpsc::Sender<IncomingPipe>>> {
+        self.0.listeners.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn session(&self, stream: DuplexStream, a: NodeId, b: NodeId) -> Session<DuplexStream> {
+    fn new_session(&self, stream: DuplexStream, a: NodeId, b: NodeId) -> Session<DuplexStream> {
         let mut cuts = self.0.cuts.subscribe();
         let lost = async move {
             // The network outlives its nodes' interest in it: no error, no cut.
@@ -91,35 +91,35 @@ impl Net {
 pub struct Memory {
     net: Net,
     me: NodeId,
-    waiting: tokio::sync::Mutex<mpsc::Receiver<Call>>,
+    backlog: tokio::sync::Mutex<mpsc::Receiver<IncomingPipe>>,
 }
 
 impl Carrier for Memory {
-    type Raw = Call;
+    type Raw = IncomingPipe;
     type Stream = DuplexStream;
 
-    async fn accept(&self) -> io::Result<(Call, String)> {
-        match self.waiting.lock().await.recv().await {
-            Some(call) => {
-                let from = call.1.to_string();
-                Ok((call, from))
+    async fn accept(&self) -> io::Result<(IncomingPipe, String)> {
+        match self.backlog.lock().await.recv().await {
+            Some(pipe) => {
+                let from = pipe.1.to_string();
+                Ok((pipe, from))
             }
             // Another has joined under this name.
             None => std::future::pending().await,
         }
     }
 
-    async fn greet(&self, (stream, from): Call) -> io::Result<Option<Session<DuplexStream>>> {
-        Ok(Some(self.net.session(stream, self.me, from)))
+    async fn greet(&self, (stream, from): IncomingPipe) -> io::Result<Option<Session<DuplexStream>>> {
+        Ok(Some(self.net.new_session(stream, self.me, from)))
     }
 
     async fn dial(&self, peer: NodeId, _: &str) -> io::Result<Session<DuplexStream>> {
         let is_cut = self.net.0.cuts.borrow().contains(&(self.me.min(peer), self.me.max(peer)));
-        let calls = self.net.nodes().get(&peer).cloned();
-        let (here, there) = tokio::io::duplex(PIPE);
-        match calls {
-            Some(calls) if !is_cut && calls.try_send((there, self.me)).is_ok() => {
-                Ok(self.net.session(here, self.me, peer))
+        let listener = self.net.listeners().get(&peer).cloned();
+        let (here, there) = tokio::io::duplex(PIPE_CAPACITY);
+        match listener {
+            Some(listener) if !is_cut && listener.try_send((there, self.me)).is_ok() => {
+                Ok(self.net.new_session(here, self.me, peer))
             }
             _ => Err(io::ErrorKind::ConnectionRefused.into()),
         }

@@ -6,6 +6,7 @@
 //! is lost; a slow reader slows its senders down, until their outboxes are full and they drop; a frame that
 //! is too long ends the connection that brings it.
 
+pub(crate) mod benign_failure;
 mod bulk_runtime;
 mod congestion;
 mod connect;
@@ -13,10 +14,9 @@ mod connection;
 mod control;
 pub mod counters;
 pub mod events;
-pub(crate) mod excuse;
 pub mod fault_injection;
+mod frame_head;
 mod hello;
-mod layout;
 pub mod memory;
 mod multiplexer;
 mod outbox;
@@ -127,7 +127,7 @@ pub struct Frames {
     /// The bytes.
     pub bytes: Bytes,
     /// Tells the peer in the end; shared by the parts.
-    guard: Option<Arc<window::Guard>>,
+    guard: Option<Arc<window::WindowGuard>>,
 }
 
 impl Frames {

@@ -10,18 +10,18 @@ use seedbed_contract::{Lane, NodeId, frame};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 
-use super::stream::Placed;
-use super::window::Unit;
+use super::stream::QueuedIncoming;
+use super::window::FlowUnit;
 use super::{Count, Counters, Frames, Incoming, Link, SendError};
 use crate::task::BoxFuture;
 
 /// The bytes that may wait for one service in each lane, from peers without windows. Further frames get lost, so that
 /// a stalled service stalls no other.
-const WAITING_MAX: usize = 2 * frame::FRAME_MAX;
+const INBOX_MAX: usize = 2 * frame::FRAME_MAX;
 /// What a waiting run of frames takes besides its bytes.
-const OVERHEAD: usize = 128;
+const RUN_COST: usize = 128;
 /// Shorter frames are copied, so that they do not keep a much larger buffer in memory.
-const SHARED_MIN: usize = 64 << 10;
+const ZERO_COPY_MIN: usize = 64 << 10;
 
 /// Owns a link, and hands what arrives to the links of the services.
 pub struct Multiplexer {
@@ -36,13 +36,13 @@ struct SharedLink(Arc<Mutex<Option<Box<dyn Link>>>>);
 struct Inbox {
     protocol: u16,
     room: [Arc<Semaphore>; 2],
-    queue: mpsc::UnboundedSender<Placed>,
+    queue: mpsc::UnboundedSender<QueuedIncoming>,
 }
 
 struct ServiceLink {
     protocol: u16,
     link: SharedLink,
-    queue: mpsc::UnboundedReceiver<Placed>,
+    queue: mpsc::UnboundedReceiver<QueuedIncoming>,
 }
 
 impl Multiplexer {
@@ -60,11 +60,11 @@ impl Multiplexer {
         let ends = |&protocol: &u16| -> (Inbox, Box<dyn Link>) {
             let (sender, queue) = mpsc::unbounded_channel();
             let inbox =
-                Inbox { protocol, room: [WAITING_MAX; 2].map(Semaphore::new).map(Arc::new), queue: sender };
+                Inbox { protocol, room: [INBOX_MAX; 2].map(Semaphore::new).map(Arc::new), queue: sender };
             (inbox, Box::new(ServiceLink { protocol, link: link.clone(), queue }))
         };
         let (inboxes, links) = protocols.iter().map(ends).unzip();
-        (Self { task: tokio::spawn(distribute(link.clone(), inboxes, counters)), link }, links)
+        (Self { task: tokio::spawn(demultiplex(link.clone(), inboxes, counters)), link }, links)
     }
 
     /// Closes the link, after all services have stopped.
@@ -93,29 +93,29 @@ impl SharedLink {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn with<T>(&self, act: impl FnOnce(&mut dyn Link) -> T) -> Option<T> {
+    fn with_open<T>(&self, act: impl FnOnce(&mut dyn Link) -> T) -> Option<T> {
         self.lock().as_mut().map(|link| act(&mut **link))
     }
 }
 
-async fn distribute(link: SharedLink, inboxes: Vec<Inbox>, counters: Arc<Counters>) {
+async fn demultiplex(link: SharedLink, inboxes: Vec<Inbox>, counters: Arc<Counters>) {
     // A service that has ended takes nothing any more.
-    let tell_all = |news: fn(NodeId) -> Incoming, peer| {
-        inboxes.iter().for_each(|inbox| drop(inbox.queue.send((news(peer), None))))
+    let broadcast = |event: fn(NodeId) -> Incoming, peer| {
+        inboxes.iter().for_each(|inbox| drop(inbox.queue.send((event(peer), None))))
     };
-    let next = || poll_fn(|cx| link.with(|link| link.poll_receive(cx)).unwrap_or(Poll::Ready(None)));
+    let next = || poll_fn(|cx| link.with_open(|link| link.poll_receive(cx)).unwrap_or(Poll::Ready(None)));
     while let Some(incoming) = next().await {
         match incoming {
-            Incoming::Up(peer) => tell_all(Incoming::Up, peer),
-            Incoming::Down(peer) => tell_all(Incoming::Down, peer),
+            Incoming::Up(peer) => broadcast(Incoming::Up, peer),
+            Incoming::Down(peer) => broadcast(Incoming::Down, peer),
             Incoming::Frames(frames) => {
-                if let Some(Unit::BytesOf(service)) = frames.guard.as_ref().map(|guard| guard.unit()) {
+                if let Some(FlowUnit::BytesOf(service)) = frames.guard.as_ref().map(|guard| guard.unit()) {
                     // They keep their part of the service's own window, so a slow service slows only its own senders.
                     if let Some(inbox) = inboxes.iter().find(|inbox| inbox.protocol == service) {
                         let _ = inbox.queue.send((Incoming::Frames(frames), None));
                     }
-                } else if split(&frames, &inboxes, &counters).is_err() {
-                    link.with(|link| link.hang_up(frames.from));
+                } else if dispatch_frames(&frames, &inboxes, &counters).is_err() {
+                    link.with_open(|link| link.hang_up(frames.from));
                 }
             }
         }
@@ -123,12 +123,12 @@ async fn distribute(link: SharedLink, inboxes: Vec<Inbox>, counters: Arc<Counter
 }
 
 /// The first frame and the short ones of the same service after it: that service, their number and their size.
-fn first_run(bytes: &[u8]) -> Result<(u16, u64, usize), frame::FrameError> {
+fn first_frame_run(bytes: &[u8]) -> Result<(u16, u64, usize), frame::FrameError> {
     let frame::Sealed { header, mut size, .. } = frame::open(bytes)?;
     let mut count = 1;
     while let Ok(next) = frame::open(&bytes[size..])
         && next.header.protocol == header.protocol
-        && size + next.size < SHARED_MIN
+        && size + next.size < ZERO_COPY_MIN
     {
         (count, size) = (count + 1, size + next.size);
     }
@@ -136,19 +136,19 @@ fn first_run(bytes: &[u8]) -> Result<(u16, u64, usize), frame::FrameError> {
 }
 
 /// Hands the frames to their services, run by run. Skips those of services that this node does not run.
-fn split(frames: &Frames, inboxes: &[Inbox], counters: &Counters) -> Result<(), frame::FrameError> {
+fn dispatch_frames(frames: &Frames, inboxes: &[Inbox], counters: &Counters) -> Result<(), frame::FrameError> {
     let mut rest = frames.bytes.clone();
     while !rest.is_empty() {
-        let (protocol, count, size) = first_run(&rest)?;
+        let (protocol, count, size) = first_frame_run(&rest)?;
         let bytes = rest.split_to(size);
         let Some(inbox) = inboxes.iter().find(|inbox| inbox.protocol == protocol) else { continue };
         let Ok(room) =
-            Arc::clone(&inbox.room[frames.lane as usize]).try_acquire_many_owned((size + OVERHEAD) as u32)
+            Arc::clone(&inbox.room[frames.lane as usize]).try_acquire_many_owned((size + RUN_COST) as u32)
         else {
             counters.add(Count::DroppedFull, count);
             continue;
         };
-        let bytes = if size < SHARED_MIN { Bytes::copy_from_slice(&bytes) } else { bytes };
+        let bytes = if size < ZERO_COPY_MIN { Bytes::copy_from_slice(&bytes) } else { bytes };
         // Without the credit of a bulk frame, which all services share: the peer gets it back at once.
         let _ =
             inbox.queue.send((Incoming::Frames(Frames::new(frames.from, frames.lane, bytes)), Some(room)));
@@ -158,7 +158,7 @@ fn split(frames: &Frames, inboxes: &[Inbox], counters: &Counters) -> Result<(), 
 
 impl Link for ServiceLink {
     fn send(&mut self, to: NodeId, lane: Lane, write: &mut dyn FnMut(&mut Vec<u8>)) -> Result<(), SendError> {
-        self.link.with(|link| link.send(to, lane, write)).unwrap_or(Err(SendError::Unconnected))
+        self.link.with_open(|link| link.send(to, lane, write)).unwrap_or(Err(SendError::Unconnected))
     }
 
     fn protocol(&self) -> u16 {
@@ -166,15 +166,15 @@ impl Link for ServiceLink {
     }
 
     fn flush(&mut self) {
-        self.link.with(|link| link.flush());
+        self.link.with_open(|link| link.flush());
     }
 
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Option<Incoming>> {
-        self.queue.poll_recv(cx).map(|waiting| waiting.map(|(incoming, _room)| incoming))
+        self.queue.poll_recv(cx).map(|waiting| waiting.map(|(incoming, _permit)| incoming))
     }
 
     fn hang_up(&mut self, peer: NodeId) {
-        self.link.with(|link| link.hang_up(peer));
+        self.link.with_open(|link| link.hang_up(peer));
     }
 
     fn close(mut self: Box<Self>) -> BoxFuture<'static, ()> {
@@ -193,7 +193,7 @@ mod tests {
     fn a_stalled_service_loses_its_own_frames_and_no_others() {
         let inbox = |protocol| {
             let (queue, taken) = mpsc::unbounded_channel();
-            (Inbox { protocol, room: [3 * OVERHEAD; 2].map(Semaphore::new).map(Arc::new), queue }, taken)
+            (Inbox { protocol, room: [3 * RUN_COST; 2].map(Semaphore::new).map(Arc::new), queue }, taken)
         };
         let ((first, stalled), (second, mut running)) = (inbox(1), inbox(2));
         let (inboxes, mut bytes) = ([first, second], Vec::new());
@@ -209,7 +209,7 @@ mod tests {
         let frames = Frames::new(NodeId(1), Lane::Control, bytes.into());
         let counters = Counters::default();
         for _ in 0..10 {
-            split(&frames, &inboxes, &counters).unwrap();
+            dispatch_frames(&frames, &inboxes, &counters).unwrap();
             let Ok((Incoming::Frames(own), _)) = running.try_recv() else { panic!("no frame") };
             assert_eq!(own.bytes, frames.bytes[frames.bytes.len() / 2..]);
         }

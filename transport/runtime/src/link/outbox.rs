@@ -11,21 +11,21 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
 
-use super::layout;
+use super::frame_head;
 
 /// Runs are joined up to this length, in bytes.
-const JOINED_MAX: usize = 64 << 10;
+const MERGED_RUN_MAX: usize = 64 << 10;
 /// More room than this is given back to the system, in bytes.
-const SPARE_MAX: usize = 2 << 20;
+const SPARE_CAPACITY_MAX: usize = 2 << 20;
 
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     queues: Mutex<Queues>,
     /// Bytes that have come in and have not been written yet.
-    waiting: AtomicUsize,
+    queued_bytes: AtomicUsize,
     is_open: AtomicBool,
     /// Rings for whoever writes: there are bytes, credits, or something else to say.
-    pub(super) bell: Notify,
+    pub(super) wake_writer: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -43,8 +43,8 @@ struct Queue {
     service: u16,
     /// Each holds whole frames.
     runs: VecDeque<Vec<u8>>,
-    /// Its part of [`Outbox::waiting`].
-    waiting: usize,
+    /// Its part of [`Outbox::queued_bytes`].
+    bytes: usize,
     /// Since when bytes wait and none leave.
     stuck_since: Option<Instant>,
 }
@@ -54,12 +54,12 @@ impl Outbox {
         self.is_open.load(Relaxed)
     }
 
-    pub(super) fn waiting(&self) -> usize {
-        self.waiting.load(Relaxed)
+    pub(super) fn queued_bytes(&self) -> usize {
+        self.queued_bytes.load(Relaxed)
     }
 
-    pub(super) fn waiting_of(&self, service: u16) -> usize {
-        self.lock().queues.iter().find(|queue| queue.service == service).map_or(0, |queue| queue.waiting)
+    pub(super) fn queued_bytes_of(&self, service: u16) -> usize {
+        self.lock().queues.iter().find(|queue| queue.service == service).map_or(0, |queue| queue.bytes)
     }
 
     /// How long it has been open, or closed.
@@ -84,28 +84,28 @@ impl Outbox {
         let mut queue = self.lock();
         self.is_open.store(false, Relaxed);
         *queue = Queues { changed_at: Some(Instant::now()), ..Queues::default() };
-        self.waiting.swap(0, Relaxed)
+        self.queued_bytes.swap(0, Relaxed)
     }
 
-    /// Moves `local` after what waits. False if there is no connection; `local` is empty in any case.
-    pub(super) fn push(&self, local: &mut Vec<u8>) -> bool {
+    /// Moves `frames` after what waits. False if there is no connection; `frames` is empty in any case.
+    pub(super) fn push(&self, frames: &mut Vec<u8>) -> bool {
         let mut queue = self.lock();
         let is_open = self.is_open.load(Relaxed);
         if is_open {
-            self.waiting.fetch_add(local.len(), Relaxed);
-            queue.push(local);
-            self.bell.notify_one();
+            self.queued_bytes.fetch_add(frames.len(), Relaxed);
+            queue.push(frames);
+            self.wake_writer.notify_one();
         }
-        local.clear();
+        frames.clear();
         is_open
     }
 
     /// Notes that `bytes` of the bytes taken from the queue at `index` are leaving.
-    pub(super) fn written(&self, index: usize, bytes: usize) {
+    pub(super) fn record_written(&self, index: usize, bytes: usize) {
         let queue = &mut self.lock().queues[index];
-        queue.waiting -= bytes;
-        queue.stuck_since = (queue.waiting > 0).then(Instant::now);
-        self.waiting.fetch_sub(bytes, Relaxed);
+        queue.bytes -= bytes;
+        queue.stuck_since = (queue.bytes > 0).then(Instant::now);
+        self.queued_bytes.fetch_sub(bytes, Relaxed);
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Queues> {
@@ -119,38 +119,38 @@ impl Queues {
     }
 
     /// Exchanges a run that has left for the next one of the queue at this place, if there is one.
-    pub(super) fn take(&mut self, index: usize, run: &mut Vec<u8>) -> bool {
+    pub(super) fn take_run(&mut self, index: usize, run: &mut Vec<u8>) -> bool {
         let Some(next) = self.queues[index].runs.pop_front() else { return false };
         let mut spare = mem::replace(run, next);
-        if (self.spare.capacity()..=SPARE_MAX).contains(&spare.capacity()) {
+        if (self.spare.capacity()..=SPARE_CAPACITY_MAX).contains(&spare.capacity()) {
             spare.clear();
             self.spare = spare;
         }
         true
     }
 
-    fn push(&mut self, local: &mut Vec<u8>) {
+    fn push(&mut self, frames: &mut Vec<u8>) {
         let mut at = 0;
-        while let Some(layout::Head { service, .. }) = local.get(at..).and_then(layout::head) {
-            let heads = layout::heads(&local[at..]).take_while(|head| head.service == service);
+        while let Some(frame_head::Head { service, .. }) = frames.get(at..).and_then(frame_head::parse) {
+            let heads = frame_head::parse_all(&frames[at..]).take_while(|head| head.service == service);
             let size: usize = heads.map(|head| head.size).sum();
             assert!(size > 0, "the link accepts only whole frames");
             let known = self.services().position(|other| other == service);
             let index = known.unwrap_or_else(|| {
-                self.queues.push(Queue { service, runs: VecDeque::new(), waiting: 0, stuck_since: None });
+                self.queues.push(Queue { service, runs: VecDeque::new(), bytes: 0, stuck_since: None });
                 self.queues.len() - 1
             });
             let queue = &mut self.queues[index];
-            queue.waiting += size;
+            queue.bytes += size;
             queue.stuck_since.get_or_insert_with(Instant::now);
             // A run that has to wait must not keep a buffer of many times its size.
-            let may_move = size == local.len() && (queue.runs.is_empty() || local.capacity() <= 2 * size);
+            let may_move = size == frames.len() && (queue.runs.is_empty() || frames.capacity() <= 2 * size);
             match queue.runs.back_mut() {
-                Some(last) if last.len() + size <= JOINED_MAX => {
-                    last.extend_from_slice(&local[at..at + size])
+                Some(last) if last.len() + size <= MERGED_RUN_MAX => {
+                    last.extend_from_slice(&frames[at..at + size])
                 }
-                _ if may_move => queue.runs.push_back(mem::replace(local, mem::take(&mut self.spare))),
-                _ => queue.runs.push_back(local[at..at + size].to_vec()),
+                _ if may_move => queue.runs.push_back(mem::replace(frames, mem::take(&mut self.spare))),
+                _ => queue.runs.push_back(frames[at..at + size].to_vec()),
             }
             at += size;
         }

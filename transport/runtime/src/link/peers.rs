@@ -13,8 +13,8 @@ use super::control::SUMMARY_MAX;
 use super::events::DisconnectReason;
 use super::hello::{Hello, ServiceVersions};
 use super::outbox::Outbox;
-use super::signals::{Receiver, Signals};
-use super::window::Account;
+use super::signals::{PeerSignals, SignalReceiver};
+use super::window::WindowAccount;
 
 /// The peers of a link, which may come and go while it runs. Clones are the same peers.
 #[derive(Clone)]
@@ -24,33 +24,33 @@ struct PeerTable {
     me: NodeId,
     peers: Mutex<BTreeMap<NodeId, Arc<Peer>>>,
     /// Tells who dials of new ones.
-    news: mpsc::UnboundedSender<Arc<Peer>>,
+    new_peers: mpsc::UnboundedSender<Arc<Peer>>,
     /// What this node tells all peers of itself.
     summary: Mutex<Arc<[u8]>>,
     /// How often that has changed.
-    summary_number: AtomicU64,
+    summary_version: AtomicU64,
     /// The oldest version of the protocol that peers may speak, besides that of the configuration.
-    oldest: AtomicU16,
+    oldest_version: AtomicU16,
     /// The services of this node, if it is one of a cloud.
     services: Mutex<Vec<ServiceVersions>>,
-    receiver: Mutex<Option<Receiver>>,
+    signal_receiver: Mutex<Option<SignalReceiver>>,
 }
 
 impl Peers {
     pub(super) fn new(
         me: NodeId,
         services: Vec<ServiceVersions>,
-        news: mpsc::UnboundedSender<Arc<Peer>>,
+        new_peers: mpsc::UnboundedSender<Arc<Peer>>,
     ) -> Self {
         Self(Arc::new(PeerTable {
             me,
             peers: Mutex::default(),
-            news,
+            new_peers,
             summary: Mutex::new([].into()),
-            summary_number: AtomicU64::new(0),
-            oldest: AtomicU16::new(0),
+            summary_version: AtomicU64::new(0),
+            oldest_version: AtomicU16::new(0),
             services: Mutex::new(services),
-            receiver: Mutex::default(),
+            signal_receiver: Mutex::default(),
         }))
     }
 
@@ -70,13 +70,13 @@ impl Peers {
         let peer = Arc::new(Peer::new(node, address));
         peers.insert(node, Arc::clone(&peer));
         // Nobody listens once the link is closed.
-        let _ = self.0.news.send(peer);
+        let _ = self.0.new_peers.send(peer);
     }
 
     /// Forgets a peer and ends its connections.
     pub fn remove(&self, node: NodeId) {
         if let Some(peer) = self.lock().remove(&node) {
-            peer.end(&DisconnectReason::Removed);
+            peer.disconnect_for_good(&DisconnectReason::Removed);
         }
     }
 
@@ -88,7 +88,7 @@ impl Peers {
 
     /// The peers that can be reached but take no bulk data of some service, and for how long. Any busy peer may be among
     /// them for a moment.
-    pub(crate) fn stalled(&self) -> Vec<(NodeId, Duration)> {
+    pub(crate) fn bulk_stalls(&self) -> Vec<(NodeId, Duration)> {
         let stalled = |peer: &Arc<Peer>| {
             let control = &peer.lane(Lane::Control).outbox;
             let bulk = &peer.lane(Lane::Bulk).outbox;
@@ -107,18 +107,18 @@ impl Peers {
     /// Tells all peers something about this node, now and whenever they connect. Of what is longer than
     /// [`SUMMARY_MAX`](super::SUMMARY_MAX), nothing is told.
     pub fn tell_summary(&self, summary: &[u8]) {
-        let mut told = self.0.summary.lock().unwrap_or_else(PoisonError::into_inner);
-        if summary.len() > SUMMARY_MAX || **told == *summary {
+        let mut current = self.0.summary.lock().unwrap_or_else(PoisonError::into_inner);
+        if summary.len() > SUMMARY_MAX || **current == *summary {
             return;
         }
-        *told = summary.into();
-        drop(told);
-        self.0.summary_number.fetch_add(1, Relaxed);
-        self.lock().values().for_each(|peer| peer.lane(Lane::Control).outbox.bell.notify_one());
+        *current = summary.into();
+        drop(current);
+        self.0.summary_version.fetch_add(1, Relaxed);
+        self.lock().values().for_each(|peer| peer.lane(Lane::Control).outbox.wake_writer.notify_one());
     }
 
-    pub(super) fn summary_number(&self) -> u64 {
-        self.0.summary_number.load(Relaxed)
+    pub(super) fn summary_version(&self) -> u64 {
+        self.0.summary_version.load(Relaxed)
     }
 
     pub(super) fn summary(&self) -> Arc<[u8]> {
@@ -140,7 +140,7 @@ impl Peers {
     pub fn require(&self, protocol: u16, version: u16) {
         match self.services().iter_mut().find(|service| service.protocol == protocol) {
             Some(service) => service.oldest = service.oldest.max(version),
-            None => drop(self.0.oldest.fetch_max(version, Relaxed)),
+            None => drop(self.0.oldest_version.fetch_max(version, Relaxed)),
         }
     }
 
@@ -152,12 +152,12 @@ impl Peers {
         self.0.me
     }
 
-    pub(super) fn receiver(&self) -> MutexGuard<'_, Option<Receiver>> {
-        self.0.receiver.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn signal_receiver(&self) -> MutexGuard<'_, Option<SignalReceiver>> {
+        self.0.signal_receiver.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn oldest(&self) -> u16 {
-        self.0.oldest.load(Relaxed)
+    pub(super) fn oldest_version(&self) -> u16 {
+        self.0.oldest_version.load(Relaxed)
     }
 
     /// The version of the protocol that a peer runs, as it said when it connected last.
@@ -200,29 +200,29 @@ pub(super) struct Peer {
     pub(super) node: NodeId,
     pub(super) address: watch::Sender<Option<String>>,
     lanes: [LaneState; 2],
-    presence: Mutex<Presence>,
+    state: Mutex<Reachability>,
     /// What it said when it connected last.
     pub(super) hello: Mutex<Option<Hello>>,
     /// What it has told of itself.
     pub(super) summary: Mutex<Option<Arc<[u8]>>>,
-    pub(super) signals: Signals,
+    pub(super) signals: PeerSignals,
 }
 
 #[derive(Debug)]
 pub(super) struct LaneState {
     pub(super) outbox: Outbox,
     /// Those of its connection, and of earlier ones whose frames the node still holds.
-    pub(super) accounts: Mutex<Vec<Weak<Account>>>,
-    pub(super) turns: watch::Sender<Turn>,
+    pub(super) accounts: Mutex<Vec<Weak<WindowAccount>>>,
+    pub(super) epochs: watch::Sender<Epoch>,
     /// Held by the connection of this lane, so that there is one at a time.
-    pub(super) seat: tokio::sync::Mutex<()>,
+    pub(super) connection_lock: tokio::sync::Mutex<()>,
     /// Each connection that the lower node has dialled holds a clone, from its hello to its end.
     pub(super) precedence: Arc<()>,
 }
 
 /// Which connection of a lane is the newest: all with lower numbers must end.
 #[derive(Clone, Debug)]
-pub(super) struct Turn {
+pub(super) struct Epoch {
     pub(super) number: u64,
     /// Why the one before must end.
     pub(super) why: DisconnectReason,
@@ -230,9 +230,9 @@ pub(super) struct Turn {
 
 /// What is known to whoever uses the link.
 #[derive(Debug, Default)]
-struct Presence {
+struct Reachability {
     is_up: [bool; 2],
-    is_told: bool,
+    is_reported_up: bool,
 }
 
 impl Peer {
@@ -240,18 +240,18 @@ impl Peer {
         let lane = || LaneState {
             outbox: Outbox::default(),
             accounts: Mutex::default(),
-            turns: watch::Sender::new(Turn { number: 0, why: DisconnectReason::Replaced }),
-            seat: tokio::sync::Mutex::default(),
+            epochs: watch::Sender::new(Epoch { number: 0, why: DisconnectReason::Replaced }),
+            connection_lock: tokio::sync::Mutex::default(),
             precedence: Arc::default(),
         };
         Self {
             node,
             address: watch::Sender::new(address),
             lanes: [lane(), lane()],
-            presence: Mutex::default(),
+            state: Mutex::default(),
             hello: Mutex::default(),
             summary: Mutex::default(),
-            signals: Signals::default(),
+            signals: PeerSignals::default(),
         }
     }
 
@@ -260,7 +260,7 @@ impl Peer {
     }
 
     /// Ends whatever connections there are.
-    pub(super) fn end(&self, why: &DisconnectReason) {
+    pub(super) fn disconnect_for_good(&self, why: &DisconnectReason) {
         // A removed peer dials no more.
         self.address.send_replace(None);
         self.hang_up(why);
@@ -268,43 +268,43 @@ impl Peer {
 
     pub(super) fn hang_up(&self, why: &DisconnectReason) {
         for lane in &self.lanes {
-            lane.next_turn(why.clone());
+            lane.advance_epoch(why.clone());
         }
     }
 
     /// Notes that a lane came up or went down. Returns whether that is news to the user of the link: a peer is up
-    /// once both lanes are, and down once control is. `tell` is called under the lock, so that news stay in order.
-    pub(super) fn note(&self, lane: Lane, is_up: bool, tell: impl FnOnce(bool)) {
-        let mut presence = self.presence.lock().unwrap_or_else(PoisonError::into_inner);
-        presence.is_up[lane as usize] = is_up;
-        let both = presence.is_up == [true; 2];
-        let is_news = if presence.is_told { !presence.is_up[Lane::Control as usize] } else { both };
-        if is_news {
-            presence.is_told = both;
-            tell(both);
+    /// once both lanes are, and down once control is. `notify` is called under the lock, so that news stay in order.
+    pub(super) fn set_lane_up(&self, lane: Lane, is_up: bool, notify: impl FnOnce(bool)) {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.is_up[lane as usize] = is_up;
+        let both = state.is_up == [true; 2];
+        let has_changed = if state.is_reported_up { !state.is_up[Lane::Control as usize] } else { both };
+        if has_changed {
+            state.is_reported_up = both;
+            notify(both);
         }
     }
 }
 
 impl LaneState {
-    pub(super) fn is_taken(&self) -> bool {
-        self.seat.try_lock().is_err()
+    pub(super) fn has_connection(&self) -> bool {
+        self.connection_lock.try_lock().is_err()
     }
 
     /// Whether a connection with [precedence](Self::precedence) has the lane, or is about to get it.
-    pub(super) fn is_claimed(&self) -> bool {
+    pub(super) fn has_preferred_connection(&self) -> bool {
         Arc::strong_count(&self.precedence) > 1
     }
 
     /// Whoever holds the lane must leave it; returns the number of the next. There is none after a removal.
-    pub(super) fn next_turn(&self, why: DisconnectReason) -> Option<u64> {
+    pub(super) fn advance_epoch(&self, why: DisconnectReason) -> Option<u64> {
         let mut next = None;
-        self.turns.send_if_modified(|turn| {
-            if turn.why == DisconnectReason::Removed {
+        self.epochs.send_if_modified(|epoch| {
+            if epoch.why == DisconnectReason::Removed {
                 return false;
             }
-            let number = turn.number + 1;
-            *turn = Turn { number, why };
+            let number = epoch.number + 1;
+            *epoch = Epoch { number, why };
             next = Some(number);
             true
         });

@@ -19,15 +19,15 @@ const QUEUE_MAX: usize = 256;
 /// A process that does not answer a probe in this time loses its place to another process of its node.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the status reports a duplicate.
-const DUPLICATE_SHOWN: Duration = Duration::from_secs(60);
+const DUPLICATE_REPORT_TTL: Duration = Duration::from_secs(60);
 
 /// Matches a callback with its request.
-pub(crate) type Ticket = [u8; 16];
+pub(crate) type CallbackTicket = [u8; 16];
 
 #[derive(Debug, Deserialize, Serialize)]
 enum Signal {
     /// Asks the receiver to open a connection to the sender.
-    CallBack(Ticket),
+    CallBack(CallbackTicket),
     /// Asks for [`Signal::Alive`].
     Probe,
     Alive,
@@ -40,34 +40,34 @@ enum Signal {
 
 /// What signals leave for the user of the link to do.
 #[derive(Debug)]
-pub(crate) enum Request {
-    CallBack { peer: NodeId, ticket: Ticket },
+pub(crate) enum SignalRequest {
+    CallBack { peer: NodeId, ticket: CallbackTicket },
     ReportDuplicate { node: NodeId, address: String },
 }
 
 /// The signals of one peer.
 #[derive(Debug, Default)]
-pub(super) struct Signals {
+pub(super) struct PeerSignals {
     queue: Mutex<Vec<Signal>>,
     /// The instance at the other end of the control lane, while that is connected and takes signals.
     instance: watch::Sender<Option<u64>>,
     /// Changes with each answer to a probe.
-    answers: watch::Sender<()>,
+    probe_answers: watch::Sender<()>,
 }
 
 /// This process as a receiver of signals.
-pub(super) struct Receiver {
+pub(super) struct SignalReceiver {
     instance: u64,
-    requests: mpsc::Sender<Request>,
+    requests: mpsc::Sender<SignalRequest>,
     duplicates: BTreeMap<NodeId, Duplicate>,
 }
 
 struct Duplicate {
     address: String,
-    seen: Instant,
+    seen_at: Instant,
 }
 
-impl Signals {
+impl PeerSignals {
     /// A connection of the control lane has begun or ended. What waits was meant for the one before.
     pub(super) fn reset(&self, instance: Option<u64>) {
         self.queue().clear();
@@ -75,7 +75,7 @@ impl Signals {
     }
 
     /// Appends the frames of all waiting signals.
-    pub(super) fn drain(&self, out: &mut Vec<u8>) {
+    pub(super) fn drain_into(&self, out: &mut Vec<u8>) {
         for signal in self.queue().drain(..) {
             control::encode(SIGNAL, &signal, out);
         }
@@ -87,11 +87,11 @@ impl Signals {
 }
 
 impl Peer {
-    fn signal(&self, signal: Signal) {
+    fn send_signal(&self, signal: Signal) {
         let mut queue = self.signals.queue();
         if self.signals.instance.borrow().is_some() && queue.len() < QUEUE_MAX {
             queue.push(signal);
-            self.lane(Lane::Control).outbox.bell.notify_one();
+            self.lane(Lane::Control).outbox.wake_writer.notify_one();
         }
     }
 
@@ -103,12 +103,12 @@ impl Peer {
         if connected.is_none() || connected == newcomer {
             return false;
         }
-        let mut answers = self.signals.answers.subscribe();
-        self.signal(Signal::Probe);
+        let mut probe_answers = self.signals.probe_answers.subscribe();
+        self.send_signal(Signal::Probe);
         tokio::select! {
             biased;
             _ = instances.changed() => false,
-            _ = answers.changed() => true,
+            _ = probe_answers.changed() => true,
             () = tokio::time::sleep(PROBE_TIMEOUT) => false,
         }
     }
@@ -116,27 +116,27 @@ impl Peer {
 
 impl Peers {
     /// Lets the connections that begin from now on carry signals.
-    pub(crate) fn receive_signals(&self, instance: u64) -> mpsc::Receiver<Request> {
+    pub(crate) fn enable_signals(&self, instance: u64) -> mpsc::Receiver<SignalRequest> {
         let (requests, received) = mpsc::channel(QUEUE_MAX);
-        *self.receiver() = Some(Receiver { instance, requests, duplicates: BTreeMap::new() });
+        *self.signal_receiver() = Some(SignalReceiver { instance, requests, duplicates: BTreeMap::new() });
         received
     }
 
     pub(super) fn instance(&self) -> Option<u64> {
-        self.receiver().as_ref().map(|receiver| receiver.instance)
+        self.signal_receiver().as_ref().map(|receiver| receiver.instance)
     }
 
-    pub(super) fn hear_signal(&self, from: &Peer, body: &[u8]) {
+    pub(super) fn on_signal(&self, from: &Peer, body: &[u8]) {
         match postcard::from_bytes(body) {
             Ok(Signal::CallBack(ticket)) => {
-                if let Some(receiver) = &*self.receiver() {
+                if let Some(receiver) = &*self.signal_receiver() {
                     // If too many wait, the peer's request times out.
-                    let _ = receiver.requests.try_send(Request::CallBack { peer: from.node, ticket });
+                    let _ = receiver.requests.try_send(SignalRequest::CallBack { peer: from.node, ticket });
                 }
             }
-            Ok(Signal::Probe) => from.signal(Signal::Alive),
-            Ok(Signal::Alive) => from.signals.answers.send_replace(()),
-            Ok(Signal::Duplicate { node, address }) => self.note_duplicate(node, address),
+            Ok(Signal::Probe) => from.send_signal(Signal::Alive),
+            Ok(Signal::Alive) => from.signals.probe_answers.send_replace(()),
+            Ok(Signal::Duplicate { node, address }) => self.record_duplicate(node, address),
             // A later version may have more signals.
             Err(_) => {}
         }
@@ -155,11 +155,11 @@ impl Peers {
     }
 
     /// Asks the peer for a callback. Returns when the control lane is lost, and the request perhaps with it.
-    pub(crate) async fn request_callback(&self, node: NodeId, ticket: Ticket) {
+    pub(crate) async fn request_callback(&self, node: NodeId, ticket: CallbackTicket) {
         let Some(peer) = self.find(node) else { return };
         let mut instances = peer.signals.instance.subscribe();
         if instances.borrow_and_update().is_some() {
-            peer.signal(Signal::CallBack(ticket));
+            peer.send_signal(Signal::CallBack(ticket));
             let _ = instances.changed().await;
         }
     }
@@ -169,32 +169,32 @@ impl Peers {
         let Some(peer) = self.find(node) else { return false };
         let is_duplicate = peer.has_other_process(Some(instance)).await;
         if is_duplicate && address.len() <= ADDRESS_MAX {
-            self.note_duplicate(node, address.into());
+            self.record_duplicate(node, address.into());
             for peer in self.nodes().into_iter().filter_map(|node| self.find(node)) {
-                peer.signal(Signal::Duplicate { node, address: address.into() });
+                peer.send_signal(Signal::Duplicate { node, address: address.into() });
             }
         }
         is_duplicate
     }
 
-    fn note_duplicate(&self, node: NodeId, address: String) {
+    fn record_duplicate(&self, node: NodeId, address: String) {
         if node != self.me() && self.find(node).is_none() {
             return;
         }
         // It goes into logs and onto terminals.
         let address = address.escape_debug().to_string();
-        let is_news = self.recent_duplicate(node).is_none();
-        let Some(receiver) = &mut *self.receiver() else { return };
-        receiver.duplicates.insert(node, Duplicate { address: address.clone(), seen: Instant::now() });
-        if is_news {
-            let _ = receiver.requests.try_send(Request::ReportDuplicate { node, address });
+        let is_new = self.recent_duplicate(node).is_none();
+        let Some(receiver) = &mut *self.signal_receiver() else { return };
+        receiver.duplicates.insert(node, Duplicate { address: address.clone(), seen_at: Instant::now() });
+        if is_new {
+            let _ = receiver.requests.try_send(SignalRequest::ReportDuplicate { node, address });
         }
     }
 
     /// The address of a second process of this node that was refused in the last minute.
     pub(crate) fn recent_duplicate(&self, node: NodeId) -> Option<String> {
-        let receiver = self.receiver();
+        let receiver = self.signal_receiver();
         let duplicate = receiver.as_ref()?.duplicates.get(&node)?;
-        (duplicate.seen.elapsed() < DUPLICATE_SHOWN).then(|| duplicate.address.clone())
+        (duplicate.seen_at.elapsed() < DUPLICATE_REPORT_TTL).then(|| duplicate.address.clone())
     }
 }

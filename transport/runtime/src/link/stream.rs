@@ -37,11 +37,11 @@ use seedbed_contract::{Lane, Life, NodeId};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 
+use super::benign_failure::{MemberEvents, PlainEvents};
 use super::counters::{Count, Counters};
 use super::events::{DisconnectReason, Events};
-use super::excuse::{MemberEvents, WithoutExcuses};
 use super::peers::{Peer, Peers};
-use super::{Incoming, Link, SendError, ServiceVersions, connect, layout};
+use super::{Incoming, Link, SendError, ServiceVersions, connect, frame_head};
 use crate::Limits;
 use crate::task::BoxFuture;
 
@@ -112,53 +112,53 @@ pub struct Config {
 }
 
 /// Up to N news of connections, and reads that no window covers, may wait for the user of a link. Beyond it, readers wait.
-const READS_MAX: usize = 64;
+const INBOX_PERMITS: usize = 64;
 /// The number in the frames of a protocol that has the link for itself.
 const SOLE_SERVICE: u16 = 0;
 /// After N reads of control lanes in a row, a bulk frame has its turn.
-const CONTROL_RUN_MAX: u32 = 16;
+const CONTROL_STREAK_MAX: u32 = 16;
 
 /// A link over byte streams.
 pub struct StreamLink {
-    shared: Arc<Shared>,
+    shared: Arc<LinkState>,
     /// What is to be sent, by peer; a copy of what the peers know, so that sending takes no lock.
-    outgoing: BTreeMap<NodeId, Outgoing>,
+    outgoing: BTreeMap<NodeId, SendBuffers>,
     /// Lanes with something to flush.
-    dirty: Vec<(NodeId, Lane)>,
-    control: mpsc::UnboundedReceiver<Placed>,
+    unflushed: Vec<(NodeId, Lane)>,
+    control: mpsc::UnboundedReceiver<QueuedIncoming>,
     bulk: mpsc::UnboundedReceiver<Incoming>,
-    control_run: u32,
+    control_streak: u32,
     stage: watch::Sender<Stage>,
     /// Closed once every task has ended.
     tasks: mpsc::Receiver<()>,
 }
 
-struct Outgoing {
+struct SendBuffers {
     peer: Arc<Peer>,
     lanes: [Vec<u8>; 2],
 }
 
 /// What all tasks of a link share.
-pub(super) struct Shared {
+pub(super) struct LinkState {
     pub(super) config: Config,
     pub(super) peers: Peers,
     pub(super) counters: Arc<Counters>,
     pub(super) events: Arc<dyn MemberEvents>,
-    /// Not bounded itself: all in it has a part of a window, or one of the `places`.
-    pub(super) control: mpsc::UnboundedSender<Placed>,
-    places: Arc<Semaphore>,
+    /// Not bounded itself: all in it has a part of a window, or one of the `permits`.
+    pub(super) control_inbox: mpsc::UnboundedSender<QueuedIncoming>,
+    permits: Arc<Semaphore>,
     /// Not bounded itself: windows or credits bound what a peer may put into it.
-    pub(super) bulk: mpsc::UnboundedSender<Incoming>,
+    pub(super) bulk_inbox: mpsc::UnboundedSender<Incoming>,
     pub(super) stage: watch::Receiver<Stage>,
 }
 
 /// What waits for the user of a link, and the place that it takes until then.
-pub(super) type Placed = (Incoming, Option<OwnedSemaphorePermit>);
+pub(super) type QueuedIncoming = (Incoming, Option<OwnedSemaphorePermit>);
 
-impl Shared {
-    /// Waits for one of the [`READS_MAX`] places; none once the link is closed.
-    pub(super) async fn place(&self) -> Option<OwnedSemaphorePermit> {
-        Arc::clone(&self.places).acquire_owned().await.ok()
+impl LinkState {
+    /// Waits for one of the [`INBOX_PERMITS`] places; none once the link is closed.
+    pub(super) async fn acquire_permit(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.permits).acquire_owned().await.ok()
     }
 }
 
@@ -190,38 +190,38 @@ impl StreamLink {
         carrier: C,
         events: Arc<dyn Events>,
     ) -> Self {
-        Self::with_excuses(config, services, carrier, Arc::new(WithoutExcuses(events)))
+        Self::with_member_events(config, services, carrier, Arc::new(PlainEvents(events)))
     }
 
-    pub(crate) fn with_excuses<C: Carrier>(
+    pub(crate) fn with_member_events<C: Carrier>(
         config: Config,
         services: Vec<ServiceVersions>,
         carrier: C,
         events: Arc<dyn MemberEvents>,
     ) -> Self {
-        let (news, new_peers) = mpsc::unbounded_channel();
+        let (peer_sender, new_peers) = mpsc::unbounded_channel();
         let (control_in, control) = mpsc::unbounded_channel();
         let (bulk_in, bulk) = mpsc::unbounded_channel();
         let (stage, stages) = watch::channel(Stage::Open);
         let (running, tasks) = mpsc::channel(1);
-        let shared = Arc::new(Shared {
-            peers: Peers::new(config.me, services, news),
+        let shared = Arc::new(LinkState {
+            peers: Peers::new(config.me, services, peer_sender),
             counters: Arc::default(),
             config,
             events,
-            control: control_in,
-            places: Arc::new(Semaphore::new(READS_MAX)),
-            bulk: bulk_in,
+            control_inbox: control_in,
+            permits: Arc::new(Semaphore::new(INBOX_PERMITS)),
+            bulk_inbox: bulk_in,
             stage: stages,
         });
-        connect::start(Arc::clone(&shared), Arc::new(carrier), new_peers, running);
+        connect::spawn_tasks(Arc::clone(&shared), Arc::new(carrier), new_peers, running);
         Self {
             shared,
             outgoing: BTreeMap::new(),
-            dirty: Vec::new(),
+            unflushed: Vec::new(),
             control,
             bulk,
-            control_run: 0,
+            control_streak: 0,
             stage,
             tasks,
         }
@@ -240,21 +240,21 @@ impl StreamLink {
     }
 
     /// Where to write what is for a peer; none without a connection.
-    fn outgoing(&mut self, to: NodeId, lane: Lane) -> Option<&mut Outgoing> {
-        let is_open = |outgoing: &Outgoing| outgoing.peer.lane(lane).outbox.is_open();
+    fn send_buffers(&mut self, to: NodeId, lane: Lane) -> Option<&mut SendBuffers> {
+        let is_open = |outgoing: &SendBuffers| outgoing.peer.lane(lane).outbox.is_open();
         if !self.outgoing.get(&to).is_some_and(is_open) {
-            self.look_up(to);
+            self.refresh_peer(to);
         }
         self.outgoing.get_mut(&to).filter(|outgoing| is_open(outgoing))
     }
 
     /// A peer that was removed and added again is another.
     #[cold]
-    fn look_up(&mut self, to: NodeId) {
+    fn refresh_peer(&mut self, to: NodeId) {
         match (self.shared.peers.find(to), self.outgoing.get(&to)) {
             (Some(peer), Some(known)) if Arc::ptr_eq(&peer, &known.peer) => {}
             (Some(peer), _) => {
-                self.outgoing.insert(to, Outgoing { peer, lanes: Default::default() });
+                self.outgoing.insert(to, SendBuffers { peer, lanes: Default::default() });
             }
             (None, _) => {
                 self.outgoing.remove(&to);
@@ -262,8 +262,8 @@ impl StreamLink {
         }
     }
 
-    fn refuse(&self, count: Count, refused: SendError) -> Result<(), SendError> {
-        self.shared.counters.one(count);
+    fn refuse_send(&self, count: Count, refused: SendError) -> Result<(), SendError> {
+        self.shared.counters.increment(count);
         Err(refused)
     }
 }
@@ -271,61 +271,61 @@ impl StreamLink {
 impl Link for StreamLink {
     fn send(&mut self, to: NodeId, lane: Lane, write: &mut dyn FnMut(&mut Vec<u8>)) -> Result<(), SendError> {
         let limits = &self.shared.config.limits;
-        let longest = longest(limits, lane);
-        let room = longest.max(limits.outbox_max.0 as usize);
-        let Some(outgoing) = self.outgoing(to, lane) else {
-            return self.refuse(Count::DroppedUnconnected, SendError::Unconnected);
+        let frame_max = frame_max(limits, lane);
+        let limit = frame_max.max(limits.outbox_max.0 as usize);
+        let Some(outgoing) = self.send_buffers(to, lane) else {
+            return self.refuse_send(Count::DroppedUnconnected, SendError::Unconnected);
         };
         let outbox = &outgoing.peer.lane(lane).outbox;
-        let local = &mut outgoing.lanes[lane as usize];
+        let buffer = &mut outgoing.lanes[lane as usize];
         // Each service has this room. As long as all together need less, nobody has to take the lock and ask whose it is.
-        let is_crowded = local.len() + outbox.waiting() >= room;
-        if is_crowded && !local.is_empty() {
+        let is_over_limit = buffer.len() + outbox.queued_bytes() >= limit;
+        if is_over_limit && !buffer.is_empty() {
             self.flush();
             return self.send(to, lane, write);
         }
-        let is_full = |service| is_crowded && outbox.waiting_of(service) >= room;
+        let is_full = |service| is_over_limit && outbox.queued_bytes_of(service) >= limit;
         if is_full(SOLE_SERVICE) {
-            return self.refuse(Count::DroppedFull, SendError::Full);
+            return self.refuse_send(Count::DroppedFull, SendError::Full);
         }
-        let start = local.len();
-        write(local);
-        let fits = are_frames(&local[start..], longest);
+        let start = buffer.len();
+        write(buffer);
+        let fits = are_whole_frames(&buffer[start..], frame_max);
         if !fits {
-            local.truncate(start);
-            return self.refuse(Count::DroppedTooLong, SendError::TooLong);
+            buffer.truncate(start);
+            return self.refuse_send(Count::DroppedTooLong, SendError::TooLong);
         }
-        if is_crowded && layout::heads(&local[start..]).any(|head| is_full(head.service)) {
-            local.truncate(start);
-            return self.refuse(Count::DroppedFull, SendError::Full);
+        if is_over_limit && frame_head::parse_all(&buffer[start..]).any(|head| is_full(head.service)) {
+            buffer.truncate(start);
+            return self.refuse_send(Count::DroppedFull, SendError::Full);
         }
-        if start == 0 && !local.is_empty() {
-            self.dirty.push((to, lane));
+        if start == 0 && !buffer.is_empty() {
+            self.unflushed.push((to, lane));
         }
         Ok(())
     }
 
     fn flush(&mut self) {
-        while let Some((to, lane)) = self.dirty.pop() {
+        while let Some((to, lane)) = self.unflushed.pop() {
             let Some(outgoing) = self.outgoing.get_mut(&to) else { continue };
-            let local = &mut outgoing.lanes[lane as usize];
-            let length = local.len();
-            if !outgoing.peer.lane(lane).outbox.push(local) {
+            let buffer = &mut outgoing.lanes[lane as usize];
+            let length = buffer.len();
+            if !outgoing.peer.lane(lane).outbox.push(buffer) {
                 self.shared.counters.add(Count::BytesLost, length as u64);
             }
         }
     }
 
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Option<Incoming>> {
-        if self.control_run >= CONTROL_RUN_MAX {
-            self.control_run = 0;
+        if self.control_streak >= CONTROL_STREAK_MAX {
+            self.control_streak = 0;
             if let Ok(frames) = self.bulk.try_recv() {
                 return Poll::Ready(Some(frames));
             }
         }
         if let Poll::Ready(incoming) = self.control.poll_recv(cx) {
-            self.control_run += 1;
-            return Poll::Ready(incoming.map(|(incoming, _place)| incoming));
+            self.control_streak += 1;
+            return Poll::Ready(incoming.map(|(incoming, _permit)| incoming));
         }
         self.bulk.poll_recv(cx)
     }
@@ -341,7 +341,7 @@ impl Link for StreamLink {
             self.flush();
             self.stage.send_replace(Stage::Closing);
             // What has come in is of no use any more, and must not keep readers waiting.
-            self.shared.places.close();
+            self.shared.permits.close();
             self.control.close();
             self.bulk.close();
             let stop = self.shared.config.limits.stop.into();
@@ -364,7 +364,7 @@ impl fmt::Debug for StreamLink {
 }
 
 /// The longest frame of a lane.
-pub(super) fn longest(limits: &Limits, lane: Lane) -> usize {
+pub(super) fn frame_max(limits: &Limits, lane: Lane) -> usize {
     match lane {
         Lane::Control => limits.control_frame_max.0 as usize,
         Lane::Bulk => limits.bulk_frame_max.0 as usize,
@@ -372,7 +372,7 @@ pub(super) fn longest(limits: &Limits, lane: Lane) -> usize {
 }
 
 /// Whether these are whole frames, none of them too long. Only lengths are looked at.
-fn are_frames(bytes: &[u8], longest: usize) -> bool {
-    layout::heads(bytes).map(|head| head.size).take_while(|&size| size <= longest).sum::<usize>()
+fn are_whole_frames(bytes: &[u8], frame_max: usize) -> bool {
+    frame_head::parse_all(bytes).map(|head| head.size).take_while(|&size| size <= frame_max).sum::<usize>()
         == bytes.len()
 }

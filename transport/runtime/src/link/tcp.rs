@@ -30,7 +30,7 @@ impl Carrier for Tcp {
     }
 
     async fn greet(&self, raw: TcpStream) -> io::Result<Option<Session<TcpStream>>> {
-        without_delay(raw).map(Session::unproved).map(Some)
+        with_nodelay(raw).map(Session::unproved).map(Some)
     }
 
     async fn dial(&self, _: NodeId, address: &str) -> io::Result<Session<TcpStream>> {
@@ -44,11 +44,11 @@ pub(super) async fn accept(listener: &TcpListener) -> io::Result<(TcpStream, Str
 }
 
 /// Frames are gathered before they are written, so there is nothing to wait for.
-pub(super) fn without_delay(stream: TcpStream) -> io::Result<TcpStream> {
+pub(super) fn with_nodelay(stream: TcpStream) -> io::Result<TcpStream> {
     stream.set_nodelay(true)?;
     Ok(stream)
 }
 
 pub(crate) async fn dial(address: &str) -> io::Result<TcpStream> {
-    without_delay(TcpStream::connect(address).await?)
+    with_nodelay(TcpStream::connect(address).await?)
 }

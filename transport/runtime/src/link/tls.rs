@@ -19,32 +19,32 @@ use crate::identity::{
 /// TLS reads no more than 4 KiB at once, so what comes is gathered before.
 pub type Socket = BufReader<TcpStream>;
 /// How much is gathered, in bytes.
-const READ: usize = 80 << 10;
+const READ_BUFFER_SIZE: usize = 80 << 10;
 /// How much is encrypted for one write to the socket, in bytes.
-const WRITE: usize = 128 << 10;
+const WRITE_BUFFER_SIZE: usize = 128 << 10;
 
 /// Carries byte streams over TLS.
 pub struct Tls {
     listener: TcpListener,
     roster: Roster,
-    reception: Reception,
+    server: ServerHandshake,
     callbacks: Option<Callbacks>,
 }
 
 /// The server's side of a handshake, on an accepted connection or on a callback.
 #[derive(Clone)]
-pub(crate) struct Reception {
+pub(crate) struct ServerHandshake {
     acceptor: PeerAcceptor,
-    others: Arc<Others>,
+    on_non_peer: Arc<NonPeerHandler>,
 }
 
-impl Reception {
+impl ServerHandshake {
     /// Returns the connection of a peer, and passes any other on.
     pub(crate) async fn admit(&self, raw: TcpStream) -> io::Result<Option<AcceptedConnection<Socket>>> {
-        match self.acceptor.admit_or_name_key(gathered(raw)).await? {
+        match self.acceptor.admit_or_name_key(buffered(raw)).await? {
             peer @ AcceptedConnection::Peer(..) => Ok(Some(peer)),
             other => {
-                (self.others)(other);
+                (self.on_non_peer)(other);
                 Ok(None)
             }
         }
@@ -53,7 +53,7 @@ impl Reception {
 
 /// Takes care of who comes in and does not speak as a peer. Called within a tokio runtime, and must not
 /// block.
-type Others = dyn Fn(AcceptedConnection<Socket>) + Send + Sync;
+type NonPeerHandler = dyn Fn(AcceptedConnection<Socket>) + Send + Sync;
 
 impl Tls {
     /// Accepts connections here, as the node with this key, from the members of this roster.
@@ -66,7 +66,7 @@ impl Tls {
         Ok(Self {
             listener,
             roster,
-            reception: Reception { acceptor, others: Arc::new(drop) },
+            server: ServerHandshake { acceptor, on_non_peer: Arc::new(drop) },
             callbacks: None,
         })
     }
@@ -77,33 +77,33 @@ impl Tls {
         mut self,
         others: impl Fn(AcceptedConnection<Socket>) + Send + Sync + 'static,
     ) -> Self {
-        self.reception.others = Arc::new(others);
+        self.server.on_non_peer = Arc::new(others);
         self
     }
 
     /// Where others come in: to show another key from now on, there and to those who are dialled.
     #[must_use]
     pub fn acceptor(&self) -> PeerAcceptor {
-        self.reception.acceptor.clone()
+        self.server.acceptor.clone()
     }
 
-    pub(crate) fn reception(&self) -> Reception {
-        self.reception.clone()
+    pub(crate) fn server_handshake(&self) -> ServerHandshake {
+        self.server.clone()
     }
 
     pub(crate) fn with_callbacks(self, callbacks: Callbacks) -> Self {
         Self { callbacks: Some(callbacks), ..self }
     }
 
-    fn session(
+    fn new_session(
         &self,
         peer: NodeId,
         key: PublicKey,
         mut stream: TlsStream<Socket>,
     ) -> Session<TlsStream<Socket>> {
         match &mut stream {
-            TlsStream::Client(stream) => stream.get_mut().1.set_buffer_limit(Some(WRITE)),
-            TlsStream::Server(stream) => stream.get_mut().1.set_buffer_limit(Some(WRITE)),
+            TlsStream::Client(stream) => stream.get_mut().1.set_buffer_limit(Some(WRITE_BUFFER_SIZE)),
+            TlsStream::Server(stream) => stream.get_mut().1.set_buffer_limit(Some(WRITE_BUFFER_SIZE)),
         }
         let roster = self.roster.clone();
         let lost = Box::pin(async move { roster.lost(peer, &key).await });
@@ -120,30 +120,30 @@ impl Carrier for Tls {
     }
 
     async fn greet(&self, raw: TcpStream) -> io::Result<Option<Session<Self::Stream>>> {
-        let mut raw = tcp::without_delay(raw)?;
+        let mut raw = tcp::with_nodelay(raw)?;
         if let Some(callbacks) = &self.callbacks {
             let Some(other) = callbacks.intercept(raw).await? else { return Ok(None) };
             raw = other;
         }
-        let Some(AcceptedConnection::Peer(peer, key, stream)) = self.reception.admit(raw).await? else {
+        let Some(AcceptedConnection::Peer(peer, key, stream)) = self.server.admit(raw).await? else {
             return Ok(None);
         };
-        Ok(Some(self.session(peer, key, stream.into())))
+        Ok(Some(self.new_session(peer, key, stream.into())))
     }
 
     async fn dial(&self, peer: NodeId, address: &str) -> io::Result<Session<Self::Stream>> {
         let config =
-            client_config(&self.reception.acceptor.key(), &self.roster, peer).map_err(io::Error::other)?;
-        let stream = gathered(tcp::dial(address).await?);
+            client_config(&self.server.acceptor.key(), &self.roster, peer).map_err(io::Error::other)?;
+        let stream = buffered(tcp::dial(address).await?);
         let stream = TlsConnector::from(Arc::clone(&config)).connect(nobody(), stream).await?;
         let key = peer_key(stream.get_ref().1)
             .ok_or_else(|| io::Error::other("the other node presented no key"))?;
-        Ok(self.session(peer, key, stream.into()))
+        Ok(self.new_session(peer, key, stream.into()))
     }
 }
 
-fn gathered(stream: TcpStream) -> Socket {
-    BufReader::with_capacity(READ, stream)
+fn buffered(stream: TcpStream) -> Socket {
+    BufReader::with_capacity(READ_BUFFER_SIZE, stream)
 }
 
 impl fmt::Debug for Tls {

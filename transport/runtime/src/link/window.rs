@@ -16,7 +16,7 @@ use super::peers::Peer;
 use crate::Limits;
 
 /// What each frame takes of a window besides its bytes: about the memory for keeping it in a queue.
-pub(super) const FRAME_COST: usize = 192;
+pub(super) const FRAME_OVERHEAD: usize = 192;
 /// Enough for 100 Mbit/s with round trips of 250 ms.
 const WINDOW_MIN: u64 = 4 << 20;
 /// Enough for 1 Gbit/s with round trips of 200 ms.
@@ -35,7 +35,7 @@ impl Windows {
         Self { control: WINDOW_MIN as u32, bulk: bulk.clamp(WINDOW_MIN, WINDOW_MAX) as u32 }
     }
 
-    pub(super) fn of(self, lane: Lane) -> usize {
+    pub(super) fn of_lane(self, lane: Lane) -> usize {
         match lane {
             Lane::Control => self.control as usize,
             Lane::Bulk => self.bulk as usize,
@@ -45,7 +45,7 @@ impl Windows {
 
 /// What an account counts.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(super) enum Unit {
+pub(super) enum FlowUnit {
     /// The bulk frames of all services.
     Frames,
     /// The bytes of this service.
@@ -54,10 +54,10 @@ pub(super) enum Unit {
 
 /// How much of one window a connection has used.
 #[derive(Debug)]
-pub(super) struct Account {
+pub(super) struct WindowAccount {
     peer: Arc<Peer>,
     lane: Lane,
-    pub(super) unit: Unit,
+    pub(super) unit: FlowUnit,
     window: usize,
     /// Received, and not granted again.
     used: AtomicUsize,
@@ -65,20 +65,20 @@ pub(super) struct Account {
     released: AtomicUsize,
 }
 
-impl Account {
-    pub(super) fn new(peer: Arc<Peer>, lane: Lane, unit: Unit, window: usize) -> Self {
+impl WindowAccount {
+    pub(super) fn new(peer: Arc<Peer>, lane: Lane, unit: FlowUnit, window: usize) -> Self {
         Self { peer, lane, unit, window, used: AtomicUsize::new(0), released: AtomicUsize::new(0) }
     }
 
     /// None if the peer had nothing left of its window.
-    pub(super) fn charge(self: &Arc<Self>, cost: usize) -> Option<Guard> {
+    pub(super) fn charge(self: &Arc<Self>, cost: usize) -> Option<WindowGuard> {
         let was_open = self.used.fetch_add(cost, AcqRel) < self.window;
-        let guard = Guard { account: Arc::clone(self), cost };
+        let guard = WindowGuard { account: Arc::clone(self), cost };
         was_open.then_some(guard)
     }
 
     /// What the node has not let go of.
-    pub(super) fn held(&self) -> usize {
+    pub(super) fn unreleased(&self) -> usize {
         self.used.load(Acquire) - self.released.load(Acquire)
     }
 
@@ -99,22 +99,22 @@ impl Account {
 
 /// Held by frames: gives their part of the window back in the end.
 #[derive(Debug)]
-pub(super) struct Guard {
-    account: Arc<Account>,
+pub(super) struct WindowGuard {
+    account: Arc<WindowAccount>,
     cost: usize,
 }
 
-impl Guard {
-    pub(super) fn unit(&self) -> Unit {
+impl WindowGuard {
+    pub(super) fn unit(&self) -> FlowUnit {
         self.account.unit
     }
 }
 
-impl Drop for Guard {
+impl Drop for WindowGuard {
     fn drop(&mut self) {
         let account = &self.account;
         if account.released.fetch_add(self.cost, AcqRel) + self.cost >= account.grant_min() {
-            account.peer.lane(account.lane).outbox.bell.notify_one();
+            account.peer.lane(account.lane).outbox.wake_writer.notify_one();
         }
     }
 }

@@ -130,7 +130,7 @@ impl Replica {
 
     /// Handles a connection that came up or went down. Its sessions are lost. When it is up again, new
     /// sessions start at once, instead of in some later round.
-    pub(in crate::replica) fn connected(&mut self, peer: NodeId, up: bool, cx: &mut Context<'_, Self>) {
+    pub(in crate::replica) fn on_link(&mut self, peer: NodeId, up: bool, cx: &mut Context<'_, Self>) {
         if !self.peers().contains(peer) {
             return;
         }

@@ -23,26 +23,26 @@ use std::collections::VecDeque;
 use seedbed_contract::__private::MIN_PEER_RATE;
 
 /// The queueing delay that a busy connection aims at.
-const TARGET: f64 = 0.020;
+const TARGET_DELAY: f64 = 0.020;
 /// A busy connection sends a piece and a mark about this often.
 const MARK_INTERVAL: f64 = 0.005;
 /// A delay counts as a queue once it has lasted this long. A shorter one is jitter, or a thread that woke late.
-const FILTER: f64 = 0.100;
+const MIN_FILTER_SPAN: f64 = 0.100;
 /// Maximum sending time that may be made up for at once.
-const BURST: f64 = 0.010;
+const BURST_MAX: f64 = 0.010;
 /// The queue drains whenever the clock of either end passes a multiple of this. So all connections of a machine pause
 /// together, and none takes the queue of the others for a part of the path.
-const PERIOD: f64 = 2.0;
+const DRAIN_PERIOD: f64 = 2.0;
 /// The longest of these pauses.
 const PAUSE_MAX: f64 = 0.400;
 /// With its headers, this much fits into one TCP segment.
-const SEGMENT: f64 = 1_370.0;
-const WINDOW_MIN: f64 = 2.0 * SEGMENT;
+const SEGMENT_SIZE: f64 = 1_370.0;
+const WINDOW_MIN: f64 = 2.0 * SEGMENT_SIZE;
 const WINDOW_MAX: f64 = (32 << 20) as f64;
 /// The rate at which a connection starts: 1 Mbit/s.
 const INITIAL_RATE: f64 = 125_000.0;
 /// As in TCP (RFC 6928).
-const INITIAL_WINDOW_MAX: f64 = 10.0 * SEGMENT;
+const INITIAL_WINDOW_MAX: f64 = 10.0 * SEGMENT_SIZE;
 /// The factors by which the window grows in a round trip without a queue. Each such round trip moves on to the next
 /// factor, and each with a queue moves back.
 const GAINS: [f64; 7] = [1.0, 1.0, 1.0, 1.25, 1.5, 2.0, 3.0];
@@ -50,17 +50,17 @@ const GAINS: [f64; 7] = [1.0, 1.0, 1.0, 1.25, 1.5, 2.0, 3.0];
 const DOUBLING_WINDOW: f64 = (128 << 10) as f64;
 const DOUBLING_ROUND_TRIP: f64 = 0.100;
 /// A smaller change of the base delay may be an error of the measurement.
-const SHIFT_MIN: f64 = 0.030;
+const DELAY_SHIFT_MIN: f64 = 0.030;
 /// Maximum delay that the queues of others add to the target.
 const TOLERANCE_MAX: f64 = 0.200;
 /// Data leaves at a rate of at least N windows per round trip.
 const PACING_GAIN: f64 = 1.25;
 /// The window gets its square root times this on top. That favours small windows, so connections tend to equal shares.
-const FAIRNESS: f64 = 12.0;
+const FAIRNESS_GAIN: f64 = 12.0;
 
 /// Whether data may leave.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Clearance {
+pub(super) enum CanSend {
     /// One piece may.
     Now,
     /// Ask again at this time.
@@ -75,7 +75,7 @@ pub(super) struct UnknownMark;
 
 /// The congestion control of one direction of a connection.
 #[derive(Debug)]
-pub(super) struct Congestion {
+pub(super) struct Controller {
     window: f64,
     /// Bytes since the connection began: all, up to the last mark, and up to the last acknowledged mark.
     sent: u64,
@@ -86,14 +86,14 @@ pub(super) struct Congestion {
     marks_acked: u64,
     marked_at: f64,
     acked_at: f64,
-    /// About the bytes of the last [`TARGET`], as of the last mark.
+    /// About the bytes of the last [`TARGET_DELAY`], as of the last mark.
     recently_sent: f64,
-    /// The samples of the last [`FILTER`] that may yet become its least, by rising delay.
+    /// The samples of the last [`MIN_FILTER_SPAN`] that may yet become its least, by rising delay.
     samples: VecDeque<Sample>,
     /// The latest estimate of the queueing delay.
-    queue: f64,
+    queue_delay: f64,
     /// The same by the last mark alone. That is enough to stop growing, but not to shrink.
-    last_queue: f64,
+    last_queue_delay: f64,
     /// What the target allows for the changing queues of others.
     tolerance: f64,
     period: Period,
@@ -103,7 +103,7 @@ pub(super) struct Congestion {
     /// Whether the last acknowledged mark left with much of the window in use.
     was_busy: bool,
     /// An index into [`GAINS`].
-    gain: usize,
+    gain_index: usize,
     /// When the next piece is due.
     paced_until: f64,
     paused_until: f64,
@@ -126,7 +126,7 @@ struct Sample {
     delay: f64,
 }
 
-/// The extremes among the marks of one [`PERIOD`].
+/// The extremes among the marks of one [`DRAIN_PERIOD`].
 #[derive(Clone, Copy, Debug)]
 struct Period {
     end: f64,
@@ -145,7 +145,7 @@ struct Round {
     was_busy: bool,
 }
 
-impl Congestion {
+impl Controller {
     pub(super) fn new() -> Self {
         Self {
             window: WINDOW_MIN,
@@ -158,47 +158,47 @@ impl Congestion {
             acked_at: 0.0,
             recently_sent: 0.0,
             samples: VecDeque::new(),
-            queue: 0.0,
-            last_queue: 0.0,
+            queue_delay: 0.0,
+            last_queue_delay: 0.0,
             tolerance: 0.0,
-            period: Period::until(0.0),
-            history: [Period::until(0.0); _],
+            period: Period::ending_at(0.0),
+            history: [Period::ending_at(0.0); _],
             round: Round::default(),
             was_busy: false,
-            gain: GAINS.len() - 1,
+            gain_index: GAINS.len() - 1,
             paced_until: 0.0,
             paused_until: 0.0,
         }
     }
 
-    pub(super) fn clearance(&mut self, now: f64) -> Clearance {
+    pub(super) fn can_send(&mut self, now: f64) -> CanSend {
         self.plan_pause(now);
         if now < self.probe_at() {
-            Clearance::At(self.probe_at())
+            CanSend::At(self.probe_at())
         } else if now < self.paused_until {
-            Clearance::At(self.paused_until)
+            CanSend::At(self.paused_until)
         } else if (self.sent - self.acked) as f64 >= self.window {
-            Clearance::AfterAck
+            CanSend::AfterAck
         } else if now < self.paced_until {
-            Clearance::At(self.paced_until)
+            CanSend::At(self.paced_until)
         } else {
-            Clearance::Now
+            CanSend::Now
         }
     }
 
     /// The bytes between two marks. At most half of the window, so a full window always has a mark in flight.
-    pub(super) fn piece(&self) -> usize {
-        let segments = self.window * MARK_INTERVAL / (self.round_trip() + TARGET) / SEGMENT;
+    pub(super) fn piece_size(&self) -> usize {
+        let segments = self.window * MARK_INTERVAL / (self.min_rtt() + TARGET_DELAY) / SEGMENT_SIZE;
         // Two segments halve the share of the headers.
-        let least = if self.window >= 4.0 * SEGMENT { 2.0 } else { 1.0 };
-        (segments.floor().max(least) * SEGMENT) as usize
+        let least = if self.window >= 4.0 * SEGMENT_SIZE { 2.0 } else { 1.0 };
+        (segments.floor().max(least) * SEGMENT_SIZE) as usize
     }
 
     pub(super) fn on_sent(&mut self, bytes: usize, now: f64) {
         self.sent += bytes as u64;
         let per_round_trip = self.window * self.gain().max(PACING_GAIN);
         self.paced_until =
-            self.paced_until.max(now - BURST) + self.round_trip() * bytes as f64 / per_round_trip;
+            self.paced_until.max(now - BURST_MAX) + self.min_rtt() * bytes as f64 / per_round_trip;
     }
 
     /// Notes a mark if one is due, which the caller must then send. `idle` is the longest time between two.
@@ -206,10 +206,10 @@ impl Congestion {
         let unmarked = self.sent - self.marked;
         let elapsed = now - self.marked_at;
         let is_probe = self.marked_at < self.probe_at() && self.probe_at() <= now;
-        if unmarked < self.piece() as u64 && elapsed < idle && !is_probe {
+        if unmarked < self.piece_size() as u64 && elapsed < idle && !is_probe {
             return false;
         }
-        self.recently_sent = (self.recently_sent + unmarked as f64) * TARGET / (TARGET + elapsed);
+        self.recently_sent = (self.recently_sent + unmarked as f64) * TARGET_DELAY / (TARGET_DELAY + elapsed);
         // On a short path little is ever in flight. A window that follows the rate needs far fewer marks there.
         let used = self.recently_sent.max((self.sent - self.acked) as f64).min(self.window);
         self.marks.push_back(Mark { sent_at: now, position: self.sent, window: self.window, used });
@@ -220,11 +220,11 @@ impl Congestion {
 
     /// The peer has got `count` marks in all, the last one at `arrived_at` on its own clock.
     pub(super) fn on_ack(&mut self, count: u64, arrived_at: f64, now: f64) -> Result<(), UnknownMark> {
-        let news = count.saturating_sub(self.marks_acked);
-        if news > self.marks.len() as u64 {
+        let newly_acked = count.saturating_sub(self.marks_acked);
+        if newly_acked > self.marks.len() as u64 {
             return Err(UnknownMark);
         }
-        let mark = self.marks.drain(..news as usize).next_back().ok_or(UnknownMark)?;
+        let mark = self.marks.drain(..newly_acked as usize).next_back().ok_or(UnknownMark)?;
         let bytes = (mark.position - self.acked) as f64;
         let is_first = self.marks_acked == 0;
         self.marks_acked = count;
@@ -233,17 +233,17 @@ impl Congestion {
 
         let round_trip = (now - mark.sent_at).max(1e-6);
         let delay = arrived_at - mark.sent_at;
-        self.measure(&mark, delay, round_trip);
+        self.record_sample(&mark, delay, round_trip);
         if is_first {
             self.window = self.initial_window();
         }
-        self.count_round(&mark, now);
-        self.adjust(&mark, bytes, round_trip);
+        self.update_round(&mark, now);
+        self.adjust_window(&mark, bytes, round_trip);
         Ok(())
     }
 
     /// How much longer the next acknowledgement has taken than its bytes take at the minimum rate.
-    pub(super) fn overdue(&self, now: f64) -> f64 {
+    pub(super) fn ack_overdue_by(&self, now: f64) -> f64 {
         self.marks.front().map_or(0.0, |mark| {
             let transfer = (mark.position - self.acked) as f64 / MIN_PEER_RATE as f64;
             now - mark.sent_at.max(self.acked_at) - transfer
@@ -259,14 +259,14 @@ impl Congestion {
         if now < self.paused_until || !self.was_busy || self.marks_acked == 0 {
             return;
         }
-        self.period.was_busy |= now.rem_euclid(PERIOD) < PAUSE_MAX;
+        self.period.was_busy |= now.rem_euclid(DRAIN_PERIOD) < PAUSE_MAX;
         // If the last pauses were too short, the base delay hides a part of the queue.
         let lowest = self.history.iter().map(|period| period.delay_min).fold(self.base_delay(), f64::min);
-        let queue = self.last_queue + (self.base_delay() - lowest).min(2.0 * TARGET);
-        if queue > TARGET / 2.0 {
-            let offset = self.base_delay() - self.round_trip() / 2.0;
-            let into_period = now.rem_euclid(PERIOD).min((now + offset).rem_euclid(PERIOD));
-            let pause = (queue + TARGET + self.round_trip() / 16.0).min(PAUSE_MAX);
+        let queue = self.last_queue_delay + (self.base_delay() - lowest).min(2.0 * TARGET_DELAY);
+        if queue > TARGET_DELAY / 2.0 {
+            let offset = self.base_delay() - self.min_rtt() / 2.0;
+            let into_period = now.rem_euclid(DRAIN_PERIOD).min((now + offset).rem_euclid(DRAIN_PERIOD));
+            let pause = (queue + TARGET_DELAY + self.min_rtt() / 16.0).min(PAUSE_MAX);
             if into_period + MARK_INTERVAL < pause {
                 self.paused_until = now - into_period + pause;
             }
@@ -278,7 +278,7 @@ impl Congestion {
         self.paused_until - MARK_INTERVAL
     }
 
-    fn measure(&mut self, mark: &Mark, delay: f64, round_trip: f64) {
+    fn record_sample(&mut self, mark: &Mark, delay: f64, round_trip: f64) {
         if mark.sent_at >= self.period.end {
             self.begin_period(mark.sent_at);
         }
@@ -286,17 +286,17 @@ impl Congestion {
         self.period.round_trip_min = self.period.round_trip_min.min(round_trip);
         self.period.used_max = self.period.used_max.max(mark.used);
 
-        self.samples.retain(|sample| sample.delay < delay && sample.sent_at > mark.sent_at - FILTER);
+        self.samples.retain(|sample| sample.delay < delay && sample.sent_at > mark.sent_at - MIN_FILTER_SPAN);
         self.samples.push_back(Sample { sent_at: mark.sent_at, delay });
-        self.last_queue = (delay - self.base_delay()).min(round_trip);
-        self.queue = (self.samples[0].delay - self.base_delay()).clamp(0.0, round_trip);
+        self.last_queue_delay = (delay - self.base_delay()).min(round_trip);
+        self.queue_delay = (self.samples[0].delay - self.base_delay()).clamp(0.0, round_trip);
     }
 
     fn begin_period(&mut self, now: f64) {
         // An unused window says less and less about the path: others may have taken that bandwidth.
         if self.period.used_max < self.window / 4.0 {
             self.window = (self.window / 2.0).max(self.initial_window());
-            self.gain = (self.gain + 2).min(GAINS.len() - 1);
+            self.gain_index = (self.gain_index + 2).min(GAINS.len() - 1);
         }
         self.history.rotate_right(1);
         self.history[0] = self.period;
@@ -305,64 +305,64 @@ impl Congestion {
         let mut shifts: Vec<f64> = pairs.map(|(a, b)| (a.delay_min - b.delay_min).abs()).collect();
         shifts.sort_by(|a, b| b.total_cmp(a));
         self.tolerance =
-            shifts.get(1).map_or(0.0, |shift| (3.0 * (shift - SHIFT_MIN)).clamp(0.0, TOLERANCE_MAX));
+            shifts.get(1).map_or(0.0, |shift| (3.0 * (shift - DELAY_SHIFT_MIN)).clamp(0.0, TOLERANCE_MAX));
         // A period ends just after a pause, so that the older measurement is forgotten as early as possible.
-        self.period = Period::until(now - (now - PAUSE_MAX).rem_euclid(PERIOD) + PERIOD);
+        self.period = Period::ending_at(now - (now - PAUSE_MAX).rem_euclid(DRAIN_PERIOD) + DRAIN_PERIOD);
     }
 
-    fn count_round(&mut self, mark: &Mark, now: f64) {
+    fn update_round(&mut self, mark: &Mark, now: f64) {
         if mark.sent_at >= self.round.start {
             if self.round.was_busy && !self.round.had_queue {
-                self.gain = (self.gain + 1).min(GAINS.len() - 1);
+                self.gain_index = (self.gain_index + 1).min(GAINS.len() - 1);
             }
             self.round = Round { start: now, ..Round::default() };
         }
         self.was_busy = mark.used >= mark.window / 2.0;
         self.round.was_busy |= self.was_busy;
-        if self.round.was_busy && !self.round.had_queue && self.queue > self.target() / 2.0 {
+        if self.round.was_busy && !self.round.had_queue && self.queue_delay > self.target_delay() / 2.0 {
             self.round.had_queue = true;
-            self.gain = self.gain.saturating_sub(1);
+            self.gain_index = self.gain_index.saturating_sub(1);
         }
     }
 
     /// Starts from the window with which the mark left, so that one queue is not corrected for twice.
-    fn adjust(&mut self, mark: &Mark, bytes: f64, round_trip: f64) {
-        let target = self.target();
+    fn adjust_window(&mut self, mark: &Mark, bytes: f64, round_trip: f64) {
+        let target = self.target_delay();
         let factor = |queue: f64| 1.0 + (target - queue) / round_trip.max(target);
-        let scaled = |window: f64, factor: f64| window * factor + FAIRNESS * window.sqrt();
-        let gain = if self.is_clear() { self.gain() } else { 0.0 };
-        let wanted = scaled(mark.used, factor(self.last_queue).max(gain));
+        let scaled = |window: f64, factor: f64| window * factor + FAIRNESS_GAIN * window.sqrt();
+        let gain = if self.is_queue_short() { self.gain() } else { 0.0 };
+        let wanted = scaled(mark.used, factor(self.last_queue_delay).max(gain));
         if wanted > self.window {
             self.window = wanted.min(self.window + bytes * self.growth_max());
-        } else if self.queue > target {
-            self.window = self.window.min(scaled(mark.window, factor(self.queue)));
+        } else if self.queue_delay > target {
+            self.window = self.window.min(scaled(mark.window, factor(self.queue_delay)));
         }
-        let at_min_rate = MIN_PEER_RATE as f64 * self.round_trip();
+        let at_min_rate = MIN_PEER_RATE as f64 * self.min_rtt();
         self.window = self.window.max(at_min_rate).clamp(WINDOW_MIN, WINDOW_MAX);
     }
 
-    fn is_clear(&self) -> bool {
-        self.last_queue <= self.target() / 2.0
+    fn is_queue_short(&self) -> bool {
+        self.last_queue_delay <= self.target_delay() / 2.0
     }
 
     fn gain(&self) -> f64 {
-        if self.is_clear() { GAINS[self.gain].min(1.0 + self.growth_max()) } else { 1.0 }
+        if self.is_queue_short() { GAINS[self.gain_index].min(1.0 + self.growth_max()) } else { 1.0 }
     }
 
     /// By how much of itself the window may grow in a round trip. A token bucket lets its first bytes pass at any speed,
     /// and all that they add to the window ends up in its queue. So a small window on a short path grows slowly.
     fn growth_max(&self) -> f64 {
         let by_window = (self.window / DOUBLING_WINDOW).clamp(0.1, 1.0);
-        by_window.max(self.round_trip() / DOUBLING_ROUND_TRIP).min(2.0)
+        by_window.max(self.min_rtt() / DOUBLING_ROUND_TRIP).min(2.0)
     }
 
     /// Long paths, and those with the queues of others, vary more.
-    fn target(&self) -> f64 {
-        TARGET.max(self.round_trip() / 6.0) + self.tolerance
+    fn target_delay(&self) -> f64 {
+        TARGET_DELAY.max(self.min_rtt() / 6.0) + self.tolerance
     }
 
     fn initial_window(&self) -> f64 {
-        (INITIAL_RATE * self.round_trip()).clamp(WINDOW_MIN, INITIAL_WINDOW_MAX)
+        (INITIAL_RATE * self.min_rtt()).clamp(WINDOW_MIN, INITIAL_WINDOW_MAX)
     }
 
     fn base_delay(&self) -> f64 {
@@ -370,14 +370,14 @@ impl Congestion {
     }
 
     /// Without a queue; 0 until it is known.
-    fn round_trip(&self) -> f64 {
+    fn min_rtt(&self) -> f64 {
         let least = self.period.round_trip_min.min(self.history[0].round_trip_min);
         if least.is_finite() { least } else { 0.0 }
     }
 }
 
 impl Period {
-    fn until(end: f64) -> Self {
+    fn ending_at(end: f64) -> Self {
         Self { end, delay_min: f64::INFINITY, round_trip_min: f64::INFINITY, used_max: 0.0, was_busy: false }
     }
 }

@@ -45,7 +45,7 @@ struct Ack {
 }
 
 struct Sender {
-    congestion: Congestion,
+    congestion: Controller,
     marks: u64,
     acks: VecDeque<Ack>,
 }
@@ -66,7 +66,7 @@ fn path(mbit: f64, round_trip: f64, senders: usize) -> Path {
 
 fn run(path: Path) -> Outcome {
     let rate = path.mbit * 125_000.0;
-    let sender = |_| Sender { congestion: Congestion::new(), marks: 0, acks: VecDeque::new() };
+    let sender = |_| Sender { congestion: Controller::new(), marks: 0, acks: VecDeque::new() };
     let mut senders: Vec<Sender> = (0..path.senders).map(sender).collect();
     let mut seed = 7_u64;
     let mut jitter = || {
@@ -96,11 +96,11 @@ fn run(path: Path) -> Outcome {
                     let due = arrived_at + path.round_trip / 2.0 + (path.backward)(time) + jitter();
                     acks.push_back(Ack { count: *marks, arrived_at, due });
                 }
-                if time < START + path.stagger * nth as f64 || congestion.clearance(now) != Clearance::Now {
+                if time < START + path.stagger * nth as f64 || congestion.can_send(now) != CanSend::Now {
                     break;
                 }
-                free_at += congestion.piece() as f64 / rate;
-                congestion.on_sent(congestion.piece(), now);
+                free_at += congestion.piece_size() as f64 / rate;
+                congestion.on_sent(congestion.piece_size(), now);
             }
         }
         queue_max = queue_max.max(free_at - time);

@@ -20,132 +20,136 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::Incoming;
-use super::congestion::Congestion;
+use super::congestion::Controller;
 use super::control::Ack;
 use super::counters::Count;
 use super::events::{DisconnectReason, Event};
 use super::hello::Hello;
 use super::outbox::Outbox;
-use super::peers::{Peer, Turn};
-use super::stream::{Session, Shared, Stage};
-use super::window::{Account, Unit};
+use super::peers::{Epoch, Peer};
+use super::stream::{LinkState, Session, Stage};
+use super::window::{FlowUnit, WindowAccount};
 use reader::Reader;
 use writer::Writer;
 
 /// Long frames are read and written in pieces of at most this size. With its announcement, one fills seven TLS records.
-const PIECE: usize = (112 << 10) - 128;
+const PIECE_MAX: usize = (112 << 10) - 128;
 
 struct Connection<'a> {
-    shared: &'a Shared,
+    shared: &'a LinkState,
     peer: &'a Arc<Peer>,
     lane: Lane,
     /// The bytes that the peer takes of each service. Without it, the peer knows neither fragments nor marks.
-    window: Option<usize>,
+    peer_window: Option<usize>,
     /// The bulk frames that such a peer takes.
-    credits: usize,
+    peer_credits: usize,
     /// Only the loops of this task lock it, so none ever waits.
-    flow: Mutex<Flow>,
-    birth: Instant,
+    flow: Mutex<FlowState>,
+    started_at: Instant,
     /// When something came last, in milliseconds since birth.
-    heard: AtomicU64,
+    last_read_ms: AtomicU64,
     /// When something left last.
-    said: AtomicU64,
+    last_write_ms: AtomicU64,
     /// One more than when the frame began that is coming in, plus the time that its bytes have bought; 0 without one.
-    begun: AtomicU64,
+    frame_start_ms: AtomicU64,
     /// One more than when the write began that has made no progress since; 0 without one.
-    stuck: AtomicU64,
+    write_start_ms: AtomicU64,
     /// Whether what came in waits for the node to take it.
-    is_handing: AtomicBool,
+    is_backpressured: AtomicBool,
     is_ping_due: AtomicBool,
 }
 
 /// What the reader and the writer share of flow control.
-struct Flow {
-    congestion: Congestion,
+struct FlowState {
+    congestion: Controller,
     /// How much of the peer's windows this end has used.
-    spent: BTreeMap<Unit, usize>,
+    spent: BTreeMap<FlowUnit, usize>,
     /// How much of this end's windows the peer has used.
-    accounts: Vec<Arc<Account>>,
+    accounts: Vec<Arc<WindowAccount>>,
     /// The answer to the latest mark, until it is sent.
     ack: Option<Ack>,
 }
 
-impl Flow {
-    fn spent(&mut self, unit: Unit) -> &mut usize {
+impl FlowState {
+    fn spent_mut(&mut self, unit: FlowUnit) -> &mut usize {
         self.spent.entry(unit).or_default()
     }
 }
 
-/// Carries frames until the connection ends. The caller holds the lane's seat; `turns` tells when it is another's turn.
+/// Carries frames until the connection ends. The caller holds the lane's seat; `epochs` tells when it is another's turn.
 pub(super) async fn run<S: AsyncRead + AsyncWrite + Send + Unpin>(
-    shared: &Shared,
+    shared: &LinkState,
     peer: &Arc<Peer>,
     hello: &Hello,
     session: Session<S>,
-    spare: BytesMut,
-    turns: watch::Receiver<Turn>,
+    leftover: BytesMut,
+    epochs: watch::Receiver<Epoch>,
 ) {
     let lane = hello.lane;
     let outbox = &peer.lane(lane).outbox;
     let connection = Connection::new(shared, peer, hello);
     outbox.open();
     *peer.hello.lock().unwrap_or_else(PoisonError::into_inner) = Some(hello.clone());
-    shared.counters.one(Count::Connected);
+    shared.counters.increment(Count::Connected);
     shared.events.tell(Event::Connected { peer: peer.node, lane });
-    note(shared, peer, lane, true).await;
-    let why = connection.drive(session, spare, turns).await;
+    report_lane_state(shared, peer, lane, true).await;
+    let why = connection.run_loops(session, leftover, epochs).await;
     shared.counters.add(Count::BytesLost, outbox.close() as u64);
-    shared.counters.one(Count::Disconnected);
-    if let Some(count) = why.count() {
-        shared.counters.one(count);
+    shared.counters.increment(Count::Disconnected);
+    if let Some(count) = why.counter() {
+        shared.counters.increment(count);
     }
     shared.events.tell(Event::Ended { peer: peer.node, lane, why });
-    note(shared, peer, lane, false).await;
+    report_lane_state(shared, peer, lane, false).await;
 }
 
 /// Tells the user of the link, if it is news. There is no one to tell once the link is closed.
-async fn note(shared: &Shared, peer: &Peer, lane: Lane, is_up: bool) {
-    let place = shared.place().await;
-    peer.note(lane, is_up, |is_up| {
-        let news = if is_up { Incoming::Up(peer.node) } else { Incoming::Down(peer.node) };
-        let _ = shared.control.send((news, place));
+async fn report_lane_state(shared: &LinkState, peer: &Peer, lane: Lane, is_up: bool) {
+    let permit = shared.acquire_permit().await;
+    peer.set_lane_up(lane, is_up, |is_up| {
+        let event = if is_up { Incoming::Up(peer.node) } else { Incoming::Down(peer.node) };
+        let _ = shared.control_inbox.send((event, permit));
     });
 }
 
 impl<'a> Connection<'a> {
-    fn new(shared: &'a Shared, peer: &'a Arc<Peer>, hello: &Hello) -> Self {
-        let flow =
-            Flow { congestion: Congestion::new(), spent: BTreeMap::new(), accounts: Vec::new(), ack: None };
+    fn new(shared: &'a LinkState, peer: &'a Arc<Peer>, hello: &Hello) -> Self {
+        let flow = FlowState {
+            congestion: Controller::new(),
+            spent: BTreeMap::new(),
+            accounts: Vec::new(),
+            ack: None,
+        };
         Self {
             shared,
             peer,
             lane: hello.lane,
-            window: hello.windows.map(|windows| windows.of(hello.lane)),
-            credits: hello.credits as usize,
+            peer_window: hello.windows.map(|windows| windows.of_lane(hello.lane)),
+            peer_credits: hello.credits as usize,
             flow: Mutex::new(flow),
-            birth: Instant::now(),
-            heard: AtomicU64::new(0),
-            said: AtomicU64::new(0),
-            begun: AtomicU64::new(0),
-            stuck: AtomicU64::new(0),
-            is_handing: AtomicBool::new(false),
+            started_at: Instant::now(),
+            last_read_ms: AtomicU64::new(0),
+            last_write_ms: AtomicU64::new(0),
+            frame_start_ms: AtomicU64::new(0),
+            write_start_ms: AtomicU64::new(0),
+            is_backpressured: AtomicBool::new(false),
             is_ping_due: AtomicBool::new(false),
         }
     }
 
-    async fn drive<S: AsyncRead + AsyncWrite + Send + Unpin>(
+    async fn run_loops<S: AsyncRead + AsyncWrite + Send + Unpin>(
         &self,
         session: Session<S>,
-        spare: BytesMut,
-        turns: watch::Receiver<Turn>,
+        leftover: BytesMut,
+        epochs: watch::Receiver<Epoch>,
     ) -> DisconnectReason {
         let (reader, writer) = tokio::io::split(session.stream);
         let rare = async {
             tokio::select! {
-                why = self.keep_time() => why,
-                why = until_next(turns) => why,
+                why = self.watch_timeouts() => why,
+                why = until_superseded(epochs) => why,
                 () = session.lost => DisconnectReason::Revoked,
-                () = self.shared.until(Stage::Closed) => DisconnectReason::Closed,
+                () = self.shared.until_stage(Stage::Closed) => DisconnectReason::Closed,
             }
         };
         // Polled only when one of them has reason to, and not for every frame that comes or goes.
@@ -153,24 +157,24 @@ impl<'a> Connection<'a> {
         tokio::select! {
             biased;
             Some(why) = rare.next() => why,
-            why = Reader::new(self, spare).run(reader) => why,
+            why = Reader::new(self, leftover).run(reader) => why,
             why = Writer::new(self).run(writer) => why,
         }
     }
 
     /// Milliseconds since birth.
-    fn now(&self) -> u64 {
-        self.birth.elapsed().as_millis() as u64
+    fn age_ms(&self) -> u64 {
+        self.started_at.elapsed().as_millis() as u64
     }
 
     /// Whether other tasks run after each piece. Without a runtime for bulk data, a heartbeat would otherwise wait while a
     /// blob is encrypted.
-    fn yields(&self) -> bool {
+    fn should_yield(&self) -> bool {
         self.lane == Lane::Bulk && self.shared.config.bulk_runtime.is_none()
     }
 
-    fn counts_frames(&self) -> bool {
-        self.window.is_none() && self.lane == Lane::Bulk
+    fn uses_credits(&self) -> bool {
+        self.peer_window.is_none() && self.lane == Lane::Bulk
     }
 
     fn outbox(&self) -> &Outbox {
@@ -178,16 +182,16 @@ impl<'a> Connection<'a> {
     }
 
     /// The peer gives back a part of a window.
-    fn regain(&self, unit: Unit, amount: u32) -> Result<(), DisconnectReason> {
+    fn on_window_update(&self, unit: FlowUnit, amount: u32) -> Result<(), DisconnectReason> {
         let mut flow = lock(&self.flow);
         let spent = flow.spent.get_mut(&unit).ok_or(DisconnectReason::Overdrawn)?;
         *spent = spent.checked_sub(amount as usize).ok_or(DisconnectReason::Overdrawn)?;
-        self.outbox().bell.notify_one();
+        self.outbox().wake_writer.notify_one();
         Ok(())
     }
 
     /// Asks for pings when they are due, and returns when the peer has had its time.
-    async fn keep_time(&self) -> DisconnectReason {
+    async fn watch_timeouts(&self) -> DisconnectReason {
         let limits = &self.shared.config.limits;
         let [ping, dead, frame] = [limits.ping, limits.dead, limits.frame].map(Duration::from);
         let shortest = ping.min(dead).min(frame);
@@ -195,35 +199,35 @@ impl<'a> Connection<'a> {
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
-            let now = self.now();
+            let now = self.age_ms();
             let since = |moment: &AtomicU64| Duration::from_millis(now.saturating_sub(moment.load(Relaxed)));
             // What is kept in these is one more than the moment, and 0 if nothing is under way.
-            let lasts = |begun: &AtomicU64| match begun.load(Relaxed) {
+            let lasts = |start: &AtomicU64| match start.load(Relaxed) {
                 0 => Duration::ZERO,
-                begun => Duration::from_millis((now + 1).saturating_sub(begun)),
+                start => Duration::from_millis((now + 1).saturating_sub(start)),
             };
-            let is_handing = self.is_handing.load(Relaxed);
-            if !is_handing && lasts(&self.begun) > frame {
+            let is_backpressured = self.is_backpressured.load(Relaxed);
+            if !is_backpressured && lasts(&self.frame_start_ms) > frame {
                 return DisconnectReason::SlowFrame;
             }
-            if !is_handing && since(&self.heard) > dead {
+            if !is_backpressured && since(&self.last_read_ms) > dead {
                 return DisconnectReason::Dead;
             }
-            let overdue = lock(&self.flow).congestion.overdue(clock());
-            if lasts(&self.stuck) > frame || overdue > frame.as_secs_f64() {
+            let overdue = lock(&self.flow).congestion.ack_overdue_by(clock_seconds());
+            if lasts(&self.write_start_ms) > frame || overdue > frame.as_secs_f64() {
                 return DisconnectReason::Stalled;
             }
-            if since(&self.said) >= ping {
+            if since(&self.last_write_ms) >= ping {
                 self.is_ping_due.store(true, Relaxed);
-                self.outbox().bell.notify_one();
+                self.outbox().wake_writer.notify_one();
             }
         }
     }
 }
 
-async fn until_next(mut turns: watch::Receiver<Turn>) -> DisconnectReason {
-    match turns.changed().await {
-        Ok(()) => turns.borrow().why.clone(),
+async fn until_superseded(mut epochs: watch::Receiver<Epoch>) -> DisconnectReason {
+    match epochs.changed().await {
+        Ok(()) => epochs.borrow().why.clone(),
         // The peer is held by this very task.
         Err(_) => DisconnectReason::Removed,
     }
@@ -231,7 +235,7 @@ async fn until_next(mut turns: watch::Receiver<Turn>) -> DisconnectReason {
 
 /// Seconds on a steady clock that all connections share. It starts at the time of day, so that machines behind one router
 /// let its queue drain at the same moments.
-fn clock() -> f64 {
+fn clock_seconds() -> f64 {
     static ORIGIN: LazyLock<(std::time::Instant, Duration)> =
         LazyLock::new(|| (std::time::Instant::now(), UNIX_EPOCH.elapsed().unwrap_or_default()));
     let (instant, time_of_day) = *ORIGIN;

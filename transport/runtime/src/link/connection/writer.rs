@@ -10,41 +10,41 @@ use seedbed_contract::Lane;
 use seedbed_contract::frame::KIND_LINK_MIN;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 
-use super::{Connection, Flow, PIECE, clock, lock};
-use crate::link::congestion::Clearance;
+use super::{Connection, FlowState, PIECE_MAX, clock_seconds, lock};
+use crate::link::congestion::CanSend;
 use crate::link::control::{self, ACK, CREDIT, FRAGMENT, Fragment, GRANT, Grant, MARK, PING, SUMMARY};
 use crate::link::stream::Stage;
-use crate::link::window::{FRAME_COST, Unit};
-use crate::link::{Count, DisconnectReason, layout};
+use crate::link::window::{FRAME_OVERHEAD, FlowUnit};
+use crate::link::{Count, DisconnectReason, frame_head};
 
 /// Shorter pieces are gathered for one write. Longer ones are not copied.
-const GATHERED_MAX: usize = 16 << 10;
+const BATCH_MAX: usize = 16 << 10;
 /// Whole frames of N bytes per service and round trip leave in spite of congestion: heartbeats, votes and the like.
-const EXPRESS: usize = 1 << 10;
+const EXPRESS_MAX: usize = 1 << 10;
 /// More than this is not kept for later when there is nothing to write, in bytes.
-const KEPT_MAX: usize = 64 << 10;
+const IDLE_CAPACITY_MAX: usize = 64 << 10;
 
 pub(super) struct Writer<'a> {
     connection: &'a Connection<'a>,
     /// In the order of the outbox's queues.
-    services: Vec<Service>,
+    services: Vec<ServiceCursor>,
     /// Whose turn is next.
-    turn: usize,
+    next_service: usize,
     /// What the next write begins with.
-    gathered: Vec<u8>,
+    batch: Vec<u8>,
     /// Which summary of this node has been sent; 0 before the first.
-    summary: u64,
+    summary_sent: u64,
 }
 
 #[derive(Default)]
-struct Service {
+struct ServiceCursor {
     number: u16,
-    /// Whole frames from the outbox, which have left up to `at`.
+    /// Whole frames from the outbox, which have left up to `offset`.
     run: Vec<u8>,
-    at: usize,
+    offset: usize,
     /// What is left of a frame that leaves in fragments.
     missing: usize,
-    /// How much of [`EXPRESS`] is spent, and when that round trip began.
+    /// How much of [`EXPRESS_MAX`] is spent, and when that round trip began.
     express_spent: usize,
     express_round: f64,
 }
@@ -56,21 +56,21 @@ struct Piece {
 }
 
 /// What follows the gathered bytes.
-enum Next {
+enum NextStep {
     Piece(Piece),
     /// Nothing until the bell rings.
-    Bell,
+    Idle,
     /// Nothing until it rings, or this time has passed.
     Pause(Duration),
 }
 
 impl<'a> Writer<'a> {
     pub(super) fn new(connection: &'a Connection<'a>) -> Self {
-        Self { connection, services: Vec::new(), turn: 0, gathered: Vec::new(), summary: 0 }
+        Self { connection, services: Vec::new(), next_service: 0, batch: Vec::new(), summary_sent: 0 }
     }
 
     pub(super) async fn run(mut self, mut stream: impl AsyncWrite + Unpin) -> DisconnectReason {
-        match self.write_on(&mut stream).await {
+        match self.write_loop(&mut stream).await {
             Ok(()) => {
                 // The other end reads what is left and closes, and the reader sees that.
                 let _ = stream.shutdown().await;
@@ -81,100 +81,100 @@ impl<'a> Writer<'a> {
     }
 
     /// Writes whatever there is to be written, until the link closes.
-    async fn write_on(&mut self, stream: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+    async fn write_loop(&mut self, stream: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
         let connection = self.connection;
         let outbox = connection.outbox();
         loop {
-            let pause = match self.gather() {
-                Next::Piece(Piece { index, range }) => {
-                    self.put(stream, &self.services[index].run[range]).await?;
+            let pause = match self.fill_batch() {
+                NextStep::Piece(Piece { index, range }) => {
+                    self.write_batch(stream, &self.services[index].run[range]).await?;
                     continue;
                 }
-                Next::Bell => None,
-                Next::Pause(pause) => Some(pause),
+                NextStep::Idle => None,
+                NextStep::Pause(pause) => Some(pause),
             };
-            if !self.gathered.is_empty() {
-                self.put(stream, &[]).await?;
+            if !self.batch.is_empty() {
+                self.write_batch(stream, &[]).await?;
             }
-            if connection.stuck.load(Relaxed) != 0 {
+            if connection.write_start_ms.load(Relaxed) != 0 {
                 stream.flush().await?;
-                connection.stuck.store(0, Relaxed);
+                connection.write_start_ms.store(0, Relaxed);
             }
             let is_closing = *connection.shared.stage.borrow() >= Stage::Closing;
-            if is_closing && outbox.waiting() == 0 {
+            if is_closing && outbox.queued_bytes() == 0 {
                 return Ok(());
             }
             for service in &mut self.services {
-                if service.at == service.run.len() && service.run.capacity() > KEPT_MAX {
+                if service.offset == service.run.len() && service.run.capacity() > IDLE_CAPACITY_MAX {
                     service.run = Vec::new();
-                    service.at = 0;
+                    service.offset = 0;
                 }
             }
             tokio::select! {
                 biased;
-                () = outbox.bell.notified() => {}
+                () = outbox.wake_writer.notified() => {}
                 () = async { tokio::time::sleep(pause.unwrap_or_default()).await }, if pause.is_some() => {}
-                () = connection.shared.until(Stage::Closing), if !is_closing => {}
+                () = connection.shared.until_stage(Stage::Closing), if !is_closing => {}
             }
         }
     }
 
     /// Gathers what may leave now.
-    fn gather(&mut self) -> Next {
+    fn fill_batch(&mut self) -> NextStep {
         let connection = self.connection;
         let outbox = connection.outbox();
         let flow = &mut *lock(&connection.flow);
-        let now = clock();
+        let now = clock_seconds();
         let ping = Duration::from(connection.shared.config.limits.ping).as_secs_f64();
-        self.gathered.clear();
-        self.gather_own(flow);
+        self.batch.clear();
+        self.batch_link_frames(flow);
         loop {
-            if connection.window.is_some() && flow.congestion.take_mark(now, ping) {
-                control::push(MARK, &[], &mut self.gathered);
+            if connection.peer_window.is_some() && flow.congestion.take_mark(now, ping) {
+                control::push_frame(MARK, &[], &mut self.batch);
             }
-            if outbox.waiting() == 0 {
-                return Next::Bell;
+            if outbox.queued_bytes() == 0 {
+                return NextStep::Idle;
             }
-            let clearance =
-                if connection.window.is_some() { flow.congestion.clearance(now) } else { Clearance::Now };
-            let Some(piece) = self.next_piece(flow, clearance == Clearance::Now) else {
-                return match clearance {
-                    Clearance::At(time) => Next::Pause(Duration::from_secs_f64(time - now)),
-                    Clearance::Now | Clearance::AfterAck => Next::Bell,
+            let can_send =
+                if connection.peer_window.is_some() { flow.congestion.can_send(now) } else { CanSend::Now };
+            let Some(piece) = self.next_piece(flow, can_send == CanSend::Now) else {
+                return match can_send {
+                    CanSend::At(time) => NextStep::Pause(Duration::from_secs_f64(time - now)),
+                    CanSend::Now | CanSend::AfterAck => NextStep::Idle,
                 };
             };
             flow.congestion.on_sent(piece.range.len(), now);
-            outbox.written(piece.index, piece.range.len());
-            if self.gathered.len() + piece.range.len() > GATHERED_MAX {
-                return Next::Piece(piece);
+            outbox.record_written(piece.index, piece.range.len());
+            if self.batch.len() + piece.range.len() > BATCH_MAX {
+                return NextStep::Piece(piece);
             }
-            self.gathered.extend_from_slice(&self.services[piece.index].run[piece.range]);
+            self.batch.extend_from_slice(&self.services[piece.index].run[piece.range]);
         }
     }
 
     /// What the link itself has to say now.
-    fn gather_own(&mut self, flow: &mut Flow) {
+    fn batch_link_frames(&mut self, flow: &mut FlowState) {
         let Connection { shared, lane, is_ping_due, .. } = self.connection;
-        let out = &mut self.gathered;
+        let out = &mut self.batch;
         if is_ping_due.swap(false, Relaxed) {
-            control::push(PING, &[], out);
+            control::push_frame(PING, &[], out);
         }
         if let Some(ack) = flow.ack.take() {
             control::encode(ACK, &ack, out);
         }
         if *lane == Lane::Control {
-            self.connection.peer.signals.drain(out);
+            self.connection.peer.signals.drain_into(out);
         }
-        let number = shared.peers.summary_number();
-        if *lane == Lane::Control && self.summary != number {
-            self.summary = number;
-            control::push(SUMMARY, &shared.peers.summary(), out);
+        let number = shared.peers.summary_version();
+        if *lane == Lane::Control && self.summary_sent != number {
+            self.summary_sent = number;
+            control::push_frame(SUMMARY, &shared.peers.summary(), out);
         }
         for account in &flow.accounts {
             match (account.take_grant(), account.unit) {
                 (None, _) => {}
-                (Some(credits), Unit::Frames) => control::push(CREDIT, &credits.to_le_bytes(), out),
-                (Some(bytes), Unit::BytesOf(service)) => {
+                (Some(credits), FlowUnit::Frames) => control::push_frame(CREDIT, &credits.to_le_bytes(), out),
+                (Some(bytes), FlowUnit::BytesOf(service)) => {
                     control::encode(GRANT, &Grant { service, bytes }, out)
                 }
             }
@@ -182,50 +182,50 @@ impl<'a> Writer<'a> {
     }
 
     /// The piece of the first service in turn that may send one.
-    fn next_piece(&mut self, flow: &mut Flow, is_clear: bool) -> Option<Piece> {
+    fn next_piece(&mut self, flow: &mut FlowState, may_send: bool) -> Option<Piece> {
         let connection = self.connection;
         let mut queues = connection.outbox().lock();
-        let news = queues.services().skip(self.services.len());
-        self.services.extend(news.map(|number| Service { number, ..Service::default() }));
-        for index in (self.turn..self.services.len()).chain(0..self.turn) {
+        let added = queues.services().skip(self.services.len());
+        self.services.extend(added.map(|number| ServiceCursor { number, ..ServiceCursor::default() }));
+        for index in (self.next_service..self.services.len()).chain(0..self.next_service) {
             let service = &mut self.services[index];
-            if service.at == service.run.len() {
-                if !queues.take(index, &mut service.run) {
+            if service.offset == service.run.len() {
+                if !queues.take_run(index, &mut service.run) {
                     continue;
                 }
-                service.at = 0;
+                service.offset = 0;
             }
-            let length = match connection.window {
-                Some(window) if is_clear => service.cut(flow, window, &mut self.gathered),
-                Some(window) => service.cut_express(flow, window),
-                None if connection.counts_frames() => service.cut_on_credit(flow, connection.credits),
-                None => service.run.len() - service.at,
+            let length = match connection.peer_window {
+                Some(window) if may_send => service.take_frames(flow, window, &mut self.batch),
+                Some(window) => service.take_express(flow, window),
+                None if connection.uses_credits() => service.take_on_credit(flow, connection.peer_credits),
+                None => service.run.len() - service.offset,
             };
             if length > 0 {
-                if is_clear {
-                    self.turn = index + 1;
+                if may_send {
+                    self.next_service = index + 1;
                 }
-                service.at += length;
-                return Some(Piece { index, range: service.at - length..service.at });
+                service.offset += length;
+                return Some(Piece { index, range: service.offset - length..service.offset });
             }
         }
         None
     }
 
     /// Writes the gathered bytes, and then these.
-    async fn put(&self, stream: &mut (impl AsyncWrite + Unpin), piece: &[u8]) -> io::Result<()> {
+    async fn write_batch(&self, stream: &mut (impl AsyncWrite + Unpin), piece: &[u8]) -> io::Result<()> {
         let connection = self.connection;
-        let mut bytes = Buf::chain(&self.gathered[..], piece);
+        let mut bytes = Buf::chain(&self.batch[..], piece);
         while bytes.has_remaining() {
-            let now = connection.now();
-            connection.stuck.store(now + 1, Relaxed);
-            connection.said.store(now, Relaxed);
+            let now = connection.age_ms();
+            connection.write_start_ms.store(now + 1, Relaxed);
+            connection.last_write_ms.store(now, Relaxed);
             let written = stream.write_buf(&mut bytes).await?;
             if written == 0 {
                 return Err(io::ErrorKind::WriteZero.into());
             }
             connection.shared.counters.add(Count::BytesSent, written as u64);
-            if connection.yields() && !piece.is_empty() {
+            if connection.should_yield() && !piece.is_empty() {
                 tokio::task::yield_now().await;
             }
         }
@@ -234,27 +234,27 @@ impl<'a> Writer<'a> {
 }
 
 // Each of these returns the length of the next piece, or 0, and charges it to the peer's window.
-impl Service {
+impl ServiceCursor {
     /// Whole frames, or else a fragment, which it announces in `out`.
-    fn cut(&mut self, flow: &mut Flow, window: usize, out: &mut Vec<u8>) -> usize {
-        let most = flow.congestion.piece().min(PIECE);
+    fn take_frames(&mut self, flow: &mut FlowState, window: usize, out: &mut Vec<u8>) -> usize {
+        let limit = flow.congestion.piece_size().min(PIECE_MAX);
         if self.missing == 0 {
-            let spent = flow.spent(Unit::BytesOf(self.number));
-            let length = self.cut_whole(most, spent, window);
+            let spent = flow.spent_mut(FlowUnit::BytesOf(self.number));
+            let length = self.take_whole(limit, spent, window);
             if length > 0 || *spent >= window {
                 return length;
             }
-            self.missing = self.next_size();
-            *spent += self.missing + FRAME_COST;
+            self.missing = self.next_frame_size();
+            *spent += self.missing + FRAME_OVERHEAD;
         }
-        let length = self.missing.min(most);
+        let length = self.missing.min(limit);
         let fragment = Fragment { service: self.number, length: length as u32, missing: self.missing as u32 };
         control::encode(FRAGMENT, &fragment, out);
         self.missing -= length;
         length
     }
 
-    fn cut_express(&mut self, flow: &mut Flow, window: usize) -> usize {
+    fn take_express(&mut self, flow: &mut FlowState, window: usize) -> usize {
         if self.missing > 0 {
             return 0;
         }
@@ -262,37 +262,40 @@ impl Service {
             self.express_round = flow.congestion.round_start();
             self.express_spent = 0;
         }
-        let length =
-            self.cut_whole(EXPRESS - self.express_spent, flow.spent(Unit::BytesOf(self.number)), window);
+        let length = self.take_whole(
+            EXPRESS_MAX - self.express_spent,
+            flow.spent_mut(FlowUnit::BytesOf(self.number)),
+            window,
+        );
         self.express_spent += length;
         length
     }
 
-    fn cut_whole(&self, most: usize, spent: &mut usize, window: usize) -> usize {
+    fn take_whole(&self, limit: usize, spent: &mut usize, window: usize) -> usize {
         let mut length = 0;
-        for head in layout::heads(&self.run[self.at..]) {
-            if length + head.size > most || *spent >= window {
+        for head in frame_head::parse_all(&self.run[self.offset..]) {
+            if length + head.size > limit || *spent >= window {
                 break;
             }
             length += head.size;
             // Other kinds never reach the peer's node, so nothing is granted for them.
             if head.kind < KIND_LINK_MIN {
-                *spent += head.size + FRAME_COST;
+                *spent += head.size + FRAME_OVERHEAD;
             }
         }
         length
     }
 
-    fn cut_on_credit(&self, flow: &mut Flow, credits: usize) -> usize {
-        let spent = flow.spent(Unit::Frames);
+    fn take_on_credit(&self, flow: &mut FlowState, credits: usize) -> usize {
+        let spent = flow.spent_mut(FlowUnit::Frames);
         if *spent >= credits {
             return 0;
         }
         *spent += 1;
-        self.next_size()
+        self.next_frame_size()
     }
 
-    fn next_size(&self) -> usize {
-        layout::size(&self.run[self.at..]).expect("a run holds whole frames")
+    fn next_frame_size(&self) -> usize {
+        frame_head::size(&self.run[self.offset..]).expect("a run holds whole frames")
     }
 }

@@ -31,36 +31,36 @@ impl Way {
 pub struct Cuts(Arc<Mutex<BTreeMap<NodeId, u8>>>);
 
 impl Cuts {
-    fn ways(&self) -> MutexGuard<'_, BTreeMap<NodeId, u8>> {
+    fn directions(&self) -> MutexGuard<'_, BTreeMap<NodeId, u8>> {
         // Nothing in here panics halfway through a change.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// From now on nothing passes.
     pub fn cut(&self, peer: NodeId, way: Way) {
-        *self.ways().entry(peer).or_default() |= way.bits();
+        *self.directions().entry(peer).or_default() |= way.bits();
     }
 
     /// From now on everything passes again.
     pub fn heal(&self, peer: NodeId, way: Way) {
-        let mut ways = self.ways();
-        if let Some(bits) = ways.get_mut(&peer) {
+        let mut directions = self.directions();
+        if let Some(bits) = directions.get_mut(&peer) {
             *bits &= !way.bits();
             if *bits == 0 {
-                ways.remove(&peer);
+                directions.remove(&peer);
             }
         }
     }
 
     /// Ends all cuts.
     pub fn heal_all(&self) {
-        self.ways().clear();
+        self.directions().clear();
     }
 
     /// Whether nothing passes; of [`Way::Both`], in at least one direction.
     #[must_use]
     pub fn is_cut(&self, peer: NodeId, way: Way) -> bool {
-        self.ways().get(&peer).is_some_and(|bits| bits & way.bits() != 0)
+        self.directions().get(&peer).is_some_and(|bits| bits & way.bits() != 0)
     }
 
     /// All that are cut off, in ascending order.
@@ -71,6 +71,6 @@ impl Cuts {
             2 => Way::From,
             _ => Way::Both,
         };
-        self.ways().iter().map(|(peer, bits)| (*peer, way(*bits))).collect()
+        self.directions().iter().map(|(peer, bits)| (*peer, way(*bits))).collect()
     }
 }

@@ -130,42 +130,42 @@ impl<L: Link, S: FaultPolicy> FaultyLink<L, S> {
                         Incoming::Down(peer) => drop(peers.insert(peer)),
                         Incoming::Frames(_) => {}
                     }
-                    self.take(incoming, Instant::now());
+                    self.on_incoming(incoming, Instant::now());
                 }
             }
         }
     }
 
     /// What is due by now, if anything is, and may pass.
-    fn due(&mut self, now: Instant) -> Option<Incoming> {
-        while let Some(incoming) = self.delayed.due(now) {
+    fn pop_due(&mut self, now: Instant) -> Option<Incoming> {
+        while let Some(incoming) = self.delayed.pop_due(now) {
             match &incoming {
-                Incoming::Frames(frames) if !self.may_come(frames.from) => {}
+                Incoming::Frames(frames) if !self.may_arrive(frames.from) => {}
                 _ => return Some(incoming),
             }
         }
         None
     }
 
-    fn may_come(&mut self, from: NodeId) -> bool {
+    fn may_arrive(&mut self, from: NodeId) -> bool {
         !self.cuts.is_cut(from, Way::From) && self.policy.passes(from)
     }
 
-    fn take(&mut self, incoming: Incoming, now: Instant) {
+    fn on_incoming(&mut self, incoming: Incoming, now: Instant) {
         match incoming {
             Incoming::Frames(frames) if self.cuts.is_cut(frames.from, Way::From) => drop(frames),
             Incoming::Frames(frames) if self.policy.is_transparent() => {
-                self.delayed.hold(now, Incoming::Frames(frames));
+                self.delayed.schedule(now, Incoming::Frames(frames));
             }
-            Incoming::Frames(frames) => self.delayed.disturb(frames, now, &mut self.policy),
-            Incoming::Up(peer) => self.hint(peer, true, now),
-            Incoming::Down(peer) => self.hint(peer, false, now),
+            Incoming::Frames(frames) => self.delayed.apply_faults(frames, now, &mut self.policy),
+            Incoming::Up(peer) => self.on_peer_change(peer, true, now),
+            Incoming::Down(peer) => self.on_peer_change(peer, false, now),
         }
     }
 
-    fn hint(&mut self, peer: NodeId, up: bool, now: Instant) {
+    fn on_peer_change(&mut self, peer: NodeId, up: bool, now: Instant) {
         if let Some(after) = self.policy.hint(peer, up) {
-            self.delayed.hold(now + after, if up { Incoming::Up(peer) } else { Incoming::Down(peer) });
+            self.delayed.schedule(now + after, if up { Incoming::Up(peer) } else { Incoming::Down(peer) });
         }
     }
 }
@@ -185,10 +185,10 @@ impl<L: Link, S: FaultPolicy> Link for FaultyLink<L, S> {
 
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Option<Incoming>> {
         loop {
-            if let Some(incoming) = self.due(Instant::now()) {
+            if let Some(incoming) = self.pop_due(Instant::now()) {
                 return Poll::Ready(Some(incoming));
             }
-            let next = self.delayed.next();
+            let next = self.delayed.next_due();
             if self.is_closed && next.is_none() {
                 return Poll::Ready(None);
             }
@@ -198,7 +198,7 @@ impl<L: Link, S: FaultPolicy> Link for FaultyLink<L, S> {
                 && let Poll::Ready(incoming) = self.link.poll_receive(cx)
             {
                 match incoming {
-                    Some(incoming) => self.take(incoming, Instant::now()),
+                    Some(incoming) => self.on_incoming(incoming, Instant::now()),
                     None => self.is_closed = true,
                 }
                 continue;

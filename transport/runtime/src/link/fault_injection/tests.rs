@@ -120,16 +120,16 @@ async fn a_cut_stops_what_is_sent_and_what_is_under_way() {
     let send = |ordinal, word| sender.send(frames(framed(ordinal, word))).unwrap();
     // The test says what time it is, so that nothing becomes due by accident.
     let began = Instant::now();
-    link.take(frames(framed(1, "under way")), began);
-    assert!(link.due(began).is_none(), "nothing is due yet");
+    link.on_incoming(frames(framed(1, "under way")), began);
+    assert!(link.pop_due(began).is_none(), "nothing is due yet");
     cuts.cut(PEER, Way::From);
     let mut written = 0;
     link.send(PEER, Lane::Control, &mut |_| written += 1).unwrap();
     cuts.cut(PEER, Way::To);
     link.send(PEER, Lane::Control, &mut |_| written += 1).unwrap();
     assert_eq!((written, cuts.list()), (1, vec![(PEER, Way::Both)]));
-    link.take(frames(framed(2, "cut")), began);
-    assert!(link.due(began + Duration::from_millis(40)).is_none(), "everything is cut");
+    link.on_incoming(frames(framed(2, "cut")), began);
+    assert!(link.pop_due(began + Duration::from_millis(40)).is_none(), "everything is cut");
     cuts.heal(PEER, Way::From);
     send(3, "healed");
     let Some(Incoming::Frames(came)) = link.receive().await else { panic!("it is healed") };

@@ -17,15 +17,15 @@ pub(super) fn size(bytes: &[u8]) -> Option<usize> {
 }
 
 /// The head of the frame that begins here, once its header is there.
-pub(super) fn head(bytes: &[u8]) -> Option<Head> {
+pub(super) fn parse(bytes: &[u8]) -> Option<Head> {
     let header: &[u8; HEADER_SIZE] = bytes.first_chunk()?;
     Some(Head { size: size(header)?, service: u16::from_le_bytes([header[8], header[9]]), kind: header[10] })
 }
 
 /// The heads of the whole frames at the beginning of these bytes.
-pub(super) fn heads(mut bytes: &[u8]) -> impl Iterator<Item = Head> {
+pub(super) fn parse_all(mut bytes: &[u8]) -> impl Iterator<Item = Head> {
     std::iter::from_fn(move || {
-        let head = head(bytes).filter(|head| head.size >= HEADER_SIZE)?;
+        let head = parse(bytes).filter(|head| head.size >= HEADER_SIZE)?;
         bytes = bytes.get(head.size..)?;
         Some(head)
     })

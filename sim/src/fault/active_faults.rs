@@ -13,7 +13,7 @@ use crate::disk::Loss;
 
 /// The faults of nodes that have begun and not ended.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Covers {
+pub(super) struct ActiveFaults {
     /// When the last fault of each state ends.
     until: BTreeMap<State, Time>,
     /// In the order of their beginnings. The last one sets the rate.
@@ -33,7 +33,7 @@ struct Drift {
     until: Time,
 }
 
-impl Covers {
+impl ActiveFaults {
     /// Notes a fault that lasts until this time, and appends what the engine must do now.
     pub(super) fn begin(
         &mut self,

@@ -16,7 +16,7 @@ use crate::identity::PublicKey;
 
 /// Why a failed handshake may be harmless. A revoked key has no excuse.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub enum Excuse {
+pub enum BenignFailure {
     /// The caller has hung up: it has stopped, or has found a faster way to this node.
     CallerLeft,
     /// The caller has shown a key that is unknown here, or has expired.
@@ -34,20 +34,20 @@ pub enum Excuse {
 /// Like [`Events`], but is also told which failures may be harmless.
 pub trait MemberEvents: Events {
     /// Is called instead of [`Events::tell`].
-    fn tell_excused(&self, event: Event, excuse: Excuse);
+    fn on_benign_failure(&self, event: Event, benign: BenignFailure);
 }
 
 /// Passes events on without their excuses.
-pub(super) struct WithoutExcuses(pub(super) Arc<dyn Events>);
+pub(super) struct PlainEvents(pub(super) Arc<dyn Events>);
 
-impl Events for WithoutExcuses {
+impl Events for PlainEvents {
     fn tell(&self, event: Event) {
         self.0.tell(event);
     }
 }
 
-impl MemberEvents for WithoutExcuses {
-    fn tell_excused(&self, event: Event, _: Excuse) {
+impl MemberEvents for PlainEvents {
+    fn on_benign_failure(&self, event: Event, _: BenignFailure) {
         self.0.tell(event);
     }
 }
@@ -60,33 +60,37 @@ pub(crate) struct UnknownKey {
     pub(crate) error: io::Error,
 }
 
-impl Excuse {
+impl BenignFailure {
     /// For a connection that this node has accepted.
-    pub(super) fn of_accepted(failure: &ConnectError) -> Option<Self> {
+    pub(super) fn of_inbound(failure: &ConnectError) -> Option<Self> {
         match failure {
             // The roster knows the member a moment before the link does.
             ConnectError::Refused(HelloError::Stranger(peer)) => Some(Self::UnknownPeer(*peer)),
             ConnectError::Io(error) if is_hang_up(error) => Some(Self::CallerLeft),
-            ConnectError::Io(error) if is_denial(error) => Some(Self::UnknownToCaller),
-            ConnectError::Io(error) => cause::<UnknownKey>(error).map(|cause| Self::UnknownCaller(cause.key)),
+            ConnectError::Io(error) if is_access_denied(error) => Some(Self::UnknownToCaller),
+            ConnectError::Io(error) => {
+                inner_error::<UnknownKey>(error).map(|cause| Self::UnknownCaller(cause.key))
+            }
             _ => None,
         }
     }
 
     /// For a connection that this node has dialled.
-    pub(super) fn of_dialled(failure: &ConnectError, peer: NodeId) -> Option<Self> {
+    pub(super) fn of_outbound(failure: &ConnectError, peer: NodeId) -> Option<Self> {
         let unknown_key = rustls::Error::InvalidCertificate(CertificateError::ApplicationVerificationFailure);
         match failure {
             ConnectError::RefusedBy(HelloError::Stranger(_)) => Some(Self::UnknownToPeer(peer)),
             ConnectError::Io(error) if is_hang_up(error) => Some(Self::PeerLeft(peer)),
-            ConnectError::Io(error) if is_denial(error) => Some(Self::UnknownToPeer(peer)),
-            ConnectError::Io(error) if cause(error) == Some(&unknown_key) => Some(Self::UnknownPeer(peer)),
+            ConnectError::Io(error) if is_access_denied(error) => Some(Self::UnknownToPeer(peer)),
+            ConnectError::Io(error) if inner_error(error) == Some(&unknown_key) => {
+                Some(Self::UnknownPeer(peer))
+            }
             _ => None,
         }
     }
 }
 
-impl fmt::Display for Excuse {
+impl fmt::Display for BenignFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::CallerLeft => write!(f, "the caller has hung up"),
@@ -105,10 +109,10 @@ pub(super) fn is_hang_up(error: &io::Error) -> bool {
 }
 
 /// Whether the other end does not know the key of this one. For a revoked key, it sends another alert.
-fn is_denial(error: &io::Error) -> bool {
-    cause(error) == Some(&rustls::Error::AlertReceived(AlertDescription::AccessDenied))
+fn is_access_denied(error: &io::Error) -> bool {
+    inner_error(error) == Some(&rustls::Error::AlertReceived(AlertDescription::AccessDenied))
 }
 
-fn cause<E: std::error::Error + 'static>(error: &io::Error) -> Option<&E> {
+fn inner_error<E: std::error::Error + 'static>(error: &io::Error) -> Option<&E> {
     error.get_ref()?.downcast_ref()
 }

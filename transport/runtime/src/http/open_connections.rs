@@ -38,30 +38,30 @@ impl Connection {
 
 /// The open connections of a server, the oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Crowd(VecDeque<Seat>);
+pub(super) struct OpenConnections(VecDeque<OpenConnection>);
 
 #[derive(Debug)]
-struct Seat {
+struct OpenConnection {
     connection: Connection,
     task: AbortHandle,
 }
 
-impl Crowd {
-    /// Whether there is room for one more connection, with a limit of `most`. It may end another connection for that.
-    pub(super) fn make_room(&mut self, most: usize) -> bool {
-        if self.0.len() < most.min(STRANGERS_MAX) {
+impl OpenConnections {
+    /// Whether there is room for one more connection, with a limit of `limit`. It may end another connection for that.
+    pub(super) fn make_room(&mut self, limit: usize) -> bool {
+        if self.0.len() < limit.min(STRANGERS_MAX) {
             return true;
         }
-        self.0.retain(|seat| !seat.task.is_finished());
-        let strangers = self.0.iter().filter(|seat| !seat.connection.has_shown_key()).count();
-        if self.0.len() < most && strangers < STRANGERS_MAX {
+        self.0.retain(|open| !open.task.is_finished());
+        let strangers = self.0.iter().filter(|open| !open.connection.has_shown_key()).count();
+        if self.0.len() < limit && strangers < STRANGERS_MAX {
             return true;
         }
-        let stranger = self.0.iter().position(|seat| !seat.connection.has_shown_key());
-        stranger.and_then(|place| self.0.remove(place)).inspect(|seat| seat.task.abort()).is_some()
+        let stranger = self.0.iter().position(|open| !open.connection.has_shown_key());
+        stranger.and_then(|place| self.0.remove(place)).inspect(|open| open.task.abort()).is_some()
     }
 
     pub(super) fn add(&mut self, connection: Connection, task: AbortHandle) {
-        self.0.push_back(Seat { connection, task });
+        self.0.push_back(OpenConnection { connection, task });
     }
 }

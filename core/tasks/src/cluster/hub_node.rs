@@ -420,7 +420,7 @@ impl HubNode {
         {
             let is_revoked = |who: &Identity| !members.contains(&node(*who));
             let registered = self.hub().workers().map(|(who, _)| who).filter(is_revoked);
-            let absent = self.hub().absent_workers().filter(is_revoked).map(Event::revoked);
+            let absent = self.hub().absent_workers().filter(is_revoked).map(Event::worker_revoked);
             let events: Vec<Event> =
                 registered.map(|worker| Event::WorkerLeft { worker }).chain(absent).collect();
             if !events.is_empty() {
@@ -498,7 +498,7 @@ impl HubNode {
         // The entries before this request may yet give a program to that life.
         let may_get_programs = offers_programs && has_other_life && has_unapplied_entries(&self.log);
         let ends_programs = !is_registered
-            && self.hub().lost_life(worker) != Some(begun)
+            && self.hub().lost_incarnation(worker) != Some(begun)
             && (may_get_programs || self.hub().has_native_runs(worker));
         if ends_programs && !self.restarts.confirm(worker, begun, cx.now, self.config.parameters.heartbeat) {
             return;

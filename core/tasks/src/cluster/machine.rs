@@ -99,7 +99,7 @@ impl ReplicatedHub {
 
     /// The random number of a worker that is registered, or lost and may return.
     pub(super) fn life(&self, worker: Identity) -> Option<u64> {
-        self.begun(worker).or_else(|| self.hub.lost_life(worker))
+        self.begun(worker).or_else(|| self.hub.lost_incarnation(worker))
     }
 
     /// Applies an event in one step.
@@ -125,15 +125,15 @@ impl ReplicatedHub {
         let is_done = progress.event.advance(&mut self.hub, when, event, outputs, budget);
         for output in &outputs[before..] {
             match output {
-                Output::Lost { worker } => self.hub.note_lost_life(*worker, self.begun.remove(worker)),
+                Output::Lost { worker } => self.hub.set_lost_incarnation(*worker, self.begun.remove(worker)),
                 Output::Reply { reply, .. } => progress.reply = Some(answer(reply)),
                 _ => {}
             }
         }
         if is_done {
             progress.event = SlicedEvent::default();
-            if let Some((worker, _)) = event.stopped_life() {
-                self.hub.note_lost_life(worker, None);
+            if let Some((worker, _)) = event.as_shutdown() {
+                self.hub.set_lost_incarnation(worker, None);
             }
         }
         is_done
@@ -155,7 +155,7 @@ impl ReplicatedHub {
             let is_of_other_life = |(worker, begun)| self.life(worker) != Some(begun);
             if let Some(refusal) = refusal {
                 progress.reply = Some(Reply::Refused(refusal));
-            } else if !progress.event.has_begun() && event.stopped_life().is_some_and(is_of_other_life) {
+            } else if !progress.event.has_begun() && event.as_shutdown().is_some_and(is_of_other_life) {
                 // The report is repeated or late, and must not end the next life.
             } else if budget == 0 || !self.decide(when, event, outputs, (progress, &mut budget)) {
                 return false;
@@ -260,7 +260,7 @@ impl Machine for ReplicatedHub {
                         progress,
                     );
                 }
-                progress.event.is_return = machine.hub.lost_life(*worker) == Some(*begun);
+                progress.event.is_return = machine.hub.lost_incarnation(*worker) == Some(*begun);
                 // In one step, because the node welcomes the worker with its number.
                 machine.decide_all(
                     moment,

@@ -20,16 +20,16 @@
 //! this attempt, and its late answer is still compared. A copy occupies its worker until it is known to have
 //! stopped: by its result, by a heartbeat, or because the worker is lost. When an attempt fails, the task
 //! rests and starts again with new votes. Answers to the old attempt do not count in the new one.
-//! In `lifecycle`, `absence` handles workers that return, `failures` and `rests` those that fail, and `review` the tasks that all
-//! workers have had. `strays` keeps the runs of a native program apart.
+//! In `lifecycle`, `absent_workers` handles workers that return, `failures` and `quarantine` those that fail, and `exhausted_tasks` the tasks that all
+//! workers have had. `orphaned_runs` keeps the runs of a native program apart.
 //!
 //! # The choice of a worker
 //!
 //! - *Late binding*: the hub binds a task when a worker has room, never before.
 //! - *Push*: the hub binds a task at once, and the task waits in that worker's `line`. It has no seat and no
 //!   lease there, so the loss of the worker does not use up an attempt. Node policies count the waiting tasks
-//!   as load. If no worker has room, the policies that compare fit choose the shortest wait. The tasks of a line are sent `ahead`.
-//! - *In order*: under `fifo` and `easy`, a waiting task keeps workers from later ones: see `order`. So the
+//!   as load. If no worker has room, the policies that compare fit choose the shortest wait. The tasks of a line are sent ahead.
+//! - *In order*: under `fifo` and `easy`, a waiting task keeps workers from later ones: see `in_order`. So the
 //!   queue may hold tasks that a worker with room could take.
 //! - *Planned*: `heft`, `cpop` and `peft` choose a worker for each task of a workflow: see `plan`.
 //! - *Batch*: a batch policy sees the whole queue, and replaces all of the above.
@@ -39,8 +39,8 @@
 //! A worker with room takes the first task of its line or of the lanes, whichever has the smaller key.
 //!
 //! ```text
-//! entry --> life (submit, cancel, answers, attempts) --> dispatch (rooms and tasks) --> outputs
-//!           alarms (leases, silence, rest, timeouts)         checks (answers that the hub knows)
+//! entry --> task_lifecycle (submit, cancel, answers, attempts) --> dispatch (rooms and tasks) --> outputs
+//!           alarms (leases, silence, rest, timeouts)         spot_checks (answers that the hub knows)
 //! ```
 //!
 //! `audit` checks the invariants that must hold after each entry, and `invariants` asserts them in debug builds.
@@ -65,26 +65,26 @@ use std::sync::Arc;
 use seedbed_contract::ordered::OrderedSet;
 
 use custom::Custom;
-use dispatch::order::Holds;
-use dispatch::overrides::Overrides;
+use dispatch::in_order::HeldWorkers;
+use dispatch::overrides::OverrideCounts;
 use state::profile::Part;
 
 pub use builtin::node::{Candidate, NodePolicy};
 pub use builtin::queue::{Key, QueuePolicy, Shares};
 pub(crate) use custom::Usage;
-pub(crate) use dispatch::ahead::{NO_LEASE, report_period};
-pub use dispatch::line::Binding;
 pub(crate) use dispatch::overrides::Override;
+pub(crate) use dispatch::send_ahead::{NO_LEASE, report_period};
+pub use dispatch::worker_queue::Binding;
 pub(crate) use entry::WORKER_TAGS_MAX;
 pub use entry::{
     CORES_MAX, Capacity, CopyId, CopyOutcome, Entry, Event, NEEDS_MAX, Needs, Output, RETRIES_MAX, Reply,
     RequestError, Spec, TAG_BYTES_MAX, TAGS_MAX, TaskId, UserId,
 };
 pub use lifecycle::health::Health;
+pub use lifecycle::liveness::Watch;
 pub(crate) use lifecycle::rerun;
 pub use lifecycle::stage::{TaskFailure, TaskStage};
-pub(crate) use lifecycle::stranded::LOST_MAX;
-pub use lifecycle::watch::Watch;
+pub(crate) use lifecycle::stranded_tasks::LOSSES_MAX;
 pub use planning::plan::{DagPolicy, PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MAX};
 pub(crate) use rules::Tariff;
 pub use rules::{Parameters, Rules};
@@ -110,7 +110,7 @@ pub struct Hub {
     /// The custom policies of the rules, from the first event on.
     custom: Option<Box<Custom>>,
     /// The overrides before decisions 6. Snapshots do not hold them, so they are no part of the state.
-    early_overrides: Overrides,
+    early_overrides: OverrideCounts,
 }
 
 /// The changes that one entry makes to the hub.
@@ -118,7 +118,7 @@ struct Transition<'a> {
     rules: &'a Rules,
     state: &'a mut State,
     custom: Option<&'a mut Custom>,
-    early_overrides: &'a mut Overrides,
+    early_overrides: &'a mut OverrideCounts,
     /// The built-in node policy, or the one whose search a custom policy shares.
     node_policy: NodePolicy,
     /// The built-in queue policy, or the one whose rule for overtaking a custom policy shares.
@@ -142,7 +142,7 @@ struct Transition<'a> {
     /// Whether a task has left the queue, so that later ones may have their turn, or a batch policy needs a call.
     has_left: bool,
     /// What waiting tasks keep from later ones.
-    holds: Holds,
+    holds: HeldWorkers,
     /// The workers for the next copy of a task, if it spans several.
     parts: Vec<Part>,
     /// The workers that the node policy has compared in this step.
@@ -161,7 +161,7 @@ impl Hub {
     /// anew: only [pages](Self::page) hold their state.
     #[must_use]
     pub const fn resume(rules: Arc<Rules>, state: State) -> Self {
-        Self { rules, state, custom: None, early_overrides: Overrides::NONE }
+        Self { rules, state, custom: None, early_overrides: OverrideCounts::NONE }
     }
 
     /// The rules by which the hub decides now.
@@ -242,7 +242,7 @@ impl Hub {
             changed_lines: OrderedSet::new(),
             in_order: false,
             has_left: false,
-            holds: Holds::default(),
+            holds: HeldWorkers::default(),
             parts: Vec::new(),
             compared: 0,
         }

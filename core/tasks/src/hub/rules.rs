@@ -13,7 +13,7 @@ use seedbed_contract::{choice, settings};
 use super::builtin::node::NodePolicy;
 use super::builtin::queue::QueuePolicy;
 use super::custom::Factories;
-use super::dispatch::line::Binding;
+use super::dispatch::worker_queue::Binding;
 use super::entry::{Event, TAGS_MAX, WORKER_TAGS_MAX};
 use super::lifecycle::health::Health;
 use super::planning::plan::DagPolicy;
@@ -303,7 +303,7 @@ impl Rules {
         self.decisions >= 8
     }
 
-    /// Whether the state has the copies that are sent [`Ahead`](super::dispatch::ahead::Ahead).
+    /// Whether the state has the copies that are sent [`SentAhead`](super::dispatch::send_ahead::SentAhead).
     pub(crate) const fn sends_ahead(&self) -> bool {
         self.decisions >= 9
     }

@@ -15,14 +15,14 @@ use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{CommandId, Time};
 
 use super::data::reports::DataReport;
-use super::lifecycle::alarms::Tick;
+use super::lifecycle::alarms::TickProgress;
 use super::lifecycle::cascade::Cascade;
-use super::lifecycle::submit::{Batch, Phase, SLICE};
+use super::lifecycle::submit::{Submission, SubmitPhase, TASKS_PER_STEP};
 use super::{Event, Hub, Key, Output, Reply, RequestError, Rules, TaskId, Transition};
 use crate::trust::Identity;
 
 /// The events, timeouts and dependent tasks that one step handles.
-pub(crate) const BUDGET: usize = 2 * SLICE;
+pub(crate) const BUDGET: usize = 2 * TASKS_PER_STEP;
 
 /// How far an event has come, and what its [`Transition`] has noted.
 #[derive(Clone, Debug, Default)]
@@ -44,8 +44,8 @@ pub(crate) struct SlicedEvent {
 enum Next {
     #[default]
     Begin,
-    Submit(Box<Phase>),
-    Tick(Tick),
+    Submit(Box<SubmitPhase>),
+    Tick(TickProgress),
     /// With the cancellation that waits for its end.
     Cascade(Cascade, Option<CommandId>),
     Dispatch,
@@ -133,27 +133,27 @@ impl Transition<'_> {
             Next::Begin => {
                 // Under new rules, tasks may start that waited under the old ones.
                 self.has_left = matches!(event, Event::Rules { .. });
-                self.in_order = self.has_left || self.keeps_order();
+                self.in_order = self.has_left || self.must_dispatch_in_order();
                 // This step has decoded the entry, which is work enough if it is large.
-                let is_large = Batch::of(event).is_some_and(Batch::is_large);
+                let is_large = Submission::from_event(event).is_some_and(Submission::is_large);
                 *budget = if is_large { 0 } else { budget.saturating_sub(1) };
                 self.outdate_keys();
                 self.take(event, is_return)
             }
             Next::Submit(mut phase) => {
-                let Some(batch) = Batch::of(event) else { return Next::Dispatch };
+                let Some(batch) = Submission::from_event(event) else { return Next::Dispatch };
                 *phase = self.continue_submission(batch, *phase);
                 if batch.is_large() {
                     *budget = 0;
                 }
-                if matches!(*phase, Phase::Done) { Next::Dispatch } else { Next::Submit(phase) }
+                if matches!(*phase, SubmitPhase::Done) { Next::Dispatch } else { Next::Submit(phase) }
             }
-            Next::Tick(mut tick) => match self.tick(&mut tick, budget) {
+            Next::Tick(mut tick) => match self.fire_due_alarms(&mut tick, budget) {
                 true => Next::Dispatch,
                 false => Next::Tick(tick),
             },
             Next::Cascade(mut cascade, command) => {
-                if !self.follow(&mut cascade, budget) {
+                if !self.continue_cascade(&mut cascade, budget) {
                     return Next::Cascade(cascade, command);
                 }
                 self.outputs
@@ -172,51 +172,51 @@ impl Transition<'_> {
 
     /// A stranded task leaves the queue, so those behind it may have their turn. The tasks of a barred worker need others.
     fn after_dispatch(&mut self) -> Next {
-        if self.bar_blacklisted() || self.retry_stranded() {
+        if self.bar_blacklisted() || self.retry_stranded_tasks() {
             return Next::Dispatch;
         }
-        self.send_ahead();
-        self.prune_alarms();
-        self.sweep_alarms();
+        self.send_copies_ahead();
+        self.prune_earliest_alarms();
+        self.sweep_obsolete_alarms();
         Next::Done
     }
 
     fn take(&mut self, event: &Event, is_return: bool) -> Next {
         match event {
             Event::Submit { .. } | Event::SubmitProfiled { .. } | Event::SubmitOnce { .. } => {
-                return Next::Submit(Box::new(Phase::Admit));
+                return Next::Submit(Box::new(SubmitPhase::Admit));
             }
-            &Event::Cancel { command, user, task } => match self.cancel(user, task) {
+            &Event::Cancel { command, user, task } => match self.cancellation_cascade(user, task) {
                 Some(cascade) => return Next::Cascade(cascade, Some(command)),
                 None => {
                     self.outputs.push(Output::Reply { command, reply: Reply::Refused(RequestError::NoTask) })
                 }
             },
             Event::Result { worker, copy, outcome } => {
-                if let Some(cascade) = self.result(*worker, *copy, outcome) {
+                if let Some(cascade) = self.on_result(*worker, *copy, outcome) {
                     return Next::Cascade(cascade, None);
                 }
             }
-            Event::Tick => return Next::Tick(Tick::default()),
-            Event::WorkerJoined { worker, capacity } => self.join(*worker, capacity),
-            Event::WorkerLeft { worker } => self.lose(*worker),
+            Event::Tick => return Next::Tick(TickProgress::default()),
+            Event::WorkerJoined { worker, capacity } => self.on_worker_joined(*worker, capacity),
+            Event::WorkerLeft { worker } => self.remove_worker(*worker),
             Event::Heartbeat { worker: Identity::HUB, running: computed } if self.rules.sends_ahead() => {
-                computed.iter().for_each(|copy| self.free_room(*copy));
+                computed.iter().for_each(|copy| self.on_copy_computed(*copy));
             }
             Event::Dropped { worker: Identity::HUB, copies: delayed } if self.rules.sends_ahead() => {
-                delayed.iter().for_each(|copy| self.renew(*copy));
+                delayed.iter().for_each(|copy| self.renew_lease(*copy));
             }
-            Event::Heartbeat { worker, running } => self.hear(*worker, running),
-            Event::ReferenceComputed { copy, outcome } => self.reference_computed(*copy, outcome),
+            Event::Heartbeat { worker, running } => self.on_heartbeat(*worker, running),
+            Event::ReferenceComputed { copy, outcome } => self.on_reference_result(*copy, outcome),
             Event::Resumed { next_copy } => self.state.next_copy = self.state.next_copy.max(next_copy.0),
             Event::Clock { epoch } => self.state.epoch = *epoch,
-            Event::Rules { .. } => self.review_queue(),
-            Event::Registered { worker, capacity } if is_return => self.take_back(*worker, capacity),
-            Event::Registered { worker, capacity } => self.register(*worker, capacity),
+            Event::Rules { .. } => self.mark_queue_for_review(),
+            Event::Registered { worker, capacity } if is_return => self.readmit_worker(*worker, capacity),
+            Event::Registered { worker, capacity } => self.register_worker(*worker, capacity),
             Event::Dropped { worker, .. }
-                if self.rules.counts_shutdowns() && event.stopped_life().is_some() =>
+                if self.rules.counts_shutdowns() && event.as_shutdown().is_some() =>
             {
-                self.shut_down(*worker);
+                self.on_worker_shutdown(*worker);
             }
             Event::Dropped { worker, copies }
                 if self.rules.tracks_data() && DataReport::among(copies).is_some() =>
@@ -226,8 +226,8 @@ impl Transition<'_> {
                     .for_each(|report| self.apply_data_report(*worker, report));
             }
             Event::Dropped { worker, copies } if copies.is_empty() => self.forget_absence(*worker),
-            Event::Dropped { worker, copies } => self.drop_copies(*worker, copies),
-            Event::Led => self.begin_watch(),
+            Event::Dropped { worker, copies } => self.on_copies_dropped(*worker, copies),
+            Event::Led => self.on_new_leader(),
         }
         Next::Dispatch
     }

@@ -129,7 +129,7 @@ impl Shipment {
 /// A copy as its worker gets it. Later entries may have taken it back already.
 pub(super) fn assignment(hub: &Hub, copy: CopyId, me: NodeId, orders: &mut Orders) -> Option<AssignedCopy> {
     let work = hub.work(copy).filter(|_| hub.is_current(copy))?;
-    let mut terms = Terms { is_ahead: hub.is_ahead(copy), ..Terms::default() };
+    let mut terms = Terms { is_ahead: hub.is_sent_ahead(copy), ..Terms::default() };
     let who = hub.worker_of(copy)?;
     if let Some(capacity) = hub.capacity(who).filter(|capacity| capacity.is_networked()) {
         let (task, is_spot_check) = hub.task_of(copy)?;
@@ -325,8 +325,8 @@ impl HubNode {
         orders.send(self.log.machine(), cx);
         delayed.retain(|copy| hub.is_leased(*copy, worker));
         computed.retain(|copy| is_networked && is_own(copy));
-        events.extend((!computed.is_empty()).then(|| Event::computed(computed)));
-        events.extend((!delayed.is_empty()).then(|| Event::delayed(delayed)));
+        events.extend((!computed.is_empty()).then(|| Event::copies_computed(computed)));
+        events.extend((!delayed.is_empty()).then(|| Event::copies_delayed(delayed)));
         if !events.is_empty() {
             self.change(events, cx);
         }

@@ -1,4 +1,4 @@
-//! The copies that wait at a worker, and the reports that keep their leases: see `hub/dispatch/ahead.rs`.
+//! The copies that wait at a worker, and the reports that keep their leases: see `hub/dispatch/send_ahead.rs`.
 
 use std::collections::VecDeque;
 

@@ -415,7 +415,7 @@ impl ClusterProbe {
         self.overlaps.sent(to, assignment, hub, now);
         let Some(task) = self.machines.sent(to, copy, hub) else { return };
         // A hub that stops may have assigned a task without reporting it. The next one sends the copy.
-        if self.tasks.is_unassigned(task) && !hub.is_ahead(copy) {
+        if self.tasks.is_unassigned(task) && !hub.is_sent_ahead(copy) {
             self.tasks.assigned(task, to, hub, now, findings);
         }
         if Terms::unwrap(assignment).is_some_and(|(terms, _)| terms.joins_line()) {

@@ -31,7 +31,7 @@ pub(super) struct OverrideProbe([u64; Override::ALL.len()]);
 impl OverrideProbe {
     pub(super) fn read(&mut self, hub: &Hub, findings: &mut Findings) {
         for (kind, seen) in Override::ALL.into_iter().zip(&mut self.0) {
-            let count = hub.overrides(kind);
+            let count = hub.override_count(kind);
             if count > *seen {
                 findings.add(metric_of(kind), (count - *seen) as f64);
                 *seen = count;

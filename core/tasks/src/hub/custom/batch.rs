@@ -48,7 +48,8 @@ impl Transition<'_> {
             }
             self.advance_lines();
             // Each round uses up room, or a pair of a task and a worker, so they end.
-            has_changed = !self.unassigned.is_empty() || decisions.iter().any(|it| self.is_waiting(it.task));
+            has_changed =
+                !self.unassigned.is_empty() || decisions.iter().any(|it| self.awaits_worker(it.task));
         }
         self.unassigned.clear();
         self.has_left = false;
@@ -58,8 +59,8 @@ impl Transition<'_> {
     fn advance_lines(&mut self) {
         while !self.workers_with_room.is_empty() {
             for who in mem::take(&mut self.workers_with_room) {
-                while let Some((_, id)) = self.first_in_line(who) {
-                    self.advance(id, who);
+                while let Some((_, id)) = self.startable_queue_head(who) {
+                    self.start_bound_task(id, who);
                 }
             }
         }
@@ -87,14 +88,14 @@ impl Transition<'_> {
             self.wake_within(after);
         }
         if is_cut_short {
-            self.count(Override::CutShort, 1);
+            self.count_override(Override::CutShort, 1);
         }
         decisions
     }
 
     fn carry_out(&mut self, decided: &Decided) {
         let id = decided.task;
-        if !self.is_waiting(id) {
+        if !self.awaits_worker(id) {
             return;
         }
         let task = &self.state.tasks[&id];
@@ -109,19 +110,19 @@ impl Transition<'_> {
             })
         };
         let is_taken = if !decided.starts {
-            self.bind(id, lead)
+            self.bind_to_worker(id, lead)
         } else if decided.parts.iter().all(has_room) {
             if decided.parts.len() > 1 {
                 self.parts.clone_from(&decided.parts);
             }
-            self.give(id, lead)
+            self.assign_or_spot_check(id, lead)
         } else {
             false
         };
         self.parts.clear();
         if !is_taken {
             self.refused.insert((id, lead));
-            self.count(Override::Refused, 1);
+            self.count_override(Override::Refused, 1);
         }
         // The policy has counted on that for its later decisions.
         self.advance_lines();
@@ -288,7 +289,7 @@ impl Source for View<'_> {
         let id = self.tasks[task];
         let who = self.worker_id(worker);
         self.state.is_excluded(who, id)
-            || self.waiting(task).is_promised(who)
+            || self.waiting(task).is_promised_to(who)
             || self.refused.contains(&(id, who))
     }
 

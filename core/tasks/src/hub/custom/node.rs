@@ -92,6 +92,6 @@ impl Transition<'_> {
         if let Some(custom) = &mut self.custom {
             custom.reconsider_at.remove(&id);
         }
-        self.offer_again(id);
+        self.offer_task_again(id);
     }
 }

@@ -153,9 +153,9 @@ impl Transition<'_> {
     pub(in crate::hub) fn bar_blacklisted(&mut self) -> bool {
         let mut has_barred = false;
         while let Some(who) = self.custom.as_mut().and_then(|custom| custom.to_bar.pop_first()) {
-            self.bar(who);
+            self.exclude_worker(who);
             for id in self.state.seats.get(&who).cloned().unwrap_or_default() {
-                self.weigh(id);
+                self.apply_verdict(id);
             }
             has_barred = true;
         }

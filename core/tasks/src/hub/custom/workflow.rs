@@ -5,7 +5,7 @@ use std::sync::Arc;
 use seedbed_contract::policy::Call;
 
 use crate::dag::Booking;
-use crate::hub::planning::plan::Planning;
+use crate::hub::planning::plan::PendingPlan;
 use crate::hub::{TaskId, Transition};
 use crate::policy::{Worker, Workflow};
 
@@ -35,18 +35,18 @@ impl Transition<'_> {
     }
 
     /// The plan of the policy, if there is one.
-    pub(in crate::hub) fn custom_plan(&mut self, planning: &Planning) -> Option<FinishedPlan> {
+    pub(in crate::hub) fn custom_plan(&mut self, planning: &PendingPlan) -> Option<FinishedPlan> {
         let instance = self.custom.as_deref_mut()?.workflow.as_mut()?;
         let state = &*self.state;
         let count = planning.platform.instance().graph().len();
         let tasks = (planning.first.0..).take(count).map(|id| state.task_record(TaskId(id)));
         let workers: Vec<Worker> =
-            planning.owners.iter().map(|who| state.worker_record(*who, self.rules)).collect();
+            planning.worker_ids.iter().map(|who| state.worker_record(*who, self.rules)).collect();
         let workflow = Workflow::of(Arc::clone(&planning.platform), tasks.collect::<Option<_>>()?, &workers);
 
         let call = Call::new("plan", state.now, &workflow);
         let plan = instance.call(call, &mut self.dice, |policy, cx| policy.plan(&workflow, cx));
         let bookings = plan.bookings(&workflow).unwrap_or_else(|why| instance.illegal(call, why));
-        Some(FinishedPlan { bookings, steps_left: plan.steps(planning.budget()) })
+        Some(FinishedPlan { bookings, steps_left: plan.steps(planning.step_budget()) })
     }
 }

@@ -190,7 +190,7 @@ impl Transition<'_> {
             return;
         }
         // Its earlier life must not get the tasks that are now computed again.
-        self.lose(who);
+        self.remove_worker(who);
         let catalogue = &mut self.state.catalogue;
         catalogue.losses.note_lost_worker();
         catalogue

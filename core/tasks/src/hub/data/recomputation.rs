@@ -131,11 +131,11 @@ impl Transition<'_> {
         }
         for id in hopeless {
             self.state.tasks.get_mut(&id).into_iter().for_each(|task| task.history.fail(LOST_INPUT));
-            self.complete(Some(Cascade::give_up(id, TaskStage::Failed(TaskFailure::Unclaimed))));
+            self.run_cascade(Some(Cascade::give_up(id, TaskStage::Failed(TaskFailure::Unclaimed))));
         }
         for id in created {
             if self.state.tasks.get(&id).is_some_and(|task| task.stage == TaskStage::Waiting) {
-                self.ready(id);
+                self.on_dependencies_done(id);
             }
         }
         true
@@ -145,12 +145,12 @@ impl Transition<'_> {
     fn rest_for_data(&mut self, id: TaskId) {
         self.abandon_plan(id);
         if self.state.tasks[&id].votes.seats().next().is_some() {
-            self.note_free_attempt(id);
+            self.count_free_attempt(id);
             self.state.trail_mut(id).unstarted_attempts += 1;
-            self.rest(id, Duration::ZERO);
+            self.back_off(id, Duration::ZERO);
         } else {
-            self.stop(id, TaskStage::Resting);
-            self.enter(id, TaskStage::Resting);
+            self.revoke_and_dequeue(id, TaskStage::Resting);
+            self.set_stage(id, TaskStage::Resting);
         }
     }
 
@@ -194,7 +194,7 @@ impl Transition<'_> {
         for reader in readers {
             let still_lost = self.state.lost_writers(reader, false);
             let needless = self.stop_awaiting(reader, |writer| !still_lost.contains(&Some(writer)));
-            self.complete((!needless.is_empty()).then_some(Cascade::GiveUp(needless)));
+            self.run_cascade((!needless.is_empty()).then_some(Cascade::GiveUp(needless)));
             self.resume(reader);
         }
     }
@@ -203,7 +203,7 @@ impl Transition<'_> {
         if self.state.tasks.get(&id).is_some_and(|task| task.stage == TaskStage::Resting)
             && !self.state.awaits_recomputation(id)
         {
-            self.queue(id);
+            self.start_attempt(id);
         }
     }
 

@@ -1,7 +1,7 @@
 //! Offloaded tasks, whose inputs travel before they get a core.
 //!
 //! An input can only travel to a known worker. So even under late binding, such a task joins a line at once, and the hub sends it
-//! [ahead](crate::hub::dispatch::ahead). Its place there is behind all others until the worker reports that the input has arrived.
+//! [ahead](crate::hub::dispatch::send_ahead). Its place there is behind all others until the worker reports that the input has arrived.
 //! Then the queue policy gives it its place, both at the hub and at the worker.
 //!
 //! Late binding promises that no core is idle while a task waits. So a worker with room takes the last task of another line, if
@@ -83,12 +83,12 @@ impl Transition<'_> {
         }
         let new = self.unassigned.iter().map(|(_, id)| *id);
         for id in new.filter(|id| self.uploads_first(*id)).collect::<Vec<_>>() {
-            self.place(id, None);
+            self.place_task(id, None);
         }
         for who in self.workers_with_room.clone() {
             while let Some((id, from)) = self.task_to_move(who) {
-                self.unbind(id, from);
-                self.requeue(id);
+                self.unbind_from_worker(id, from);
+                self.update_queue_entry(id);
                 if !self.place_upload(id, Some(&OrderedSet::from_iter([who]))) {
                     break;
                 }
@@ -117,7 +117,7 @@ impl Transition<'_> {
             if !(fits
                 && worker.could_take(needs)
                 && self.may_start(id, to)
-                && !task.is_promised(to)
+                && !task.is_promised_to(to)
                 && self.uploads_first(id))
             {
                 return None;

@@ -1,19 +1,19 @@
 //! Assigns waiting tasks to workers that have room. This is the default path:
 //!
 //! ```text
-//! dispatch -> continue_dispatch -> place -> search -> NodePolicy::choose -> give -> hand_out
+//! dispatch -> continue_dispatch -> place_task -> find_worker -> NodePolicy::choose -> assign_or_spot_check -> assign_copy
 //! ```
 //!
 //! Batch policies, ordered queues, push binding and DistriCloud's window branch off it.
 
-pub(super) mod ahead;
-pub(super) mod line;
-pub(super) mod order;
+pub(super) mod in_order;
+pub(super) mod multi_worker;
 pub(super) mod overrides;
-pub(super) mod ranking;
 pub(super) mod search;
-pub(super) mod span;
-pub(super) mod ties;
+pub(super) mod send_ahead;
+pub(super) mod tie_index;
+pub(super) mod worker_indexes;
+pub(super) mod worker_queue;
 
 use std::mem;
 use std::sync::Arc;
@@ -30,34 +30,34 @@ use super::state::profile::Part;
 use super::state::workers::Worker;
 use super::state::{Alarm, Assignment, SlotState, Task};
 use crate::trust::{Draw, Identity};
-use line::Binding;
 use overrides::Override;
-use search::Found;
+use search::SearchResult;
+use worker_queue::Binding;
 
 /// The maximum number of tasks in a row whose candidates have all had them. The rest of the lane then waits,
 /// so that many tasks that one worker cannot take again do not cost time at each of its answers.
-const MISSES_MAX: u32 = 256;
+const UNPLACED_TASKS_MAX: u32 = 256;
 /// The same from decisions 6 on, for tasks that are passed over without asking the node policy, which costs far less.
-const SKIPS_MAX: u32 = 4_096;
+const SKIPPED_TASKS_MAX: u32 = 4_096;
 /// A step ends after the node policy has compared this many workers, which takes about ten milliseconds.
-const COMPARED_MAX: usize = 32_768;
+const COMPARED_WORKERS_MAX: usize = 32_768;
 /// The maximum number of workers in a row that a task tries without success.
 const REFUSALS_MAX: usize = 64;
 /// The maximum number of draws for a worker that draws spot-checks while the hub knows no answer.
-const DRAWS_MAX: u32 = 64;
+const SPOT_CHECK_DRAWS_MAX: u32 = 64;
 /// The length of a day, for daily quotas.
-const DAY: u64 = 86_400_000_000_000;
+const NANOS_PER_DAY: u64 = 86_400_000_000_000;
 
 /// What the hub reserves for a new copy.
 #[derive(Clone, Copy, Eq, PartialEq)]
-pub(super) enum Room {
+pub(super) enum CoreClaim {
     Needed,
     /// The worker has computed the copy already, or will fit it in between the tasks of its line.
     None,
 }
 
-impl Room {
-    pub(super) fn of(self, needs: &Needs) -> Needs {
+impl CoreClaim {
+    pub(super) fn applied_to(self, needs: &Needs) -> Needs {
         match self {
             Self::Needed => needs.clone(),
             Self::None => Needs { cores: 0, ram: Bytes(0), ..needs.clone() },
@@ -67,15 +67,15 @@ impl Room {
 
 /// The progress of a search through a lane.
 #[derive(Default)]
-struct Cursor {
+struct QueueCursor {
     after: Option<(Key, TaskId)>,
     misses: u32,
     skips: u32,
 }
 
-impl Cursor {
+impl QueueCursor {
     const fn has_given_up(&self) -> bool {
-        self.misses >= MISSES_MAX || self.skips >= SKIPS_MAX
+        self.misses >= UNPLACED_TASKS_MAX || self.skips >= SKIPPED_TASKS_MAX
     }
 }
 
@@ -92,12 +92,12 @@ impl Transition<'_> {
             return true;
         }
         if self.queue_policy == QueuePolicy::Districloud {
-            self.turn_window();
+            self.advance_active_window();
         }
         if self.hold_for_registrations() {
             return true;
         }
-        if self.in_order || self.keeps_order() {
+        if self.in_order || self.must_dispatch_in_order() {
             self.dispatch_in_order();
             return true;
         }
@@ -108,7 +108,7 @@ impl Transition<'_> {
         // With push binding, a worker with room would get all tasks if it were asked first.
         let is_push = self.rules.hub.binding == Binding::Push;
         for _ in 0..rounds {
-            if self.compared > COMPARED_MAX {
+            if self.compared > COMPARED_WORKERS_MAX {
                 return false;
             }
             if self.needs_new_keys() && !self.unassigned.is_empty() {
@@ -119,20 +119,20 @@ impl Transition<'_> {
             {
                 let lane = self.state.tasks.get(&id).and_then(|task| self.state.queue.lane(task.lane));
                 if lane.is_some_and(|lane| !lane.is_blocked) {
-                    self.place(id, None);
+                    self.place_task(id, None);
                 }
             } else if self.workers_with_room.is_empty() {
                 return true;
             } else {
                 let workers_with_room = mem::take(&mut self.workers_with_room);
-                self.fill(&workers_with_room);
+                self.assign_queued_tasks(&workers_with_room);
             }
         }
         false
     }
 
     /// The first and third step of DistriCloud's pass.
-    fn turn_window(&mut self) {
+    fn advance_active_window(&mut self) {
         let state = &mut *self.state;
         let pass = state.queue.window.pass(state.now, self.rules.hub.active);
         if let Some((id, task)) = pass.out.and_then(|id| Some((id, state.tasks.get(&id)?))) {
@@ -147,19 +147,21 @@ impl Transition<'_> {
     }
 
     /// Assigns queued tasks, in order, to workers that may have room.
-    fn fill(&mut self, workers_with_room: &OrderedSet<Identity>) {
-        let mut cursors: OrderedMap<LaneId, Cursor> = OrderedMap::new();
+    fn assign_queued_tasks(&mut self, workers_with_room: &OrderedSet<Identity>) {
+        let mut cursors: OrderedMap<LaneId, QueueCursor> = OrderedMap::new();
         let is_push = self.rules.hub.binding == Binding::Push;
         loop {
             if self.needs_new_keys() {
                 self.renew_keys();
                 cursors.clear();
             }
-            let (queued, bound) =
-                (self.next_for(workers_with_room, &cursors), self.next_in_line(workers_with_room));
+            let (queued, bound) = (
+                self.next_fitting_task(workers_with_room, &cursors),
+                self.next_bound_task(workers_with_room),
+            );
             let next = queued.map(|(_, next)| next).into_iter().chain(bound.map(|(next, _)| next)).min();
             if next.is_some_and(|next| self.place_new_task(next, workers_with_room)) {
-                if self.compared > COMPARED_MAX {
+                if self.compared > COMPARED_WORKERS_MAX {
                     return self.workers_with_room.extend(workers_with_room.iter().copied());
                 }
                 continue;
@@ -168,7 +170,7 @@ impl Transition<'_> {
                 is_push || queued.is_none_or(|(_, next)| *place < next)
             };
             if let Some(((_, id), who)) = bound.filter(goes_first) {
-                self.advance(id, who);
+                self.start_bound_task(id, who);
                 continue;
             }
             let Some((lane, next)) = queued else { break };
@@ -176,24 +178,24 @@ impl Transition<'_> {
             // Other workers with room cannot take this task, unless its policy has let it wait although they could.
             let may_choose_all = self.rules.sees_all_workers() && self.is_kept_waiting(task);
             let among = if may_choose_all { None } else { Some(workers_with_room) };
-            let placed = self.place(task, among);
+            let placed = self.place_task(task, among);
             let cursor = cursors.entry(lane).or_default();
             cursor.after = Some(next);
             cursor.misses = if placed { 0 } else { cursor.misses + 1 };
             if placed {
                 cursor.skips = 0;
             } else {
-                self.pass_over(lane, workers_with_room, cursor);
+                self.skip_tried(lane, workers_with_room, cursor);
             }
         }
         // These lanes fit a worker with room, but only new tasks can use it.
-        let open = self.state.queue.busy().filter(|(_, lane)| self.has_room(workers_with_room, lane));
+        let open = self.state.queue.busy().filter(|(_, lane)| self.any_worker_fits(workers_with_room, lane));
         for id in open.map(|(id, _)| id).collect::<Vec<_>>() {
             self.state.queue.block(id, false);
             let given_up_at = cursors.get(&id).filter(|cursor| cursor.has_given_up()).and_then(|it| it.after);
             let lane = self.state.queue.lane(id);
             if given_up_at.zip(lane).is_some_and(|(at, lane)| lane.queue.after(at).next().is_some()) {
-                self.count(Override::CutShort, 1);
+                self.count_override(Override::CutShort, 1);
             }
         }
     }
@@ -209,17 +211,17 @@ impl Transition<'_> {
         }
         let Some((_, id)) = self.unassigned.pop_first() else { return false };
         let lane = self.state.tasks.get(&id).and_then(|task| self.state.queue.lane(task.lane));
-        if lane.is_some_and(|lane| !lane.is_blocked || self.has_room(workers_with_room, lane)) {
-            self.place(id, None);
+        if lane.is_some_and(|lane| !lane.is_blocked || self.any_worker_fits(workers_with_room, lane)) {
+            self.place_task(id, None);
         }
         true
     }
 
     /// The next task after the cursors for which one of these workers has room.
-    fn next_for(
+    fn next_fitting_task(
         &self,
         workers_with_room: &OrderedSet<Identity>,
-        cursors: &OrderedMap<LaneId, Cursor>,
+        cursors: &OrderedMap<LaneId, QueueCursor>,
     ) -> Option<(LaneId, (Key, TaskId))> {
         let idle = |who: &Identity| self.state.workers.worker(*who).is_some_and(|it| it.free_cores > 0);
         if self.rules.hub.binding == Binding::Late && !workers_with_room.iter().any(idle) {
@@ -228,25 +230,27 @@ impl Transition<'_> {
         let nexts = self.state.queue.busy().filter_map(|(id, lane)| {
             let next = match cursors.get(&id) {
                 Some(cursor) if cursor.has_given_up() => None,
-                Some(Cursor { after: Some(after), .. }) => lane.queue.after(*after).next(),
+                Some(QueueCursor { after: Some(after), .. }) => lane.queue.after(*after).next(),
                 _ => lane.queue.first(),
             }?;
-            self.has_room(workers_with_room, lane).then_some((*next, id))
+            self.any_worker_fits(workers_with_room, lane).then_some((*next, id))
         });
         nexts.min().map(|(next, lane)| (lane, next))
     }
 
     /// Skips tasks that each of these workers with room has had, because asking the node policy costs more
     /// time. Before decisions 6, it does not apply to policies that draw random numbers.
-    fn pass_over(&self, id: LaneId, workers_with_room: &OrderedSet<Identity>, cursor: &mut Cursor) {
+    fn skip_tried(&self, id: LaneId, workers_with_room: &OrderedSet<Identity>, cursor: &mut QueueCursor) {
         let is_early = !self.rules.sees_all_workers();
         let is_drawn = is_early && matches!(self.node_policy, NodePolicy::Random | NodePolicy::PowerOfD);
         let Some(lane) = self.state.queue.lane(id).filter(|_| !is_drawn) else { return };
-        let open = workers_with_room.iter().filter(|who| self.fits(**who, lane));
-        let had: Option<Vec<&OrderedSet<TaskId>>> = open.map(|who| self.state.seats.get(who)).collect();
-        let (Some(had), Some(after)) = (had.filter(|had| !had.is_empty()), cursor.after) else { return };
+        let open = workers_with_room.iter().filter(|who| self.worker_fits(**who, lane));
+        let tried: Option<Vec<&OrderedSet<TaskId>>> = open.map(|who| self.state.seats.get(who)).collect();
+        let (Some(tried), Some(after)) = (tried.filter(|tried| !tried.is_empty()), cursor.after) else {
+            return;
+        };
         for next in lane.queue.after(after) {
-            if cursor.has_given_up() || !had.iter().all(|tasks| tasks.contains(&next.1)) {
+            if cursor.has_given_up() || !tried.iter().all(|tasks| tasks.contains(&next.1)) {
                 return;
             }
             cursor.after = Some(*next);
@@ -258,19 +262,19 @@ impl Transition<'_> {
         }
     }
 
-    fn has_room(&self, workers_with_room: &OrderedSet<Identity>, lane: &Lane) -> bool {
-        workers_with_room.iter().any(|who| self.fits(*who, lane))
+    fn any_worker_fits(&self, workers_with_room: &OrderedSet<Identity>, lane: &Lane) -> bool {
+        workers_with_room.iter().any(|who| self.worker_fits(*who, lane))
     }
 
     /// Whether a worker may be chosen for tasks of this lane.
-    fn fits(&self, who: Identity, lane: &Lane) -> bool {
+    fn worker_fits(&self, who: Identity, lane: &Lane) -> bool {
         let worker = self.state.workers.worker(who);
-        worker.is_some_and(|worker| self.accepts(worker, &lane.shape.needs))
+        worker.is_some_and(|worker| self.worker_accepts(worker, &lane.shape.needs))
             && self.state.is_trusted(who, lane.shape.trust)
     }
 
     /// Whether a worker may be chosen for a task with these needs.
-    pub(super) fn accepts(&self, worker: &Worker, needs: &Needs) -> bool {
+    pub(super) fn worker_accepts(&self, worker: &Worker, needs: &Needs) -> bool {
         match self.binding {
             Binding::Late => worker.has_room(needs),
             Binding::Push => worker.could_take(needs),
@@ -279,7 +283,7 @@ impl Transition<'_> {
 
     /// Assigns a task to workers until it needs no more or none is left. `among` restricts the choice.
     /// Returns true if any worker got it.
-    pub(super) fn place(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
+    pub(super) fn place_task(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
         if self.uploads_first(id) { self.place_upload(id, None) } else { self.place_by_binding(id, among) }
     }
 
@@ -293,18 +297,18 @@ impl Transition<'_> {
 
     fn place_by_binding(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
         let (mut refusals, mut placed) = (0, false);
-        while self.is_waiting(id) {
-            let who = match self.search(id, among) {
-                Found::Worker(who) => who,
-                Found::Nobody => break,
-                Found::NoRoom => {
+        while self.awaits_worker(id) {
+            let who = match self.find_worker(id, among) {
+                SearchResult::Worker(who) => who,
+                SearchResult::Nobody => break,
+                SearchResult::NoCapacity => {
                     self.state.queue.block(self.state.tasks[&id].lane, true);
                     break;
                 }
             };
             let is_taken = match self.binding {
-                Binding::Late => self.give(id, who),
-                Binding::Push => self.bind(id, who),
+                Binding::Late => self.assign_or_spot_check(id, who),
+                Binding::Push => self.bind_to_worker(id, who),
             };
             match is_taken {
                 true => {
@@ -312,7 +316,7 @@ impl Transition<'_> {
                     placed = true;
                 }
                 false if refusals >= REFUSALS_MAX => {
-                    self.count(Override::CutShort, 1);
+                    self.count_override(Override::CutShort, 1);
                     break;
                 }
                 false => {
@@ -326,7 +330,7 @@ impl Transition<'_> {
 
     /// The estimated amount of data that a worker must still receive for a task. If it is planned for that worker, each dependency has
     /// sent its data when it ended.
-    fn data_to_send(&self, id: TaskId, task: &Task, who: Identity) -> u64 {
+    fn bytes_to_send(&self, id: TaskId, task: &Task, who: Identity) -> u64 {
         let state = &*self.state;
         if !self.rules.prefetches() || task.place.as_ref().is_none_or(|place| place.worker != who) {
             return state.missing_bytes(id, task, who, self.rules);
@@ -337,32 +341,32 @@ impl Transition<'_> {
     }
 
     /// Gives a worker a task, or a spot-check in its place. Returns false if it gets neither.
-    pub(super) fn give(&mut self, id: TaskId, who: Identity) -> bool {
-        self.give_with(id, who, Room::Needed)
+    pub(super) fn assign_or_spot_check(&mut self, id: TaskId, who: Identity) -> bool {
+        self.assign_with_claim(id, who, CoreClaim::Needed)
     }
 
-    fn give_with(&mut self, id: TaskId, who: Identity, room: Room) -> bool {
-        for _ in 0..DRAWS_MAX {
-            let Some(draw) = self.draw(id, who) else { return false };
+    fn assign_with_claim(&mut self, id: TaskId, who: Identity, claim: CoreClaim) -> bool {
+        for _ in 0..SPOT_CHECK_DRAWS_MAX {
+            let Some(draw) = self.draw_assignment_kind(id, who) else { return false };
             match draw {
                 Draw::Refused(_) => {
                     // A quota is renewed each day, so the next offer cannot wait for a longer `patience`.
-                    if self.rules.hub.patience.as_nanos() > DAY {
-                        self.plan_review(id);
+                    if self.rules.hub.patience.as_nanos() > NANOS_PER_DAY {
+                        self.schedule_review(id);
                     }
                     return false;
                 }
                 Draw::SpotCheck => {
-                    self.compute_reference(id);
-                    if self.state.ahead.has(id, who) {
+                    self.start_reference_run(id);
+                    if self.state.ahead.contains(id, who) {
                         // The worker has begun the task, so the check comes after it.
-                        self.spot_check(who, Room::None);
-                    } else if self.spot_check(who, Room::Needed) {
+                        self.assign_spot_check(who, CoreClaim::None);
+                    } else if self.assign_spot_check(who, CoreClaim::Needed) {
                         return true;
                     }
                 }
                 Draw::Work => {
-                    self.hand_out(id, who, room);
+                    self.assign_copy(id, who, claim);
                     return true;
                 }
             }
@@ -370,8 +374,8 @@ impl Transition<'_> {
         false
     }
 
-    fn draw(&mut self, id: TaskId, who: Identity) -> Option<Draw> {
-        let day = self.state.now.0 / DAY;
+    fn draw_assignment_kind(&mut self, id: TaskId, who: Identity) -> Option<Draw> {
+        let day = self.state.now.0 / NANOS_PER_DAY;
         self.custom_draw(id, who, day).or_else(|| {
             let task = self.state.tasks.get_mut(&id)?;
             let policy = self.rules.policy(task.spec.validation);
@@ -379,14 +383,14 @@ impl Transition<'_> {
         })
     }
 
-    fn hand_out(&mut self, id: TaskId, who: Identity, room: Room) {
+    fn assign_copy(&mut self, id: TaskId, who: Identity, claim: CoreClaim) {
         let is_planned = |task: &Task| task.place.as_ref().is_some_and(|place| place.worker == who);
-        let data = self.state.tasks.get(&id).map_or(0, |task| self.data_to_send(id, task, who));
+        let data = self.state.tasks.get(&id).map_or(0, |task| self.bytes_to_send(id, task, who));
         let work = self.work_at_slowest_part(id, who);
         let parts = mem::take(&mut self.parts);
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
-        let (attempt, mut needs) = (task.attempt, room.of(&task.spec.needs));
+        let (attempt, mut needs) = (task.attempt, claim.applied_to(&task.spec.needs));
         if let Some((_, cores)) = parts.first() {
             needs.cores = *cores;
         }
@@ -413,18 +417,18 @@ impl Transition<'_> {
             slot: SlotState::Live,
             right: None,
         };
-        let copy = self.start(assignment, bytes, parts);
+        let copy = self.start_copy(assignment, bytes, parts);
         if let Some(task) = self.state.tasks.get_mut(&id) {
             task.copies.push(copy);
         }
-        self.note_overlap(id);
-        self.unbind(id, who);
+        self.record_overlapping_runs(id);
+        self.unbind_from_worker(id, who);
         self.tell_assigned(id, who);
-        self.weigh(id);
+        self.apply_verdict(id);
         if planned {
-            self.unplan(id);
+            self.remove_from_plan(id);
         }
-        self.note_trial(who, id);
+        self.quarantine_if_on_trial(who, id);
     }
 
     /// Sets the timeouts of a copy that transfers `bytes` bytes. Returns the end of its lease.
@@ -455,7 +459,7 @@ impl Transition<'_> {
     }
 
     /// Starts a copy at a worker that has room for it. If it spans several, `parts` are the cores on all of them.
-    pub(super) fn start(&mut self, assignment: Assignment, bytes: u64, parts: Vec<Part>) -> CopyId {
+    pub(super) fn start_copy(&mut self, assignment: Assignment, bytes: u64, parts: Vec<Part>) -> CopyId {
         if self.queue_policy == QueuePolicy::Easy {
             self.expect_end(&assignment, &parts);
         }

@@ -37,9 +37,9 @@ impl Override {
 
 /// How often each [`Override`] has happened, in the order of their declaration. Snapshots hold it as a list, so it can grow.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Overrides(Vec<u64>);
+pub(in crate::hub) struct OverrideCounts(Vec<u64>);
 
-impl Overrides {
+impl OverrideCounts {
     pub(in crate::hub) const NONE: Self = Self(Vec::new());
 
     fn add(&mut self, kind: Override, count: u64) {
@@ -53,7 +53,7 @@ impl Overrides {
 }
 
 impl Transition<'_> {
-    pub(in crate::hub) fn count(&mut self, kind: Override, count: usize) {
+    pub(in crate::hub) fn count_override(&mut self, kind: Override, count: usize) {
         let overrides = match self.rules.has_supplement() {
             true => &mut self.state.supplement.overrides,
             false => &mut *self.early_overrides,
@@ -64,7 +64,7 @@ impl Transition<'_> {
 
 impl Hub {
     /// How often this has happened since the log began.
-    pub(crate) fn overrides(&self, kind: Override) -> u64 {
+    pub(crate) fn override_count(&self, kind: Override) -> u64 {
         self.state.supplement.overrides.get(kind) + self.early_overrides.get(kind)
     }
 }

@@ -18,8 +18,8 @@ use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::settings::Bytes;
 use smallvec::SmallVec;
 
-use super::line::Binding;
-use super::ranking::Score;
+use super::worker_indexes::LoadScore;
+use super::worker_queue::Binding;
 use crate::hub::Transition;
 use crate::hub::builtin::node::{Candidate, NodePolicy};
 use crate::hub::entry::TaskId;
@@ -28,26 +28,26 @@ use crate::hub::state::workers::{Walk, Worker};
 use crate::trust::Identity;
 
 /// After this many draws in a row without a suitable worker, the hub lists the suitable ones, and draws among these.
-const MISSES_MAX: usize = 64;
+const FAILED_DRAWS_MAX: usize = 64;
 /// The same for the draws among the workers with the best score, which may all be unsuitable.
 const TIE_DRAWS_MAX: usize = 8;
 /// If no more workers have room for a task, comparing them is faster than any search.
-const FEW: usize = 4;
+const FEW_WORKERS: usize = 4;
 
 /// The workers that the node policy compares. Often there are few.
 type Candidates = SmallVec<[Candidate; 4]>;
 
 /// The result of a search.
-pub(in crate::hub) enum Found {
+pub(in crate::hub) enum SearchResult {
     Worker(Identity),
     /// No worker gets the task now.
     Nobody,
     /// No worker has room for any task of its lane.
-    NoRoom,
+    NoCapacity,
 }
 
 /// The workers that can take a task.
-struct Listed {
+struct CandidateList {
     candidates: Candidates,
     /// Whether no worker has room, including those that had the task.
     is_full: bool,
@@ -55,24 +55,28 @@ struct Listed {
 
 impl Transition<'_> {
     /// Finds the worker for the next copy of a task. `among` restricts the choice.
-    pub(in crate::hub) fn search(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> Found {
-        let Some(task) = self.state.tasks.get(&id) else { return Found::Nobody };
-        let is_listed = self.is_listed(task);
+    pub(in crate::hub) fn find_worker(
+        &mut self,
+        id: TaskId,
+        among: Option<&OrderedSet<Identity>>,
+    ) -> SearchResult {
+        let Some(task) = self.state.tasks.get(&id) else { return SearchResult::Nobody };
+        let uses_dynamic_list = self.uses_dynamic_list(task);
         let limit = self.rules.hub.candidates_max();
         let is_large = self.rules.sees_all_workers() && self.state.workers.len() > limit;
         let mut listed = if !is_large {
-            let walk = self.walk();
-            self.list(id, among, walk, limit)
-        } else if among.is_some() || is_listed {
-            self.list_all(id, among)
+            let walk = self.search_order();
+            self.list_candidates(id, among, walk, limit)
+        } else if among.is_some() || uses_dynamic_list {
+            self.all_candidates(id, among)
         } else if self.has_custom_node() {
-            self.offer_to_custom(id, limit)
-        } else if let Some(tagged) = self.with_rare_tag(id, limit) {
-            self.list_all(id, Some(&tagged))
-        } else if let Some(who) = self.shortcut(id) {
-            return Found::Worker(who);
+            self.candidates_for_custom_policy(id, limit)
+        } else if let Some(tagged) = self.workers_with_rare_tag(id, limit) {
+            self.all_candidates(id, Some(&tagged))
+        } else if let Some(who) = self.choose_without_listing(id) {
+            return SearchResult::Worker(who);
         } else {
-            self.list_all(id, None)
+            self.all_candidates(id, None)
         };
         self.compared += listed.candidates.len();
         if self.binding != self.rules.hub.binding {
@@ -83,21 +87,21 @@ impl Transition<'_> {
             }
         }
 
-        let chosen = if self.has_custom_node() && !is_listed {
+        let chosen = if self.has_custom_node() && !uses_dynamic_list {
             self.custom_choice(id, &mut listed.candidates)
         } else {
-            self.built_in_choice(id, &listed.candidates, is_listed)
+            self.built_in_choice(id, &listed.candidates, uses_dynamic_list)
         };
         match chosen {
-            Some(who) => Found::Worker(who),
-            None if among.is_none() && listed.is_full => Found::NoRoom,
-            None => Found::Nobody,
+            Some(who) => SearchResult::Worker(who),
+            None if among.is_none() && listed.is_full => SearchResult::NoCapacity,
+            None => SearchResult::Nobody,
         }
     }
 
-    fn built_in_choice(&mut self, id: TaskId, candidates: &[Candidate], is_listed: bool) -> Option<Identity> {
+    fn built_in_choice(&mut self, id: TaskId, candidates: &[Candidate], by_finish: bool) -> Option<Identity> {
         let needs = &self.state.tasks.get(&id)?.spec.needs;
-        if is_listed {
+        if by_finish {
             let end = |it: &Candidate| it.delay(needs) + it.transfer + it.takes;
             return candidates.iter().min_by_key(|it| (end(it), it.who)).map(|it| it.who);
         }
@@ -112,14 +116,14 @@ impl Transition<'_> {
         }
     }
 
-    fn with_rare_tag(&mut self, id: TaskId, limit: usize) -> Option<OrderedSet<Identity>> {
+    fn workers_with_rare_tag(&mut self, id: TaskId, limit: usize) -> Option<OrderedSet<Identity>> {
         let task = self.state.tasks.get(&id).filter(|_| self.rules.searches_by_tag())?;
         self.state.workers.with_rare_tag(&task.spec.needs.tags, limit)
     }
 
     /// The choice of a built-in policy without a list of all workers. Returns `None` if it needs that list.
-    fn shortcut(&mut self, id: TaskId) -> Option<Identity> {
-        if self.have_few_room(id) {
+    fn choose_without_listing(&mut self, id: TaskId) -> Option<Identity> {
+        if self.has_few_free_workers(id) {
             return None;
         }
         let score = match self.node_policy {
@@ -127,54 +131,54 @@ impl Transition<'_> {
             NodePolicy::PowerOfD => {
                 let drawn: Option<SmallVec<[Identity; 4]>> =
                     (0..self.rules.hub.choices).map(|_| self.draw_worker(id, &[])).collect();
-                let load = |who: &Identity| self.state.workers.worker(*who).map(|it| Score::Load.of(it));
+                let load = |who: &Identity| self.state.workers.worker(*who).map(|it| LoadScore::Load.of(it));
                 // The first of equals is a random one.
                 let tie_breaker = |who: &Identity| (!self.rules.draws_ties()).then_some(*who);
                 return drawn?.into_iter().min_by_key(|who| (load(who), tie_breaker(who)));
             }
-            NodePolicy::RoundRobin => return self.in_turn(id).next(),
-            NodePolicy::LeastLoaded => Score::Load,
-            NodePolicy::ShortestQueue => Score::Copies,
+            NodePolicy::RoundRobin => return self.round_robin_workers(id).next(),
+            NodePolicy::LeastLoaded => LoadScore::Load,
+            NodePolicy::ShortestQueue => LoadScore::Copies,
             NodePolicy::Districloud | NodePolicy::BestFit | NodePolicy::Spread | NodePolicy::Locality => {
                 return None;
             }
         };
         if self.rules.draws_ties() {
             return (0..TIE_DRAWS_MAX).find_map(|_| {
-                self.state.workers.draw_best(score, &mut self.dice).filter(|who| self.can_take(id, *who))
+                self.state.workers.draw_best(score, &mut self.dice).filter(|who| self.can_take_task(id, *who))
             });
         }
         self.state.workers.rank_by(score);
-        self.state.workers.ranked().find(|who| self.can_take(id, *who))
+        self.state.workers.ranked().find(|who| self.can_take_task(id, *who))
     }
 
     /// What a custom policy sees of a large cluster.
-    fn offer_to_custom(&mut self, id: TaskId, limit: usize) -> Listed {
+    fn candidates_for_custom_policy(&mut self, id: TaskId, limit: usize) -> CandidateList {
         let chosen = match self.node_policy {
-            NodePolicy::Random | NodePolicy::PowerOfD => self.draw_sample(id, limit),
-            NodePolicy::RoundRobin => self.in_turn(id).take(limit).collect(),
+            NodePolicy::Random | NodePolicy::PowerOfD => self.sample_workers(id, limit),
+            NodePolicy::RoundRobin => self.round_robin_workers(id).take(limit).collect(),
             _ => Vec::new(),
         };
         // Other searches see all workers. And if a search has found nobody, only the whole list tells whether any has room.
         if chosen.is_empty() {
-            return self.list_all(id, None);
+            return self.all_candidates(id, None);
         }
         let task = &self.state.tasks[&id];
-        let candidate = |who| Some(self.candidate(id, task, who, self.state.workers.worker(who)?));
-        Listed { candidates: chosen.into_iter().filter_map(candidate).collect(), is_full: false }
+        let candidate = |who| Some(self.describe_candidate(id, task, who, self.state.workers.worker(who)?));
+        CandidateList { candidates: chosen.into_iter().filter_map(candidate).collect(), is_full: false }
     }
 
     /// Up to `size` different workers that can take a task, uniformly random and in random order.
-    fn draw_sample(&mut self, id: TaskId, size: usize) -> Vec<Identity> {
+    fn sample_workers(&mut self, id: TaskId, size: usize) -> Vec<Identity> {
         let mut sample = Vec::new();
         while sample.len() < size
-            && !self.have_few_room(id)
+            && !self.has_few_free_workers(id)
             && let Some(who) = self.draw_worker(id, &sample)
         {
             sample.push(who);
         }
         if sample.len() < size {
-            sample = self.in_turn(id).collect();
+            sample = self.round_robin_workers(id).collect();
             for at in 0..size.min(sample.len()) {
                 let other = at + self.dice.below((sample.len() - at) as u64) as usize;
                 sample.swap(at, other);
@@ -186,59 +190,65 @@ impl Transition<'_> {
 
     /// A uniformly random worker that can take a task, and is not among `except`. Returns `None` if the draws find none.
     fn draw_worker(&mut self, id: TaskId, except: &[Identity]) -> Option<Identity> {
-        (0..MISSES_MAX).find_map(|_| {
+        (0..FAILED_DRAWS_MAX).find_map(|_| {
             let rank = self.dice.below(self.state.workers.len() as u64);
             self.state
                 .workers
                 .nth(rank as usize)
-                .filter(|who| self.can_take(id, *who) && !except.contains(who))
+                .filter(|who| self.can_take_task(id, *who) && !except.contains(who))
         })
     }
 
     /// The workers that can take a task, beginning after the one that was chosen last.
-    fn in_turn(&self, id: TaskId) -> impl Iterator<Item = Identity> {
+    fn round_robin_workers(&self, id: TaskId) -> impl Iterator<Item = Identity> {
         let workers = &self.state.workers;
         let all = workers.around(workers.after_last(), self.binding == Binding::Late);
-        all.filter(move |who| self.can_take(id, *who))
+        all.filter(move |who| self.can_take_task(id, *who))
     }
 
-    fn have_few_room(&self, id: TaskId) -> bool {
+    fn has_few_free_workers(&self, id: TaskId) -> bool {
         self.binding == Binding::Late
             && self.state.tasks.get(&id).is_none_or(|task| {
-                self.state.workers.with_room(&task.spec.needs, Walk::Loose).nth(FEW).is_none()
+                self.state.workers.with_room(&task.spec.needs, Walk::Loose).nth(FEW_WORKERS).is_none()
             })
     }
 
-    fn can_take(&self, id: TaskId, who: Identity) -> bool {
+    fn can_take_task(&self, id: TaskId, who: Identity) -> bool {
         let Some((task, worker)) = self.state.tasks.get(&id).zip(self.state.workers.worker(who)) else {
             return false;
         };
-        self.accepts(worker, &task.spec.needs)
+        self.worker_accepts(worker, &task.spec.needs)
             && self.state.is_trusted(who, task.spec.trust)
-            && self.is_available(id, task, who, worker)
+            && self.is_available_for(id, task, who, worker)
     }
 
     /// Whether nothing in the history of the task, and no earlier task, keeps it from this worker.
-    fn is_available(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
+    fn is_available_for(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
         !self.state.is_excluded(who, id)
-            && !task.is_promised(who)
+            && !task.is_promised_to(who)
             && !self.refused.contains(&(id, who))
-            && self.is_open(id, task, who, worker)
+            && self.is_unheld(id, task, who, worker)
     }
 
-    fn list_all(&self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> Listed {
-        self.list(id, among, Walk::Loose, usize::MAX)
+    fn all_candidates(&self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> CandidateList {
+        self.list_candidates(id, among, Walk::Loose, usize::MAX)
     }
 
     /// The first `limit` workers of a walk that can take a task.
-    fn list(&self, id: TaskId, among: Option<&OrderedSet<Identity>>, walk: Walk, limit: usize) -> Listed {
+    fn list_candidates(
+        &self,
+        id: TaskId,
+        among: Option<&OrderedSet<Identity>>,
+        walk: Walk,
+        limit: usize,
+    ) -> CandidateList {
         let Some(task) = self.state.tasks.get(&id) else {
-            return Listed { candidates: Candidates::new(), is_full: false };
+            return CandidateList { candidates: Candidates::new(), is_full: false };
         };
         let workers = &self.state.workers;
         let needs = &task.spec.needs;
         let named = among.into_iter().flatten().filter_map(|who| Some((*who, workers.worker(*who)?)));
-        let named = named.filter(|(_, worker)| self.accepts(worker, needs));
+        let named = named.filter(|(_, worker)| self.worker_accepts(worker, needs));
         let is_push = self.binding == Binding::Push;
         let workers_with_room = among.is_none().then(|| workers.with_room(needs, walk));
         let others = (among.is_none() && is_push).then(|| workers.without_room(needs, walk));
@@ -247,15 +257,15 @@ impl Transition<'_> {
         let found = named.chain(all).filter(|(who, worker)| {
             let is_trusted = self.state.is_trusted(*who, task.spec.trust);
             is_full &= !is_trusted;
-            is_trusted && self.is_available(id, task, *who, worker)
+            is_trusted && self.is_available_for(id, task, *who, worker)
         });
         let candidates =
-            found.take(limit).map(|(who, worker)| self.candidate(id, task, who, worker)).collect();
-        Listed { candidates, is_full }
+            found.take(limit).map(|(who, worker)| self.describe_candidate(id, task, who, worker)).collect();
+        CandidateList { candidates, is_full }
     }
 
     /// The order of the search for workers. It starts where the policy's choice is likely to be.
-    fn walk(&mut self) -> Walk {
+    fn search_order(&mut self) -> Walk {
         let workers = &self.state.workers;
         match self.node_policy {
             NodePolicy::Districloud | NodePolicy::BestFit => Walk::Tight,
@@ -268,17 +278,17 @@ impl Transition<'_> {
                     Binding::Late => workers.highest(),
                     Binding::Push => workers.last_name(),
                 };
-                let names = last.map_or(0, |who| who.0.saturating_add(1));
-                Walk::From(Identity(self.dice.below(names)))
+                let identities = last.map_or(0, |who| who.0.saturating_add(1));
+                Walk::From(Identity(self.dice.below(identities)))
             }
             NodePolicy::RoundRobin => Walk::From(workers.after_last()),
         }
     }
 
-    fn candidate(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> Candidate {
+    fn describe_candidate(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> Candidate {
         let transfer = match self.node_policy {
             NodePolicy::Locality => worker.receives(self.state.missing_bytes(id, task, who, self.rules)),
-            _ if self.is_listed(task) || self.has_custom_node() => {
+            _ if self.uses_dynamic_list(task) || self.has_custom_node() => {
                 worker.receives(self.state.missing_bytes(id, task, who, self.rules))
             }
             _ => Duration::ZERO,

@@ -16,17 +16,17 @@ use crate::hub::state::{Alarm, SlotState, State};
 use crate::trust::Identity;
 
 /// The maximum number of obsolete timeouts that one event removes, so that its step stays short.
-const PRUNED_MAX: usize = 4_096;
+const PRUNED_ALARMS_MAX: usize = 4_096;
 /// A task or a copy has at most about this many timeouts with a purpose.
-const ALARMS_EACH: usize = 4;
+const ALARMS_PER_TASK_OR_COPY: usize = 4;
 /// The timeouts that one event examines if most are obsolete: more than it adds on average.
-const SWEPT: usize = 32;
+const ALARMS_PER_SWEEP: usize = 32;
 
 /// How far the hub has come with the timeouts that are due.
 #[derive(Clone, Debug, Default)]
-pub(in crate::hub) struct Tick {
+pub(in crate::hub) struct TickProgress {
     /// See [`Transition::is_claimable`].
-    claims: OrderedMap<LaneId, bool>,
+    cache: OrderedMap<LaneId, bool>,
     /// What is left of the last one.
     cascade: Option<Cascade>,
 }
@@ -55,7 +55,7 @@ impl State {
     }
 
     /// The copies that the hub gave up, and that their worker no longer has if it has only those in `running`.
-    pub(in crate::hub) fn dropped(&self, who: Identity, running: &OrderedSet<CopyId>) -> Vec<CopyId> {
+    pub(in crate::hub) fn dropped_copies(&self, who: Identity, running: &OrderedSet<CopyId>) -> Vec<CopyId> {
         let given_up = |copy: &&CopyId| {
             let assignment = self.copies.get(copy);
             // A copy that spans several workers is listed by the one that computes it.
@@ -70,15 +70,15 @@ impl State {
 
 impl Transition<'_> {
     /// Registers a worker, and sets the timeout for its silence.
-    pub(in crate::hub) fn join(&mut self, who: Identity, capacity: &Capacity) {
-        self.register(who, capacity);
-        self.listen_for(who);
+    pub(in crate::hub) fn on_worker_joined(&mut self, who: Identity, capacity: &Capacity) {
+        self.register_worker(who, capacity);
+        self.set_silence_timeout(who);
     }
 
     /// Registers a worker, without any copies.
-    pub(in crate::hub) fn register(&mut self, who: Identity, capacity: &Capacity) {
-        self.enrol(who, capacity);
-        self.end_strays_of(who);
+    pub(in crate::hub) fn register_worker(&mut self, who: Identity, capacity: &Capacity) {
+        self.insert_worker(who, capacity);
+        self.remove_orphans_of(who);
         // Its operator may have repaired it.
         if let Some(failures) = self.state.incidents.failures.get_mut(&who) {
             failures.streaks.clear();
@@ -86,110 +86,111 @@ impl Transition<'_> {
     }
 
     /// Adds an idle worker. Returns the absence that this ends.
-    pub(super) fn enrol(&mut self, who: Identity, capacity: &Capacity) -> Option<Absence> {
-        self.lose(who);
+    pub(super) fn insert_worker(&mut self, who: Identity, capacity: &Capacity) -> Option<Absence> {
+        self.remove_worker(who);
         let state = &mut *self.state;
-        let is_sound = (1..=CORES_MAX).contains(&capacity.cores)
+        let is_valid = (1..=CORES_MAX).contains(&capacity.cores)
             && capacity.speed.0 > 0
             && are_tags(&capacity.tags, self.rules.worker_tags_max());
-        if !is_sound || state.workers.len() >= self.rules.hub.workers as usize {
+        if !is_valid || state.workers.len() >= self.rules.hub.workers as usize {
             self.outputs.push(Output::Unwelcome { worker: who });
             return None;
         }
         let is_barred = state.book.standing(who).blacklisted;
         state.workers.insert(who, Worker::new(capacity.clone(), state.now, is_barred));
         if state.workers.len() == 1 {
-            self.restart_waits();
+            self.restart_orphan_waits();
         }
         self.workers_with_room.insert(who);
-        self.review_tasks_of(who);
+        self.mark_tasks_for_review(who);
         self.outputs.push(Output::Joined { worker: who });
         self.tell_joined(who);
         let absence = self.state.incidents.end_absence(who);
-        self.review_homes_at(who);
+        self.recheck_tasks_needing(who);
         self.review_recomputations();
         if absence.as_ref().is_some_and(|absence| absence.capacity.tags != capacity.tags) {
             // Tasks may have waited for a program that it no longer offers.
-            self.review_queue();
+            self.mark_queue_for_review();
         }
         absence
     }
 
     /// Removes a worker and its copies.
-    pub(in crate::hub) fn lose(&mut self, who: Identity) {
+    pub(in crate::hub) fn remove_worker(&mut self, who: Identity) {
         let copies =
             self.state.workers.worker(who).into_iter().flat_map(|worker| worker.copies.iter().copied());
         let is_own = |copy: &CopyId| self.state.copies.get(copy).is_some_and(|it| it.worker == who);
-        let exclusive: Vec<CopyId> = copies.filter(|copy| self.is_exclusive(*copy) && is_own(copy)).collect();
+        let exclusive: Vec<CopyId> =
+            copies.filter(|copy| self.is_exclusive_run(*copy) && is_own(copy)).collect();
         let Some(worker) = self.state.workers.remove(who) else { return };
-        exclusive.iter().for_each(|copy| self.await_run(*copy));
+        exclusive.iter().for_each(|copy| self.await_orphaned_run(*copy));
         self.outputs.push(Output::Lost { worker: who });
         self.begin_absence(who, &worker);
         if self.rules.tracks_data() {
             self.state.catalogue.losses.note_lost_worker();
         }
-        self.clear_line(who, &worker.line);
+        self.clear_worker_queue(who, &worker.line);
         for copy in worker.copies {
-            self.note_lost_copy(copy);
+            self.record_lost_copy(copy);
             let Some(assignment) = self.state.copies.get_mut(&copy) else { continue };
             if assignment.worker != who {
-                self.break_up(copy);
+                self.revoke_spanning_copy(copy);
             } else if assignment.slot == SlotState::Revoked && exclusive.contains(&copy) {
                 // Its end still matters.
                 assignment.slot = SlotState::Gone;
-                self.free_parts(copy);
+                self.free_lent_cores(copy);
             } else if assignment.right.is_some() || assignment.slot == SlotState::Revoked {
-                self.end(copy);
+                self.remove_copy(copy);
             } else {
-                self.free_parts(copy);
-                self.lapse(copy, SlotState::Gone);
+                self.free_lent_cores(copy);
+                self.expire_lease(copy, SlotState::Gone);
             }
         }
-        self.review_homes_at(who);
+        self.recheck_tasks_needing(who);
         // A batch policy may have had plans for this worker.
         self.has_left |= self.has_batch();
-        self.review_queue();
+        self.mark_queue_for_review();
         self.tell_lost(who);
     }
 
     /// Handles a heartbeat: the worker is alive, and has the copies in `running`.
-    pub(in crate::hub) fn hear(&mut self, who: Identity, running: &[CopyId]) {
+    pub(in crate::hub) fn on_heartbeat(&mut self, who: Identity, running: &[CopyId]) {
         if !self.state.workers.hear(who, self.state.now) {
             return self.outputs.push(Output::Unknown { worker: who });
         }
-        self.beat(who);
+        self.record_heartbeat(who);
         let running: OrderedSet<CopyId> = running.iter().copied().collect();
-        for copy in self.state.dropped(who, &running) {
-            self.note_lost_copy(copy);
-            self.end(copy);
+        for copy in self.state.dropped_copies(who, &running) {
+            self.record_lost_copy(copy);
+            self.remove_copy(copy);
         }
     }
 
     /// Frees what copies occupied that a worker no longer has.
-    pub(in crate::hub) fn drop_copies(&mut self, who: Identity, copies: &[CopyId]) {
-        let dropped = self.state.dropped(who, &OrderedSet::new());
+    pub(in crate::hub) fn on_copies_dropped(&mut self, who: Identity, copies: &[CopyId]) {
+        let dropped = self.state.dropped_copies(who, &OrderedSet::new());
         for copy in dropped.into_iter().filter(|copy| copies.contains(copy)) {
-            self.note_lost_copy(copy);
-            self.end(copy);
+            self.record_lost_copy(copy);
+            self.remove_copy(copy);
         }
     }
 
     /// From now on, the node around the hub watches the workers. Nobody computes the reference run any more.
-    pub(in crate::hub) fn begin_watch(&mut self) {
+    pub(in crate::hub) fn on_new_leader(&mut self) {
         let state = &mut *self.state;
         for (who, worker) in state.workers.iter() {
             state.alarms.remove(&(worker.listen_at, Alarm::Silence(who)));
         }
         if let Some(copy) = state.reference_run.as_ref().map(|run| run.copy) {
-            self.reference_computed(copy, &CopyOutcome::Failed);
+            self.on_reference_result(copy, &CopyOutcome::Failed);
         }
-        self.restart_waits();
+        self.restart_orphan_waits();
     }
 
     /// Handles the timeouts that are due by now, one for each unit of the budget. Returns whether all are done.
-    pub(in crate::hub) fn tick(&mut self, tick: &mut Tick, budget: &mut usize) -> bool {
+    pub(in crate::hub) fn fire_due_alarms(&mut self, tick: &mut TickProgress, budget: &mut usize) -> bool {
         loop {
-            if tick.cascade.as_mut().is_some_and(|cascade| !self.follow(cascade, budget)) {
+            if tick.cascade.as_mut().is_some_and(|cascade| !self.continue_cascade(cascade, budget)) {
                 return false;
             }
             tick.cascade = None;
@@ -198,23 +199,23 @@ impl Transition<'_> {
             let Some(rest) = budget.checked_sub(1) else { return false };
             *budget = rest;
             self.state.alarms.remove(&(at, alarm));
-            tick.cascade = self.ring(at, alarm, &mut tick.claims);
+            tick.cascade = self.on_alarm(at, alarm, &mut tick.cache);
         }
         if self.queue_policy == QueuePolicy::Districloud {
-            self.grow_stale(&mut tick.claims);
+            self.fail_stale_tasks(&mut tick.cache);
         }
         true
     }
 
     /// Removes the earliest timeouts that have lost their purpose, because each would cost an entry of the log. Later ones stay
     /// until they are first, so nothing has to remember their times.
-    pub(in crate::hub) fn prune_alarms(&mut self) {
+    pub(in crate::hub) fn prune_earliest_alarms(&mut self) {
         // DistriCloud makes a pass at each timeout.
         if !self.rules.prunes_alarms() || self.queue_policy == QueuePolicy::Districloud {
             return;
         }
         let state = &mut *self.state;
-        for _ in 0..PRUNED_MAX {
+        for _ in 0..PRUNED_ALARMS_MAX {
             let Some(first) = state.alarms.first().copied().filter(|(_, alarm)| state.is_obsolete(*alarm))
             else {
                 return;
@@ -224,18 +225,20 @@ impl Transition<'_> {
     }
 
     /// Removes obsolete timeouts from behind one with a purpose. With a long `patience`, they would pile up for weeks.
-    pub(in crate::hub) fn sweep_alarms(&mut self) {
+    pub(in crate::hub) fn sweep_obsolete_alarms(&mut self) {
         let state = &mut *self.state;
-        let expected_max =
-            ALARMS_EACH * (state.open as usize + state.copies.len()) + state.workers.len() + SWEPT;
+        let expected_max = ALARMS_PER_TASK_OR_COPY * (state.open as usize + state.copies.len())
+            + state.workers.len()
+            + ALARMS_PER_SWEEP;
         // DistriCloud makes a pass at each timeout, unless that is too far ahead to matter.
         let needs_all = self.queue_policy == QueuePolicy::Districloud && self.rules.hub.patience <= TIME_MAX;
         if state.alarms.len() <= expected_max || !self.rules.tracks_incidents() || needs_all {
             return;
         }
         let from = state.incidents.swept_to.unwrap_or((Time::ZERO, Alarm::FIRST));
-        let examined: Vec<(Time, Alarm)> = state.alarms.range(from..).take(SWEPT).copied().collect();
-        state.incidents.swept_to = examined.get(SWEPT - 1).copied();
+        let examined: Vec<(Time, Alarm)> =
+            state.alarms.range(from..).take(ALARMS_PER_SWEEP).copied().collect();
+        state.incidents.swept_to = examined.get(ALARMS_PER_SWEEP - 1).copied();
         for (at, alarm) in examined {
             if state.is_obsolete(alarm) {
                 state.alarms.remove(&(at, alarm));
@@ -243,7 +246,7 @@ impl Transition<'_> {
         }
     }
 
-    fn ring(&mut self, at: Time, alarm: Alarm, claims: &mut OrderedMap<LaneId, bool>) -> Option<Cascade> {
+    fn on_alarm(&mut self, at: Time, alarm: Alarm, cache: &mut OrderedMap<LaneId, bool>) -> Option<Cascade> {
         let renewed =
             if let Alarm::Lease(copy) = alarm { self.state.ahead.renewed.get(&copy).copied() } else { None };
         if let Some(later) = self.postponed(alarm).max(renewed).filter(|later| *later > self.state.now) {
@@ -253,35 +256,35 @@ impl Transition<'_> {
         match alarm {
             Alarm::Lease(copy) => {
                 if self.state.copies.get(&copy)?.slot == SlotState::Live {
-                    if self.is_exclusive(copy) {
+                    if self.is_exclusive_run(copy) {
                         // After an outage of the hub, its result may only be late.
-                        self.await_run(copy);
+                        self.await_orphaned_run(copy);
                     }
-                    self.lapse(copy, SlotState::Lapsed);
+                    self.expire_lease(copy, SlotState::Lapsed);
                 }
             }
-            Alarm::Straggler(copy) => self.double(copy),
-            Alarm::Silence(who) => self.listen(who, at),
+            Alarm::Straggler(copy) => self.add_speculative_copy(copy),
+            Alarm::Silence(who) => self.on_silence_timeout(who, at),
             Alarm::Reconsider(id) => self.reconsider(id),
             Alarm::Wake => self.wake(),
-            Alarm::Review(id) => return self.review(id),
-            Alarm::Grace => self.review_queue(),
-            Alarm::Strays => self.look_at_strays(at),
-            Alarm::Trial(who) => self.end_rests(who),
+            Alarm::Review(id) => return self.on_review_timeout(id),
+            Alarm::Grace => self.mark_queue_for_review(),
+            Alarm::Strays => self.on_orphan_timeout(at),
+            Alarm::Trial(who) => self.on_quarantine_timeout(who),
             Alarm::Plan(id) => self.abandon_plan(id),
             Alarm::Rest(id) => {
                 if self.state.tasks.get(&id)?.stage == TaskStage::Resting {
-                    return self.end_rest(id);
+                    return self.on_backoff_timeout(id);
                 }
             }
-            Alarm::ReferenceRun(copy) => self.reference_computed(copy, &CopyOutcome::Failed),
-            Alarm::Patience(id, attempt) => return self.lose_patience(id, attempt, claims),
+            Alarm::ReferenceRun(copy) => self.on_reference_result(copy, &CopyOutcome::Failed),
+            Alarm::Patience(id, attempt) => return self.on_patience_timeout(id, attempt, cache),
         }
         None
     }
 
     /// Asks another worker, too, because a copy takes long.
-    fn double(&mut self, copy: CopyId) {
+    fn add_speculative_copy(&mut self, copy: CopyId) {
         let Some(assignment) =
             self.state.copies.get(&copy).filter(|assignment| assignment.slot == SlotState::Live)
         else {
@@ -290,52 +293,60 @@ impl Transition<'_> {
         let id = assignment.task;
         if let Some(task) = self.state.tasks.get_mut(&id) {
             task.extra = task.extra.saturating_add(1);
-            self.weigh(id);
+            self.apply_verdict(id);
         }
     }
 
     /// Whether a registered worker could take a task if it were idle. For tasks that no worker has had, the
-    /// result is the same for all tasks of a lane, and `claims` remembers it.
-    pub(in crate::hub) fn is_claimable(&self, id: TaskId, claims: &mut OrderedMap<LaneId, bool>) -> bool {
+    /// result is the same for all tasks of a lane, and `cache` remembers it.
+    pub(in crate::hub) fn has_eligible_worker(
+        &self,
+        id: TaskId,
+        cache: &mut OrderedMap<LaneId, bool>,
+    ) -> bool {
         let state = &*self.state;
         let Some(task) = state.tasks.get(&id) else { return false };
         let is_new = task.votes.seats().next().is_none() && state.setbacks(id).is_empty();
-        if let Some(known) = claims.get(&task.lane).filter(|_| is_new) {
+        if let Some(known) = cache.get(&task.lane).filter(|_| is_new) {
             return *known;
         }
         let (needs, spans) = (&task.spec.needs, state.extras.spans(id));
-        let (mut cores, mut is_open) = (0_u64, false);
+        let (mut cores, mut has_unexcluded) = (0_u64, false);
         let mut workers = state.workers.iter();
         let found = workers.any(|(who, worker)| {
             let shared = if spans { 1 } else { needs.cores };
             if worker.could_share(needs, shared) && self.state.is_trusted(who, task.spec.trust) {
                 cores += u64::from(worker.capacity.cores);
-                is_open |= !self.state.is_excluded(who, id);
+                has_unexcluded |= !self.state.is_excluded(who, id);
             }
-            is_open && (!spans || cores >= u64::from(needs.cores))
+            has_unexcluded && (!spans || cores >= u64::from(needs.cores))
         });
         if is_new {
-            claims.insert(task.lane, found);
+            cache.insert(task.lane, found);
         }
         found
     }
 
-    fn lose_patience(
+    fn on_patience_timeout(
         &mut self,
         id: TaskId,
         attempt: u32,
-        claims: &mut OrderedMap<LaneId, bool>,
+        cache: &mut OrderedMap<LaneId, bool>,
     ) -> Option<Cascade> {
         let task = self.state.tasks.get_open(&id);
         let task = task.filter(|task| task.stage.is_ready() && task.attempt == attempt)?;
         // All workers that could take it have had it. If some were lost, they may have started again since.
         let is_lost = task.has_lost && self.rules.retries_lost();
-        if task.wanted == 0 || task.live > 0 || self.is_claimable(id, claims) || self.check_voters(id) {
-            self.be_patient(id);
+        if task.wanted == 0
+            || task.live > 0
+            || self.has_eligible_worker(id, cache)
+            || self.spot_check_voters(id)
+        {
+            self.set_patience_timeout(id);
             // Workers that were refused this task, for example by their quota, may get it on another day.
-            self.offer_again(id);
+            self.offer_task_again(id);
             None
-        } else if let Some(until) = self.extended_patience(id) {
+        } else if let Some(until) = self.extended_patience_deadline(id) {
             self.state.alarms.insert((until, Alarm::Patience(id, attempt)));
             None
         } else if is_lost {
@@ -346,7 +357,7 @@ impl Transition<'_> {
     }
 
     /// Offers a task to all workers with room again, if it is in the queue.
-    pub(in crate::hub) fn offer_again(&mut self, id: TaskId) {
+    pub(in crate::hub) fn offer_task_again(&mut self, id: TaskId) {
         let Some(task) = self.state.tasks.get(&id) else { return };
         let place = (task.key, id);
         if self.state.queue.lane(task.lane).is_some_and(|lane| lane.queue.contains(&place)) {
@@ -356,12 +367,12 @@ impl Transition<'_> {
     }
 
     /// The second step of DistriCloud's pass: a task fails after too many passes without a worker.
-    fn grow_stale(&mut self, claims: &mut OrderedMap<LaneId, bool>) {
+    fn fail_stale_tasks(&mut self, cache: &mut OrderedMap<LaneId, bool>) {
         let queued: Vec<TaskId> = self.state.queue.window.queued().map(|(id, _)| id).collect();
         for id in queued {
-            if !self.is_claimable(id, claims) && self.state.queue.window.stale(id) >= STALE_MAX {
+            if !self.has_eligible_worker(id, cache) && self.state.queue.window.stale(id) >= STALE_MAX {
                 let cascade = self.fail_attempt(id, TaskFailure::Unclaimed);
-                self.complete(cascade);
+                self.run_cascade(cascade);
             }
         }
     }

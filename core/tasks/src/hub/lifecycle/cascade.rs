@@ -25,23 +25,23 @@ impl Cascade {
 
 impl Transition<'_> {
     /// Does all the work at once.
-    pub(in crate::hub) fn complete(&mut self, cascade: Option<Cascade>) {
+    pub(in crate::hub) fn run_cascade(&mut self, cascade: Option<Cascade>) {
         if let Some(mut cascade) = cascade {
-            self.follow(&mut cascade, &mut { usize::MAX });
+            self.continue_cascade(&mut cascade, &mut { usize::MAX });
         }
     }
 
     /// Handles a task for each unit of the budget. Returns whether all are done.
-    pub(in crate::hub) fn follow(&mut self, cascade: &mut Cascade, budget: &mut usize) -> bool {
+    pub(in crate::hub) fn continue_cascade(&mut self, cascade: &mut Cascade, budget: &mut usize) -> bool {
         while let Some(rest) = budget.checked_sub(1) {
             match cascade {
                 Cascade::Release(id, from, dependents) => match dependents.next() {
-                    Some(dependent) => self.release(*id, *from, dependent),
-                    None => return self.forget_oldest(budget),
+                    Some(dependent) => self.release_dependent(*id, *from, dependent),
+                    None => return self.forget_oldest_tasks(budget),
                 },
                 Cascade::GiveUp(ends) => match ends.pop() {
-                    Some((id, stage)) => self.give_up(id, stage, ends),
-                    None => return self.forget_oldest(budget),
+                    Some((id, stage)) => self.end_without_answer(id, stage, ends),
+                    None => return self.forget_oldest_tasks(budget),
                 },
             }
             *budget = rest;
@@ -49,17 +49,17 @@ impl Transition<'_> {
         false
     }
 
-    fn release(&mut self, id: TaskId, from: Identity, dependent: TaskId) {
-        self.send_on(id, from, dependent);
+    fn release_dependent(&mut self, id: TaskId, from: Identity, dependent: TaskId) {
+        self.estimate_data_arrival(id, from, dependent);
         let Some(task) = self.state.tasks.get_mut(&dependent) else { return };
         task.pending_dependencies = task.pending_dependencies.saturating_sub(1);
         if task.pending_dependencies == 0 && task.stage == TaskStage::Waiting {
-            self.ready(dependent);
+            self.on_dependencies_done(dependent);
         }
     }
 
     /// Estimates when the data of a task reach the worker for which a dependent one is planned, unless that has computed them.
-    fn send_on(&mut self, id: TaskId, from: Identity, to: TaskId) {
+    fn estimate_data_arrival(&mut self, id: TaskId, from: Identity, to: TaskId) {
         let state = &mut *self.state;
         let Some(task) = state.tasks.get(&to) else { return };
         let Some(place) = task.place.as_ref().filter(|place| place.worker != from) else { return };
@@ -77,11 +77,11 @@ impl Transition<'_> {
         }
     }
 
-    fn give_up(&mut self, id: TaskId, stage: TaskStage, ends: &mut Vec<(TaskId, TaskStage)>) {
+    fn end_without_answer(&mut self, id: TaskId, stage: TaskStage, ends: &mut Vec<(TaskId, TaskStage)>) {
         let Some(task) = self.state.tasks.get(&id).filter(|task| !task.stage.is_final()) else { return };
         let failed = TaskStage::Failed(TaskFailure::Dependency(id));
         ends.extend(task.dependents.iter().map(|dependent| (*dependent, failed)));
         ends.extend(self.ends_for_lack_of_data(id));
-        self.finish(id, stage);
+        self.finish_task(id, stage);
     }
 }

@@ -17,11 +17,11 @@ pub(super) const PROGRAM_FAILED: TaskFailure = TaskFailure::Invalid(Reason::Sile
 impl State {
     /// Whether the past of a task keeps it from a worker.
     pub(in crate::hub) fn is_excluded(&self, who: Identity, id: TaskId) -> bool {
-        self.is_seated(who, id) || !self.trails.is_empty() && self.avoids(who, id)
+        self.is_seated(who, id) || !self.trails.is_empty() && self.task_avoids(who, id)
     }
 
     /// Whether a suitable worker has failed the task less often than this one, and is registered or only just lost.
-    pub(in crate::hub) fn avoids(&self, who: Identity, id: TaskId) -> bool {
+    pub(in crate::hub) fn task_avoids(&self, who: Identity, id: TaskId) -> bool {
         let setbacks = self.setbacks(id);
         let count =
             |who| setbacks.iter().find(|setback| setback.worker == who).map_or(0, |setback| setback.count);
@@ -43,7 +43,7 @@ impl State {
         match task.votes.seat(who) {
             None => true,
             Some(Seat::Lapsed) => {
-                task.has_lost && self.current_setbacks(id, task).all(|setback| setback.worker != who)
+                task.has_lost && self.current_failures(id, task).all(|setback| setback.worker != who)
             }
             Some(Seat::Asked | Seat::Answered { .. }) => false,
         }
@@ -53,23 +53,23 @@ impl State {
     pub(in crate::hub) fn has_program_failed(&self, id: TaskId, task: &Task) -> bool {
         task.live == 0
             && task.spec.call.is_program()
-            && self.current_setbacks(id, task).any(|setback| setback.kind == FailureKind::Ran)
+            && self.current_failures(id, task).any(|setback| setback.kind == FailureKind::Ran)
     }
 
     /// The failures in the present attempt of a task.
-    pub(super) fn current_setbacks(&self, id: TaskId, task: &Task) -> impl Iterator<Item = &Setback> {
+    pub(super) fn current_failures(&self, id: TaskId, task: &Task) -> impl Iterator<Item = &Setback> {
         self.setbacks(id).iter().filter(|setback| setback.attempt == Some(task.attempt))
     }
 }
 
 impl Transition<'_> {
     /// Notes what the result of a copy tells of its worker, and where its log is.
-    pub(super) fn note_result(&mut self, copy: CopyId, assignment: &Assignment, outcome: &CopyOutcome) {
+    pub(super) fn record_result(&mut self, copy: CopyId, assignment: &Assignment, outcome: &CopyOutcome) {
         if !self.rules.tracks_incidents() {
             return;
         }
         if matches!(outcome, CopyOutcome::Answered(_)) {
-            self.end_streak(assignment.worker, assignment.needs.program());
+            self.end_failure_streak(assignment.worker, assignment.needs.program());
         }
         if assignment.call.is_program()
             && let Some(task) = self.state.tasks.get(&assignment.task)
@@ -83,13 +83,13 @@ impl Transition<'_> {
     }
 
     /// Handles a copy of the present attempt that has ended without an answer, and was not revoked.
-    pub(super) fn copy_failed(&mut self, assignment: &Assignment, outcome: &CopyOutcome) -> Option<Cascade> {
+    pub(super) fn on_failure(&mut self, assignment: &Assignment, outcome: &CopyOutcome) -> Option<Cascade> {
         let id = assignment.task;
         let state = &mut *self.state;
         let task = state.tasks.get_mut(&id).filter(|task| task.stage.is_ready())?;
         self.rules.policy(task.spec.validation).lapse(&mut state.book, &mut task.votes, assignment.worker);
         if *outcome == CopyOutcome::Stopped {
-            return self.apply_verdict(id);
+            return self.apply_own_verdict(id);
         }
         let is_program = task.spec.call.is_program();
         let mut kind = FailureKind::Ran;
@@ -101,15 +101,15 @@ impl Transition<'_> {
         }
         // Without a vote, a second copy runs only because one seemed lost. That one may still succeed.
         let is_vote = task.spec.validation != Some(Validation::None) && assignment.slot == SlotState::Live;
-        self.note_setback(assignment, kind);
-        self.note_failure(assignment.worker, assignment.needs.program());
+        self.record_task_failure(assignment, kind);
+        self.record_worker_failure(assignment.worker, assignment.needs.program());
         if is_program && kind == FailureKind::Ran && is_vote {
             return self.fail_attempt(id, PROGRAM_FAILED);
         }
-        self.apply_verdict(id)
+        self.apply_own_verdict(id)
     }
 
-    fn note_setback(&mut self, assignment: &Assignment, kind: FailureKind) {
+    fn record_task_failure(&mut self, assignment: &Assignment, kind: FailureKind) {
         let worker = assignment.worker;
         let first = Setback { worker, count: 1, kind, at: self.state.now, attempt: Some(assignment.attempt) };
         let setbacks = &mut self.state.trail_mut(assignment.task).setbacks;
@@ -120,25 +120,25 @@ impl Transition<'_> {
     }
 
     /// Whether failed starts have used up the seats of an attempt, while a worker is left that has never failed the task.
-    pub(super) fn deserves_new_seats(&self, id: TaskId, task: &Task) -> bool {
+    pub(super) fn should_retry_start(&self, id: TaskId, task: &Task) -> bool {
         let state = &*self.state;
         let is_untried = |who| state.setbacks(id).iter().all(|setback| setback.worker != who);
         // Each such attempt adds a worker to the setbacks, so they end.
         state
-            .current_setbacks(id, task)
+            .current_failures(id, task)
             .any(|setback| setback.kind == FailureKind::NotStarted && setback.count == 1)
             && state.workers.iter().any(|(who, _)| is_untried(who) && state.is_suitable(who, id, task))
     }
 
     /// Ends an attempt in which no worker could start the task.
-    pub(super) fn repeat_start(&mut self, id: TaskId) {
-        self.note_free_attempt(id);
+    pub(super) fn retry_failed_start(&mut self, id: TaskId) {
+        self.count_free_attempt(id);
         self.state.trail_mut(id).unstarted_attempts += 1;
-        self.rest(id, Duration::ZERO);
+        self.back_off(id, Duration::ZERO);
     }
 
     /// The better workers of a task may have become fewer, so it may accept those that it has avoided.
-    pub(super) fn offer_to_avoided(&mut self, id: TaskId) {
+    pub(super) fn offer_to_avoided_workers(&mut self, id: TaskId) {
         if !self.state.trails.is_empty() {
             self.workers_with_room.extend(self.state.setbacks(id).iter().map(|setback| setback.worker));
         }

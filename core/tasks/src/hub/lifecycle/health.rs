@@ -38,19 +38,19 @@ choice! {
 }
 
 /// The normal quantiles of 1 - 10^-phi, for phi from 1 on, in millionths.
-const QUANTILES: [u64; 16] = [
+const NORMAL_QUANTILES: [u64; 16] = [
     1_281_552, 2_326_348, 3_090_232, 3_719_016, 4_264_891, 4_753_424, 5_199_338, 5_612_001, 5_997_807,
     6_361_341, 6_706_023, 7_034_484, 7_348_796, 7_650_628, 7_941_345, 8_222_082,
 ];
 const MILLION: u64 = 1_000_000;
 /// The maximum interval that counts, so that the sum of squares fits: a day, in nanoseconds.
-const GAP_MAX: u64 = 86_400_000_000_000;
+const INTERVAL_NANOS_MAX: u64 = 86_400_000_000_000;
 /// The number of intervals from which on mean and deviation are used.
-const GAPS_MIN: u32 = 3;
+const INTERVALS_MIN: u32 = 3;
 
 /// The heartbeat intervals of a worker.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Rhythm {
+pub(in crate::hub) struct HeartbeatStats {
     last: Time,
     gaps: u32,
     /// The sum of the intervals, in nanoseconds.
@@ -59,15 +59,15 @@ pub(in crate::hub) struct Rhythm {
     squares: u128,
 }
 
-impl Rhythm {
+impl HeartbeatStats {
     /// Starts with the first heartbeat.
     pub(in crate::hub) const fn new(at: Time) -> Self {
         Self { last: at, gaps: 0, sum: 0, squares: 0 }
     }
 
     /// Adds a heartbeat. Once the window is full, each new interval replaces an average one.
-    pub(in crate::hub) fn beat(&mut self, at: Time, window: u32) {
-        let gap = u128::from(at.since(self.last).as_nanos().min(GAP_MAX));
+    pub(in crate::hub) fn record_heartbeat(&mut self, at: Time, window: u32) {
+        let gap = u128::from(at.since(self.last).as_nanos().min(INTERVAL_NANOS_MAX));
         self.last = at;
         if self.gaps < window {
             self.gaps += 1;
@@ -80,8 +80,8 @@ impl Rhythm {
     }
 
     /// Mean and deviation of the intervals, if there are enough.
-    fn habit(&self) -> Option<(Duration, Duration)> {
-        if self.gaps < GAPS_MIN {
+    fn mean_and_deviation(&self) -> Option<(Duration, Duration)> {
+        if self.gaps < INTERVALS_MIN {
             return None;
         }
         let gaps = u128::from(self.gaps);
@@ -94,27 +94,31 @@ impl Rhythm {
 }
 
 /// The silence after which phi reaches the threshold.
-fn suspicion(mean: Duration, deviation: Duration, parameters: &Parameters) -> Duration {
+fn suspicion_timeout(mean: Duration, deviation: Duration, parameters: &Parameters) -> Duration {
     let deviation = u128::from(deviation.max(parameters.deviation).as_nanos());
-    let at = (parameters.phi as usize).clamp(1, QUANTILES.len()) - 1;
-    let above = deviation * u128::from(QUANTILES[at]) / u128::from(MILLION);
+    let at = (parameters.phi as usize).clamp(1, NORMAL_QUANTILES.len()) - 1;
+    let above = deviation * u128::from(NORMAL_QUANTILES[at]) / u128::from(MILLION);
     mean + parameters.pause + Duration::from_nanos(u64::try_from(above).unwrap_or(u64::MAX))
 }
 
 /// When a worker counts as failed, if it is silent from now on.
-pub(in crate::hub) fn failed_at(heard: Time, rhythm: &Rhythm, parameters: &Parameters) -> Time {
+pub(in crate::hub) fn failure_deadline(
+    heard: Time,
+    rhythm: &HeartbeatStats,
+    parameters: &Parameters,
+) -> Time {
     heard
-        + match (parameters.health, rhythm.habit()) {
+        + match (parameters.health, rhythm.mean_and_deviation()) {
             (Health::Fixed, _) | (_, None) => parameters.silence,
             (Health::PhiAccrual, Some((mean, deviation))) => {
-                suspicion(mean, deviation, parameters).min(parameters.silence)
+                suspicion_timeout(mean, deviation, parameters).min(parameters.silence)
             }
         }
 }
 
 /// When to check for a worker's silence, if no further message arrives.
-pub(in crate::hub) fn look_at(heard: Time, rhythm: &Rhythm, parameters: &Parameters) -> Time {
-    let (until, check) = (failed_at(heard, rhythm, parameters), parameters.check.as_nanos());
+pub(in crate::hub) fn next_check_at(heard: Time, rhythm: &HeartbeatStats, parameters: &Parameters) -> Time {
+    let (until, check) = (failure_deadline(heard, rhythm, parameters), parameters.check.as_nanos());
     match check {
         0 => until,
         _ => Time(until.0.div_ceil(check).saturating_mul(check)),
@@ -124,7 +128,7 @@ pub(in crate::hub) fn look_at(heard: Time, rhythm: &Rhythm, parameters: &Paramet
 /// Logs of earlier versions hold every heartbeat. The hub applies them as it did then.
 impl Transition<'_> {
     /// Handles a heartbeat.
-    pub(in crate::hub) fn beat(&mut self, who: Identity) {
+    pub(in crate::hub) fn record_heartbeat(&mut self, who: Identity) {
         let hub = &self.rules.hub;
         if hub.health == Health::Fixed {
             return;
@@ -132,31 +136,31 @@ impl Transition<'_> {
         self.state.workers.beat(who, self.state.now, hub.window);
         // If a worker sends heartbeats faster than before, its silence is detected earlier, too.
         let Some(worker) = self.state.workers.worker(who) else { return };
-        if self.look_at(worker) < worker.listen_at {
-            self.listen_for(who);
+        if self.next_check_at(worker) < worker.listen_at {
+            self.set_silence_timeout(who);
         }
     }
 
-    fn look_at(&self, worker: &Worker) -> Time {
-        look_at(worker.heard, &worker.rhythm, &self.rules.hub)
+    fn next_check_at(&self, worker: &Worker) -> Time {
+        next_check_at(worker.heard, &worker.rhythm, &self.rules.hub)
     }
 
     /// Sets the timeout for a worker's silence.
-    pub(in crate::hub) fn listen_for(&mut self, who: Identity) {
+    pub(in crate::hub) fn set_silence_timeout(&mut self, who: Identity) {
         let Some(worker) = self.state.workers.worker(who) else { return };
-        let (before, at) = (worker.listen_at, self.look_at(worker));
+        let (before, at) = (worker.listen_at, self.next_check_at(worker));
         self.state.alarms.remove(&(before, Alarm::Silence(who)));
         self.state.alarms.insert((at, Alarm::Silence(who)));
         self.state.workers.listen(who, at);
     }
 
     /// Handles the timeout for a worker's silence.
-    pub(in crate::hub) fn listen(&mut self, who: Identity, rung: Time) {
-        let Some(worker) = self.state.workers.worker(who).filter(|it| it.listen_at == rung) else { return };
-        if failed_at(worker.heard, &worker.rhythm, &self.rules.hub) > self.state.now {
-            self.listen_for(who);
+    pub(in crate::hub) fn on_silence_timeout(&mut self, who: Identity, due: Time) {
+        let Some(worker) = self.state.workers.worker(who).filter(|it| it.listen_at == due) else { return };
+        if failure_deadline(worker.heard, &worker.rhythm, &self.rules.hub) > self.state.now {
+            self.set_silence_timeout(who);
         } else {
-            self.lose(who);
+            self.remove_worker(who);
         }
     }
 }
@@ -181,7 +185,7 @@ mod tests {
             let reached = phi(deviations as f64) * 10_000.0;
             assert!((reached - f64::from(*expected)).abs() < 0.51, "{deviations}: {reached}");
         }
-        for (at, quantile) in QUANTILES.iter().enumerate() {
+        for (at, quantile) in NORMAL_QUANTILES.iter().enumerate() {
             let reached = phi(*quantile as f64 / MILLION as f64);
             // The last digit of the table is worth less than 4 millionths of phi.
             assert!((reached - (at + 1) as f64).abs() < 4e-6, "{at}: {reached}");
@@ -194,9 +198,9 @@ mod tests {
         let millis = Duration::from_millis;
         for (hundreds, listed) in LISTED.iter().enumerate() {
             let silence = millis(1_000 + 100 * hundreds as u64);
-            for threshold in 1..=QUANTILES.len() as u32 {
+            for threshold in 1..=NORMAL_QUANTILES.len() as u32 {
                 let parameters = Parameters { phi: threshold, ..Parameters::default() };
-                let is_suspected = suspicion(millis(1_000), millis(100), &parameters) <= silence;
+                let is_suspected = suspicion_timeout(millis(1_000), millis(100), &parameters) <= silence;
                 assert_eq!(is_suspected, *listed >= threshold * 10_000, "{silence}, {threshold}");
             }
         }
@@ -206,32 +210,35 @@ mod tests {
     fn suspicion_comes_when_phi_reaches_its_threshold() {
         let of = |phi| {
             let parameters = Parameters { phi, ..Parameters::default() };
-            suspicion(Duration::from_millis(1_000), Duration::from_millis(200), &parameters)
+            suspicion_timeout(Duration::from_millis(1_000), Duration::from_millis(200), &parameters)
         };
         assert_eq!([1, 8].map(of), [1_256_310_400, 2_122_400_200].map(Duration::from_nanos));
         // No spread is less than the minimum that is reckoned with.
         let parameters = Parameters { pause: Duration::from_secs(3), ..Parameters::default() };
-        let steady = suspicion(Duration::from_millis(1_000), Duration::ZERO, &parameters);
+        let steady = suspicion_timeout(Duration::from_millis(1_000), Duration::ZERO, &parameters);
         assert_eq!(steady, Duration::from_nanos(4_561_200_100));
     }
 
     #[test]
     fn a_habit_is_that_of_the_latest_gaps() {
-        let mut rhythm = Rhythm::new(Time::ZERO);
+        let mut rhythm = HeartbeatStats::new(Time::ZERO);
         let mut at = Time::ZERO;
-        let mut beats = |rhythm: &mut Rhythm, gaps: &[u64]| {
+        let mut beats = |rhythm: &mut HeartbeatStats, gaps: &[u64]| {
             for gap in gaps {
                 at += Duration::from_millis(*gap);
-                rhythm.beat(at, 50);
+                rhythm.record_heartbeat(at, 50);
             }
         };
         beats(&mut rhythm, &[900, 1_100]);
-        assert_eq!(rhythm.habit(), None);
+        assert_eq!(rhythm.mean_and_deviation(), None);
         beats(&mut rhythm, &[900, 1_100].repeat(20));
-        assert_eq!(rhythm.habit(), Some((Duration::from_millis(1_000), Duration::from_millis(100))));
+        assert_eq!(
+            rhythm.mean_and_deviation(),
+            Some((Duration::from_millis(1_000), Duration::from_millis(100)))
+        );
         // What was before has lost its weight: (1 - 1/50)^1000 is about 2e-9 of it.
         beats(&mut rhythm, &[400; 1_000]);
-        let (mean, deviation) = rhythm.habit().expect("it is known");
+        let (mean, deviation) = rhythm.mean_and_deviation().expect("it is known");
         assert!((mean - Duration::from_millis(400)).as_nanos() < 1_000 && deviation.as_nanos() < 50_000_000);
     }
 }

@@ -1,19 +1,19 @@
 //! The lives of tasks and workers, from submission or registration to their end.
 
-mod absence;
+mod absent_holders;
+mod absent_workers;
 pub(super) mod alarms;
 pub(super) mod cascade;
-pub(super) mod checks;
+mod exhausted_tasks;
 mod failures;
 pub(super) mod health;
-mod homes;
-pub(super) mod life;
+pub(super) mod liveness;
+mod orphaned_runs;
+mod quarantine;
 pub(crate) mod rerun;
-mod rests;
-mod review;
 pub(crate) mod shutdown;
+pub(super) mod spot_checks;
 pub(super) mod stage;
-pub(super) mod stranded;
-mod strays;
+pub(super) mod stranded_tasks;
 pub(super) mod submit;
-pub(super) mod watch;
+pub(super) mod task_lifecycle;

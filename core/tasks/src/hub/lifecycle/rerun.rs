@@ -14,7 +14,7 @@ use crate::hub::state::trail::Setback;
 use crate::hub::{Hub, Reply, RequestError, Rules, Spec, TaskId, Transition, UserId};
 
 /// Each task follows after a space.
-const KEY_START: &str = "\0rerun";
+const RERUN_KEY_PREFIX: &str = "\0rerun";
 /// After a task, this introduces a cancelled successor that has lost its input. Without that, the key would be that of the earlier rerun.
 const REPLACES: char = '/';
 
@@ -52,11 +52,11 @@ pub enum RerunError {
 /// The first task that cannot run again.
 pub fn rerun(hub: &Hub, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rerun, RerunError> {
     let state = &hub.state;
-    let runs = Runs { state, rules: &hub.rules };
+    let runs = RerunCheck { state, rules: &hub.rules };
     let failed: OrderedSet<TaskId> = failed.iter().map(|id| runs.run_to_repeat(*id)).collect();
     let places: OrderedMap<TaskId, u32> = failed.into_iter().zip(0..).collect();
     let mut names = OrderedSet::new();
-    let mut rerun = Rerun { key: KEY_START.into(), tasks: Vec::new(), edges: Vec::new() };
+    let mut rerun = Rerun { key: RERUN_KEY_PREFIX.into(), tasks: Vec::new(), edges: Vec::new() };
     for (&id, &to) in &places {
         let task = state.tasks.get(&id).filter(|task| task.user == user).ok_or(RerunError::NoTask(id))?;
         if !runs.is_repeatable(id) {
@@ -68,8 +68,8 @@ pub fn rerun(hub: &Hub, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rer
         }
         let open_dependencies = if task.pending_dependencies > 0 { &task.dependencies[..] } else { &[] };
         for &(dependency, data) in open_dependencies {
-            let latest = state.runs_of(dependency).last().unwrap_or(dependency);
-            if let Some(&from) = state.runs_of(dependency).find_map(|run| places.get(&run)) {
+            let latest = state.rerun_chain(dependency).last().unwrap_or(dependency);
+            if let Some(&from) = state.rerun_chain(dependency).find_map(|run| places.get(&run)) {
                 rerun.edges.push(Edge { from, to, data });
             } else if !matches!(hub.stage(latest), Some(TaskStage::Validated(_))) {
                 return Err(RerunError::Dependency(id, latest));
@@ -84,7 +84,7 @@ pub fn rerun(hub: &Hub, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rer
         }
         rerun.tasks.push(spec);
         let _ = write!(rerun.key, " {}", id.0);
-        if let Some(cancelled) = state.runs_of(id).nth(1).filter(|run| runs.has_lost_input(*run)) {
+        if let Some(cancelled) = state.rerun_chain(id).nth(1).filter(|run| runs.has_lost_input(*run)) {
             let _ = write!(rerun.key, "{REPLACES}{}", cancelled.0);
         }
     }
@@ -93,22 +93,22 @@ pub fn rerun(hub: &Hub, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rer
 
 impl State {
     /// A task and its successors.
-    pub(in crate::hub) fn runs_of(&self, id: TaskId) -> impl Iterator<Item = TaskId> {
+    pub(in crate::hub) fn rerun_chain(&self, id: TaskId) -> impl Iterator<Item = TaskId> {
         std::iter::successors(Some(id), |id| self.trails.get(id)?.rerun)
     }
 }
 
 /// The tasks of a hub, as far as they can run again.
 #[derive(Clone, Copy)]
-struct Runs<'a> {
+struct RerunCheck<'a> {
     state: &'a State,
     rules: &'a Rules,
 }
 
-impl Runs<'_> {
+impl RerunCheck<'_> {
     /// The run that a rerun of this task repeats: the last one of those that can.
     fn run_to_repeat(self, id: TaskId) -> TaskId {
-        let runs = || self.state.runs_of(id);
+        let runs = || self.state.rerun_chain(id);
         let last = runs().take_while(|run| self.is_repeatable(*run)).last().unwrap_or(id);
         // If the latest run has failed too, the request may be a repeated one, which must not run the task a third time.
         if runs().last() == Some(last) && !self.is_cancelled(last) { id } else { last }
@@ -138,8 +138,8 @@ impl Runs<'_> {
 
 impl Transition<'_> {
     /// The failed tasks that a submission of `count` tasks runs again, if it does.
-    pub(super) fn predecessors(&self, key: Option<&str>, count: usize) -> Option<Vec<TaskId>> {
-        let numbers = key?.strip_prefix(KEY_START)?.split_whitespace();
+    pub(super) fn rerun_predecessors(&self, key: Option<&str>, count: usize) -> Option<Vec<TaskId>> {
+        let numbers = key?.strip_prefix(RERUN_KEY_PREFIX)?.split_whitespace();
         let failed: Vec<TaskId> = numbers
             .map(|word| word.split(REPLACES).next()?.parse().ok().map(TaskId))
             .collect::<Option<_>>()?;
@@ -148,7 +148,7 @@ impl Transition<'_> {
 
     /// The reply to a rerun that must create no tasks. A repeated one gets its earlier reply.
     pub(super) fn reply_without_rerun(&self, user: UserId, failed: &[TaskId]) -> Option<Reply> {
-        let runs = Runs { state: self.state, rules: self.rules };
+        let runs = RerunCheck { state: self.state, rules: self.rules };
         let successor =
             |id: &TaskId| self.state.trails.get(id)?.rerun.filter(|run| !runs.has_lost_input(*run));
         let has_failed = |id: &TaskId| {

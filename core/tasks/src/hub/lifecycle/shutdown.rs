@@ -7,18 +7,18 @@ use crate::trust::Identity;
 /// A task gets a further attempt for each of this many orderly stops. One that restarts its own worker must end, too.
 pub(in crate::hub) const SHUTDOWNS_MAX: u32 = 100;
 /// No copy has this number.
-const MARK: CopyId = CopyId(u64::MAX);
+const MARKER: CopyId = CopyId(u64::MAX);
 
 impl Event {
-    /// The life of a worker that has drawn `begun` ends in order. [`Event`] is frozen, so this is a report of no real copies.
-    pub(crate) fn shutdown(worker: Identity, begun: u64) -> Self {
-        Self::Dropped { worker, copies: vec![MARK, CopyId(begun)] }
+    /// The life of a worker that has drawn `nonce` ends in order. [`Event`] is frozen, so this is a report of no real copies.
+    pub(crate) fn shutdown(worker: Identity, nonce: u64) -> Self {
+        Self::Dropped { worker, copies: vec![MARKER, CopyId(nonce)] }
     }
 
     /// Undoes [`shutdown`](Self::shutdown).
-    pub(crate) fn stopped_life(&self) -> Option<(Identity, u64)> {
+    pub(crate) fn as_shutdown(&self) -> Option<(Identity, u64)> {
         let Self::Dropped { worker, copies } = self else { return None };
-        if let [MARK, CopyId(begun)] = copies[..] { Some((*worker, begun)) } else { None }
+        if let [MARKER, CopyId(nonce)] = copies[..] { Some((*worker, nonce)) } else { None }
     }
 }
 
@@ -31,7 +31,7 @@ impl State {
 
 impl Transition<'_> {
     /// Removes a registered or absent worker for which no run has to be awaited.
-    pub(in crate::hub) fn shut_down(&mut self, who: Identity) {
+    pub(in crate::hub) fn on_worker_shutdown(&mut self, who: Identity) {
         let state = &mut *self.state;
         let registered = state.workers.worker(who).into_iter().flat_map(|worker| worker.copies.iter());
         let absent = state.incidents.absences.get(&who).into_iter().flat_map(|absence| &absence.copies);
@@ -41,16 +41,16 @@ impl Transition<'_> {
                 *state.shutdowns.entry(assignment.task).or_default() += 1;
             }
         }
-        self.lose(who);
+        self.remove_worker(who);
         if let Some(absence) = self.state.incidents.absences.get_mut(&who) {
             absence.copies.clear();
         }
-        self.end_strays_of(who);
+        self.remove_orphans_of(who);
         self.outputs.push(Output::Unwelcome { worker: who });
     }
 
     /// Says why a task fails whose workers have lost it too often.
-    pub(super) fn explain_losses(&mut self, id: TaskId) {
+    pub(super) fn record_loss_reason(&mut self, id: TaskId) {
         let state = &mut *self.state;
         let losses = state.free_attempts(id) - state.unstarted_attempts(id) + 1;
         let reason = match state.shutdowns.get(&id) {

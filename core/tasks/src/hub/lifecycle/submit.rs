@@ -12,8 +12,8 @@ use crate::hub::Transition;
 use crate::hub::builtin::queue::Shape;
 use crate::hub::data::files::Files;
 use crate::hub::entry::{Event, Output, Reply, RequestError, Spec, TaskId, UserId};
-use crate::hub::planning::crowd::Submitted;
-use crate::hub::planning::plan::Planning;
+use crate::hub::planning::plan::PendingPlan;
+use crate::hub::planning::workers::SubmittedTasks;
 use crate::hub::state::Task;
 use crate::hub::state::jobs::{Homes, KEEPS_JOB};
 use crate::hub::state::profile::Profile;
@@ -26,11 +26,11 @@ impl Shape {
 }
 
 /// The tasks that one step creates or queues. A task takes about a microsecond for each.
-pub(in crate::hub) const SLICE: usize = 256;
+pub(in crate::hub) const TASKS_PER_STEP: usize = 256;
 
 /// Tasks that a user submits.
 #[derive(Clone, Copy)]
-pub(in crate::hub) struct Batch<'a> {
+pub(in crate::hub) struct Submission<'a> {
     command: CommandId,
     user: UserId,
     /// If the user has submitted them under this key before, the answer is the earlier one.
@@ -40,8 +40,8 @@ pub(in crate::hub) struct Batch<'a> {
     profiles: &'a [Profile],
 }
 
-impl<'a> Batch<'a> {
-    pub(in crate::hub) fn of(event: &'a Event) -> Option<Self> {
+impl<'a> Submission<'a> {
+    pub(in crate::hub) fn from_event(event: &'a Event) -> Option<Self> {
         let (&command, &user, key, tasks, edges, profiles) = match event {
             Event::Submit { command, user, tasks, edges } => (command, user, None, tasks, edges, &[][..]),
             Event::SubmitOnce { command, user, key, tasks, edges } => {
@@ -57,18 +57,18 @@ impl<'a> Batch<'a> {
 
     /// Whether each phase takes a step of its own.
     pub(in crate::hub) const fn is_large(self) -> bool {
-        self.tasks.len() > SLICE || self.edges.len() > 4 * SLICE
+        self.tasks.len() > TASKS_PER_STEP || self.edges.len() > 4 * TASKS_PER_STEP
     }
 }
 
 /// What a submission does next.
 #[derive(Clone, Debug)]
-pub(in crate::hub) enum Phase {
+pub(in crate::hub) enum SubmitPhase {
     Admit,
     /// Creates the tasks from this place on.
     Create(TaskGraph, usize),
     Accept(TaskGraph),
-    Plan(Box<Planning>),
+    Plan(Box<PendingPlan>),
     /// Queues the tasks from this number on.
     Queue(u64),
     Done,
@@ -76,38 +76,42 @@ pub(in crate::hub) enum Phase {
 
 impl Transition<'_> {
     /// Does the next part of a submission, which accepts all of its tasks, or none.
-    pub(in crate::hub) fn continue_submission(&mut self, batch: Batch<'_>, phase: Phase) -> Phase {
-        let Batch { command, user, key, tasks, edges, profiles } = batch;
+    pub(in crate::hub) fn continue_submission(
+        &mut self,
+        submission: Submission<'_>,
+        phase: SubmitPhase,
+    ) -> SubmitPhase {
+        let Submission { command, user, key, tasks, edges, profiles } = submission;
         let (first, count) = (TaskId(self.state.next_task), tasks.len() as u32);
         match phase {
-            Phase::Admit => {
-                if let Some(failed) = self.predecessors(key, tasks.len())
+            SubmitPhase::Admit => {
+                if let Some(failed) = self.rerun_predecessors(key, tasks.len())
                     && let Some(reply) = self.reply_without_rerun(user, &failed)
                 {
                     self.outputs.push(Output::Reply { command, reply });
-                    return Phase::Done;
+                    return SubmitPhase::Done;
                 }
                 let reply = match key
                     .map_or(Ok(None), |key| self.state.submissions.find(user, key, (tasks, edges)))
                 {
                     Ok(Some((first, count))) => Reply::Submitted { first, count },
-                    earlier => match earlier.and_then(|_| self.admit(tasks, edges, profiles)) {
-                        Ok(graph) => return Phase::Create(graph, 0),
+                    earlier => match earlier.and_then(|_| self.validate_submission(tasks, edges, profiles)) {
+                        Ok(graph) => return SubmitPhase::Create(graph, 0),
                         Err(refusal) => Reply::Refused(refusal),
                     },
                 };
                 self.outputs.push(Output::Reply { command, reply });
-                Phase::Done
+                SubmitPhase::Done
             }
-            Phase::Create(graph, from) => {
-                self.create(batch, &graph, from);
-                if from + SLICE < tasks.len() {
-                    Phase::Create(graph, from + SLICE)
+            SubmitPhase::Create(graph, from) => {
+                self.create_tasks(submission, &graph, from);
+                if from + TASKS_PER_STEP < tasks.len() {
+                    SubmitPhase::Create(graph, from + TASKS_PER_STEP)
                 } else {
-                    Phase::Accept(graph)
+                    SubmitPhase::Accept(graph)
                 }
             }
-            Phase::Accept(graph) => {
+            SubmitPhase::Accept(graph) => {
                 self.state.next_task += u64::from(count);
                 self.state.open += count;
                 if self.rules.sends_ahead() || command == KEEPS_JOB || self.rules.topology.keeps_unsaved_jobs
@@ -125,39 +129,45 @@ impl Transition<'_> {
                     self.state.add_to_catalogue(first, count, files);
                 }
                 *self.state.users.entry(user).or_default() += count;
-                if let Some(failed) = self.predecessors(key, tasks.len()) {
+                if let Some(failed) = self.rerun_predecessors(key, tasks.len()) {
                     self.link_successors(&failed, first);
                 } else if let Some(key) = key {
                     self.state.submissions.note(user, key, first, (tasks, edges));
                 }
                 self.outputs.push(Output::Reply { command, reply: Reply::Submitted { first, count } });
-                self.begin_plan(user, first, Submitted { tasks, profiles }, &graph)
-                    .map_or(Phase::Queue(first.0), Phase::Plan)
+                self.begin_plan(user, first, SubmittedTasks { tasks, profiles }, &graph)
+                    .map_or(SubmitPhase::Queue(first.0), SubmitPhase::Plan)
             }
-            Phase::Plan(mut planning) => match self.continue_plan(user, tasks, &mut planning) {
-                true => Phase::Queue(planning.first.0),
-                false => Phase::Plan(planning),
+            SubmitPhase::Plan(mut planning) => match self.continue_plan(user, tasks, &mut planning) {
+                true => SubmitPhase::Queue(planning.first.0),
+                false => SubmitPhase::Plan(planning),
             },
-            Phase::Queue(from) => {
-                let until = self.state.next_task.min(from + SLICE as u64);
+            SubmitPhase::Queue(from) => {
+                let until = self.state.next_task.min(from + TASKS_PER_STEP as u64);
                 for id in (from..until).map(TaskId) {
                     if self.state.tasks.get(&id).is_some_and(|task| task.pending_dependencies == 0) {
-                        self.ready(id);
+                        self.on_dependencies_done(id);
                     }
                 }
-                if until < self.state.next_task { Phase::Queue(until) } else { Phase::Done }
+                if until < self.state.next_task { SubmitPhase::Queue(until) } else { SubmitPhase::Done }
             }
-            Phase::Done => Phase::Done,
+            SubmitPhase::Done => SubmitPhase::Done,
         }
     }
 
-    fn admit(&self, tasks: &[Spec], edges: &[Edge], profiles: &[Profile]) -> Result<TaskGraph, RequestError> {
-        let room = self.rules.hub.tasks.saturating_sub(self.state.open) as usize;
-        if tasks.len() > room {
+    fn validate_submission(
+        &self,
+        tasks: &[Spec],
+        edges: &[Edge],
+        profiles: &[Profile],
+    ) -> Result<TaskGraph, RequestError> {
+        let free = self.rules.hub.tasks.saturating_sub(self.state.open) as usize;
+        if tasks.len() > free {
             return Err(RequestError::Tasks(self.rules.hub.tasks));
         }
-        let flaw =
-            |(task, spec): (usize, &Spec)| self.flaw_of(spec).map(|what| RequestError::Spec { task, what });
+        let flaw = |(task, spec): (usize, &Spec)| {
+            self.rejection_reason(spec).map(|what| RequestError::Spec { task, what })
+        };
         if let Some(refusal) = tasks.iter().enumerate().find_map(flaw) {
             return Err(refusal);
         }
@@ -169,7 +179,7 @@ impl Transition<'_> {
     }
 
     /// Why the hub does not take a task.
-    fn flaw_of(&self, spec: &Spec) -> Option<&'static str> {
+    fn rejection_reason(&self, spec: &Spec) -> Option<&'static str> {
         if !spec.call.is_program() {
             return spec.flaw();
         }
@@ -184,10 +194,15 @@ impl Transition<'_> {
         spec.call.program_flaw(&spec.needs.tags, self.rules.tracks_incidents()).or_else(rest)
     }
 
-    fn create(&mut self, Batch { user, tasks, profiles, .. }: Batch<'_>, graph: &TaskGraph, from: usize) {
+    fn create_tasks(
+        &mut self,
+        Submission { user, tasks, profiles, .. }: Submission<'_>,
+        graph: &TaskGraph,
+        from: usize,
+    ) {
         let first = self.state.next_task;
         let id = |at: usize| TaskId(first + at as u64);
-        for (at, spec) in tasks.iter().enumerate().skip(from).take(SLICE) {
+        for (at, spec) in tasks.iter().enumerate().skip(from).take(TASKS_PER_STEP) {
             let dependencies: Vec<_> =
                 graph.predecessors(at).map(|(dependency, data)| (id(dependency), data)).collect();
             let lane = self.state.queue.open(Shape::of(spec, profiles.get(at)));
@@ -204,7 +219,7 @@ impl Transition<'_> {
     }
 
     /// The task that a user wants to cancel, with all tasks that depend on it; none if the user has no such open task.
-    pub(in crate::hub) fn cancel(&self, user: UserId, id: TaskId) -> Option<Cascade> {
+    pub(in crate::hub) fn cancellation_cascade(&self, user: UserId, id: TaskId) -> Option<Cascade> {
         let task = self.state.tasks.get(&id)?;
         (task.user == user && !task.stage.is_final()).then(|| Cascade::give_up(id, TaskStage::Cancelled))
     }

@@ -1,5 +1,5 @@
 //! Plans for workflows: how the hub makes them, and how it follows them.
 
-pub(super) mod crowd;
 pub(super) mod plan;
-pub(super) mod turns;
+pub(super) mod plan_execution;
+pub(super) mod workers;

@@ -1,11 +1,11 @@
 //! Scheduling of workflows: the order of their tasks, and the worker of each.
 //!
 //! The hub plans a submission with dependencies once, when it accepts it, for the workers that are registered then and around
-//! the work that they have (see `crowd.rs`). In a plan, a processor is a core. Data between workers takes its size divided by the
+//! the work that they have (see `workers.rs`). In a plan, a processor is a core. Data between workers takes its size divided by the
 //! receiving worker's rate, and data between cores of one worker takes no time. They are on their way to the planned worker as
 //! soon as the task that makes them has ended.
 //!
-//! `heft`, `cpop` and `peft` choose a worker for each task, and the task waits for its turn there (see `turns.rs`).
+//! `heft`, `cpop` and `peft` choose a worker for each task, and the task waits for its turn there (see `plan_execution.rs`).
 //! `dynamic-list` ranks the tasks, and each goes to the worker with room where it ends first. Workflows that are too large for a
 //! plan are only ranked.
 
@@ -14,7 +14,7 @@ use std::sync::Arc;
 use seedbed_contract::{Duration, choice};
 use seedbed_sort::ColdSort;
 
-use super::crowd::Submitted;
+use super::workers::SubmittedTasks;
 use crate::dag::{Planner, Platform, Policy, TaskGraph};
 use crate::hub::Transition;
 use crate::hub::builtin::queue::QueuePolicy;
@@ -31,9 +31,9 @@ pub const PLANNED_EDGES_MAX: usize = 20_000;
 /// The maximum number of cores in a plan, in logs before decisions 6: those of the fastest workers.
 pub const PLANNED_CORES_MAX: usize = 64;
 
-/// The tasks and edges that one step plans for up to [`WORKERS_AT_ONCE`] workers. Each takes about a microsecond for all of them.
-const PLANNED_AT_ONCE: usize = 1024;
-const WORKERS_AT_ONCE: usize = 64;
+/// The tasks and edges that one step plans for up to [`WORKERS_PER_STEP`] workers. Each takes about a microsecond for all of them.
+const PLANNED_PER_STEP: usize = 1024;
+const WORKERS_PER_STEP: usize = 64;
 
 choice! {
     /// The scheduling of workflows: the order of their tasks, and the workers for them.
@@ -53,24 +53,24 @@ choice! {
 
 /// A workflow whose plan is not finished.
 #[derive(Clone, Debug)]
-pub(in crate::hub) struct Planning {
+pub(in crate::hub) struct PendingPlan {
     pub(in crate::hub) first: TaskId,
     pub(in crate::hub) platform: Arc<Platform>,
     /// The identity of each worker of the platform.
-    pub(in crate::hub) owners: Vec<Identity>,
-    progress: Progress,
+    pub(in crate::hub) worker_ids: Vec<Identity>,
+    progress: PlanProgress,
 }
 
-impl Planning {
+impl PendingPlan {
     /// The tasks and edges that one step plans.
-    pub(in crate::hub) fn budget(&self) -> usize {
-        (PLANNED_AT_ONCE * WORKERS_AT_ONCE).div_ceil(self.owners.len().max(WORKERS_AT_ONCE))
+    pub(in crate::hub) fn step_budget(&self) -> usize {
+        (PLANNED_PER_STEP * WORKERS_PER_STEP).div_ceil(self.worker_ids.len().max(WORKERS_PER_STEP))
     }
 }
 
 /// How far the plan of a workflow has come.
 #[derive(Clone, Debug)]
-enum Progress {
+enum PlanProgress {
     NotBegun,
     BuiltIn(Planner),
     Custom(FinishedPlan),
@@ -100,32 +100,37 @@ impl Transition<'_> {
         &mut self,
         user: UserId,
         first: TaskId,
-        submitted: Submitted<'_>,
+        submitted: SubmittedTasks<'_>,
         graph: &TaskGraph,
-    ) -> Option<Box<Planning>> {
-        let Submitted { tasks, profiles } = submitted;
+    ) -> Option<Box<PendingPlan>> {
+        let SubmittedTasks { tasks, profiles } = submitted;
         let is_workflow = graph.edges().next().is_some()
             || profiles.iter().any(|profile| profile.in_workflow)
             || tasks.len() > 1 && self.plans_bags();
         if self.rules.hub.dag == DagPolicy::None && !self.has_custom_workflow() || !is_workflow {
             return None;
         }
-        let crowd = self.crowd(tasks);
-        let obstacle = match self.makes_plans().then(|| self.platform(&crowd, submitted, graph)) {
+        let workers = self.planning_workers(tasks);
+        let obstacle = match self.makes_plans().then(|| self.build_platform(&workers, submitted, graph)) {
             Some(Ok(platform)) => {
-                let mut owners = crowd.identities();
-                owners.truncate(platform.hosts().len());
+                let mut worker_ids = workers.identities();
+                worker_ids.truncate(platform.hosts().len());
                 let platform = Arc::new(platform);
-                return Some(Box::new(Planning { first, platform, owners, progress: Progress::NotBegun }));
+                return Some(Box::new(PendingPlan {
+                    first,
+                    platform,
+                    worker_ids,
+                    progress: PlanProgress::NotBegun,
+                }));
             }
             Some(Err(obstacle)) => Some(obstacle),
             None => None,
         };
-        let order = crowd.ranked(graph);
+        let order = workers.tasks_by_upward_rank(graph);
         if let Some(obstacle) = obstacle {
-            self.count(obstacle, tasks.len());
+            self.count_override(obstacle, tasks.len());
         }
-        self.rank(user, first, tasks, &order);
+        self.set_workflow_keys(user, first, tasks, &order);
         None
     }
 
@@ -134,42 +139,42 @@ impl Transition<'_> {
         &mut self,
         user: UserId,
         tasks: &[Spec],
-        planning: &mut Planning,
+        planning: &mut PendingPlan,
     ) -> bool {
         let platform = Arc::clone(&planning.platform);
         let instance = platform.instance();
-        let budget = planning.budget();
+        let budget = planning.step_budget();
         let bookings = match &mut planning.progress {
-            Progress::NotBegun => {
+            PlanProgress::NotBegun => {
                 let custom = self.custom_plan(planning);
                 // This does not fail: `begin_plan` has checked the size.
                 let built_in =
-                    || self.rules.hub.dag.planner()?.planner(&instance).ok()?.map(Progress::BuiltIn);
-                let Some(progress) = custom.map(Progress::Custom).or_else(built_in) else { return true };
+                    || self.rules.hub.dag.planner()?.planner(&instance).ok()?.map(PlanProgress::BuiltIn);
+                let Some(progress) = custom.map(PlanProgress::Custom).or_else(built_in) else { return true };
                 planning.progress = progress;
                 None
             }
-            Progress::BuiltIn(planner) => planner.advance(&instance, budget),
-            Progress::Custom(plan) => plan.advance(),
+            PlanProgress::BuiltIn(planner) => planner.advance(&instance, budget),
+            PlanProgress::Custom(plan) => plan.advance(),
         };
         let Some(bookings) = bookings else { return false };
         // The sort is stable, so a task that takes no time stays before those that depend on it.
         let mut order: Vec<usize> = instance.graph().order().collect();
         order.cold_sort_by_key(|task| bookings[*task].start);
-        self.rank(user, planning.first, tasks, &order);
-        self.give_places(planning.first, &order, &bookings, &planning.owners);
+        self.set_workflow_keys(user, planning.first, tasks, &order);
+        self.install_plan(planning.first, &order, &bookings, &planning.worker_ids);
         true
     }
 
     /// Whether `dynamic-list` chooses the worker for this task.
-    pub(in crate::hub) fn is_listed(&self, task: &Task) -> bool {
+    pub(in crate::hub) fn uses_dynamic_list(&self, task: &Task) -> bool {
         task.is_ranked && self.rules.hub.dag == DagPolicy::DynamicList && !self.has_custom_workflow()
     }
 
     /// Sets the keys of a workflow's tasks. The queue policy ranks the workflow like a single task, with its
     /// highest priority, its earliest deadline and all its work. Within the workflow, `order` decides. With
     /// `fair`, each task has its own tag, in this order.
-    fn rank(&mut self, user: UserId, first: TaskId, tasks: &[Spec], order: &[usize]) {
+    fn set_workflow_keys(&mut self, user: UserId, first: TaskId, tasks: &[Spec], order: &[usize]) {
         let Some(any) = tasks.first() else { return };
         let whole = Spec {
             priority: tasks.iter().map(|spec| spec.priority).max().unwrap_or_default(),

@@ -85,7 +85,7 @@ impl Hub {
 
     pub(in crate::hub) fn audit_worker(&self, who: Identity, worker: &Worker) -> Result<(), Breach> {
         for (_, id) in &worker.line {
-            if !self.state.tasks.get(id).is_some_and(|task| task.is_bound(who)) {
+            if !self.state.tasks.get(id).is_some_and(|task| task.is_bound_to(who)) {
                 return Err(Breach::Line(*id));
             }
         }
@@ -143,7 +143,7 @@ impl Hub {
             return Err(Breach::Stage(id));
         }
         let is_windowed = self.rules.hub.queue == QueuePolicy::Districloud;
-        let wants = task.free() > 0;
+        let wants = task.missing_workers() > 0;
         if is_queued && !wants || !is_windowed && wants != is_queued || wants != task.needs_workers {
             return Err(Breach::Queue(id));
         }

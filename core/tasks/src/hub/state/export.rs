@@ -96,7 +96,7 @@ pub fn task_details(hub: &Hub, id: TaskId) -> Option<TaskDetails> {
         warning: state.warning_of(id, task),
         call: Arc::clone(&task.spec.call),
         run: state.trails.get(&id).and_then(|trail| trail.last_run),
-        rerun: state.runs_of(id).skip(1).last(),
+        rerun: state.rerun_chain(id).skip(1).last(),
         wait: state.wait_of(id, task),
     })
 }

@@ -29,10 +29,10 @@ use smallvec::SmallVec;
 
 use super::builtin::queue::{Key, LaneId, Queue};
 use super::data::catalogue::Catalogue;
-use super::dispatch::ahead::Ahead;
+use super::dispatch::send_ahead::SentAhead;
 use super::entry::{CopyId, Needs, Output, Spec, TaskId, UserId};
 use super::lifecycle::stage::TaskStage;
-use super::planning::turns::Place;
+use super::planning::plan_execution::Placement;
 use crate::call::Call;
 use crate::trust::{Fixed, Identity, TaskAnswer, TrustBook, Votes};
 use finished::Finished;
@@ -97,7 +97,7 @@ pub struct State {
     #[serde(skip)]
     pub(super) jobs: Jobs,
     #[serde(skip)]
-    pub(super) ahead: Ahead,
+    pub(super) ahead: SentAhead,
     /// For open tasks, how many of their copies have ended by the orderly stop of a worker.
     #[serde(skip)]
     pub(super) shutdowns: OrderedMap<TaskId, u32>,
@@ -118,7 +118,7 @@ pub(super) struct Task {
     /// Whether a policy for workflows set the key.
     pub(super) is_ranked: bool,
     /// The place in the plan, until the worker gets the task or the plan no longer applies.
-    pub(super) place: Option<Box<Place>>,
+    pub(super) place: Option<Box<Placement>>,
     /// The number of dependencies that are not validated.
     pub(super) pending_dependencies: u32,
     /// The tasks that this one depends on, with the amount of data that each passes on.
@@ -303,7 +303,7 @@ impl State {
             trails: SharedMap::default(),
             strays: Strays::default(),
             jobs: Jobs::default(),
-            ahead: Ahead::default(),
+            ahead: SentAhead::default(),
             shutdowns: OrderedMap::new(),
             catalogue: Catalogue::default(),
         }

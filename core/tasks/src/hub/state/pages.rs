@@ -21,7 +21,7 @@ use super::{Alarm, Assignment, State, Task};
 use crate::hub::builtin::queue::{Key, LaneId};
 use crate::hub::custom::Factories;
 use crate::hub::data::catalogue::Catalogue;
-use crate::hub::dispatch::ahead::Ahead;
+use crate::hub::dispatch::send_ahead::SentAhead;
 use crate::hub::entry::{CopyId, Event, TaskId};
 use crate::hub::rules::Topology;
 use crate::hub::{Hub, Rules};
@@ -328,7 +328,7 @@ impl State {
             trails: SharedMap::default(),
             strays: Strays::default(),
             jobs: Jobs::default(),
-            ahead: Ahead::default(),
+            ahead: SentAhead::default(),
             shutdowns: OrderedMap::new(),
             catalogue: Catalogue::default(),
         }

@@ -5,17 +5,17 @@ use seedbed_contract::{Duration, Time};
 use serde::{Deserialize, Serialize};
 
 use super::State;
-use crate::hub::dispatch::overrides::Overrides;
+use crate::hub::dispatch::overrides::OverrideCounts;
 use crate::hub::entry::CopyId;
-use crate::hub::planning::turns::Turns;
+use crate::hub::planning::plan_execution::PlannedRuns;
 use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Supplement {
     /// When copies were assigned. Only for plans and batch policies, which need their ends, and for time sharing, which moves it.
     pub(in crate::hub) started: OrderedMap<CopyId, Time>,
-    pub(in crate::hub) turns: Turns,
-    pub(in crate::hub) overrides: Overrides,
+    pub(in crate::hub) turns: PlannedRuns,
+    pub(in crate::hub) overrides: OverrideCounts,
 }
 
 impl State {

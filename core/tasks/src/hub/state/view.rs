@@ -210,7 +210,7 @@ impl Hub {
     /// The copies that the hub gave up, and that their worker no longer has if it has only those in `running`.
     #[must_use]
     pub fn dropped(&self, who: Identity, running: &OrderedSet<CopyId>) -> Vec<CopyId> {
-        self.state.dropped(who, running)
+        self.state.dropped_copies(who, running)
     }
 
     /// What a published workflow or a job log tells of a task.

@@ -39,7 +39,7 @@ impl State {
                 Some(Wait { what: format!("{what} {workers}{}", last_error(task)), is_blocked: is_away })
             }
             TaskStage::Queued if self.has_program_failed(id, task) => {
-                let workers = names(self.cut_off_runs(task).map(|(who, _)| who))?;
+                let workers = names(self.lost_runners(task).map(|(who, _)| who))?;
                 passing(format!("its run at a worker that is away: {workers}{}", last_error(task)))
             }
             TaskStage::Queued => {
@@ -47,7 +47,7 @@ impl State {
                     self.workers.iter().map(|(who, _)| who).filter(|who| self.is_suitable(*who, id, task));
                 if suitable.all(|who| self.is_excluded(who, id)) {
                     Some(Wait { what: self.missing_worker(id, task) + &last_error(task), is_blocked: true })
-                } else if self.setbacks(id).iter().any(|setback| self.avoids(setback.worker, id)) {
+                } else if self.setbacks(id).iter().any(|setback| self.task_avoids(setback.worker, id)) {
                     passing(format!("room at a worker that has not failed it{}", last_error(task)))
                 } else {
                     passing("its turn, and free cores and memory at a worker".into())
@@ -59,7 +59,7 @@ impl State {
 
     fn missing_worker(&self, id: TaskId, task: &Task) -> String {
         let needs = &task.spec.needs;
-        if let Some(resting) = names(self.resting_workers(id, task)) {
+        if let Some(resting) = names(self.quarantined_workers(id, task)) {
             return format!("a worker that is rested: {resting}");
         }
         if let Some(absent) = names(self.awaited_workers(id, task).map(|(who, _)| who)) {

@@ -7,9 +7,9 @@ use seedbed_contract::{Dice, Duration, Time};
 use serde::{Deserialize, Serialize};
 
 use crate::hub::builtin::queue::Key;
-use crate::hub::dispatch::ranking::{Ranking, Score};
+use crate::hub::dispatch::worker_indexes::{LoadScore, WorkerIndexes};
 use crate::hub::entry::{Capacity, CopyId, Needs, Spec, TaskId};
-use crate::hub::lifecycle::health::Rhythm;
+use crate::hub::lifecycle::health::HeartbeatStats;
 use crate::trust::Identity;
 
 /// A registered worker.
@@ -20,7 +20,7 @@ pub(in crate::hub) struct Worker {
     pub(in crate::hub) free_cores: u32,
     pub(in crate::hub) free_ram: u64,
     pub(in crate::hub) heard: Time,
-    pub(in crate::hub) rhythm: Rhythm,
+    pub(in crate::hub) rhythm: HeartbeatStats,
     /// When the hub checks for its silence next.
     pub(in crate::hub) listen_at: Time,
     /// The copies that occupy the worker.
@@ -48,7 +48,7 @@ impl Worker {
             free_cores,
             free_ram,
             heard,
-            rhythm: Rhythm::new(heard),
+            rhythm: HeartbeatStats::new(heard),
             listen_at: heard,
             copies: OrderedSet::new(),
             backlog: Duration::ZERO,
@@ -126,7 +126,7 @@ pub(in crate::hub) struct Workers {
     /// The worker that the node policy chose last.
     pub(in crate::hub) last: Option<Identity>,
     #[serde(skip)]
-    ranking: Ranking,
+    ranking: WorkerIndexes,
 }
 
 /// The order of a search for free capacity.
@@ -207,7 +207,7 @@ impl Workers {
     /// Records a heartbeat of a worker.
     pub(in crate::hub) fn beat(&mut self, who: Identity, at: Time, window: u32) {
         if let Some(worker) = self.all.get_mut(&who) {
-            worker.rhythm.beat(at, window);
+            worker.rhythm.record_heartbeat(at, window);
         }
     }
 
@@ -229,7 +229,7 @@ impl Workers {
         if let Some(worker) = self.all.get_mut(&who) {
             worker.is_barred = true;
             let free_cores = worker.free_cores;
-            self.ranking.update(who, Some(worker));
+            self.ranking.update_load(who, Some(worker));
             self.index(who, free_cores, false);
         }
     }
@@ -250,7 +250,7 @@ impl Workers {
         worker.free_ram -= needs.ram.0;
         worker.backlog += work;
         worker.copies.insert(copy);
-        self.ranking.update(who, Some(worker));
+        self.ranking.update_load(who, Some(worker));
         self.move_over(who, before);
         true
     }
@@ -277,7 +277,7 @@ impl Workers {
         worker.free_cores = worker.free_cores.saturating_add(needs.cores).min(worker.capacity.slots());
         worker.free_ram = worker.free_ram.saturating_add(needs.ram.0).min(worker.capacity.ram.0);
         worker.backlog = worker.backlog.saturating_sub(work);
-        self.ranking.update(who, Some(worker));
+        self.ranking.update_load(who, Some(worker));
         self.move_over(who, before);
     }
 
@@ -289,7 +289,7 @@ impl Workers {
         worker.line_cores += u64::from(spec.needs.cores);
         worker.line_ram = worker.line_ram.saturating_add(spec.needs.ram.0);
         worker.line_work += spec.work;
-        self.ranking.update(who, Some(worker));
+        self.ranking.update_load(who, Some(worker));
         true
     }
 
@@ -302,7 +302,7 @@ impl Workers {
         worker.line_cores = worker.line_cores.saturating_sub(spec.needs.cores.into());
         worker.line_ram = worker.line_ram.saturating_sub(spec.needs.ram.0);
         worker.line_work = worker.line_work.saturating_sub(spec.work);
-        self.ranking.update(who, Some(worker));
+        self.ranking.update_load(who, Some(worker));
     }
 
     /// The workers with a free core, in descending order of their free cores.
@@ -367,20 +367,20 @@ impl Workers {
 
     /// The worker with this rank among all identities.
     pub(in crate::hub) fn nth(&mut self, rank: usize) -> Option<Identity> {
-        self.ranking.nth(rank, &self.all)
+        self.ranking.nth_worker(rank, &self.all)
     }
 
     /// Chooses the order of [`ranked`](Self::ranked).
-    pub(in crate::hub) fn rank_by(&mut self, score: Score) {
+    pub(in crate::hub) fn rank_by(&mut self, score: LoadScore) {
         self.ranking.rank_by(score, &self.all);
     }
 
     pub(in crate::hub) fn overloaded(&mut self) -> Vec<Identity> {
-        self.ranking.overloaded(&self.all).iter().copied().collect()
+        self.ranking.overloaded_workers(&self.all).iter().copied().collect()
     }
 
-    pub(in crate::hub) fn draw_best(&mut self, score: Score, dice: &mut Dice<'_>) -> Option<Identity> {
-        self.ranking.draw_best(score, &self.all, dice)
+    pub(in crate::hub) fn draw_best(&mut self, score: LoadScore, dice: &mut Dice<'_>) -> Option<Identity> {
+        self.ranking.draw_best_worker(score, &self.all, dice)
     }
 
     /// The workers with one of these tags, if it is so rare that at most `limit` have it.
@@ -390,12 +390,12 @@ impl Workers {
         limit: usize,
     ) -> Option<OrderedSet<Identity>> {
         tags.iter().find_map(|tag| {
-            Some(self.ranking.with_tag(tag, &self.all)).filter(|all| all.len() <= limit).cloned()
+            Some(self.ranking.workers_with_tag(tag, &self.all)).filter(|all| all.len() <= limit).cloned()
         })
     }
 
     pub(in crate::hub) fn ranked(&self) -> impl Iterator<Item = Identity> {
-        self.ranking.ranked()
+        self.ranking.ranked_workers()
     }
 
     /// The highest identity of a worker with room, as a bound for a random start.
@@ -413,6 +413,6 @@ impl Workers {
         let open = || self.all.iter().filter(|(_, worker)| !worker.is_barred && worker.free_cores > 0);
         open().map(|(who, worker)| (worker.free_cores, *who)).collect::<OrderedSet<_>>() == self.by_room
             && open().map(|(who, _)| who).eq(&self.with_room)
-            && self.ranking.is_sound(&self.all)
+            && self.ranking.is_consistent(&self.all)
     }
 }

@@ -384,7 +384,7 @@ fn a_task_that_crashes_its_workers_does_not_wait_for_a_removed_one() {
     let mut bench = Bench::farm(&deployed(), 2);
     bench.leave(2);
     bench.array(1, 0);
-    for _ in 0..=LOST_MAX {
+    for _ in 0..=LOSSES_MAX {
         bench.boot(1);
         bench.pass(SECOND);
     }

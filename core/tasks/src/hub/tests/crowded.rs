@@ -54,16 +54,16 @@ fn a_plan_avoids_a_worker_that_is_busy_for_long() {
 fn tasks_that_the_plan_did_not_place_are_counted() {
     let mut bench = cluster(DagPolicy::Heft, &[]);
     fork_join(&mut bench, 2, 1);
-    assert_eq!(bench.hub.overrides(Override::WithoutWorkers), 4);
+    assert_eq!(bench.hub.override_count(Override::WithoutWorkers), 4);
 
     let mut bench = cluster(DagPolicy::Heft, &[1]);
     fork_join(&mut bench, 2, 1);
     bench.leave(1);
-    assert_eq!(bench.hub.overrides(Override::LeftPlan), 3);
+    assert_eq!(bench.hub.override_count(Override::LeftPlan), 3);
 
     let mut bench = cluster(DagPolicy::Heft, &[30_000; 3]);
     fork_join(&mut bench, 2, 1);
-    assert!(Override::ALL.iter().all(|kind| bench.hub.overrides(*kind) == 0));
+    assert!(Override::ALL.iter().all(|kind| bench.hub.override_count(*kind) == 0));
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn a_task_that_further_copies_decide_is_counted() {
     bench.answer(2, 1, "a");
     bench.answer(3, 1, "a");
     assert!(bench.is_valid(1));
-    assert_eq!(bench.hub.overrides(Override::LeftPlan), 1);
+    assert_eq!(bench.hub.override_count(Override::LeftPlan), 1);
 }
 
 #[test]
@@ -129,7 +129,7 @@ proptest! {
             };
             bench.submit(tasks.iter().enumerate().map(spec).collect(), (1..).zip(&tasks[1..]).map(edge).collect());
             for worker in 1..=3 {
-                for turn in bench.hub.state().supplement.turns.of(Identity(worker)) {
+                for turn in bench.hub.state().supplement.turns.on_worker(Identity(worker)) {
                     planned.entry(turn.task).or_insert((worker, turn.start + turn.length));
                 }
             }
@@ -137,7 +137,7 @@ proptest! {
             bench.work_for(SECOND * pause, &mut ran);
         }
         bench.work_for(LONG, &mut ran);
-        prop_assert_eq!((bench.hub.open(), bench.hub.overrides(Override::LeftPlan)), (0, 0));
+        prop_assert_eq!((bench.hub.open(), bench.hub.override_count(Override::LeftPlan)), (0, 0));
         for (task, (worker, end)) in planned {
             prop_assert_eq!(ran[&task].worker, worker);
             prop_assert!(ran[&task].end <= end + Duration::from_micros(1), "{:?}: {:?}, {}", task, ran[&task], end);

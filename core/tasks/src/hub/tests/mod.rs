@@ -111,8 +111,8 @@ impl Bench {
             let task = &state.tasks[id];
             state.book.standing(who).trust >= task.spec.trust
                 && task.votes.seats().all(|(seated, _)| seated != who)
-                && !task.is_promised(who)
-                && !state.avoids(who, *id)
+                && !task.is_promised_to(who)
+                && !state.task_avoids(who, *id)
                 && state.workers.worker(who).is_some_and(|worker| match self.hub.rules.hub.binding {
                     Binding::Late => worker.has_room(&task.spec.needs),
                     Binding::Push => worker.could_take(&task.spec.needs),

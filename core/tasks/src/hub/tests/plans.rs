@@ -285,5 +285,5 @@ fn a_workflow_too_large_for_a_plan_of_earlier_decisions_is_ranked() {
     });
     assert_eq!(bench.running(), [(1, count - 2)]);
     assert!(bench.hub.state().planned.is_empty());
-    assert_eq!(bench.hub.overrides(Override::TooLarge), count);
+    assert_eq!(bench.hub.override_count(Override::TooLarge), count);
 }

@@ -84,7 +84,7 @@ fn a_queue_policy_that_push_binding_passes_by_is_counted() {
         let mut bench = Bench::new(&parameters, Validation::None);
         bench.join(1, 1);
         (0..4).for_each(|at| _ = bench.submit(vec![spec(at)], Vec::new()));
-        assert_eq!(bench.hub.overrides(Override::LinedUp), expected);
+        assert_eq!(bench.hub.override_count(Override::LinedUp), expected);
     }
 }
 
@@ -109,7 +109,7 @@ fn a_search_through_the_queue_that_gives_up_is_counted() {
         // The worker has had the first 4,096 tasks, so it gets the next one only just.
         let copy = bench.copy(1, 1).unwrap();
         bench.apply_unseen(Event::Result { worker: Identity(1), copy, outcome: answered("a") });
-        assert_eq!(bench.hub.overrides(Override::CutShort) > 0, is_cut_short);
+        assert_eq!(bench.hub.override_count(Override::CutShort) > 0, is_cut_short);
     }
 }
 

@@ -194,7 +194,7 @@ fn a_revoked_worker_is_awaited_only_for_its_own_run() {
     bench.outcome(bench.copy(2, 1).unwrap(), CopyOutcome::FailedWith(refusal("needs a value")));
     bench.pass(SECOND);
     assert!(bench.wait(1).starts_with("a worker that is away: n1"));
-    bench.apply(Event::revoked(Identity(1)));
+    bench.apply(Event::worker_revoked(Identity(1)));
     bench.pass(SECOND);
     assert!(matches!(bench.stage(1), TaskStage::Failed(_)));
     bench.assert_second_run_begins_after(WAIT - SECOND * 2);

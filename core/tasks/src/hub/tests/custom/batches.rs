@@ -134,7 +134,11 @@ fn a_refused_assignment_is_counted_and_goes_to_another_worker() {
         bench.join(2, 1);
         bench.submit(vec![spec(0)], Vec::new());
         bench.pass(SECOND);
-        assert_eq!((bench.running(), bench.hub.overrides(Override::Refused)), (vec![(2, 0)], 1), "{name}");
+        assert_eq!(
+            (bench.running(), bench.hub.override_count(Override::Refused)),
+            (vec![(2, 0)], 1),
+            "{name}"
+        );
     }
 }
 

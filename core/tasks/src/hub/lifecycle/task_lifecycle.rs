@@ -15,7 +15,7 @@ use crate::trust::{AcceptedAnswer, Identity, Reason, Seat, Validation, Verdict, 
 
 impl Transition<'_> {
     /// Queues a task whose dependencies are all validated.
-    pub(in crate::hub) fn ready(&mut self, id: TaskId) {
+    pub(in crate::hub) fn on_dependencies_done(&mut self, id: TaskId) {
         let Some(task) = self.state.tasks.get(&id) else { return };
         if !task.is_ranked
             && let Some(key) = self.custom_key(id).or_else(|| self.built_in_key(id))
@@ -23,7 +23,7 @@ impl Transition<'_> {
         {
             task.key = Key(key.0.saturating_sub(self.state.catalogue.precedence(id).into()));
         }
-        self.queue(id);
+        self.start_attempt(id);
         self.follow_plan(id);
     }
 
@@ -37,23 +37,23 @@ impl Transition<'_> {
     }
 
     /// Starts an attempt.
-    pub(in crate::hub) fn queue(&mut self, id: TaskId) {
-        self.enter(id, TaskStage::Queued);
-        if !self.await_data(id) && !self.await_homes(id) {
-            self.weigh(id);
-            self.be_patient(id);
+    pub(in crate::hub) fn start_attempt(&mut self, id: TaskId) {
+        self.set_stage(id, TaskStage::Queued);
+        if !self.await_data(id) && !self.back_off_if_holders_absent(id) {
+            self.apply_verdict(id);
+            self.set_patience_timeout(id);
         }
     }
 
     /// Sets the time of the next check whether any worker could take the task.
-    pub(in crate::hub) fn be_patient(&mut self, id: TaskId) {
+    pub(in crate::hub) fn set_patience_timeout(&mut self, id: TaskId) {
         if let Some(task) = self.state.tasks.get(&id) {
             let at = self.state.now + self.rules.hub.patience;
             self.state.alarms.insert((at, Alarm::Patience(id, task.attempt)));
         }
     }
 
-    pub(in crate::hub) fn enter(&mut self, id: TaskId, stage: TaskStage) {
+    pub(in crate::hub) fn set_stage(&mut self, id: TaskId, stage: TaskStage) {
         let now = self.state.wall();
         let Some(task) = self.state.tasks.get_mut(&id) else { return };
         debug_assert!(task.stage.may_become(stage), "{id:?}: {:?} to {stage:?}", task.stage);
@@ -63,13 +63,13 @@ impl Transition<'_> {
     }
 
     /// Applies the policy's verdict on a task, and updates its stage.
-    pub(in crate::hub) fn weigh(&mut self, id: TaskId) {
-        let cascade = self.apply_verdict(id);
-        self.complete(cascade);
+    pub(in crate::hub) fn apply_verdict(&mut self, id: TaskId) {
+        let cascade = self.apply_own_verdict(id);
+        self.run_cascade(cascade);
     }
 
     /// The same, without what follows for other tasks if this one ends.
-    pub(super) fn apply_verdict(&mut self, id: TaskId) -> Option<Cascade> {
+    pub(super) fn apply_own_verdict(&mut self, id: TaskId) -> Option<Cascade> {
         let task = self.state.tasks.get(&id).filter(|task| task.stage.is_ready())?;
         if task.has_lost {
             self.maybe_stranded.insert(id);
@@ -86,29 +86,29 @@ impl Transition<'_> {
             .unwrap_or_else(|| policy.verdict(&self.state.book, &task.votes, &self.rules.comparator))
         {
             Verdict::Ask(_) | Verdict::Fail(_) if self.state.strays.blocking(id).next().is_some() => {
-                self.want(id, 0)
+                self.set_wanted_copies(id, 0)
             }
             // The other run may still change the files that dependent tasks and the user will read.
-            Verdict::Accept(_) if self.awaits_twin(id, task) => self.want(id, 0),
+            Verdict::Accept(_) if self.awaits_other_run(id, task) => self.set_wanted_copies(id, 0),
             Verdict::Ask(_) | Verdict::Fail(_) if self.state.has_program_failed(id, task) => {
                 // A replacement often fails only because the first run holds a lock or a file. That run may return and succeed.
-                let Some((_, absence)) = self.state.cut_off_runs(task).next() else {
+                let Some((_, absence)) = self.state.lost_runners(task).next() else {
                     return self.fail_attempt(id, PROGRAM_FAILED);
                 };
                 self.state.alarms.insert((absence.grace_until, Alarm::Review(id)));
-                self.want(id, 0);
+                self.set_wanted_copies(id, 0);
             }
-            Verdict::Ask(_) if is_forgotten => self.want(id, 0),
+            Verdict::Ask(_) if is_forgotten => self.set_wanted_copies(id, 0),
             Verdict::Ask(more) => {
                 let wanted = more.saturating_add(task.extra);
-                self.want(id, wanted);
+                self.set_wanted_copies(id, wanted);
                 if wanted > 0 {
-                    self.offer_to_avoided(id);
+                    self.offer_to_avoided_workers(id);
                 }
             }
-            Verdict::Accept(accepted) => return self.accept(id, accepted),
-            Verdict::Fail(Reason::Exhausted) if self.deserves_new_seats(id, task) => {
-                self.repeat_start(id);
+            Verdict::Accept(accepted) => return self.accept_answer(id, accepted),
+            Verdict::Fail(Reason::Exhausted) if self.should_retry_start(id, task) => {
+                self.retry_failed_start(id);
                 return None;
             }
             // Lost copies have used up seats.
@@ -123,15 +123,15 @@ impl Transition<'_> {
         }
         self.state.queue.window.progress(id, task.live > 0);
         match (task.stage, task.live) {
-            (TaskStage::Queued, 1..) => self.enter(id, TaskStage::Running),
-            (TaskStage::Running, 0) => self.enter(id, TaskStage::Queued),
+            (TaskStage::Queued, 1..) => self.set_stage(id, TaskStage::Running),
+            (TaskStage::Running, 0) => self.set_stage(id, TaskStage::Queued),
             _ => {}
         }
         None
     }
 
     /// Judges all workers that have answered and were not judged before.
-    fn judge(&mut self, id: TaskId, accepted: AcceptedAnswer) {
+    fn update_trust(&mut self, id: TaskId, accepted: AcceptedAnswer) {
         let custom_judged = self.custom_settle(id, accepted);
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
@@ -152,14 +152,14 @@ impl Transition<'_> {
         }
     }
 
-    pub(in crate::hub) fn accept(&mut self, id: TaskId, accepted: AcceptedAnswer) -> Option<Cascade> {
+    pub(in crate::hub) fn accept_answer(&mut self, id: TaskId, accepted: AcceptedAnswer) -> Option<Cascade> {
         if self.state.tasks.get(&id).is_some_and(|task| task.place.is_some()) {
             // Further copies have decided the task before its planned one began.
-            self.count(Override::LeftPlan, 1);
+            self.count_override(Override::LeftPlan, 1);
         }
-        self.judge(id, accepted);
+        self.update_trust(id, accepted);
         self.note_result_holders(id, accepted.answer);
-        self.finish(id, TaskStage::Validated(accepted));
+        self.finish_task(id, TaskStage::Validated(accepted));
         self.blame_workers(id);
         if id.is_recomputation() {
             self.end_recomputation(id);
@@ -170,57 +170,57 @@ impl Transition<'_> {
 
     /// Ends an attempt without an answer: the task rests, or fails.
     pub(in crate::hub) fn fail_attempt(&mut self, id: TaskId, failure: TaskFailure) -> Option<Cascade> {
-        self.end_attempt(id, failure, self.state.free_attempts(id))
+        self.retry_or_fail(id, failure, self.state.free_attempts(id))
     }
 
     /// The same if workers have lost the task. That costs no retry.
     pub(super) fn end_lost_attempt(&mut self, id: TaskId, failure: TaskFailure) -> Option<Cascade> {
         let failure = if self.state.shutdowns.contains_key(&id) { TaskFailure::Unclaimed } else { failure };
-        let cascade = self.end_attempt(id, failure, self.state.attempts_for_losses(id));
+        let cascade = self.retry_or_fail(id, failure, self.state.attempts_for_losses(id));
         if cascade.is_none() {
-            self.note_free_attempt(id);
+            self.count_free_attempt(id);
         } else if failure == TaskFailure::Unclaimed && self.rules.counts_shutdowns() {
-            self.explain_losses(id);
+            self.record_loss_reason(id);
         }
         cascade
     }
 
-    pub(in crate::hub) fn note_free_attempt(&mut self, id: TaskId) {
+    pub(in crate::hub) fn count_free_attempt(&mut self, id: TaskId) {
         if self.rules.tracks_incidents() {
             self.state.trail_mut(id).free_attempts += 1;
         }
     }
 
     /// Ends an attempt of a task that may have `more` attempts beyond those that its `retries` allow.
-    fn end_attempt(&mut self, id: TaskId, failure: TaskFailure, more: u32) -> Option<Cascade> {
+    fn retry_or_fail(&mut self, id: TaskId, failure: TaskFailure, more: u32) -> Option<Cascade> {
         let task = self.state.tasks.get(&id)?;
         if task.attempt >= task.spec.retries.saturating_add(more) {
             return Some(Cascade::give_up(id, TaskStage::Failed(failure)));
         }
         let doublings = task.attempt.saturating_sub(self.state.attempts_for_shutdowns(id));
         let doubled = self.rules.hub.backoff * 1_u64.checked_shl(doublings).unwrap_or(u64::MAX);
-        self.rest(id, doubled);
+        self.back_off(id, doubled);
         None
     }
 
     /// Ends an attempt. The next one begins after a pause.
-    pub(in crate::hub) fn rest(&mut self, id: TaskId, pause: Duration) {
+    pub(in crate::hub) fn back_off(&mut self, id: TaskId, pause: Duration) {
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
         task.attempt += 1;
         let until = state.now + pause.min(self.rules.hub.backoff_max);
         state.alarms.insert((until, Alarm::Rest(id)));
-        self.stop(id, TaskStage::Resting);
+        self.revoke_and_dequeue(id, TaskStage::Resting);
         if let Some(task) = self.state.tasks.get_mut(&id) {
             task.votes = Votes::new(task.spec.overlap);
             (task.extra, task.checks, task.has_lost) = (0, 0, false);
         }
-        self.enter(id, TaskStage::Resting);
+        self.set_stage(id, TaskStage::Resting);
     }
 
-    pub(in crate::hub) fn finish(&mut self, id: TaskId, stage: TaskStage) {
-        self.stop(id, stage);
-        self.enter(id, stage);
+    pub(in crate::hub) fn finish_task(&mut self, id: TaskId, stage: TaskStage) {
+        self.revoke_and_dequeue(id, stage);
+        self.set_stage(id, stage);
         self.tell_finished(id, stage);
         let may_run_again = stage == TaskStage::Cancelled && self.rules.tracks_strays();
         if self.rules.tracks_incidents() && !may_run_again {
@@ -260,11 +260,11 @@ impl Transition<'_> {
     }
 
     /// Revokes all copies of a task that is about to enter this stage, and removes it from the queue.
-    pub(in crate::hub) fn stop(&mut self, id: TaskId, stage: TaskStage) {
-        self.want(id, 0);
-        self.unplan(id);
+    pub(in crate::hub) fn revoke_and_dequeue(&mut self, id: TaskId, stage: TaskStage) {
+        self.set_wanted_copies(id, 0);
+        self.remove_from_plan(id);
         self.tell_revoked(id);
-        self.detach_runs(id, stage == TaskStage::Cancelled);
+        self.orphan_running_copies(id, stage == TaskStage::Cancelled);
         let state = &mut *self.state;
         state.queue.window.leave(id);
         let Some(task) = state.tasks.get_mut(&id) else { return };
@@ -289,7 +289,7 @@ impl Transition<'_> {
     }
 
     /// Forgets the tasks that ended first, with their lost copies. Returns false if the budget was too small.
-    pub(in crate::hub) fn forget_oldest(&mut self, budget: &mut usize) -> bool {
+    pub(in crate::hub) fn forget_oldest_tasks(&mut self, budget: &mut usize) -> bool {
         let state = &mut *self.state;
         while state.done.len() > self.rules.hub.remembered as usize {
             let Some(rest) = budget.checked_sub(1) else { return false };
@@ -312,7 +312,7 @@ impl Transition<'_> {
     }
 
     /// Handles the result of a copy. Ignores it if the copy is unknown, or belongs to another worker.
-    pub(in crate::hub) fn result(
+    pub(in crate::hub) fn on_result(
         &mut self,
         worker: Identity,
         copy: CopyId,
@@ -324,15 +324,15 @@ impl Transition<'_> {
         if self.state.assignment(copy).is_none_or(|assignment| assignment.worker != worker) {
             return None;
         }
-        self.catch_up_with(copy);
+        self.start_if_sent_ahead(copy);
         let is_answer = matches!(outcome, CopyOutcome::Answered(_));
         self.tell_result(copy, if is_answer { Outcome::Answered } else { Outcome::Failed });
-        let assignment = self.end(copy)?;
+        let assignment = self.remove_copy(copy)?;
         if let Some(right) = &assignment.right {
-            self.checked(worker, right, outcome);
+            self.on_spot_check_result(worker, right, outcome);
             return None;
         }
-        self.note_result(copy, &assignment, outcome);
+        self.record_result(copy, &assignment, outcome);
         let state = &mut *self.state;
         let task = state.tasks.get_mut(&assignment.task);
         let task = task.filter(|task| task.attempt == assignment.attempt)?;
@@ -345,7 +345,7 @@ impl Transition<'_> {
             }
             // The worker stopped the copy as requested.
             _ if assignment.slot == SlotState::Revoked => return None,
-            _ if self.rules.tracks_incidents() => return self.copy_failed(&assignment, outcome),
+            _ if self.rules.tracks_incidents() => return self.on_failure(&assignment, outcome),
             CopyOutcome::Failed | CopyOutcome::Stopped | CopyOutcome::FailedWith(_) => {
                 if let CopyOutcome::FailedWith(reason) = outcome {
                     task.history.fail(reason);
@@ -359,14 +359,16 @@ impl Transition<'_> {
                 }
             }
         }
-        let Some(accepted) = task.votes.accepted() else { return self.apply_verdict(assignment.task) };
-        self.judge(assignment.task, accepted);
+        let Some(accepted) = task.votes.accepted() else {
+            return self.apply_own_verdict(assignment.task);
+        };
+        self.update_trust(assignment.task, accepted);
         None
     }
 
     /// Removes a copy, and frees its capacity at the worker.
-    pub(in crate::hub) fn end(&mut self, copy: CopyId) -> Option<Assignment> {
-        self.free_parts(copy);
+    pub(in crate::hub) fn remove_copy(&mut self, copy: CopyId) -> Option<Assignment> {
+        self.free_lent_cores(copy);
         let state = &mut *self.state;
         state.extras.ends.remove(&copy);
         state.supplement.started.remove(&copy);
@@ -376,7 +378,7 @@ impl Transition<'_> {
             task.copies.retain(|other| *other != copy);
         }
         if assignment.slot != SlotState::Live && assignment.call.is_program() {
-            self.end_stray(copy);
+            self.remove_orphan(copy);
         }
         let state = &mut *self.state;
         let was_sharing = state.is_overcommitted(assignment.worker);
@@ -392,7 +394,7 @@ impl Transition<'_> {
     }
 
     /// Ends the lease of a copy. The seat in the votes stays.
-    pub(in crate::hub) fn lapse(&mut self, copy: CopyId, slot: SlotState) {
+    pub(in crate::hub) fn expire_lease(&mut self, copy: CopyId, slot: SlotState) {
         self.tell_result(copy, if slot == SlotState::Lapsed { Outcome::Expired } else { Outcome::Lost });
         let state = &mut *self.state;
         state.ahead.renewed.remove(&copy);
@@ -412,6 +414,6 @@ impl Transition<'_> {
         task.has_lost |= slot == SlotState::Gone;
         let policy = self.rules.policy(task.spec.validation);
         policy.lapse(&mut state.book, &mut task.votes, assignment.worker);
-        self.weigh(id);
+        self.apply_verdict(id);
     }
 }

@@ -14,14 +14,14 @@ use crate::trust::Identity;
 
 /// A task whose workers were lost gets this many attempts beyond its `retries`. One that makes every worker crash must not get
 /// more and more.
-pub(crate) const LOST_MAX: u32 = 3;
+pub(crate) const LOSSES_MAX: u32 = 3;
 /// The longest pause before the next attempt. Workers that have restarted together register within it, so that the attempt is not
 /// spent on their earlier lives.
-const PAUSE_MAX: Duration = Duration::from_secs(1);
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 impl Transition<'_> {
     /// Notes that a copy will yield no answer, although its computation has not failed.
-    pub(in crate::hub) fn note_lost_copy(&mut self, copy: CopyId) {
+    pub(in crate::hub) fn record_lost_copy(&mut self, copy: CopyId) {
         let Some(assignment) = self.state.copies.get(&copy) else { return };
         let is_current = matches!(assignment.slot, SlotState::Live | SlotState::Lapsed);
         if self.rules.retries_stranded()
@@ -35,7 +35,7 @@ impl Transition<'_> {
     }
 
     /// Notes the tasks that a worker has had.
-    pub(in crate::hub) fn review_tasks_of(&mut self, who: Identity) {
+    pub(in crate::hub) fn mark_tasks_for_review(&mut self, who: Identity) {
         let state = &*self.state;
         let seats = state.seats.get(&who).into_iter().flatten().copied();
         self.maybe_stranded.extend(
@@ -45,7 +45,7 @@ impl Transition<'_> {
 
     /// Notes the queued tasks that may be stranded. Each suitable worker has had such a task, so one worker for each lane is
     /// enough to find them all.
-    pub(in crate::hub) fn review_queue(&mut self) {
+    pub(in crate::hub) fn mark_queue_for_review(&mut self) {
         if !self.rules.retries_stranded() {
             return;
         }
@@ -66,20 +66,20 @@ impl Transition<'_> {
         // With fewer workers, tasks may accept those that they have avoided.
         self.workers_with_room.extend(state.incidents.failures.keys().copied());
         for who in reviewed {
-            self.review_tasks_of(who);
+            self.mark_tasks_for_review(who);
         }
     }
 
     /// Ends the attempts of the noted tasks that are stranded. Returns whether there was one.
-    pub(in crate::hub) fn retry_stranded(&mut self) -> bool {
+    pub(in crate::hub) fn retry_stranded_tasks(&mut self) -> bool {
         let mut has_retried = false;
         while let Some(id) = self.maybe_stranded.pop_first() {
             if self.rules.retries_stranded() && self.is_stranded(id) {
-                self.rest(id, self.rules.hub.backoff.min(PAUSE_MAX));
-                self.note_free_attempt(id);
+                self.back_off(id, self.rules.hub.backoff.min(RETRY_PAUSE_MAX));
+                self.count_free_attempt(id);
                 has_retried = true;
             } else {
-                self.review_if_spent(id);
+                self.schedule_review_if_exhausted(id);
             }
         }
         has_retried
@@ -94,8 +94,8 @@ impl Transition<'_> {
             return false;
         }
         self.has_returned_worker(id, task)
-            && !self.awaits_computation(id, task)
-            && !self.is_claimable(id, &mut OrderedMap::new())
+            && !self.awaits_running_copy(id, task)
+            && !self.has_eligible_worker(id, &mut OrderedMap::new())
     }
 
     /// Whether a worker that has lost the task could compute it in a new attempt.
@@ -105,18 +105,18 @@ impl Transition<'_> {
             .any(|(who, _)| self.state.may_still_run(who, id, task) && self.state.is_suitable(who, id, task))
     }
 
-    pub(super) fn has_late_copy(&self, task: &Task) -> bool {
+    pub(super) fn has_expired_copy(&self, task: &Task) -> bool {
         task.copies
             .iter()
             .any(|copy| self.state.copies.get(copy).is_some_and(|it| it.slot == SlotState::Lapsed))
     }
 
     /// Whether the attempt should continue because somebody still computes the task.
-    fn awaits_computation(&self, id: TaskId, task: &Task) -> bool {
+    fn awaits_running_copy(&self, id: TaskId, task: &Task) -> bool {
         let state = &*self.state;
         let has_reference_run =
             state.reference_run.as_ref().is_some_and(|run| run.task == id && run.attempt == task.attempt);
-        if has_reference_run || self.has_late_copy(task) {
+        if has_reference_run || self.has_expired_copy(task) {
             return true;
         }
         // Copies that cannot decide the task are revoked, but only while attempts are plenty. Otherwise, a rolling restart would
@@ -141,7 +141,7 @@ impl Transition<'_> {
 impl State {
     /// The attempts that a task may have beyond its `retries`, if it is lost.
     pub(super) fn attempts_for_losses(&self, id: TaskId) -> u32 {
-        LOST_MAX + self.unstarted_attempts(id) + self.attempts_for_shutdowns(id)
+        LOSSES_MAX + self.unstarted_attempts(id) + self.attempts_for_shutdowns(id)
     }
 
     /// Whether a worker is registered, and could compute the task in a new attempt.

@@ -19,11 +19,11 @@ use crate::hub::state::Alarm;
 use crate::trust::Identity;
 
 /// A plan leaves out the time of messages and of the log. Short tasks must not count as late because of that.
-const GRACE: Duration = Duration::from_secs(1);
+const PLAN_SLACK: Duration = Duration::from_secs(1);
 
 /// The place of a task in the plan of its workflow.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Place {
+pub(in crate::hub) struct Placement {
     pub(in crate::hub) worker: Identity,
     /// When the plan no longer applies to the task.
     pub(in crate::hub) until: Time,
@@ -35,7 +35,7 @@ pub(in crate::hub) struct Place {
 
 /// When a task is planned to run. The order of the fields is that of the tasks.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
-pub(in crate::hub) struct Turn {
+pub(in crate::hub) struct PlannedRun {
     pub(in crate::hub) start: Time,
     /// Of tasks with the same start, a dependent one has the higher number.
     sequence: u64,
@@ -46,25 +46,29 @@ pub(in crate::hub) struct Turn {
 
 /// The turns of all planned tasks.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Turns {
-    by_task: OrderedMap<TaskId, Turn>,
-    by_worker: OrderedMap<Identity, OrderedSet<Turn>>,
+pub(in crate::hub) struct PlannedRuns {
+    by_task: OrderedMap<TaskId, PlannedRun>,
+    by_worker: OrderedMap<Identity, OrderedSet<PlannedRun>>,
 }
 
-impl Turns {
+impl PlannedRuns {
     /// Whether a task has a turn at this worker.
-    pub(in crate::hub) fn has(&self, task: TaskId, who: Identity) -> bool {
+    pub(in crate::hub) fn is_planned_on(&self, task: TaskId, who: Identity) -> bool {
         self.by_task.get(&task).is_some_and(|turn| turn.worker == who)
     }
 
-    pub(in crate::hub) fn of(&self, who: Identity) -> impl Iterator<Item = &Turn> {
+    pub(in crate::hub) fn on_worker(&self, who: Identity) -> impl Iterator<Item = &PlannedRun> {
         self.by_worker.get(&who).into_iter().flatten()
     }
 
     /// The tasks that are planned for a worker, in order. They begin with `first` if it is one of them.
-    pub(in crate::hub) fn from(&self, first: Option<TaskId>, who: Identity) -> impl Iterator<Item = TaskId> {
+    pub(in crate::hub) fn tasks_from(
+        &self,
+        first: Option<TaskId>,
+        who: Identity,
+    ) -> impl Iterator<Item = TaskId> {
         let given = first.and_then(|task| self.by_task.get(&task)).filter(|turn| turn.worker == who);
-        let turns = self.by_worker.get(&who).zip(given.or_else(|| self.of(who).next()));
+        let turns = self.by_worker.get(&who).zip(given.or_else(|| self.on_worker(who).next()));
         turns.into_iter().flat_map(|(turns, first)| turns.range(*first..)).map(|turn| turn.task)
     }
 
@@ -72,11 +76,11 @@ impl Turns {
         self.by_task.get(&task).map(|turn| turn.worker)
     }
 
-    fn first(&self, who: Identity) -> Option<TaskId> {
-        self.of(who).next().map(|turn| turn.task)
+    fn first_task(&self, who: Identity) -> Option<TaskId> {
+        self.on_worker(who).next().map(|turn| turn.task)
     }
 
-    fn insert(&mut self, turn: Turn) {
+    fn insert(&mut self, turn: PlannedRun) {
         self.by_task.insert(turn.task, turn);
         self.by_worker.entry(turn.worker).or_default().insert(turn);
     }
@@ -90,31 +94,31 @@ impl Turns {
         if turns.is_empty() {
             self.by_worker.remove(&turn.worker);
         }
-        if was_first { self.first(turn.worker) } else { None }
+        if was_first { self.first_task(turn.worker) } else { None }
     }
 }
 
 impl Transition<'_> {
-    /// Gives the tasks from `first` on their places. `order` has their positions by their starts, and `owners` the workers.
-    pub(in crate::hub) fn give_places(
+    /// Gives the tasks from `first` on their places. `order` has their positions by their starts, and `worker_ids` the workers.
+    pub(in crate::hub) fn install_plan(
         &mut self,
         first: TaskId,
         order: &[usize],
         bookings: &[Booking],
-        owners: &[Identity],
+        worker_ids: &[Identity],
     ) {
         let now = self.state.now;
-        let grace = if self.rules.has_supplement() { GRACE } else { Duration::ZERO };
+        let grace = if self.rules.has_supplement() { PLAN_SLACK } else { Duration::ZERO };
         let mut last_on_core: OrderedMap<(usize, usize), TaskId> = OrderedMap::new();
         for (nth, at) in order.iter().enumerate() {
             let id = TaskId(first.0 + *at as u64);
             let booking = bookings[*at];
-            let worker = owners[booking.worker];
+            let worker = worker_ids[booking.worker];
             let mut before = None;
             if self.rules.has_supplement() {
                 let length = booking.finish - booking.start;
                 let sequence = first.0 + nth as u64;
-                self.add_turn(Turn { start: now + booking.start, sequence, task: id, length, worker });
+                self.add_run(PlannedRun { start: now + booking.start, sequence, task: id, length, worker });
             } else {
                 before = last_on_core.insert((booking.worker, booking.core), id);
             }
@@ -128,15 +132,16 @@ impl Transition<'_> {
                 self.state.alarms.insert((until, Alarm::Plan(id)));
             }
             if let Some(task) = self.state.tasks.get_mut(&id) {
-                task.place = Some(Box::new(Place { worker, until, before, after: None }));
+                task.place = Some(Box::new(Placement { worker, until, before, after: None }));
                 self.state.planned.entry(worker).or_default().insert(id);
             }
         }
     }
 
-    fn add_turn(&mut self, turn: Turn) {
+    fn add_run(&mut self, turn: PlannedRun) {
         let turns = &mut self.state.supplement.turns;
-        let displaced = turns.of(turn.worker).next().filter(|first| turn < **first).map(|first| first.task);
+        let displaced =
+            turns.on_worker(turn.worker).next().filter(|first| turn < **first).map(|first| first.task);
         turns.insert(turn);
         // The worker would start these before the new task.
         self.recall_while(turn.worker, |state, id| {
@@ -144,30 +149,30 @@ impl Transition<'_> {
         });
         // The new task fits into the time for which the other one waits, so that must not block the line.
         if let Some(displaced) = displaced {
-            self.unbind(displaced, turn.worker);
-            self.requeue(displaced);
+            self.unbind_from_worker(displaced, turn.worker);
+            self.update_queue_entry(displaced);
         }
     }
 
     /// Removes a task from its plan, because it has gone to its worker or needs none. The next one may then have its turn.
-    pub(in crate::hub) fn unplan(&mut self, id: TaskId) {
-        let mut next = self.remove_place(id);
-        while let Some(id) = next.filter(|id| !self.take_turn(*id)) {
-            self.count(Override::LeftPlan, 1);
-            next = self.remove_place(id);
+    pub(in crate::hub) fn remove_from_plan(&mut self, id: TaskId) {
+        let mut next = self.remove_placement(id);
+        while let Some(id) = next.filter(|id| !self.try_bind_planned_task(*id)) {
+            self.count_override(Override::LeftPlan, 1);
+            next = self.remove_placement(id);
         }
     }
 
     /// The same for a task that still needs a worker.
     pub(in crate::hub) fn abandon_plan(&mut self, id: TaskId) {
         if self.state.tasks.get(&id).is_some_and(|task| task.place.is_some()) {
-            self.count(Override::LeftPlan, 1);
-            self.unplan(id);
+            self.count_override(Override::LeftPlan, 1);
+            self.remove_from_plan(id);
         }
     }
 
     /// Returns the task whose turn has come.
-    fn remove_place(&mut self, id: TaskId) -> Option<TaskId> {
+    fn remove_placement(&mut self, id: TaskId) -> Option<TaskId> {
         let state = &mut *self.state;
         let place = state.tasks.get_mut(&id)?.place.take()?;
         if let Some(tasks) = state.planned.get_mut(&place.worker) {
@@ -178,9 +183,9 @@ impl Transition<'_> {
         }
         state.extras.arrivals.remove(&id);
         let next = state.supplement.turns.remove(id).or(place.after);
-        self.unbind(id, place.worker);
-        self.recall(id, place.worker);
-        self.requeue(id);
+        self.unbind_from_worker(id, place.worker);
+        self.recall_copy(id, place.worker);
+        self.update_queue_entry(id);
         if self.rules.frees_planned_worker()
             && self.state.tasks.get(&id).is_some_and(|task| task.needs_workers)
         {
@@ -192,32 +197,32 @@ impl Transition<'_> {
 
     /// Adds a ready task to the line of its planned worker, if the tasks before it have gone there. Returns false if its plan no
     /// longer applies.
-    fn take_turn(&mut self, id: TaskId) -> bool {
+    fn try_bind_planned_task(&mut self, id: TaskId) -> bool {
         let state = &*self.state;
         let Some(task) = state.tasks.get(&id).filter(|task| task.stage.is_ready()) else { return true };
         let Some(place) = &task.place else { return true };
         let who = place.worker;
         let turns = &state.supplement.turns;
         let is_planned = |id| state.tasks.get(&id).is_some_and(|task| task.place.is_some());
-        let has_turn = match turns.has(id, who) {
-            true => turns.first(who) == Some(id),
+        let has_turn = match turns.is_planned_on(id, who) {
+            true => turns.first_task(who) == Some(id),
             false => !place.before.is_some_and(is_planned),
         };
-        let holds = place.until > state.now
+        let still_applies = place.until > state.now
             && state.workers.worker(who).is_some_and(|worker| worker.could_take(&task.spec.needs))
             && state.is_trusted(who, task.spec.trust);
-        if holds && has_turn {
-            self.bind(id, who);
+        if still_applies && has_turn {
+            self.bind_to_worker(id, who);
         }
-        holds
+        still_applies
     }
 
     /// Starts to follow the plan of a task that has become ready.
     pub(in crate::hub) fn follow_plan(&mut self, id: TaskId) {
         let Some(place) = self.state.tasks.get(&id).and_then(|task| task.place.as_ref()) else { return };
         let until = place.until;
-        self.review_line(place.worker);
-        if self.take_turn(id) {
+        self.mark_for_send_ahead(place.worker);
+        if self.try_bind_planned_task(id) {
             self.state.alarms.insert((until, Alarm::Plan(id)));
         } else {
             self.abandon_plan(id);
@@ -225,7 +230,7 @@ impl Transition<'_> {
     }
 
     /// Removes all tasks from the plan of a worker that is lost or blacklisted.
-    pub(in crate::hub) fn unplan_all(&mut self, who: Identity) {
+    pub(in crate::hub) fn abandon_plans_for(&mut self, who: Identity) {
         for id in self.state.planned.get(&who).cloned().unwrap_or_default() {
             self.abandon_plan(id);
         }

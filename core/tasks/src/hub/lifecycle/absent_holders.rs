@@ -10,7 +10,7 @@ use crate::trust::Identity;
 
 impl Transition<'_> {
     /// If all workers are away of which a task needs one: the time at which it gives up.
-    fn homes_awaited_until(&self, id: TaskId) -> Option<Time> {
+    fn holder_wait_deadline(&self, id: TaskId) -> Option<Time> {
         let state = &*self.state;
         let away_since = |home: NodeId| match state.incidents.absences.get(&home.into()) {
             Some(absence) => Some(absence.since),
@@ -32,20 +32,20 @@ impl Transition<'_> {
     }
 
     /// Lets a task rest if its homes are away. Returns whether they are.
-    pub(in crate::hub) fn await_homes(&mut self, id: TaskId) -> bool {
+    pub(in crate::hub) fn back_off_if_holders_absent(&mut self, id: TaskId) -> bool {
         let is_ready = self.state.tasks.get(&id).is_some_and(|task| task.stage.is_ready());
-        if !is_ready || self.homes_awaited_until(id).is_none() {
+        if !is_ready || self.holder_wait_deadline(id).is_none() {
             return false;
         }
-        self.note_free_attempt(id);
-        self.rest(id, self.rules.hub.backoff);
+        self.count_free_attempt(id);
+        self.back_off(id, self.rules.hub.backoff);
         true
     }
 
     /// The rest of a task is over, unless its homes are away.
-    pub(super) fn end_rest(&mut self, id: TaskId) -> Option<Cascade> {
-        match self.homes_awaited_until(id) {
-            None => self.queue(id),
+    pub(super) fn on_backoff_timeout(&mut self, id: TaskId) -> Option<Cascade> {
+        match self.holder_wait_deadline(id) {
+            None => self.start_attempt(id),
             Some(until) if until > self.state.now => _ = self.state.alarms.insert((until, Alarm::Rest(id))),
             Some(_) => return Some(Cascade::give_up(id, TaskStage::Failed(TaskFailure::Unclaimed))),
         }
@@ -53,7 +53,7 @@ impl Transition<'_> {
     }
 
     /// A worker has left or returned. A running task may have its data: if not, its worker will report a delay.
-    pub(super) fn review_homes_at(&mut self, who: Identity) {
+    pub(super) fn recheck_tasks_needing(&mut self, who: Identity) {
         // Other clusters need no look at all their jobs.
         if !self.state.known_capacities().next().is_some_and(Capacity::is_networked) {
             return;
@@ -61,7 +61,7 @@ impl Transition<'_> {
         for id in self.state.jobs.tasks_needing(who) {
             let id = self.state.catalogue.losses.recomputations.get(&id).copied().unwrap_or(id);
             match self.state.tasks.get(&id).map(|task| task.stage) {
-                Some(TaskStage::Queued) => _ = self.await_homes(id),
+                Some(TaskStage::Queued) => _ = self.back_off_if_holders_absent(id),
                 Some(TaskStage::Resting) => _ = self.state.alarms.insert((self.state.now, Alarm::Rest(id))),
                 _ => {}
             }

@@ -20,28 +20,28 @@ const REFUSALS_MAX: usize = 64;
 
 impl Transition<'_> {
     /// Assigns a task to several workers at once, if it may span them and no single one has room.
-    pub(in crate::hub) fn spread(&mut self, id: TaskId) {
+    pub(in crate::hub) fn place_across_workers(&mut self, id: TaskId) {
         for _ in 0..REFUSALS_MAX {
             let task = self.state.tasks.get(&id);
             if !task.is_some_and(|task| task.needs_workers && task.stage.is_ready()) {
                 return;
             }
-            let Some(parts) = self.gather(id) else { return };
+            let Some(parts) = self.find_cores_across_workers(id) else { return };
             let lead = parts[0].0;
             self.parts = parts;
-            if !self.give(id, lead) {
+            if !self.assign_or_spot_check(id, lead) {
                 self.refused.insert((id, lead));
             } else if self.parts.is_empty() {
                 // A spot-check in the task's place would have left the parts.
-                self.count(Override::Spanned, 1);
+                self.count_override(Override::Spanned, 1);
             }
             self.parts.clear();
         }
-        self.count(Override::CutShort, 1);
+        self.count_override(Override::CutShort, 1);
     }
 
     /// Free cores for a task, on as few workers as possible. The first one is the slowest that can compute it.
-    fn gather(&self, id: TaskId) -> Option<Vec<Part>> {
+    fn find_cores_across_workers(&self, id: TaskId) -> Option<Vec<Part>> {
         let state = &*self.state;
         let task = state.tasks.get(&id).filter(|_| state.extras.spans(id))?;
         let needs = &task.spec.needs;
@@ -51,7 +51,7 @@ impl Transition<'_> {
             if has_ram
                 && worker.idle_cores() > 0
                 && self.could_use(id, task, who, worker)
-                && !self.holds.keep(who)
+                && !self.holds.contains(who)
             {
                 let cores = worker.idle_cores().min(missing);
                 missing -= cores;
@@ -91,7 +91,7 @@ impl Transition<'_> {
     }
 
     /// Frees the cores that a copy occupies on further workers.
-    pub(in crate::hub) fn free_parts(&mut self, copy: CopyId) {
+    pub(in crate::hub) fn free_lent_cores(&mut self, copy: CopyId) {
         let state = &mut *self.state;
         let Some(parts) = state.extras.parts.remove(&copy) else { return };
         let Some(assignment) = state.copies.get(&copy) else { return };
@@ -105,12 +105,12 @@ impl Transition<'_> {
     }
 
     /// Ends a copy that has lost one of its further workers.
-    pub(in crate::hub) fn break_up(&mut self, copy: CopyId) {
-        self.free_parts(copy);
+    pub(in crate::hub) fn revoke_spanning_copy(&mut self, copy: CopyId) {
+        self.free_lent_cores(copy);
         let Some(assignment) = self.state.copies.get(&copy) else { return };
         if matches!(assignment.slot, SlotState::Live | SlotState::Lapsed) {
             self.outputs.push(Output::Revoke { worker: assignment.worker, copy });
-            self.lapse(copy, SlotState::Revoked);
+            self.expire_lease(copy, SlotState::Revoked);
         }
     }
 }

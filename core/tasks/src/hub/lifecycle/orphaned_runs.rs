@@ -1,7 +1,7 @@
 //! One run of a native program at a time.
 //!
 //! A worker that the hub has lost may only be cut off, and its programs go on. So their tasks wait until that worker reports or
-//! restarts, or until [`GRACE`] is over. Only then does a second run begin. If the first one returns after that, neither is
+//! restarts, or until [`ABSENCE_GRACE`] is over. Only then does a second run begin. If the first one returns after that, neither is
 //! stopped, and the task ends when both have ended.
 //!
 //! The wait is for a hub that could hear the worker. It begins anew after each outage of the hub: a new term, a stall, or a time
@@ -9,7 +9,7 @@
 
 use seedbed_contract::{Duration, Time};
 
-use super::absence::GRACE;
+use super::absent_workers::ABSENCE_GRACE;
 use crate::hub::state::strays::{Stray, StrayState};
 use crate::hub::state::trail::Run;
 use crate::hub::state::{Alarm, SlotState, Task};
@@ -17,26 +17,26 @@ use crate::hub::{CopyId, TaskId, Transition};
 use crate::trust::Identity;
 
 /// While a run is awaited, the hub sets a timeout this often. One that comes late shows that the hub has stalled.
-const LOOK: Duration = Duration::from_secs(1);
-const STALL: Duration = Duration::from_secs(2);
+const ORPHAN_CHECK_PERIOD: Duration = Duration::from_secs(1);
+const STALL_THRESHOLD: Duration = Duration::from_secs(2);
 
 impl Transition<'_> {
-    pub(super) fn is_exclusive(&self, copy: CopyId) -> bool {
+    pub(super) fn is_exclusive_run(&self, copy: CopyId) -> bool {
         self.rules.tracks_strays() && self.state.has_effects(copy)
     }
 
     /// Notes the state of an exclusive run that holds no lease.
-    fn note_stray(&mut self, copy: CopyId, state: StrayState) {
+    fn record_orphan(&mut self, copy: CopyId, state: StrayState) {
         let Some(assignment) = self.state.copies.get(&copy) else { return };
         let id = assignment.task;
         let run = Run { worker: assignment.worker, copy };
-        if !self.set_stray(copy, state) {
+        if !self.set_orphan_state(copy, state) {
             self.state.strays.by_task.entry(id).or_default().push(Stray { run, state, is_cancelled: false });
         }
     }
 
     /// Returns false if the copy is not a stray.
-    pub(super) fn set_stray(&mut self, copy: CopyId, state: StrayState) -> bool {
+    pub(super) fn set_orphan_state(&mut self, copy: CopyId, state: StrayState) -> bool {
         self.state
             .strays
             .all_mut()
@@ -45,24 +45,24 @@ impl Transition<'_> {
             .is_some()
     }
 
-    pub(super) fn await_run(&mut self, copy: CopyId) {
-        self.note_stray(copy, StrayState::Awaited { since: self.state.now });
-        self.plan_look();
+    pub(super) fn await_orphaned_run(&mut self, copy: CopyId) {
+        self.record_orphan(copy, StrayState::Awaited { since: self.state.now });
+        self.schedule_orphan_check();
     }
 
     /// Whether a task that has its answer must wait for another run.
-    pub(super) fn awaits_twin(&self, id: TaskId, task: &Task) -> bool {
+    pub(super) fn awaits_other_run(&self, id: TaskId, task: &Task) -> bool {
         self.rules.tracks_strays() && task.spec.call.is_program() && self.state.has_connected_run(id, task)
     }
 
     /// An attempt ends, and its exclusive runs become strays.
-    pub(super) fn detach_runs(&mut self, id: TaskId, is_cancelled: bool) {
+    pub(super) fn orphan_running_copies(&mut self, id: TaskId, is_cancelled: bool) {
         let Some(task) = self.state.tasks.get(&id).filter(|task| task.spec.call.is_program()) else { return };
         for copy in task.copies.clone() {
-            if self.is_exclusive(copy)
+            if self.is_exclusive_run(copy)
                 && self.state.copies.get(&copy).is_some_and(|it| it.slot == SlotState::Live)
             {
-                self.note_stray(copy, StrayState::Connected);
+                self.record_orphan(copy, StrayState::Connected);
             }
         }
         for stray in self.state.strays.by_task.get_mut(&id).into_iter().flatten() {
@@ -71,21 +71,21 @@ impl Transition<'_> {
     }
 
     /// The run has ended. The callers are in the middle of other changes, so its task is reviewed afterwards.
-    pub(super) fn end_stray(&mut self, copy: CopyId) {
+    pub(super) fn remove_orphan(&mut self, copy: CopyId) {
         for id in self.state.strays.remove(|run| run.copy == copy) {
             self.state.alarms.insert((self.state.now, Alarm::Review(id)));
         }
     }
 
     /// A worker has restarted. Its node waits for the runs of its last life before it starts.
-    pub(super) fn end_strays_of(&mut self, who: Identity) {
+    pub(super) fn remove_orphans_of(&mut self, who: Identity) {
         for id in self.state.strays.remove(|run| run.worker == who) {
-            self.weigh(id);
+            self.apply_verdict(id);
         }
     }
 
     /// A task gets another run.
-    pub(in crate::hub) fn note_overlap(&mut self, id: TaskId) {
+    pub(in crate::hub) fn record_overlapping_runs(&mut self, id: TaskId) {
         let strays = &mut self.state.strays;
         for stray in strays.by_task.get_mut(&id).into_iter().flatten() {
             // If it were stopped on its return, it could remove what the new run has written.
@@ -98,23 +98,23 @@ impl Transition<'_> {
     }
 
     /// The hub can hear workers again.
-    pub(super) fn restart_waits(&mut self) {
+    pub(super) fn restart_orphan_waits(&mut self) {
         let now = self.state.now;
         for stray in self.state.strays.all_mut() {
             if let StrayState::Awaited { since } = &mut stray.state {
                 *since = now;
             }
         }
-        self.plan_look();
+        self.schedule_orphan_check();
     }
 
     /// Ends the waits that are over. The timeout was due at this time.
-    pub(super) fn look_at_strays(&mut self, due: Time) {
+    pub(super) fn on_orphan_timeout(&mut self, due: Time) {
         self.state.strays.looks_at = None;
         let now = self.state.now;
-        let wait = self.wait_for_run();
-        if now.since(due) > STALL {
-            return self.restart_waits();
+        let wait = self.orphan_wait_time();
+        if now.since(due) > STALL_THRESHOLD {
+            return self.restart_orphan_waits();
         }
         let mut released = Vec::new();
         for (id, strays) in self.state.strays.by_task.iter_mut() {
@@ -125,25 +125,26 @@ impl Transition<'_> {
                 }
             }
         }
-        released.into_iter().for_each(|id| self.weigh(id));
-        self.plan_look();
+        released.into_iter().for_each(|id| self.apply_verdict(id));
+        self.schedule_orphan_check();
     }
 
     /// Without workers, the hub itself may be cut off, and the first one to return must not get the tasks of all others.
-    fn wait_for_run(&self) -> Duration {
-        if self.state.workers.len() == 0 { GRACE.max(self.rules.hub.patience) } else { GRACE }
+    fn orphan_wait_time(&self) -> Duration {
+        if self.state.workers.len() == 0 { ABSENCE_GRACE.max(self.rules.hub.patience) } else { ABSENCE_GRACE }
     }
 
-    fn plan_look(&mut self) {
-        let wait = self.wait_for_run();
+    fn schedule_orphan_check(&mut self) {
+        let wait = self.orphan_wait_time();
         let state = &mut *self.state;
         let ends = state.strays.by_task.values().flatten().filter_map(|stray| match stray.state {
             StrayState::Awaited { since } => Some(since + wait),
             StrayState::Unconfirmed | StrayState::Connected => None,
         });
         // The first worker restarts all waits, so until then the log may stay idle.
-        let next =
-            ends.min().map(|end| if state.workers.len() == 0 { end } else { end.min(state.now + LOOK) });
+        let next = ends
+            .min()
+            .map(|end| if state.workers.len() == 0 { end } else { end.min(state.now + ORPHAN_CHECK_PERIOD) });
         // An earlier timeout stays, because it may be about to show a stall.
         if let Some(next) = next.filter(|next| state.strays.looks_at.is_none_or(|at| *next < at)) {
             if let Some(later) = state.strays.looks_at.replace(next) {

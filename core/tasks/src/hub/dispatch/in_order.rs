@@ -11,8 +11,8 @@ use std::mem;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
-use super::line::Binding;
 use super::overrides::Override;
+use super::worker_queue::Binding;
 use crate::hub::Transition;
 use crate::hub::builtin::easy::Reservation;
 use crate::hub::builtin::queue::{Key, LaneId, QueuePolicy};
@@ -22,36 +22,36 @@ use crate::hub::state::workers::Worker;
 use crate::trust::Identity;
 
 /// The maximum number of tasks that the hub passes over before it leaves the rest of the queue for later.
-const WAITING_MAX: usize = 10_000;
+const PASSED_OVER_MAX: usize = 10_000;
 /// The maximum number of tasks in a row that fit a worker with room and do not start there. The rest of their lane then
 /// waits. Under `easy`, a shorter task may follow any number of longer ones.
-const MISSES_MAX: u32 = 256;
+const UNPLACED_TASKS_MAX: u32 = 256;
 
 /// What waiting tasks keep from later ones during a pass.
 #[derive(Clone, Debug, Default)]
-pub(in crate::hub) struct Holds {
+pub(in crate::hub) struct HeldWorkers {
     /// Workers with free cores for which an earlier task waits.
     workers: OrderedSet<Identity>,
     /// The claim of the first task in line, under `easy`.
     pub(in crate::hub) reservation: Option<Reservation>,
 }
 
-impl Holds {
+impl HeldWorkers {
     /// Whether a worker is kept for an earlier task.
-    pub(in crate::hub) fn keep(&self, who: Identity) -> bool {
+    pub(in crate::hub) fn contains(&self, who: Identity) -> bool {
         self.workers.contains(&who)
     }
 }
 
 impl Transition<'_> {
     /// Whether the hub must go through the queue in order.
-    pub(in crate::hub) fn keeps_order(&self) -> bool {
+    pub(in crate::hub) fn must_dispatch_in_order(&self) -> bool {
         let hub = &self.rules.hub;
-        hub.binding == Binding::Late && self.state.queue.is_mixed(self.is_strict())
+        hub.binding == Binding::Late && self.state.queue.is_mixed(self.has_strict_order())
     }
 
     /// Whether a waiting task keeps workers from later ones.
-    fn is_strict(&self) -> bool {
+    fn has_strict_order(&self) -> bool {
         match self.queue_policy {
             QueuePolicy::Fifo => self.rules.has_strict_fifo(),
             queue => queue == QueuePolicy::Easy,
@@ -62,69 +62,69 @@ impl Transition<'_> {
         while self.has_left || !self.unassigned.is_empty() || !self.workers_with_room.is_empty() {
             self.unassigned.clear();
             let workers_with_room = mem::take(&mut self.workers_with_room);
-            while let Some(((_, id), who)) = self.next_in_line(&workers_with_room) {
-                self.advance(id, who);
+            while let Some(((_, id), who)) = self.next_bound_task(&workers_with_room) {
+                self.start_bound_task(id, who);
             }
             if self.needs_new_keys() {
                 self.renew_keys();
             }
-            self.go_through();
-            self.holds = Holds::default();
+            self.scan_queue_in_order();
+            self.holds = HeldWorkers::default();
             // An assignment can change the order of a dynamic policy, so another pass follows.
             self.has_left = self.needs_new_keys();
         }
     }
 
     /// Assigns the queued tasks in order, as far as earlier ones let them.
-    fn go_through(&mut self) {
-        if self.is_strict() {
-            self.hold_lines();
+    fn scan_queue_in_order(&mut self) {
+        if self.has_strict_order() {
+            self.hold_workers_with_bound_tasks();
         }
-        let firsts = self.state.queue.busy().filter_map(|(id, lane)| Some((*lane.queue.first()?, id)));
-        let mut firsts: OrderedSet<((Key, TaskId), LaneId)> = firsts.collect();
+        let heads = self.state.queue.busy().filter_map(|(id, lane)| Some((*lane.queue.first()?, id)));
+        let mut heads: OrderedSet<((Key, TaskId), LaneId)> = heads.collect();
         let mut misses: OrderedMap<LaneId, u32> = OrderedMap::new();
         let mut waiting = 0;
-        while waiting < WAITING_MAX
+        while waiting < PASSED_OVER_MAX
             && !self.needs_new_keys()
             && self.state.workers.idle() > self.holds.workers.len()
-            && let Some((place, id)) = firsts.pop_first()
+            && let Some((place, id)) = heads.pop_first()
         {
             let task = place.1;
-            self.place(task, None);
-            self.spread(task);
+            self.place_task(task, None);
+            self.place_across_workers(task);
             let missed = misses.entry(id).or_default();
-            *missed = if self.is_waiting(task) { *missed + 1 } else { 0 };
-            let is_patient = *missed < MISSES_MAX || self.queue_policy == QueuePolicy::Easy;
+            *missed = if self.awaits_worker(task) { *missed + 1 } else { 0 };
+            let may_continue = *missed < UNPLACED_TASKS_MAX || self.queue_policy == QueuePolicy::Easy;
             if *missed > 0 {
                 waiting += 1;
-                self.hold(task);
+                self.hold_workers_for(task);
             }
             let Some(lane) = self.state.queue.lane(id) else { continue };
             let Some(next) = lane.queue.after(place).next().copied() else { continue };
             // The tasks of a lane have equal needs, so if there is no room for this one, there is none for the next.
-            if *missed > 0 && !self.has_room_for(task) {
+            if *missed > 0 && !self.has_capacity_for(task) {
                 continue;
             }
-            if is_patient {
-                firsts.insert((next, id));
+            if may_continue {
+                heads.insert((next, id));
             } else {
-                self.count(Override::CutShort, 1);
+                self.count_override(Override::CutShort, 1);
             }
         }
-        if waiting >= WAITING_MAX && !firsts.is_empty() {
-            self.count(Override::CutShort, 1);
+        if waiting >= PASSED_OVER_MAX && !heads.is_empty() {
+            self.count_override(Override::CutShort, 1);
         }
         for id in self.state.queue.busy().map(|(id, _)| id).collect::<Vec<_>>() {
             self.state.queue.block(id, false);
         }
     }
 
-    pub(in crate::hub) fn is_waiting(&self, id: TaskId) -> bool {
+    pub(in crate::hub) fn awaits_worker(&self, id: TaskId) -> bool {
         self.state.tasks.get(&id).is_some_and(|task| task.needs_workers && task.stage.is_ready())
     }
 
     /// Keeps the workers for whose room a planned task waits.
-    fn hold_lines(&mut self) {
+    fn hold_workers_with_bound_tasks(&mut self) {
         let lines = self
             .state
             .workers
@@ -134,8 +134,8 @@ impl Transition<'_> {
     }
 
     /// Keeps from later tasks what a waiting one has a claim to.
-    fn hold(&mut self, id: TaskId) {
-        if !self.is_strict() || self.holds.reservation.is_some() {
+    fn hold_workers_for(&mut self, id: TaskId) {
+        if !self.has_strict_order() || self.holds.reservation.is_some() {
             return;
         }
         let Some(task) = self.state.tasks.get(&id) else { return };
@@ -157,13 +157,13 @@ impl Transition<'_> {
         let cores = if spans { 1 } else { task.spec.needs.cores };
         worker.could_share(&task.spec.needs, cores)
             && self.state.is_trusted(who, task.spec.trust)
-            && (spans || !self.state.is_excluded(who, id) && !task.is_promised(who))
+            && (spans || !self.state.is_excluded(who, id) && !task.is_promised_to(who))
             && !self.refused.contains(&(id, who))
     }
 
     /// Whether a worker is not kept for an earlier task.
-    pub(in crate::hub) fn is_open(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
-        !self.holds.keep(who)
+    pub(in crate::hub) fn is_unheld(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
+        !self.holds.contains(who)
             && self.holds.reservation.as_ref().is_none_or(|reservation| {
                 let end = self.expected_end(id, task, who, worker);
                 reservation.permits(&[(who, task.spec.needs.cores)], task.spec.needs.ram.0, end)
@@ -171,13 +171,13 @@ impl Transition<'_> {
     }
 
     /// Whether there is room for a task now, apart from claims of the first one in line.
-    fn has_room_for(&self, id: TaskId) -> bool {
+    fn has_capacity_for(&self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
         let needs = &task.spec.needs;
         let spans = self.state.extras.spans(id);
         let mut cores = 0_u64;
         self.state.workers.idlest().any(|(who, worker)| {
-            let is_held = self.holds.keep(who);
+            let is_held = self.holds.contains(who);
             let has_ram = worker.free_ram >= needs.ram.0 && worker.could_share(needs, 1);
             cores += if is_held || !has_ram { 0 } else { worker.idle_cores().into() };
             spans && cores >= needs.cores.into() || !is_held && worker.has_room(needs)

@@ -1,7 +1,7 @@
 //! The line of a worker: the tasks that wait until this worker has room.
 //!
 //! A waiting task has no seat in the votes and no lease yet. So if the worker is lost or blacklisted, the task returns to the queue as
-//! if nothing had happened. The tasks of a line start in order. The worker has them, too: see `ahead`.
+//! if nothing had happened. The tasks of a line start in order. The worker has them, too: see `send_ahead`.
 
 use seedbed_contract::choice;
 use seedbed_contract::ordered::OrderedSet;
@@ -29,39 +29,39 @@ choice! {
 
 impl Task {
     /// The number of workers that the task needs, and that are not found yet.
-    pub(in crate::hub) fn free(&self) -> u32 {
-        let is_held = self.place.as_ref().is_some_and(|place| !self.is_bound(place.worker));
+    pub(in crate::hub) fn missing_workers(&self) -> u32 {
+        let is_held = self.place.as_ref().is_some_and(|place| !self.is_bound_to(place.worker));
         self.wanted.saturating_sub(self.bound.len() as u32 + u32::from(is_held))
     }
 
     /// Whether the task waits for this worker.
-    pub(in crate::hub) fn is_bound(&self, who: Identity) -> bool {
+    pub(in crate::hub) fn is_bound_to(&self, who: Identity) -> bool {
         self.bound.iter().any(|(other, _)| *other == who)
     }
 
     /// Whether the task waits for this worker, or is planned for it.
-    pub(in crate::hub) fn is_promised(&self, who: Identity) -> bool {
-        self.is_bound(who) || self.place.as_ref().is_some_and(|place| place.worker == who)
+    pub(in crate::hub) fn is_promised_to(&self, who: Identity) -> bool {
+        self.is_bound_to(who) || self.place.as_ref().is_some_and(|place| place.worker == who)
     }
 }
 
 impl Transition<'_> {
     /// Sets the number of further workers that a task needs.
-    pub(in crate::hub) fn want(&mut self, id: TaskId, wanted: u32) {
+    pub(in crate::hub) fn set_wanted_copies(&mut self, id: TaskId, wanted: u32) {
         let Some(task) = self.state.tasks.get_mut(&id) else { return };
         task.wanted = wanted;
         let too_many = task.bound.iter().skip(wanted as usize).rev().map(|(who, _)| *who);
         for who in too_many.collect::<Vec<_>>() {
-            self.unbind(id, who);
+            self.unbind_from_worker(id, who);
         }
-        self.requeue(id);
+        self.update_queue_entry(id);
     }
 
     /// Adds a task to the queue or removes it, depending on whether it needs workers.
-    pub(in crate::hub) fn requeue(&mut self, id: TaskId) {
+    pub(in crate::hub) fn update_queue_entry(&mut self, id: TaskId) {
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
-        let wants = task.free() > 0;
+        let wants = task.missing_workers() > 0;
         if std::mem::replace(&mut task.needs_workers, wants) == wants {
             return;
         }
@@ -83,13 +83,14 @@ impl Transition<'_> {
     }
 
     /// Adds a task to the line of a worker.
-    pub(in crate::hub) fn bind(&mut self, id: TaskId, who: Identity) -> bool {
+    pub(in crate::hub) fn bind_to_worker(&mut self, id: TaskId, who: Identity) -> bool {
         let (has_batch, uploads_first) = (self.has_batch(), self.uploads_first(id));
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return false };
         // A batch policy has decided before a trial began the worker's next rest.
-        let rests = state.workers.worker(who).is_some_and(|worker| worker.rests_from(&task.spec.needs));
-        if task.bound.len() >= task.wanted as usize || task.is_bound(who) || rests {
+        let is_quarantined =
+            state.workers.worker(who).is_some_and(|worker| worker.rests_from(&task.spec.needs));
+        if task.bound.len() >= task.wanted as usize || task.is_bound_to(who) || is_quarantined {
             return false;
         }
         let place = match self.rules.hub.binding {
@@ -108,36 +109,36 @@ impl Transition<'_> {
         // The worker of an offloaded task orders its line by the keys, unless they change.
         let keeps_key = self.waits_at_server(id) && !self.has_dynamic_keys();
         if is_behind && self.binding == Binding::Push && self.reorders_queue() && !keeps_key {
-            self.count(Override::LinedUp, 1);
+            self.count_override(Override::LinedUp, 1);
         }
         self.workers_with_room.insert(who);
-        self.review_line(who);
-        self.requeue(id);
+        self.mark_for_send_ahead(who);
+        self.update_queue_entry(id);
         true
     }
 
     /// Removes a task from the line of a worker. Does not return it to the queue.
-    pub(in crate::hub) fn unbind(&mut self, id: TaskId, who: Identity) {
+    pub(in crate::hub) fn unbind_from_worker(&mut self, id: TaskId, who: Identity) {
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
         let Some(at) = task.bound.iter().position(|(other, _)| *other == who) else { return };
         let (_, place) = task.bound.remove(at);
         state.workers.step_out(who, (place, id), &task.spec);
-        self.recall(id, who);
+        self.recall_copy(id, who);
         // The next task of the line may be first now.
         self.workers_with_room.insert(who);
     }
 
     /// Among the first tasks in the lines of these workers, the next one for which there is room.
-    pub(in crate::hub) fn next_in_line(
+    pub(in crate::hub) fn next_bound_task(
         &self,
         workers_with_room: &OrderedSet<Identity>,
     ) -> Option<((Key, TaskId), Identity)> {
-        workers_with_room.iter().filter_map(|who| Some((self.first_in_line(*who)?, *who))).min()
+        workers_with_room.iter().filter_map(|who| Some((self.startable_queue_head(*who)?, *who))).min()
     }
 
     /// The first task in the line of a worker, if there is room for it.
-    pub(in crate::hub) fn first_in_line(&self, who: Identity) -> Option<(Key, TaskId)> {
+    pub(in crate::hub) fn startable_queue_head(&self, who: Identity) -> Option<(Key, TaskId)> {
         let worker = self.state.workers.worker(who)?;
         let first = worker.line.first().filter(|(place, _)| !place.is_uploading())?;
         worker.has_room(&self.state.tasks.get(&first.1)?.spec.needs).then_some(*first)
@@ -149,9 +150,9 @@ impl Transition<'_> {
     }
 
     /// Starts the first task in a worker's line, or removes it from the line if the worker may not take it.
-    pub(in crate::hub) fn advance(&mut self, id: TaskId, who: Identity) {
-        if !(self.may_start(id, who) && self.give(id, who)) {
-            self.turn_away(id, who);
+    pub(in crate::hub) fn start_bound_task(&mut self, id: TaskId, who: Identity) {
+        if !(self.may_start(id, who) && self.assign_or_spot_check(id, who)) {
+            self.refuse_bound_task(id, who);
         }
     }
 
@@ -165,31 +166,31 @@ impl Transition<'_> {
     }
 
     /// A worker does not get a task that has waited for it.
-    pub(super) fn turn_away(&mut self, id: TaskId, who: Identity) {
+    pub(super) fn refuse_bound_task(&mut self, id: TaskId, who: Identity) {
         self.refused.insert((id, who));
         if self.has_batch() {
-            self.count(Override::Refused, 1);
+            self.count_override(Override::Refused, 1);
         }
-        self.leave_line(id, who);
+        self.unbind_and_requeue(id, who);
     }
 
     /// Removes a task from the line of a worker, and its plan for that worker.
-    pub(in crate::hub) fn leave_line(&mut self, id: TaskId, who: Identity) {
-        self.unbind(id, who);
+    pub(in crate::hub) fn unbind_and_requeue(&mut self, id: TaskId, who: Identity) {
+        self.unbind_from_worker(id, who);
         let task = self.state.tasks.get(&id);
         match task.and_then(|task| task.place.as_ref()).is_some_and(|place| place.worker == who) {
             true => self.abandon_plan(id),
-            false => self.requeue(id),
+            false => self.update_queue_entry(id),
         }
     }
 
     /// Empties the line of a worker that is lost or blacklisted.
-    pub(in crate::hub) fn clear_line(&mut self, who: Identity, line: &OrderedSet<(Key, TaskId)>) {
+    pub(in crate::hub) fn clear_worker_queue(&mut self, who: Identity, line: &OrderedSet<(Key, TaskId)>) {
         for (_, id) in line {
             let id = *id;
-            self.unbind(id, who);
-            self.requeue(id);
+            self.unbind_from_worker(id, who);
+            self.update_queue_entry(id);
         }
-        self.unplan_all(who);
+        self.abandon_plans_for(who);
     }
 }

@@ -4,7 +4,7 @@
 use seedbed_contract::Dice;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
-use super::ties::Ties;
+use super::tie_index::TieIndex;
 use crate::hub::builtin::node::share_in_use;
 use crate::hub::state::workers::{Worker, WorkerMap};
 use crate::trust::Identity;
@@ -14,14 +14,14 @@ const INDEXED_TAGS_MAX: usize = 1_024;
 
 /// The number by which a node policy compares workers. The lowest is best.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(in crate::hub) enum Score {
+pub(in crate::hub) enum LoadScore {
     /// That of `least-loaded`.
     Load,
     /// That of `shortest-queue`.
     Copies,
 }
 
-impl Score {
+impl LoadScore {
     pub(in crate::hub) fn of(self, worker: &Worker) -> u128 {
         match self {
             Self::Load => share_in_use(worker.taken_cores(), worker.capacity.cores),
@@ -29,22 +29,22 @@ impl Score {
         }
     }
 
-    fn ties_among(self, all: &WorkerMap) -> Ties {
-        let mut ties = Ties::new();
+    fn build_tie_index(self, all: &WorkerMap) -> TieIndex {
+        let mut ties = TieIndex::new();
         for (who, worker) in all.iter().filter(|(_, worker)| !worker.is_barred) {
-            ties.set(*who, Some(self.of(worker)));
+            ties.set_score(*who, Some(self.of(worker)));
         }
         ties
     }
 }
 
 #[derive(Clone, Debug, Default)]
-pub(in crate::hub) struct Ranking {
+pub(in crate::hub) struct WorkerIndexes {
     /// All workers in the order of their identities; empty until a draw needs them.
-    names: Vec<Identity>,
-    scores: Option<Scores>,
+    identities: Vec<Identity>,
+    scores: Option<ScoreIndex>,
     /// The best of the workers that are not blacklisted.
-    ties: Option<(Score, Ties)>,
+    ties: Option<(LoadScore, TieIndex)>,
     /// The workers whose lines have more tasks than they have room for.
     overloaded: Option<OrderedSet<Identity>>,
     /// The workers with each tag that a search has asked for.
@@ -52,23 +52,23 @@ pub(in crate::hub) struct Ranking {
 }
 
 #[derive(Clone, Debug)]
-struct Scores {
-    score: Score,
-    of: OrderedMap<Identity, u128>,
+struct ScoreIndex {
+    score: LoadScore,
+    by_worker: OrderedMap<Identity, u128>,
     ranked: OrderedSet<(u128, Identity)>,
 }
 
-impl PartialEq for Ranking {
+impl PartialEq for WorkerIndexes {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Eq for Ranking {}
+impl Eq for WorkerIndexes {}
 
-impl Ranking {
+impl WorkerIndexes {
     /// Notes that a worker has joined, has changed its load, or is gone.
-    pub(in crate::hub) fn update(&mut self, who: Identity, worker: Option<&Worker>) {
+    pub(in crate::hub) fn update_load(&mut self, who: Identity, worker: Option<&Worker>) {
         if let Some(overloaded) = &mut self.overloaded {
             _ = if worker.is_some_and(Worker::is_overloaded) {
                 overloaded.insert(who)
@@ -77,13 +77,13 @@ impl Ranking {
             };
         }
         if let Some((score, ties)) = &mut self.ties {
-            ties.set(who, worker.filter(|worker| !worker.is_barred).map(|worker| score.of(worker)));
+            ties.set_score(who, worker.filter(|worker| !worker.is_barred).map(|worker| score.of(worker)));
         }
         let Some(scores) = &mut self.scores else { return };
         let now = worker.map(|worker| scores.score.of(worker));
         let before = match now {
-            Some(score) => scores.of.insert(who, score),
-            None => scores.of.remove(&who),
+            Some(score) => scores.by_worker.insert(who, score),
+            None => scores.by_worker.remove(&who),
         };
         if let Some(before) = before {
             scores.ranked.remove(&(before, who));
@@ -93,10 +93,10 @@ impl Ranking {
 
     /// Notes that a worker has joined or is gone.
     pub(in crate::hub) fn update_members(&mut self, who: Identity, worker: Option<&Worker>) {
-        if !self.names.is_empty() {
-            match (self.names.binary_search(&who), worker) {
-                (Ok(at), None) => _ = self.names.remove(at),
-                (Err(at), Some(_)) => self.names.insert(at, who),
+        if !self.identities.is_empty() {
+            match (self.identities.binary_search(&who), worker) {
+                (Ok(at), None) => _ = self.identities.remove(at),
+                (Err(at), Some(_)) => self.identities.insert(at, who),
                 _ => {}
             }
         }
@@ -106,15 +106,15 @@ impl Ranking {
                 false => workers.remove(&who),
             };
         }
-        self.update(who, worker);
+        self.update_load(who, worker);
     }
 
-    pub(in crate::hub) fn overloaded(&mut self, all: &WorkerMap) -> &OrderedSet<Identity> {
+    pub(in crate::hub) fn overloaded_workers(&mut self, all: &WorkerMap) -> &OrderedSet<Identity> {
         let find = || all.iter().filter(|(_, worker)| worker.is_overloaded()).map(|(who, _)| *who).collect();
         self.overloaded.get_or_insert_with(find)
     }
 
-    pub(in crate::hub) fn with_tag(&mut self, tag: &str, all: &WorkerMap) -> &OrderedSet<Identity> {
+    pub(in crate::hub) fn workers_with_tag(&mut self, tag: &str, all: &WorkerMap) -> &OrderedSet<Identity> {
         if !self.tagged.contains_key(tag) {
             if self.tagged.len() >= INDEXED_TAGS_MAX {
                 self.tagged.clear();
@@ -126,47 +126,53 @@ impl Ranking {
     }
 
     /// A uniformly random one of the workers with the lowest score.
-    pub(in crate::hub) fn draw_best(
+    pub(in crate::hub) fn draw_best_worker(
         &mut self,
-        score: Score,
+        score: LoadScore,
         all: &WorkerMap,
         dice: &mut Dice<'_>,
     ) -> Option<Identity> {
         self.ties.take_if(|(indexed, _)| *indexed != score);
-        let (_, ties) = self.ties.get_or_insert_with(|| (score, score.ties_among(all)));
+        let (_, ties) = self.ties.get_or_insert_with(|| (score, score.build_tie_index(all)));
         (ties.count() > 0).then(|| ties.nth(dice.below(ties.count().into()) as u32))
     }
 
-    pub(in crate::hub) fn nth(&mut self, rank: usize, all: &WorkerMap) -> Option<Identity> {
-        if self.names.is_empty() {
-            self.names.extend(all.keys());
+    pub(in crate::hub) fn nth_worker(&mut self, rank: usize, all: &WorkerMap) -> Option<Identity> {
+        if self.identities.is_empty() {
+            self.identities.extend(all.keys());
         }
-        self.names.get(rank).copied()
+        self.identities.get(rank).copied()
     }
 
-    pub(in crate::hub) fn rank_by(&mut self, score: Score, all: &WorkerMap) {
+    pub(in crate::hub) fn rank_by(&mut self, score: LoadScore, all: &WorkerMap) {
         if self.scores.as_ref().is_none_or(|scores| scores.score != score) {
-            self.scores = Some(Scores::of(score, all));
+            self.scores = Some(ScoreIndex::build(score, all));
         }
     }
 
     /// The workers by the score of [`rank_by`](Self::rank_by), then by their identities.
-    pub(in crate::hub) fn ranked(&self) -> impl Iterator<Item = Identity> {
+    pub(in crate::hub) fn ranked_workers(&self) -> impl Iterator<Item = Identity> {
         self.scores.iter().flat_map(|scores| scores.ranked.iter().map(|(_, who)| *who))
     }
 
     /// Whether the indexes match the workers.
-    pub(in crate::hub) fn is_sound(&self, all: &WorkerMap) -> bool {
-        (self.names.is_empty() || self.names.iter().eq(all.keys()))
-            && self.ties.as_ref().is_none_or(|(score, ties)| ties.count() == score.ties_among(all).count())
-            && self.scores.as_ref().is_none_or(|scores| scores.ranked == Scores::of(scores.score, all).ranked)
+    pub(in crate::hub) fn is_consistent(&self, all: &WorkerMap) -> bool {
+        (self.identities.is_empty() || self.identities.iter().eq(all.keys()))
+            && self
+                .ties
+                .as_ref()
+                .is_none_or(|(score, ties)| ties.count() == score.build_tie_index(all).count())
+            && self
+                .scores
+                .as_ref()
+                .is_none_or(|scores| scores.ranked == ScoreIndex::build(scores.score, all).ranked)
     }
 }
 
-impl Scores {
-    fn of(score: Score, all: &WorkerMap) -> Self {
-        let of: OrderedMap<Identity, u128> =
+impl ScoreIndex {
+    fn build(score: LoadScore, all: &WorkerMap) -> Self {
+        let by_worker: OrderedMap<Identity, u128> =
             all.iter().map(|(who, worker)| (*who, score.of(worker))).collect();
-        Self { score, ranked: of.iter().map(|(who, score)| (*score, *who)).collect(), of }
+        Self { score, ranked: by_worker.iter().map(|(who, score)| (*score, *who)).collect(), by_worker }
     }
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use seedbed_contract::Duration;
 
 use crate::hub::Transition;
-use crate::hub::dispatch::Room;
+use crate::hub::dispatch::CoreClaim;
 use crate::hub::entry::{CopyId, CopyOutcome, Output, TaskId};
 use crate::hub::state::{Alarm, Assignment, KnownAnswer, ReferenceRun, SlotState};
 use crate::trust::{AcceptedAnswer, Fixed, Identity, Seat, TaskAnswer};
@@ -22,16 +22,20 @@ const CHECKS_PER_REFERENCE: u32 = 32;
 /// The hub computes no task that takes longer than this.
 const REFERENCE_WORK_MAX: Duration = Duration::from_secs(3600);
 /// The maximum number of spot-checks for the voters of a task that no other worker can take.
-const CHECKS_MAX: u32 = 256;
+const SPOT_CHECKS_MAX: u32 = 256;
 
 impl Transition<'_> {
     /// Starts a reference run of a task on the hub's own node, unless enough answers are known.
-    pub(in crate::hub) fn compute_reference(&mut self, id: TaskId) {
+    pub(in crate::hub) fn start_reference_run(&mut self, id: TaskId) {
         let (hub, state) = (&self.rules.hub, &mut *self.state);
-        let is_rich =
+        let has_enough =
             state.known_answers.len() >= KNOWN_ANSWERS_MAX && state.checks_since < CHECKS_PER_REFERENCE;
         let Some(task) = state.tasks.get(&id) else { return };
-        if is_rich || state.reference_run.is_some() || task.checks >= CHECKS_MAX || !task.stage.is_ready() {
+        if has_enough
+            || state.reference_run.is_some()
+            || task.checks >= SPOT_CHECKS_MAX
+            || !task.stage.is_ready()
+        {
             return;
         }
         if task.spec.work > REFERENCE_WORK_MAX || task.spec.call.is_program() {
@@ -49,7 +53,7 @@ impl Transition<'_> {
 
     /// Handles the result of a reference run. It decides the task, if that is open, and then serves as a
     /// spot-check.
-    pub(in crate::hub) fn reference_computed(&mut self, copy: CopyId, outcome: &CopyOutcome) {
+    pub(in crate::hub) fn on_reference_result(&mut self, copy: CopyId, outcome: &CopyOutcome) {
         let Some(reference_run) =
             self.state.reference_run.take_if(|reference_run| reference_run.copy == copy)
         else {
@@ -63,7 +67,7 @@ impl Transition<'_> {
             _ => {
                 // A task that the hub cannot compute is not tried again in this attempt.
                 if let Some(task) = task {
-                    task.checks = CHECKS_MAX;
+                    task.checks = SPOT_CHECKS_MAX;
                     self.maybe_stranded.insert(id);
                 }
                 return;
@@ -83,8 +87,9 @@ impl Transition<'_> {
             state.known_answers.pop_front();
         }
         if is_open {
-            let cascade = self.accept(id, AcceptedAnswer { answer: Identity::HUB, confidence: Fixed::ONE });
-            self.complete(cascade);
+            let cascade =
+                self.accept_answer(id, AcceptedAnswer { answer: Identity::HUB, confidence: Fixed::ONE });
+            self.run_cascade(cascade);
         }
         if self.state.known_answers.len() == 1 {
             self.offer_first_checks();
@@ -92,21 +97,21 @@ impl Transition<'_> {
     }
 
     /// Gives a worker a spot-check. Returns false if it has no room for any of them.
-    pub(in crate::hub) fn spot_check(&mut self, who: Identity, room: Room) -> bool {
+    pub(in crate::hub) fn assign_spot_check(&mut self, who: Identity, claim: CoreClaim) -> bool {
         let state = &*self.state;
         let Some(worker) = state.workers.worker(who) else { return false };
         let first = self.dice.below(state.known_answers.len() as u64) as usize;
         let mut known = state.known_answers.iter().skip(first).chain(state.known_answers.iter().take(first));
-        let Some(known) =
-            known.find(|known| worker.could_take(&known.needs) && worker.has_room(&room.of(&known.needs)))
-        else {
+        let Some(known) = known.find(|known| {
+            worker.could_take(&known.needs) && worker.has_room(&claim.applied_to(&known.needs))
+        }) else {
             return false;
         };
         let assignment = Assignment {
             task: known.task,
             attempt: 0,
             worker: who,
-            needs: room.of(&known.needs),
+            needs: claim.applied_to(&known.needs),
             work: known.work,
             call: Arc::clone(&known.call),
             data: known.data,
@@ -114,24 +119,24 @@ impl Transition<'_> {
             right: Some(known.answer.clone()),
         };
         let data = known.data.0;
-        self.start(assignment, data, Vec::new());
+        self.start_copy(assignment, data, Vec::new());
         self.state.checks_since = self.state.checks_since.saturating_add(1);
         true
     }
 
     /// Gives spot-checks to the voters of a task, if that may decide it or expose a wrong answer. Returns
     /// false if it cannot help: then no worker is left to ask.
-    pub(in crate::hub) fn check_voters(&mut self, id: TaskId) -> bool {
+    pub(in crate::hub) fn spot_check_voters(&mut self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
-        if !self.learns_from_checks(task) || task.checks >= CHECKS_MAX {
+        if !self.learns_from_checks(task) || task.checks >= SPOT_CHECKS_MAX {
             return false;
         }
         let voters: Vec<Identity> = task.votes.seats().map(|(who, _)| who).collect();
         let is_busy =
             |who: &Identity| self.state.workers.worker(*who).is_some_and(|worker| !worker.copies.is_empty());
         let may_come = voters.iter().any(is_busy);
-        self.compute_reference(id);
-        let checked: Vec<bool> = voters.into_iter().map(|who| self.check_voter(id, who)).collect();
+        self.start_reference_run(id);
+        let checked: Vec<bool> = voters.into_iter().map(|who| self.spot_check_voter(id, who)).collect();
         if checked.contains(&true) {
             return true;
         }
@@ -143,9 +148,9 @@ impl Transition<'_> {
     }
 
     /// Gives a voter of a task a spot-check, within the maximum.
-    pub(in crate::hub) fn check_voter(&mut self, id: TaskId, who: Identity) -> bool {
-        let may = self.state.tasks.get(&id).is_some_and(|task| task.checks < CHECKS_MAX);
-        let given = may && self.spot_check(who, Room::Needed);
+    pub(in crate::hub) fn spot_check_voter(&mut self, id: TaskId, who: Identity) -> bool {
+        let may = self.state.tasks.get(&id).is_some_and(|task| task.checks < SPOT_CHECKS_MAX);
+        let given = may && self.assign_spot_check(who, CoreClaim::Needed);
         if let Some(task) = self.state.tasks.get_mut(&id) {
             task.checks += u32::from(given);
         }
@@ -153,39 +158,44 @@ impl Transition<'_> {
     }
 
     /// Handles the result of a spot-check.
-    pub(in crate::hub) fn checked(&mut self, worker: Identity, right: &TaskAnswer, outcome: &CopyOutcome) {
+    pub(in crate::hub) fn on_spot_check_result(
+        &mut self,
+        worker: Identity,
+        right: &TaskAnswer,
+        outcome: &CopyOutcome,
+    ) {
         let CopyOutcome::Answered(answer) = outcome else { return };
         let is_right = self.rules.comparator.agree(right, answer);
-        let is_out = self.custom_check(worker, is_right).unwrap_or_else(|| {
+        let is_blacklisted = self.custom_check(worker, is_right).unwrap_or_else(|| {
             self.rules.policy(None).check(&mut self.state.book, worker, is_right);
             !is_right && self.state.book.standing(worker).blacklisted
         });
-        if is_out {
-            self.bar(worker);
+        if is_blacklisted {
+            self.exclude_worker(worker);
         }
         // The earlier answers of this worker now count more, or no longer count.
         let tasks = self.state.seats.get(&worker).into_iter().flatten().copied();
-        let tasks: Vec<TaskId> = tasks.filter(|id| is_out || self.hangs_on_trust(*id)).collect();
+        let tasks: Vec<TaskId> = tasks.filter(|id| is_blacklisted || self.depends_on_trust(*id)).collect();
         for id in &tasks {
-            self.weigh(*id);
+            self.apply_verdict(*id);
         }
-        let starves = |id: &&TaskId| self.state.tasks.get(id).is_some_and(|task| task.checks > 0);
-        if let Some(id) = tasks.iter().find(starves) {
-            self.check_voter(*id, worker);
+        let awaits_checks = |id: &&TaskId| self.state.tasks.get(id).is_some_and(|task| task.checks > 0);
+        if let Some(id) = tasks.iter().find(awaits_checks) {
+            self.spot_check_voter(*id, worker);
         }
     }
 
     /// Gives a blacklisted worker no more work.
-    pub(in crate::hub) fn bar(&mut self, worker: Identity) {
+    pub(in crate::hub) fn exclude_worker(&mut self, worker: Identity) {
         self.state.workers.bar(worker);
         self.outputs.push(Output::Blacklisted { worker });
         let line = self.state.workers.worker(worker).map(|worker| worker.line.clone());
-        self.clear_line(worker, &line.unwrap_or_default());
-        self.review_queue();
+        self.clear_worker_queue(worker, &line.unwrap_or_default());
+        self.mark_queue_for_review();
     }
 
     /// Whether a change of trust can decide a task. It cannot before any worker has answered.
-    fn hangs_on_trust(&self, id: TaskId) -> bool {
+    fn depends_on_trust(&self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
         task.checks > 0 || task.votes.seats().any(|(_, seat)| matches!(seat, Seat::Answered { .. }))
     }

@@ -11,73 +11,74 @@ use crate::trust::Identity;
 const ROOT: usize = 0;
 
 #[derive(Clone, Debug)]
-pub(super) struct Ties {
-    nodes: Vec<Node>,
+pub(super) struct TieIndex {
+    nodes: Vec<TrieNode>,
     /// The number of bits that the identities have at most.
     height: u32,
 }
 
 /// The workers whose identities begin with the same bits.
 #[derive(Clone, Copy, Debug, Default)]
-struct Node {
-    best: Best,
+struct TrieNode {
+    best: LowestScore,
     children: [u32; 2],
 }
 
 /// The lowest score among some workers, and the number of them that have it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-struct Best {
+struct LowestScore {
     score: u64,
     count: u32,
 }
 
-impl Default for Best {
+impl Default for LowestScore {
     fn default() -> Self {
         Self { score: u64::MAX, count: 0 }
     }
 }
 
-impl Ties {
+impl TieIndex {
     pub(super) fn new() -> Self {
-        Self { nodes: vec![Node::default()], height: 0 }
+        Self { nodes: vec![TrieNode::default()], height: 0 }
     }
 
     /// Sets the score of a worker, or removes the worker.
-    pub(super) fn set(&mut self, who: Identity, score: Option<u128>) {
+    pub(super) fn set_score(&mut self, who: Identity, score: Option<u128>) {
         while self.height < u64::BITS - who.0.leading_zeros() {
             let root = self.nodes[ROOT];
             self.nodes[ROOT].children = [self.nodes.len() as u32, ROOT as u32];
             self.nodes.push(root);
             self.height += 1;
         }
-        let best = score.map(|score| Best { score: u64::try_from(score).unwrap_or(u64::MAX), count: 1 });
-        self.set_below(ROOT, self.height, who, best.unwrap_or_default());
+        let best =
+            score.map(|score| LowestScore { score: u64::try_from(score).unwrap_or(u64::MAX), count: 1 });
+        self.update_subtree(ROOT, self.height, who, best.unwrap_or_default());
     }
 
     /// Returns whether the node has changed.
-    fn set_below(&mut self, node: usize, height: u32, who: Identity, mut best: Best) -> bool {
+    fn update_subtree(&mut self, node: usize, height: u32, who: Identity, mut best: LowestScore) -> bool {
         if let Some(lower) = height.checked_sub(1) {
             let side = (who.0 >> lower & 1) as usize;
             if self.nodes[node].children[side] as usize == ROOT {
                 self.nodes[node].children[side] = self.nodes.len() as u32;
-                self.nodes.push(Node::default());
+                self.nodes.push(TrieNode::default());
             }
-            if !self.set_below(self.nodes[node].children[side] as usize, lower, who, best) {
+            if !self.update_subtree(self.nodes[node].children[side] as usize, lower, who, best) {
                 return false;
             }
             let [left, right] = [0, 1].map(|side| self.best_of_child(node, side));
             best = match left.score.cmp(&right.score) {
                 Ordering::Less => left,
-                Ordering::Equal => Best { count: left.count + right.count, ..left },
+                Ordering::Equal => LowestScore { count: left.count + right.count, ..left },
                 Ordering::Greater => right,
             };
         }
         std::mem::replace(&mut self.nodes[node].best, best) != best
     }
 
-    fn best_of_child(&self, node: usize, side: usize) -> Best {
+    fn best_of_child(&self, node: usize, side: usize) -> LowestScore {
         let child = self.nodes[node].children[side] as usize;
-        if child == ROOT { Best::default() } else { self.nodes[child].best }
+        if child == ROOT { LowestScore::default() } else { self.nodes[child].best }
     }
 
     /// The number of workers with the lowest score.
@@ -114,10 +115,10 @@ mod tests {
         fn it_lists_the_workers_with_the_lowest_score(
             updates in prop::collection::vec((0..20_u64, 0..3_u64, prop::option::of(0..3_u128)), 1..60)
         ) {
-            let (mut ties, mut model) = (Ties::new(), BTreeMap::new());
+            let (mut ties, mut model) = (TieIndex::new(), BTreeMap::new());
             for (node, life, score) in updates {
                 let who = Identity(life << 62 | node);
-                ties.set(who, score);
+                ties.set_score(who, score);
                 model.remove(&who);
                 model.extend(score.map(|score| (who, score)));
                 let best = model.iter().filter(|(_, score)| Some(*score) == model.values().min()).map(|(who, _)| *who);

@@ -6,7 +6,7 @@
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Time};
 
-use super::absence::GRACE;
+use super::absent_workers::ABSENCE_GRACE;
 use super::cascade::Cascade;
 use super::failures::PROGRAM_FAILED;
 use super::stage::{TaskFailure, TaskStage};
@@ -16,25 +16,25 @@ use crate::program::FailureKind;
 use crate::trust::Identity;
 
 /// A review waits this many times `silence` for new workers. With the default parameters, that is `patience`.
-const SILENCES: u64 = 5;
+const SILENCES_PER_REVIEW: u64 = 5;
 /// A task that no worker can start gets this many further attempts, because the cause may pass, as a lack of memory does.
-const START_REPEATS: u32 = 3;
+const START_RETRIES: u32 = 3;
 /// While such a task waits for an absent worker, it tries the others again after pauses that double up to this.
 const START_PAUSE_MAX: Duration = Duration::from_secs(3_600);
 
 impl Transition<'_> {
     /// Plans a review if all suitable workers have had the task.
-    pub(super) fn review_if_spent(&mut self, id: TaskId) {
-        let Some(task) = self.spent_task(id) else { return };
+    pub(super) fn schedule_review_if_exhausted(&mut self, id: TaskId) {
+        let Some(task) = self.task_if_exhausted(id) else { return };
         if task.spec.call.is_program() {
             self.state.alarms.insert((self.state.now, Alarm::Review(id)));
         } else {
-            self.plan_review(id);
+            self.schedule_review(id);
         }
     }
 
-    pub(in crate::hub) fn plan_review(&mut self, id: TaskId) {
-        let period = self.rules.hub.silence * SILENCES;
+    pub(in crate::hub) fn schedule_review(&mut self, id: TaskId) {
+        let period = self.rules.hub.silence * SILENCES_PER_REVIEW;
         if self.rules.tracks_incidents()
             && period < self.rules.hub.patience
             // At a multiple of the period, so that repeated calls share one timeout.
@@ -45,16 +45,16 @@ impl Transition<'_> {
     }
 
     /// The task, if nobody computes it, and no registered worker may.
-    fn spent_task(&self, id: TaskId) -> Option<&Task> {
+    fn task_if_exhausted(&self, id: TaskId) -> Option<&Task> {
         let task = self.state.tasks.get(&id)?;
-        let is_spent = self.rules.tracks_incidents()
+        let is_exhausted = self.rules.tracks_incidents()
             && task.awaits_further_worker()
-            && !self.has_late_copy(task)
-            && !self.is_claimable(id, &mut OrderedMap::new());
-        is_spent.then_some(task)
+            && !self.has_expired_copy(task)
+            && !self.has_eligible_worker(id, &mut OrderedMap::new());
+        is_exhausted.then_some(task)
     }
 
-    pub(super) fn review(&mut self, id: TaskId) -> Option<Cascade> {
+    pub(super) fn on_review_timeout(&mut self, id: TaskId) -> Option<Cascade> {
         let was_held =
             |task: &Task| self.rules.tracks_strays() && task.spec.call.is_program() && task.wanted == 0;
         if self
@@ -64,18 +64,18 @@ impl Transition<'_> {
             .is_some_and(|task| was_held(task) || self.state.has_program_failed(id, task))
         {
             // It has waited for a run that was cut off.
-            return self.apply_verdict(id);
+            return self.apply_own_verdict(id);
         }
-        if self.spent_task(id).is_none() {
-            self.offer_again(id);
+        if self.task_if_exhausted(id).is_none() {
+            self.offer_task_again(id);
             return None;
         }
-        if self.check_voters(id) {
-            self.plan_review(id);
+        if self.spot_check_voters(id) {
+            self.schedule_review(id);
             return None;
         }
         let task = self.state.tasks.get(&id)?;
-        let failure = self.state.current_setbacks(id, task).map(|setback| setback.kind).max();
+        let failure = self.state.current_failures(id, task).map(|setback| setback.kind).max();
         let is_stranded = task.has_lost && self.has_returned_worker(id, task);
         if failure == Some(FailureKind::NotStarted) && !is_stranded {
             return self.review_failed_starts(id);
@@ -83,8 +83,8 @@ impl Transition<'_> {
         let patience = self.rules.hub.patience;
         // Such a task would most likely fare no better at an absent worker. A refused one may, because each worker has its own list.
         let is_hopeless = is_stranded || !task.has_lost && failure == Some(FailureKind::Ran);
-        let time = if is_hopeless { patience.min(GRACE) } else { patience };
-        if let Some(until) = self.state.awaited_until(id, task, time) {
+        let time = if is_hopeless { patience.min(ABSENCE_GRACE) } else { patience };
+        if let Some(until) = self.state.absence_deadline(id, task, time) {
             self.state.alarms.insert((until, Alarm::Review(id)));
             return None;
         }
@@ -93,7 +93,7 @@ impl Transition<'_> {
             _ if is_stranded => self.end_lost_attempt(id, TaskFailure::Unclaimed),
             Some(FailureKind::Refused) => Some(Cascade::give_up(id, TaskStage::Failed(PROGRAM_FAILED))),
             Some(_) => self.fail_attempt(id, TaskFailure::Unclaimed),
-            None if self.is_disputed(task) => self.fail_attempt(id, TaskFailure::Unclaimed),
+            None if self.has_conflicting_answers(task) => self.fail_attempt(id, TaskFailure::Unclaimed),
             // It only lacks votes, which a new worker could give.
             None => None,
         }
@@ -103,7 +103,7 @@ impl Transition<'_> {
         let state = &*self.state;
         let task = state.tasks.get(&id)?;
         let repeats = state.unstarted_attempts(id);
-        if repeats >= START_REPEATS && state.awaited_until(id, task, self.rules.hub.patience).is_none() {
+        if repeats >= START_RETRIES && state.absence_deadline(id, task, self.rules.hub.patience).is_none() {
             return Some(Cascade::give_up(id, TaskStage::Failed(PROGRAM_FAILED)));
         }
         // A new attempt would discard the copy that an absent worker may still run.
@@ -115,16 +115,16 @@ impl Transition<'_> {
         };
         // The task stays in the queue meanwhile, so a worker that returns gets it at once.
         let due =
-            state.current_setbacks(id, task).map(|setback| setback.at).max()? + pause.min(START_PAUSE_MAX);
+            state.current_failures(id, task).map(|setback| setback.at).max()? + pause.min(START_PAUSE_MAX);
         if due > state.now {
             self.state.alarms.insert((due, Alarm::Review(id)));
         } else {
-            self.repeat_start(id);
+            self.retry_failed_start(id);
         }
         None
     }
 
-    fn is_disputed(&self, task: &Task) -> bool {
+    fn has_conflicting_answers(&self, task: &Task) -> bool {
         let is_counted = |who: &Identity| !self.state.book.standing(*who).blacklisted;
         let voters = task.votes.seats().map(|(who, _)| who).filter(is_counted);
         let mut answers = voters.filter_map(|who| task.votes.answer(who));
@@ -132,19 +132,19 @@ impl Transition<'_> {
     }
 
     /// The later end of `patience` for a task that no registered worker can take, if there is a reason to wait.
-    pub(super) fn extended_patience(&self, id: TaskId) -> Option<Time> {
+    pub(super) fn extended_patience_deadline(&self, id: TaskId) -> Option<Time> {
         if !self.rules.tracks_incidents() {
             return None;
         }
         let state = &*self.state;
         let task = state.tasks.get(&id)?;
         let patience = self.rules.hub.patience;
-        if state.resting_workers(id, task).next().is_some() {
+        if state.quarantined_workers(id, task).next().is_some() {
             return Some(state.now + patience);
         }
         // The operator may have raised `patience` since the submission.
         let from_submission = Some(task.submitted + patience).filter(|end| *end > state.now);
-        state.awaited_until(id, task, patience).max(from_submission)
+        state.absence_deadline(id, task, patience).max(from_submission)
     }
 }
 

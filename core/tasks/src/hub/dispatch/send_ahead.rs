@@ -15,7 +15,7 @@ use seedbed_contract::settings::Bytes;
 use seedbed_contract::{Duration, Time};
 use serde::{Deserialize, Serialize};
 
-use super::Room;
+use super::CoreClaim;
 use super::overrides::Override;
 use crate::cluster::in_flight::SHORT_MAX;
 use crate::hub::state::workers::Worker;
@@ -28,11 +28,11 @@ pub(crate) const NO_LEASE: Time = Time(u64::MAX);
 /// A worker reports a delayed copy this often within the length of its lease.
 const REPORTS_PER_LEASE: u64 = 4;
 /// The maximum number of copies that wait at one worker. Each heartbeat lists them all.
-const AHEAD_MAX: usize = 10_000;
+const SENT_AHEAD_MAX: usize = 10_000;
 /// The same for offloaded copies, whose uploads should not wait. It is below what a worker takes.
 const OFFLOADED_AHEAD_MAX: usize = 50_000;
 /// A worker gets work for this time ahead.
-const HORIZON: Duration = Duration::from_secs(600);
+const SEND_AHEAD_HORIZON: Duration = Duration::from_secs(600);
 
 /// The time between two reports of a delayed copy with a lease of this length.
 pub(crate) const fn report_period(lease: Duration) -> Duration {
@@ -41,38 +41,38 @@ pub(crate) const fn report_period(lease: Duration) -> Duration {
 
 /// What the hub notes of copies that do not compute yet.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Ahead {
+pub(in crate::hub) struct SentAhead {
     copies: OrderedMap<CopyId, Assignment>,
-    by_worker: OrderedMap<Identity, Sent>,
+    by_worker: OrderedMap<Identity, SentToWorker>,
     /// The ends of the leases that reports have renewed.
     pub(in crate::hub) renewed: OrderedMap<CopyId, Time>,
 }
 
 /// The copies that wait at one worker.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-struct Sent {
+struct SentToWorker {
     by_task: OrderedMap<TaskId, CopyId>,
-    /// In the order of sending, each with its time, which is at most [`HORIZON`].
+    /// In the order of sending, each with its time, which is at most [`SEND_AHEAD_HORIZON`].
     times: OrderedMap<CopyId, Duration>,
     total_time: Duration,
 }
 
-impl Ahead {
-    pub(super) fn has(&self, id: TaskId, who: Identity) -> bool {
+impl SentAhead {
+    pub(super) fn contains(&self, id: TaskId, who: Identity) -> bool {
         self.by_worker.get(&who).is_some_and(|sent| sent.by_task.contains_key(&id))
     }
 
     /// The task that was sent last, of those that wait at a worker.
-    fn last_at(&self, who: Identity) -> Option<TaskId> {
+    fn last_task_at(&self, who: Identity) -> Option<TaskId> {
         let last = self.by_worker.get(&who)?.times.keys().next_back()?;
         Some(self.copies[last].task)
     }
 
     fn is_full(&self, who: Identity, worker: &Worker) -> bool {
-        let time_max = HORIZON * u64::from(worker.capacity.cores);
+        let time_max = SEND_AHEAD_HORIZON * u64::from(worker.capacity.cores);
         self.by_worker
             .get(&who)
-            .is_some_and(|sent| sent.times.len() >= AHEAD_MAX || sent.total_time >= time_max)
+            .is_some_and(|sent| sent.times.len() >= SENT_AHEAD_MAX || sent.total_time >= time_max)
     }
 
     fn insert(&mut self, copy: CopyId, assignment: Assignment, time: Duration) {
@@ -111,14 +111,14 @@ impl State {
     }
 
     /// The next task that a worker will get, of those that were not sent ahead: from its line, or else from its plans.
-    fn next_unsent(
+    fn next_unsent_task(
         &self,
         who: Identity,
         worker: &Worker,
         is_upload: impl Fn(TaskId) -> bool,
     ) -> Option<TaskId> {
-        let last = self.ahead.last_at(who);
-        let is_unsent = |id: &TaskId| !self.ahead.has(*id, who);
+        let last = self.ahead.last_task_at(who);
+        let is_unsent = |id: &TaskId| !self.ahead.contains(*id, who);
         let place_of = |id| {
             self.tasks.get(&id)?.bound.iter().find(|(other, _)| *other == who).map(|(_, key)| (*key, id))
         };
@@ -128,7 +128,7 @@ impl State {
             from = from.max(Some((Key(0).while_uploading(), TaskId(0))));
         }
         let mut line = from.into_iter().flat_map(|from| worker.line.range(from..)).map(|(_, id)| *id);
-        line.find(is_unsent).or_else(|| self.supplement.turns.from(last, who).find(is_unsent))
+        line.find(is_unsent).or_else(|| self.supplement.turns.tasks_from(last, who).find(is_unsent))
     }
 
     /// A worker does not know of the cores that it keeps free for the copies of others.
@@ -141,19 +141,19 @@ impl State {
 /// [`Event`] is frozen, so the reports of workers are events of a worker that does not exist.
 impl Event {
     /// These copies wait for room or for data.
-    pub(crate) const fn delayed(copies: Vec<CopyId>) -> Self {
+    pub(crate) const fn copies_delayed(copies: Vec<CopyId>) -> Self {
         Self::Dropped { worker: Identity::HUB, copies }
     }
 
     /// These copies are computed, and their outputs are on their way back.
-    pub(crate) const fn computed(copies: Vec<CopyId>) -> Self {
+    pub(crate) const fn copies_computed(copies: Vec<CopyId>) -> Self {
         Self::Heartbeat { worker: Identity::HUB, running: copies }
     }
 }
 
 impl Hub {
     /// Whether a copy waits at its worker, and the hub has not started it.
-    pub(crate) fn is_ahead(&self, copy: CopyId) -> bool {
+    pub(crate) fn is_sent_ahead(&self, copy: CopyId) -> bool {
         self.state.ahead.copies.contains_key(&copy)
     }
 
@@ -169,30 +169,30 @@ impl Hub {
 
 impl Transition<'_> {
     /// Notes that a worker may have further tasks to wait for.
-    pub(in crate::hub) fn review_line(&mut self, who: Identity) {
+    pub(in crate::hub) fn mark_for_send_ahead(&mut self, who: Identity) {
         if self.rules.sends_ahead() {
             self.changed_lines.insert(who);
         }
     }
 
     /// Sends ahead the tasks that still wait at the end of an entry.
-    pub(in crate::hub) fn send_ahead(&mut self) {
+    pub(in crate::hub) fn send_copies_ahead(&mut self) {
         while let Some(who) = self.changed_lines.pop_first() {
-            while self.send_next(who).is_some() {}
+            while self.send_next_copy_ahead(who).is_some() {}
         }
     }
 
-    fn send_next(&mut self, who: Identity) -> Option<()> {
+    fn send_next_copy_ahead(&mut self, who: Identity) -> Option<()> {
         let state = &*self.state;
         let worker = state.workers.worker(who)?;
         let is_full = state.ahead.is_full(who, worker);
         if is_full && !self.rules.tracks_data() || state.lends_cores(who, worker) {
             return None;
         }
-        let id = state.next_unsent(who, worker, |id| self.uploads_first(id))?;
+        let id = state.next_unsent_task(who, worker, |id| self.uploads_first(id))?;
         let is_offloaded = self.waits_at_server(id);
         if is_offloaded && state.ahead.count_at(who) >= OFFLOADED_AHEAD_MAX {
-            self.count(Override::CutShort, 1);
+            self.count_override(Override::CutShort, 1);
             return None;
         }
         if is_full && !is_offloaded {
@@ -215,12 +215,13 @@ impl Transition<'_> {
             needs: task.spec.needs.clone(),
             work: state.work_on(id, who),
             call: Arc::clone(call),
-            data: Bytes(self.data_to_send(id, task, who)),
+            data: Bytes(self.bytes_to_send(id, task, who)),
             slot: SlotState::Live,
             right: None,
         };
         // The input of an offloaded task travels at once, however much work is before it.
-        let time = if is_offloaded { Duration::ZERO } else { worker.takes(assignment.work).min(HORIZON) };
+        let time =
+            if is_offloaded { Duration::ZERO } else { worker.takes(assignment.work).min(SEND_AHEAD_HORIZON) };
         let copy = self.state.new_copy();
         self.outputs.push(assignment.output(copy, NO_LEASE));
         self.state.ahead.insert(copy, assignment, time);
@@ -236,36 +237,38 @@ impl Transition<'_> {
     }
 
     /// Takes back the copy of a task that was sent ahead to this worker, if there is one.
-    pub(in crate::hub) fn recall(&mut self, id: TaskId, who: Identity) {
-        self.review_line(who);
+    pub(in crate::hub) fn recall_copy(&mut self, id: TaskId, who: Identity) {
+        self.mark_for_send_ahead(who);
         if let Some(copy) = self.state.ahead.remove(id, who) {
             self.outputs.push(Output::Revoke { worker: who, copy });
         }
     }
 
     /// Takes back the last copies that wait at a worker, as long as their tasks meet a condition.
-    pub(in crate::hub) fn recall_while(&mut self, who: Identity, is_meant: impl Fn(&State, TaskId) -> bool) {
-        while let Some(last) = self.state.ahead.last_at(who).filter(|last| is_meant(self.state, *last)) {
-            self.recall(last, who);
+    pub(in crate::hub) fn recall_while(&mut self, who: Identity, matches: impl Fn(&State, TaskId) -> bool) {
+        while let Some(last) = self.state.ahead.last_task_at(who).filter(|last| matches(self.state, *last)) {
+            self.recall_copy(last, who);
         }
     }
 
     /// A worker has computed a copy. Starts it if the hub has not got that far.
-    pub(in crate::hub) fn catch_up_with(&mut self, copy: CopyId) {
+    pub(in crate::hub) fn start_if_sent_ahead(&mut self, copy: CopyId) {
         let Some(&Assignment { task: id, worker: who, .. }) = self.state.ahead.copies.get(&copy) else {
             return;
         };
-        if !(self.may_start(id, who) && self.could_still_take(id, who) && self.give_with(id, who, Room::None))
+        if !(self.may_start(id, who)
+            && self.could_still_take(id, who)
+            && self.assign_with_claim(id, who, CoreClaim::None))
         {
-            self.turn_away(id, who);
+            self.refuse_bound_task(id, who);
         }
     }
 
     /// Renews the lease of a copy that cannot compute yet, or whose output is on its way.
-    pub(in crate::hub) fn renew(&mut self, copy: CopyId) {
+    pub(in crate::hub) fn renew_lease(&mut self, copy: CopyId) {
         let leased = self.state.copies.get(&copy).filter(|it| it.slot == SlotState::Live);
         let Some(&Assignment { task, worker: who, ref right, .. }) = leased.map(Box::as_ref) else { return };
-        if right.is_none() && self.await_homes(task) {
+        if right.is_none() && self.back_off_if_holders_absent(task) {
             return;
         }
         let state = &*self.state;
@@ -292,15 +295,15 @@ impl Transition<'_> {
     }
 
     /// Frees the room of a copy whose output is on its way. It stays with its worker, so that it is lost with it.
-    pub(in crate::hub) fn free_room(&mut self, copy: CopyId) {
-        self.catch_up_with(copy);
-        self.renew(copy);
-        self.free_parts(copy);
+    pub(in crate::hub) fn on_copy_computed(&mut self, copy: CopyId) {
+        self.start_if_sent_ahead(copy);
+        self.renew_lease(copy);
+        self.free_lent_cores(copy);
         let Some(assignment) = self.state.copies.get_mut(&copy).filter(|it| it.slot != SlotState::Gone)
         else {
             return;
         };
-        let nothing = Room::None.of(&assignment.needs);
+        let nothing = CoreClaim::None.applied_to(&assignment.needs);
         let (needs, work) = (mem::replace(&mut assignment.needs, nothing), mem::take(&mut assignment.work));
         if needs.cores > 0 {
             self.state.workers.free(assignment.worker, &needs, work);

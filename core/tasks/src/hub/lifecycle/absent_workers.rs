@@ -12,20 +12,20 @@ use crate::trust::{Identity, Validation};
 
 /// A cut that is shorter than this must not repeat a native program, nor send all retries to the broken worker that stays connected.
 /// After it, the lost worker may be gone for good.
-pub(super) const GRACE: Duration = Duration::from_secs(45);
+pub(super) const ABSENCE_GRACE: Duration = Duration::from_secs(45);
 
 impl Event {
     /// An absent worker has left the cluster for good. [`Event`] is frozen, so this is a report of no copies, which no release logs.
-    pub(crate) const fn revoked(worker: Identity) -> Self {
+    pub(crate) const fn worker_revoked(worker: Identity) -> Self {
         Self::Dropped { worker, copies: Vec::new() }
     }
 }
 
 impl Hub {
     /// Notes the random number that a lost worker drew when it started.
-    pub(crate) fn note_lost_life(&mut self, who: Identity, begun: Option<u64>) {
+    pub(crate) fn set_lost_incarnation(&mut self, who: Identity, incarnation: Option<u64>) {
         if let Some(absence) = self.state.incidents.absences.get_mut(&who) {
-            absence.begun = begun;
+            absence.begun = incarnation;
         }
     }
 
@@ -42,7 +42,7 @@ impl Hub {
             && (is_overlapped || task.copies.iter().any(|other| *other > copy && self.is_current(*other)))
     }
 
-    pub(crate) fn lost_life(&self, who: Identity) -> Option<u64> {
+    pub(crate) fn lost_incarnation(&self, who: Identity) -> Option<u64> {
         self.state.incidents.absences.get(&who)?.begun
     }
 }
@@ -69,7 +69,7 @@ impl State {
     }
 
     /// The workers that were only just lost, and may still run the present attempt of a task.
-    pub(in crate::hub) fn cut_off_runs(&self, task: &Task) -> impl Iterator<Item = (Identity, &Absence)> {
+    pub(in crate::hub) fn lost_runners(&self, task: &Task) -> impl Iterator<Item = (Identity, &Absence)> {
         task.copies.iter().filter_map(|copy| {
             let assignment = self.copies.get(copy).filter(|it| it.attempt == task.attempt)?;
             let absence = self.incidents.absences.get(&assignment.worker)?;
@@ -79,7 +79,7 @@ impl State {
     }
 
     /// Until when a task waits for absent workers, if it gives each one this time.
-    pub(super) fn awaited_until(&self, id: TaskId, task: &Task, time: Duration) -> Option<Time> {
+    pub(super) fn absence_deadline(&self, id: TaskId, task: &Task, time: Duration) -> Option<Time> {
         let (_, latest) = self.awaited_workers(id, task).next()?;
         Some(latest.since + time).filter(|until| *until > self.now)
     }
@@ -99,15 +99,15 @@ impl Transition<'_> {
         }
         let now = self.state.now;
         let incidents = &mut self.state.incidents;
-        let kept = self.rules.hub.patience.max(TIME_MAX);
+        let retention = self.rules.hub.patience.max(TIME_MAX);
         while let Some(&(since, earliest)) = incidents.losses.first()
-            && (since + kept < now || incidents.losses.len() >= self.rules.hub.workers as usize)
+            && (since + retention < now || incidents.losses.len() >= self.rules.hub.workers as usize)
         {
             incidents.end_absence(earliest);
             incidents.failures.remove(&earliest);
         }
         let copies = worker.copies.iter().copied().collect();
-        let grace_until = now + GRACE.min(self.rules.hub.patience);
+        let grace_until = now + ABSENCE_GRACE.min(self.rules.hub.patience);
         if !incidents.failures.is_empty() {
             self.state.alarms.insert((grace_until, Alarm::Grace));
         }
@@ -122,20 +122,20 @@ impl Transition<'_> {
     pub(in crate::hub) fn forget_absence(&mut self, who: Identity) {
         if self.rules.tracks_strays() && self.state.incidents.end_absence(who).is_some() {
             self.state.incidents.failures.remove(&who);
-            self.review_queue();
+            self.mark_queue_for_review();
         }
     }
 
     /// Registers a lost worker that has not restarted, with its copies. Its heartbeats show any that it has never received.
-    pub(in crate::hub) fn take_back(&mut self, who: Identity, capacity: &Capacity) {
-        if let Some(absence) = self.enrol(who, capacity) {
-            absence.copies.into_iter().for_each(|copy| self.revive(who, copy));
+    pub(in crate::hub) fn readmit_worker(&mut self, who: Identity, capacity: &Capacity) {
+        if let Some(absence) = self.insert_worker(who, capacity) {
+            absence.copies.into_iter().for_each(|copy| self.restore_lost_copy(who, copy));
         }
         // Only now, because a worker has no room for a program from which it rests.
         self.state.index_rests(who);
     }
 
-    fn revive(&mut self, who: Identity, copy: CopyId) {
+    fn restore_lost_copy(&mut self, who: Identity, copy: CopyId) {
         let state = &mut *self.state;
         let Some(assignment) = state.copies.get_mut(&copy) else { return };
         let id = assignment.task;
@@ -145,10 +145,10 @@ impl Transition<'_> {
             return;
         }
         // A copy that spanned workers has given up their cores.
-        let is_whole = assignment.needs.cores == task.spec.needs.cores;
-        if !(is_whole && task.stage.is_ready() && task.attempt == assignment.attempt) {
+        let has_all_cores = assignment.needs.cores == task.spec.needs.cores;
+        if !(has_all_cores && task.stage.is_ready() && task.attempt == assignment.attempt) {
             assignment.slot = SlotState::Revoked;
-            self.set_stray(copy, StrayState::Connected);
+            self.set_orphan_state(copy, StrayState::Connected);
             if !self.state.strays.is_spared(copy) {
                 self.outputs.push(Output::Revoke { worker: who, copy });
             }
@@ -163,6 +163,6 @@ impl Transition<'_> {
         self.state.strays.remove(|run| run.copy == copy);
         self.grant_lease(copy, &assignment, bytes);
         self.tell_assigned(id, who);
-        self.weigh(id);
+        self.apply_verdict(id);
     }
 }

@@ -23,25 +23,25 @@ use crate::trust::{Fixed, Identity};
 
 /// The tasks of a submission, with what is told of them.
 #[derive(Clone, Copy)]
-pub(in crate::hub) struct Submitted<'a> {
+pub(in crate::hub) struct SubmittedTasks<'a> {
     pub(in crate::hub) tasks: &'a [Spec],
     pub(in crate::hub) profiles: &'a [Profile],
 }
 
 /// Workers, the fastest first.
-pub(in crate::hub) struct Crowd<'a>(Vec<(Identity, &'a Worker)>);
+pub(in crate::hub) struct PlanWorkers<'a>(Vec<(Identity, &'a Worker)>);
 
 /// What decides which workers can take a task.
-type Shape<'a> = (&'a Needs, Fixed);
+type Requirements<'a> = (&'a Needs, Fixed);
 
-impl Crowd<'_> {
+impl PlanWorkers<'_> {
     pub(in crate::hub) fn identities(&self) -> Vec<Identity> {
         self.0.iter().map(|(who, _)| *who).collect()
     }
 
     /// The tasks, in descending order of urgency. If their costs cannot be compared, each task follows those that it depends on.
-    pub(in crate::hub) fn ranked(&self, graph: &TaskGraph) -> Vec<usize> {
-        let costs = self.means();
+    pub(in crate::hub) fn tasks_by_upward_rank(&self, graph: &TaskGraph) -> Vec<usize> {
+        let costs = self.mean_costs();
         let mut order: Vec<usize> = graph.order().collect();
         if let Ok(instance) = Instance::new(graph, &costs) {
             let ranks = upward_ranks(&instance);
@@ -51,7 +51,7 @@ impl Crowd<'_> {
     }
 
     /// Two processors of average speed, with a link of average bandwidth: enough for ranks.
-    fn means(&self) -> Costs {
+    fn mean_costs(&self) -> Costs {
         let mean = |of: &dyn Fn(&Worker) -> u64, otherwise: u64| {
             let sum: u128 = self.0.iter().map(|(_, worker)| u128::from(of(worker))).sum();
             sum.checked_div(self.0.len() as u128).map_or(otherwise, |mean| mean as u64)
@@ -64,7 +64,7 @@ impl Crowd<'_> {
     }
 
     /// The time of each task on each of the first `count` workers, with the transfer of its input.
-    fn times(&self, submitted: Submitted<'_>, count: usize) -> Vec<Vec<Duration>> {
+    fn task_times(&self, submitted: SubmittedTasks<'_>, count: usize) -> Vec<Vec<Duration>> {
         let workers = &self.0[..count];
         let is_equal = |one: &Worker, other: &Worker| {
             one.capacity.speed == other.capacity.speed && one.capacity.rate == other.capacity.rate
@@ -106,86 +106,90 @@ impl Transition<'_> {
     /// The workers that could take one of these tasks.
     ///
     /// Before decisions 6: those that could take all of them, among the `candidates` with most free cores.
-    pub(in crate::hub) fn crowd(&self, tasks: &[Spec]) -> Crowd<'_> {
+    pub(in crate::hub) fn planning_workers(&self, tasks: &[Spec]) -> PlanWorkers<'_> {
         let all = &self.state.workers;
-        let mut shapes: Vec<Shape<'_>> = tasks.iter().map(|spec| (&spec.needs, spec.trust)).collect();
-        shapes.cold_sort();
-        shapes.dedup();
+        let mut kinds: Vec<Requirements<'_>> = tasks.iter().map(|spec| (&spec.needs, spec.trust)).collect();
+        kinds.cold_sort();
+        kinds.dedup();
         let mut workers: Vec<(Identity, &Worker)>;
         if self.rules.sees_all_workers() {
-            workers = all.iter().filter(|it| shapes.iter().any(|shape| self.suits(*it, *shape))).collect();
+            workers =
+                all.iter().filter(|it| kinds.iter().any(|kind| self.worker_suits(*it, *kind))).collect();
         } else {
-            let suits_all = |it: &(Identity, &Worker)| shapes.iter().all(|shape| self.suits(*it, *shape));
-            let most = self.rules.hub.candidates_max();
-            workers = all.idlest().take(most).filter(suits_all).collect();
+            let suits_all = |it: &(Identity, &Worker)| kinds.iter().all(|kind| self.worker_suits(*it, *kind));
+            let limit = self.rules.hub.candidates_max();
+            workers = all.idlest().take(limit).filter(suits_all).collect();
             if workers.is_empty() {
-                workers = all.iter().take(most).filter(suits_all).collect();
+                workers = all.iter().take(limit).filter(suits_all).collect();
             }
         }
         workers.cold_sort_by_key(|(who, worker)| (Reverse(worker.capacity.speed), *who));
-        Crowd(workers)
+        PlanWorkers(workers)
     }
 
-    fn suits(&self, (who, worker): (Identity, &Worker), (needs, trust): Shape<'_>) -> bool {
+    fn worker_suits(&self, (who, worker): (Identity, &Worker), (needs, trust): Requirements<'_>) -> bool {
         worker.could_take(needs) && self.state.is_trusted(who, trust)
     }
 
     /// The workflow on the first workers of the crowd, or why it cannot be planned.
-    pub(in crate::hub) fn platform(
+    pub(in crate::hub) fn build_platform(
         &self,
-        crowd: &Crowd<'_>,
-        submitted: Submitted<'_>,
+        workers: &PlanWorkers<'_>,
+        submitted: SubmittedTasks<'_>,
         graph: &TaskGraph,
     ) -> Result<Platform, Override> {
-        if crowd.0.is_empty() {
+        if workers.0.is_empty() {
             return Err(Override::WithoutWorkers);
         }
         let edges = graph.edges().count();
         let (hosts, demands) = if self.rules.sees_all_workers() {
-            if (graph.len() + edges).saturating_mul(crowd.0.len()) > TABLE_MAX {
+            if (graph.len() + edges).saturating_mul(workers.0.len()) > TABLE_MAX {
                 return Err(Override::TooLarge);
             }
-            (self.hosts(crowd, graph.len()), self.demands(crowd, submitted.tasks)?)
+            (self.platform_hosts(workers, graph.len()), self.task_demands(workers, submitted.tasks)?)
         } else {
             if graph.len() > PLANNED_TASKS_MAX || edges > PLANNED_EDGES_MAX {
                 return Err(Override::TooLarge);
             }
-            idle_cores(crowd, graph.len())
+            idle_platform(workers, graph.len())
         };
-        let times = crowd.times(submitted, hosts.len());
+        let times = workers.task_times(submitted, hosts.len());
         Platform::new(graph.clone(), times, hosts, demands).map_err(|_| Override::TooLarge)
     }
 
-    fn hosts(&self, crowd: &Crowd<'_>, tasks: usize) -> Vec<Host> {
-        let cores: u64 = crowd.0.iter().map(|(_, worker)| u64::from(worker.capacity.cores)).sum();
+    fn platform_hosts(&self, workers: &PlanWorkers<'_>, tasks: usize) -> Vec<Host> {
+        let cores: u64 = workers.0.iter().map(|(_, worker)| u64::from(worker.capacity.cores)).sum();
         // A worker offers the same places with one core for each task. Only the means differ then.
-        let most = if cores > PROCESSORS_MAX as u64 { tasks } else { usize::MAX };
+        let limit = if cores > PROCESSORS_MAX as u64 { tasks } else { usize::MAX };
         let host = |&(who, worker): &(Identity, &Worker)| Host {
-            agenda: Agenda::new(most.min(worker.capacity.cores as usize), Some(self.occupancy(who, worker))),
+            agenda: Agenda::new(
+                limit.min(worker.capacity.cores as usize),
+                Some(self.expected_occupancy(who, worker)),
+            ),
             link: link_to(worker),
         };
-        crowd.0.iter().map(host).collect()
+        workers.0.iter().map(host).collect()
     }
 
-    fn demands(&self, crowd: &Crowd<'_>, tasks: &[Spec]) -> Result<Demands, Override> {
+    fn task_demands(&self, workers: &PlanWorkers<'_>, tasks: &[Spec]) -> Result<Demands, Override> {
         let mut demands = Demands::default();
-        let mut kinds: OrderedMap<Shape<'_>, usize> = OrderedMap::new();
+        let mut kinds: OrderedMap<Requirements<'_>, usize> = OrderedMap::new();
         for spec in tasks {
-            let shape = (&spec.needs, spec.trust);
-            if !kinds.contains_key(&shape) {
-                let fits: Vec<bool> = crowd.0.iter().map(|it| self.suits(*it, shape)).collect();
+            let needed = (&spec.needs, spec.trust);
+            if !kinds.contains_key(&needed) {
+                let fits: Vec<bool> = workers.0.iter().map(|it| self.worker_suits(*it, needed)).collect();
                 if !fits.contains(&true) {
                     return Err(Override::WithoutWorkers);
                 }
-                kinds.insert(shape, demands.add_kind(spec.needs.resources(), fits));
+                kinds.insert(needed, demands.add_kind(spec.needs.resources(), fits));
             }
-            demands.add_task(kinds[&shape]);
+            demands.add_task(kinds[&needed]);
         }
         Ok(demands)
     }
 
     /// What a worker's running copies, its line and earlier plans will occupy, from now on.
-    fn occupancy(&self, who: Identity, worker: &Worker) -> Occupancy {
+    fn expected_occupancy(&self, who: Identity, worker: &Worker) -> Occupancy {
         let state = &*self.state;
         let mut occupancy = Occupancy::new(Resources::new(worker.capacity.cores, worker.capacity.ram));
         for copy in &worker.copies {
@@ -204,13 +208,13 @@ impl Transition<'_> {
             }
         };
         let turns = &state.supplement.turns;
-        for (_, id) in worker.line.iter().filter(|(_, id)| !turns.has(*id, who)) {
+        for (_, id) in worker.line.iter().filter(|(_, id)| !turns.is_planned_on(*id, who)) {
             let task = &state.tasks[id];
             let length = worker.takes(state.work_on(*id, who))
                 + worker.receives(state.missing_bytes(*id, task, who, self.rules));
             book(&task.spec.needs, Duration::ZERO, length);
         }
-        for turn in turns.of(who) {
+        for turn in turns.on_worker(who) {
             book(&state.tasks[&turn.task].spec.needs, turn.start.since(state.now), turn.length);
         }
         occupancy
@@ -218,9 +222,9 @@ impl Transition<'_> {
 }
 
 /// The platform before decisions 6: the first cores of the crowd, all idle, and one of them for each task.
-fn idle_cores(crowd: &Crowd<'_>, tasks: usize) -> (Vec<Host>, Demands) {
+fn idle_platform(workers: &PlanWorkers<'_>, tasks: usize) -> (Vec<Host>, Demands) {
     let mut left = PLANNED_CORES_MAX;
-    let hosts = crowd.0.iter().map_while(|(_, worker)| {
+    let hosts = workers.0.iter().map_while(|(_, worker)| {
         let cores = left.min(worker.capacity.cores as usize);
         left -= cores;
         (cores > 0).then(|| Host { agenda: Agenda::new(cores, None), link: link_to(worker) })

@@ -14,12 +14,12 @@ use crate::trust::Identity;
 /// Fewer strikes in a row may be chance.
 const STRIKES_MAX: u32 = 3;
 /// Each further rest is twice as long, because a trial can cost a task its only attempt.
-const FIRST_REST: Duration = Duration::from_secs(60);
-const REST_MAX: Duration = Duration::from_secs(3_600);
+const FIRST_QUARANTINE: Duration = Duration::from_secs(60);
+const QUARANTINE_MAX: Duration = Duration::from_secs(3_600);
 
 impl State {
     /// The registered workers that could take a task after their rest.
-    pub(in crate::hub) fn resting_workers<'a>(
+    pub(in crate::hub) fn quarantined_workers<'a>(
         &'a self,
         id: TaskId,
         task: &'a Task,
@@ -34,7 +34,7 @@ impl State {
 }
 
 impl Transition<'_> {
-    pub(super) fn note_failure(&mut self, who: Identity, program: &str) {
+    pub(super) fn record_worker_failure(&mut self, who: Identity, program: &str) {
         let since = self.state.now;
         if self.state.incidents.failures.is_empty() {
             // Without failures, no task waits out a grace period, so the losses have set no timeouts.
@@ -49,7 +49,7 @@ impl Transition<'_> {
         failures.streaks.entry(program.into()).or_insert(Streak { since, ..Streak::default() });
     }
 
-    pub(super) fn end_streak(&mut self, who: Identity, program: &str) {
+    pub(super) fn end_failure_streak(&mut self, who: Identity, program: &str) {
         let failures = self.state.incidents.failures.get_mut(&who);
         if failures.and_then(|failures| failures.streaks.remove(program)).is_some() {
             self.state.index_rests(who);
@@ -77,37 +77,37 @@ impl Transition<'_> {
             {
                 streak.strikes += 1;
                 if streak.strikes == STRIKES_MAX {
-                    self.begin_rest(setback.worker, &program);
+                    self.begin_quarantine(setback.worker, &program);
                 }
             }
         }
     }
 
     /// A worker has got a task. If that is its trial, it gets no second one.
-    pub(in crate::hub) fn note_trial(&mut self, who: Identity, id: TaskId) {
+    pub(in crate::hub) fn quarantine_if_on_trial(&mut self, who: Identity, id: TaskId) {
         let Some(failures) = self.state.incidents.failures.get(&who) else { return };
         let Some(program) = self.state.tasks.get(&id).map(|task| task.spec.needs.program().to_owned()) else {
             return;
         };
         if failures.streaks.get(&program).is_some_and(|streak| streak.rests > 0) {
-            self.begin_rest(who, &program);
+            self.begin_quarantine(who, &program);
         }
     }
 
-    fn begin_rest(&mut self, who: Identity, program: &str) {
+    fn begin_quarantine(&mut self, who: Identity, program: &str) {
         let state = &mut *self.state;
         let Some(streak) = state.incidents.streak_mut(who, program) else { return };
-        let until = state.now + (FIRST_REST * 2_u64.saturating_pow(streak.rests)).min(REST_MAX);
+        let until = state.now + (FIRST_QUARANTINE * 2_u64.saturating_pow(streak.rests)).min(QUARANTINE_MAX);
         streak.rests += 1;
         streak.until = Some(until);
         state.alarms.insert((until, Alarm::Trial(who)));
         state.index_rests(who);
         let line = state.workers.worker(who).map(|worker| worker.line.clone());
-        self.clear_line(who, &line.unwrap_or_default());
-        self.review_queue();
+        self.clear_worker_queue(who, &line.unwrap_or_default());
+        self.mark_queue_for_review();
     }
 
-    pub(super) fn end_rests(&mut self, who: Identity) {
+    pub(super) fn on_quarantine_timeout(&mut self, who: Identity) {
         let now = self.state.now;
         let Some(failures) = self.state.incidents.failures.get_mut(&who) else { return };
         for streak in failures.streaks.values_mut() {

@@ -8,7 +8,7 @@ use std::time::{Duration as Span, Instant};
 
 use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{CommandId, Duration, Life, NodeId, Observation, Protocol, Purpose, Subject, Time};
-use seedbed_runner::__private::{initial_log, pass_on_requests, warn_of_overload};
+use seedbed_runner::__private::{drain_ended_requests, initial_log, warn_of_overload};
 use seedbed_runner::run::RunFailure;
 use seedbed_runner::run::RunGuarantee;
 use seedbed_runner::run::RunOutcome;
@@ -322,7 +322,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
     }
 
     fn look(&mut self) {
-        pass_on_requests(&mut self.observer, &self.cluster);
+        drain_ended_requests(&mut self.observer, &self.cluster);
         self.conditions.look(&self.observer.probe, &self.cluster);
     }
 

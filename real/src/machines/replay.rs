@@ -12,7 +12,7 @@ use seedbed_contract::{
     ActiveFault, BlobId, BlobState, CommandId, Duration, EffectOf, Input, Keys, Life, NodeId, Observation,
     Subject, Time, View,
 };
-use seedbed_runner::__private::{note_fault, pass_on_requests, warn_of_results};
+use seedbed_runner::__private::{drain_ended_requests, note_fault, warn_of_results};
 use seedbed_runner::run::driver::{Conditions, Evidence, PreparedRun, caught};
 use seedbed_runner::run::{RunFailure, RunGuarantee, RunOutcome};
 use seedbed_runtime::__private::{has_entries_of, open_with_offsets};
@@ -299,7 +299,7 @@ impl<P: Subject> Replay<'_, P> {
 
     fn look(&mut self) {
         let view = self.witness.faults.view(self.replaying.world());
-        pass_on_requests(&mut self.witness.clients.observer, &view);
+        drain_ended_requests(&mut self.witness.clients.observer, &view);
         self.conditions.look(&self.witness.clients.observer.probe, &view);
     }
 }

@@ -63,7 +63,7 @@ pub mod __private {
     pub use crate::common::scratch::remove_while_in_use;
     pub use crate::common::shell::quoted_program;
     pub use crate::execution::event_loop::EventLoop;
-    pub use crate::execution::observer::events::{note_fault, pass_on_requests};
+    pub use crate::execution::observer::events::{drain_ended_requests, note_fault};
     pub use crate::execution::prepared_run::{driver_of, initial_log};
     pub use crate::experiment::copy::{FOLDER as FOLDER_OF_COPIES, Update};
     pub use crate::experiment::default_notes::default_notes;

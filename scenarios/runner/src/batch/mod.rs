@@ -48,7 +48,7 @@ use crate::common::remarks::Remarks;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::execution::no_effect::{Part, Reason, Unused};
-use crate::execution::policy_meters::forget_metric;
+use crate::execution::policy_meters::remove_metric;
 use crate::experiment::{Experiment, Point, charts};
 use crate::plan::metrics::{Column, NOT_EXERCISED, UNCOUNTED};
 use crate::registry::mixed::Mix;
@@ -320,7 +320,7 @@ fn finish_judged(
     let point = &experiment.points[job.point];
     for name in &experiment.replaced_metrics {
         if point.ready.policies().metrics().all(|metric| metric.name != *name) {
-            forget_metric(&mut outcome.findings, name);
+            remove_metric(&mut outcome.findings, name);
         }
     }
     let mut outcomes = judgement::check_outcomes(experiment, point, &outcome);

@@ -224,7 +224,7 @@ fn idle(experiment: &Experiment, tables: &mut reports::Experiment) {
         let scenario = &experiment.points[run.point as usize].scenario;
         let listed =
             position(metrics::NO_EFFECT.name).map_or_else(String::new, |at| run.values[at].to_string());
-        let silent = Unused::list(&listed).filter(|unused| matches!(unused.part, Part::Workload(_)));
+        let silent = Unused::parse_list(&listed).filter(|unused| matches!(unused.part, Part::Workload(_)));
         !scenario.run.warmup.is_zero() && silent.count() < scenario.workload.len()
     };
     let has_no_command = |run: &reports::Run| run.values[commands] == reports::Value::Number(0.0);

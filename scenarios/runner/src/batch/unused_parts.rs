@@ -71,7 +71,7 @@ fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> OrderedMap
     let mut points: OrderedMap<usize, UnusedParts> = OrderedMap::new();
     for run in runs {
         let listed: OrderedMap<Part, Reason> = match column.map(|column| &run.run.values[column]) {
-            Some(Value::Text(list)) => Unused::list(list).map(|it| (it.part, it.reason)).collect(),
+            Some(Value::Text(list)) => Unused::parse_list(list).map(|it| (it.part, it.reason)).collect(),
             _ => OrderedMap::new(),
         };
         let first = || listed.keys().map(|part| (*part, OrderedSet::new())).collect();

@@ -14,25 +14,25 @@ use crate::common::description::Description;
 pub(super) struct CoarseRelay<'a, P: Subject> {
     description: &'a dyn Description<P>,
     listener: &'a mut dyn Listener,
-    nodes: Vec<Known>,
+    nodes: Vec<NodeState>,
 }
 
 /// What the relay knows of a node.
 #[derive(Clone, Copy, Default)]
-struct Known {
+struct NodeState {
     /// The role that the listener has heard last.
     role: &'static str,
-    last_step: Time,
+    last_step_at: Time,
     /// The node's steps at that time.
-    steps: u64,
+    steps_at_instant: u64,
     /// When messages have last left after their steps, and a bit for each of their receivers.
-    last_release: Time,
+    last_release_at: Time,
     reached: u64,
 }
 
 /// Stand for the effects on the disk that have no single record.
 #[derive(Debug)]
-enum Change {
+enum DiskOperation {
     Checkpoint,
     Removal,
     StoreBlob,
@@ -45,7 +45,7 @@ impl<'a, P: Subject> CoarseRelay<'a, P> {
         description: &'a dyn Description<P>,
         nodes: u32,
     ) -> Self {
-        Self { description, listener, nodes: vec![Known::default(); nodes as usize] }
+        Self { description, listener, nodes: vec![NodeState::default(); nodes as usize] }
     }
 
     /// A hunt aims no faults at such a node, so it need not hear of it.
@@ -54,19 +54,19 @@ impl<'a, P: Subject> CoarseRelay<'a, P> {
     }
 
     /// Returns the number of this step among those of its node at this time.
-    fn note_step(&mut self, now: Time, node: NodeId, role: &'static str) -> u64 {
-        let known = &mut self.nodes[node.0 as usize];
-        known.steps = if known.last_step == now { known.steps + 1 } else { 1 };
-        known.last_step = now;
+    fn record_step(&mut self, now: Time, node: NodeId, role: &'static str) -> u64 {
+        let state = &mut self.nodes[node.0 as usize];
+        state.steps_at_instant = if state.last_step_at == now { state.steps_at_instant + 1 } else { 1 };
+        state.last_step_at = now;
         // Most steps keep the role, and equal addresses show that faster than equal texts.
-        if !std::ptr::eq(role, known.role) && role != std::mem::replace(&mut known.role, role) {
+        if !std::ptr::eq(role, state.role) && role != std::mem::replace(&mut state.role, role) {
             self.listener.hear(now, node, Happening::Role(role));
         }
-        known.steps
+        state.steps_at_instant
     }
 
     /// Tells of each place in a step at which others have seen a part of it, and not the rest.
-    fn note_sends(&mut self, now: Time, node: NodeId, step: u64, effects: &VecDeque<EffectOf<P>>) {
+    fn report_partial_sends(&mut self, now: Time, node: NodeId, step: u64, effects: &VecDeque<EffectOf<P>>) {
         let mut has_sent = false;
         let mut has_notified = false;
         for (effect, before) in effects.iter().filter(|effect| CrashPoint::counts::<P>(effect)).zip(0..) {
@@ -92,8 +92,8 @@ impl<P: Subject> Watch<P> for CoarseRelay<'_, P> {
         if self.is_second_twin(node) {
             return;
         }
-        let step = self.note_step(world.now(), node, world.state(node).map_or("", P::role));
-        self.note_sends(world.now(), node, step, effects);
+        let step = self.record_step(world.now(), node, world.state(node).map_or("", P::role));
+        self.report_partial_sends(world.now(), node, step, effects);
         // A record that the node has not asked to sync holds nothing back.
         let mut has_cached = world.cached_records(node) > 0;
         let (mut has_unsynced, mut has_written) = (world.has_unsynced(node), false);
@@ -120,13 +120,13 @@ impl<P: Subject> Watch<P> for CoarseRelay<'_, P> {
                     continue;
                 }
                 Ordinary(Effect::Checkpoint { records, .. }) if records.is_empty() => {
-                    (write, &Change::Removal)
+                    (write, &DiskOperation::Removal)
                 }
-                Ordinary(Effect::Checkpoint { .. }) => (write, &Change::Checkpoint),
-                Ordinary(Effect::StoreBlob { .. }) => (write, &Change::StoreBlob),
-                Ordinary(Effect::DropBlob { .. }) => (write, &Change::DropBlob),
+                Ordinary(Effect::Checkpoint { .. }) => (write, &DiskOperation::Checkpoint),
+                Ordinary(Effect::StoreBlob { .. }) => (write, &DiskOperation::StoreBlob),
+                Ordinary(Effect::DropBlob { .. }) => (write, &DiskOperation::DropBlob),
                 // A halt keeps what the node has written, and a crash just before it may not. So it counts like a write.
-                Decoded::Halt { .. } => (write, &Change::StoreBlob),
+                Decoded::Halt { .. } => (write, &DiskOperation::StoreBlob),
                 _ => continue,
             };
             if kind != RiskKind::Unsynced {
@@ -138,14 +138,15 @@ impl<P: Subject> Watch<P> for CoarseRelay<'_, P> {
 
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {
         let now = world.now();
-        let Some(known) = self.nodes.get_mut(from.0 as usize).filter(|known| known.last_step != now) else {
+        let Some(state) = self.nodes.get_mut(from.0 as usize).filter(|state| state.last_step_at != now)
+        else {
             return;
         };
-        let reached = if known.last_release == now { known.reached } else { 0 };
-        known.last_release = now;
+        let reached = if state.last_release_at == now { state.reached } else { 0 };
+        state.last_release_at = now;
         // A node without a bit counts as one that the messages have not reached.
-        known.reached = reached | 1_u64.checked_shl(to.0).unwrap_or(0);
-        if reached != 0 && reached != known.reached {
+        state.reached = reached | 1_u64.checked_shl(to.0).unwrap_or(0);
+        if reached != 0 && reached != state.reached {
             let kind = RiskKind::FurtherRelease;
             self.listener.risk(now, from, Risk { step: 0, effects: 0, kind, reached, what: message });
         }

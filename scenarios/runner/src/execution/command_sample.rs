@@ -14,12 +14,12 @@ const SAMPLE_SIZE: u64 = 1024;
 /// Two samples of one mix differ in their shares of reads by less than this, which is 4.5 standard deviations or more.
 const READ_SHARE_TOLERANCE: f64 = 0.1;
 /// N commands tell what clients do with writes.
-const WRITE_TRIES: u64 = 128;
-const RUST: &str = "Rust";
+const WRITE_SAMPLE_SIZE: u64 = 128;
+const RUST_ENCODING: &str = "Rust";
 const READ: &str = "read";
 const WRITE: &str = "write";
 /// The kinds of commands that mean the same in every protocol.
-const OF_REGISTERS: [&str; 4] = [READ, WRITE, "cas", "swap"];
+const REGISTER_COMMAND_KINDS: [&str; 4] = [READ, WRITE, "cas", "swap"];
 
 /// What can be compared between the commands of two protocols.
 #[derive(Clone, Copy, Debug, Default)]
@@ -45,24 +45,26 @@ impl CommandSample {
 }
 
 /// One for each workload. A failure of the user's code gives none, and shows in the runs.
-pub(super) fn samples<P: Subject>(prepared: &PreparedRun<P>) -> Vec<CommandSample> {
+pub(super) fn sample_workloads<P: Subject>(prepared: &PreparedRun<P>) -> Vec<CommandSample> {
     let declarations = prepared.description.declarations();
     let sample = |(source, plan): (CommandSource<'_, P>, &ClientPlan)| {
         let is_own = (declarations.has_own_commands)(source.load);
         let draw = |number, dice: &mut Dice<'_>| {
-            let command = source.command(turn(plan, number), dice)?;
+            let command = source.command(client_turn(plan, number), dice)?;
             let content = if is_own { fingerprint(&command) } else { 0 };
-            Some(Drawn { kind: P::command_kind(&command).unwrap_or_default(), content })
+            Some(SampledCommand { kind: P::command_kind(&command).unwrap_or_default(), content })
         };
-        let sample = summarise(&draw, is_own, declarations.request_kinds);
-        let is_unknown = !is_own && sample.read_share.is_none() && declarations.encoding == Some(RUST);
+        let sample = summarise_commands(&draw, is_own, declarations.request_kinds);
+        let is_unknown =
+            !is_own && sample.read_share.is_none() && declarations.encoding == Some(RUST_ENCODING);
         let (persistence, retries) = (plan.persistence, &declarations.retries);
         let keys = Keys::from_seed(0);
-        let commands = (0..if persistence.needs_memory() { WRITE_TRIES } else { 0 }).filter_map(|number| {
-            let command =
-                source.command(turn(plan, number), &mut Dice::new(&keys, NodeId(0), Life(0), number))?;
-            Some(persistence.with_key(command, number, retries))
-        });
+        let commands =
+            (0..if persistence.needs_memory() { WRITE_SAMPLE_SIZE } else { 0 }).filter_map(|number| {
+                let command = source
+                    .command(client_turn(plan, number), &mut Dice::new(&keys, NodeId(0), Life(0), number))?;
+                Some(persistence.with_key(command, number, retries))
+            });
         let writes: Vec<P::Command> =
             commands.filter(|it| is_write::<P>(it, declarations.request_kinds)).collect();
         let repeated = || writes.iter().filter(|write| persistence.may_repeat(*write, retries));
@@ -96,7 +98,7 @@ fn is_write<P: Subject>(command: &P::Command, kinds: &[RequestKind]) -> bool {
 }
 
 /// Clients that wait for replies take turns.
-fn turn(plan: &ClientPlan, number: u64) -> Turn {
+fn client_turn(plan: &ClientPlan, number: u64) -> Turn {
     match plan.arrivals {
         ArrivalPlan::Closed(clients @ 1.., _) => {
             Turn { number, client: number % u64::from(clients), nth: number / u64::from(clients) }
@@ -105,31 +107,32 @@ fn turn(plan: &ClientPlan, number: u64) -> Turn {
     }
 }
 
-struct Drawn {
+struct SampledCommand {
     kind: &'static str,
     content: u64,
 }
 
-fn summarise(
-    draw: &dyn Fn(u64, &mut Dice<'_>) -> Option<Drawn>,
+fn summarise_commands(
+    draw: &dyn Fn(u64, &mut Dice<'_>) -> Option<SampledCommand>,
     is_own: bool,
     kinds: &[RequestKind],
 ) -> CommandSample {
     /// Other commands may be large, such as those with thousands of tasks. This many tell whether any are reads or writes.
-    const TRIES: u64 = 8;
-    let is_a = |name: &str, it: &Drawn| {
+    const PILOT_SAMPLE_SIZE: u64 = 8;
+    let is_a = |name: &str, it: &SampledCommand| {
         it.kind.ends_with(name)
             || kinds.iter().any(|kind| kind.name == name && kind.includes.contains(&it.kind))
     };
     let keys = Keys::from_seed(0);
     let nth = |number| draw(number, &mut Dice::new(&keys, NodeId(0), Life(0), number));
-    let has_reads_or_writes = (0..TRIES).filter_map(nth).any(|it| is_a(READ, &it) || is_a(WRITE, &it));
+    let has_reads_or_writes =
+        (0..PILOT_SAMPLE_SIZE).filter_map(nth).any(|it| is_a(READ, &it) || is_a(WRITE, &it));
     if !is_own && !has_reads_or_writes {
         return CommandSample::default();
     }
-    let drawn: Vec<Drawn> = (0..SAMPLE_SIZE).filter_map(nth).collect();
+    let drawn: Vec<SampledCommand> = (0..SAMPLE_SIZE).filter_map(nth).collect();
     let reads = drawn.iter().filter(|it| is_a(READ, it)).count();
-    let is_special = is_own && !drawn.iter().all(|it| OF_REGISTERS.contains(&it.kind));
+    let is_special = is_own && !drawn.iter().all(|it| REGISTER_COMMAND_KINDS.contains(&it.kind));
     CommandSample {
         read_share: (has_reads_or_writes && drawn.len() as u64 == SAMPLE_SIZE)
             .then(|| reads as f64 / SAMPLE_SIZE as f64),

@@ -14,7 +14,7 @@ use crate::plan::checks::Origin;
 use crate::scenario::Rule;
 
 /// A condition that may flicker counts as true at the end of a run if it is so at some time in this last part of the healing.
-const LAST_PART_IS_ONE_IN: u64 = 10;
+const FLICKER_WINDOW_DIVISOR: u64 = 10;
 
 /// The conditions of one run, each until it is decided.
 #[derive(Clone)]
@@ -23,20 +23,20 @@ pub struct Conditions<'a> {
     always: Vec<(usize, &'a str, Time)>,
     /// The rule's index, the condition, and how long after healing it may take.
     eventually: Vec<(usize, &'a str, Duration)>,
-    staying: Vec<Staying<'a>>,
+    staying: Vec<StaysCondition<'a>>,
     /// The conditions of `eventually` that give a warning if they are false at the end of the run, each with its rule's index.
-    at_end: Vec<(usize, &'a str)>,
+    checked_at_end: Vec<(usize, &'a str)>,
     /// From this time after the healing on, it is enough that they are true once. `None` unless they may flicker.
-    last_part: Option<Duration>,
-    healed: Option<Time>,
+    flicker_window_start: Option<Duration>,
+    healed_at: Option<Time>,
     /// What the built-in checks say of the conditions that have not become true, by the index of the rule.
     reasons: Vec<(usize, String)>,
-    broken: Vec<RuleViolation>,
+    violations: Vec<RuleViolation>,
 }
 
 /// A condition that must be true from some time after the healing to the end of the run.
 #[derive(Clone)]
-struct Staying<'a> {
+struct StaysCondition<'a> {
     rule: usize,
     name: &'a str,
     within: Duration,
@@ -49,8 +49,8 @@ struct Staying<'a> {
     evidence: BTreeMap<&'static str, Vec<CommandId>>,
 }
 
-impl Staying<'_> {
-    fn look(&mut self, healed: Time, now: Time, is_true: bool) {
+impl StaysCondition<'_> {
+    fn update(&mut self, healed: Time, now: Time, is_true: bool) {
         let Self { rule, name, within, .. } = *self;
         let deadline = healed + within;
         if now > deadline && !self.is_true {
@@ -71,29 +71,29 @@ impl Staying<'_> {
 impl<'a> Conditions<'a> {
     /// The conditions among the rules of a plan.
     pub fn new(plan: &'a Plan) -> Self {
-        Self::healing_for(plan, plan.heal)
+        Self::with_heal_time(plan, plan.heal)
     }
 
     /// The same for a run that continues for this time after it has healed.
-    pub(super) fn healing_for(plan: &'a Plan, heal: Duration) -> Self {
+    pub(super) fn with_heal_time(plan: &'a Plan, heal: Duration) -> Self {
         let may_flicker = plan.additions.final_conditions.may_flicker;
         let mut conditions = Self {
             staying: Vec::new(),
-            at_end: Vec::new(),
-            last_part: may_flicker
-                .then(|| heal - Duration::from_nanos(heal.as_nanos() / LAST_PART_IS_ONE_IN)),
+            checked_at_end: Vec::new(),
+            flicker_window_start: may_flicker
+                .then(|| heal - Duration::from_nanos(heal.as_nanos() / FLICKER_WINDOW_DIVISOR)),
             always: Vec::new(),
             eventually: Vec::new(),
-            healed: None,
+            healed_at: None,
             reasons: Vec::new(),
-            broken: Vec::new(),
+            violations: Vec::new(),
         };
         for (index, rule) in plan.rules.iter().enumerate() {
             match rule {
                 Rule::Always(name, from) => conditions.always.push((index, name, Time::ZERO + *from)),
                 Rule::Eventually(name, within) if plan.origins.get(index) == Some(&Origin::Staying) => {
                     let within = within.unwrap_or(Duration::from_nanos(heal.as_nanos() / 2));
-                    conditions.staying.push(Staying {
+                    conditions.staying.push(StaysCondition {
                         rule: index,
                         name,
                         within,
@@ -106,7 +106,7 @@ impl<'a> Conditions<'a> {
                 Rule::Eventually(name, within) => {
                     conditions.eventually.push((index, name, within.unwrap_or(plan.heal)));
                     if plan.additions.final_conditions.names.contains(name) {
-                        conditions.at_end.push((index, name));
+                        conditions.checked_at_end.push((index, name));
                     }
                 }
                 Rule::Promise(_) | Rule::Metric(_) => {}
@@ -124,40 +124,40 @@ impl<'a> Conditions<'a> {
 
     /// Everything is healed: from here on liveness is owed.
     pub fn heal(&mut self, at: Time) {
-        self.healed = Some(at);
+        self.healed_at = Some(at);
     }
 
     /// Whether any is undecided.
     #[inline]
     pub fn are_open(&self) -> bool {
         !(self.always.is_empty() && self.eventually.is_empty() && self.staying.is_empty())
-            || self.last_part.is_some() && !self.at_end.is_empty()
+            || self.flicker_window_start.is_some() && !self.checked_at_end.is_empty()
     }
 
     /// Whether a condition has failed so far.
     #[inline]
     pub fn is_broken(&self) -> bool {
-        !self.broken.is_empty()
+        !self.violations.is_empty()
     }
 
     /// Whether a condition among the first `rules` rules has failed so far.
     pub(super) fn is_broken_among(&self, rules: usize) -> bool {
-        self.broken.iter().any(|violation| violation.rule < rules)
+        self.violations.iter().any(|violation| violation.rule < rules)
     }
 
     /// Looks at all that is undecided. What must always hold is looked at until it is first broken.
     pub fn look<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>) {
-        self.look_with(view.now(), |name| probe.holds(name, view));
-        self.explain_staying(probe, view);
+        self.evaluate_with(view.now(), |name| probe.holds(name, view));
+        self.explain_stays_violations(probe, view);
     }
 
     /// Adds the reason to each violation under `stays` that has just come. At the end of the run, the condition may be true again.
     #[inline]
-    pub(super) fn explain_staying<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>) {
+    pub(super) fn explain_stays_violations<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>) {
         for staying in self.staying.iter_mut().filter(|staying| staying.lacks_reason) {
             staying.lacks_reason = false;
             let mut findings = Findings::default();
-            let why = probe.why_not(staying.name, view, &mut findings);
+            let why = probe.why_false(staying.name, view, &mut findings);
             staying.evidence = findings.evidence;
             if let Some((violation, why)) = staying.violation.as_mut().zip(why) {
                 violation.message += &format!(": {why}");
@@ -165,52 +165,52 @@ impl<'a> Conditions<'a> {
         }
     }
 
-    pub(super) fn look_with(&mut self, now: Time, mut is_true: impl FnMut(&str) -> bool) {
-        let broken = &mut self.broken;
+    pub(super) fn evaluate_with(&mut self, now: Time, mut is_true: impl FnMut(&str) -> bool) {
+        let violations = &mut self.violations;
         self.always.retain(|(rule, name, from)| {
             let holds = now < *from || is_true(name);
             if !holds {
                 let message = format!("{name} is not true");
-                broken.push(RuleViolation { rule: *rule, at: Some(now), message });
+                violations.push(RuleViolation { rule: *rule, at: Some(now), message });
             }
             holds
         });
-        if let Some(healed) = self.healed {
+        if let Some(healed) = self.healed_at {
             self.eventually.retain(|(_, name, within)| now.since(healed) > *within || !is_true(name));
-            if self.last_part.is_some_and(|from| now.since(healed) >= from) {
-                self.at_end.retain(|(_, name)| !is_true(name));
+            if self.flicker_window_start.is_some_and(|from| now.since(healed) >= from) {
+                self.checked_at_end.retain(|(_, name)| !is_true(name));
             }
         }
-        self.look_at_staying(now, is_true);
+        self.evaluate_stays(now, is_true);
     }
 
     #[inline]
-    fn look_at_staying(&mut self, now: Time, mut is_true: impl FnMut(&str) -> bool) {
-        let Some(healed) = self.healed else { return };
+    fn evaluate_stays(&mut self, now: Time, mut is_true: impl FnMut(&str) -> bool) {
+        let Some(healed) = self.healed_at else { return };
         for staying in self.staying.iter_mut().filter(|staying| staying.violation.is_none()) {
-            staying.look(healed, now, is_true(staying.name));
+            staying.update(healed, now, is_true(staying.name));
         }
     }
 
     /// The run is over. Asks why the conditions that are left have not become true.
     pub fn end<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
-        self.look_at_staying(view.now(), |name| probe.holds(name, view));
-        self.explain_staying(probe, view);
+        self.evaluate_stays(view.now(), |name| probe.holds(name, view));
+        self.explain_stays_violations(probe, view);
         self.staying.iter_mut().for_each(|staying| findings.evidence.append(&mut staying.evidence));
         for (rule, name, _) in &self.eventually {
             // One that has become true too late needs no other reason.
-            if let Some(why) = probe.why_not(name, view, findings).filter(|_| !probe.holds(name, view)) {
+            if let Some(why) = probe.why_false(name, view, findings).filter(|_| !probe.holds(name, view)) {
                 self.reasons.push((*rule, why));
             }
         }
-        self.warn_of_relapses(probe, view, findings);
+        self.warn_if_reverted(probe, view, findings);
     }
 
     /// `eventually` holds if its condition is true once, which may be by accident: at the healing, say, before a second leader is back.
-    fn warn_of_relapses<P: Subject>(&self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
-        for &(rule, name) in &self.at_end {
+    fn warn_if_reverted<P: Subject>(&self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
+        for &(rule, name) in &self.checked_at_end {
             let has_held = self.eventually.iter().all(|(open, ..)| *open != rule);
-            if has_held && !probe.holds(name, view) && probe.not_judged(name, view).is_none() {
+            if has_held && !probe.holds(name, view) && probe.unjudged_reason(name, view).is_none() {
                 let text = format!(
                     "`{name}` is false at the end of the run. `eventually` holds, because it was true once. To demand that it stays \
                      true, add `stays = true` to the check"
@@ -224,26 +224,26 @@ impl<'a> Conditions<'a> {
     /// learns at the end whether it has understood them.
     pub(super) fn drop_unjudged<P: Subject>(&mut self, plan: &Plan, probe: &Probes<P>, view: &dyn View<P>) {
         let is_judged = |rule: usize| match &plan.rules[rule] {
-            Rule::Always(name, _) | Rule::Eventually(name, _) => probe.not_judged(name, view).is_none(),
+            Rule::Always(name, _) | Rule::Eventually(name, _) => probe.unjudged_reason(name, view).is_none(),
             Rule::Promise(_) | Rule::Metric(_) => true,
         };
-        self.broken.retain(|violation| is_judged(violation.rule));
+        self.violations.retain(|violation| is_judged(violation.rule));
         self.staying.retain(|staying| is_judged(staying.rule));
         self.eventually.retain(|(rule, ..)| is_judged(*rule));
     }
 
     /// What was broken. In a run that ended before its time, what has yet to hold is not.
     pub fn finish(self, is_over: bool) -> Vec<RuleViolation> {
-        let mut broken = self.broken;
-        broken.extend(self.staying.into_iter().filter_map(|staying| staying.violation));
-        if let Some(healed) = self.healed.filter(|_| is_over) {
-            broken.extend(self.eventually.into_iter().map(|(rule, name, within)| {
+        let mut violations = self.violations;
+        violations.extend(self.staying.into_iter().filter_map(|staying| staying.violation));
+        if let Some(healed) = self.healed_at.filter(|_| is_over) {
+            violations.extend(self.eventually.into_iter().map(|(rule, name, within)| {
                 let reason = self.reasons.iter().find(|(other, _)| *other == rule);
                 let reason = reason.map_or_else(String::new, |(_, why)| format!(": {why}"));
                 let message = format!("{name} did not become true within {within} after healing{reason}");
                 RuleViolation { rule, at: Some(healed + within), message }
             }));
         }
-        broken
+        violations
     }
 }

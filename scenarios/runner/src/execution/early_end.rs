@@ -8,9 +8,9 @@ use crate::common::remarks::warn_of_omission;
 impl<P: Subject> Run<'_, P> {
     /// Whether `run.end_when` has ended the time before healing.
     #[inline]
-    pub(super) fn ends_early(&mut self) -> bool {
+    pub(super) fn check_early_end(&mut self) -> bool {
         let Some(condition) = &self.prepared.plan.additions.end_when else { return false };
-        if self.healed.is_some() {
+        if self.healed_at.is_some() {
             return false;
         }
         if self.early_end.is_none()
@@ -33,7 +33,7 @@ impl<P: Subject> Run<'_, P> {
     }
 
     /// The time before healing is over. Warns if `run.end_when` has not done what it says.
-    pub(super) fn warn_of_end(&mut self) {
+    pub(super) fn warn_of_missed_early_end(&mut self) {
         let plan = &self.prepared.plan;
         let Some(condition) = &plan.additions.end_when else { return };
         let warning = match self.early_end {

@@ -8,11 +8,11 @@ use seedbed_sim::Watch;
 
 use super::run::Run;
 
-type Until<P> = fn(&mut Run<'_, P>, Time, &mut Option<&mut dyn Watch<P>>);
+type UntilFn<P> = fn(&mut Run<'_, P>, Time, &mut Option<&mut dyn Watch<P>>);
 
 /// A public static of this type makes its crate compile `Run::until` for `P`. The crates that name that crate use its copy.
 pub struct EventLoop<P: Subject> {
-    _until: Until<P>,
+    _until: UntilFn<P>,
 }
 
 impl<P: Subject> EventLoop<P> {

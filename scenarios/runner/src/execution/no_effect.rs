@@ -68,10 +68,10 @@ impl Plan {
     /// The parts that had no effect in a run that is over.
     pub fn unused<P: Subject>(&self, evidence: &Evidence<'_>, observer: &Observer<P>) -> Vec<Unused> {
         let workloads = observer.clients.iter().flat_map(|clients| clients.impacts()).collect();
-        self.unused_with(evidence, workloads, &observer.delivered)
+        self.unused_parts(evidence, workloads, &observer.delivered)
     }
 
-    fn unused_with(
+    fn unused_parts(
         &self,
         evidence: &Evidence<'_>,
         workloads: Vec<Impact>,
@@ -141,8 +141,8 @@ impl Plan {
         }
         let is_disk_unused = evidence.usage.is_some_and(|usage| !usage.has_used_disk());
         let unused = |(index, impact): (usize, Option<Impact>)| {
-            let in_vain = (needs_disk[index] && is_disk_unused).then_some(Reason::NotUsed);
-            let reason = Reason::of(impact.unwrap_or(Impact::NoTarget)).or(in_vain)?;
+            let disk_unused = (needs_disk[index] && is_disk_unused).then_some(Reason::NotUsed);
+            let reason = Reason::of(impact.unwrap_or(Impact::NoTarget)).or(disk_unused)?;
             Some(Unused { part: Part::Fault(index), reason })
         };
         impacts.into_iter().enumerate().filter_map(unused).collect()
@@ -158,17 +158,17 @@ impl Unused {
     }
 
     /// Reads the list of a run.
-    pub(crate) fn list(text: &str) -> impl Iterator<Item = Self> {
+    pub(crate) fn parse_list(text: &str) -> impl Iterator<Item = Self> {
         text.split(';').filter_map(|item| {
             let (part, reason) = item.split_once(':')?;
             let reason = Reason::ALL.into_iter().find(|known| known.name() == reason)?;
-            Some(Self { part: Part::named(part)?, reason })
+            Some(Self { part: Part::parse(part)?, reason })
         })
     }
 }
 
 impl Part {
-    fn named(name: &str) -> Option<Self> {
+    fn parse(name: &str) -> Option<Self> {
         let Some((list, index)) = name.rsplit_once('.') else {
             return [Self::Network, Self::Disk, Self::Cpu].into_iter().find(|part| part.to_string() == name);
         };

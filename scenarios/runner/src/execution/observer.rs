@@ -17,15 +17,15 @@ use seedbed_sim::fault::Action;
 use seedbed_sim::network::Traffic;
 use seedbed_sim::{Digest, Down, Tally, Watch, World};
 
-use super::growth::Growth;
 use super::idle_timers::IdleTimers;
 use super::policy_meters::PolicyMeters;
 use super::prepared_run::PreparedRun;
 use super::probes::Probes;
-use super::raw::run_tables::RunTables;
-use super::raw::{OnlyInOriginal, ProtocolTables};
+use super::raw_tables::run_tables::RunTables;
+use super::raw_tables::{NoneOnClone, ProtocolTables};
 use super::ready::Ready;
 use super::request_log::RequestLog;
+use super::state_growth::GrowthChecker;
 use crate::common::monitor::{Monitor, RequestDetail};
 use crate::common::remarks::{add_warning, note_messages_to_oneself, warn_of_results};
 use crate::common::run_context::take_raw_folder;
@@ -59,7 +59,7 @@ pub struct Observer<P: Subject> {
     /// What was measured in the warm-up, which is left out.
     warm_up: Option<WarmUp>,
     /// In the overtime: the findings of the planned end.
-    figures: Option<Box<Findings>>,
+    frozen_findings: Option<Box<Findings>>,
     /// Tells another thread that the run makes progress.
     pub(crate) monitor: Arc<Monitor>,
     /// Commands from recordings that have no reply yet.
@@ -78,7 +78,7 @@ pub struct Observer<P: Subject> {
     /// A digest of the delivered messages, until the monitor has the fingerprint that it wants.
     pub(super) contents: Option<Digest>,
     pub(super) idle: IdleTimers,
-    raw: OnlyInOriginal<RunTables>,
+    raw: NoneOnClone<RunTables>,
     /// The nodes of whose pause the probe has heard.
     paused: BTreeSet<NodeId>,
     /// The end of the warm-up.
@@ -114,19 +114,19 @@ impl<P: Subject> Observer<P> {
     pub fn of_run(prepared: &PreparedRun<P>, config: &P::Config, keys: &Keys) -> Self {
         let description = &*prepared.description;
         let mut checks = prepared.plan.workload.spec().checks(description.checks());
-        let conditions = [description.conditions(), prepared.election_offer.conditions.clone()].concat();
+        let conditions = [description.conditions(), prepared.election_metrics.conditions.clone()].concat();
         let nodes = prepared.plan.setup.nodes;
-        let mut probe = Probes::new(config, nodes, description, &prepared.election_offer);
+        let mut probe = Probes::new(config, nodes, description, &prepared.election_metrics);
         probe
             .elections
             .iter_mut()
             .for_each(|elections| elections.has_clients = !prepared.plan.clients.is_empty());
         if prepared.plan.measures_growth(&checks) {
             checks.push(BOUNDED_STATE);
-            probe.growth = Some(Growth::new(!prepared.plan.clients.is_empty()).into());
+            probe.growth = Some(GrowthChecker::new(!prepared.plan.clients.is_empty()).into());
         }
         let declarations = description.declarations();
-        let mut raw = OnlyInOriginal(None);
+        let mut raw = NoneOnClone(None);
         if let Some(folder) = take_raw_folder() {
             raw.0 = Some(RunTables::new(&prepared.plan, folder.clone()).into());
             let writer = match P::declarations().raw_writer {
@@ -176,7 +176,7 @@ impl<P: Subject> Observer<P> {
             contents: None,
             idle: IdleTimers::default(),
             warm_up: None,
-            figures: None,
+            frozen_findings: None,
             request_log: RequestLog::new(&prepared.plan, RequestDetail::Charts),
             monitor: Arc::default(),
             recorded: BTreeSet::new(),
@@ -198,7 +198,7 @@ impl<P: Subject> Observer<P> {
 
     /// The warm-up is over: what was measured so far is left out.
     pub fn warm_up(&mut self, view: &dyn View<P>, traffic: Traffic, tally: Tally) {
-        self.begin(view);
+        self.ensure_begun(view);
         let counts = |all: &BTreeMap<&'static str, Vec<f64>>| -> BTreeMap<&'static str, usize> {
             all.iter().map(|(name, values)| (*name, values.len())).collect()
         };
@@ -206,7 +206,7 @@ impl<P: Subject> Observer<P> {
         let mut findings = self.findings.clone();
         self.probe.clone().observe(Observation::End, view, &mut findings);
         if let Some(policies) = &self.policies {
-            samples.extend(policies.samples_apart().map(counts).unwrap_or_default());
+            samples.extend(policies.replacement_samples().map(counts).unwrap_or_default());
             policies.replace_metrics(&mut findings);
         }
         findings.declared = None;
@@ -220,7 +220,7 @@ impl<P: Subject> Observer<P> {
 
     /// What was found, with what every run counts; and what could not be found out.
     pub fn finish(mut self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
-        self.leave_out_overtime();
+        self.discard_overtime_metrics();
         self.close_requests(end, None);
         let Self {
             mut findings,
@@ -240,7 +240,7 @@ impl<P: Subject> Observer<P> {
         if let Some(policies) = policies {
             policies.finish(&mut findings);
         }
-        probe.own.warnings().into_iter().for_each(|warning| warn(&mut findings, warning));
+        probe.own_probe.warnings().into_iter().for_each(|warning| warn(&mut findings, warning));
         findings.censor_open_durations(end);
         // What every run counts is declared by no protocol.
         let declared = findings.declared.take();
@@ -265,7 +265,7 @@ impl<P: Subject> Observer<P> {
             generators: &self.generators,
             clients: &mut clients,
             recorder: &mut recorder,
-            built_in_checks: &mut probe.ready,
+            built_in_checks: &mut probe.built_in,
             findings: &mut findings,
         };
         let undecided = workload.finish(end, open_commands(metrics), cx);
@@ -310,7 +310,7 @@ impl<P: Subject> Observer<P> {
     #[inline]
     fn workload_with_context(&mut self) -> (&mut Workload<P>, Context<'_, P>) {
         let Self { workload, generators, clients, recorder, probe, findings, .. } = self;
-        (workload, Context { generators, clients, recorder, built_in_checks: &mut probe.ready, findings })
+        (workload, Context { generators, clients, recorder, built_in_checks: &mut probe.built_in, findings })
     }
 
     /// A command of a client is about to be observed.
@@ -325,7 +325,7 @@ impl<P: Subject> Observer<P> {
     #[inline]
     pub fn read_meters(&mut self, node: NodeId, view: &dyn View<P>) {
         if let Some(policies) = &mut self.policies {
-            policies.read(node, view, &mut self.findings);
+            policies.on_step(node, view, &mut self.findings);
         }
         self.probe.on_event(RunEvent::Stepped { node }, view, &mut self.findings);
     }
@@ -336,14 +336,14 @@ impl<P: Subject> Observer<P> {
         // The hooks count as a step, so that the watchdog sees one that hangs, and a repetition can name it.
         self.monitor.step(|| (world.now(), "`on_end` of a policy".into()));
         if !self.monitor.is_repetition {
-            policies.end(world, world.keys(), &mut self.findings);
+            policies.on_end(world, world.keys(), &mut self.findings);
         }
         self.monitor.rest();
     }
 
     /// Shows an event to the probe.
     pub fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>) {
-        self.begin(view);
+        self.ensure_begun(view);
         if matches!(what, Observation::Healed | Observation::End) {
             let states = (0..view.nodes()).filter_map(|node| view.state(NodeId(node)));
             states.for_each(|state| expect_role(state.role(), self.roles));
@@ -366,16 +366,16 @@ impl<P: Subject> Observer<P> {
         }
         self.probe.observe(what, view, &mut self.findings);
         if is_end {
-            self.leave_out_overtime();
-            self.probe.note_gaps(&self.checks_and_conditions, view, &mut self.findings);
+            self.discard_overtime_metrics();
+            self.probe.record_gaps(&self.checks_and_conditions, view, &mut self.findings);
             if let Some(recorder) = self.recorder.as_mut().filter(|_| P::declarations().may_excuse_history) {
-                recorder.excuse = self.probe.not_judged(LINEARIZABLE.name, view);
+                recorder.excuse = self.probe.unjudged_reason(LINEARIZABLE.name, view);
             }
             if let Some(raw) = &self.raw.0 {
-                raw.note_end(view.now());
+                raw.record_end(view.now());
             }
             if let Some(policies) = &self.policies {
-                policies.warn_of_unasked(&mut self.findings);
+                policies.warn_of_unused_policies(&mut self.findings);
             }
         }
     }
@@ -438,15 +438,15 @@ impl<P: Subject> Watch<P> for Observer<P> {
         self.monitor.step(|| (world.now(), format!("{node} with the input {input:?}")));
         // A node that resumes handles its waiting inputs before the world reports the action.
         if !self.paused.is_empty() {
-            self.follow_pause(node, world);
+            self.update_pause_state(node, world);
         }
         self.probe.begin_step(node, input, world);
     }
     fn loses_effects(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, first_lost: usize) {
-        self.probe.lose_effects(node, effects, first_lost);
+        self.probe.on_effects_lost(node, effects, first_lost);
     }
     fn cuts_step(&mut self) {
-        self.probe.cut_off_step();
+        self.probe.on_step_interrupted();
     }
     #[inline]
     fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
@@ -506,7 +506,7 @@ impl<P: Subject> Watch<P> for Observer<P> {
             workload.distrust(id, cx);
         }
         self.replied(world.keys(), id, reply, world.now());
-        self.pass_on_requests(Some(world));
+        self.drain_ended_requests(Some(world));
     }
     fn refused(&mut self, world: &World<P>, node: NodeId, id: CommandId) {
         if let Some(later) = &mut self.later {
@@ -514,27 +514,27 @@ impl<P: Subject> Watch<P> for Observer<P> {
         }
         self.awaited.remove(&id);
         Self::refused(self, world.keys(), id, world.now());
-        self.pass_on_requests(Some(world));
+        self.drain_ended_requests(Some(world));
     }
     fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {
         self.observe(Observation::Up { node, life }, world);
     }
     fn blob_changed(&mut self, world: &World<P>, _: NodeId, id: BlobId) {
-        self.tell(RunEvent::BlobChanged { id }, world);
+        self.emit_event(RunEvent::BlobChanged { id }, world);
     }
     fn stopping(&mut self, world: &World<P>, node: NodeId) {
-        self.tell(RunEvent::Stopping { node }, world);
+        self.emit_event(RunEvent::Stopping { node }, world);
     }
     fn down(&mut self, world: &World<P>, node: NodeId, _: Down) {
         self.observe(Observation::Down { node }, world);
     }
     fn fault(&mut self, world: &World<P>, action: &Action) {
         self.idle.activities += 1;
-        self.note_fault(action, world);
+        self.on_fault(action, world);
         self.workload.note_action(action, world.now());
         match *action {
             Action::Disturb { .. } | Action::Calm { .. } => self.observe(Observation::Links, world),
-            Action::Byzantine { node } => self.probe.mark(node, world, &mut self.findings),
+            Action::Byzantine { node } => self.probe.on_byzantine(node, world, &mut self.findings),
             Action::Pause { node } => self.workload.set_paused(node, true),
             Action::Resume { node } => self.workload.set_paused(node, false),
             _ => {}

@@ -11,7 +11,7 @@ use super::run::Run;
 
 /// What a world has counted up to some time.
 #[derive(Clone)]
-pub(super) struct Counts {
+pub(super) struct WorldCounters {
     pub(super) end: Time,
     pub(super) traffic: Traffic,
     pub(super) tally: Tally,
@@ -20,7 +20,7 @@ pub(super) struct Counts {
     pub(super) faults: usize,
 }
 
-impl Counts {
+impl WorldCounters {
     pub(super) fn of<P: Subject>(world: &World<P>) -> Self {
         Self {
             end: world.now(),
@@ -35,20 +35,20 @@ impl Counts {
 impl<P: Subject> Run<'_, P> {
     /// Whether only the final requests of the workload keep it going.
     pub(super) const fn is_in_overtime(&self) -> bool {
-        self.at_planned_end.is_some()
+        self.planned_end_counters.is_some()
     }
 
     /// The planned time of the run is over.
-    pub(super) fn play_overtime(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
+    pub(super) fn run_overtime(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         if !self.observer.workload.needs_overtime() || self.failure.is_some() || self.is_cut_short {
             return;
         }
-        self.at_planned_end = Some(Counts::of(&self.world));
+        self.planned_end_counters = Some(WorldCounters::of(&self.world));
         self.conditions.end(&self.observer.probe, &self.world, &mut self.observer.findings);
-        self.observer.end_figures(&self.world);
+        self.observer.freeze_metrics(&self.world);
         // A `[[command]]` after the planned end is never sent.
         self.agenda.skip(Time::MAX);
-        if self.healed.is_none() {
+        if self.healed_at.is_none() {
             // This is no healing, which would also restart a node that the scenario has stopped for good.
             end_temporary_faults(&mut self.world, &mut (&mut self.observer, &mut *log));
             self.observer.workload.stop_clients(self.world.now());

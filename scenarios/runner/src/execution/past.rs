@@ -76,7 +76,7 @@ impl<P: Subject> Prefix<P> {
     }
 
     /// Changes the parts of a new run, whose own draws come from these keys.
-    pub(super) fn enter(
+    pub(super) fn apply_to_run(
         &self,
         keys: Keys,
         world: &mut World<P>,

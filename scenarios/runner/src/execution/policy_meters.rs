@@ -15,13 +15,13 @@ pub(super) struct PolicyMeters {
     pub(super) reader: MeterReader,
     /// For each kind whose meter some node has shown, whether any node has asked the policy for a decision.
     has_decided: BTreeMap<&'static str, bool>,
-    replacement: Option<Replacement>,
+    replacement: Option<ReplacementMetrics>,
 }
 
 /// Metrics of policies that have the names of metrics of the protocol. The probe still fills in its own, so what the policies measure
 /// stays apart until the end.
 #[derive(Clone)]
-struct Replacement {
+struct ReplacementMetrics {
     names: Vec<&'static str>,
     findings: Findings,
 }
@@ -34,7 +34,7 @@ pub(crate) fn replaced_metrics<P: Subject>(policies: &Policies) -> Vec<&'static 
 }
 
 /// Removes all values of a metric.
-pub(crate) fn forget_metric(findings: &mut Findings, name: &str) {
+pub(crate) fn remove_metric(findings: &mut Findings, name: &str) {
     findings.numbers.remove(name);
     findings.ratios.remove(name);
     findings.samples.remove(name);
@@ -58,7 +58,8 @@ impl PolicyMeters {
                 let own = P::metrics().into_iter().filter(|metric| names.contains(&metric.name));
                 Arc::new(Declared { metrics: others.chain(own).collect(), checks: checks.clone() })
             });
-            replacement = Some(Replacement { names, findings: Findings { declared, ..Findings::default() } });
+            replacement =
+                Some(ReplacementMetrics { names, findings: Findings { declared, ..Findings::default() } });
         }
         Some(Box::new(Self {
             policies,
@@ -70,7 +71,7 @@ impl PolicyMeters {
 
     /// Takes what a node has measured in its latest step.
     #[inline(never)]
-    pub(super) fn read<P: Subject>(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
+    pub(super) fn on_step<P: Subject>(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
         let Some(state) = view.state(node) else { return };
         let findings = self.replacement.as_mut().map_or(findings, |it| &mut it.findings);
         state.visit_meters(&mut |scope, meter| {
@@ -80,7 +81,7 @@ impl PolicyMeters {
     }
 
     /// Calls the end hooks. A policy that was lost with its nodes cannot be called.
-    pub(super) fn end<P: Subject>(&mut self, view: &dyn View<P>, keys: &Keys, findings: &mut Findings) {
+    pub(super) fn on_end<P: Subject>(&mut self, view: &dyn View<P>, keys: &Keys, findings: &mut Findings) {
         let mut present = BTreeSet::new();
         for state in (0..view.nodes()).filter_map(|node| view.state(NodeId(node))) {
             state.visit_meters(&mut |_, meter| _ = present.insert(meter.kind()));
@@ -97,8 +98,8 @@ impl PolicyMeters {
 
     /// Adds what was kept apart to the findings of a probe that has ended.
     pub(super) fn replace_metrics(&self, findings: &mut Findings) {
-        let Some(Replacement { names, findings: own }) = self.replacement.clone() else { return };
-        names.iter().for_each(|name| forget_metric(findings, name));
+        let Some(ReplacementMetrics { names, findings: own }) = self.replacement.clone() else { return };
+        names.iter().for_each(|name| remove_metric(findings, name));
         findings.declared = own.declared;
         findings.numbers.extend(own.numbers);
         findings.samples.extend(own.samples);
@@ -106,7 +107,7 @@ impl PolicyMeters {
     }
 
     /// The samples that are kept apart.
-    pub(super) fn samples_apart(&self) -> Option<&BTreeMap<&'static str, Vec<f64>>> {
+    pub(super) fn replacement_samples(&self) -> Option<&BTreeMap<&'static str, Vec<f64>>> {
         Some(&self.replacement.as_ref()?.findings.samples)
     }
 
@@ -119,7 +120,7 @@ impl PolicyMeters {
     }
 
     /// Only for a run that has reached its end: in any other, the first decision of a policy may be what has stopped it.
-    pub(super) fn warn_of_unasked(&self, findings: &mut Findings) {
+    pub(super) fn warn_of_unused_policies(&self, findings: &mut Findings) {
         for Identity { kind, name, .. } in self.policies.identities() {
             if self.has_decided.get(kind.as_str()) == Some(&false) {
                 warn_of_omission(

@@ -10,15 +10,15 @@ use seedbed_sim::network::Meter;
 use seedbed_sim::{Digest, JobRunner, Setup, Watch, World};
 
 use super::conditions::Conditions;
-use super::details::Details;
 use super::driver::Driver;
-use super::elections::offer::ElectionOffer;
+use super::elections::metric_set::ElectionMetricSet;
+use super::memory_savings::Retention;
 use super::observer::Observer;
 use super::past::Prefix;
 use super::ready::Ready;
 use super::request_log::RequestLog;
 use super::run::Run;
-use super::savings::Keeping;
+use super::run_details::RunDetails;
 use super::trial::{Branches, Examined, Trial};
 use crate::common::description::Description;
 use crate::common::event_log::EventLog;
@@ -76,7 +76,7 @@ pub struct PreparedRun<P: Subject> {
     /// Whether the machines have given the nodes a configuration that no parameters could.
     pub(crate) is_beyond_parameters: bool,
     pub(crate) model_remarks: ModelRemarks,
-    pub(crate) election_offer: Arc<ElectionOffer>,
+    pub(crate) election_metrics: Arc<ElectionMetricSet>,
     /// What each node finds on a new disk.
     pub(crate) initial_log: Arc<[P::Record]>,
     /// For each class, the configuration of its nodes, if they have one of their own.
@@ -101,22 +101,26 @@ pub fn driver_of<P: Subject>(prepared: &PreparedRun<P>) -> Option<&dyn Driver<P>
 
 /// Whether a world will be copied.
 #[derive(Clone, Copy, Eq, PartialEq)]
-pub(super) enum Copies {
-    None,
-    Some,
+pub(super) enum WorldCloning {
+    Never,
+    Expected,
 }
 
 /// A configuration as the run with this seed has it.
-pub(super) fn of_run<P: Subject>(config: &Arc<P::Config>, seed: u64, copies: Copies) -> Arc<P::Config> {
+pub(super) fn config_for_run<P: Subject>(
+    config: &Arc<P::Config>,
+    seed: u64,
+    copies: WorldCloning,
+) -> Arc<P::Config> {
     let config = P::config_of_run(config, seed).map_or_else(|| config.clone(), Arc::new);
-    let for_copies = if copies == Copies::Some { P::config_for_copies(&config) } else { None };
+    let for_copies = if copies == WorldCloning::Expected { P::config_for_copies(&config) } else { None };
     for_copies.map_or(config, Arc::new)
 }
 
 impl<P: Subject> PreparedRun<P> {
     /// The configuration of the run with this seed.
     pub fn config_of(&self, seed: u64) -> Arc<P::Config> {
-        of_run::<P>(&self.config, seed, Copies::None)
+        config_for_run::<P>(&self.config, seed, WorldCloning::Never)
     }
 
     /// The world and its observer, before the first moment.
@@ -127,12 +131,12 @@ impl<P: Subject> PreparedRun<P> {
         options: &mut Options<'_>,
         trial: Option<&'a Trial>,
     ) -> Run<'a, P> {
-        self.begin_keeping(Keeping::Everything, seed, encoding, options, trial)
+        self.begin_with_retention(Retention::Everything, seed, encoding, options, trial)
     }
 
-    fn begin_keeping<'a>(
+    fn begin_with_retention<'a>(
         &'a self,
-        keeping: Keeping,
+        retention: Retention,
         seed: u64,
         encoding: Encoding,
         options: &mut Options<'_>,
@@ -160,13 +164,13 @@ impl<P: Subject> PreparedRun<P> {
             setup.network = setup.network.with_meter(Meter::new(setup.nodes, kinds));
         }
         let copies = match trial.map(|trial| &trial.branches) {
-            None | Some(Branches::None) => Copies::None,
-            Some(_) => Copies::Some,
+            None | Some(Branches::None) => WorldCloning::Never,
+            Some(_) => WorldCloning::Expected,
         };
-        let may_save = keeping == Keeping::WhatIsRead && self.never_reads_disks(&keys);
+        let may_save = retention == Retention::OnlyReadable && self.never_reads_disks(&keys);
         let savings = if may_save { self.description.declarations().savings } else { None };
         let of_run = |config: &Arc<P::Config>| {
-            let config = of_run::<P>(config, seed, copies);
+            let config = config_for_run::<P>(config, seed, copies);
             savings.and_then(|with_savings| with_savings(&config)).map_or(config, Arc::new)
         };
         let mut world = World::new(of_run(&self.config), setup, JobRunner::registered());
@@ -198,7 +202,7 @@ impl<P: Subject> PreparedRun<P> {
         }
         world.set_keys(keys);
         if let Some(past) = &self.past {
-            past.enter(own_keys, &mut world, &mut observer, &mut agenda, &mut faults);
+            past.apply_to_run(own_keys, &mut world, &mut observer, &mut agenda, &mut faults);
         }
         let now = world.now();
         for point in script.crash.iter().map(CrashSpec::point).filter(|point| point.from >= now) {
@@ -212,12 +216,12 @@ impl<P: Subject> PreparedRun<P> {
             world,
             graph,
             observer,
-            conditions: Conditions::healing_for(plan, trial.map_or(plan.heal, |trial| trial.heal)),
+            conditions: Conditions::with_heal_time(plan, trial.map_or(plan.heal, |trial| trial.heal)),
             agenda,
             events: 0,
             early_end: None,
-            healed: None,
-            at_planned_end: None,
+            healed_at: None,
+            planned_end_counters: None,
             failure: None,
             is_cut_short: false,
         }
@@ -256,15 +260,16 @@ impl<P: Subject> PreparedRun<P> {
     ) -> Examined {
         let panicked = |at, panic| Some(RunFailure::of_panic(at, panic));
         let is_plain = trial.is_none() && watch.is_none() && options.faults.is_none();
-        let keeping = if is_plain { Keeping::WhatIsRead } else { Keeping::Everything };
-        let mut run = match catch(|| self.begin_keeping(keeping, seed, encoding, &mut options, trial)) {
-            Ok(run) => run,
-            Err(panic) => {
-                let details = Details { place: panic.place.clone(), ..Details::default() };
-                let outcome = RunOutcome { failure: panicked(None, panic), ..RunOutcome::default() };
-                return Examined { details, ..outcome.into() };
-            }
-        };
+        let retention = if is_plain { Retention::OnlyReadable } else { Retention::Everything };
+        let mut run =
+            match catch(|| self.begin_with_retention(retention, seed, encoding, &mut options, trial)) {
+                Ok(run) => run,
+                Err(panic) => {
+                    let details = RunDetails { place: panic.place.clone(), ..RunDetails::default() };
+                    let outcome = RunOutcome { failure: panicked(None, panic), ..RunOutcome::default() };
+                    return Examined { details, ..outcome.into() };
+                }
+            };
         run.observer.monitor = Arc::clone(monitor);
         run.observer.contents = monitor.wants_fingerprint.then(|| Digest::new(0));
         run.observer.request_log = RequestLog::new(&self.plan, monitor.requests);
@@ -274,19 +279,19 @@ impl<P: Subject> PreparedRun<P> {
             match trial.map_or(&Branches::None, |trial| &trial.branches) {
                 Branches::None => {}
                 Branches::Crashes { crashes, length } => {
-                    return branches.extend(crashes.iter().map(|it| run.branch(it, *length)));
+                    return branches.extend(crashes.iter().map(|it| run.branch_at_crash(it, *length)));
                 }
                 Branches::Copies(times) => copies.extend(times.iter().map(|at| run.digest_of_copy(*at))),
             }
-            run.play(&mut watch);
+            run.run_to_end(&mut watch);
         });
-        let mut details = Details::of(&run, played.as_ref().err().and_then(|panic| panic.place.clone()));
+        let mut details = RunDetails::of(&run, played.as_ref().err().and_then(|panic| panic.place.clone()));
         if let Err(panic) = played {
             run.failure = panicked(Some(run.world.now()), panic);
         }
         monitor.rest();
         // This may be the first time that a state is encoded, which runs the user's code.
-        let digest = catch(|| run.last_digest()).unwrap_or_else(|panic| {
+        let digest = catch(|| run.final_digest()).unwrap_or_else(|panic| {
             details.place.clone_from(&panic.place);
             run.failure = panicked(Some(run.world.now()), panic);
             run.world.history_digest()
@@ -294,7 +299,7 @@ impl<P: Subject> PreparedRun<P> {
         Examined {
             events: run.events,
             is_cut_short: run.is_cut_short,
-            outcome: run.outcome(digest),
+            outcome: run.into_outcome(digest),
             details,
             branches,
             copies,

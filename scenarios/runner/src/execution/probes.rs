@@ -11,12 +11,12 @@ use seedbed_contract::{
 };
 use seedbed_sim::World;
 
-use super::changes::Changes;
-use super::elections::Elections;
-use super::elections::offer::ElectionOffer;
-use super::growth::Growth;
-use super::raw::{OnlyInOriginal, ProtocolTables};
-use super::rules::Rules;
+use super::change_tracker::ChangeTracker;
+use super::elections::ElectionProbe;
+use super::elections::metric_set::ElectionMetricSet;
+use super::raw_tables::{NoneOnClone, ProtocolTables};
+use super::rules::RuleCheckers;
+use super::state_growth::GrowthChecker;
 use crate::common::description::Description;
 use crate::common::entry_claim::EntryClaim;
 use crate::common::run_context::note_position;
@@ -24,22 +24,22 @@ use crate::plan::byzantine::WithoutLiars;
 use crate::plan::checks::BOUNDED_STATE;
 
 /// Up to this size, a debug build compares each cached verdict with the scan that it replaces.
-const COMPARED_NODES_MAX: u32 = 128;
+const CACHE_CHECK_NODES_MAX: u32 = 128;
 
 /// All that judges one run.
 #[derive(Clone)]
 pub struct Probes<P: Subject> {
-    pub(crate) own: P::Probe,
-    pub(crate) ready: Judge,
-    pub(super) elections: Option<Box<Elections<P>>>,
-    pub(super) rules: Option<Box<Rules<P>>>,
-    pub(super) growth: Option<Box<Growth>>,
+    pub(crate) own_probe: P::Probe,
+    pub(crate) built_in: Judge,
+    pub(super) elections: Option<Box<ElectionProbe<P>>>,
+    pub(super) rules: Option<Box<RuleCheckers<P>>>,
+    pub(super) growth: Option<Box<GrowthChecker>>,
     /// They get the same events as `own`.
-    pub(super) raw: OnlyInOriginal<ProtocolTables<P>>,
-    has_liars: bool,
+    pub(super) raw: NoneOnClone<ProtocolTables<P>>,
+    has_byzantine: bool,
     /// Whether `own` hears of the ends of requests.
     pub(super) sees_requests: bool,
-    pub(super) changes: Changes,
+    pub(super) changes: ChangeTracker,
     /// Known from the end of the run on. It tells a built-in check from one of the probe with the same name.
     pub(crate) declared: Option<Arc<Declared>>,
 }
@@ -49,19 +49,19 @@ impl<P: Subject> Probes<P> {
         config: &P::Config,
         nodes: u32,
         description: &dyn Description<P>,
-        offer: &Arc<ElectionOffer>,
+        metric_set: &Arc<ElectionMetricSet>,
     ) -> Self {
         let declarations = description.declarations();
         Self {
-            own: P::Probe::new(config, nodes),
-            ready: Judge::new(&description.conditions()),
-            elections: Elections::of(offer, &declarations).map(Box::new),
-            rules: Rules::of(declarations, &description.checks()).map(Box::new),
+            own_probe: P::Probe::new(config, nodes),
+            built_in: Judge::new(&description.conditions()),
+            elections: ElectionProbe::of(metric_set, &declarations).map(Box::new),
+            rules: RuleCheckers::of(declarations, &description.checks()).map(Box::new),
             growth: None,
-            raw: OnlyInOriginal(None),
-            has_liars: false,
+            raw: NoneOnClone(None),
+            has_byzantine: false,
             sees_requests: P::Probe::SEES_REQUESTS,
-            changes: Changes::default(),
+            changes: ChangeTracker::default(),
             declared: None,
         }
     }
@@ -73,47 +73,47 @@ impl<P: Subject> Probes<P> {
             what,
             Observation::Up { .. } | Observation::Down { .. } | Observation::Links | Observation::Healed
         ) {
-            self.changes.note_other();
+            self.changes.invalidate_all();
         }
-        if self.has_liars {
-            return self.observe_among_liars(what, view, findings);
+        if self.has_byzantine {
+            return self.observe_with_byzantine(what, view, findings);
         }
-        self.judge(&what, view, findings);
-        self.show(what, view, findings);
+        self.dispatch_to_checks(&what, view, findings);
+        self.dispatch_to_probes(what, view, findings);
     }
 
     #[inline]
-    fn show(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+    fn dispatch_to_probes(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
         if let Some(raw) = &mut self.raw.0 {
             raw.observe(&what, view);
         }
         if let Some(elections) = &mut self.elections {
             // The protocol's own timeline, if it has one, is complete only after the end.
             if matches!(what, Observation::End) {
-                self.own.observe(what, view, findings);
+                self.own_probe.observe(what, view, findings);
                 return elections.observe(&Observation::End, view, findings);
             }
             elections.observe(&what, view, findings);
         }
-        self.own.observe(what, view, findings);
+        self.own_probe.observe(what, view, findings);
     }
 
     /// See [`Probe::on_event`]. Byzantine nodes and their twins are hidden as in observations.
     #[inline]
     pub(crate) fn on_event(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
-        let hides_liars = self.has_liars && !P::Probe::SEES_LIARS;
-        if self.has_liars
+        let hides_byzantine = self.has_byzantine && !P::Probe::SEES_LIARS;
+        if self.has_byzantine
             && let RunEvent::Stepped { node }
             | RunEvent::Stopping { node }
             | RunEvent::DiskReplaced { node }
             | RunEvent::Paused { node }
             | RunEvent::Resumed { node } = event
-            && (node.0 >= view.nodes() || (hides_liars && view.is_byzantine(node)))
+            && (node.0 >= view.nodes() || (hides_byzantine && view.is_byzantine(node)))
         {
             return;
         }
         let without_liars = WithoutLiars(view);
-        let view = if hides_liars { &without_liars } else { view };
+        let view = if hides_byzantine { &without_liars } else { view };
         if let Some(raw) = &mut self.raw.0 {
             raw.on_event(event, view);
         }
@@ -123,19 +123,19 @@ impl<P: Subject> Probes<P> {
         if let (Some(rules), RunEvent::Stepped { node }) = (&mut self.rules, event)
             && !view.is_byzantine(node)
         {
-            rules.look_at_lease(node, view, findings);
+            rules.check_lease(node, view, findings);
         }
         if self.sees_requests || !matches!(event, RunEvent::RequestEnded { .. }) {
-            self.own.on_event(event, view, findings);
+            self.own_probe.on_event(event, view, findings);
         }
     }
 
     /// See [`Probe::note_step`]. Probes know only identities, so the steps of a second twin are not for them.
     #[inline]
-    pub(crate) fn note_step(&mut self, node: NodeId, view: &dyn View<P>) {
-        if !self.has_liars || node.0 < view.nodes() {
-            self.own.note_step(node);
-            self.changes.note_step(node);
+    pub(crate) fn on_step(&mut self, node: NodeId, view: &dyn View<P>) {
+        if !self.has_byzantine || node.0 < view.nodes() {
+            self.own_probe.note_step(node);
+            self.changes.on_step(node);
         }
     }
 
@@ -143,16 +143,21 @@ impl<P: Subject> Probes<P> {
     #[inline]
     pub(super) fn begin_step(&mut self, node: NodeId, input: &InputOf<P>, world: &World<P>) {
         if let Some(rules) = &mut self.rules {
-            rules.steps.begin(node, input, world);
+            rules.steps.begin_step(node, input, world);
         }
     }
 
-    pub(super) fn lose_effects(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, first_lost: usize) {
-        self.rules.iter_mut().for_each(|rules| rules.lose_effects(node, effects, first_lost));
+    pub(super) fn on_effects_lost(
+        &mut self,
+        node: NodeId,
+        effects: &VecDeque<EffectOf<P>>,
+        first_lost: usize,
+    ) {
+        self.rules.iter_mut().for_each(|rules| rules.on_effects_lost(node, effects, first_lost));
     }
 
-    pub(super) fn cut_off_step(&mut self) {
-        self.rules.iter_mut().for_each(|rules| rules.steps.cut_off());
+    pub(super) fn on_step_interrupted(&mut self) {
+        self.rules.iter_mut().for_each(|rules| rules.steps.discard_step());
     }
 
     #[inline]
@@ -166,22 +171,22 @@ impl<P: Subject> Probes<P> {
         if let Some(rules) = &mut self.rules {
             rules.end_step(node, effects, world, findings);
         }
-        self.note_step(node, world);
+        self.on_step(node, world);
     }
 
     /// A node has become Byzantine.
-    pub(crate) fn mark(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
-        self.has_liars = true;
-        self.ready.down(node);
+    pub(crate) fn on_byzantine(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
+        self.has_byzantine = true;
+        self.built_in.down(node);
         self.rules.iter_mut().for_each(|rules| rules.forget_lease(node));
         if view.is_up(node) && !P::Probe::SEES_LIARS {
-            self.own.on_event(RunEvent::Stopping { node }, view, findings);
-            self.show(Observation::Down { node }, &WithoutLiars(view), findings);
+            self.own_probe.on_event(RunEvent::Stopping { node }, view, findings);
+            self.dispatch_to_probes(Observation::Down { node }, &WithoutLiars(view), findings);
         }
     }
 
     #[inline(never)]
-    fn observe_among_liars(
+    fn observe_with_byzantine(
         &mut self,
         mut what: Observation<'_, P>,
         view: &dyn View<P>,
@@ -190,9 +195,9 @@ impl<P: Subject> Probes<P> {
         let without_liars = WithoutLiars(view);
         let shown = if P::Probe::SEES_LIARS { view } else { &without_liars };
         let is_of_life = matches!(what, Observation::Up { .. } | Observation::Down { .. });
-        let Some(node) = actor(&mut what).filter(|node| view.is_byzantine(**node)) else {
-            self.judge(&what, view, findings);
-            return self.show(what, shown, findings);
+        let Some(node) = event_node_mut(&mut what).filter(|node| view.is_byzantine(**node)) else {
+            self.dispatch_to_checks(&what, view, findings);
+            return self.dispatch_to_probes(what, shown, findings);
         };
         // Probes know only identities, and the life of an identity is that of its first twin.
         let is_second_twin = node.0 >= view.nodes();
@@ -202,13 +207,13 @@ impl<P: Subject> Probes<P> {
             || matches!(what, Observation::Command { .. })
             || matches!(what, Observation::Notice { notice, .. } if P::Probe::is_measurement(notice));
         if is_seen && !(is_second_twin && is_of_life) {
-            self.show(what, shown, findings);
+            self.dispatch_to_probes(what, shown, findings);
         }
     }
 
     /// Shows an event to the built-in checks.
     #[inline]
-    fn judge(&mut self, what: &Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
+    fn dispatch_to_checks(&mut self, what: &Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
         if let Some(rules) = &mut self.rules {
             rules.observe(what, view, findings);
         }
@@ -216,27 +221,27 @@ impl<P: Subject> Probes<P> {
             Observation::Notice { node, notice } => {
                 if let Some(claim) = P::claim(notice) {
                     // On a slow CPU, a notice comes later than its step.
-                    self.changes.note_step(node);
+                    self.changes.on_step(node);
                     let entry = EntryClaim::of(&claim);
-                    self.ready.claim(Some(node), claim, view.now(), findings);
+                    self.built_in.claim(Some(node), claim, view.now(), findings);
                     if let Some(entry) = entry.filter(|_| findings.violated.contains_key(SAME_ENTRIES.name)) {
                         note_position(SAME_ENTRIES.name, entry.position);
                     }
                 }
             }
             Observation::Command { node, id, command, .. } if P::shows_progress(command) => {
-                self.ready.command(node, id, view.now());
+                self.built_in.command(node, id, view.now());
             }
-            Observation::Command { node, id, .. } => self.ready.minor_command(node, id, view.now()),
+            Observation::Command { node, id, .. } => self.built_in.minor_command(node, id, view.now()),
             Observation::Reply { id, reply, .. } => {
                 let answer = P::answer(reply);
                 if let Some(growth) = &mut self.growth {
                     growth.successes += u64::from(answer == Answer::Done);
                 }
-                self.ready.reply(id, answer);
+                self.built_in.reply(id, answer);
             }
-            Observation::Down { node } => self.ready.down(node),
-            Observation::Healed => self.ready.heal(),
+            Observation::Down { node } => self.built_in.down(node),
+            Observation::Healed => self.built_in.heal(),
             Observation::Sent { .. } | Observation::Up { .. } | Observation::Links => {}
             Observation::End => {
                 self.declared.clone_from(&findings.declared);
@@ -249,85 +254,87 @@ impl<P: Subject> Probes<P> {
 
     pub(crate) fn holds(&self, condition: &str, view: &dyn View<P>) -> bool {
         let without_liars = WithoutLiars(view);
-        let hides_liars = self.has_liars && !P::Probe::SEES_LIARS;
-        let shown = if hides_liars { &without_liars } else { view };
+        let hides_byzantine = self.has_byzantine && !P::Probe::SEES_LIARS;
+        let shown = if hides_byzantine { &without_liars } else { view };
         let built_in = self
-            .ready
-            .holds(condition, &mut judged(view))
+            .built_in
+            .holds(condition, &mut correct_nodes(view))
             .or_else(|| self.elections.as_ref()?.holds(condition, shown));
-        built_in.unwrap_or_else(|| self.own.holds(condition, shown))
+        built_in.unwrap_or_else(|| self.own_probe.holds(condition, shown))
     }
 
     /// The same for the simulator, which asks after each event.
     pub(super) fn holds_again(&mut self, condition: &str, world: &World<P>) -> bool {
-        let since = self.changes.of(condition);
+        let since = self.changes.for_condition(condition);
         let without_liars = WithoutLiars(world);
-        let view: &dyn View<P> = if self.has_liars && !P::Probe::SEES_LIARS { &without_liars } else { world };
-        let cached = ready_holds_again(&mut self.ready, condition, world.nodes(), since.stepped(), &|node| {
-            is_judged(node, world)
-        })
-        .or_else(|| self.elections.as_mut()?.holds_again(condition, view))
-        .or_else(|| self.own.holds_again(condition, since.stepped(), view));
+        let view: &dyn View<P> =
+            if self.has_byzantine && !P::Probe::SEES_LIARS { &without_liars } else { world };
+        let cached =
+            ready_holds_again(&mut self.built_in, condition, world.nodes(), since.stepped_nodes(), &|node| {
+                is_correct_node(node, world)
+            })
+            .or_else(|| self.elections.as_mut()?.holds_again(condition, view))
+            .or_else(|| self.own_probe.holds_again(condition, since.stepped_nodes(), view));
         since.clear();
-        let Some(holds) = cached else { return self.own.holds(condition, view) };
+        let Some(holds) = cached else { return self.own_probe.holds(condition, view) };
         debug_assert!(
-            world.nodes() > COMPARED_NODES_MAX || holds == self.holds(condition, world),
+            world.nodes() > CACHE_CHECK_NODES_MAX || holds == self.holds(condition, world),
             "`holds_again` says {holds} of `{condition}`, and `holds` does not"
         );
         holds
     }
 
     /// Why the run could not judge a check or a condition.
-    pub(crate) fn not_judged(&self, check: &str, view: &dyn View<P>) -> Option<String> {
+    pub(crate) fn unjudged_reason(&self, check: &str, view: &dyn View<P>) -> Option<String> {
         if self.elections.as_ref().is_some_and(|elections| elections.has_condition(check)) {
             return None;
         }
         if let Some(growth) = &self.growth
             && check == BOUNDED_STATE.name
         {
-            return growth.not_judged.clone();
+            return growth.unjudged_reason.clone();
         }
-        if let Some(why) = self.rules.as_ref().and_then(|rules| rules.not_judged(check)) {
+        if let Some(why) = self.rules.as_ref().and_then(|rules| rules.unjudged_reason(check)) {
             return Some(why.into());
         }
-        let of_own = match self.has_liars && !P::Probe::SEES_LIARS {
-            true => self.own.not_judged(check, &WithoutLiars(view)),
-            false => self.own.not_judged(check, view),
+        let of_own = match self.has_byzantine && !P::Probe::SEES_LIARS {
+            true => self.own_probe.not_judged(check, &WithoutLiars(view)),
+            false => self.own_probe.not_judged(check, view),
         };
         let declared = self.declared.iter().flat_map(|it| &it.checks).find(|it| it.name == check);
-        of_own.or_else(|| self.ready.not_judged(declared?).map(String::from))
+        of_own.or_else(|| self.built_in.not_judged(declared?).map(String::from))
     }
 
     /// Why a condition does not hold, if it is a ready one.
-    pub(crate) fn why_not(
+    pub(crate) fn why_false(
         &self,
         condition: &str,
         view: &dyn View<P>,
         findings: &mut Findings,
     ) -> Option<String> {
         if let Some(elections) = self.elections.as_ref().filter(|it| it.has_condition(condition)) {
-            return Some(elections.who_leads(view));
+            return Some(elections.describe_leaders(view));
         }
-        self.ready.why_not(condition, &mut judged(view), findings)
+        self.built_in.why_not(condition, &mut correct_nodes(view), findings)
     }
 
-    pub(crate) fn memory(&self, hasher: &mut dyn Hasher) {
-        self.own.memory(hasher);
-        self.ready.memory(hasher);
+    pub(crate) fn hash_state(&self, hasher: &mut dyn Hasher) {
+        self.own_probe.memory(hasher);
+        self.built_in.memory(hasher);
         self.rules.iter().for_each(|rules| rules.votes.memory(hasher));
     }
 }
 
-fn judged<P: Subject>(view: &dyn View<P>) -> impl Iterator<Item = NodeId> {
-    (0..view.nodes()).map(NodeId).filter(|node| is_judged(*node, view))
+fn correct_nodes<P: Subject>(view: &dyn View<P>) -> impl Iterator<Item = NodeId> {
+    (0..view.nodes()).map(NodeId).filter(|node| is_correct_node(*node, view))
 }
 
-fn is_judged<P: Subject>(node: NodeId, view: &dyn View<P>) -> bool {
+fn is_correct_node<P: Subject>(node: NodeId, view: &dyn View<P>) -> bool {
     !view.is_left_down(node) && !view.is_byzantine(node)
 }
 
 /// The node at which an event happens.
-const fn actor<'a, P: Subject>(what: &'a mut Observation<'_, P>) -> Option<&'a mut NodeId> {
+const fn event_node_mut<'a, P: Subject>(what: &'a mut Observation<'_, P>) -> Option<&'a mut NodeId> {
     match what {
         Observation::Notice { node, .. }
         | Observation::Sent { from: node, .. }

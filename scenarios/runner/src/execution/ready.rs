@@ -10,9 +10,9 @@ use seedbed_sim::Watch;
 use seedbed_sim::fault::{Generator, Kind};
 
 use super::coarse_relay::CoarseRelay;
-use super::command_sample::{CommandSample, samples};
+use super::command_sample::{CommandSample, sample_workloads};
 use super::past::Past;
-use super::prepared_run::{Copies, Encoding, NO_REAL_ENGINE, Options, PreparedRun, of_run};
+use super::prepared_run::{Encoding, NO_REAL_ENGINE, Options, PreparedRun, WorldCloning, config_for_run};
 use super::trial::{Examined, Listener, Relay, Trial};
 use crate::common::description::Nature;
 use crate::common::event_log::Logger;
@@ -217,7 +217,7 @@ impl<P: Subject> Ready for PreparedRun<P> {
     }
 
     fn command_samples(&self) -> Vec<CommandSample> {
-        samples(self)
+        sample_workloads(self)
     }
 
     fn for_real_engine(&self) -> Option<(&dyn std::any::Any, &dyn std::any::Any)> {
@@ -295,7 +295,7 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn model<'a>(&'a self, spec: &'a ExploreSpec) -> Box<dyn Model + 'a> {
         Box::new(TypedModel::new(
-            of_run::<P>(&self.config, 0, Copies::Some),
+            config_for_run::<P>(&self.config, 0, WorldCloning::Expected),
             &*self.description,
             &self.plan,
             spec,
@@ -354,7 +354,7 @@ impl<P: Subject> Ready for PreparedRun<P> {
     }
 
     fn metrics(&self) -> Vec<Metric> {
-        [self.description.metrics(), self.election_offer.metrics.clone()].concat()
+        [self.description.metrics(), self.election_metrics.metrics.clone()].concat()
     }
 
     fn directions(&self) -> Directions {

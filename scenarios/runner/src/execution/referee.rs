@@ -12,7 +12,7 @@ use seedbed_contract::{
 use seedbed_sim::fault::Action;
 use seedbed_sim::{Down, Watch, World};
 
-use super::elections::offer::ElectionOffer;
+use super::elections::metric_set::ElectionMetricSet;
 use super::probes::Probes;
 use crate::common::description::OfType;
 use crate::workload::recorder::Recorder;
@@ -33,20 +33,20 @@ pub struct Referee<P: Subject> {
 impl<P: Subject> Referee<P> {
     /// The referee of a world that has not started yet.
     pub fn new(world: &World<P>) -> Self {
-        let offer = Arc::new(ElectionOffer::to::<P>(&OfType));
+        let metric_set = Arc::new(ElectionMetricSet::of::<P>(&OfType));
         let checks = all_checks::<P>();
         let mut referee = Self {
-            probes: Probes::<P>::new(world.config(), world.nodes(), &OfType, &offer),
+            probes: Probes::<P>::new(world.config(), world.nodes(), &OfType, &metric_set),
             recorder: checks.contains(&LINEARIZABLE).then(Recorder::named),
             findings: Findings::of(Declared {
-                metrics: [P::metrics(), offer.metrics.clone()].concat(),
+                metrics: [P::metrics(), metric_set.metrics.clone()].concat(),
                 checks,
             }),
             paused: BTreeSet::new(),
             healing_at: None,
         };
-        referee.tell(RunEvent::Began { measured_from: Time::ZERO }, world);
-        referee.tell(RunEvent::Simulated, world);
+        referee.emit_event(RunEvent::Began { measured_from: Time::ZERO }, world);
+        referee.emit_event(RunEvent::Simulated, world);
         referee
     }
 
@@ -55,7 +55,7 @@ impl<P: Subject> Referee<P> {
     /// # Panics
     /// If the protocol has no such condition.
     pub fn holds(&mut self, condition: &str, world: &World<P>) -> bool {
-        self.end_healing(world);
+        self.report_pending_healing(world);
         self.probes.holds(condition, world)
     }
 
@@ -64,10 +64,11 @@ impl<P: Subject> Referee<P> {
     /// # Errors
     /// The first violation.
     pub fn verdict(mut self, world: &World<P>) -> Result<Vec<&'static str>, String> {
-        self.end_healing(world);
+        self.report_pending_healing(world);
         self.observe(Observation::End, world);
         let names = all_checks::<P>().into_iter().map(|check| check.name);
-        let mut unjudged: Vec<&str> = names.filter(|check| self.probes.gap(check, world).is_some()).collect();
+        let mut unjudged: Vec<&str> =
+            names.filter(|check| self.probes.coverage_gap(check, world).is_some()).collect();
         if let Some(recorder) = self.recorder {
             let has_cases = recorder.has_cases();
             if recorder.finish(&mut self.findings).is_some() || !has_cases {
@@ -86,21 +87,21 @@ impl<P: Subject> Referee<P> {
         self.probes.observe(what, world, &mut self.findings);
     }
 
-    fn tell(&mut self, event: RunEvent<'_, P>, world: &World<P>) {
+    fn emit_event(&mut self, event: RunEvent<'_, P>, world: &World<P>) {
         self.probes.on_event(event, world, &mut self.findings);
     }
 
-    fn end_healing(&mut self, world: &World<P>) {
+    fn report_pending_healing(&mut self, world: &World<P>) {
         if self.healing_at.take().is_some() {
             self.observe(Observation::Links, world);
             self.observe(Observation::Healed, world);
         }
     }
 
-    fn follow_pause(&mut self, node: NodeId, world: &World<P>) {
+    fn update_pause_state(&mut self, node: NodeId, world: &World<P>) {
         match world.is_frozen(node) {
-            true if self.paused.insert(node) => self.tell(RunEvent::Paused { node }, world),
-            false if self.paused.remove(&node) => self.tell(RunEvent::Resumed { node }, world),
+            true if self.paused.insert(node) => self.emit_event(RunEvent::Paused { node }, world),
+            false if self.paused.remove(&node) => self.emit_event(RunEvent::Resumed { node }, world),
             _ => {}
         }
     }
@@ -109,20 +110,20 @@ impl<P: Subject> Referee<P> {
 impl<P: Subject> Watch<P> for Referee<P> {
     fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
         if self.healing_at.is_some_and(|at| at < world.now()) {
-            self.end_healing(world);
+            self.report_pending_healing(world);
         }
-        self.follow_pause(node, world);
+        self.update_pause_state(node, world);
         self.probes.begin_step(node, input, world);
     }
     fn loses_effects(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, first_lost: usize) {
-        self.probes.lose_effects(node, effects, first_lost);
+        self.probes.on_effects_lost(node, effects, first_lost);
     }
     fn cuts_step(&mut self) {
-        self.probes.cut_off_step();
+        self.probes.on_step_interrupted();
     }
     fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
         self.probes.end_step(node, effects, world, &mut self.findings);
-        self.tell(RunEvent::Stepped { node }, world);
+        self.emit_event(RunEvent::Stepped { node }, world);
     }
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {
         self.observe(Observation::Sent { from, to, message }, world);
@@ -130,7 +131,7 @@ impl<P: Subject> Watch<P> for Referee<P> {
     fn command(&mut self, world: &World<P>, node: NodeId, id: CommandId, command: &P::Command) {
         // A node that resumes handles commands that have waited since before the healing.
         if self.paused.is_empty() {
-            self.end_healing(world);
+            self.report_pending_healing(world);
         }
         if let Some(recorder) = &mut self.recorder {
             recorder.sent(format!("c{}", id.0), id, world.now(), command);
@@ -147,13 +148,13 @@ impl<P: Subject> Watch<P> for Referee<P> {
         self.observe(Observation::Notice { node, notice }, world);
     }
     fn blob_changed(&mut self, world: &World<P>, _: NodeId, id: BlobId) {
-        self.tell(RunEvent::BlobChanged { id }, world);
+        self.emit_event(RunEvent::BlobChanged { id }, world);
     }
     fn up(&mut self, world: &World<P>, node: NodeId, life: Life) {
         self.observe(Observation::Up { node, life }, world);
     }
     fn stopping(&mut self, world: &World<P>, node: NodeId) {
-        self.tell(RunEvent::Stopping { node }, world);
+        self.emit_event(RunEvent::Stopping { node }, world);
     }
     fn down(&mut self, world: &World<P>, node: NodeId, _: Down) {
         self.paused.remove(&node);
@@ -163,10 +164,10 @@ impl<P: Subject> Watch<P> for Referee<P> {
         match *action {
             Action::Disturb { .. } | Action::Calm { .. } => self.observe(Observation::Links, world),
             Action::Crash { node, loss: seedbed_sim::Loss::Everything } | Action::DiskRestore { node } => {
-                self.tell(RunEvent::DiskReplaced { node }, world)
+                self.emit_event(RunEvent::DiskReplaced { node }, world)
             }
-            Action::Byzantine { node } => self.probes.mark(node, world, &mut self.findings),
-            Action::Pause { node } | Action::Resume { node } => self.follow_pause(node, world),
+            Action::Byzantine { node } => self.probes.on_byzantine(node, world, &mut self.findings),
+            Action::Pause { node } | Action::Resume { node } => self.update_pause_state(node, world),
             _ => {}
         }
     }

@@ -13,23 +13,23 @@ use crate::plan::Plan;
 use crate::workload::ended::Ended;
 
 /// A protocol may put names or numbers into its reasons, so further ones count together.
-const REASONS_MAX: usize = 32;
+const DISTINCT_REASONS_MAX: usize = 32;
 const OTHER_REASONS: &str = "one of many different reasons";
 /// Maximum length of a reason, in bytes.
-const REASON_MAX: usize = 200;
+const REASON_BYTES_MAX: usize = 200;
 
 /// Collects the requests of one run.
 #[derive(Clone, Default)]
 pub(crate) struct RequestLog {
     detail: RequestDetail,
     charts: Arc<[Chart]>,
-    tallies: Vec<Tally>,
+    counts: Vec<OutcomeCounts>,
     requests: Vec<TimedRequest>,
 }
 
 /// The measured requests of one workload and kind.
 #[derive(Clone, Default)]
-struct Tally {
+struct OutcomeCounts {
     workload: u32,
     kind: &'static str,
     not_failed: u64,
@@ -41,16 +41,16 @@ impl RequestLog {
         Self { detail, charts: plan.request_charts.clone(), ..Self::default() }
     }
 
-    pub(crate) fn note(&mut self, Ended { request, kind, reason }: &Ended) {
+    pub(crate) fn record(&mut self, Ended { request, kind, reason }: &Ended) {
         if self.detail >= RequestDetail::Reasons && request.is_measured {
-            let tally = self.tally(request.workload, kind);
+            let counts = self.counts_mut(request.workload, kind);
             if request.outcome.is_failure() {
-                tally.count_failure(
+                counts.count_failure(
                     request.outcome,
                     reason.as_deref().filter(|text| !text.is_empty()).unwrap_or(OTHER_REASONS),
                 );
             } else {
-                tally.not_failed += 1;
+                counts.not_failed += 1;
             }
         }
         if self.detail == RequestDetail::Charts {
@@ -70,25 +70,25 @@ impl RequestLog {
 
     /// A request that has ended did not know that the warm-up would leave it out.
     pub(crate) fn end_warm_up(&mut self) {
-        self.tallies.clear();
+        self.counts.clear();
     }
 
-    fn tally(&mut self, workload: u32, kind: &'static str) -> &mut Tally {
-        let known = self.tallies.iter().position(|tally| tally.workload == workload && tally.kind == kind);
+    fn counts_mut(&mut self, workload: u32, kind: &'static str) -> &mut OutcomeCounts {
+        let known = self.counts.iter().position(|counts| counts.workload == workload && counts.kind == kind);
         let place = known.unwrap_or_else(|| {
-            self.tallies.push(Tally { workload, kind, ..Tally::default() });
-            self.tallies.len() - 1
+            self.counts.push(OutcomeCounts { workload, kind, ..OutcomeCounts::default() });
+            self.counts.len() - 1
         });
-        &mut self.tallies[place]
+        &mut self.counts[place]
     }
 
     /// Puts the rows among the findings of a run that is over at `end`.
     pub(crate) fn finish(self, end: Time, findings: &mut Findings) {
-        if self.tallies.is_empty() && self.requests.is_empty() {
+        if self.counts.is_empty() && self.requests.is_empty() {
             return;
         }
         let mut tables = RequestTables::default();
-        for Tally { workload, kind, not_failed, failures } in self.tallies {
+        for OutcomeCounts { workload, kind, not_failed, failures } in self.counts {
             for (reason, count) in [(String::new(), not_failed)].into_iter().chain(failures) {
                 tables.add_count(workload, kind, reason, count);
             }
@@ -100,15 +100,15 @@ impl RequestLog {
     }
 }
 
-impl Tally {
+impl OutcomeCounts {
     fn count_failure(&mut self, outcome: RequestOutcome, reason: &str) {
-        let reason = &reason[..reason.floor_char_boundary(REASON_MAX)];
+        let reason = &reason[..reason.floor_char_boundary(REASON_BYTES_MAX)];
         if let Some(count) = self.failures.get_mut(reason) {
             *count += 1;
             return;
         }
         // The protocol's many reasons must not crowd out Seedbed's few, such as a timeout.
-        let has_room = self.failures.len() < REASONS_MAX || outcome != RequestOutcome::Failed;
+        let has_room = self.failures.len() < DISTINCT_REASONS_MAX || outcome != RequestOutcome::Failed;
         let reason = if has_room { reason } else { OTHER_REASONS };
         *self.failures.entry(reason.into()).or_default() += 1;
     }
@@ -120,15 +120,15 @@ mod tests {
 
     #[test]
     fn reasons_are_limited_in_length_and_number_but_hide_no_timeout() {
-        let mut tally = Tally::default();
-        tally.count_failure(RequestOutcome::Failed, &"€".repeat(1_000));
+        let mut counts = OutcomeCounts::default();
+        counts.count_failure(RequestOutcome::Failed, &"€".repeat(1_000));
         for key in 0..40 {
-            tally.count_failure(RequestOutcome::Failed, &format!("no key {key}"));
+            counts.count_failure(RequestOutcome::Failed, &format!("no key {key}"));
         }
-        tally.count_failure(RequestOutcome::TimedOut, "timed out");
+        counts.count_failure(RequestOutcome::TimedOut, "timed out");
         // The sign has three bytes.
-        assert_eq!(tally.failures[&"€".repeat(66)], 1);
-        assert_eq!(tally.failures[OTHER_REASONS], 9);
-        assert_eq!(tally.failures["timed out"], 1);
+        assert_eq!(counts.failures[&"€".repeat(66)], 1);
+        assert_eq!(counts.failures[OTHER_REASONS], 9);
+        assert_eq!(counts.failures["timed out"], 1);
     }
 }

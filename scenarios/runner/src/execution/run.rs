@@ -10,7 +10,7 @@ use seedbed_sim::{Loss, Watch, World};
 use super::conditions::Conditions;
 use super::no_effect::Evidence;
 use super::observer::Observer;
-use super::overtime::Counts;
+use super::overtime::WorldCounters;
 use super::prepared_run::PreparedRun;
 use super::ready::Ready;
 use super::trial::Trial;
@@ -44,33 +44,33 @@ pub struct Run<'a, P: Subject> {
     pub(crate) events: u64,
     /// When `run.end_when` has ended the time before healing.
     pub(super) early_end: Option<Time>,
-    pub(crate) healed: Option<Time>,
+    pub(crate) healed_at: Option<Time>,
     /// Only in the overtime.
-    pub(super) at_planned_end: Option<Counts>,
+    pub(super) planned_end_counters: Option<WorldCounters>,
     pub(crate) failure: Option<RunFailure>,
 }
 
 /// The number of events between two looks at the size of a run.
-const LOOK_EVERY: u64 = 1 << 16;
+const LIMIT_CHECK_INTERVAL: u64 = 1 << 16;
 /// How many events the first part of a run has: one run of an experiment repeats it, to see whether it comes
 /// out the same.
-const FIRST_PART: u64 = 1 << 14;
+const REPEAT_CHECK_EVENTS: u64 = 1 << 14;
 /// The comparison of a run's first part reads the states of nodes until it has N bytes.
 /// Further nodes run the same code, and their events count.
-const FIRST_PART_STATE_BYTES: u64 = 16 << 20;
+const REPEAT_CHECK_STATE_BYTES: u64 = 16 << 20;
 /// Maximum number of events under way, plus some for each node.
-const UNDER_WAY_MAX: usize = 20_000_000;
-const UNDER_WAY_PER_NODE: usize = 16;
+const PENDING_EVENTS_MAX: usize = 20_000_000;
+const PENDING_EVENTS_PER_NODE: usize = 16;
 /// Maximum number of faults that strike in a run.
 const FAULTS_MAX: usize = 5_000_000;
 /// Maximum number of values that a run measures.
-const VALUES_MAX: usize = 50_000_000;
+const MEASURED_VALUES_MAX: usize = 50_000_000;
 
 impl<P: Subject> Run<'_, P> {
     /// Starts the nodes, unless their recordings have.
     pub fn start(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         // If all nodes start late, the first event would come too late for a probe's stopwatch.
-        self.observer.begin(&self.world);
+        self.observer.ensure_begun(&self.world);
         let watch = &mut (&mut self.observer, &mut *log);
         let Some(past) = self.prepared.past.as_ref().filter(|past| past.seed().is_none()) else {
             return self.world.start(watch);
@@ -82,7 +82,7 @@ impl<P: Subject> Run<'_, P> {
     }
 
     /// Continues to the end.
-    pub(super) fn play(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
+    pub(super) fn run_to_end(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         let plan = &self.prepared.plan;
         let (healing, heal) = (Time::ZERO + self.duration, self.trial.map_or(plan.heal, |trial| trial.heal));
         seedbed_sim::__private::plan_healing(&mut self.world, healing);
@@ -93,7 +93,7 @@ impl<P: Subject> Run<'_, P> {
         let (before, after): (Vec<Time>, Vec<Time>) = beginnings.into_iter().partition(|from| *from < warmup);
         for from in before {
             self.until(from + Duration::from_nanos(1), log);
-            self.look();
+            self.evaluate_conditions();
         }
         if !plan.warmup.is_zero() {
             self.until(warmup, log);
@@ -102,28 +102,28 @@ impl<P: Subject> Run<'_, P> {
         }
         for &from in after.iter().filter(|from| **from < healing) {
             self.until(from + Duration::from_nanos(1), log);
-            self.look();
+            self.evaluate_conditions();
         }
         self.until(healing, log);
         if self.failure.is_none() && !self.is_cut_short {
-            self.warn_of_end();
+            self.warn_of_missed_early_end();
         }
         let healing = self.early_end.unwrap_or(healing);
         if !heal.is_zero() && self.failure.is_none() && !self.is_cut_short {
-            self.healed = Some(healing);
+            self.healed_at = Some(healing);
             let nodes = self.trial.map_or(&plan.leave_down, |trial| &trial.leave_down);
             let down = left_down(nodes.as_ref(), &self.world, self.world.keys());
             self.world.heal_except(&down, &mut (&mut self.observer, &mut *log));
             self.observer.observe(Observation::Healed, &self.world);
             self.conditions.heal(healing);
-            self.look();
+            self.evaluate_conditions();
             for &from in after.iter().filter(|from| (healing..healing + heal).contains(from)) {
                 self.until_with_samples(from + Duration::from_nanos(1), heal, log);
-                self.look();
+                self.evaluate_conditions();
             }
             self.until_with_samples(healing + heal, heal, log);
         }
-        self.play_overtime(log);
+        self.run_overtime(log);
         if !self.is_cut_short {
             if self.failure.is_none() && self.trial.is_none() {
                 self.observer.end_policies(&self.world);
@@ -147,14 +147,14 @@ impl<P: Subject> Run<'_, P> {
         let plan = &self.prepared.plan;
         let ignores_unnamed = self.trial.is_some_and(|trial| trial.ignores_unnamed);
         let rules = if ignores_unnamed { plan.named_rules() } else { plan.rules.len() };
-        self.conditions.is_broken_among(rules) || plan.is_violated(rules, findings)
+        self.conditions.is_broken_among(rules) || plan.has_safety_violation(rules, findings)
     }
 
-    fn look(&mut self) {
+    fn evaluate_conditions(&mut self) {
         if self.conditions.are_open() && !self.is_in_overtime() {
             self.conditions
-                .look_with(self.world.now(), |name| self.observer.probe.holds_again(name, &self.world));
-            self.conditions.explain_staying(&self.observer.probe, &self.world);
+                .evaluate_with(self.world.now(), |name| self.observer.probe.holds_again(name, &self.world));
+            self.conditions.explain_stays_violations(&self.observer.probe, &self.world);
         }
     }
 
@@ -166,27 +166,28 @@ impl<P: Subject> Run<'_, P> {
                 self.is_cut_short = true;
                 return;
             }
-            if !self.is_in_overtime() && self.ends_early() {
+            if !self.is_in_overtime() && self.check_early_end() {
                 return self.observer.monitor.rest();
             }
             self.events += 1;
-            if self.events == FIRST_PART
-                && Arc::clone(&self.observer.monitor).first_part(|| self.digest(FIRST_PART_STATE_BYTES))
+            if self.events == REPEAT_CHECK_EVENTS
+                && Arc::clone(&self.observer.monitor).first_part(|| self.digest(REPEAT_CHECK_STATE_BYTES))
             {
                 let message = "the run was ended after its first part".into();
                 self.failure = Some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message });
                 return;
             }
-            if (self.events > self.prepared.plan.events_max || self.events.is_multiple_of(LOOK_EVERY))
-                && let Some(message) = self.excess()
+            if (self.events > self.prepared.plan.events_max
+                || self.events.is_multiple_of(LIMIT_CHECK_INTERVAL))
+                && let Some(message) = self.exceeded_limit()
             {
                 let at = Some(self.world.now());
                 self.failure = Some(RunFailure { owed: RunGuarantee::BoundedRun, at, message });
                 return;
             }
-            let written = self.agenda.next();
-            if written < limit
-                && written <= self.world.now()
+            let next_scripted = self.agenda.next();
+            if next_scripted < limit
+                && next_scripted <= self.world.now()
                 && !self.observer.workload.must_set_up(self.world.now())
             {
                 let sent = self.agenda.act(&mut self.world, &mut self.observer.recorder);
@@ -198,16 +199,16 @@ impl<P: Subject> Run<'_, P> {
             if next < limit && next <= self.world.now() {
                 self.prepared.client_roles.iter().for_each(|role| index_role(&mut self.world, role));
                 self.observer.let_clients_act(&self.prepared.loads, &mut self.world);
-                self.observer.pass_on_requests(Some(&self.world));
+                self.observer.drain_ended_requests(Some(&self.world));
                 continue;
             }
-            if (self.healed.is_some() || self.is_in_overtime()) && self.is_over() {
+            if (self.healed_at.is_some() || self.is_in_overtime()) && self.is_workload_done() {
                 return self.observer.monitor.rest();
             }
-            let stop = next.min(written).min(limit);
-            let went_on = self.world.advance(stop, &mut (&mut self.observer, &mut *log));
-            if went_on {
-                self.look();
+            let stop = next.min(next_scripted).min(limit);
+            let has_advanced = self.world.advance(stop, &mut (&mut self.observer, &mut *log));
+            if has_advanced {
+                self.evaluate_conditions();
             } else if stop == limit {
                 return self.observer.monitor.rest();
             }
@@ -215,7 +216,7 @@ impl<P: Subject> Run<'_, P> {
     }
 
     /// A workload may end its run with its last reply, unless a condition or a `[[command]]` needs the rest of the time.
-    fn is_over(&self) -> bool {
+    fn is_workload_done(&self) -> bool {
         let needs_time = |rule: &Rule| matches!(rule, Rule::Eventually(..));
         self.observer.workload.is_over()
             && self.agenda.next() == Time::MAX
@@ -223,7 +224,7 @@ impl<P: Subject> Run<'_, P> {
     }
 
     /// What there is too much of, if there is.
-    fn excess(&self) -> Option<String> {
+    fn exceeded_limit(&self) -> Option<String> {
         let events_max = self.prepared.plan.events_max;
         if self.events > events_max {
             return Some(format!(
@@ -231,7 +232,7 @@ impl<P: Subject> Run<'_, P> {
             ));
         }
         let under_way = self.world.under_way();
-        if under_way > UNDER_WAY_MAX + UNDER_WAY_PER_NODE * self.world.nodes() as usize {
+        if under_way > PENDING_EVENTS_MAX + PENDING_EVENTS_PER_NODE * self.world.nodes() as usize {
             return Some(format!("the run was ended to save memory: {under_way} events were pending"));
         }
         let faults = self.world.fault_trace().len();
@@ -242,7 +243,7 @@ impl<P: Subject> Run<'_, P> {
         let latencies = self.observer.clients.as_ref().map_or(0, Clients::measured);
         let values =
             findings.samples.values().map(Vec::len).sum::<usize>() + findings.spans.len() + latencies;
-        (values > VALUES_MAX)
+        (values > MEASURED_VALUES_MAX)
             .then(|| format!("the run was ended to save memory: it had measured {values} values"))
     }
 
@@ -261,7 +262,7 @@ impl<P: Subject> Run<'_, P> {
     }
 
     /// The digest of a run whose last event is over.
-    pub(super) fn last_digest(&mut self) -> u64 {
+    pub(super) fn final_digest(&mut self) -> u64 {
         let ends_after_first_part = self.observer.monitor.has_ended_after_first_part();
         // After a panic the states of nodes may be anything. A run that ends after its first part has told their digest already.
         let has_panicked = |it: &RunFailure| {
@@ -271,7 +272,7 @@ impl<P: Subject> Run<'_, P> {
         if is_sound { self.digest(u64::MAX) } else { self.world.history_digest() }
     }
 
-    pub(crate) fn outcome(self, digest: u64) -> RunOutcome {
+    pub(crate) fn into_outcome(self, digest: u64) -> RunOutcome {
         let evidence = Evidence {
             generators: self.world.faults().impacts(),
             messages: self.world.network().applied_rules(),
@@ -283,8 +284,8 @@ impl<P: Subject> Run<'_, P> {
             None => self.prepared.plan.unused(&evidence, &self.observer),
             Some(_) => Vec::new(),
         };
-        let counts = self.at_planned_end.unwrap_or_else(|| Counts::of(&self.world));
-        let idle_timers = self.observer.idle.note(counts.tally.steps, self.world.nodes());
+        let counts = self.planned_end_counters.unwrap_or_else(|| WorldCounters::of(&self.world));
+        let idle_timers = self.observer.idle.slowness_note(counts.tally.steps, self.world.nodes());
         let (mut findings, undecided) = self.observer.finish(counts.end, counts.traffic, counts.tally);
         if let Some(note) = idle_timers {
             note_idle_timers(&mut findings, note);
@@ -320,7 +321,7 @@ impl<P: Subject> Run<'_, P> {
             digest: Some(digest),
             broken,
             faults: self.world.fault_trace().to_vec(),
-            healed: self.healed,
+            healed: self.healed_at,
             end: counts.end,
             failure: self.failure.or(undecided),
             findings,

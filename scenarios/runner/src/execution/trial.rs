@@ -12,8 +12,8 @@ use seedbed_sim::fault::{Action, Generator, Selector};
 use seedbed_sim::{CrashPoint, Digest, Down, Drop, Watch, World};
 use serde::{Deserialize, Serialize};
 
-use super::details::Details;
 use super::prepared_run::Encoding;
+use super::run_details::RunDetails;
 use crate::common::program_event::ProgramEvent;
 use crate::common::remarks::Gaps;
 use crate::common::run_outcome::RunOutcome;
@@ -71,7 +71,7 @@ pub struct Examined {
     pub(crate) branches: Vec<BranchEnd>,
     /// The digest of each unchanged copy.
     pub(crate) copies: Vec<u64>,
-    pub(crate) details: Details,
+    pub(crate) details: RunDetails,
 }
 
 /// What has come of a branch.
@@ -91,7 +91,7 @@ impl From<RunOutcome> for Examined {
             is_cut_short: true,
             branches: Vec::new(),
             copies: Vec::new(),
-            details: Details::default(),
+            details: RunDetails::default(),
         }
     }
 }
@@ -128,7 +128,7 @@ pub enum Happening<'a> {
 }
 
 /// The sorts of inputs in [`Happening::Step`]. Saved traces hold these names.
-pub(crate) mod input_sort {
+pub(crate) mod input_kind {
     pub(crate) const MESSAGE: &str = "message";
     pub(crate) const TIMER: &str = "timer";
     pub(crate) const COMMAND: &str = "command";
@@ -166,7 +166,7 @@ pub enum StepEffect {
 }
 
 /// What an effect writes to the log.
-fn written<P: Subject>(effect: &EffectOf<P>) -> Option<String> {
+fn describe_log_write<P: Subject>(effect: &EffectOf<P>) -> Option<String> {
     match effect.decode() {
         Decoded::Write { record, .. } => Some(format!("without a sync {record:?}")),
         Ordinary(Effect::Persist { record, .. }) => Some(format!("{record:?}")),
@@ -189,7 +189,7 @@ impl StepEffect {
             Ordinary(Effect::SetTimer { timer, after }) => Self::Other(format!("set {timer:?} to {after}")),
             Ordinary(Effect::CancelTimer { timer }) => Self::Other(format!("cancel {timer:?}")),
             Decoded::Write { .. } | Ordinary(Effect::Persist { .. }) => {
-                Self::Write(format!("write {}", written::<P>(effect).unwrap_or_default()))
+                Self::Write(format!("write {}", describe_log_write::<P>(effect).unwrap_or_default()))
             }
             Ordinary(Effect::Checkpoint { .. }) => Self::Write(format!("{effect:?}")),
             Decoded::Sync => Self::Other("sync".into()),
@@ -348,7 +348,7 @@ impl Listener for () {
 }
 
 /// A node of a world, just after a step.
-struct After<'a, P: Subject> {
+struct NodeAfterStep<'a, P: Subject> {
     identity: NodeId,
     state: &'a P,
     effects: &'a VecDeque<EffectOf<P>>,
@@ -356,7 +356,7 @@ struct After<'a, P: Subject> {
     has_unsynced: bool,
 }
 
-impl<P: Subject> Stepped for After<'_, P> {
+impl<P: Subject> Stepped for NodeAfterStep<'_, P> {
     fn role(&self) -> &'static str {
         self.state.role()
     }
@@ -378,7 +378,7 @@ impl<P: Subject> Stepped for After<'_, P> {
     }
 
     fn written(&self) -> Vec<String> {
-        self.effects.iter().filter_map(written::<P>).collect()
+        self.effects.iter().filter_map(describe_log_write::<P>).collect()
     }
 
     fn crash_points(&self) -> Vec<(u32, bool)> {
@@ -425,18 +425,18 @@ impl<P: Subject> Watch<P> for Relay<'_> {
                 if let Some(kind) = message.true_kind(*from, blob.as_ref()) {
                     self.0.true_kind(kind);
                 }
-                Happening::Step(input_sort::MESSAGE, Some(*from), message)
+                Happening::Step(input_kind::MESSAGE, Some(*from), message)
             }
-            Input::Timer { timer } => Happening::Step(input_sort::TIMER, None, timer),
-            Input::Command { command, .. } => Happening::Step(input_sort::COMMAND, None, command),
-            other => Happening::Step(input_sort::OTHER, None, other),
+            Input::Timer { timer } => Happening::Step(input_kind::TIMER, None, timer),
+            Input::Command { command, .. } => Happening::Step(input_kind::COMMAND, None, command),
+            other => Happening::Step(input_kind::OTHER, None, other),
         };
         self.0.hear(world.now(), node, what);
     }
 
     fn stepped(&mut self, world: &World<P>, node: NodeId, effects: &VecDeque<EffectOf<P>>) {
         if let Some(state) = world.state(node) {
-            let after = After {
+            let after = NodeAfterStep {
                 identity: world.identity(node),
                 state,
                 effects,

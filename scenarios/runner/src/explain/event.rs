@@ -7,7 +7,7 @@ use seedbed_contract::{NodeId, Time};
 use seedbed_sim::network::Disturbance;
 use serde::{Deserialize, Serialize};
 
-use crate::execution::trial::input_sort;
+use crate::execution::trial::input_kind;
 
 /// A step of a node, or a fault.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -154,10 +154,10 @@ impl Sort {
 
     fn name(&self) -> &str {
         match self {
-            Self::Message => input_sort::MESSAGE,
-            Self::Timer => input_sort::TIMER,
-            Self::Command => input_sort::COMMAND,
-            Self::OtherInput => input_sort::OTHER,
+            Self::Message => input_kind::MESSAGE,
+            Self::Timer => input_kind::TIMER,
+            Self::Command => input_kind::COMMAND,
+            Self::OtherInput => input_kind::OTHER,
             Self::Sync => "sync",
             Self::Fault => "fault",
             Self::Unknown(name) => name,

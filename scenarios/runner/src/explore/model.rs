@@ -21,8 +21,8 @@ use super::node::{Local, fingerprint};
 use super::observer::{StateCopy, TypedObserver, hash_of};
 use super::search::{Enabled, Model, Observer, Outcome, ProbeList, Stop, Unnumbered};
 use crate::common::description::Description;
-use crate::execution::branches::COPIES_DIFFER;
-use crate::execution::elections::offer::ElectionOffer;
+use crate::execution::branches::CLONE_DIVERGES_ERROR;
+use crate::execution::elections::metric_set::ElectionMetricSet;
 use crate::execution::probes::Probes;
 use crate::plan::Plan;
 use crate::scenario::{ExploreSpec, Rule};
@@ -150,7 +150,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
         for (name, was_judged) in self.promises.iter().zip(&self.was_judged) {
             if !was_judged.load(Ordering::Relaxed) {
                 probe.declared = Some(self.declared.clone());
-                was_judged.fetch_or(probe.gap(name, view).is_none(), Ordering::Relaxed);
+                was_judged.fetch_or(probe.coverage_gap(name, view).is_none(), Ordering::Relaxed);
             }
         }
     }
@@ -243,7 +243,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
             return Ok(());
         }
         Err(Stop::Refused(match self.take(before, input, 0, NOW).effects_hash == effects_hash {
-            false => COPIES_DIFFER.into(),
+            false => CLONE_DIVERGES_ERROR.into(),
             true => format!(
                 "the effects of {input:?} at {} depend on the clock, which `explore` lacks: switch off leases and the like, or try `hunt`",
                 before.node
@@ -256,7 +256,7 @@ impl<'a, P: Subject> TypedModel<'a, P> {
             &*self.config,
             self.plan.setup.nodes,
             self.description,
-            &ElectionOffer::to(self.description).into(),
+            &ElectionMetricSet::of(self.description).into(),
         )
     }
 }
@@ -352,7 +352,7 @@ impl<P: Subject> Model for TypedModel<'_, P> {
 
     fn hides_memory(&self) -> bool {
         size_of::<P::Probe>() > 0
-            && hash_of(|hasher| self.first_probe().own.memory(hasher))
+            && hash_of(|hasher| self.first_probe().own_probe.memory(hasher))
                 == hash_of(|hasher| hasher.write(UNDECLARED_MEMORY))
     }
 }

@@ -174,12 +174,12 @@ pub(super) fn hash_of(write: impl FnOnce(&mut dyn Hasher)) -> u64 {
 
 impl<P: Subject> Observer for TypedObserver<'_, P> {
     fn memory(&self, probe: usize) -> u64 {
-        hash_of(|hasher| self.probes[probe].memory(hasher))
+        hash_of(|hasher| self.probes[probe].hash_state(hasher))
     }
 
     fn memory_after(&mut self, probe: usize, seen: usize, nodes: &[u32]) -> Result<u64, Stop> {
         let probe = self.after(probe, Some(seen), nodes)?;
-        Ok(hash_of(|hasher| probe.memory(hasher)))
+        Ok(hash_of(|hasher| probe.hash_state(hasher)))
     }
 
     fn keep(

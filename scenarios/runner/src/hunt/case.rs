@@ -26,7 +26,7 @@ use crate::batch::workers::transcript::AuditExtent;
 use crate::batch::workers::{AuditedRun, WorkerPool};
 use crate::common::description::Nature;
 use crate::common::run_failure::RunGuarantee;
-use crate::execution::branches::COPIES_DIFFER;
+use crate::execution::branches::CLONE_DIVERGES_ERROR;
 use crate::execution::prepared_run::Encoding;
 use crate::execution::ready::Ready;
 use crate::execution::trial::{BranchEnd, Branches, Examined, Listener, Trial};
@@ -522,7 +522,7 @@ impl Case {
                 Err(format!("this run differs when it is repeated. {}", self.why_unrepeatable()))
             }
             false if self.workers.is_some() => Err(GUEST_COPIES_DIFFER.into()),
-            false => Err(COPIES_DIFFER.into()),
+            false => Err(CLONE_DIVERGES_ERROR.into()),
         }
     }
 

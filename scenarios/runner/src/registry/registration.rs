@@ -20,7 +20,7 @@ use super::hardware::{self, apply_cpus_of_classes, cpus, set_tariffs};
 use super::with_policies::WithPolicies;
 use crate::common::description::{Description, configure};
 use crate::execution::driver::Driver;
-use crate::execution::elections::offer::ElectionOffer;
+use crate::execution::elections::metric_set::ElectionMetricSet;
 use crate::execution::prepared_run::{NO_REAL_ENGINE, PreparedRun};
 use crate::execution::ready::Ready;
 use crate::plan::prepare::prepare;
@@ -149,7 +149,7 @@ impl<P: Subject> Registration<P> {
         let client_roles = self.description.roles().iter().copied().filter(is_target).collect();
         Ok(PreparedRun {
             client_roles,
-            election_offer: ElectionOffer::to(&*self.description).into(),
+            election_metrics: ElectionMetricSet::of(&*self.description).into(),
             config: Arc::new(config),
             parameters: parameters.map_or_else(String::new, in_lines),
             model_remarks,
@@ -221,7 +221,7 @@ impl<P: Subject> Entry for Registration<P> {
     }
 
     fn metrics_of_role(&self) -> Vec<Metric> {
-        ElectionOffer::to(&*self.description).metrics
+        ElectionMetricSet::of(&*self.description).metrics
     }
     fn request_kinds(&self) -> &'static [RequestKind] {
         P::declarations().request_kinds
@@ -236,7 +236,7 @@ impl<P: Subject> Entry for Registration<P> {
         self.description.checks()
     }
     fn conditions(&self) -> Vec<Check> {
-        [self.description.conditions(), ElectionOffer::to(&*self.description).conditions].concat()
+        [self.description.conditions(), ElectionMetricSet::of(&*self.description).conditions].concat()
     }
     fn caveats(&self) -> &'static [&'static str] {
         P::caveats()

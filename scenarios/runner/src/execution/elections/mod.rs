@@ -3,9 +3,9 @@
 //! If the protocol says whom its nodes follow, a leader *reaches* its followers, as in the built-in elections. Otherwise, it reaches
 //! each node that is up, has a link to it, and does not lead itself. It is effective if it reaches a quorum: by default, a majority.
 
-mod links;
-pub(crate) mod offer;
-mod record;
+mod erased_view;
+pub(crate) mod metric_set;
+mod tracker;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,65 +16,65 @@ use seedbed_contract::{
 };
 use seedbed_reports::__private::listed;
 
-use self::links::Links;
-use self::offer::ElectionOffer;
-use self::record::{ElectionRecord, Standing};
-use super::raw::OnlyInOriginal;
+use self::erased_view::ErasedView;
+use self::metric_set::ElectionMetricSet;
+use self::tracker::{ElectionTracker, NodeStatus};
+use super::raw_tables::NoneOnClone;
 use crate::common::raw_folder::RawFolder;
 
 const LEADER: &str = "leader";
 const ONE_LEADER: &str = "one-leader";
 const MAJORITY_LED: &str = "majority-led";
 /// A message names the followers of at most this many nodes.
-const FOLLOWED_NAMED_MAX: usize = 5;
+const LISTED_LEADERS_MAX: usize = 5;
 
 /// The part that knows the protocol's type. All else is compiled only once.
 #[derive(Clone)]
-pub(super) struct Elections<P> {
-    offer: Arc<ElectionOffer>,
+pub(super) struct ElectionProbe<P> {
+    metric_set: Arc<ElectionMetricSet>,
     following: Option<fn(&P) -> Option<Following>>,
     quorums: Option<IsQuorum<P>>,
     /// `None` in `seedbed explore`, which reports no steps.
-    record: Option<Box<ElectionRecord>>,
-    raw: OnlyInOriginal<RawRoles>,
+    tracker: Option<Box<ElectionTracker>>,
+    raw: NoneOnClone<RolesWriter>,
     /// A system with clients has their latencies to show what a slow leader costs.
     pub(super) has_clients: bool,
 }
 
-struct RawRoles {
+struct RolesWriter {
     table: RolesTable,
     folder: RawFolder,
 }
 
-impl<P: Subject> Elections<P> {
-    pub(super) fn of(offer: &Arc<ElectionOffer>, declarations: &Declarations<P>) -> Option<Self> {
-        let is_needed = !(offer.metrics.is_empty() && offer.conditions.is_empty());
+impl<P: Subject> ElectionProbe<P> {
+    pub(super) fn of(metric_set: &Arc<ElectionMetricSet>, declarations: &Declarations<P>) -> Option<Self> {
+        let is_needed = !(metric_set.metrics.is_empty() && metric_set.conditions.is_empty());
         is_needed.then(|| Self {
-            offer: offer.clone(),
+            metric_set: metric_set.clone(),
             following: declarations.following,
             quorums: declarations.quorums,
-            record: None,
-            raw: OnlyInOriginal(None),
+            tracker: None,
+            raw: NoneOnClone(None),
             has_clients: false,
         })
     }
 
     pub(super) fn write_roles_to(&mut self, folder: RawFolder, nodes: u32) {
         folder.declare(&RolesTable::TABLE);
-        self.raw.0 = Some(Box::new(RawRoles { table: RolesTable::new(nodes), folder }));
+        self.raw.0 = Some(Box::new(RolesWriter { table: RolesTable::new(nodes), folder }));
     }
 
     #[inline(never)]
     pub(super) fn observe(&mut self, what: &Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
-        let Some(record) = &mut self.record else { return };
+        let Some(tracker) = &mut self.tracker else { return };
         match *what {
-            Observation::Up { node, .. } => record.on_up(node, view.lost_data(node)),
-            Observation::Down { node } => self.change(node, None, view),
-            Observation::Links => record.on_links(&Links { view, quorums: self.quorums }),
-            Observation::Healed => record.on_healed(&Links { view, quorums: self.quorums }),
-            Observation::Reply { reply, .. } => record.has_served |= P::answer(reply) == Answer::Done,
+            Observation::Up { node, .. } => tracker.on_up(node, view.lost_data(node)),
+            Observation::Down { node } => self.set_status(node, None, view),
+            Observation::Links => tracker.on_links(&ErasedView { view, quorums: self.quorums }),
+            Observation::Healed => tracker.on_healed(&ErasedView { view, quorums: self.quorums }),
+            Observation::Reply { reply, .. } => tracker.has_served_client |= P::answer(reply) == Answer::Done,
             Observation::End => {
-                record.finish(&self.offer, self.has_clients, view.now(), findings);
+                tracker.finish(&self.metric_set, self.has_clients, view.now(), findings);
                 self.raw.0.iter_mut().for_each(|raw| raw.table.finish(&mut raw.folder));
             }
             _ => {}
@@ -83,21 +83,21 @@ impl<P: Subject> Elections<P> {
 
     #[inline(never)]
     pub(super) fn on_event(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>) {
-        match (event, &mut self.record) {
-            (RunEvent::Stepped { node }, _) => self.change(node, self.standing(node, view), view),
-            (RunEvent::Began { measured_from }, record) => {
-                *record =
-                    Some(ElectionRecord::new(view.nodes(), self.following.is_some(), measured_from).into());
+        match (event, &mut self.tracker) {
+            (RunEvent::Stepped { node }, _) => self.set_status(node, self.status(node, view), view),
+            (RunEvent::Began { measured_from }, tracker) => {
+                *tracker =
+                    Some(ElectionTracker::new(view.nodes(), self.following.is_some(), measured_from).into());
             }
-            (RunEvent::Paused { node } | RunEvent::Resumed { node }, Some(record)) => {
-                record.on_pause(node, &Links { view, quorums: self.quorums })
+            (RunEvent::Paused { node } | RunEvent::Resumed { node }, Some(tracker)) => {
+                tracker.on_pause(node, &ErasedView { view, quorums: self.quorums })
             }
             _ => {}
         }
     }
 
     pub(super) fn end_warm_up(&mut self) {
-        self.record.iter_mut().for_each(|record| record.end_warm_up());
+        self.tracker.iter_mut().for_each(|tracker| tracker.end_warm_up());
     }
 
     /// `None` unless the condition is one of those that the protocol has got.
@@ -105,83 +105,87 @@ impl<P: Subject> Elections<P> {
         if !self.has_condition(condition) {
             return None;
         }
-        if let Some(record) = &self.record {
-            return Some(record.holds(condition, &Links { view, quorums: self.quorums }));
+        if let Some(tracker) = &self.tracker {
+            return Some(tracker.holds(condition, &ErasedView { view, quorums: self.quorums }));
         }
         assert!(
             [ONE_LEADER, MAJORITY_LED].contains(&condition),
             "`explore` cannot judge `{condition}`, which depends on the past"
         );
-        let mut record = ElectionRecord::new(view.nodes(), self.following.is_some(), view.now());
+        let mut tracker = ElectionTracker::new(view.nodes(), self.following.is_some(), view.now());
         (0..view.nodes()).map(NodeId).for_each(|node| {
-            record.change(node, self.standing(node, view), &Links { view, quorums: self.quorums })
+            tracker.set_status(node, self.status(node, view), &ErasedView { view, quorums: self.quorums })
         });
-        Some(record.holds(condition, &Links { view, quorums: self.quorums }))
+        Some(tracker.holds(condition, &ErasedView { view, quorums: self.quorums }))
     }
 
     /// The same for the simulator, which asks after each event.
     pub(super) fn holds_again(&mut self, condition: &str, view: &dyn View<P>) -> Option<bool> {
         self.has_condition(condition)
             .then(|| {
-                Some(self.record.as_mut()?.holds_again(condition, &Links { view, quorums: self.quorums }))
+                Some(
+                    self.tracker
+                        .as_mut()?
+                        .holds_again(condition, &ErasedView { view, quorums: self.quorums }),
+                )
             })?
             .or_else(|| self.holds(condition, view))
     }
 
     pub(super) fn has_condition(&self, name: &str) -> bool {
-        self.offer.conditions.iter().any(|condition| condition.name == name)
+        self.metric_set.conditions.iter().any(|condition| condition.name == name)
     }
 
     /// How often one of its conditions could have failed. Two of them fail without a leader, so each run is a case.
-    pub(super) fn cases(&self, condition: &str) -> u64 {
+    pub(super) fn case_count(&self, condition: &str) -> u64 {
         match condition {
             ONE_LEADER | MAJORITY_LED => 1,
-            _ => self.record.as_ref().map_or(0, |record| record.victories),
+            _ => self.tracker.as_ref().map_or(0, |tracker| tracker.elections_won),
         }
     }
 
-    fn standing(&self, node: NodeId, view: &dyn View<P>) -> Option<Standing> {
+    fn status(&self, node: NodeId, view: &dyn View<P>) -> Option<NodeStatus> {
         let state = view.state(node)?;
         let role = state.role();
         let reported = self.following.map_or(Some(Following::default()), |following| following(state));
         let Following { leader, term, voters, .. } = reported.unwrap_or_default();
         let leads = role == LEADER;
         let belief = Belief { role, leads, term, leader: if leads { Some(node) } else { leader } };
-        Some(Standing { belief, is_voter: reported.is_some(), voters })
+        Some(NodeStatus { belief, is_voter: reported.is_some(), voters })
     }
 
-    fn change(&mut self, node: NodeId, standing: Option<Standing>, view: &dyn View<P>) {
-        if let Some(record) = &mut self.record {
-            record.change(node, standing, &Links { view, quorums: self.quorums });
+    fn set_status(&mut self, node: NodeId, status: Option<NodeStatus>, view: &dyn View<P>) {
+        if let Some(tracker) = &mut self.tracker {
+            tracker.set_status(node, status, &ErasedView { view, quorums: self.quorums });
         }
         if let Some(raw) = &mut self.raw.0 {
-            raw.table.change(node, standing.map(|it| it.belief), view.now(), &mut raw.folder);
+            raw.table.change(node, status.map(|it| it.belief), view.now(), &mut raw.folder);
         }
     }
 
     /// The leaders, the nodes that are down, and whom the others follow, for the message of a condition that does not hold.
-    pub(super) fn who_leads(&self, view: &dyn View<P>) -> String {
-        let standings = (0..view.nodes()).map(|node| self.standing(NodeId(node), view));
-        describe(&standings.collect::<Vec<_>>(), self.following.is_some())
+    pub(super) fn describe_leaders(&self, view: &dyn View<P>) -> String {
+        let statuses = (0..view.nodes()).map(|node| self.status(NodeId(node), view));
+        describe_statuses(&statuses.collect::<Vec<_>>(), self.following.is_some())
     }
 }
 
-fn describe(standings: &[Option<Standing>], knows_followers: bool) -> String {
+fn describe_statuses(statuses: &[Option<NodeStatus>], knows_followers: bool) -> String {
     let (mut leaders, mut down) = (Vec::new(), Vec::new());
     let mut followers: BTreeMap<Option<NodeId>, Vec<String>> = BTreeMap::new();
-    for (node, standing) in (0..).map(NodeId).zip(standings) {
-        match standing {
+    for (node, status) in (0..).map(NodeId).zip(statuses) {
+        match status {
             None => down.push(node.to_string()),
-            Some(standing) if standing.belief.leads => leaders.push(node.to_string()),
-            Some(standing) if standing.is_voter && knows_followers => {
-                followers.entry(standing.belief.leader).or_default().push(node.to_string());
+            Some(status) if status.belief.leads => leaders.push(node.to_string()),
+            Some(status) if status.is_voter && knows_followers => {
+                followers.entry(status.belief.leader).or_default().push(node.to_string());
             }
             Some(_) => {}
         }
     }
     let named = |names: &[String]| if names.is_empty() { "none".into() } else { listed(names, "and") };
     let mut text = format!("leaders: {}; down: {}", named(&leaders), named(&down));
-    for (leader, names) in followers.iter().rev().take(FOLLOWED_NAMED_MAX) {
+    for (leader, names) in followers.iter().rev().take(LISTED_LEADERS_MAX) {
         let leader = leader.map_or_else(|| "nobody".into(), |leader| leader.to_string());
         text += &format!("; following {leader}: {}", named(names));
     }

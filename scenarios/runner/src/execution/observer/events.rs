@@ -8,59 +8,59 @@ use super::Observer;
 
 /// The real engine has carried out an action of a fault.
 pub fn note_fault<P: Subject>(observer: &mut Observer<P>, action: &Action, view: &dyn View<P>) {
-    observer.note_fault(action, view);
+    observer.on_fault(action, view);
 }
 
 /// The real engine has done something that may have ended requests.
-pub fn pass_on_requests<P: Subject>(observer: &mut Observer<P>, view: &dyn View<P>) {
-    observer.pass_on_requests(Some(view));
+pub fn drain_ended_requests<P: Subject>(observer: &mut Observer<P>, view: &dyn View<P>) {
+    observer.drain_ended_requests(Some(view));
 }
 
 impl<P: Subject> Observer<P> {
     /// Sends [`RunEvent::Began`] once. No view exists when the observer is made, so each hook that can be the first calls this.
     #[inline]
-    pub(crate) fn begin(&mut self, view: &dyn View<P>) {
+    pub(crate) fn ensure_begun(&mut self, view: &dyn View<P>) {
         if !self.has_begun {
             self.has_begun = true;
-            self.tell(RunEvent::Began { measured_from: self.measured_from }, view);
+            self.emit_event(RunEvent::Began { measured_from: self.measured_from }, view);
             if self.is_simulated {
-                self.tell(RunEvent::Simulated, view);
+                self.emit_event(RunEvent::Simulated, view);
             }
-            self.ask_for_parts(view);
+            self.request_metric_parts(view);
         }
     }
 
     #[cold]
-    fn ask_for_parts(&mut self, view: &dyn View<P>) {
+    fn request_metric_parts(&mut self, view: &dyn View<P>) {
         let parts = std::mem::take(&mut self.parts);
         if !parts.is_empty() {
-            self.tell(RunEvent::PartsAsked { parts: &parts }, view);
+            self.emit_event(RunEvent::PartsAsked { parts: &parts }, view);
         }
     }
 
     /// One compiled copy of the probe's handler serves all events but steps.
     #[inline(never)]
-    pub(super) fn tell(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>) {
+    pub(super) fn emit_event(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>) {
         self.probe.on_event(event, view, &mut self.findings);
     }
 
-    pub(super) fn note_fault(&mut self, action: &Action, view: &dyn View<P>) {
-        self.begin(view);
-        self.probe.changes.note_other();
+    pub(super) fn on_fault(&mut self, action: &Action, view: &dyn View<P>) {
+        self.ensure_begun(view);
+        self.probe.changes.invalidate_all();
         if let Action::Pause { node } | Action::Resume { node } = *action {
-            self.follow_pause(node, view);
+            self.update_pause_state(node, view);
         }
         if let Action::Crash { node, loss: Loss::Everything } | Action::DiskRestore { node } = *action {
-            self.tell(RunEvent::DiskReplaced { node }, view);
+            self.emit_event(RunEvent::DiskReplaced { node }, view);
         }
         if let Some(raw) = &mut self.raw.0 {
-            raw.note_fault(action, view.now());
+            raw.on_fault(action, view.now());
         }
     }
 
     /// Reports a change of the node's pause. An action alone is none: it may find its node down, or paused already.
     #[cold]
-    pub(super) fn follow_pause(&mut self, node: NodeId, view: &dyn View<P>) {
+    pub(super) fn update_pause_state(&mut self, node: NodeId, view: &dyn View<P>) {
         let is_paused = view.is_frozen(node);
         let has_changed = if is_paused { self.paused.insert(node) } else { self.paused.remove(&node) };
         if !has_changed {
@@ -69,20 +69,20 @@ impl<P: Subject> Observer<P> {
         if let Some(raw) = &mut self.raw.0 {
             raw.set_paused(node, is_paused, view.now(), view.node_cpu(node));
         }
-        self.tell(if is_paused { RunEvent::Paused { node } } else { RunEvent::Resumed { node } }, view);
+        self.emit_event(if is_paused { RunEvent::Paused { node } } else { RunEvent::Resumed { node } }, view);
     }
 
     /// Takes the requests that have ended from the workload. A run that has broken off has no view, and its probe hears no more.
-    pub(crate) fn pass_on_requests(&mut self, view: Option<&dyn View<P>>) {
+    pub(crate) fn drain_ended_requests(&mut self, view: Option<&dyn View<P>>) {
         while let Some(ended) = self.workload.pop_ended(self.clients.as_mut()) {
-            self.request_log.note(&ended);
+            self.request_log.record(&ended);
             if let Some(raw) = &mut self.raw.0 {
                 raw.write_request(&ended);
             }
             if let (Some(exchange), Some(view)) = (self.workload.take_exchange(ended.request.id), view) {
-                self.begin(view);
+                self.ensure_begun(view);
                 let reply = exchange.reply.as_ref();
-                self.tell(
+                self.emit_event(
                     RunEvent::RequestEnded { request: &ended.request, command: &exchange.command, reply },
                     view,
                 );
@@ -94,7 +94,7 @@ impl<P: Subject> Observer<P> {
     pub(super) fn close_requests(&mut self, end: Time, view: Option<&dyn View<P>>) {
         if !std::mem::replace(&mut self.has_ended, true) {
             self.workload.close_requests(self.clients.as_mut(), end);
-            self.pass_on_requests(view);
+            self.drain_ended_requests(view);
         }
     }
 }

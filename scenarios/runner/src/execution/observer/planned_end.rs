@@ -6,25 +6,25 @@ use super::Observer;
 
 impl<P: Subject> Observer<P> {
     /// Ends the metrics, the timeline and the raw tables, as if the run were over. What is open now is censored.
-    pub(in crate::execution) fn end_figures(&mut self, view: &dyn View<P>) {
+    pub(in crate::execution) fn freeze_metrics(&mut self, view: &dyn View<P>) {
         self.workload.end_figures(view.now());
         self.close_requests(view.now(), Some(view));
         // The probe itself continues for its checks, and the copy takes its raw tables.
         let mut probe = self.probe.clone();
         probe.raw.0 = self.probe.raw.0.take();
-        let mut figures = self.findings.clone();
-        probe.observe(Observation::End, view, &mut figures);
-        self.figures = Some(Box::new(figures));
+        let mut frozen_findings = self.findings.clone();
+        probe.observe(Observation::End, view, &mut frozen_findings);
+        self.frozen_findings = Some(Box::new(frozen_findings));
         if let Some(mut raw) = self.raw.0.take() {
             raw.observe(&Observation::End, view);
-            raw.note_end(view.now());
+            raw.record_end(view.now());
         }
     }
 
     /// Keeps only the violations of the overtime, if the run has had one.
-    pub(super) fn leave_out_overtime(&mut self) {
-        let Some(figures) = self.figures.take() else { return };
+    pub(super) fn discard_overtime_metrics(&mut self) {
+        let Some(frozen_findings) = self.frozen_findings.take() else { return };
         let Findings { violations, violated, evidence, .. } = std::mem::take(&mut self.findings);
-        self.findings = Findings { violations, violated, evidence, ..*figures };
+        self.findings = Findings { violations, violated, evidence, ..*frozen_findings };
     }
 }

@@ -6,15 +6,15 @@ use seedbed_contract::__private::NO_TWO_LEASES;
 use seedbed_contract::{Findings, NodeId, Time};
 
 #[derive(Clone, Default)]
-pub(super) struct Leases {
+pub(super) struct LeaseChecker {
     /// The end of each lease that may still be valid, by the clock of its node.
-    ends: BTreeMap<NodeId, Time>,
-    pub(super) cases: u64,
+    expiries: BTreeMap<NodeId, Time>,
+    pub(super) case_count: u64,
 }
 
-impl Leases {
+impl LeaseChecker {
     /// A node has taken a step. Two leases overlap exactly if one is valid when the other begins, so other moments need no look.
-    pub(super) fn note(
+    pub(super) fn on_step(
         &mut self,
         node: NodeId,
         end: Option<Time>,
@@ -22,13 +22,13 @@ impl Leases {
         now: Time,
         findings: &mut Findings,
     ) {
-        let Some(end) = end.filter(|end| *end > clock(node)) else { return self.down(node) };
-        if self.ends.insert(node, end) == Some(end) {
+        let Some(end) = end.filter(|end| *end > clock(node)) else { return self.on_down(node) };
+        if self.expiries.insert(node, end) == Some(end) {
             return;
         }
-        self.cases += 1;
-        self.ends.retain(|holder, end| *holder == node || *end > clock(*holder));
-        if let Some((other, end)) = self.ends.iter().find(|(holder, _)| **holder != node) {
+        self.case_count += 1;
+        self.expiries.retain(|holder, end| *holder == node || *end > clock(*holder));
+        if let Some((other, end)) = self.expiries.iter().find(|(holder, _)| **holder != node) {
             findings.violation(NO_TWO_LEASES.name, now, || {
                 format!(
                     "{node} gets a lease while {other} holds one for another {}",
@@ -39,7 +39,7 @@ impl Leases {
     }
 
     /// A lease ends with the life of its node.
-    pub(super) fn down(&mut self, node: NodeId) {
-        self.ends.remove(&node);
+    pub(super) fn on_down(&mut self, node: NodeId) {
+        self.expiries.remove(&node);
     }
 }

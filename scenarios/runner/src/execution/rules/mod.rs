@@ -15,27 +15,27 @@ use seedbed_contract::{
     Check, Declarations, Effect, EffectOf, Findings, Following, NodeId, Observation, Subject, Time, View,
 };
 
-use self::leases::Leases;
-use self::steps::Steps;
-use self::storage::{Cluster, Storage};
-use self::terms::{RisingTerms, TermStep};
+use self::leases::LeaseChecker;
+use self::steps::StepChecker;
+use self::storage::{ClusterView, StorageChecker};
+use self::terms::{TermChecker, TermStep};
 use crate::common::entry_claim::EntryClaim;
 
 /// The rules of a protocol that declares any.
 #[derive(Clone)]
-pub(super) struct Rules<P: Subject> {
-    pub(super) steps: Steps<P>,
+pub(super) struct RuleCheckers<P: Subject> {
+    pub(super) steps: StepChecker<P>,
     vote_in: Option<VoteIn<P>>,
     pub(super) votes: Votes,
-    storage: Option<Storage>,
+    storage: Option<StorageChecker>,
     quorums: Option<IsQuorum<P>>,
     lease_end: Option<fn(&P) -> Option<Time>>,
-    leases: Leases,
+    leases: LeaseChecker,
     following: Option<fn(&P) -> Option<Following>>,
-    terms: Option<RisingTerms>,
+    terms: Option<TermChecker>,
 }
 
-impl<P: Subject> Rules<P> {
+impl<P: Subject> RuleCheckers<P> {
     pub(super) fn of(declarations: Declarations<P>, checks: &[Check]) -> Option<Self> {
         let Declarations {
             rules,
@@ -46,22 +46,22 @@ impl<P: Subject> Rules<P> {
             has_rising_terms,
             ..
         } = declarations;
-        let storage = checks.contains(&STORED_BY_MAJORITY).then(Storage::default);
+        let storage = checks.contains(&STORED_BY_MAJORITY).then(StorageChecker::default);
         let has_any = !rules.is_empty()
             || vote_in.is_some()
             || storage.is_some()
             || lease_end.is_some()
             || has_rising_terms;
         has_any.then(|| Self {
-            steps: Steps::new(rules),
+            steps: StepChecker::new(rules),
             vote_in,
             votes: Votes::default(),
             storage,
             quorums,
             lease_end,
-            leases: Leases::default(),
+            leases: LeaseChecker::default(),
             following,
-            terms: has_rising_terms.then(RisingTerms::default),
+            terms: has_rising_terms.then(TermChecker::default),
         })
     }
 
@@ -79,27 +79,32 @@ impl<P: Subject> Rules<P> {
                     let quorums = self.quorums;
                     let is_quorum =
                         |committer, nodes: &[NodeId]| Some(quorums?(view.state(committer)?, nodes));
-                    let cluster = Cluster {
+                    let cluster = ClusterView {
                         disks: &|node| view.log_writes(node),
                         is_quorum: quorums.is_some().then_some(&is_quorum),
                     };
-                    storage.claim(*node, &claim, cluster, view.now(), findings);
+                    storage.on_claim(*node, &claim, cluster, view.now(), findings);
                 }
             }
             (Observation::Up { node, .. }, _) if view.lost_data(*node) => {
                 self.terms.iter_mut().for_each(|terms| terms.on_lost_disk(*node));
             }
             (Observation::Down { node }, storage) => {
-                storage.iter_mut().for_each(|storage| storage.down(*node));
-                self.terms.iter_mut().for_each(|terms| terms.down(*node));
-                self.leases.down(*node);
+                storage.iter_mut().for_each(|storage| storage.on_down(*node));
+                self.terms.iter_mut().for_each(|terms| terms.on_down(*node));
+                self.leases.on_down(*node);
             }
             _ => {}
         }
     }
 
     /// A crash within a step may keep a record, and drop the claim that tells of it.
-    pub(super) fn lose_effects(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, first_lost: usize) {
+    pub(super) fn on_effects_lost(
+        &mut self,
+        node: NodeId,
+        effects: &VecDeque<EffectOf<P>>,
+        first_lost: usize,
+    ) {
         let writes =
             |effect: &EffectOf<P>| matches!(effect, Effect::Persist { .. } | Effect::Checkpoint { .. });
         let Some(storage) = self.storage.as_mut().filter(|_| effects.iter().take(first_lost).any(writes))
@@ -111,7 +116,7 @@ impl<P: Subject> Rules<P> {
                 && let Some(EntryClaim { position, value, is_commit: false }) =
                     P::claim(notice).as_ref().and_then(EntryClaim::of)
             {
-                storage.note_possible_copy(node, position, value);
+                storage.add_possible_copy(node, position, value);
             }
         }
     }
@@ -125,7 +130,7 @@ impl<P: Subject> Rules<P> {
         view: &dyn View<P>,
         findings: &mut Findings,
     ) {
-        self.steps.end(node, effects, view, findings);
+        self.steps.end_step(node, effects, view, findings);
         if let Some(terms) = self.terms.as_mut().filter(|_| !view.is_byzantine(node)) {
             let following = self.following.and_then(|following| following(view.state(node)?));
             let step = TermStep {
@@ -138,31 +143,31 @@ impl<P: Subject> Rules<P> {
 
     /// A node has taken a step, on either engine.
     #[inline(never)]
-    pub(super) fn look_at_lease(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
+    pub(super) fn check_lease(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
         if let Some(lease_end) = self.lease_end {
             let end = view.state(node).and_then(lease_end);
-            self.leases.note(node, end, &|node| view.clock(node), view.now(), findings);
+            self.leases.on_step(node, end, &|node| view.clock(node), view.now(), findings);
         }
     }
 
     /// A Byzantine node may believe in any lease.
     pub(super) fn forget_lease(&mut self, node: NodeId) {
-        self.leases.down(node);
+        self.leases.on_down(node);
     }
 
     /// `None` for a check that is not one of these.
-    pub(super) fn cases(&self, check: &str) -> Option<u64> {
+    pub(super) fn case_count(&self, check: &str) -> Option<u64> {
         match (&self.storage, &self.terms) {
-            (Some(storage), _) if check == STORED_BY_MAJORITY.name => Some(storage.cases),
-            (_, Some(terms)) if check == TERMS_NEVER_GO_BACK.name => Some(terms.cases),
+            (Some(storage), _) if check == STORED_BY_MAJORITY.name => Some(storage.case_count),
+            (_, Some(terms)) if check == TERMS_NEVER_GO_BACK.name => Some(terms.case_count),
             _ if self.vote_in.is_some() && check == ONE_VOTE_PER_TERM.name => Some(self.votes.cases()),
-            _ if self.lease_end.is_some() && check == NO_TWO_LEASES.name => Some(self.leases.cases),
-            _ => self.steps.cases(check),
+            _ if self.lease_end.is_some() && check == NO_TWO_LEASES.name => Some(self.leases.case_count),
+            _ => self.steps.case_count(check),
         }
     }
 
-    pub(super) fn not_judged(&self, check: &str) -> Option<&'static str> {
-        (self.cases(check)? == 0).then_some(match check {
+    pub(super) fn unjudged_reason(&self, check: &str) -> Option<&'static str> {
+        (self.case_count(check)? == 0).then_some(match check {
             _ if check == STORED_BY_MAJORITY.name => "no node with a simulated disk has committed an entry",
             _ if check == ONE_VOTE_PER_TERM.name => "no message has given a vote",
             _ if check == NO_TWO_LEASES.name => "no node has had a lease",

@@ -8,59 +8,59 @@ use seedbed_contract::{Check, EffectOf, Findings, Input, InputOf, NodeId, Subjec
 use crate::common::text::cut;
 
 /// Maximum number of characters that a violation shows of the input, and of the effects.
-const SHOWN_MAX: usize = 600;
+const SHOWN_CHARS_MAX: usize = 600;
 
 type RuleList<P> = Vec<(Check, Box<dyn StepRule<P>>)>;
 
 #[derive(Clone)]
-pub(in crate::execution) struct Steps<P: Subject> {
+pub(in crate::execution) struct StepChecker<P: Subject> {
     declared: RuleList<P>,
     /// The copies for the present life of each node.
-    of_nodes: BTreeMap<NodeId, RuleList<P>>,
-    begun: Option<Begun<P>>,
-    judged: u64,
+    rules_by_node: BTreeMap<NodeId, RuleList<P>>,
+    pending: Option<PendingStep<P>>,
+    judged_steps: u64,
 }
 
 #[derive(Clone)]
-struct Begun<P: Subject> {
+struct PendingStep<P: Subject> {
     before: P,
     input: InputOf<P>,
 }
 
-impl<P: Subject> Steps<P> {
+impl<P: Subject> StepChecker<P> {
     pub(super) const fn new(declared: RuleList<P>) -> Self {
-        Self { declared, of_nodes: BTreeMap::new(), begun: None, judged: 0 }
+        Self { declared, rules_by_node: BTreeMap::new(), pending: None, judged_steps: 0 }
     }
 
     #[inline(never)]
-    pub(in crate::execution) fn begin(&mut self, node: NodeId, input: &InputOf<P>, view: &dyn View<P>) {
+    pub(in crate::execution) fn begin_step(&mut self, node: NodeId, input: &InputOf<P>, view: &dyn View<P>) {
         if matches!(input, Input::Start { .. }) {
-            self.of_nodes.remove(&node);
+            self.rules_by_node.remove(&node);
         }
         let state = view.state(node).filter(|_| !self.declared.is_empty() && !view.is_byzantine(node));
-        self.begun = state.map(|state| Begun { before: state.clone(), input: input.clone() });
+        self.pending = state.map(|state| PendingStep { before: state.clone(), input: input.clone() });
     }
 
     /// A step that a crash has cut off lacks effects that a rule may demand.
-    pub(in crate::execution) fn cut_off(&mut self) {
-        self.begun = None;
+    pub(in crate::execution) fn discard_step(&mut self) {
+        self.pending = None;
     }
 
-    pub(super) fn end(
+    pub(super) fn end_step(
         &mut self,
         node: NodeId,
         effects: &VecDeque<EffectOf<P>>,
         view: &dyn View<P>,
         findings: &mut Findings,
     ) {
-        let Some(Begun { before, input }) = self.begun.take() else { return };
+        let Some(PendingStep { before, input }) = self.pending.take() else { return };
         let step = last_step(view, node, &before, &input, effects);
-        self.judged += 1;
-        for (check, rule) in self.of_nodes.entry(node).or_insert_with(|| self.declared.clone()) {
+        self.judged_steps += 1;
+        for (check, rule) in self.rules_by_node.entry(node).or_insert_with(|| self.declared.clone()) {
             if !rule.allows(&step) {
                 findings.violation(check.name, view.now(), || {
                     let [input, effects] =
-                        [format!("{input:?}"), format!("{effects:?}")].map(|text| cut(text, SHOWN_MAX));
+                        [format!("{input:?}"), format!("{effects:?}")].map(|text| cut(text, SHOWN_CHARS_MAX));
                     format!(
                         "{node} breaks the rule \"{}\" with the input {input} and the effects {effects}",
                         check.about
@@ -70,7 +70,7 @@ impl<P: Subject> Steps<P> {
         }
     }
 
-    pub(super) fn cases(&self, name: &str) -> Option<u64> {
-        self.declared.iter().any(|(check, _)| check.name == name).then_some(self.judged)
+    pub(super) fn case_count(&self, name: &str) -> Option<u64> {
+        self.declared.iter().any(|(check, _)| check.name == name).then_some(self.judged_steps)
     }
 }

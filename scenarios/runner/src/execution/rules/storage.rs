@@ -11,25 +11,25 @@ use crate::common::run_context::note_position;
 
 /// What the check asks of the nodes.
 #[derive(Clone, Copy)]
-pub(super) struct Cluster<'a> {
+pub(super) struct ClusterView<'a> {
     pub(super) disks: &'a dyn Fn(NodeId) -> Option<LogWrites>,
     /// `None` if the protocol declares no quorums.
-    pub(super) is_quorum: Option<AskForQuorum<'a>>,
+    pub(super) is_quorum: Option<IsQuorumFn<'a>>,
 }
 
 /// Whether a node takes these nodes for a quorum. `None` while it is down.
-type AskForQuorum<'a> = &'a dyn Fn(NodeId, &[NodeId]) -> Option<bool>;
+type IsQuorumFn<'a> = &'a dyn Fn(NodeId, &[NodeId]) -> Option<bool>;
 
 #[derive(Clone, Default)]
-pub(super) struct Storage {
+pub(super) struct StorageChecker {
     /// For each node, in the order of its writes.
-    unsynced: BTreeMap<NodeId, VecDeque<Unsynced>>,
-    positions: BTreeMap<u64, Position>,
-    pub(super) cases: u64,
+    unsynced: BTreeMap<NodeId, VecDeque<UnsyncedEntry>>,
+    positions: BTreeMap<u64, LogSlot>,
+    pub(super) case_count: u64,
 }
 
 #[derive(Clone, Copy)]
-struct Unsynced {
+struct UnsyncedEntry {
     position: u64,
     value: u64,
     /// The value is on the disk when this number of writes are.
@@ -37,7 +37,7 @@ struct Unsynced {
 }
 
 #[derive(Clone, Default)]
-struct Position {
+struct LogSlot {
     /// Each node with a value that its disk has or, after a crash, may have.
     copies: BTreeSet<(NodeId, u64)>,
     /// The first one that had its quorum.
@@ -51,9 +51,13 @@ struct Commit {
     committer: NodeId,
 }
 
-impl Position {
+impl LogSlot {
     /// Says where the entry is, unless a quorum has it.
-    fn shortfall(&self, Commit { value, voters, committer }: Commit, cluster: Cluster<'_>) -> Option<String> {
+    fn quorum_shortfall(
+        &self,
+        Commit { value, voters, committer }: Commit,
+        cluster: ClusterView<'_>,
+    ) -> Option<String> {
         let copies = self.copies.iter().filter(|(_, stored)| *stored == value);
         let holders: Vec<NodeId> = copies.map(|(holder, _)| *holder).collect();
         let Some(is_quorum) = cluster.is_quorum else {
@@ -69,37 +73,37 @@ impl Position {
     }
 }
 
-impl Storage {
-    pub(super) fn claim(
+impl StorageChecker {
+    pub(super) fn on_claim(
         &mut self,
         node: NodeId,
         claim: &Claim,
-        cluster: Cluster<'_>,
+        cluster: ClusterView<'_>,
         now: Time,
         findings: &mut Findings,
     ) {
         let Some(disk) = (cluster.disks)(node) else { return };
         match *claim {
-            Claim::WithText { ref claim, .. } => self.claim(node, claim, cluster, now, findings),
+            Claim::WithText { ref claim, .. } => self.on_claim(node, claim, cluster, now, findings),
             Claim::Stored { position, value } => {
-                self.unsynced.entry(node).or_default().push_back(Unsynced {
+                self.unsynced.entry(node).or_default().push_back(UnsyncedEntry {
                     position,
                     value,
                     writes: disk.made,
                 });
-                self.follow_syncs(cluster, now, findings);
+                self.apply_synced_writes(cluster, now, findings);
             }
             Claim::Committed { position, value, voters } => {
-                self.follow_syncs(cluster, now, findings);
-                self.cases += 1;
+                self.apply_synced_writes(cluster, now, findings);
+                self.case_count += 1;
                 let known = self.positions.entry(position).or_default();
                 // The voters may have changed before a node learns of an old commit.
                 if known.commit.is_some_and(|first| first.value == value) {
                     return;
                 }
                 let commit = Commit { value, voters, committer: node };
-                match known.shortfall(commit, cluster) {
-                    Some(few) => violate(
+                match known.quorum_shortfall(commit, cluster) {
+                    Some(few) => report_violation(
                         position,
                         format!("{node} commits entry {position}, but {few}"),
                         now,
@@ -112,11 +116,11 @@ impl Storage {
         }
     }
 
-    fn follow_syncs(&mut self, cluster: Cluster<'_>, now: Time, findings: &mut Findings) {
+    fn apply_synced_writes(&mut self, cluster: ClusterView<'_>, now: Time, findings: &mut Findings) {
         self.unsynced.retain(|&node, unsynced| {
             let durable = (cluster.disks)(node).map_or(0, |disk| disk.durable);
             let synced = unsynced.partition_point(|entry| entry.writes <= durable);
-            for Unsynced { position, value, .. } in unsynced.drain(..synced) {
+            for UnsyncedEntry { position, value, .. } in unsynced.drain(..synced) {
                 let known = self.positions.entry(position).or_default();
                 let is_replaced =
                     |commit: &Commit| commit.value != value && known.copies.contains(&(node, commit.value));
@@ -124,10 +128,10 @@ impl Storage {
                 let replaced = known.commit.filter(is_replaced);
                 known.copies.retain(|(holder, _)| *holder != node);
                 known.copies.insert((node, value));
-                if let Some(few) = replaced.and_then(|commit| known.shortfall(commit, cluster)) {
+                if let Some(few) = replaced.and_then(|commit| known.quorum_shortfall(commit, cluster)) {
                     known.commit = None;
                     let message = format!("{node} has replaced the committed entry {position}, so {few}");
-                    violate(position, message, now, findings);
+                    report_violation(position, message, now, findings);
                 }
             }
             !unsynced.is_empty()
@@ -135,18 +139,18 @@ impl Storage {
     }
 
     /// A crash may keep any of the unsynced records. Both the old and the new entry then count, so that no alarm is false.
-    pub(super) fn down(&mut self, node: NodeId) {
-        for Unsynced { position, value, .. } in self.unsynced.remove(&node).unwrap_or_default() {
-            self.note_possible_copy(node, position, value);
+    pub(super) fn on_down(&mut self, node: NodeId) {
+        for UnsyncedEntry { position, value, .. } in self.unsynced.remove(&node).unwrap_or_default() {
+            self.add_possible_copy(node, position, value);
         }
     }
 
-    pub(super) fn note_possible_copy(&mut self, node: NodeId, position: u64, value: u64) {
+    pub(super) fn add_possible_copy(&mut self, node: NodeId, position: u64, value: u64) {
         self.positions.entry(position).or_default().copies.insert((node, value));
     }
 }
 
-fn violate(position: u64, message: String, now: Time, findings: &mut Findings) {
+fn report_violation(position: u64, message: String, now: Time, findings: &mut Findings) {
     note_position(STORED_BY_MAJORITY.name, position);
     findings.violation(STORED_BY_MAJORITY.name, now, || message);
 }

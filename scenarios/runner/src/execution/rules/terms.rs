@@ -9,26 +9,26 @@ use seedbed_contract::__private::TERMS_NEVER_GO_BACK;
 use seedbed_contract::{Findings, NodeId, Time};
 
 #[derive(Clone, Default)]
-pub(super) struct RisingTerms {
+pub(super) struct TermChecker {
     /// The highest term in which a message has left each node.
-    spoken: BTreeMap<NodeId, u64>,
-    lives: BTreeMap<NodeId, Life>,
-    pub(super) cases: u64,
+    highest_sent_term: BTreeMap<NodeId, u64>,
+    incarnations: BTreeMap<NodeId, Incarnation>,
+    pub(super) case_count: u64,
 }
 
 #[derive(Clone, Default)]
-struct Life {
+struct Incarnation {
     term: u64,
     /// The messages that its steps have asked to send.
-    issued: u64,
+    messages_issued: u64,
     /// Those of them that have left.
-    left: u64,
-    unspoken: VecDeque<Unspoken>,
+    messages_sent: u64,
+    unsent_terms: VecDeque<UnsentTerm>,
 }
 
 /// A term whose messages may all still wait for the disk.
 #[derive(Clone, Copy)]
-struct Unspoken {
+struct UnsentTerm {
     term: u64,
     /// The number of a message that is certainly of this term.
     message: u64,
@@ -42,13 +42,13 @@ pub(super) struct TermStep {
     pub(super) sends: u64,
 }
 
-impl RisingTerms {
+impl TermChecker {
     pub(super) fn on_step(&mut self, node: NodeId, step: TermStep, now: Time, findings: &mut Findings) {
-        let spoken = self.spoken.entry(node).or_default();
-        let life = self.lives.entry(node).or_default();
-        life.issued += step.sends;
+        let spoken = self.highest_sent_term.entry(node).or_default();
+        let life = self.incarnations.entry(node).or_default();
+        life.messages_issued += step.sends;
         let Some(term) = step.term else { return };
-        self.cases += u64::from(life.term.max(*spoken) > 0);
+        self.case_count += u64::from(life.term.max(*spoken) > 0);
         if term < life.term.max(*spoken) {
             findings.violation(TERMS_NEVER_GO_BACK.name, now, || match term < life.term {
                 true => format!("{node} goes back from term {} to term {term}", life.term),
@@ -59,25 +59,25 @@ impl RisingTerms {
         }
         life.term = term;
         // The earlier messages of a step may precede the change of the term, so only the last one counts.
-        if step.sends > 0 && term > life.unspoken.back().map_or(*spoken, |last| last.term) {
-            life.unspoken.push_back(Unspoken { term, message: life.issued });
+        if step.sends > 0 && term > life.unsent_terms.back().map_or(*spoken, |last| last.term) {
+            life.unsent_terms.push_back(UnsentTerm { term, message: life.messages_issued });
         }
     }
 
     pub(super) fn on_sent(&mut self, node: NodeId) {
-        let Some(life) = self.lives.get_mut(&node) else { return };
-        life.left += 1;
-        while let Some(first) = life.unspoken.pop_front_if(|first| first.message <= life.left) {
-            self.spoken.insert(node, first.term);
+        let Some(life) = self.incarnations.get_mut(&node) else { return };
+        life.messages_sent += 1;
+        while let Some(first) = life.unsent_terms.pop_front_if(|first| first.message <= life.messages_sent) {
+            self.highest_sent_term.insert(node, first.term);
         }
     }
 
     /// The node starts with an empty disk or an old copy.
     pub(super) fn on_lost_disk(&mut self, node: NodeId) {
-        self.spoken.remove(&node);
+        self.highest_sent_term.remove(&node);
     }
 
-    pub(super) fn down(&mut self, node: NodeId) {
-        self.lives.remove(&node);
+    pub(super) fn on_down(&mut self, node: NodeId) {
+        self.incarnations.remove(&node);
     }
 }

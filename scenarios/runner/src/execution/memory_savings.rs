@@ -9,10 +9,10 @@ use super::prepared_run::PreparedRun;
 
 /// How much a run keeps of the nodes' past.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Keeping {
+pub(super) enum Retention {
     Everything,
     /// Only what the rest of the run can read, if the scenario lets the runner know that.
-    WhatIsRead,
+    OnlyReadable,
 }
 
 impl<P: Subject> PreparedRun<P> {

@@ -3,42 +3,42 @@
 use seedbed_contract::NodeId;
 
 /// A condition that is no longer asked for must not collect steps for ever.
-const STEPPED_MAX: usize = 64;
+const STEPPED_NODES_MAX: usize = 64;
 
 #[derive(Clone, Default)]
-pub(super) struct Changes {
-    conditions: Vec<SinceLastLook>,
+pub(super) struct ChangeTracker {
+    conditions: Vec<ChangesSinceCheck>,
 }
 
 #[derive(Clone)]
-pub(super) struct SinceLastLook {
+pub(super) struct ChangesSinceCheck {
     condition: String,
-    stepped: Vec<NodeId>,
+    stepped_nodes: Vec<NodeId>,
     /// Whether these steps are all that has happened.
     is_complete: bool,
 }
 
-impl Changes {
+impl ChangeTracker {
     #[inline]
-    pub(super) fn note_step(&mut self, node: NodeId) {
+    pub(super) fn on_step(&mut self, node: NodeId) {
         for since in self.conditions.iter_mut().filter(|since| since.is_complete) {
-            since.stepped.push(node);
-            since.is_complete = since.stepped.len() < STEPPED_MAX;
+            since.stepped_nodes.push(node);
+            since.is_complete = since.stepped_nodes.len() < STEPPED_NODES_MAX;
         }
     }
 
     /// Something has happened that may concern any node.
-    pub(super) fn note_other(&mut self) {
+    pub(super) fn invalidate_all(&mut self) {
         self.conditions.iter_mut().for_each(|since| since.is_complete = false);
     }
 
     #[inline]
-    pub(super) fn of(&mut self, condition: &str) -> &mut SinceLastLook {
+    pub(super) fn for_condition(&mut self, condition: &str) -> &mut ChangesSinceCheck {
         let known = self.conditions.iter().position(|since| since.condition == condition);
         let place = known.unwrap_or_else(|| {
-            self.conditions.push(SinceLastLook {
+            self.conditions.push(ChangesSinceCheck {
                 condition: condition.into(),
-                stepped: Vec::new(),
+                stepped_nodes: Vec::new(),
                 is_complete: false,
             });
             self.conditions.len() - 1
@@ -47,15 +47,15 @@ impl Changes {
     }
 }
 
-impl SinceLastLook {
+impl ChangesSinceCheck {
     #[inline]
-    pub(super) fn stepped(&self) -> Option<&[NodeId]> {
-        self.is_complete.then_some(&self.stepped)
+    pub(super) fn stepped_nodes(&self) -> Option<&[NodeId]> {
+        self.is_complete.then_some(&self.stepped_nodes)
     }
 
     #[inline]
     pub(super) fn clear(&mut self) {
-        self.stepped.clear();
+        self.stepped_nodes.clear();
         self.is_complete = true;
     }
 }

@@ -7,8 +7,8 @@ use seedbed_contract::__private::{
 };
 use seedbed_contract::{Duration, Findings, NodeId, Time, unknown_condition};
 
-use super::links::LinksView;
-use super::offer::ElectionOffer;
+use super::erased_view::LinksView;
+use super::metric_set::ElectionMetricSet;
 use super::{MAJORITY_LED, ONE_LEADER};
 use crate::common::remarks::warn_of_results;
 use crate::plan::metrics::THROUGHPUT;
@@ -16,17 +16,17 @@ use crate::plan::metrics::THROUGHPUT;
 const CANDIDATE: &str = "candidate";
 const DOWN: &str = "down";
 
-const NO_FOLLOWER: &str = "nodes have led, but no other node has ever named a leader, so none counts as reaching a majority: report whom each node follows";
+const NO_FOLLOWER_WARNING: &str = "nodes have led, but no other node has ever named a leader, so none counts as reaching a majority: report whom each node follows";
 
 /// A node names its leader within this time, unless a fault is in the way.
 const TIME_TO_FOLLOW: Duration = Duration::from_secs(1);
 
-const NO_MAJORITY: &str = "a node has won a term without reaching a majority at any time of its campaign, but availability and failover \
+const NO_MAJORITY_WARNING: &str = "a node has won a term without reaching a majority at any time of its campaign, but availability and failover \
     count only leaders with a majority: if that is meant, declare the quorums (docs/simulate/property-tests.md)";
 
 /// What a node that is up says of itself.
 #[derive(Clone, Copy, Eq, PartialEq)]
-pub(super) struct Standing {
+pub(super) struct NodeStatus {
     pub(super) belief: Belief,
     pub(super) is_voter: bool,
     pub(super) voters: Option<u32>,
@@ -34,9 +34,9 @@ pub(super) struct Standing {
 
 #[derive(Clone, Copy)]
 struct Member {
-    standing: Option<Standing>,
+    status: Option<NodeStatus>,
     /// When it took its role.
-    since: Time,
+    role_since: Time,
     /// When it started, or last changed its term. No campaign for a later victory begins before this.
     term_since: Time,
     /// When it went down or was paused. `None` while it runs.
@@ -48,7 +48,7 @@ struct Member {
 
 impl Member {
     fn belief(&self) -> Option<Belief> {
-        self.standing.map(|standing| standing.belief)
+        self.status.map(|status| status.belief)
     }
 
     fn role(&self) -> &'static str {
@@ -61,7 +61,7 @@ impl Member {
 }
 
 #[derive(Clone)]
-pub(super) struct ElectionRecord {
+pub(super) struct ElectionTracker {
     members: Vec<Member>,
     voters: usize,
     up: usize,
@@ -72,36 +72,36 @@ pub(super) struct ElectionRecord {
     leadership: Leadership,
     terms: Terms,
     campaigns: u64,
-    pub(super) victories: u64,
+    pub(super) elections_won: u64,
     has_seen_candidate: bool,
     /// Whether a command has succeeded.
-    pub(super) has_served: bool,
+    pub(super) has_served_client: bool,
     successors: Successors,
     has_seen_follower: bool,
     /// Until the first follower: since when a leader has had a sound link to another node.
-    in_reach_since: Option<Time>,
-    was_long_in_reach: bool,
+    reachable_since: Option<Time>,
+    was_long_reachable: bool,
     has_lost_degraded_leader: bool,
     has_won_without_majority: bool,
-    links_changed: Option<Time>,
+    links_changed_at: Option<Time>,
     /// The verdict on `one-leader`, until something changes.
-    one_leader: Option<bool>,
+    cached_one_leader: Option<bool>,
     /// Kept apart until the end, because the protocol may have metrics of the same names.
-    figures: Findings,
+    measured: Findings,
 }
 
-impl ElectionRecord {
+impl ElectionTracker {
     pub(super) fn new(nodes: u32, knows_followers: bool, measured_from: Time) -> Self {
         let nodes = nodes as usize;
         let unstarted = Member {
-            standing: None,
-            since: Time::ZERO,
+            status: None,
+            role_since: Time::ZERO,
             term_since: Time::ZERO,
             absent_since: Some(Time::ZERO),
             term: 0,
             is_voter: true,
         };
-        let mut record = Self {
+        let mut tracker = Self {
             members: vec![unstarted; nodes],
             voters: nodes,
             up: 0,
@@ -110,22 +110,22 @@ impl ElectionRecord {
             leadership: Leadership::default(),
             terms: Terms::default(),
             campaigns: 0,
-            victories: 0,
+            elections_won: 0,
             has_seen_candidate: false,
-            has_served: false,
+            has_served_client: false,
             successors: Successors::default(),
             has_seen_follower: false,
-            in_reach_since: None,
-            was_long_in_reach: false,
+            reachable_since: None,
+            was_long_reachable: false,
             has_lost_degraded_leader: false,
             has_won_without_majority: false,
-            links_changed: None,
-            one_leader: None,
-            figures: Findings::default(),
+            links_changed_at: None,
+            cached_one_leader: None,
+            measured: Findings::default(),
         };
-        record.terms.measured_from = measured_from;
-        record.leadership.begin(&mut record.figures);
-        record
+        tracker.terms.measured_from = measured_from;
+        tracker.leadership.begin(&mut tracker.measured);
+        tracker
     }
 
     pub(super) fn on_up(&mut self, node: NodeId, has_lost_data: bool) {
@@ -137,38 +137,38 @@ impl ElectionRecord {
     }
 
     /// A node has taken a step, or has gone down.
-    pub(super) fn change(&mut self, node: NodeId, standing: Option<Standing>, view: LinksView<'_>) {
+    pub(super) fn set_status(&mut self, node: NodeId, status: Option<NodeStatus>, view: LinksView<'_>) {
         let member = &mut self.members[node.0 as usize];
-        if member.standing == standing {
+        if member.status == status {
             // Any step of a leader may change its quorums.
             if member.leads() && view.has_quorums() {
-                self.update(view);
+                self.update_leadership(view);
             }
             return;
         }
         let before = *member;
-        member.standing = standing;
-        if let Some(standing) = standing {
-            if before.standing.is_none() || standing.belief.term != before.term {
+        member.status = status;
+        if let Some(status) = status {
+            if before.status.is_none() || status.belief.term != before.term {
                 member.term_since = view.now();
             }
-            member.term = standing.belief.term;
-            member.is_voter = standing.is_voter;
+            member.term = status.belief.term;
+            member.is_voter = status.is_voter;
         }
-        member.absent_since = standing.is_none().then(|| before.absent_since.unwrap_or(view.now()));
+        member.absent_since = status.is_none().then(|| before.absent_since.unwrap_or(view.now()));
         if member.role() != before.role() {
-            member.since = view.now();
-            add_span(node, &before, view.now(), &mut self.figures);
+            member.role_since = view.now();
+            add_role_span(node, &before, view.now(), &mut self.measured);
         }
         self.voters = self.voters + usize::from(member.is_voter) - usize::from(before.is_voter);
-        self.up = self.up + usize::from(standing.is_some()) - usize::from(before.standing.is_some());
-        match standing {
-            Some(standing) => self.on_belief(node, &before, standing.belief, view),
+        self.up = self.up + usize::from(status.is_some()) - usize::from(before.status.is_some());
+        match status {
+            Some(status) => self.on_belief_change(node, &before, status.belief, view),
             None => self.on_down(node, &before, view),
         }
     }
 
-    fn on_belief(&mut self, node: NodeId, before: &Member, belief: Belief, view: LinksView<'_>) {
+    fn on_belief_change(&mut self, node: NodeId, before: &Member, belief: Belief, view: LinksView<'_>) {
         let now = view.now();
         self.has_seen_follower |= !belief.leads && belief.leader.is_some();
         self.has_seen_candidate |= belief.role == CANDIDATE;
@@ -178,10 +178,10 @@ impl ElectionRecord {
             self.terms.note_campaign(node, belief.term, now);
         }
         if belief.leads && (!before.leads() || belief.term != before.term) {
-            self.victories += 1;
+            self.elections_won += 1;
             self.successors.add();
             self.terms.note_victory(belief.term);
-            self.leadership.note_victory(now, &mut self.figures);
+            self.leadership.note_victory(now, &mut self.measured);
             self.has_won_without_majority =
                 self.has_won_without_majority || belief.term > 0 && self.lacked_majority(node, before, view);
         }
@@ -193,12 +193,12 @@ impl ElectionRecord {
         let has_latest_majority = effective.is_some_and(|(leader, _)| self.leaders.last() == Some(&leader));
         if belief.leads != before.leads() {
             self.set_leading(node, belief.leads, now);
-        } else if self.census.is_none() && (before.standing.is_some() || has_latest_majority) {
+        } else if self.census.is_none() && (before.status.is_some() || has_latest_majority) {
             // By roles alone, such a change cannot make another leader effective.
             return;
         }
         self.census.iter_mut().for_each(|census| census.outdate(node));
-        self.update(view);
+        self.update_leadership(view);
         if let Some((deposed, _)) = effective.filter(|_| self.leadership.effective() != effective) {
             self.has_lost_degraded_leader = self.has_lost_degraded_leader || has_degraded_link(deposed, view);
         }
@@ -208,14 +208,14 @@ impl ElectionRecord {
     /// winner could have heard at any time of it.
     fn lacked_majority(&self, winner: NodeId, before: &Member, view: LinksView<'_>) -> bool {
         // A node that states its number of voters changes its members, and counts its own majority.
-        let Some(Standing { voters: None, .. }) = before.standing.filter(|_| !view.has_quorums()) else {
+        let Some(NodeStatus { voters: None, .. }) = before.status.filter(|_| !view.has_quorums()) else {
             return false;
         };
         let is_in_campaign = |time: Time| time >= before.term_since;
         let was_in_reach = |(node, member): &(NodeId, &Member)| match member.absent_since {
             _ if *node == winner || view.is_byzantine(*node) => true,
             Some(since) => is_in_campaign(since),
-            None => self.links_changed.is_some_and(is_in_campaign) || is_linked(view, winner, *node),
+            None => self.links_changed_at.is_some_and(is_in_campaign) || is_linked(view, winner, *node),
         };
         (0..).map(NodeId).zip(&self.members).filter(was_in_reach).count() <= self.voters / 2
     }
@@ -224,11 +224,11 @@ impl ElectionRecord {
         self.successors = Successors::default();
         if before.leads() {
             self.set_leading(node, false, view.now());
-            self.leadership.note_crash_of_leader(view.now(), &mut self.figures);
+            self.leadership.note_crash_of_leader(view.now(), &mut self.measured);
         }
         self.census.iter_mut().for_each(|census| census.outdate_with_followers(node));
-        self.update(view);
-        self.leadership.note_failure(view.now(), &mut self.figures);
+        self.update_leadership(view);
+        self.leadership.note_failure(view.now(), &mut self.measured);
     }
 
     fn set_leading(&mut self, node: NodeId, leads: bool, now: Time) {
@@ -237,68 +237,69 @@ impl ElectionRecord {
         } else {
             self.leaders.retain(|leader| *leader != node);
         }
-        self.figures.series(Leadership::LEADERS.name, now, self.leaders.len() as f64);
+        self.measured.series(Leadership::LEADERS.name, now, self.leaders.len() as f64);
     }
 
     /// A node is paused, or has resumed.
     pub(super) fn on_pause(&mut self, node: NodeId, view: LinksView<'_>) {
         let member = &mut self.members[node.0 as usize];
-        if member.standing.is_some() {
+        if member.status.is_some() {
             member.absent_since = view.is_frozen(node).then(|| view.now());
         }
         self.census.iter_mut().for_each(|census| census.outdate_with_followers(node));
-        self.update(view);
+        self.update_leadership(view);
         if view.is_frozen(node) {
-            self.leadership.note_failure(view.now(), &mut self.figures);
+            self.leadership.note_failure(view.now(), &mut self.measured);
         }
     }
 
     pub(super) fn on_links(&mut self, view: LinksView<'_>) {
         self.successors = Successors::default();
         self.leadership.note_links(view);
-        self.count_anew(view);
-        self.leadership.note_failure(view.now(), &mut self.figures);
+        self.recount_followers(view);
+        self.leadership.note_failure(view.now(), &mut self.measured);
     }
 
     pub(super) fn on_healed(&mut self, view: LinksView<'_>) {
-        self.leadership.report_outcome(view.now(), &mut self.figures);
+        self.leadership.report_outcome(view.now(), &mut self.measured);
         // Healing opens the links without an event of its own.
-        self.count_anew(view);
+        self.recount_followers(view);
     }
 
-    fn count_anew(&mut self, view: LinksView<'_>) {
-        self.links_changed = Some(view.now());
+    fn recount_followers(&mut self, view: LinksView<'_>) {
+        self.links_changed_at = Some(view.now());
         self.census.iter_mut().for_each(|census| *census = Census::new(self.members.len()));
-        self.update(view);
+        self.update_leadership(view);
     }
 
-    fn update(&mut self, view: LinksView<'_>) {
-        self.one_leader = None;
-        let effective = self.effective(view);
-        self.leadership.update(self.leaders.len(), effective, view.now(), &mut self.figures);
+    fn update_leadership(&mut self, view: LinksView<'_>) {
+        self.cached_one_leader = None;
+        let effective = self.effective_leader(view);
+        self.leadership.update(self.leaders.len(), effective, view.now(), &mut self.measured);
         if self.census.is_some() && !self.has_seen_follower {
-            self.note_reach(view);
+            self.update_reachability(view);
         }
     }
 
-    fn note_reach(&mut self, view: LinksView<'_>) {
+    fn update_reachability(&mut self, view: LinksView<'_>) {
         let is_in_reach = |&leader: &NodeId| {
             let hears = |(node, member): (NodeId, &Member)| {
-                node != leader && member.standing.is_some() && is_linked(view, leader, node)
+                node != leader && member.status.is_some() && is_linked(view, leader, node)
             };
             !has_degraded_link(leader, view) && (0..).map(NodeId).zip(&self.members).any(hears)
         };
-        let since = self.leaders.iter().any(is_in_reach).then(|| self.in_reach_since.unwrap_or(view.now()));
-        self.was_long_in_reach = self.had_time_to_follow(view.now());
-        self.in_reach_since = since;
+        let since = self.leaders.iter().any(is_in_reach).then(|| self.reachable_since.unwrap_or(view.now()));
+        self.was_long_reachable = self.had_time_to_follow(view.now());
+        self.reachable_since = since;
     }
 
     fn had_time_to_follow(&self, now: Time) -> bool {
-        self.was_long_in_reach || self.in_reach_since.is_some_and(|since| now.since(since) >= TIME_TO_FOLLOW)
+        self.was_long_reachable
+            || self.reachable_since.is_some_and(|since| now.since(since) >= TIME_TO_FOLLOW)
     }
 
     /// A census knows only how many nodes a leader reaches, so this looks at all of them.
-    fn effective_by_quorums(&self, view: LinksView<'_>) -> Option<Leader> {
+    fn leader_with_quorum(&self, view: LinksView<'_>) -> Option<Leader> {
         let with_term = |leader: &NodeId| (*leader, self.members[leader.0 as usize].term);
         let has_quorum = |&(leader, term): &Leader| {
             let follows = |belief: Belief| match self.census {
@@ -315,9 +316,9 @@ impl ElectionRecord {
         self.leaders.iter().map(with_term).filter(has_quorum).max_by_key(|(_, term)| *term)
     }
 
-    fn effective(&mut self, view: LinksView<'_>) -> Option<Leader> {
+    fn effective_leader(&mut self, view: LinksView<'_>) -> Option<Leader> {
         if view.has_quorums() {
-            return self.effective_by_quorums(view);
+            return self.leader_with_quorum(view);
         }
         let member = |node: NodeId| &self.members[node.0 as usize];
         let Some(census) = &mut self.census else {
@@ -327,7 +328,7 @@ impl ElectionRecord {
             }
             let has_majority = |leader: &&NodeId| {
                 let may_follow = |node: &NodeId| {
-                    member(*node).standing.is_some()
+                    member(*node).status.is_some()
                         && !member(*node).leads()
                         && is_linked(view, **leader, *node)
                 };
@@ -337,9 +338,8 @@ impl ElectionRecord {
             };
             return self.leaders.iter().rfind(has_majority).map(|leader| (*leader, 0));
         };
-        let voters_of = |node| {
-            member(node).standing.and_then(|it| it.voters).map_or(self.voters, |voters| voters as usize)
-        };
+        let voters_of =
+            |node| member(node).status.and_then(|it| it.voters).map_or(self.voters, |voters| voters as usize);
         let claimants = census.claimants(view, |node| member(node).belief());
         let with_majority =
             claimants.iter().filter(|claimant| claimant.reached > voters_of(claimant.node) / 2);
@@ -363,8 +363,8 @@ impl ElectionRecord {
         if condition != ONE_LEADER || self.leaders.is_empty() {
             return self.holds(condition, view);
         }
-        let holds = self.one_leader.unwrap_or_else(|| self.has_one_leader(view));
-        *self.one_leader.insert(holds)
+        let holds = self.cached_one_leader.unwrap_or_else(|| self.has_one_leader(view));
+        *self.cached_one_leader.insert(holds)
     }
 
     fn has_one_leader(&self, view: LinksView<'_>) -> bool {
@@ -390,75 +390,79 @@ impl ElectionRecord {
 
     /// The runner subtracts the totals itself, but has not seen these values yet.
     pub(super) fn end_warm_up(&mut self) {
-        self.figures.samples.clear();
-        self.figures.unfinished.clear();
+        self.measured.samples.clear();
+        self.measured.unfinished.clear();
     }
 
     /// Adds the offered metrics to the findings of the run.
     pub(super) fn finish(
         &mut self,
-        offer: &ElectionOffer,
+        metric_set: &ElectionMetricSet,
         has_clients: bool,
         now: Time,
         findings: &mut Findings,
     ) {
-        let mut figures = std::mem::take(&mut self.figures);
-        self.leadership.finish(now, &mut figures);
-        self.leadership.report_first_leader(now, &mut figures);
-        figures.number(Leadership::LEADER_CHANGES.name, self.victories.saturating_sub(1) as f64);
+        let mut measured = std::mem::take(&mut self.measured);
+        self.leadership.finish(now, &mut measured);
+        self.leadership.report_first_leader(now, &mut measured);
+        measured.number(Leadership::LEADER_CHANGES.name, self.elections_won.saturating_sub(1) as f64);
         // Only a rising term shows the second campaign of a candidate. So without terms, these metrics have no value.
         if self.campaigns > 0 {
-            figures.number(Leadership::CAMPAIGNS.name, self.campaigns as f64);
+            measured.number(Leadership::CAMPAIGNS.name, self.campaigns as f64);
             let candidates = self.members.iter().filter(|member| member.role() == CANDIDATE);
-            self.terms.report(&candidates.map(|member| member.term).collect::<Vec<_>>(), &mut figures);
+            self.terms.report(&candidates.map(|member| member.term).collect::<Vec<_>>(), &mut measured);
         }
         if findings.spans.is_empty() {
             (0..)
                 .map(NodeId)
                 .zip(&self.members)
-                .for_each(|(node, member)| add_span(node, member, now, &mut figures));
-            findings.spans = figures.spans;
+                .for_each(|(node, member)| add_role_span(node, member, now, &mut measured));
+            findings.spans = measured.spans;
         }
         // A store in which no node has ever sought the lead has no leaders, unless it has failed all its clients for lack of one.
-        let is_idle_store = !has_clients && !offer.fills_unavailable && offer.metrics.contains(&THROUGHPUT);
-        if (self.has_served || is_idle_store) && self.victories == 0 && !self.has_seen_candidate {
+        let is_idle_store =
+            !has_clients && !metric_set.fills_unavailable && metric_set.metrics.contains(&THROUGHPUT);
+        if (self.has_served_client || is_idle_store) && self.elections_won == 0 && !self.has_seen_candidate {
             return;
         }
-        hand_over(figures.numbers, &mut findings.numbers, offer);
-        hand_over(figures.ratios, &mut findings.ratios, offer);
-        hand_over(figures.words, &mut findings.words, offer);
-        hand_over(figures.samples, &mut findings.samples, offer);
-        hand_over(figures.unfinished, &mut findings.unfinished, offer);
-        hand_over(figures.series, &mut findings.series, offer);
-        if self.census.is_some() && offer.has_metric(Leadership::UNAVAILABLE.name) {
+        merge_metrics(measured.numbers, &mut findings.numbers, metric_set);
+        merge_metrics(measured.ratios, &mut findings.ratios, metric_set);
+        merge_metrics(measured.words, &mut findings.words, metric_set);
+        merge_metrics(measured.samples, &mut findings.samples, metric_set);
+        merge_metrics(measured.unfinished, &mut findings.unfinished, metric_set);
+        merge_metrics(measured.series, &mut findings.series, metric_set);
+        if self.census.is_some() && metric_set.has_metric(Leadership::UNAVAILABLE.name) {
             if self.has_lost_degraded_leader && !has_clients {
                 warn_of_results(findings, Leadership::DEGRADED_WARNING.into());
             }
             if self.has_won_without_majority {
-                warn_of_results(findings, NO_MAJORITY.into());
+                warn_of_results(findings, NO_MAJORITY_WARNING.into());
             }
-            if self.victories > 0
+            if self.elections_won > 0
                 && self.voters > 1
                 && !self.has_seen_follower
                 // Faults may have cut off each leader before anybody heard of it.
-                && (self.links_changed.is_none() || self.had_time_to_follow(now))
+                && (self.links_changed_at.is_none() || self.had_time_to_follow(now))
                 && self.leadership.effective().is_none()
             {
-                warn_of_results(findings, NO_FOLLOWER.into());
+                warn_of_results(findings, NO_FOLLOWER_WARNING.into());
             }
         }
     }
 }
 
-fn add_span(node: NodeId, member: &Member, end: Time, figures: &mut Findings) {
+fn add_role_span(node: NodeId, member: &Member, end: Time, measured: &mut Findings) {
     if !member.role().is_empty() {
-        figures.span(node, member.role(), member.since, end);
+        measured.span(node, member.role(), member.role_since, end);
     }
 }
 
-fn hand_over<T>(from: BTreeMap<&'static str, T>, to: &mut BTreeMap<&'static str, T>, offer: &ElectionOffer) {
-    let is_wanted = |name: &str| {
-        offer.has_metric(name) || offer.fills_unavailable && name == Leadership::UNAVAILABLE.name
-    };
+fn merge_metrics<T>(
+    from: BTreeMap<&'static str, T>,
+    to: &mut BTreeMap<&'static str, T>,
+    set: &ElectionMetricSet,
+) {
+    let is_wanted =
+        |name: &str| set.has_metric(name) || set.fills_unavailable && name == Leadership::UNAVAILABLE.name;
     to.extend(from.into_iter().filter(|(name, _)| is_wanted(name)));
 }

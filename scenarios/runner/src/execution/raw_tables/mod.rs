@@ -9,9 +9,9 @@ use crate::common::raw_folder::RawFolder;
 
 /// Something that writes rows, if the run has raw tables. A copy has none, because only the run itself may write: the warm-up, for
 /// example, ends a copy of the probe.
-pub(super) struct OnlyInOriginal<T>(pub(super) Option<Box<T>>);
+pub(super) struct NoneOnClone<T>(pub(super) Option<Box<T>>);
 
-impl<T> Clone for OnlyInOriginal<T> {
+impl<T> Clone for NoneOnClone<T> {
     fn clone(&self) -> Self {
         Self(None)
     }

@@ -35,43 +35,43 @@ use super::run::Run;
 use crate::plan::checks::BOUNDED_STATE;
 
 const SAMPLES_PER_QUARTER: usize = 16;
-const SAMPLES: usize = 3 * SAMPLES_PER_QUARTER;
+const SAMPLE_COUNT: usize = 3 * SAMPLES_PER_QUARTER;
 /// A size must rise by 1/N, and by `TOLERANCE_BYTES`, because the encodings of counters and times get longer, and short lists fill.
-const TOLERANCE_PARTS: u64 = 20;
+const TOLERANCE_DIVISOR: u64 = 20;
 const TOLERANCE_BYTES: u64 = 64;
 
 const NOT_MEASURED: &str = "only a simulated run that lasts for all of `run.heal` measures the state";
 const NODE_IS_MISSING: &str = "a node is down or Byzantine after the healing";
-const HIDDEN: &str = "the simulator cannot see the state of these nodes";
+const STATE_IS_HIDDEN: &str = "the simulator cannot see the state of these nodes";
 const NO_LOAD: &str =
     "no command has succeeded in a quarter of `run.heal`: let the workload continue to the end";
-const MORE_DATA: &str = "the state has grown, but so have the live data, or a history that a parameter limits: \
+const LIVE_DATA_GREW: &str = "the state has grown, but so have the live data, or a history that a parameter limits: \
     raise `run.duration`, or lower that limit";
 
 /// A size that is judged by itself, so that the fluctuations of another one cannot hide its growth.
-struct Part {
+struct SizeComponent {
     name: &'static str,
     bytes: fn(&Footprint) -> u64,
 }
 
-const PARTS: [Part; 3] = [
-    Part { name: "memory", bytes: |footprint| footprint.state_bytes },
-    Part { name: "log", bytes: |footprint| footprint.log_bytes },
-    Part { name: "blob store", bytes: |footprint| footprint.blob_bytes },
+const SIZE_COMPONENTS: [SizeComponent; 3] = [
+    SizeComponent { name: "memory", bytes: |footprint| footprint.state_bytes },
+    SizeComponent { name: "log", bytes: |footprint| footprint.log_bytes },
+    SizeComponent { name: "blob store", bytes: |footprint| footprint.blob_bytes },
 ];
 
 /// The sizes of all nodes in one run.
 #[derive(Clone, Default)]
-pub(super) struct Growth {
+pub(super) struct GrowthChecker {
     has_clients: bool,
     /// The commands that have succeeded since the last sample.
     pub(super) successes: u64,
-    samples: Vec<Sample>,
-    pub(super) not_judged: Option<String>,
+    samples: Vec<SizeSample>,
+    pub(super) unjudged_reason: Option<String>,
 }
 
 #[derive(Clone)]
-struct Sample {
+struct SizeSample {
     successes: u64,
     nodes: Vec<Footprint>,
 }
@@ -84,65 +84,69 @@ impl<P: Subject> Run<'_, P> {
         heal: Duration,
         log: &mut Option<&mut dyn Watch<P>>,
     ) {
-        let healed = self.healed.expect("the run has healed");
-        while let Some(due) = self.observer.probe.growth.as_ref().and_then(|growth| growth.next_sample(heal))
-            && healed + due <= limit
+        let healed_at = self.healed_at.expect("the run has healed");
+        while let Some(due) =
+            self.observer.probe.growth.as_ref().and_then(|growth| growth.next_sample_offset(heal))
+            && healed_at + due <= limit
         {
-            self.until(healed + due, log);
-            if self.world.now() < healed + due {
+            self.until(healed_at + due, log);
+            if self.world.now() < healed_at + due {
                 // The run has ended early.
                 return;
             }
-            let nodes = measure(&self.world, self.prepared.description.declarations().footprint);
-            self.observer.probe.growth.as_mut().expect("it has asked for the sample").add(nodes);
+            let nodes = measure_footprints(&self.world, self.prepared.description.declarations().footprint);
+            self.observer.probe.growth.as_mut().expect("it has asked for the sample").add_sample(nodes);
         }
         self.until(limit, log);
     }
 }
 
-fn measure<P: Subject>(world: &World<P>, adjust: AdjustFootprint<P>) -> Result<Vec<Footprint>, &'static str> {
+fn measure_footprints<P: Subject>(
+    world: &World<P>,
+    adjust: AdjustFootprint<P>,
+) -> Result<Vec<Footprint>, &'static str> {
     let of_node = |node| match world.state(node) {
         Some(state) if !world.is_byzantine(node) => {
-            footprint(world, node).and_then(|whole| adjust(state, whole)).ok_or(HIDDEN)
+            footprint(world, node).and_then(|whole| adjust(state, whole)).ok_or(STATE_IS_HIDDEN)
         }
         _ => Err(NODE_IS_MISSING),
     };
     (0..world.nodes()).map(NodeId).map(of_node).collect()
 }
 
-impl Growth {
+impl GrowthChecker {
     pub(super) fn new(has_clients: bool) -> Self {
         Self { has_clients, ..Self::default() }
     }
 
     /// The time from the healing to the next sample. The last one is at the end of the run.
-    fn next_sample(&self, heal: Duration) -> Option<Duration> {
-        let later = SAMPLES.checked_sub(self.samples.len() + 1)? as u64;
+    fn next_sample_offset(&self, heal: Duration) -> Option<Duration> {
+        let later = SAMPLE_COUNT.checked_sub(self.samples.len() + 1)? as u64;
         let interval = heal.as_nanos() / (4 * SAMPLES_PER_QUARTER as u64);
-        self.not_judged.is_none().then(|| Duration::from_nanos(heal.as_nanos() - later * interval))
+        self.unjudged_reason.is_none().then(|| Duration::from_nanos(heal.as_nanos() - later * interval))
     }
 
-    fn add(&mut self, nodes: Result<Vec<Footprint>, &'static str>) {
+    fn add_sample(&mut self, nodes: Result<Vec<Footprint>, &'static str>) {
         let successes = std::mem::take(&mut self.successes);
         match nodes {
-            Ok(nodes) => self.samples.push(Sample { successes, nodes }),
-            Err(reason) => self.not_judged = Some(reason.into()),
+            Ok(nodes) => self.samples.push(SizeSample { successes, nodes }),
+            Err(reason) => self.unjudged_reason = Some(reason.into()),
         }
     }
 
     /// Judges the run at its end.
     pub(super) fn finish(&mut self, now: Time, findings: &mut Findings) {
-        match self.violation() {
+        match self.find_violation() {
             Ok(Some(message)) => findings.violation(BOUNDED_STATE.name, now, || message),
             Ok(None) => {}
-            Err(reason) => self.not_judged = Some(reason),
+            Err(reason) => self.unjudged_reason = Some(reason),
         }
     }
 
     /// The first size that keeps growing, or why the run cannot tell.
-    fn violation(&self) -> Result<Option<String>, String> {
-        if self.samples.len() < SAMPLES {
-            return Err(self.not_judged.as_deref().unwrap_or(NOT_MEASURED).into());
+    fn find_violation(&self) -> Result<Option<String>, String> {
+        if self.samples.len() < SAMPLE_COUNT {
+            return Err(self.unjudged_reason.as_deref().unwrap_or(NOT_MEASURED).into());
         }
         // The first sample also counts the commands of the time before.
         let mut quarters = self.samples[1..].rchunks(SAMPLES_PER_QUARTER);
@@ -151,15 +155,15 @@ impl Growth {
         }
         // A node may hold data that only another one lists, so the needs of all count.
         let needed = self.series(&|sample| sample.nodes.iter().map(|node| node.needed).sum());
-        let needs_more = needed.rise() > 0;
+        let needs_more = needed.median_rise() > 0;
         let mut verdict = Ok(None);
-        for Part { name, bytes } in PARTS {
+        for SizeComponent { name, bytes } in SIZE_COMPONENTS {
             let total = self.series(&|sample| sample.nodes.iter().map(bytes).sum());
             for node in 0..self.samples[0].nodes.len() {
                 let sizes = self.series(&|sample| bytes(&sample.nodes[node]));
-                match sizes.trend_within(&total) {
+                match sizes.trend_given_total(&total) {
                     Trend::Bounded => {}
-                    _ if needs_more => return Err(MORE_DATA.into()),
+                    _ if needs_more => return Err(LIVE_DATA_GREW.into()),
                     Trend::Unclear => {
                         verdict = Err(format!(
                             "the {name} of n{node} may grow or fluctuate: {sizes}. Raise that time"
@@ -174,24 +178,24 @@ impl Growth {
         verdict
     }
 
-    fn series(&self, size: &dyn Fn(&Sample) -> u64) -> Series {
-        Series::of(self.samples.iter().map(size).collect())
+    fn series(&self, size: &dyn Fn(&SizeSample) -> u64) -> SizeSeries {
+        SizeSeries::of(self.samples.iter().map(size).collect())
     }
 }
 
 /// One size in the three quarters that count.
-struct Series {
-    first: Quarter,
-    middle: Quarter,
-    last: Quarter,
+struct SizeSeries {
+    first: QuarterStats,
+    middle: QuarterStats,
+    last: QuarterStats,
 }
 
-struct Quarter {
-    least: u64,
+struct QuarterStats {
+    min: u64,
     lower_quartile: u64,
     median: u64,
     upper_quartile: u64,
-    greatest: u64,
+    max: u64,
     /// From the median of its first half to that of its second.
     inner_rise: u64,
 }
@@ -203,9 +207,9 @@ enum Trend {
     Growing,
 }
 
-impl Series {
+impl SizeSeries {
     fn of(mut sizes: Vec<u64>) -> Self {
-        assert_eq!(sizes.len(), SAMPLES);
+        assert_eq!(sizes.len(), SAMPLE_COUNT);
         let mut quarter = |number: usize| {
             let sizes = &mut sizes[number * SAMPLES_PER_QUARTER..][..SAMPLES_PER_QUARTER];
             let (early, late) = sizes.split_at_mut(SAMPLES_PER_QUARTER / 2);
@@ -213,25 +217,25 @@ impl Series {
             late.cold_sort();
             let inner_rise = late[late.len() / 2].saturating_sub(early[early.len() / 2]);
             sizes.cold_sort();
-            Quarter {
+            QuarterStats {
                 inner_rise,
-                least: sizes[0],
+                min: sizes[0],
                 lower_quartile: sizes[SAMPLES_PER_QUARTER / 4 - 1],
                 median: sizes[SAMPLES_PER_QUARTER / 2],
                 upper_quartile: sizes[3 * SAMPLES_PER_QUARTER / 4],
-                greatest: sizes[SAMPLES_PER_QUARTER - 1],
+                max: sizes[SAMPLES_PER_QUARTER - 1],
             }
         };
         Self { first: quarter(0), middle: quarter(1), last: quarter(2) }
     }
 
-    const fn rise(&self) -> u64 {
+    const fn median_rise(&self) -> u64 {
         self.last.median.saturating_sub(self.first.median)
     }
 
     /// Roles and randomly placed data move between nodes. So a rise means less if the total of all nodes lacks most of it.
-    fn trend_within(&self, total: &Self) -> Trend {
-        let may_have_moved = 2 * total.rise() < self.rise();
+    fn trend_given_total(&self, total: &Self) -> Trend {
+        let may_have_moved = 2 * total.median_rise() < self.median_rise();
         match self.trend() {
             Trend::Growing if may_have_moved => Trend::Unclear,
             Trend::Unclear if may_have_moved => Trend::Bounded,
@@ -241,21 +245,21 @@ impl Series {
 
     fn trend(&self) -> Trend {
         let Self { first, middle, last } = self;
-        let tolerance = |size: u64| TOLERANCE_BYTES.max(size / TOLERANCE_PARTS);
+        let tolerance = |size: u64| TOLERANCE_BYTES.max(size / TOLERANCE_DIVISOR);
         let rises = |from: u64, to: u64| to > from + tolerance(from);
         if !rises(middle.median, last.median) || last.lower_quartile <= first.upper_quartile {
             return Trend::Bounded;
         }
         // A single rise may be a change of role, and a size that returns to an earlier one may be compacted now and then.
-        let rises_twice = rises(first.median, middle.median) && last.least > first.greatest;
+        let rises_twice = rises(first.median, middle.median) && last.min > first.max;
         // The middle median may lie within that single rise. Then the minimum rises only once, and the last quarter is flat.
-        let minimum_rises = rises(first.least, middle.least) && rises(middle.least, last.least);
-        let still_rises = last.least > middle.median && 2 * last.inner_rise > tolerance(middle.median);
+        let minimum_rises = rises(first.min, middle.min) && rises(middle.min, last.min);
+        let still_rises = last.min > middle.median && 2 * last.inner_rise > tolerance(middle.median);
         if rises_twice && (minimum_rises || still_rises) { Trend::Growing } else { Trend::Unclear }
     }
 }
 
-impl fmt::Display for Series {
+impl fmt::Display for SizeSeries {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { first, middle, last } = self;
         write!(
@@ -271,7 +275,7 @@ mod tests {
     use super::*;
 
     fn trend(size: fn(u64) -> u64) -> Trend {
-        Series::of((0..SAMPLES as u64).map(size).collect()).trend()
+        SizeSeries::of((0..SAMPLE_COUNT as u64).map(size).collect()).trend()
     }
 
     #[test]
@@ -289,9 +293,9 @@ mod tests {
 
     #[test]
     fn what_other_nodes_lose_is_no_proof_of_a_leak() {
-        let node = Series::of((0..SAMPLES as u64).map(|time| 100 * time).collect());
-        assert_eq!(node.trend_within(&node), Trend::Growing);
-        assert_eq!(node.trend_within(&Series::of(vec![10_000; SAMPLES])), Trend::Unclear);
+        let node = SizeSeries::of((0..SAMPLE_COUNT as u64).map(|time| 100 * time).collect());
+        assert_eq!(node.trend_given_total(&node), Trend::Growing);
+        assert_eq!(node.trend_given_total(&SizeSeries::of(vec![10_000; SAMPLE_COUNT])), Trend::Unclear);
     }
 
     #[test]
@@ -302,10 +306,10 @@ mod tests {
 
     #[test]
     fn a_change_of_role_is_no_leak_whenever_it_comes() {
-        for begins in 0..SAMPLES as u64 {
+        for begins in 0..SAMPLE_COUNT as u64 {
             for lasts in 1..=8 {
                 let size = |time: u64| 22 + 1000 * time.saturating_sub(begins).min(lasts) / lasts;
-                let series = Series::of((0..SAMPLES as u64).map(size).collect());
+                let series = SizeSeries::of((0..SAMPLE_COUNT as u64).map(size).collect());
                 assert_ne!(series.trend(), Trend::Growing, "{begins}, {lasts}");
             }
         }

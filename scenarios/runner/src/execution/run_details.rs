@@ -7,7 +7,7 @@ use crate::common::run_context::RunOutput;
 use crate::scenario::DiskLoss;
 
 #[derive(Debug, Default)]
-pub(crate) struct Details {
+pub(crate) struct RunDetails {
     /// Where the run has panicked.
     pub(crate) place: Option<String>,
     /// What the run has left in its context.
@@ -23,7 +23,7 @@ pub(crate) struct Details {
     pub(crate) left_down: Vec<u32>,
 }
 
-impl Details {
+impl RunDetails {
     /// The details of a run whose last event is over.
     pub(crate) fn of<P: Subject>(run: &Run<'_, P>, place: Option<String>) -> Self {
         let usage = run.world.usage();

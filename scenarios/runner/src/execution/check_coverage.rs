@@ -9,26 +9,26 @@ use crate::common::remarks::{Gap, note_gaps};
 use crate::plan::checks::BOUNDED_STATE;
 
 /// The reason for a check without cases whose probe gives none.
-const NO_CASE: &str = "nothing happened that could have violated it";
+const DEFAULT_NO_CASE_REASON: &str = "nothing happened that could have violated it";
 
 impl<P: Subject> Probes<P> {
     /// What keeps a check or a condition from having held, apart from violations.
-    pub(crate) fn gap(&self, check: &str, view: &dyn View<P>) -> Option<Gap> {
-        let reason = self.not_judged(check, view);
-        if self.cases(check) == Some(0) {
-            return Some(Gap::NoCase(reason.unwrap_or_else(|| NO_CASE.into())));
+    pub(crate) fn coverage_gap(&self, check: &str, view: &dyn View<P>) -> Option<Gap> {
+        let reason = self.unjudged_reason(check, view);
+        if self.case_count(check) == Some(0) {
+            return Some(Gap::NoCase(reason.unwrap_or_else(|| DEFAULT_NO_CASE_REASON.into())));
         }
         reason.map(Gap::Doubt)
     }
 
     /// Notes the gaps of these checks and conditions, after the end of the run.
     #[cold]
-    pub(super) fn note_gaps(&self, checks: &[&'static str], view: &dyn View<P>, findings: &mut Findings) {
-        let gaps = checks.iter().filter_map(|check| Some((*check, self.gap(check, view)?)));
+    pub(super) fn record_gaps(&self, checks: &[&'static str], view: &dyn View<P>, findings: &mut Findings) {
+        let gaps = checks.iter().filter_map(|check| Some((*check, self.coverage_gap(check, view)?)));
         note_gaps(findings, gaps.collect());
     }
 
-    fn cases(&self, name: &str) -> Option<u64> {
+    fn case_count(&self, name: &str) -> Option<u64> {
         let declared = self.declared.as_ref().map_or(&[][..], |declared| &declared.checks);
         // The recorder of the history counts these cases.
         if name == LINEARIZABLE.name && declared.contains(&LINEARIZABLE) {
@@ -39,10 +39,10 @@ impl<P: Subject> Probes<P> {
             return Some(1);
         }
         if let Some(elections) = self.elections.as_ref().filter(|it| it.has_condition(name)) {
-            return Some(elections.cases(name));
+            return Some(elections.case_count(name));
         }
-        ready_cases(&self.ready, name, declared)
-            .or_else(|| self.rules.as_ref()?.cases(name))
-            .or_else(|| self.own.cases(name))
+        ready_cases(&self.built_in, name, declared)
+            .or_else(|| self.rules.as_ref()?.case_count(name))
+            .or_else(|| self.own_probe.cases(name))
     }
 }

@@ -90,12 +90,12 @@ impl RunTables {
                 ];
                 self.folder.write(&MESSAGES, &row);
             }
-            Observation::Up { node, .. } => self.change_node(node, UP, now, view.node_cpu(node)),
-            Observation::Down { node } => self.change_node(node, DOWN, now, view.node_cpu(node)),
+            Observation::Up { node, .. } => self.set_node_state(node, UP, now, view.node_cpu(node)),
+            Observation::Down { node } => self.set_node_state(node, DOWN, now, view.node_cpu(node)),
             Observation::Healed => self.end_link_faults(&|_| true, Some(now)),
             Observation::End => {
                 for node in (0..view.nodes()).map(NodeId) {
-                    self.write_node(node, None, view.node_cpu(node));
+                    self.write_node_interval(node, None, view.node_cpu(node));
                 }
                 self.end_link_faults(&|_| true, None);
             }
@@ -104,15 +104,15 @@ impl RunTables {
     }
 
     /// All writers have seen the end of the run.
-    pub(crate) fn note_end(&self, end: Time) {
+    pub(crate) fn record_end(&self, end: Time) {
         self.folder.note_end(end);
     }
 
     pub(crate) fn set_paused(&mut self, node: NodeId, is_paused: bool, now: Time, cpu: Option<NodeCpu>) {
-        self.change_node(node, if is_paused { PAUSED } else { UP }, now, cpu);
+        self.set_node_state(node, if is_paused { PAUSED } else { UP }, now, cpu);
     }
 
-    pub(crate) fn note_fault(&mut self, action: &Action, now: Time) {
+    pub(crate) fn on_fault(&mut self, action: &Action, now: Time) {
         match action {
             Action::Disturb { number, from, to, how } => {
                 let state = match how {
@@ -154,7 +154,7 @@ impl RunTables {
         self.folder.write(&REQUESTS, &row);
     }
 
-    fn change_node(&mut self, node: NodeId, state: &'static str, now: Time, cpu: Option<NodeCpu>) {
+    fn set_node_state(&mut self, node: NodeId, state: &'static str, now: Time, cpu: Option<NodeCpu>) {
         // The second twin of a Byzantine node has no rows. A node with a damaged log goes down without having been up.
         if self.nodes.get(node.0 as usize).is_none_or(|interval| interval.state == state) {
             return;
@@ -163,12 +163,12 @@ impl RunTables {
         let is_start_at_zero = now == Time::ZERO && before.state == DOWN;
         let is_paused_start = state == PAUSED && before.since == now;
         if !is_start_at_zero && !is_paused_start {
-            self.write_node(node, Some(now), cpu);
+            self.write_node_interval(node, Some(now), cpu);
         }
         self.nodes[node.0 as usize] = NodeInterval { state, since: now };
     }
 
-    fn write_node(&mut self, node: NodeId, end: Option<Time>, cpu: Option<NodeCpu>) {
+    fn write_node_interval(&mut self, node: NodeId, end: Option<Time>, cpu: Option<NodeCpu>) {
         let NodeInterval { state, since } = self.nodes[node.0 as usize];
         let cores = cpu.map(|cpu| cpu.cores);
         let speed = cpu.map(|cpu| cpu.speed);

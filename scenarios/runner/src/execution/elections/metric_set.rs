@@ -25,21 +25,21 @@ const METRICS: [Metric; 12] = [
 
 /// What a protocol gets beside its own. It is empty without the role `leader`.
 #[derive(Debug, Default)]
-pub(crate) struct ElectionOffer {
+pub(crate) struct ElectionMetricSet {
     pub(crate) metrics: Vec<Metric>,
     pub(crate) conditions: Vec<Check>,
     /// Whether the protocol lists `unavailable_ms` among its own metrics, as the log does, and leaves its values to the runner.
     pub(super) fills_unavailable: bool,
 }
 
-impl ElectionOffer {
-    pub(crate) fn to<P: Subject>(description: &dyn Description<P>) -> Self {
+impl ElectionMetricSet {
+    pub(crate) fn of<P: Subject>(description: &dyn Description<P>) -> Self {
         if !description.roles().contains(&LEADER) {
             return Self::default();
         }
         let rules = [description.conditions(), description.checks()].concat();
         let declarations = description.declarations();
-        Self::beside(
+        Self::excluding_own(
             &description.metrics(),
             &rules,
             &description.params(),
@@ -48,12 +48,12 @@ impl ElectionOffer {
         )
     }
 
-    fn beside(
+    fn excluding_own(
         own: &[Metric],
         own_rules: &[Check],
         params: &Shape,
         knows_followers: bool,
-        of_clients: Option<Metric>,
+        client_metric: Option<Metric>,
     ) -> Self {
         // The built-in elections and servers have probes that see more than roles.
         if own.contains(&Leadership::FAILOVER) || own.contains(&by_roles(Leadership::FAILOVER)) {
@@ -63,7 +63,7 @@ impl ElectionOffer {
             true => [&METRICS[..], &[Leadership::CAMPAIGNS], Terms::METRICS].concat(),
             false => METRICS.map(by_roles).into(),
         };
-        metrics.extend(of_clients);
+        metrics.extend(client_metric);
         // In a formula, a metric would hide the parameter of its name.
         let is_parameter = |name: &str| matches!(params, Shape::Table(fields) if fields.plain.iter().any(|field| field.name == name));
         metrics.retain(|metric| own.iter().all(|own| own.name != metric.name) && !is_parameter(metric.name));
@@ -74,12 +74,12 @@ impl ElectionOffer {
             }
             _ => *condition,
         };
-        let free = ELECTION_CONDITIONS
+        let undeclared = ELECTION_CONDITIONS
             .iter()
             .filter(|condition| own_rules.iter().all(|own| own.name != condition.name));
         Self {
             metrics,
-            conditions: free.map(described).collect(),
+            conditions: undeclared.map(described).collect(),
             fills_unavailable: own.contains(&Leadership::UNAVAILABLE),
         }
     }

@@ -6,22 +6,22 @@ use seedbed_contract::__private::IsQuorum;
 use seedbed_contract::{ActiveFault, Context, InputOf, Never, NodeId, Protocol, Time, View};
 use serde::Serialize;
 
-pub(super) struct Links<'v, P> {
+pub(super) struct ErasedView<'v, P> {
     pub(super) view: &'v dyn View<P>,
     pub(super) quorums: Option<IsQuorum<P>>,
 }
 
-pub(super) type LinksView<'v> = &'v dyn WithQuorums;
+pub(super) type LinksView<'v> = &'v dyn QuorumView;
 
 /// The one question that needs the state of a node.
-pub(super) trait WithQuorums: View<Hidden> {
+pub(super) trait QuorumView: View<ErasedProtocol> {
     /// Whether the protocol declares its quorums.
     fn has_quorums(&self) -> bool;
     /// Whether the leader takes these nodes for a quorum.
     fn is_quorum(&self, leader: NodeId, nodes: &[NodeId]) -> bool;
 }
 
-impl<P: Protocol> WithQuorums for Links<'_, P> {
+impl<P: Protocol> QuorumView for ErasedView<'_, P> {
     fn has_quorums(&self) -> bool {
         self.quorums.is_some()
     }
@@ -33,9 +33,9 @@ impl<P: Protocol> WithQuorums for Links<'_, P> {
 
 /// Stands for any protocol.
 #[derive(Clone, Serialize)]
-pub(super) struct Hidden;
+pub(super) struct ErasedProtocol;
 
-impl Protocol for Hidden {
+impl Protocol for ErasedProtocol {
     const VERSION: u16 = 1;
     type Config = ();
     type Message = Never;
@@ -54,7 +54,7 @@ impl Protocol for Hidden {
     fn step(&mut self, _: InputOf<Self>, _: &mut Context<'_, Self>) {}
 }
 
-impl<P: Protocol> View<Hidden> for Links<'_, P> {
+impl<P: Protocol> View<ErasedProtocol> for ErasedView<'_, P> {
     fn now(&self) -> Time {
         self.view.now()
     }
@@ -63,8 +63,8 @@ impl<P: Protocol> View<Hidden> for Links<'_, P> {
         self.view.nodes()
     }
 
-    fn state(&self, node: NodeId) -> Option<&Hidden> {
-        self.view.is_up(node).then_some(&Hidden)
+    fn state(&self, node: NodeId) -> Option<&ErasedProtocol> {
+        self.view.is_up(node).then_some(&ErasedProtocol)
     }
 
     fn clock(&self, node: NodeId) -> Time {

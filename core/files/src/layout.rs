@@ -153,7 +153,7 @@ pub struct Layout {
 struct Candidate<'a> {
     is_draining: bool,
     copies_in_zone: u8,
-    /// 0 with room, 1 for a holder without, 2 for another node without.
+    /// Penalty for a full disk: 0 if the node has room, 1 if it is full but holds the chunk, otherwise 2.
     pressure: u8,
     distance: u64,
     node: NodeId,

@@ -1,4 +1,4 @@
-//! Who gives way when a server has as many connections as it may have.
+//! Chooses which connection to close when a server has reached its limit of connections.
 //!
 //! A connection on which no request has shown a valid key yet gives way to a new one, the oldest first. So strangers cannot lock
 //! out those who have a key, however many idle connections they open.
@@ -47,7 +47,7 @@ struct OpenConnection {
 }
 
 impl OpenConnections {
-    /// Whether there is room for one more connection, with a limit of `limit`. It may end another connection for that.
+    /// Makes room for one more connection within `limit`, if need be by ending one that has shown no key. Returns whether there is room.
     pub(super) fn make_room(&mut self, limit: usize) -> bool {
         if self.0.len() < limit.min(STRANGERS_MAX) {
             return true;

@@ -22,7 +22,7 @@ pub struct Token {
     pub server: PublicKey,
     /// Where that node listens: host and port.
     pub address: String,
-    /// What it is.
+    /// The token's id, expiry and cluster, without its secret.
     pub grant: Grant,
     secret: [u8; SECRET_SIZE],
 }

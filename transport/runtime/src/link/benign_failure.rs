@@ -1,7 +1,7 @@
 //! The failed handshakes that also happen in a healthy cluster.
 //!
-//! News of a join or of a new key takes a moment to reach each member, and members dial each other meanwhile. They must refuse a key
-//! of which they have not heard. Only later can they tell whether it was that of a stranger.
+//! News of a join or of a new key takes a moment to reach each member, and members dial each other meanwhile. They must refuse a key that
+//! they do not know yet. Only later can they tell whether it belonged to a stranger.
 
 use std::fmt;
 use std::io;
@@ -14,30 +14,30 @@ use super::events::{Event, Events};
 use super::hello::{ConnectError, HelloError};
 use crate::identity::PublicKey;
 
-/// Why a failed handshake may be harmless. A revoked key has no excuse.
+/// Why a failed handshake may be harmless. A failure due to a revoked key is never benign.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum BenignFailure {
-    /// The caller has hung up: it has stopped, or has found a faster way to this node.
+    /// The caller has hung up, because it has stopped or has found a faster route to this node.
     CallerLeft,
     /// The caller has shown a key that is unknown here, or has expired.
     UnknownCaller(PublicKey),
     /// The caller has refused the key of this node, before it has shown its own.
     UnknownToCaller,
-    /// This member has hung up on a call of this node.
+    /// The dialled member has hung up.
     PeerLeft(NodeId),
     /// This node does not know the member, or the key that is shown at its address.
     UnknownPeer(NodeId),
-    /// This member does not know this node, or its key.
+    /// The dialled member does not know this node, or its key.
     UnknownToPeer(NodeId),
 }
 
-/// Like [`Events`], but is also told which failures may be harmless.
+/// A listener like [`Events`] that also learns which failed handshakes may be harmless.
 pub trait MemberEvents: Events {
-    /// Is called instead of [`Events::tell`].
+    /// Receives a failed handshake that may be harmless. [`Events::tell`] is not called for it.
     fn on_benign_failure(&self, event: Event, benign: BenignFailure);
 }
 
-/// Passes events on without their excuses.
+/// Adapts an [`Events`] listener to [`MemberEvents`], by passing benign failures on as ordinary events.
 pub(super) struct PlainEvents(pub(super) Arc<dyn Events>);
 
 impl Events for PlainEvents {
@@ -61,7 +61,7 @@ pub(crate) struct UnknownKey {
 }
 
 impl BenignFailure {
-    /// For a connection that this node has accepted.
+    /// Classifies the failure of a connection that this node has accepted. Returns `None` if it is not benign.
     pub(super) fn of_inbound(failure: &ConnectError) -> Option<Self> {
         match failure {
             // The roster knows the member a moment before the link does.
@@ -75,7 +75,7 @@ impl BenignFailure {
         }
     }
 
-    /// For a connection that this node has dialled.
+    /// Classifies the failure of a connection that this node has dialled. Returns `None` if it is not benign.
     pub(super) fn of_outbound(failure: &ConnectError, peer: NodeId) -> Option<Self> {
         let unknown_key = rustls::Error::InvalidCertificate(CertificateError::ApplicationVerificationFailure);
         match failure {
@@ -108,7 +108,7 @@ pub(super) fn is_hang_up(error: &io::Error) -> bool {
     matches!(error.kind(), UnexpectedEof | ConnectionReset | BrokenPipe)
 }
 
-/// Whether the other end does not know the key of this one. For a revoked key, it sends another alert.
+/// Whether the error is the TLS alert by which the other end rejects an unknown key. A revoked key causes a different alert.
 fn is_access_denied(error: &io::Error) -> bool {
     inner_error(error) == Some(&rustls::Error::AlertReceived(AlertDescription::AccessDenied))
 }

@@ -1,4 +1,4 @@
-//! How connections begin: accepting, dialling, and dialling again.
+//! Connection setup: accepting, dialling, and redialling with backoff.
 //!
 //! Either node of a pair dials, because the other may be behind NAT or at a new address. Three rules leave one connection per lane:
 //!
@@ -35,10 +35,9 @@ use crate::background_errors::note_accept_error;
 /// How long the higher node leaves the dialling to the lower one.
 const DIAL_HEAD_START: Duration = Duration::from_millis(500);
 
-/// Held by every task of a link; the link has ended when all are dropped.
+/// A handle that every task of a link holds. The link has ended when all are dropped.
 type TaskGuard = mpsc::Sender<()>;
 
-/// Starts to accept connections, and to dial peers.
 pub(super) fn spawn_tasks<C: Carrier>(
     shared: Arc<LinkState>,
     carrier: Arc<C>,
@@ -50,13 +49,12 @@ pub(super) fn spawn_tasks<C: Carrier>(
 }
 
 impl LinkState {
-    /// Returns once the link is so far with its end.
     pub(super) async fn until_stage(&self, stage: Stage) {
-        // If nobody holds the link any more, everything ends.
+        // An error means that the link was dropped, which also ends everything.
         let _ = self.stage.clone().wait_for(|now| *now >= stage).await;
     }
 
-    /// Runs what belongs to a lane where that lane runs.
+    /// Spawns a task on its lane's runtime: the bulk runtime for the bulk lane if there is one, otherwise the current runtime.
     fn spawn_on_lane(&self, lane: Lane, task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
         match &self.config.bulk_runtime {
             Some(bulk_runtime) if lane == Lane::Bulk => bulk_runtime.spawn(task),
@@ -100,14 +98,14 @@ impl LinkState {
     }
 }
 
-/// A connection after its hello.
+/// A connection that has exchanged hellos, and carries no frames yet.
 struct NewConnection<S> {
     session: Session<S>,
     peer: Arc<Peer>,
     hello: Hello,
-    /// What came after the hello.
+    /// Bytes that were read beyond the hello.
     leftover: BytesMut,
-    /// The precedence in its lane, if the lower node has dialled it.
+    /// A clone of the lane's precedence token, if the lower node has dialled this connection.
     precedence: Option<Arc<()>>,
 }
 
@@ -119,7 +117,7 @@ async fn accept_loop<C: Carrier>(shared: Arc<LinkState>, carrier: Arc<C>, runnin
             accepted = carrier.accept() => accepted,
         };
         let Ok((raw, from)) = accepted.inspect_err(|error| note_accept_error("other nodes", error)) else {
-            // Out of files, perhaps: that may pass.
+            // The error may be temporary, such as a lack of file descriptors.
             tokio::time::sleep(shared.config.limits.reconnect_min.into()).await;
             continue;
         };
@@ -140,7 +138,7 @@ async fn accept_loop<C: Carrier>(shared: Arc<LinkState>, carrier: Arc<C>, runnin
                 Ok(Some(opened)) => {
                     let lane = opened.hello.lane;
                     let link = Arc::clone(&shared);
-                    // It fails only if the runtime is shut down, and with it the link.
+                    // Joining fails only if the runtime is shut down, and with it the link.
                     let _ =
                         shared.spawn_on_lane(lane, async move { run_connection(&link, opened).await }).await;
                 }
@@ -166,7 +164,7 @@ async fn handshake_inbound<C: Carrier>(
     let me = shared.own_hello(Lane::Control);
     let answer = hello::respond(&mut session.stream, &me, session.peer, is_peer, &mut leftover);
     let hello = match with_timeout(limits.hello.into(), answer).await {
-        // A member has given up, by the second rule.
+        // A member has given up before its hello, by rule 2 of the module's documentation.
         Err(ConnectError::Io(error))
             if session.peer.is_some() && is_hang_up(&error) && leftover.is_empty() =>
         {
@@ -180,7 +178,6 @@ async fn handshake_inbound<C: Carrier>(
     Ok(Some(NewConnection { session, peer, hello, leftover, precedence }))
 }
 
-/// Starts to dial each new peer.
 async fn dial_new_peers<C: Carrier>(
     shared: Arc<LinkState>,
     carrier: Arc<C>,
@@ -204,7 +201,6 @@ async fn dial_new_peers<C: Carrier>(
     }
 }
 
-/// Returns once the link closes, or the peer is none any more.
 async fn until_closed_or_removed(shared: &LinkState, peer: &Peer, lane: Lane) {
     let mut epochs = peer.lane(lane).epochs.subscribe();
     tokio::select! {
@@ -213,7 +209,7 @@ async fn until_closed_or_removed(shared: &LinkState, peer: &Peer, lane: Lane) {
     }
 }
 
-/// Keeps one lane of a peer connected, as long as it is one.
+/// Keeps one lane to a peer connected, until the peer is removed or the link closes.
 async fn keep_connected<C: Carrier>(shared: &LinkState, carrier: &C, peer: &Arc<Peer>, lane: Lane) {
     let mut addresses = peer.address.subscribe();
     let mut backoff = Backoff::new(&shared.config.limits);
@@ -266,7 +262,7 @@ async fn until_turn_to_dial(shared: &LinkState, peer: &Peer, lane: Lane, backoff
     }
 }
 
-/// Connects once. The error is none if there is nothing left to report.
+/// Dials once and exchanges hellos. The error is `None` if there is nothing left to report.
 async fn dial_once<C: Carrier>(
     shared: &LinkState,
     carrier: &C,
@@ -281,7 +277,7 @@ async fn dial_once<C: Carrier>(
     }
     let mut session = match dialled {
         Ok(session) => session,
-        // What TLS has to say comes as this.
+        // TLS errors have this kind.
         Err(ConnectError::Io(error)) if error.kind() == io::ErrorKind::InvalidData => {
             return Err(Some(ConnectError::Io(error)));
         }
@@ -303,7 +299,7 @@ async fn dial_once<C: Carrier>(
     Ok(NewConnection { session, peer: Arc::clone(peer), hello, leftover, precedence })
 }
 
-/// Carries frames, once it is this connection's turn. It replaces the older ones of its lane, unless it must give way.
+/// Replaces the older connections of the lane, then carries frames until this one ends. Returns early if another takes precedence.
 async fn run_connection<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Send + Unpin>(
     shared: &LinkState,
     opened: NewConnection<S>,
@@ -346,7 +342,7 @@ async fn with_timeout<T, E: Into<ConnectError>>(
     }
 }
 
-/// The pause before dialling again: longer each time, and never the same for two.
+/// Exponential backoff with jitter between attempts to dial.
 struct Backoff<'a> {
     limits: &'a Limits,
     next_delay: Duration,
@@ -357,7 +353,7 @@ impl<'a> Backoff<'a> {
         Self { limits, next_delay: limits.reconnect_min.into() }
     }
 
-    /// Notes that a connection was up for the time `uptime`.
+    /// Resets the delay to its minimum if a connection has lasted at least `reconnect_reset`.
     fn reset_if_stable(&mut self, uptime: Duration) {
         if uptime >= Duration::from(self.limits.reconnect_reset) {
             self.next_delay = self.limits.reconnect_min.into();
@@ -365,7 +361,7 @@ impl<'a> Backoff<'a> {
     }
 
     async fn wait(&mut self) {
-        // Hashers differ by chance, and that is chance enough here.
+        // Hashers are seeded randomly, which is random enough for jitter.
         let jitter = 0.8 + 0.4 * (RandomState::new().hash_one(()) as f64 / u64::MAX as f64);
         let delay = self.next_delay.mul_f64(jitter);
         self.next_delay = self.next_delay.mul_f64(1.6).min(self.limits.reconnect_max.into());

@@ -1,9 +1,9 @@
-//! What a link counts: everything that was dropped, refused or damaged, and what it carried.
+//! The counters of a link: its traffic, and everything that was dropped, refused or damaged.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// Something that a link counts.
+/// The name of one of a link's counters.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Count {
     /// Bytes handed to the network.
@@ -20,11 +20,11 @@ pub enum Count {
     DroppedUnconnected,
     /// Sends refused because a frame was longer than the lane takes.
     DroppedTooLong,
-    /// Bytes that waited when their connection ended.
+    /// Bytes that were still queued when their connection ended.
     BytesLost,
     /// Attempts to reach a peer that failed before any handshake.
     DialsFailed,
-    /// Handshakes that failed or took too long: strangers, mostly.
+    /// Handshakes that failed or timed out, mostly those of strangers.
     HandshakesFailed,
     /// Connections turned away because too many handshakes were under way.
     TurnedAway,
@@ -32,7 +32,7 @@ pub enum Count {
     Refused,
     /// Connections ended because a frame's length was impossible, or beyond the lane's limit.
     BadLengths,
-    /// Connections ended because a frame of the link's own was damaged, or made no sense.
+    /// Connections ended because a frame of the link protocol was damaged or invalid.
     Damaged,
     /// Frames of unknown kinds that were skipped.
     UnknownKinds,
@@ -40,20 +40,20 @@ pub enum Count {
     SlowFrames,
     /// Connections ended after too long a silence.
     Dead,
-    /// Connections ended because the peer took nothing for too long.
+    /// Connections ended because the peer accepted no data for too long.
     Stalled,
-    /// Connections ended because the peer sent more than it had credits for.
+    /// Connections ended because the peer violated flow control, for example by exceeding its credits.
     Overdrawn,
-    /// Connections ended because the peer came with a newer one.
+    /// Connections ended because a newer one replaced them.
     Replaced,
-    /// Connections ended because the peer's key is none of its keys any more.
+    /// Connections ended because the peer's key was revoked or has expired.
     Revoked,
-    /// Connections ended because what the peer said made no sense to the node.
+    /// Connections ended because the node could not decode a message from the peer.
     HungUp,
 }
 
 impl Count {
-    /// All of them.
+    /// All counters, in the order of their declaration.
     pub const ALL: [Self; 22] = [
         Self::BytesSent,
         Self::BytesReceived,
@@ -79,7 +79,7 @@ impl Count {
         Self::HungUp,
     ];
 
-    /// Its name in a list of metrics.
+    /// The counter's name in a list of metrics.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -114,13 +114,13 @@ impl Count {
 pub struct Counters([AtomicU64; Count::ALL.len()]);
 
 impl Counters {
-    /// How often so far, or how many bytes.
+    /// The current value of a counter: a number of events or of bytes.
     #[must_use]
     pub fn of(&self, count: Count) -> u64 {
         self.0[count as usize].load(Relaxed)
     }
 
-    /// All of them.
+    /// Iterates over all counters with their current values.
     pub fn all(&self) -> impl Iterator<Item = (Count, u64)> {
         Count::ALL.into_iter().map(|count| (count, self.of(count)))
     }

@@ -1,4 +1,4 @@
-//! What a link has to tell whoever runs it: lines for a log, without secrets.
+//! The events that a link reports to its owner. They are meant for a log, and contain no secrets.
 
 use std::fmt;
 
@@ -7,13 +7,13 @@ use seedbed_contract::{Lane, NodeId};
 use super::counters::Count;
 use super::hello::HelloError;
 
-/// Is told what happens on a link. Called in the link's own tasks, so it must be quick and never block.
+/// A listener for the events of a link. It is called in the link's own tasks, so it must be quick and never block.
 pub trait Events: Send + Sync + 'static {
-    /// Something happened.
+    /// Receives one event.
     fn tell(&self, event: Event);
 }
 
-/// Tells nobody.
+/// Ignores all events.
 impl Events for () {
     fn tell(&self, _: Event) {}
 }
@@ -29,51 +29,51 @@ impl<F: Fn(Event) + Send + Sync + 'static> Events for F {
 pub enum Event {
     /// A connection was made.
     Connected {
-        /// With whom.
+        /// The peer at the other end.
         peer: NodeId,
-        /// For which lane.
+        /// The lane that the connection carries.
         lane: Lane,
     },
     /// A connection ended.
     Ended {
-        /// With whom.
+        /// The peer at the other end.
         peer: NodeId,
-        /// For which lane.
+        /// The lane that the connection carried.
         lane: Lane,
-        /// Why.
+        /// The reason why the connection ended.
         why: DisconnectReason,
     },
     /// The peer could not be reached.
     Unreachable {
-        /// Whom.
+        /// The peer that was dialled.
         peer: NodeId,
-        /// What the system says.
+        /// The operating system's error message, or `timeout`.
         error: String,
     },
-    /// Who wanted to connect did not prove to be a peer, or took too long.
+    /// A handshake failed or timed out, for example because the other end did not prove to be a peer.
     Failed {
-        /// From where, or to whom.
+        /// The caller's address, or the dialled peer and its address.
         other: String,
-        /// What went wrong.
+        /// The error message.
         error: String,
     },
-    /// Someone was turned away, as too many handshakes were under way.
+    /// An incoming connection was dropped, because too many handshakes were in progress.
     TurnedAway {
-        /// From where.
+        /// The caller's address.
         other: String,
     },
-    /// A hello was refused.
+    /// This node refused the hello of the other end.
     Refused {
-        /// Whose.
+        /// The caller's address, or the dialled peer and its address.
         other: String,
-        /// Why.
+        /// The reason for the refusal.
         why: HelloError,
     },
     /// The peer refused our hello.
     RefusedBy {
-        /// Who did.
+        /// The refusing end: the caller's address, or the dialled peer and its address.
         other: String,
-        /// Why, in its words.
+        /// The reason that the refusing end sent.
         why: HelloError,
     },
 }
@@ -104,10 +104,10 @@ fn lane_name(lane: Lane) -> &'static str {
 /// Why a connection ended.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum DisconnectReason {
-    /// This end closed.
+    /// This node closed the connection.
     #[error("closed by this node")]
     Closed,
-    /// The other end closed.
+    /// The peer closed the connection.
     #[error("closed by the other node")]
     Left,
     /// The network failed.
@@ -116,40 +116,40 @@ pub enum DisconnectReason {
     /// A frame's length is impossible, or beyond the limit of the lane.
     #[error("received a frame with the invalid length {0}")]
     BadLength(usize),
-    /// A frame of the link's own was damaged, or made no sense.
+    /// A frame of the link protocol was damaged or invalid.
     #[error("received a damaged frame")]
     Damaged,
     /// A frame took too long to arrive.
     #[error("a frame took too long to arrive")]
     SlowFrame,
-    /// Nothing came for too long.
+    /// No data arrived for too long.
     #[error("received nothing for too long")]
     Dead,
-    /// The peer took nothing for too long.
+    /// The peer accepted no data for too long.
     #[error("the other node accepted no data for too long")]
     Stalled,
-    /// The peer sent more than it had credits for, or gave more than it had.
+    /// The peer violated flow control: it exceeded its window or credits, or granted back more than was in use.
     #[error("the other node violated flow control")]
     Overdrawn,
-    /// The peer came with a newer connection.
+    /// A newer connection with the peer replaced this one.
     #[error("replaced by a newer connection")]
     Replaced,
-    /// The peer's key is none of its keys any more.
+    /// The key with which the peer authenticated was revoked or has expired.
     #[error("the key of the other node is no longer valid")]
     Revoked,
     /// The peer was removed.
     #[error("the other node is no longer a member")]
     Removed,
-    /// What the peer said made no sense to the node.
+    /// The node could not decode a message from the peer.
     #[error("received an invalid message")]
     HungUp,
-    /// The peer does not want it.
+    /// The peer refused the connection.
     #[error("refused by the other node: {0}")]
     RefusedBy(HelloError),
 }
 
 impl DisconnectReason {
-    /// What it counts as, besides [`Count::Disconnected`].
+    /// The counter that this reason increments, besides [`Count::Disconnected`].
     pub(super) fn counter(&self) -> Option<Count> {
         match self {
             Self::BadLength(_) => Some(Count::BadLengths),

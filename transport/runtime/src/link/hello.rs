@@ -1,7 +1,6 @@
-//! The hello: both ends of a connection say who they are and what they speak before anything else.
+//! The hello exchange, in which both ends of a new connection state their identity, protocol and versions.
 //!
-//! Who dials speaks first. Who hears something that does not fit answers with the reason, so that both ends
-//! can log it.
+//! The dialler sends first. An end that receives an incompatible hello answers with the reason, so that both ends can log it.
 
 use bytes::{Buf, BytesMut};
 use seedbed_contract::{Lane, Life, NodeId};
@@ -11,11 +10,10 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use super::control::{self, HELLO, LINK_FRAME_MAX, REFUSE};
 use super::window::Windows;
 
-/// The version of everything between two links: the frame, the hello, kinds of their own, credits. Since 2 a
-/// frame's check covers its header alone.
+/// The version of the link protocol: framing, hello, link frames and credits. Since version 2, a frame's check covers only its header.
 const LINK_VERSION: u16 = 2;
 
-/// What a node says first.
+/// The first message of each end of a connection: its identity, versions and flow control limits.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct Hello {
     pub(super) cluster: String,
@@ -24,19 +22,19 @@ pub(super) struct Hello {
     pub(super) node: NodeId,
     pub(super) life: Life,
     pub(super) lane: Lane,
-    /// Bulk frames that it takes before it has to give credits.
+    /// The initial credits: how many bulk frames the sender of the hello accepts before it has to grant more.
     pub(super) credits: u32,
-    /// The oldest version of the protocol with which it works. It comes after the rest: earlier versions did not say it, and
-    /// worked with their own version alone.
+    /// The oldest protocol version with which the sender works. It is encoded after the fields above, because earlier releases did not send
+    /// it, and worked only with their own version.
     #[serde(skip)]
     pub(super) oldest: u16,
-    /// The services of a cloud. They come after that.
+    /// The versions of each service, if the sender is a node of a cloud. They are encoded after `oldest`.
     #[serde(skip)]
     pub(super) services: Vec<ServiceVersions>,
-    /// The bytes that it takes of each service. They come next; earlier versions neither say nor read them, and use `credits`.
+    /// The sender's receive windows, encoded after `services`. Earlier releases neither send nor read them, and use `credits`.
     #[serde(skip)]
     pub(super) windows: Option<Windows>,
-    /// Its process, if that takes [signals](super::signals). It comes last.
+    /// The instance id of the sender's process, if that accepts [signals](super::signals). It is encoded last.
     #[serde(skip)]
     pub(super) instance: Option<u64>,
 }
@@ -46,51 +44,50 @@ pub(super) struct Hello {
 pub struct ServiceVersions {
     /// The number in the header of the service's frames.
     pub protocol: u16,
-    /// The oldest version.
+    /// The oldest supported version of the service.
     pub oldest: u16,
-    /// The newest one.
+    /// The newest supported version of the service.
     pub newest: u16,
 }
 
-/// Why a hello is refused, in the words of who refuses.
+/// Why a hello is refused. Cluster, protocol and versions are those of the refusing node.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize, thiserror::Error)]
 pub enum HelloError {
-    /// The ends of the connection speak different versions.
+    /// The two ends speak different versions of the link protocol.
     #[error("the refusing node speaks version {0} of the link protocol")]
     Link(u16),
-    /// It belongs elsewhere.
+    /// The two nodes belong to different clusters.
     #[error("the refusing node belongs to the cluster `{0}`")]
     Cluster(String),
-    /// It runs something else.
+    /// The two nodes run different protocols.
     #[error("the refusing node runs the protocol `{0}`")]
     Protocol(String),
-    /// It runs another version.
+    /// The two nodes run incompatible versions of the protocol, or of a service.
     #[error("the refusing node runs version {0} of the protocol, which does not work with this one")]
     Version(u16),
-    /// It is not who it claims to be, or not who was dialled.
+    /// The node named in the hello is not the one that authenticated, or not the one that was dialled.
     #[error("{0} has a different key, or is not the expected node")]
     NotThatNode(NodeId),
     /// No such node belongs to the cluster.
     #[error("{0} is not a member of the cluster")]
     Stranger(NodeId),
-    /// It means another lane.
+    /// The answering hello names a different lane.
     #[error("the two ends name different lanes")]
     Lane,
-    /// That is not a hello.
+    /// The first frame is not a valid hello.
     #[error("the first frame is not a valid hello")]
     Nonsense,
 }
 
-/// Why there is no connection.
+/// Why a connection could not be established.
 #[derive(Debug)]
 pub(super) enum ConnectError {
     /// The network or the handshake failed.
     Io(std::io::Error),
-    /// It took too long.
     TimedOut,
-    /// What the other end said does not fit.
+    /// This node refused the other end's hello.
     Refused(HelloError),
-    /// The other end says that what we said does not fit.
+    /// The other end refused this node's hello.
     RefusedBy(HelloError),
 }
 
@@ -100,7 +97,7 @@ impl From<std::io::Error> for ConnectError {
     }
 }
 
-/// Speaks first. `buffer` holds what came after the hello.
+/// Exchanges hellos as the dialler, which sends first. Returns the peer's hello, and leaves any bytes after it in `buffer`.
 pub(super) async fn initiate<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     me: &Hello,
@@ -124,8 +121,8 @@ pub(super) async fn initiate<S: AsyncRead + AsyncWrite + Unpin>(
     }
 }
 
-/// Speaks second. `proved` is who the other end has proved to be, if it has; `is_peer` tells who is a peer. The
-/// lane is the dialler's choice.
+/// Exchanges hellos as the acceptor, which sends second and adopts the dialler's lane. Returns the dialler's hello. `proved` is the
+/// authenticated identity of the other end, if there is one.
 pub(super) async fn respond<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     me: &Hello,
@@ -158,7 +155,7 @@ fn find_mismatch(me: &Hello, other: &Hello) -> Option<HelloError> {
     } else if other.version < me.oldest || me.version < other.oldest {
         Some(HelloError::Version(me.version))
     } else {
-        // A service that only one of them runs is not an obstacle: so it can be added node by node.
+        // A service that only one of the nodes runs is not an obstacle, so that it can be added node by node.
         let clashes = |mine: &&ServiceVersions| {
             let theirs = other.services.iter().find(|theirs| theirs.protocol == mine.protocol);
             theirs.is_some_and(|theirs| theirs.newest < mine.oldest || mine.newest < theirs.oldest)
@@ -178,7 +175,7 @@ async fn send_hello<S: AsyncWrite + Unpin>(stream: &mut S, me: &Hello) -> Result
 
 async fn send_refusal<S: AsyncWrite + Unpin>(stream: &mut S, why: HelloError) -> Result<Hello, ConnectError> {
     let body = postcard::to_extend(&why, Vec::new()).unwrap_or_default();
-    // The reason counts, even if it cannot be told any more.
+    // The reason is returned even if it cannot be sent.
     if write_frame(stream, REFUSE, &body).await.is_ok() {
         let _ = stream.shutdown().await;
     }
@@ -248,7 +245,6 @@ fn decode_hello(body: &[u8]) -> Option<Hello> {
     Some(Hello { oldest, services, windows, instance, ..hello })
 }
 
-/// What a [`REFUSE`] says.
 pub(super) fn decode_refusal(body: &[u8]) -> Option<HelloError> {
     postcard::from_bytes(body).ok()
 }

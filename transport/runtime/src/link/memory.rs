@@ -1,4 +1,4 @@
-//! Links within one process, for tests: the same link over pipes, and pipes that can be cut.
+//! Links within one process, for tests: the ordinary stream link over in-memory pipes, which can be cut.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -11,9 +11,8 @@ use tokio::sync::{mpsc, watch};
 use super::events::Events;
 use super::stream::{Carrier, Config, Session, StreamLink};
 
-/// What a pipe holds before its writer waits, in bytes.
+/// The bytes that a pipe buffers before its writer waits.
 const PIPE_CAPACITY: usize = 64 << 10;
-/// Connections that may wait to be accepted.
 const BACKLOG: usize = 64;
 
 /// A network within this process. Clones are the same network.
@@ -26,11 +25,11 @@ struct NetState {
     cuts: watch::Sender<BTreeSet<(NodeId, NodeId)>>,
 }
 
-/// A pipe, and who is at its other end.
+/// A pipe, and the node that has dialled it.
 type IncomingPipe = (DuplexStream, NodeId);
 
 impl Net {
-    /// Starts the link of a node, with these peers. One that joined before under its name hears nothing any more.
+    /// Starts the link of a node, with these peers. An earlier link with the same node id gets no further incoming connections.
     ///
     /// # Panics
     /// Outside of a tokio runtime.
@@ -48,7 +47,7 @@ impl Net {
         link
     }
 
-    /// What carries the streams of a node.
+    /// Registers a node in this network, and returns its carrier.
     #[must_use]
     pub fn carrier(&self, me: NodeId) -> Memory {
         let (listener, backlog) = mpsc::channel(BACKLOG);
@@ -77,7 +76,7 @@ impl Net {
     fn new_session(&self, stream: DuplexStream, a: NodeId, b: NodeId) -> Session<DuplexStream> {
         let mut cuts = self.0.cuts.subscribe();
         let lost = async move {
-            // The network outlives its nodes' interest in it: no error, no cut.
+            // An error means that the network was dropped, which is not a cut.
             if cuts.wait_for(|cuts| cuts.contains(&(a.min(b), a.max(b)))).await.is_err() {
                 std::future::pending::<()>().await;
             }
@@ -104,7 +103,7 @@ impl Carrier for Memory {
                 let from = pipe.1.to_string();
                 Ok((pipe, from))
             }
-            // Another has joined under this name.
+            // A newer carrier has taken over this node id.
             None => std::future::pending().await,
         }
     }

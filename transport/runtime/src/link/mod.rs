@@ -1,10 +1,9 @@
-//! What carries frames between nodes: the seam that makes the transport pluggable.
+//! Links, which carry frames between nodes. The [`Link`] trait makes the transport pluggable.
 //!
-//! A link moves whole frames (see `seedbed_contract::frame`) and knows nothing of what they say. What
-//! every link keeps: frames of one lane and service to one peer arrive in the order in which they were sent, or not at
-//! all; nothing is said about the order between lanes or services; what was under way or waiting when a connection ends
-//! is lost; a slow reader slows its senders down, until their outboxes are full and they drop; a frame that
-//! is too long ends the connection that brings it.
+//! A link moves whole frames (see `seedbed_contract::frame`) and does not interpret them. Every link guarantees that frames of one lane and
+//! service to one peer arrive in the order in which they were sent, or not at all. There is no order between lanes or services. Frames that
+//! are in flight or queued when a connection ends are lost. A slow reader slows its senders down, until their outboxes are full and they
+//! drop frames. A frame that is too long ends the connection on which it arrives.
 
 pub(crate) mod benign_failure;
 mod bulk_runtime;
@@ -47,24 +46,24 @@ pub use stream::{Carrier, Config, Session, StreamLink};
 
 /// Connects one node with its peers.
 pub trait Link: Send + 'static {
-    /// Lets `write` append whole frames, and nothing else, to the outbox of a lane. They leave after the next
-    /// [`flush`](Self::flush), together with all that waits there.
+    /// Lets `write` append whole frames, and nothing else, to the outbox of a lane. They are sent after the next [`flush`](Self::flush),
+    /// together with the other queued frames.
     ///
     /// # Errors
-    /// If there is no connection, or no room: `write` is not called, and what it would have said is lost. If services
-    /// share the link, it may be called to see whose frames these are.
+    /// If there is no connection or the outbox is full, `write` is not called and its frames are lost. If services share the link, `write`
+    /// may still be called, to find out which service the frames belong to.
     fn send(&mut self, to: NodeId, lane: Lane, write: &mut dyn FnMut(&mut Vec<u8>)) -> Result<(), SendError>;
 
-    /// The number in the header of this link's frames: 0, unless it is one of a [`Multiplexer`].
+    /// The protocol number in the header of this link's frames: 0, unless the link belongs to a [`Multiplexer`].
     fn protocol(&self) -> u16 {
         0
     }
 
-    /// Lets everything that waits in outboxes leave.
+    /// Starts to send all frames that are queued in outboxes.
     fn flush(&mut self);
 
-    /// What comes in next; none once the link is closed. Whoever calls it late slows the peers down. It may
-    /// be dropped and called again without losing anything.
+    /// Waits for the next frames or change of a peer's reachability. Returns `None` once the link is closed. Calling it late applies
+    /// backpressure to the peers. It is cancel-safe: dropping the future loses nothing.
     fn receive(&mut self) -> impl Future<Output = Option<Incoming>> + Send
     where
         Self: Sized,
@@ -72,14 +71,13 @@ pub trait Link: Send + 'static {
         poll_fn(|cx| self.poll_receive(cx))
     }
 
-    /// See [`receive`](Self::receive).
+    /// The polling form of [`receive`](Self::receive).
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Option<Incoming>>;
 
-    /// Ends the connections with a peer that sent what no node sends: its frames were whole, but what they
-    /// say does not decode. It may connect again.
+    /// Ends the connections with a peer whose frames were whole but did not decode. The peer may connect again.
     fn hang_up(&mut self, peer: NodeId);
 
-    /// Gives outboxes a moment to empty, then ends all connections.
+    /// Gives the outboxes a short time to drain, then ends all connections.
     fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
 }
 
@@ -106,38 +104,38 @@ impl Link for Box<dyn Link> {
     }
 }
 
-/// What comes in over a link.
+/// An input from a link: frames, or a change of a peer's reachability.
 #[derive(Debug)]
 pub enum Incoming {
     /// Frames from a peer.
     Frames(Frames),
-    /// A peer can be reached now.
+    /// A peer has become reachable.
     Up(NodeId),
-    /// A peer cannot be reached any more.
+    /// A peer has become unreachable.
     Down(NodeId),
 }
 
-/// One or more whole frames, as they came. Dropping them tells the peer that there is room for more.
+/// One or more whole frames, as received. Dropping them releases their part of the receive window, so the peer can send more.
 #[derive(Debug)]
 pub struct Frames {
-    /// Who sent them; a link vouches for that.
+    /// The sender, as identified by the link.
     pub from: NodeId,
-    /// On which lane.
+    /// The lane on which the frames arrived.
     pub lane: Lane,
-    /// The bytes.
+    /// The encoded frames.
     pub bytes: Bytes,
-    /// Tells the peer in the end; shared by the parts.
+    /// Releases the receive window when the last [`part`](Self::part) is dropped.
     guard: Option<Arc<window::WindowGuard>>,
 }
 
 impl Frames {
-    /// Frames that no peer waits for, as in tests.
+    /// Creates frames that occupy no receive window, as in tests.
     #[must_use]
     pub fn new(from: NodeId, lane: Lane, bytes: Bytes) -> Self {
         Self { from, lane, bytes, guard: None }
     }
 
-    /// Some of these frames. There is room for more when the last part is dropped.
+    /// Returns a byte range of these frames. The receive window is released when the last part is dropped.
     ///
     /// # Panics
     /// If the range is outside of the bytes.
@@ -153,10 +151,10 @@ pub enum SendError {
     /// There is no connection to the peer.
     #[error("not connected")]
     Unconnected,
-    /// More waits for the peer already than the limit.
+    /// The bytes queued for the peer have reached the limit.
     #[error("the send queue is full")]
     Full,
-    /// A frame is longer than the lane takes; the peer would end the connection.
+    /// A frame exceeds the size limit of its lane, so the peer would end the connection.
     #[error("the frame is too long for its lane")]
     TooLong,
 }

@@ -1,4 +1,4 @@
-//! Several services of a node share one link. The number in the header of a frame says whose it is.
+//! Lets several services of a node share one link. The protocol number in a frame's header names its service.
 
 use std::fmt;
 use std::future::poll_fn;
@@ -15,21 +15,21 @@ use super::window::FlowUnit;
 use super::{Count, Counters, Frames, Incoming, Link, SendError};
 use crate::task::BoxFuture;
 
-/// The bytes that may wait for one service in each lane, from peers without windows. Further frames get lost, so that
-/// a stalled service stalls no other.
+/// Maximum bytes queued for one service in each lane, from peers without windows. Further frames are dropped, so that a stalled service
+/// stalls no other.
 const INBOX_MAX: usize = 2 * frame::FRAME_MAX;
-/// What a waiting run of frames takes besides its bytes.
+/// The bytes charged to an inbox for each queued run of frames, besides the frames themselves.
 const RUN_COST: usize = 128;
-/// Shorter frames are copied, so that they do not keep a much larger buffer in memory.
+/// Minimum size of a run that is passed on uncopied. Shorter ones are copied, so that they do not pin a much larger buffer.
 const ZERO_COPY_MIN: usize = 64 << 10;
 
-/// Owns a link, and hands what arrives to the links of the services.
+/// Owns a link, and distributes its incoming frames to one link per service.
 pub struct Multiplexer {
     link: SharedLink,
     task: JoinHandle<()>,
 }
 
-/// Empty once it is closed.
+/// The underlying link, which all services share. It is `None` once it is closed.
 #[derive(Clone)]
 struct SharedLink(Arc<Mutex<Option<Box<dyn Link>>>>);
 
@@ -46,7 +46,7 @@ struct ServiceLink {
 }
 
 impl Multiplexer {
-    /// Makes a link for each of these numbers.
+    /// Starts the multiplexer, and returns it with one link for each of these protocol numbers.
     ///
     /// # Panics
     /// Outside of a tokio runtime.
@@ -99,7 +99,7 @@ impl SharedLink {
 }
 
 async fn demultiplex(link: SharedLink, inboxes: Vec<Inbox>, counters: Arc<Counters>) {
-    // A service that has ended takes nothing any more.
+    // Sending to a service that has ended fails, which is ignored.
     let broadcast = |event: fn(NodeId) -> Incoming, peer| {
         inboxes.iter().for_each(|inbox| drop(inbox.queue.send((event(peer), None))))
     };
@@ -110,7 +110,7 @@ async fn demultiplex(link: SharedLink, inboxes: Vec<Inbox>, counters: Arc<Counte
             Incoming::Down(peer) => broadcast(Incoming::Down, peer),
             Incoming::Frames(frames) => {
                 if let Some(FlowUnit::BytesOf(service)) = frames.guard.as_ref().map(|guard| guard.unit()) {
-                    // They keep their part of the service's own window, so a slow service slows only its own senders.
+                    // The frames keep their part of the service's own window, so a slow service slows only its own senders.
                     if let Some(inbox) = inboxes.iter().find(|inbox| inbox.protocol == service) {
                         let _ = inbox.queue.send((Incoming::Frames(frames), None));
                     }
@@ -122,7 +122,7 @@ async fn demultiplex(link: SharedLink, inboxes: Vec<Inbox>, counters: Arc<Counte
     }
 }
 
-/// The first frame and the short ones of the same service after it: that service, their number and their size.
+/// Returns the service, frame count and size of the first run: the first frame and the short ones of the same service after it.
 fn first_frame_run(bytes: &[u8]) -> Result<(u16, u64, usize), frame::FrameError> {
     let frame::Sealed { header, mut size, .. } = frame::open(bytes)?;
     let mut count = 1;
@@ -149,7 +149,7 @@ fn dispatch_frames(frames: &Frames, inboxes: &[Inbox], counters: &Counters) -> R
             continue;
         };
         let bytes = if size < ZERO_COPY_MIN { Bytes::copy_from_slice(&bytes) } else { bytes };
-        // Without the credit of a bulk frame, which all services share: the peer gets it back at once.
+        // The frames do not hold their bulk credit, because all services share the credits. The peer gets it back at once.
         let _ =
             inbox.queue.send((Incoming::Frames(Frames::new(frames.from, frames.lane, bytes)), Some(room)));
     }

@@ -1,7 +1,7 @@
-//! What waits to leave for one lane of one peer: a queue for each service, with runs of frames that the writer takes whole.
+//! The send queues of one lane of one peer. Each service has a queue of *runs*: buffers of whole frames, which the writer takes whole.
 //!
-//! A channel of messages costs four times as much per message, and one write per message fifty times. What is long is
-//! never copied after something else.
+//! A channel of messages would cost four times as much per message, and one write per message fifty times. A long run is never copied to
+//! the end of another.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -13,26 +13,25 @@ use tokio::sync::Notify;
 
 use super::frame_head;
 
-/// Runs are joined up to this length, in bytes.
+/// Maximum size of a run that results from merging, in bytes.
 const MERGED_RUN_MAX: usize = 64 << 10;
-/// More room than this is given back to the system, in bytes.
+/// Maximum capacity of the buffer that is kept for reuse, in bytes. Larger ones are freed.
 const SPARE_CAPACITY_MAX: usize = 2 << 20;
 
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     queues: Mutex<Queues>,
-    /// Bytes that have come in and have not been written yet.
     queued_bytes: AtomicUsize,
     is_open: AtomicBool,
-    /// Rings for whoever writes: there are bytes, credits, or something else to say.
+    /// Wakes the writer when there are frames, credits or other link frames to send.
     pub(super) wake_writer: Notify,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Queues {
-    /// A service keeps its place as long as the connection lasts.
+    /// One queue per service. A service keeps its index as long as the connection lasts.
     queues: Vec<Queue>,
-    /// Room for the next run.
+    /// An empty buffer that is reused for the next run.
     spare: Vec<u8>,
     /// When the last connection began or ended.
     changed_at: Option<Instant>,
@@ -41,11 +40,10 @@ pub(super) struct Queues {
 #[derive(Debug)]
 struct Queue {
     service: u16,
-    /// Each holds whole frames.
     runs: VecDeque<Vec<u8>>,
-    /// Its part of [`Outbox::queued_bytes`].
+    /// This queue's share of [`Outbox::queued_bytes`].
     bytes: usize,
-    /// Since when bytes wait and none leave.
+    /// The time since which bytes have been queued and none has been sent.
     stuck_since: Option<Instant>,
 }
 
@@ -62,7 +60,7 @@ impl Outbox {
         self.lock().queues.iter().find(|queue| queue.service == service).map_or(0, |queue| queue.bytes)
     }
 
-    /// How long it has been open, or closed.
+    /// The time since the outbox was last opened or closed.
     pub(super) fn unchanged_for(&self) -> Duration {
         self.lock().changed_at.map_or(Duration::MAX, |moment| moment.elapsed())
     }
@@ -72,14 +70,14 @@ impl Outbox {
         self.lock().queues.iter().filter_map(|queue| queue.stuck_since).min().map(|moment| moment.elapsed())
     }
 
-    /// A connection is there.
+    /// Starts to accept frames, because a connection has begun.
     pub(super) fn open(&self) {
         let mut queue = self.lock();
         queue.changed_at = Some(Instant::now());
         self.is_open.store(true, Relaxed);
     }
 
-    /// The connection is gone, and what waited with it. Returns how many bytes were lost.
+    /// Stops accepting frames and drops the queued ones, because the connection has ended. Returns how many bytes were lost.
     pub(super) fn close(&self) -> usize {
         let mut queue = self.lock();
         self.is_open.store(false, Relaxed);
@@ -87,7 +85,7 @@ impl Outbox {
         self.queued_bytes.swap(0, Relaxed)
     }
 
-    /// Moves `frames` after what waits. False if there is no connection; `frames` is empty in any case.
+    /// Moves `frames` to the end of their queues. Returns false if there is no connection. `frames` is left empty in any case.
     pub(super) fn push(&self, frames: &mut Vec<u8>) -> bool {
         let mut queue = self.lock();
         let is_open = self.is_open.load(Relaxed);
@@ -100,7 +98,7 @@ impl Outbox {
         is_open
     }
 
-    /// Notes that `bytes` of the bytes taken from the queue at `index` are leaving.
+    /// Subtracts `bytes` that are being sent from the backlog of the queue at `index`.
     pub(super) fn record_written(&self, index: usize, bytes: usize) {
         let queue = &mut self.lock().queues[index];
         queue.bytes -= bytes;
@@ -118,7 +116,7 @@ impl Queues {
         self.queues.iter().map(|queue| queue.service)
     }
 
-    /// Exchanges a run that has left for the next one of the queue at this place, if there is one.
+    /// Replaces the sent `run` with the next one of the queue at `index`. Returns false if that queue is empty.
     pub(super) fn take_run(&mut self, index: usize, run: &mut Vec<u8>) -> bool {
         let Some(next) = self.queues[index].runs.pop_front() else { return false };
         let mut spare = mem::replace(run, next);

@@ -1,4 +1,4 @@
-//! Whom a link connects with.
+//! The peers of a link, and the state of their lanes.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,22 +16,22 @@ use super::outbox::Outbox;
 use super::signals::{PeerSignals, SignalReceiver};
 use super::window::WindowAccount;
 
-/// The peers of a link, which may come and go while it runs. Clones are the same peers.
+/// The peers of a link, which may be added and removed while it runs. Clones share the same table.
 #[derive(Clone)]
 pub struct Peers(Arc<PeerTable>);
 
 struct PeerTable {
     me: NodeId,
     peers: Mutex<BTreeMap<NodeId, Arc<Peer>>>,
-    /// Tells who dials of new ones.
+    /// The channel that hands newly added peers to the task that dials.
     new_peers: mpsc::UnboundedSender<Arc<Peer>>,
-    /// What this node tells all peers of itself.
+    /// The summary of its own state that this node sends to all peers.
     summary: Mutex<Arc<[u8]>>,
-    /// How often that has changed.
+    /// The number of changes of `summary`.
     summary_version: AtomicU64,
-    /// The oldest version of the protocol that peers may speak, besides that of the configuration.
+    /// The oldest protocol version that peers may speak. The limit in the configuration applies as well.
     oldest_version: AtomicU16,
-    /// The services of this node, if it is one of a cloud.
+    /// The services of this node, if it is a node of a cloud.
     services: Mutex<Vec<ServiceVersions>>,
     signal_receiver: Mutex<Option<SignalReceiver>>,
 }
@@ -54,8 +54,8 @@ impl Peers {
         }))
     }
 
-    /// Adds a peer, or gives it another address: host and port. Either of two nodes dials, so one of
-    /// them needs the address of the other. Live connections stay.
+    /// Adds a peer, or changes its address (host and port). Either of two nodes dials, so at least one of them needs the address of the
+    /// other. Existing connections stay open.
     pub fn insert(&self, node: NodeId, address: Option<String>) {
         if node == self.0.me {
             return;
@@ -86,8 +86,8 @@ impl Peers {
         self.find(node).is_some_and(|peer| peer.lanes.iter().all(|lane| lane.outbox.is_open()))
     }
 
-    /// The peers that can be reached but take no bulk data of some service, and for how long. Any busy peer may be among
-    /// them for a moment.
+    /// Lists the reachable peers whose bulk lane is down or accepts no data of some service, each with the duration of that stall. Any busy
+    /// peer may be listed for a moment.
     pub(crate) fn bulk_stalls(&self) -> Vec<(NodeId, Duration)> {
         let stalled = |peer: &Arc<Peer>| {
             let control = &peer.lane(Lane::Control).outbox;
@@ -104,8 +104,8 @@ impl Peers {
         self.lock().keys().copied().collect()
     }
 
-    /// Tells all peers something about this node, now and whenever they connect. Of what is longer than
-    /// [`SUMMARY_MAX`](super::SUMMARY_MAX), nothing is told.
+    /// Sends a summary of this node's state to all peers, at once and whenever they connect. A summary longer than
+    /// [`SUMMARY_MAX`](super::SUMMARY_MAX) is ignored.
     pub fn tell_summary(&self, summary: &[u8]) {
         let mut current = self.0.summary.lock().unwrap_or_else(PoisonError::into_inner);
         if summary.len() > SUMMARY_MAX || **current == *summary {
@@ -125,7 +125,7 @@ impl Peers {
         self.0.summary.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// What the peers have told of themselves last.
+    /// The latest summary that each peer has sent.
     #[must_use]
     pub fn summaries(&self) -> BTreeMap<NodeId, Arc<[u8]>> {
         let known = |(node, peer): (&NodeId, &Arc<Peer>)| {
@@ -135,8 +135,7 @@ impl Peers {
         self.lock().iter().filter_map(known).collect()
     }
 
-    /// Refuses new connections of peers that read no version from this one on, of the [protocol](super::Link::protocol) with
-    /// this number.
+    /// Refuses new connections of peers that support only versions older than `version` of this [protocol](super::Link::protocol).
     pub fn require(&self, protocol: u16, version: u16) {
         match self.services().iter_mut().find(|service| service.protocol == protocol) {
             Some(service) => service.oldest = service.oldest.max(version),
@@ -160,7 +159,7 @@ impl Peers {
         self.0.oldest_version.load(Relaxed)
     }
 
-    /// The version of the protocol that a peer runs, as it said when it connected last.
+    /// The version of a protocol that a peer runs, according to its latest hello.
     #[must_use]
     pub fn version_of(&self, node: NodeId, protocol: u16) -> Option<u16> {
         let hello = self.find(node)?.hello.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
@@ -168,7 +167,7 @@ impl Peers {
         if protocol == 0 { Some(hello.version) } else { service.map(|service| service.newest) }
     }
 
-    /// The latest version of a protocol of which a peer has said that all members read it.
+    /// The newest version of a protocol that all members can read, according to the hello of any peer.
     #[must_use]
     pub fn agreed_elsewhere(&self, protocol: u16) -> Option<u16> {
         let agreed = |peer: &Arc<Peer>| {
@@ -194,16 +193,15 @@ impl fmt::Debug for Peers {
     }
 }
 
-/// A peer, connected or not.
 #[derive(Debug)]
 pub(super) struct Peer {
     pub(super) node: NodeId,
     pub(super) address: watch::Sender<Option<String>>,
     lanes: [LaneState; 2],
     state: Mutex<Reachability>,
-    /// What it said when it connected last.
+    /// The hello of the peer's latest connection.
     pub(super) hello: Mutex<Option<Hello>>,
-    /// What it has told of itself.
+    /// The latest summary that the peer has sent.
     pub(super) summary: Mutex<Option<Arc<[u8]>>>,
     pub(super) signals: PeerSignals,
 }
@@ -211,24 +209,24 @@ pub(super) struct Peer {
 #[derive(Debug)]
 pub(super) struct LaneState {
     pub(super) outbox: Outbox,
-    /// Those of its connection, and of earlier ones whose frames the node still holds.
+    /// The window accounts of the lane's connection, and of earlier connections whose frames the node still holds.
     pub(super) accounts: Mutex<Vec<Weak<WindowAccount>>>,
     pub(super) epochs: watch::Sender<Epoch>,
-    /// Held by the connection of this lane, so that there is one at a time.
+    /// The lock that the lane's connection holds, so that there is one at a time.
     pub(super) connection_lock: tokio::sync::Mutex<()>,
-    /// Each connection that the lower node has dialled holds a clone, from its hello to its end.
+    /// The token of precedence. Each connection that the lower node has dialled holds a clone, from its hello to its end.
     pub(super) precedence: Arc<()>,
 }
 
-/// Which connection of a lane is the newest: all with lower numbers must end.
+/// The generation of a lane's newest connection. All connections with lower numbers must end.
 #[derive(Clone, Debug)]
 pub(super) struct Epoch {
     pub(super) number: u64,
-    /// Why the one before must end.
+    /// Why the previous connection must end.
     pub(super) why: DisconnectReason,
 }
 
-/// What is known to whoever uses the link.
+/// Which lanes of a peer are up, and whether the peer has been reported as up to the user of the link.
 #[derive(Debug, Default)]
 struct Reachability {
     is_up: [bool; 2],
@@ -259,9 +257,8 @@ impl Peer {
         &self.lanes[lane as usize]
     }
 
-    /// Ends whatever connections there are.
+    /// Forgets the peer's address, so that it is not dialled again, and ends its connections.
     pub(super) fn disconnect_for_good(&self, why: &DisconnectReason) {
-        // A removed peer dials no more.
         self.address.send_replace(None);
         self.hang_up(why);
     }
@@ -272,8 +269,8 @@ impl Peer {
         }
     }
 
-    /// Notes that a lane came up or went down. Returns whether that is news to the user of the link: a peer is up
-    /// once both lanes are, and down once control is. `notify` is called under the lock, so that news stay in order.
+    /// Records that a lane came up or went down, and calls `notify` if that changes the peer's reachability. A peer is up once both lanes
+    /// are, and down once its control lane is. `notify` is called under the lock, so that the changes stay in order.
     pub(super) fn set_lane_up(&self, lane: Lane, is_up: bool, notify: impl FnOnce(bool)) {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         state.is_up[lane as usize] = is_up;
@@ -296,7 +293,7 @@ impl LaneState {
         Arc::strong_count(&self.precedence) > 1
     }
 
-    /// Whoever holds the lane must leave it; returns the number of the next. There is none after a removal.
+    /// Starts a new epoch, which ends the lane's current connection. Returns its number, or `None` if the peer has been removed.
     pub(super) fn advance_epoch(&self, why: DisconnectReason) -> Option<u64> {
         let mut next = None;
         self.epochs.send_if_modified(|epoch| {

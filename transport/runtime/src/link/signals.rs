@@ -1,6 +1,6 @@
 //! Short messages between the processes of two members, on the control lane. No protocol sees them.
 //!
-//! A process that takes signals names its *instance* in its hello: a random number, which tells two processes of one node apart.
+//! A process that accepts signals names its *instance* in its hello: a random number, which tells two processes of one node apart.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,14 +14,14 @@ use super::control::{self, SIGNAL};
 use super::peers::{Peer, Peers};
 use crate::identity::ADDRESS_MAX;
 
-/// Signals that may wait for one peer, and requests that may wait for this node. Further ones are dropped.
+/// Maximum number of queued signals for one peer, and of queued requests for this node. Further ones are dropped.
 const QUEUE_MAX: usize = 256;
-/// A process that does not answer a probe in this time loses its place to another process of its node.
+/// Timeout of a liveness probe. A process that does not answer in time is replaced by another process of its node.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long the status reports a duplicate.
+/// How long the status reports a duplicate process.
 const DUPLICATE_REPORT_TTL: Duration = Duration::from_secs(60);
 
-/// Matches a callback with its request.
+/// A token that matches a callback with its request.
 pub(crate) type CallbackTicket = [u8; 16];
 
 #[derive(Debug, Deserialize, Serialize)]
@@ -31,31 +31,31 @@ enum Signal {
     /// Asks for [`Signal::Alive`].
     Probe,
     Alive,
-    /// The sender has refused a second process of this node.
+    /// Reports that the sender has refused a second process of `node`.
     Duplicate {
         node: NodeId,
         address: String,
     },
 }
 
-/// What signals leave for the user of the link to do.
+/// Work that signals hand to the user of the link.
 #[derive(Debug)]
 pub(crate) enum SignalRequest {
     CallBack { peer: NodeId, ticket: CallbackTicket },
     ReportDuplicate { node: NodeId, address: String },
 }
 
-/// The signals of one peer.
+/// The outgoing signals for one peer, and the state needed to probe its process.
 #[derive(Debug, Default)]
 pub(super) struct PeerSignals {
     queue: Mutex<Vec<Signal>>,
-    /// The instance at the other end of the control lane, while that is connected and takes signals.
+    /// The instance at the other end of the control lane, while that is connected and accepts signals.
     instance: watch::Sender<Option<u64>>,
-    /// Changes with each answer to a probe.
+    /// A channel that changes with each answer to a probe.
     probe_answers: watch::Sender<()>,
 }
 
-/// This process as a receiver of signals.
+/// The state with which this process receives signals.
 pub(super) struct SignalReceiver {
     instance: u64,
     requests: mpsc::Sender<SignalRequest>,
@@ -68,13 +68,12 @@ struct Duplicate {
 }
 
 impl PeerSignals {
-    /// A connection of the control lane has begun or ended. What waits was meant for the one before.
+    /// Sets the peer's instance when a control connection begins or ends. Drops the queued signals, which were meant for the previous one.
     pub(super) fn reset(&self, instance: Option<u64>) {
         self.queue().clear();
         self.instance.send_replace(instance);
     }
 
-    /// Appends the frames of all waiting signals.
     pub(super) fn drain_into(&self, out: &mut Vec<u8>) {
         for signal in self.queue().drain(..) {
             control::encode(SIGNAL, &signal, out);
@@ -95,8 +94,8 @@ impl Peer {
         }
     }
 
-    /// Whether another process of this peer is connected, and still runs. The connection alone does not prove that, because
-    /// it outlasts a power failure by some seconds.
+    /// Probes whether a process of this peer other than `newcomer` is connected and still runs. The connection alone does not prove that,
+    /// because it outlasts a power failure by some seconds.
     pub(super) async fn has_other_process(&self, newcomer: Option<u64>) -> bool {
         let mut instances = self.signals.instance.subscribe();
         let connected = *instances.borrow_and_update();
@@ -115,7 +114,7 @@ impl Peer {
 }
 
 impl Peers {
-    /// Lets the connections that begin from now on carry signals.
+    /// Enables signals on all later connections. Returns the channel on which their requests arrive.
     pub(crate) fn enable_signals(&self, instance: u64) -> mpsc::Receiver<SignalRequest> {
         let (requests, received) = mpsc::channel(QUEUE_MAX);
         *self.signal_receiver() = Some(SignalReceiver { instance, requests, duplicates: BTreeMap::new() });
@@ -130,7 +129,7 @@ impl Peers {
         match postcard::from_bytes(body) {
             Ok(Signal::CallBack(ticket)) => {
                 if let Some(receiver) = &*self.signal_receiver() {
-                    // If too many wait, the peer's request times out.
+                    // If the queue is full, the peer's request times out.
                     let _ = receiver.requests.try_send(SignalRequest::CallBack { peer: from.node, ticket });
                 }
             }
@@ -142,7 +141,7 @@ impl Peers {
         }
     }
 
-    /// Whether the peer is connected, and takes signals.
+    /// Whether the peer is connected, and accepts signals.
     pub(crate) fn can_signal(&self, node: NodeId) -> bool {
         self.find(node).is_some_and(|peer| peer.signals.instance.borrow().is_some())
     }
@@ -154,7 +153,7 @@ impl Peers {
         let _ = peer.signals.instance.subscribe().wait_for(Option::is_some).await;
     }
 
-    /// Asks the peer for a callback. Returns when the control lane is lost, and the request perhaps with it.
+    /// Asks the peer for a callback. Returns when the control connection is lost, since the request may be lost with it.
     pub(crate) async fn request_callback(&self, node: NodeId, ticket: CallbackTicket) {
         let Some(peer) = self.find(node) else { return };
         let mut instances = peer.signals.instance.subscribe();
@@ -164,7 +163,7 @@ impl Peers {
         }
     }
 
-    /// Whether this instance is a second running process of its node. If so, all peers hear of it, including the first process.
+    /// Probes whether `instance` is a second running process of `node`, and if so notifies all peers, including the first process.
     pub(crate) async fn detect_duplicate(&self, node: NodeId, instance: u64, address: &str) -> bool {
         let Some(peer) = self.find(node) else { return false };
         let is_duplicate = peer.has_other_process(Some(instance)).await;
@@ -181,7 +180,7 @@ impl Peers {
         if node != self.me() && self.find(node).is_none() {
             return;
         }
-        // It goes into logs and onto terminals.
+        // The address is escaped because it goes into logs and onto terminals.
         let address = address.escape_debug().to_string();
         let is_new = self.recent_duplicate(node).is_none();
         let Some(receiver) = &mut *self.signal_receiver() else { return };
@@ -191,7 +190,7 @@ impl Peers {
         }
     }
 
-    /// The address of a second process of this node that was refused in the last minute.
+    /// The address of a second process of `node` that was refused in the last minute.
     pub(crate) fn recent_duplicate(&self, node: NodeId) -> Option<String> {
         let receiver = self.signal_receiver();
         let duplicate = receiver.as_ref()?.duplicates.get(&node)?;

@@ -1,4 +1,4 @@
-//! The link over byte streams, which sockets, TLS and memory share.
+//! The link over byte streams, which TCP, TLS and in-memory pipes share.
 //!
 //! ```no_run
 //! # use std::sync::Arc;
@@ -22,8 +22,8 @@
 //! # Ok(()) }
 //! ```
 //!
-//! Two connections per peer, one for each lane, so that no blob is ever ahead of a heartbeat. Either node dials. What
-//! is to be sent is gathered in an [outbox](super::outbox) per lane, and one task per connection reads and writes.
+//! Each peer has two connections, one for each lane, so that no blob is ever ahead of a heartbeat. Either node dials. Outgoing frames are
+//! queued in an [outbox](super::outbox) per lane, and one task per connection reads and writes.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -45,17 +45,17 @@ use super::{Incoming, Link, SendError, ServiceVersions, connect, frame_head};
 use crate::Limits;
 use crate::task::BoxFuture;
 
-/// Where byte streams come from, and how each end of one proves who it is.
+/// A source of byte streams, such as TCP or TLS. It also determines how their ends authenticate.
 pub trait Carrier: Send + Sync + 'static {
-    /// A connection that has been accepted, and may be anyone's.
+    /// An accepted connection that is not authenticated yet.
     type Raw: Send + 'static;
-    /// One whose other end is known as far as this carrier can know it.
+    /// A connection whose other end is authenticated, as far as this carrier can do that.
     type Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static;
 
-    /// Waits for somebody to connect; says from where, too.
+    /// Waits for an incoming connection, and returns it with the caller's address.
     fn accept(&self) -> impl Future<Output = io::Result<(Self::Raw, String)>> + Send;
 
-    /// Lets who has connected prove who it is; none if it has come for something else, and is taken care of.
+    /// Authenticates an accepted connection. Returns `None` if the connection has another purpose, and was handled elsewhere.
     fn greet(&self, raw: Self::Raw)
     -> impl Future<Output = io::Result<Option<Session<Self::Stream>>>> + Send;
 
@@ -67,18 +67,18 @@ pub trait Carrier: Send + Sync + 'static {
     ) -> impl Future<Output = io::Result<Session<Self::Stream>>> + Send;
 }
 
-/// A stream, and who is at its other end.
+/// A byte stream, and the identity of its other end.
 pub struct Session<S> {
-    /// The stream.
+    /// The byte stream of the connection.
     pub stream: S,
-    /// Who is at the other end, if that has been proved.
+    /// The node at the other end, if it is authenticated.
     pub peer: Option<NodeId>,
-    /// Returns once the proof is not good any more; the connection ends then.
+    /// A future that completes when the peer's authentication becomes invalid. The connection then ends.
     pub lost: Pin<Box<dyn Future<Output = ()> + Send>>,
 }
 
 impl<S> Session<S> {
-    /// One without any proof, as the peer says in its hello.
+    /// Creates an unauthenticated session, in which the identity in the peer's hello is trusted.
     pub fn unproved(stream: S) -> Self {
         Self { stream, peer: None, lost: Box::pin(future::pending()) }
     }
@@ -90,46 +90,45 @@ impl<S> fmt::Debug for Session<S> {
     }
 }
 
-/// Who this node is, what it speaks, and its limits.
+/// The configuration of a link: this node's identity, protocol and limits.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Its name.
+    /// The id of this node.
     pub me: NodeId,
-    /// Which of its lives this is.
+    /// The current life (incarnation) of this node.
     pub life: Life,
-    /// The cluster that it belongs to: others are refused. Short, as it must fit into a hello of 1 KiB.
+    /// The name of this node's cluster. Nodes of other clusters are refused. It must be short, to fit into a hello of 1 KiB.
     pub cluster: String,
-    /// The protocol that runs there: others are refused. Short, too.
+    /// The name of the protocol that this node runs. Nodes with other protocols are refused. It must also fit into the hello.
     pub protocol: String,
-    /// Its version.
+    /// The version of the protocol that this node runs.
     pub version: u16,
-    /// The oldest version with which it works: nodes of earlier ones are refused.
+    /// The oldest protocol version with which this node works. Nodes of earlier versions are refused.
     pub oldest: u16,
-    /// Limits and times.
+    /// The size limits and timeouts of the link.
     pub limits: Limits,
-    /// Where connections of the bulk lane run: see [`BulkRuntime`](super::BulkRuntime). Where the link itself runs, if nothing is said.
+    /// The runtime for connections of the bulk lane: see [`BulkRuntime`](super::BulkRuntime). With `None`, they use the link's runtime.
     pub bulk_runtime: Option<tokio::runtime::Handle>,
 }
 
-/// Up to N news of connections, and reads that no window covers, may wait for the user of a link. Beyond it, readers wait.
+/// Maximum number of reachability changes, and of reads that no window covers, queued for the user of a link. Beyond it, readers wait.
 const INBOX_PERMITS: usize = 64;
-/// The number in the frames of a protocol that has the link for itself.
+/// The service number of a protocol that does not share its link.
 const SOLE_SERVICE: u16 = 0;
-/// After N reads of control lanes in a row, a bulk frame has its turn.
+/// Maximum number of consecutive inputs from control lanes before a waiting bulk frame gets its turn.
 const CONTROL_STREAK_MAX: u32 = 16;
 
 /// A link over byte streams.
 pub struct StreamLink {
     shared: Arc<LinkState>,
-    /// What is to be sent, by peer; a copy of what the peers know, so that sending takes no lock.
+    /// The unflushed frames for each peer. It also caches the peers, so that sending takes no lock.
     outgoing: BTreeMap<NodeId, SendBuffers>,
-    /// Lanes with something to flush.
     unflushed: Vec<(NodeId, Lane)>,
     control: mpsc::UnboundedReceiver<QueuedIncoming>,
     bulk: mpsc::UnboundedReceiver<Incoming>,
     control_streak: u32,
     stage: watch::Sender<Stage>,
-    /// Closed once every task has ended.
+    /// A channel that closes once every task of the link has ended.
     tasks: mpsc::Receiver<()>,
 }
 
@@ -138,37 +137,36 @@ struct SendBuffers {
     lanes: [Vec<u8>; 2],
 }
 
-/// What all tasks of a link share.
 pub(super) struct LinkState {
     pub(super) config: Config,
     pub(super) peers: Peers,
     pub(super) counters: Arc<Counters>,
     pub(super) events: Arc<dyn MemberEvents>,
-    /// Not bounded itself: all in it has a part of a window, or one of the `permits`.
+    /// The queue of control frames and reachability changes. Each entry holds a part of a window or a permit, which bounds the queue.
     pub(super) control_inbox: mpsc::UnboundedSender<QueuedIncoming>,
     permits: Arc<Semaphore>,
-    /// Not bounded itself: windows or credits bound what a peer may put into it.
+    /// The queue of received bulk frames. Only windows or credits bound it.
     pub(super) bulk_inbox: mpsc::UnboundedSender<Incoming>,
     pub(super) stage: watch::Receiver<Stage>,
 }
 
-/// What waits for the user of a link, and the place that it takes until then.
+/// An input that is queued for the user of a link, with the permit that it holds until it is received.
 pub(super) type QueuedIncoming = (Incoming, Option<OwnedSemaphorePermit>);
 
 impl LinkState {
-    /// Waits for one of the [`INBOX_PERMITS`] places; none once the link is closed.
+    /// Waits for one of the [`INBOX_PERMITS`]. Returns `None` once the link is closed.
     pub(super) async fn acquire_permit(&self) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.permits).acquire_owned().await.ok()
     }
 }
 
-/// How far the link is with its end.
+/// The progress of a link's shutdown.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) enum Stage {
     Open,
-    /// Outboxes may still empty; nothing new begins.
+    /// Outboxes may still drain, but no new connection begins.
     Closing,
-    /// Everything ends at once.
+    /// All connections end at once.
     Closed,
 }
 
@@ -182,7 +180,7 @@ impl StreamLink {
         Self::with_services(config, Vec::new(), carrier, events)
     }
 
-    /// The same for a node whose services share the link: see [`Multiplexer`](super::Multiplexer).
+    /// Starts a link like [`Self::start`], for a node whose services share it: see [`Multiplexer`](super::Multiplexer).
     #[must_use]
     pub fn with_services<C: Carrier>(
         config: Config,
@@ -227,19 +225,19 @@ impl StreamLink {
         }
     }
 
-    /// Whom it connects with.
+    /// A handle to the link's peers, by which they are added and removed.
     #[must_use]
     pub fn peers(&self) -> Peers {
         self.shared.peers.clone()
     }
 
-    /// What it has counted.
+    /// The link's counters of traffic and failures.
     #[must_use]
     pub fn counters(&self) -> Arc<Counters> {
         Arc::clone(&self.shared.counters)
     }
 
-    /// Where to write what is for a peer; none without a connection.
+    /// The send buffers for a peer, or `None` if this lane is not connected.
     fn send_buffers(&mut self, to: NodeId, lane: Lane) -> Option<&mut SendBuffers> {
         let is_open = |outgoing: &SendBuffers| outgoing.peer.lane(lane).outbox.is_open();
         if !self.outgoing.get(&to).is_some_and(is_open) {
@@ -248,7 +246,7 @@ impl StreamLink {
         self.outgoing.get_mut(&to).filter(|outgoing| is_open(outgoing))
     }
 
-    /// A peer that was removed and added again is another.
+    /// Updates the cached peer from the peer table. A peer that was removed and added again is a different [`Peer`].
     #[cold]
     fn refresh_peer(&mut self, to: NodeId) {
         match (self.shared.peers.find(to), self.outgoing.get(&to)) {
@@ -278,7 +276,7 @@ impl Link for StreamLink {
         };
         let outbox = &outgoing.peer.lane(lane).outbox;
         let buffer = &mut outgoing.lanes[lane as usize];
-        // Each service has this room. As long as all together need less, nobody has to take the lock and ask whose it is.
+        // The limit applies to each service. While the total stays below it, there is no need to lock the outbox and count by service.
         let is_over_limit = buffer.len() + outbox.queued_bytes() >= limit;
         if is_over_limit && !buffer.is_empty() {
             self.flush();
@@ -340,7 +338,7 @@ impl Link for StreamLink {
         Box::pin(async move {
             self.flush();
             self.stage.send_replace(Stage::Closing);
-            // What has come in is of no use any more, and must not keep readers waiting.
+            // Received frames are of no use any more, and must not keep readers waiting.
             self.shared.permits.close();
             self.control.close();
             self.bulk.close();
@@ -363,7 +361,6 @@ impl fmt::Debug for StreamLink {
     }
 }
 
-/// The longest frame of a lane.
 pub(super) fn frame_max(limits: &Limits, lane: Lane) -> usize {
     match lane {
         Lane::Control => limits.control_frame_max.0 as usize,
@@ -371,7 +368,7 @@ pub(super) fn frame_max(limits: &Limits, lane: Lane) -> usize {
     }
 }
 
-/// Whether these are whole frames, none of them too long. Only lengths are looked at.
+/// Whether `bytes` consists of whole frames of at most `frame_max` bytes each. Only their lengths are checked.
 fn are_whole_frames(bytes: &[u8], frame_max: usize) -> bool {
     frame_head::parse_all(bytes).map(|head| head.size).take_while(|&size| size <= frame_max).sum::<usize>()
         == bytes.len()

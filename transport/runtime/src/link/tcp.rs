@@ -1,4 +1,4 @@
-//! Plain TCP, for measurements and tests: it believes what a peer says of itself.
+//! Plain TCP, for measurements and tests. It does not authenticate peers.
 
 use std::io;
 
@@ -14,7 +14,7 @@ pub struct Tcp {
 }
 
 impl Tcp {
-    /// Accepts connections here.
+    /// Creates a carrier that accepts connections on this listener.
     #[must_use]
     pub fn new(listener: TcpListener) -> Self {
         Self { listener }
@@ -43,7 +43,7 @@ pub(super) async fn accept(listener: &TcpListener) -> io::Result<(TcpStream, Str
     Ok((stream, from.to_string()))
 }
 
-/// Frames are gathered before they are written, so there is nothing to wait for.
+/// Turns off Nagle's algorithm, because frames are already batched before they are written.
 pub(super) fn with_nodelay(stream: TcpStream) -> io::Result<TcpStream> {
     stream.set_nodelay(true)?;
     Ok(stream)

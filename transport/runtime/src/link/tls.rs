@@ -1,4 +1,4 @@
-//! TCP with TLS 1.3 and raw keys on both sides: who is at the other end is what its key says.
+//! TCP with TLS 1.3 and raw public keys on both sides. The key identifies the node at the other end.
 
 use std::fmt;
 use std::io;
@@ -16,11 +16,10 @@ use crate::identity::{
     AcceptedConnection, PeerAcceptor, PublicKey, Roster, SecretKey, client_config, nobody, peer_key,
 };
 
-/// TLS reads no more than 4 KiB at once, so what comes is gathered before.
+/// A TCP stream with a read buffer, because TLS reads no more than 4 KiB at once.
 pub type Socket = BufReader<TcpStream>;
-/// How much is gathered, in bytes.
 const READ_BUFFER_SIZE: usize = 80 << 10;
-/// How much is encrypted for one write to the socket, in bytes.
+/// The bytes that are encrypted for one write to the socket.
 const WRITE_BUFFER_SIZE: usize = 128 << 10;
 
 /// Carries byte streams over TLS.
@@ -39,7 +38,7 @@ pub(crate) struct ServerHandshake {
 }
 
 impl ServerHandshake {
-    /// Returns the connection of a peer, and passes any other on.
+    /// Runs the TLS handshake. Returns the connection if it is a peer's, and passes any other to `on_non_peer`.
     pub(crate) async fn admit(&self, raw: TcpStream) -> io::Result<Option<AcceptedConnection<Socket>>> {
         match self.acceptor.admit_or_name_key(buffered(raw)).await? {
             peer @ AcceptedConnection::Peer(..) => Ok(Some(peer)),
@@ -51,18 +50,17 @@ impl ServerHandshake {
     }
 }
 
-/// Takes care of who comes in and does not speak as a peer. Called within a tokio runtime, and must not
-/// block.
+/// A handler for incoming connections that are not those of a peer's link. It is called within a tokio runtime, and must not block.
 type NonPeerHandler = dyn Fn(AcceptedConnection<Socket>) + Send + Sync;
 
 impl Tls {
-    /// Accepts connections here, as the node with this key, from the members of this roster.
+    /// Creates a carrier that authenticates with `key`, and accepts connections from the members of `roster` on `listener`.
     ///
     /// # Errors
-    /// If the TLS library refuses the key; it has no reason to.
+    /// If the TLS library refuses the key, which is not expected.
     pub fn new(listener: TcpListener, key: SecretKey, roster: Roster) -> Result<Self, rustls::Error> {
         let acceptor = PeerAcceptor::new(&key, &roster)?;
-        // Nobody else is listened to.
+        // By default, all other connections are dropped.
         Ok(Self {
             listener,
             roster,
@@ -71,7 +69,7 @@ impl Tls {
         })
     }
 
-    /// Who comes in and does not speak as a peer, but to join, say, is taken care of here.
+    /// Sets the handler for incoming connections that are not those of a peer's link, such as requests to join.
     #[must_use]
     pub fn with_others(
         mut self,
@@ -81,7 +79,7 @@ impl Tls {
         self
     }
 
-    /// Where others come in: to show another key from now on, there and to those who are dialled.
+    /// The acceptor of incoming connections. Changing its key changes the key shown on both incoming and outgoing connections.
     #[must_use]
     pub fn acceptor(&self) -> PeerAcceptor {
         self.server.acceptor.clone()

@@ -1,4 +1,4 @@
-//! Flow control at the receiver: what bounds the memory that a peer's frames take until the node lets go of them.
+//! Flow control at the receiver. It bounds the memory that a peer's frames occupy until the node releases them.
 //!
 //! Each service has a window of bytes on each lane, as a stream of HTTP/2 has. A frame may begin while any of the window
 //! is left, so a frame of any size fits. A peer whose hello names no windows has credits for bulk frames instead.
@@ -15,14 +15,14 @@ use serde::{Deserialize, Serialize};
 use super::peers::Peer;
 use crate::Limits;
 
-/// What each frame takes of a window besides its bytes: about the memory for keeping it in a queue.
+/// The bytes charged to a window for each frame besides its size: about the memory needed to queue it.
 pub(super) const FRAME_OVERHEAD: usize = 192;
-/// Enough for 100 Mbit/s with round trips of 250 ms.
+/// The smallest window, in bytes. It is enough for 100 Mbit/s with round trips of 250 ms.
 const WINDOW_MIN: u64 = 4 << 20;
-/// Enough for 1 Gbit/s with round trips of 200 ms.
+/// The largest window, in bytes. It is enough for 1 Gbit/s with round trips of 200 ms.
 const WINDOW_MAX: u64 = 32 << 20;
 
-/// The window that a node gives each service of a peer, in bytes.
+/// The receive window of each lane that a node gives each service of a peer, in bytes.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct Windows {
     control: u32,
@@ -43,7 +43,7 @@ impl Windows {
     }
 }
 
-/// What an account counts.
+/// The unit in which a window is measured.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) enum FlowUnit {
     /// The bulk frames of all services.
@@ -52,16 +52,16 @@ pub(super) enum FlowUnit {
     BytesOf(u16),
 }
 
-/// How much of one window a connection has used.
+/// The usage of one receive window by one connection.
 #[derive(Debug)]
 pub(super) struct WindowAccount {
     peer: Arc<Peer>,
     lane: Lane,
     pub(super) unit: FlowUnit,
     window: usize,
-    /// Received, and not granted again.
+    /// The amount that has been received and not yet granted back.
     used: AtomicUsize,
-    /// The part of that which the node has let go of.
+    /// The part of `used` that the node has released.
     released: AtomicUsize,
 }
 
@@ -70,19 +70,19 @@ impl WindowAccount {
         Self { peer, lane, unit, window, used: AtomicUsize::new(0), released: AtomicUsize::new(0) }
     }
 
-    /// None if the peer had nothing left of its window.
+    /// Charges `cost` to the window until the guard is dropped. Returns `None` if the peer had already exhausted the window.
     pub(super) fn charge(self: &Arc<Self>, cost: usize) -> Option<WindowGuard> {
         let was_open = self.used.fetch_add(cost, AcqRel) < self.window;
         let guard = WindowGuard { account: Arc::clone(self), cost };
         was_open.then_some(guard)
     }
 
-    /// What the node has not let go of.
+    /// The part of the receive window that unreleased frames still occupy.
     pub(super) fn unreleased(&self) -> usize {
         self.used.load(Acquire) - self.released.load(Acquire)
     }
 
-    /// What to give back to the peer now, if it is worth a frame.
+    /// Takes the released amount to grant it back to the peer, once it has reached an eighth of the window.
     pub(super) fn take_grant(&self) -> Option<u32> {
         if self.released.load(Acquire) < self.grant_min() {
             return None;
@@ -97,7 +97,7 @@ impl WindowAccount {
     }
 }
 
-/// Held by frames: gives their part of the window back in the end.
+/// The part of a receive window that some frames occupy. Dropping the guard releases it.
 #[derive(Debug)]
 pub(super) struct WindowGuard {
     account: Arc<WindowAccount>,

@@ -1,7 +1,7 @@
-//! How many bytes a connection may have in flight, and how fast they leave.
+//! Delay-based congestion control: how many bytes a connection may have in flight, and how fast it sends them.
 //!
-//! TCP fills the queue at the narrowest point of a path, and the heartbeats of all connections then wait in that queue.
-//! So the sender puts *marks* between its data, the receiver says when each arrived, and the sender keeps the queue short.
+//! TCP fills the queue at the bottleneck of a path, and the heartbeats of all connections then wait in that queue. So the sender puts
+//! *marks* between its data, the receiver reports when each arrived, and the sender keeps the queue short.
 //!
 //! - The queueing delay is the one-way delay above its recent minimum, as in LEDBAT (RFC 6817). The offset between the
 //!   two clocks cancels out, and traffic in the other direction does not count.
@@ -24,52 +24,51 @@ use seedbed_contract::__private::MIN_PEER_RATE;
 
 /// The queueing delay that a busy connection aims at.
 const TARGET_DELAY: f64 = 0.020;
-/// A busy connection sends a piece and a mark about this often.
+/// The approximate time between two marks of a busy connection, which sends one piece in between.
 const MARK_INTERVAL: f64 = 0.005;
-/// A delay counts as a queue once it has lasted this long. A shorter one is jitter, or a thread that woke late.
+/// How long a delay must last to count as a queue. A shorter one is jitter, or a thread that woke late.
 const MIN_FILTER_SPAN: f64 = 0.100;
-/// Maximum sending time that may be made up for at once.
+/// Maximum sending time that the pacer may catch up on in one burst.
 const BURST_MAX: f64 = 0.010;
-/// The queue drains whenever the clock of either end passes a multiple of this. So all connections of a machine pause
-/// together, and none takes the queue of the others for a part of the path.
+/// The interval between pauses that drain the queue. A pause begins whenever the clock of either end passes a multiple of it. So all
+/// connections of a machine pause together, and none mistakes the queue of the others for a part of the base delay.
 const DRAIN_PERIOD: f64 = 2.0;
-/// The longest of these pauses.
+/// The maximum duration of a pause that drains the queue.
 const PAUSE_MAX: f64 = 0.400;
-/// With its headers, this much fits into one TCP segment.
+/// The payload that fits into one TCP segment together with its headers.
 const SEGMENT_SIZE: f64 = 1_370.0;
 const WINDOW_MIN: f64 = 2.0 * SEGMENT_SIZE;
 const WINDOW_MAX: f64 = (32 << 20) as f64;
 /// The rate at which a connection starts: 1 Mbit/s.
 const INITIAL_RATE: f64 = 125_000.0;
-/// As in TCP (RFC 6928).
+/// The largest initial window, as in TCP (RFC 6928).
 const INITIAL_WINDOW_MAX: f64 = 10.0 * SEGMENT_SIZE;
 /// The factors by which the window grows in a round trip without a queue. Each such round trip moves on to the next
 /// factor, and each with a queue moves back.
 const GAINS: [f64; 7] = [1.0, 1.0, 1.0, 1.25, 1.5, 2.0, 3.0];
-/// A window may double in a round trip if it has this size, or if the round trip is this long.
+/// The size from which a window may double in a round trip. It may also double if the round trip takes [`DOUBLING_ROUND_TRIP`].
 const DOUBLING_WINDOW: f64 = (128 << 10) as f64;
 const DOUBLING_ROUND_TRIP: f64 = 0.100;
-/// A smaller change of the base delay may be an error of the measurement.
+/// The smallest change of the base delay that counts. A smaller one may be a measurement error.
 const DELAY_SHIFT_MIN: f64 = 0.030;
-/// Maximum delay that the queues of others add to the target.
+/// Maximum delay that the queues of other traffic add to the target.
 const TOLERANCE_MAX: f64 = 0.200;
-/// Data leaves at a rate of at least N windows per round trip.
+/// The minimum pacing rate, in windows per round trip.
 const PACING_GAIN: f64 = 1.25;
-/// The window gets its square root times this on top. That favours small windows, so connections tend to equal shares.
+/// The weight of the square root that is added to a window. That favours small windows, so connections tend to equal shares.
 const FAIRNESS_GAIN: f64 = 12.0;
 
-/// Whether data may leave.
+/// Whether congestion control allows data to be sent, and if not, until when.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum CanSend {
-    /// One piece may.
     Now,
-    /// Ask again at this time.
+    /// Sending is paced or paused at least until this time.
     At(f64),
-    /// The window is full.
+    /// The congestion window is full until an acknowledgement arrives.
     AfterAck,
 }
 
-/// The acknowledgement names no mark that is in flight.
+/// The error for an acknowledgement that names no mark in flight.
 #[derive(Debug)]
 pub(super) struct UnknownMark;
 
@@ -77,7 +76,7 @@ pub(super) struct UnknownMark;
 #[derive(Debug)]
 pub(super) struct Controller {
     window: f64,
-    /// Bytes since the connection began: all, up to the last mark, and up to the last acknowledged mark.
+    /// The bytes sent since the connection began. `marked` counts up to the last mark, and `acked` up to the last acknowledged one.
     sent: u64,
     marked: u64,
     acked: u64,
@@ -86,25 +85,23 @@ pub(super) struct Controller {
     marks_acked: u64,
     marked_at: f64,
     acked_at: f64,
-    /// About the bytes of the last [`TARGET_DELAY`], as of the last mark.
+    /// An estimate of the bytes sent during the last [`TARGET_DELAY`], as of the last mark.
     recently_sent: f64,
-    /// The samples of the last [`MIN_FILTER_SPAN`] that may yet become its least, by rising delay.
+    /// The samples of the last [`MIN_FILTER_SPAN`] that may yet become its minimum, by rising delay.
     samples: VecDeque<Sample>,
-    /// The latest estimate of the queueing delay.
     queue_delay: f64,
-    /// The same by the last mark alone. That is enough to stop growing, but not to shrink.
+    /// The queueing delay of the last mark alone. That is enough evidence to stop growing the window, but not to shrink it.
     last_queue_delay: f64,
-    /// What the target allows for the changing queues of others.
+    /// The delay that is added to the target for the changing queues of other traffic.
     tolerance: f64,
     period: Period,
-    /// The periods before it, latest first.
+    /// The periods before the current one, latest first.
     history: [Period; 7],
     round: Round,
-    /// Whether the last acknowledged mark left with much of the window in use.
+    /// Whether at least half of the window was in use when the last acknowledged mark was sent.
     was_busy: bool,
-    /// An index into [`GAINS`].
     gain_index: usize,
-    /// When the next piece is due.
+    /// When pacing allows the next piece.
     paced_until: f64,
     paused_until: f64,
 }
@@ -112,21 +109,21 @@ pub(super) struct Controller {
 #[derive(Clone, Copy, Debug)]
 struct Mark {
     sent_at: f64,
-    /// The bytes before it.
+    /// The bytes sent before this mark.
     position: u64,
     window: f64,
-    /// How much of that window was in use.
+    /// The bytes of the window that were in use when the mark was sent.
     used: f64,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Sample {
     sent_at: f64,
-    /// One way, including the offset between the clocks.
+    /// The one-way delay, including the offset between the two clocks.
     delay: f64,
 }
 
-/// The extremes among the marks of one [`DRAIN_PERIOD`].
+/// The minimum delays and the maximum window usage among the marks of one [`DRAIN_PERIOD`].
 #[derive(Clone, Copy, Debug)]
 struct Period {
     end: f64,
@@ -137,7 +134,7 @@ struct Period {
     was_busy: bool,
 }
 
-/// What happened in one round trip.
+/// The observations of one round trip, which decide the next gain.
 #[derive(Debug, Default)]
 struct Round {
     start: f64,
@@ -186,7 +183,7 @@ impl Controller {
         }
     }
 
-    /// The bytes between two marks. At most half of the window, so a full window always has a mark in flight.
+    /// Returns the bytes to send between two marks. That is at most half of the window, so a full window always has a mark in flight.
     pub(super) fn piece_size(&self) -> usize {
         let segments = self.window * MARK_INTERVAL / (self.min_rtt() + TARGET_DELAY) / SEGMENT_SIZE;
         // Two segments halve the share of the headers.
@@ -201,7 +198,7 @@ impl Controller {
             self.paced_until.max(now - BURST_MAX) + self.min_rtt() * bytes as f64 / per_round_trip;
     }
 
-    /// Notes a mark if one is due, which the caller must then send. `idle` is the longest time between two.
+    /// Records a mark and returns true if one is due. The caller must then send it. `idle` is the longest time between two marks.
     pub(super) fn take_mark(&mut self, now: f64, idle: f64) -> bool {
         let unmarked = self.sent - self.marked;
         let elapsed = now - self.marked_at;
@@ -218,7 +215,7 @@ impl Controller {
         true
     }
 
-    /// The peer has got `count` marks in all, the last one at `arrived_at` on its own clock.
+    /// Handles an acknowledgement: the peer has received `count` marks in all, the last one at `arrived_at` on its own clock.
     pub(super) fn on_ack(&mut self, count: u64, arrived_at: f64, now: f64) -> Result<(), UnknownMark> {
         let newly_acked = count.saturating_sub(self.marks_acked);
         if newly_acked > self.marks.len() as u64 {
@@ -242,7 +239,7 @@ impl Controller {
         Ok(())
     }
 
-    /// How much longer the next acknowledgement has taken than its bytes take at the minimum rate.
+    /// How much longer the next acknowledgement has taken than its bytes need at the minimum rate, in seconds.
     pub(super) fn ack_overdue_by(&self, now: f64) -> f64 {
         self.marks.front().map_or(0.0, |mark| {
             let transfer = (mark.position - self.acked) as f64 / MIN_PEER_RATE as f64;
@@ -250,7 +247,6 @@ impl Controller {
         })
     }
 
-    /// When the current round trip began.
     pub(super) fn round_start(&self) -> f64 {
         self.round.start
     }
@@ -273,7 +269,7 @@ impl Controller {
         }
     }
 
-    /// When a mark measures the drained path: a little before the data of other connections follows.
+    /// The time at which to send a mark that measures the drained path, a little before other connections resume sending.
     fn probe_at(&self) -> f64 {
         self.paused_until - MARK_INTERVAL
     }
@@ -293,14 +289,14 @@ impl Controller {
     }
 
     fn begin_period(&mut self, now: f64) {
-        // An unused window says less and less about the path: others may have taken that bandwidth.
+        // An unused window decays, because other traffic may have taken that bandwidth.
         if self.period.used_max < self.window / 4.0 {
             self.window = (self.window / 2.0).max(self.initial_window());
             self.gain_index = (self.gain_index + 2).min(GAINS.len() - 1);
         }
         self.history.rotate_right(1);
         self.history[0] = self.period;
-        // One shift is a new route. Several are a sender that does not yield, and that would take all that this one leaves.
+        // One shift in delay is a new route. Several indicate a sender that does not yield, and would take all that this one leaves.
         let pairs = self.history.iter().zip(&self.history[1..]).filter(|(a, b)| a.was_busy && b.was_busy);
         let mut shifts: Vec<f64> = pairs.map(|(a, b)| (a.delay_min - b.delay_min).abs()).collect();
         shifts.sort_by(|a, b| b.total_cmp(a));
@@ -325,7 +321,7 @@ impl Controller {
         }
     }
 
-    /// Starts from the window with which the mark left, so that one queue is not corrected for twice.
+    /// Adapts the window to the queueing delay. It starts from the mark's window, so that one queue is not corrected for twice.
     fn adjust_window(&mut self, mark: &Mark, bytes: f64, round_trip: f64) {
         let target = self.target_delay();
         let factor = |queue: f64| 1.0 + (target - queue) / round_trip.max(target);
@@ -349,14 +345,14 @@ impl Controller {
         if self.is_queue_short() { GAINS[self.gain_index].min(1.0 + self.growth_max()) } else { 1.0 }
     }
 
-    /// By how much of itself the window may grow in a round trip. A token bucket lets its first bytes pass at any speed,
+    /// The maximum growth of the window in a round trip, as a fraction of its size. A token bucket lets its first bytes pass at any speed,
     /// and all that they add to the window ends up in its queue. So a small window on a short path grows slowly.
     fn growth_max(&self) -> f64 {
         let by_window = (self.window / DOUBLING_WINDOW).clamp(0.1, 1.0);
         by_window.max(self.min_rtt() / DOUBLING_ROUND_TRIP).min(2.0)
     }
 
-    /// Long paths, and those with the queues of others, vary more.
+    /// The queueing delay to aim at. It is higher on long paths and those with the queues of other traffic, whose delay varies more.
     fn target_delay(&self) -> f64 {
         TARGET_DELAY.max(self.min_rtt() / 6.0) + self.tolerance
     }
@@ -369,7 +365,7 @@ impl Controller {
         self.period.delay_min.min(self.history[0].delay_min)
     }
 
-    /// Without a queue; 0 until it is known.
+    /// The shortest round trip of the current and the previous period, or 0 until one is known.
     fn min_rtt(&self) -> f64 {
         let least = self.period.round_trip_min.min(self.history[0].round_trip_min);
         if least.is_finite() { least } else { 0.0 }

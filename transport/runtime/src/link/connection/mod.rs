@@ -1,7 +1,6 @@
 //! One connection: one lane of one peer, from its hello to its end.
 //!
-//! Reading, writing and watching the clock are three loops of one task, which share what stands in [`Connection`]. The
-//! first that ends is the end of all.
+//! Reading, writing and checking timeouts are three loops of one task, which share a [`Connection`]. When one ends, all end.
 
 mod reader;
 mod writer;
@@ -32,34 +31,34 @@ use super::window::{FlowUnit, WindowAccount};
 use reader::Reader;
 use writer::Writer;
 
-/// Long frames are read and written in pieces of at most this size. With its announcement, one fills seven TLS records.
+/// Maximum size of a piece, the unit in which long frames are read and written. With its fragment header, it fills seven TLS records.
 const PIECE_MAX: usize = (112 << 10) - 128;
 
 struct Connection<'a> {
     shared: &'a LinkState,
     peer: &'a Arc<Peer>,
     lane: Lane,
-    /// The bytes that the peer takes of each service. Without it, the peer knows neither fragments nor marks.
+    /// The peer's receive window for each service, in bytes. A peer without one supports neither fragments nor marks.
     peer_window: Option<usize>,
-    /// The bulk frames that such a peer takes.
+    /// The number of bulk frames that a peer without windows accepts before it grants more credits.
     peer_credits: usize,
-    /// Only the loops of this task lock it, so none ever waits.
+    /// The state of flow and congestion control. Only the loops of this task lock it, so it is never contended.
     flow: Mutex<FlowState>,
     started_at: Instant,
-    /// When something came last, in milliseconds since birth.
+    /// When data last arrived. This and the following times are milliseconds since `started_at`.
     last_read_ms: AtomicU64,
-    /// When something left last.
+    /// When the latest write began.
     last_write_ms: AtomicU64,
-    /// One more than when the frame began that is coming in, plus the time that its bytes have bought; 0 without one.
+    /// When the incomplete incoming frame began, plus 1, plus the time that its bytes have earned. It is 0 without such a frame.
     frame_start_ms: AtomicU64,
-    /// One more than when the write began that has made no progress since; 0 without one.
+    /// When the write began that has made no progress since, plus 1. It is 0 without such a write.
     write_start_ms: AtomicU64,
-    /// Whether what came in waits for the node to take it.
+    /// Whether the reader waits for an inbox permit. The timeouts for reading are suspended meanwhile.
     is_backpressured: AtomicBool,
     is_ping_due: AtomicBool,
 }
 
-/// What the reader and the writer share of flow control.
+/// The state of flow and congestion control, which the reader and the writer share.
 struct FlowState {
     congestion: Controller,
     /// How much of the peer's windows this end has used.
@@ -76,7 +75,7 @@ impl FlowState {
     }
 }
 
-/// Carries frames until the connection ends. The caller holds the lane's seat; `epochs` tells when it is another's turn.
+/// Carries frames until the connection ends. The caller holds the lane's `connection_lock`. A change of `epochs` ends the connection.
 pub(super) async fn run<S: AsyncRead + AsyncWrite + Send + Unpin>(
     shared: &LinkState,
     peer: &Arc<Peer>,
@@ -103,7 +102,7 @@ pub(super) async fn run<S: AsyncRead + AsyncWrite + Send + Unpin>(
     report_lane_state(shared, peer, lane, false).await;
 }
 
-/// Tells the user of the link, if it is news. There is no one to tell once the link is closed.
+/// Records that a lane is up or down. If that changes the peer's reachability, tells the user of the link, unless the link is closed.
 async fn report_lane_state(shared: &LinkState, peer: &Peer, lane: Lane, is_up: bool) {
     let permit = shared.acquire_permit().await;
     peer.set_lane_up(lane, is_up, |is_up| {
@@ -152,7 +151,7 @@ impl<'a> Connection<'a> {
                 () = self.shared.until_stage(Stage::Closed) => DisconnectReason::Closed,
             }
         };
-        // Polled only when one of them has reason to, and not for every frame that comes or goes.
+        // This wrapper polls the rare events only when one of them has woken, and not for every frame that is read or written.
         let mut rare = FuturesUnordered::from_iter([rare]);
         tokio::select! {
             biased;
@@ -162,13 +161,11 @@ impl<'a> Connection<'a> {
         }
     }
 
-    /// Milliseconds since birth.
     fn age_ms(&self) -> u64 {
         self.started_at.elapsed().as_millis() as u64
     }
 
-    /// Whether other tasks run after each piece. Without a runtime for bulk data, a heartbeat would otherwise wait while a
-    /// blob is encrypted.
+    /// Whether the task must yield after each piece. Without a bulk runtime, a heartbeat would otherwise wait while a blob is encrypted.
     fn should_yield(&self) -> bool {
         self.lane == Lane::Bulk && self.shared.config.bulk_runtime.is_none()
     }
@@ -181,7 +178,7 @@ impl<'a> Connection<'a> {
         &self.peer.lane(self.lane).outbox
     }
 
-    /// The peer gives back a part of a window.
+    /// Handles a grant or credit, by which the peer returns `amount` of a window. Fails if that is more than this end has spent.
     fn on_window_update(&self, unit: FlowUnit, amount: u32) -> Result<(), DisconnectReason> {
         let mut flow = lock(&self.flow);
         let spent = flow.spent.get_mut(&unit).ok_or(DisconnectReason::Overdrawn)?;
@@ -190,7 +187,7 @@ impl<'a> Connection<'a> {
         Ok(())
     }
 
-    /// Asks for pings when they are due, and returns when the peer has had its time.
+    /// Requests pings when they are due, and returns the reason to disconnect once a timeout has expired.
     async fn watch_timeouts(&self) -> DisconnectReason {
         let limits = &self.shared.config.limits;
         let [ping, dead, frame] = [limits.ping, limits.dead, limits.frame].map(Duration::from);
@@ -201,7 +198,7 @@ impl<'a> Connection<'a> {
             ticks.tick().await;
             let now = self.age_ms();
             let since = |moment: &AtomicU64| Duration::from_millis(now.saturating_sub(moment.load(Relaxed)));
-            // What is kept in these is one more than the moment, and 0 if nothing is under way.
+            // These fields hold the start time plus 1, or 0 if nothing is in progress.
             let lasts = |start: &AtomicU64| match start.load(Relaxed) {
                 0 => Duration::ZERO,
                 start => Duration::from_millis((now + 1).saturating_sub(start)),
@@ -228,13 +225,13 @@ impl<'a> Connection<'a> {
 async fn until_superseded(mut epochs: watch::Receiver<Epoch>) -> DisconnectReason {
     match epochs.changed().await {
         Ok(()) => epochs.borrow().why.clone(),
-        // The peer is held by this very task.
+        // This task holds the peer, and so the channel's sender.
         Err(_) => DisconnectReason::Removed,
     }
 }
 
-/// Seconds on a steady clock that all connections share. It starts at the time of day, so that machines behind one router
-/// let its queue drain at the same moments.
+/// Returns the seconds on a monotonic clock that all connections share. It starts at the wall-clock time, so that machines behind one
+/// router let its queue drain at the same moments.
 fn clock_seconds() -> f64 {
     static ORIGIN: LazyLock<(std::time::Instant, Duration)> =
         LazyLock::new(|| (std::time::Instant::now(), UNIX_EPOCH.elapsed().unwrap_or_default()));

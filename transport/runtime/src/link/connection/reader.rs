@@ -1,4 +1,4 @@
-//! The reading loop of a connection: it finds frames, joins fragments, and hands both to the node.
+//! The read loop of a connection. It splits the stream into frames, reassembles fragments, and delivers the frames to the node.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -22,15 +22,15 @@ use crate::link::stream::{Stage, frame_max};
 use crate::link::window::{FRAME_OVERHEAD, FlowUnit, WindowAccount, WindowGuard, Windows};
 use crate::link::{Count, DisconnectReason, Frames, Incoming};
 
-/// The size of the buffer. A longer frame gets one of its own.
+/// The size of the read buffer. A longer frame gets a buffer of its own.
 const BUFFER_SIZE: usize = 64 << 10;
-/// With less room than this, the buffer is renewed.
+/// Minimum free space in the read buffer. With less, more is reserved.
 const BUFFER_FREE_MIN: usize = 16 << 10;
-/// A read between fragments is short, so that most of the next one goes straight into its frame.
+/// The size of a read between fragments. It is short, so that most of the next fragment is read straight into its frame.
 const SHORT_READ_SIZE: usize = 4 << 10;
-/// A peer may send frames of up to N more services than this node has named.
+/// Maximum number of services for which a peer may send frames, beyond the number that this node has named.
 const OTHER_SERVICES_MAX: usize = 16;
-/// An unfinished frame must go on at this rate. Two lanes share the minimum rate, and not always evenly.
+/// Minimum rate of a partial frame, in bytes per second. Two lanes share the minimum rate of a peer, and not always evenly.
 const LANE_RATE_MIN: u64 = MIN_PEER_RATE / 4;
 
 pub(super) struct Reader<'a> {
@@ -38,7 +38,7 @@ pub(super) struct Reader<'a> {
     buffer: BytesMut,
     /// The long or fragmented frame that each service is receiving.
     partial_frames: BTreeMap<u16, PartialFrame>,
-    /// Where the next bytes belong, if they begin no frame.
+    /// The partial frame to which the next bytes belong, if they do not begin a new frame.
     expected: Option<ExpectedBytes>,
     /// The accounts of earlier connections whose frames the node still holds.
     old_accounts: Vec<Weak<WindowAccount>>,
@@ -46,7 +46,7 @@ pub(super) struct Reader<'a> {
 }
 
 struct PartialFrame {
-    /// A blob keeps this buffer, so it has the size of the frame from the start.
+    /// The bytes received so far. A blob keeps this buffer, so it is allocated with the frame's size from the start.
     bytes: Vec<u8>,
     size: usize,
 }
@@ -58,7 +58,7 @@ struct ExpectedBytes {
 }
 
 impl<'a> Reader<'a> {
-    /// `buffer` holds what came after the hello.
+    /// Creates the reader. `buffer` holds the bytes that were read beyond the hello.
     pub(super) fn new(connection: &'a Connection<'a>, buffer: BytesMut) -> Self {
         let mut accounts = lock(&connection.peer.lane(connection.lane).accounts);
         accounts.retain(|account| account.strong_count() > 0);
@@ -78,7 +78,7 @@ impl<'a> Reader<'a> {
             since_yield += read;
             if since_yield >= PIECE_MAX {
                 since_yield = 0;
-                // The writer is a part of this task, and the peer waits for its acknowledgement.
+                // Yielding lets the writer, which is a part of this task, send the acknowledgement for which the peer waits.
                 if connection.should_yield() || lock(&connection.flow).ack.is_some() {
                     tokio::task::yield_now().await;
                 }
@@ -112,7 +112,7 @@ impl<'a> Reader<'a> {
         stream.read_buf(&mut (&mut self.buffer).limit(limit)).await
     }
 
-    /// Each byte buys an unfinished frame some time, but none can be saved up.
+    /// Extends the deadline of a partial frame in proportion to the bytes read. Time cannot be saved up for later.
     fn record_progress(&self, read: usize) {
         let Connection { frame_start_ms, last_read_ms, .. } = self.connection;
         let now = last_read_ms.load(Relaxed) + 1;
@@ -124,7 +124,7 @@ impl<'a> Reader<'a> {
         frame_start_ms.store(moment, Relaxed);
     }
 
-    /// Takes all that is complete out of the buffer.
+    /// Handles all complete frames in the buffer, and moves the bytes of partial frames to their own buffers.
     async fn process_buffer(&mut self) -> Result<(), DisconnectReason> {
         loop {
             if let Some(expected) = self.expected.take() {
@@ -143,7 +143,7 @@ impl<'a> Reader<'a> {
                 let frame = self.buffer.split_to(size);
                 self.on_link_frame(&frame)?;
             } else if self.partial_frames.contains_key(&head.service) {
-                // It would overtake the unfinished one.
+                // This frame would overtake the partial frame of its service.
                 return Err(DisconnectReason::Damaged);
             } else if self.buffer.len() >= size {
                 self.deliver_run(head).await?;
@@ -167,7 +167,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Hands over the first frame, with those of the same service after it.
+    /// Delivers the first frame in the buffer, together with the following frames of the same service unless credits are in use.
     async fn deliver_run(&mut self, first: Head) -> Result<(), DisconnectReason> {
         let limit = if self.connection.uses_credits() { 1 } else { usize::MAX };
         let size_max = self.frame_max();
@@ -179,17 +179,17 @@ impl<'a> Reader<'a> {
             count += 1;
             size += head.size;
         }
-        // A copy, so that a short frame that waits does not keep the whole buffer in memory.
+        // The bytes are copied, so that a short queued frame does not keep the whole buffer in memory.
         let bytes = Bytes::copy_from_slice(&self.buffer[..size]);
         self.buffer.advance(size);
         self.deliver(first.service, bytes, count).await
     }
 
-    /// The next `length` bytes belong to a frame of which `missing` bytes have not come yet.
+    /// Assigns the next `length` bytes of the stream to the service's partial frame, of which `missing` bytes have not arrived yet.
     fn expect_bytes(&mut self, service: u16, length: usize, missing: usize) -> Result<(), DisconnectReason> {
         if !self.partial_frames.contains_key(&service) {
             self.check_size(missing)?;
-            // Accounts are limited in number, and so these buffers are.
+            // Opening the account bounds the number of these buffers, because the number of accounts is limited.
             self.account_for(service)?;
         }
         let begin = || PartialFrame { bytes: Vec::with_capacity(missing), size: missing };
@@ -225,7 +225,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Hands frames to whoever uses the link. They wait for room only if no window has made sure of it.
+    /// Delivers `count` frames to the user of the link, or drops them without [room](Self::has_room). Waits only if no window covers them.
     async fn deliver(&self, service: u16, bytes: Bytes, count: usize) -> Result<(), DisconnectReason> {
         let connection = self.connection;
         let Connection { shared, lane, .. } = *connection;
@@ -248,7 +248,7 @@ impl<'a> Reader<'a> {
             connection.is_backpressured.store(false, Relaxed);
         }
         let incoming = Incoming::Frames(Frames { from: connection.peer.node, lane, bytes, guard });
-        // A closed link takes nothing any more.
+        // Sending fails once the link is closed, which is ignored.
         match lane {
             Lane::Control => drop(shared.control_inbox.send((incoming, permit))),
             Lane::Bulk => drop(shared.bulk_inbox.send(incoming)),
@@ -256,7 +256,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Each connection begins with whole windows. Connecting again and again must not add to what the node holds.
+    /// Whether the unreleased frames of this and earlier connections leave room in the window. Each connection begins with unused windows,
+    /// and reconnecting must not let a peer add to what the node holds.
     fn has_room(&self, account: &WindowAccount) -> bool {
         let old_accounts =
             self.old_accounts.iter().filter_map(Weak::upgrade).filter(|old| old.unit == account.unit);
@@ -272,7 +273,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Where the frames of a service count; nowhere on the control lane of a peer without windows.
+    /// Finds or opens the account to which a service's frames are charged. The control lane of a peer without windows has none.
     fn account_for(&self, service: u16) -> Result<Option<Arc<WindowAccount>>, DisconnectReason> {
         let Connection { shared, peer, lane, peer_window, .. } = *self.connection;
         let unit = match (peer_window, lane) {
@@ -298,7 +299,6 @@ impl<'a> Reader<'a> {
         Ok(Some(account))
     }
 
-    /// Takes in a frame of the link's own.
     fn on_link_frame(&mut self, bytes: &[u8]) -> Result<(), DisconnectReason> {
         use DisconnectReason::{Damaged, Overdrawn, RefusedBy};
         let connection = self.connection;

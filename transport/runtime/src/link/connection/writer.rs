@@ -1,4 +1,4 @@
-//! The writing loop of a connection. The services take turns with one piece each: some whole frames, or a fragment.
+//! The write loop of a connection. The services take turns with one *piece* each: some whole frames, or a fragment.
 
 use std::ops::Range;
 use std::sync::atomic::Ordering::Relaxed;
@@ -17,50 +17,49 @@ use crate::link::stream::Stage;
 use crate::link::window::{FRAME_OVERHEAD, FlowUnit};
 use crate::link::{Count, DisconnectReason, frame_head};
 
-/// Shorter pieces are gathered for one write. Longer ones are not copied.
+/// Maximum size up to which pieces are copied into one batch, in bytes. A piece that does not fit is written without copying.
 const BATCH_MAX: usize = 16 << 10;
-/// Whole frames of N bytes per service and round trip leave in spite of congestion: heartbeats, votes and the like.
+/// The bytes of whole frames per service and round trip that bypass congestion control, for heartbeats, votes and the like.
 const EXPRESS_MAX: usize = 1 << 10;
-/// More than this is not kept for later when there is nothing to write, in bytes.
+/// Maximum capacity of a run's buffer that is kept while there is nothing to write, in bytes.
 const IDLE_CAPACITY_MAX: usize = 64 << 10;
 
 pub(super) struct Writer<'a> {
     connection: &'a Connection<'a>,
-    /// In the order of the outbox's queues.
+    /// The send position of each service, in the order of the outbox's queues.
     services: Vec<ServiceCursor>,
-    /// Whose turn is next.
     next_service: usize,
-    /// What the next write begins with.
+    /// The bytes with which the next write begins.
     batch: Vec<u8>,
-    /// Which summary of this node has been sent; 0 before the first.
+    /// The version of this node's summary that was sent last, or 0 before the first.
     summary_sent: u64,
 }
 
 #[derive(Default)]
 struct ServiceCursor {
     number: u16,
-    /// Whole frames from the outbox, which have left up to `offset`.
+    /// Whole frames from the outbox, which have been sent up to `offset`.
     run: Vec<u8>,
     offset: usize,
-    /// What is left of a frame that leaves in fragments.
+    /// The unsent bytes of a frame that is being sent in fragments.
     missing: usize,
-    /// How much of [`EXPRESS_MAX`] is spent, and when that round trip began.
+    /// How much of [`EXPRESS_MAX`] is spent in the round trip that began at `express_round`.
     express_spent: usize,
     express_round: f64,
 }
 
-/// Bytes in the run of a service.
+/// A byte range in the run of the service at `index`.
 struct Piece {
     index: usize,
     range: Range<usize>,
 }
 
-/// What follows the gathered bytes.
+/// The writer's next step after it has written the batch.
 enum NextStep {
     Piece(Piece),
-    /// Nothing until the bell rings.
+    /// Wait until the writer is woken.
     Idle,
-    /// Nothing until it rings, or this time has passed.
+    /// Wait until the writer is woken, or this time has passed.
     Pause(Duration),
 }
 
@@ -80,7 +79,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Writes whatever there is to be written, until the link closes.
+    /// Writes frames as they are queued, until the link is closing and the outbox is empty.
     async fn write_loop(&mut self, stream: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
         let connection = self.connection;
         let outbox = connection.outbox();
@@ -119,7 +118,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Gathers what may leave now.
+    /// Fills the batch with link frames and with the pieces that may be sent at once. Returns the step that follows the batch.
     fn fill_batch(&mut self) -> NextStep {
         let connection = self.connection;
         let outbox = connection.outbox();
@@ -152,7 +151,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// What the link itself has to say now.
+    /// Adds the pending link frames to the batch: ping, acknowledgement, signals, summary and window updates.
     fn batch_link_frames(&mut self, flow: &mut FlowState) {
         let Connection { shared, lane, is_ping_due, .. } = self.connection;
         let out = &mut self.batch;
@@ -181,7 +180,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// The piece of the first service in turn that may send one.
+    /// Takes a piece from the next service, in round-robin order, that can send one. Without `may_send`, only express frames qualify.
     fn next_piece(&mut self, flow: &mut FlowState, may_send: bool) -> Option<Piece> {
         let connection = self.connection;
         let mut queues = connection.outbox().lock();
@@ -212,7 +211,6 @@ impl<'a> Writer<'a> {
         None
     }
 
-    /// Writes the gathered bytes, and then these.
     async fn write_batch(&self, stream: &mut (impl AsyncWrite + Unpin), piece: &[u8]) -> io::Result<()> {
         let connection = self.connection;
         let mut bytes = Buf::chain(&self.batch[..], piece);
@@ -233,9 +231,9 @@ impl<'a> Writer<'a> {
     }
 }
 
-// Each of these returns the length of the next piece, or 0, and charges it to the peer's window.
+// Each `take_` method returns the length of the next piece, or 0, and charges it to the peer's window or credits.
 impl ServiceCursor {
-    /// Whole frames, or else a fragment, which it announces in `out`.
+    /// Takes whole frames if they fit into a piece, or else a fragment, whose header it appends to `out`.
     fn take_frames(&mut self, flow: &mut FlowState, window: usize, out: &mut Vec<u8>) -> usize {
         let limit = flow.congestion.piece_size().min(PIECE_MAX);
         if self.missing == 0 {
@@ -278,7 +276,7 @@ impl ServiceCursor {
                 break;
             }
             length += head.size;
-            // Other kinds never reach the peer's node, so nothing is granted for them.
+            // Link frames never reach the peer's node, so nothing is granted for them.
             if head.kind < KIND_LINK_MIN {
                 *spent += head.size + FRAME_OVERHEAD;
             }

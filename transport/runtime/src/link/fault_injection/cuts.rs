@@ -1,18 +1,18 @@
-//! Which peers are cut off, changed at run time from outside.
+//! Network partitions that can be set and healed at run time.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use seedbed_contract::NodeId;
 
-/// In which direction.
+/// The direction of traffic that a cut blocks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Way {
     /// From this node to the peer.
     To,
     /// From the peer to this node.
     From,
-    /// Both.
+    /// In both directions.
     Both,
 }
 
@@ -26,22 +26,22 @@ impl Way {
     }
 }
 
-/// Which peers are cut off from this node. Connections stay up, but nothing passes. A handle: clones share it.
+/// The peers that are cut off from this node. Connections stay up, but no frames pass. Clones share the same state.
 #[derive(Clone, Debug, Default)]
 pub struct Cuts(Arc<Mutex<BTreeMap<NodeId, u8>>>);
 
 impl Cuts {
     fn directions(&self) -> MutexGuard<'_, BTreeMap<NodeId, u8>> {
-        // Nothing in here panics halfway through a change.
+        // Poisoning can be ignored, because no method panics halfway through a change.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// From now on nothing passes.
+    /// Blocks all frames between this node and `peer` in this direction.
     pub fn cut(&self, peer: NodeId, way: Way) {
         *self.directions().entry(peer).or_default() |= way.bits();
     }
 
-    /// From now on everything passes again.
+    /// Unblocks the frames between this node and `peer` in this direction.
     pub fn heal(&self, peer: NodeId, way: Way) {
         let mut directions = self.directions();
         if let Some(bits) = directions.get_mut(&peer) {
@@ -57,13 +57,13 @@ impl Cuts {
         self.directions().clear();
     }
 
-    /// Whether nothing passes; of [`Way::Both`], in at least one direction.
+    /// Whether frames are blocked in this direction. For [`Way::Both`], one blocked direction is enough.
     #[must_use]
     pub fn is_cut(&self, peer: NodeId, way: Way) -> bool {
         self.directions().get(&peer).is_some_and(|bits| bits & way.bits() != 0)
     }
 
-    /// All that are cut off, in ascending order.
+    /// Lists the peers that are cut off, each with its direction, in ascending order.
     #[must_use]
     pub fn list(&self) -> Vec<(NodeId, Way)> {
         let way = |bits: u8| match bits {

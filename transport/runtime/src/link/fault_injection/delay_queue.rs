@@ -1,4 +1,4 @@
-//! What is under way, in the order in which it is due.
+//! A queue of delayed inputs, ordered by the time at which they are due.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -8,27 +8,26 @@ use seedbed_contract::frame::{self, Header, Sealed};
 
 use super::{FaultPolicy, Frames, Incoming, Passage};
 
-/// Maximum number of bytes under way to one node. Beyond it, nothing more is taken in for a while.
+/// Maximum number of delayed bytes for one node. Beyond it, nothing more is read from the link until some are delivered.
 const QUEUED_BYTES_MAX: usize = 256 << 20;
 
-/// What is under way to one node.
+/// The delayed frames and reachability changes for one node.
 #[derive(Debug, Default)]
 pub(super) struct DelayQueue {
     queue: BTreeMap<(Instant, u64), Incoming>,
-    /// Orders what is due at the same moment.
+    /// A counter that keeps inputs with the same due time in their order of arrival.
     sequence: u64,
     bytes: usize,
 }
 
 impl DelayQueue {
-    /// Holds something until it is due.
     pub(super) fn schedule(&mut self, due: Instant, incoming: Incoming) {
         self.bytes += frame_bytes(&incoming);
         self.sequence += 1;
         self.queue.insert((due, self.sequence), incoming);
     }
 
-    /// Takes what is due first, if it is due by now.
+    /// Removes and returns the earliest input, if it is due by `now`.
     pub(super) fn pop_due(&mut self, now: Instant) -> Option<Incoming> {
         let first = self.queue.first_entry().filter(|first| first.key().0 <= now)?;
         let incoming = first.remove();
@@ -36,7 +35,6 @@ impl DelayQueue {
         Some(incoming)
     }
 
-    /// When something is due next.
     pub(super) fn next_due(&self) -> Option<Instant> {
         self.queue.first_key_value().map(|((due, _), _)| *due)
     }
@@ -45,7 +43,7 @@ impl DelayQueue {
         self.bytes < QUEUED_BYTES_MAX
     }
 
-    /// Takes frames apart, and lets the policy decide about each.
+    /// Splits `frames` into single frames, and drops, delays or duplicates each as the policy decides.
     pub(super) fn apply_faults(&mut self, frames: Frames, now: Instant, policy: &mut impl FaultPolicy) {
         let Frames { from, lane, ref bytes, .. } = frames;
         let mut rest = bytes.as_ref();
@@ -56,12 +54,12 @@ impl DelayQueue {
                 continue;
             };
             for after in [Some(fate.delay), fate.again].into_iter().flatten() {
-                // A copy: the frames themselves would keep their sender from sending more.
+                // The frame is copied, because the original would occupy its sender's window while it is delayed.
                 let bytes = Bytes::copy_from_slice(frame);
                 self.schedule(now + after, Incoming::Frames(Frames::new(from, lane, bytes)));
             }
         }
-        // What cannot be taken apart is for the node to refuse.
+        // Bytes that do not parse as frames are passed on, for the node to refuse.
         if !rest.is_empty() {
             let bytes = Bytes::copy_from_slice(rest);
             self.schedule(now, Incoming::Frames(Frames::new(from, lane, bytes)));

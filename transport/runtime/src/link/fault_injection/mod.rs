@@ -1,8 +1,8 @@
-//! Fault injection: a decorator around a link that delays, loses and doubles messages, and cuts nodes off from each other.
+//! Fault injection: a decorator around a link that delays, loses and duplicates messages, and cuts nodes off from each other.
 //!
-//! It acts where messages arrive. What is under way does not die with its sender, and does not wait while its sender
-//! stands still; a decorator at the sender's end would have to outlive it. What becomes of a message is a function of
-//! its address (sender, life, ordinal), which every frame carries, so either end can tell.
+//! Faults are applied at the receiver, because a message in flight must neither die with its sender nor wait while its sender is paused. A
+//! decorator at the sender's end would have to outlive the sender. The fate of a message is a function of its address (sender, life,
+//! ordinal), which every frame carries, so either end can compute it.
 
 mod cuts;
 mod delay_queue;
@@ -23,56 +23,56 @@ use super::{Frames, Incoming, Link, SendError};
 use crate::clock::Alarm;
 use crate::task::BoxFuture;
 
-/// Decides what becomes of messages.
+/// Decides which messages are delayed, lost or duplicated.
 pub trait FaultPolicy: Send + 'static {
-    /// What becomes of a message that has just been sent; nothing if it is lost.
+    /// Decides the delay and duplication of a message that has just been sent. Returns `None` if it is lost.
     fn fate(&mut self, passage: Passage) -> Option<Fate>;
 
-    /// Whether what is under way from this node may still arrive: asked when it is due.
+    /// Whether a message in flight from the node `from` may still arrive. It is called when the message is due.
     fn passes(&mut self, from: NodeId) -> bool {
         let _ = from;
         true
     }
 
-    /// How long after the fact a node is told that a peer came up or went down; nothing if it is never told.
+    /// The delay with which a node learns that a peer came up or went down, or `None` if it never does.
     fn hint(&mut self, peer: NodeId, up: bool) -> Option<Duration> {
         let _ = (peer, up);
         Some(Duration::ZERO)
     }
 
-    /// Whether it changes nothing: frames then pass without being looked at.
+    /// Whether this policy changes nothing, so that frames can pass without being parsed.
     fn is_transparent(&self) -> bool {
         false
     }
 }
 
-/// A message under way to this node.
+/// The description of a message in flight to this node, by which a [`FaultPolicy`] decides.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Passage {
-    /// Who sent it.
+    /// The sender of the message.
     pub from: NodeId,
-    /// On which lane.
+    /// The lane on which the message arrived.
     pub lane: Lane,
     /// The sender's life.
     pub life: Life,
-    /// Counts what the sender has sent in this life, with gaps.
+    /// The sequence number of the message within the sender's life. Numbers may be skipped.
     pub ordinal: u64,
-    /// The bytes of its frames.
+    /// The size of the message's frame, in bytes.
     pub size: usize,
-    /// When it came.
+    /// When the message arrived from the underlying link.
     pub at: Instant,
 }
 
-/// What becomes of a message that is not lost.
+/// The delay and duplication of a message that is not lost.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub struct Fate {
-    /// How much longer it takes.
+    /// The extra delay of the message.
     pub delay: Duration,
-    /// It comes a second time, after this long.
+    /// The delay of a duplicate of the message, if there is one.
     pub again: Option<Duration>,
 }
 
-/// Changes nothing.
+/// The policy that injects no faults.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoFaults;
 
@@ -85,41 +85,41 @@ impl FaultPolicy for NoFaults {
     }
 }
 
-/// A link with faults.
+/// A link that injects the faults of a policy, and cuts, into another link.
 #[derive(Debug)]
 pub struct FaultyLink<L, S = NoFaults> {
     link: L,
     policy: S,
     cuts: Cuts,
     delayed: DelayQueue,
-    /// Rings when something is due; without a policy, nothing ever waits.
+    /// The timer for the next delayed input. It is `None` without a policy, because nothing is delayed then.
     alarm: Option<Alarm>,
     is_closed: bool,
 }
 
 impl<L: Link> FaultyLink<L> {
-    /// A link that can be cut, and is disturbed by nothing else.
+    /// Wraps a link so that it can be cut, and has no other faults.
     pub fn with_cuts(link: L, cuts: Cuts) -> Self {
         Self { link, policy: NoFaults, cuts, delayed: DelayQueue::default(), alarm: None, is_closed: false }
     }
 }
 
 impl<L: Link, S: FaultPolicy> FaultyLink<L, S> {
-    /// A link, disturbed by what this policy decides, and by what is cut.
+    /// Wraps a link with the faults of this policy, and with these cuts.
     ///
     /// # Errors
-    /// If the system gives no thread for an alarm.
+    /// If the operating system cannot start the timer's thread.
     pub fn new(link: L, policy: S, cuts: Cuts) -> io::Result<Self> {
         let alarm = Some(Alarm::new()?);
         Ok(Self { link, policy, cuts, delayed: DelayQueue::default(), alarm, is_closed: false })
     }
 
-    /// The link itself.
+    /// The underlying link.
     pub const fn link(&self) -> &L {
         &self.link
     }
 
-    /// Waits until all of these peers can be reached. What comes meanwhile is received afterwards.
+    /// Waits until all of these peers are reachable. Inputs that arrive meanwhile are queued, and received afterwards.
     pub async fn meet(&mut self, mut peers: BTreeSet<NodeId>) {
         while !peers.is_empty() && !self.is_closed && self.delayed.has_room() {
             match self.link.receive().await {
@@ -136,7 +136,7 @@ impl<L: Link, S: FaultPolicy> FaultyLink<L, S> {
         }
     }
 
-    /// What is due by now, if anything is, and may pass.
+    /// Returns the next input that is due by `now`. Drops due frames that a cut or the policy blocks.
     fn pop_due(&mut self, now: Instant) -> Option<Incoming> {
         while let Some(incoming) = self.delayed.pop_due(now) {
             match &incoming {
@@ -173,7 +173,7 @@ impl<L: Link, S: FaultPolicy> FaultyLink<L, S> {
 impl<L: Link, S: FaultPolicy> Link for FaultyLink<L, S> {
     fn send(&mut self, to: NodeId, lane: Lane, write: &mut dyn FnMut(&mut Vec<u8>)) -> Result<(), SendError> {
         match self.cuts.is_cut(to, Way::To) {
-            // A network that loses something does not tell.
+            // A real network does not report a loss to the sender.
             true => Ok(()),
             false => self.link.send(to, lane, write),
         }
@@ -192,7 +192,7 @@ impl<L: Link, S: FaultPolicy> Link for FaultyLink<L, S> {
             if self.is_closed && next.is_none() {
                 return Poll::Ready(None);
             }
-            // Without room nothing is taken in: senders feel that, as over any link.
+            // While the delay queue is full, nothing is read, so senders feel backpressure as over any link.
             if !self.is_closed
                 && self.delayed.has_room()
                 && let Poll::Ready(incoming) = self.link.poll_receive(cx)

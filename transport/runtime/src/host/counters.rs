@@ -1,29 +1,29 @@
-//! What a node did, in numbers.
+//! The counters of a node's steps, messages, writes and jobs.
 
 use crate::durations::Durations;
 
-/// What a node did in this life, in numbers.
+/// The counters of a node's steps, messages, writes and jobs in one life.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub struct Counters {
-    /// Inputs handled.
+    /// The number of inputs that the node has handled.
     pub steps: u64,
     /// The CPU time of the longest step.
     pub longest_step: std::time::Duration,
     /// Messages given to the link, or to the node itself.
     pub sent: u64,
-    /// Messages that came in.
+    /// Messages received from peers or from the node itself.
     pub received: u64,
     /// Messages dropped because there was no connection.
     pub unconnected: u64,
-    /// Messages dropped because too much waited already.
+    /// Messages dropped because the outgoing queue was full.
     pub overflowed: u64,
     /// Messages dropped because their frame would have been too long.
     pub too_long: u64,
-    /// Peers hung up on because a frame did not decode.
+    /// Frames that failed to decode. Each made the node close its connection to the sender.
     pub bad_frames: u64,
     /// Frames skipped because their kind or protocol is unknown.
     pub unknown_frames: u64,
-    /// Commands that clients asked.
+    /// Commands received from clients.
     pub commands: u64,
     /// Commands that were answered.
     pub replies: u64,
@@ -31,22 +31,22 @@ pub struct Counters {
     pub written: u64,
     /// Records and checkpoints that the disk had no room for.
     pub refused: u64,
-    /// Syncs that ended: each made all durable that was written before it began.
+    /// Completed syncs of the log. Each made all writes durable that came before it.
     pub syncs: u64,
-    /// How long these syncs took.
+    /// The durations of the completed syncs.
     pub sync_durations: Durations,
-    /// Jobs begun.
+    /// Jobs that were accepted to run, at once or after a wait in the queue.
     pub jobs: u64,
-    /// Jobs that ended without an outcome, or have no service.
+    /// Jobs that ended without an outcome, or for which there is no service.
     pub jobs_failed: u64,
-    /// Jobs given up because they took too long.
+    /// Jobs abandoned because they timed out.
     pub jobs_timed_out: u64,
-    /// Jobs never begun because too many waited.
+    /// Jobs that never started because the job queue was full.
     pub jobs_overflowed: u64,
 }
 
 impl Counters {
-    /// Each with its name, for status pages and metrics.
+    /// Returns the name and value of each count, for status pages and metrics.
     #[must_use]
     pub fn each(&self) -> [(&'static str, u64); 17] {
         [

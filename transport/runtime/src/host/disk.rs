@@ -1,7 +1,7 @@
-//! The disk thread: it takes what was written meanwhile, applies it in order, and syncs once for all of it.
+//! The disk thread, which does group commit: it takes all queued writes, applies them in order, and syncs once.
 //!
-//! The log comes before blobs: a sync waits for one blob at most. When the disk has no room for a write, what comes
-//! after it is not applied either, until the node has learnt of it and [`DiskThread::resume_after_refusal`]s.
+//! The log has priority over blobs: a sync waits for at most one blob. When the disk has no room for a write, the thread applies no later
+//! write either, until the node has learnt of it and calls [`DiskThread::resume_after_refusal`].
 
 use std::collections::VecDeque;
 use std::io;
@@ -21,17 +21,17 @@ use crate::store::activity::{DiskActivity, note_progress};
 use crate::store::pack::{Caching, Pack};
 use crate::store::{Store, StoreError};
 
-/// The node's side of the disk thread, which ends with it and drops the store.
+/// The node's handle to the disk thread. Dropping it ends the thread, which then drops the store.
 pub(super) struct DiskThread {
     shared: Arc<DiskShared>,
     pack_threads: Option<PackThreads>,
-    /// Writes of this turn, which go to the thread together.
+    /// The writes of this turn of the event loop, which go to the thread together.
     staged: Vec<LogWrite>,
-    /// What the thread has done. What it holds was asked for before, so it is bounded by that.
+    /// The reports of the disk threads, whose number is bounded by the node's earlier requests.
     reports: UnboundedReceiver<DiskReport>,
 }
 
-/// What each thread of a node does with the disk.
+/// The disk activity of each of a node's I/O threads, by which a hung disk is detected.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DiskActivities {
     pub(super) log: DiskActivity,
@@ -39,12 +39,10 @@ pub(super) struct DiskActivities {
     pub(super) pack_reader: DiskActivity,
 }
 
-/// A change of the log.
 #[derive(Debug)]
 pub(super) struct LogWrite {
-    /// Counts the writes of this life.
+    /// The sequence number of the write within this life, from 1.
     pub(super) number: u64,
-    /// The step that made it.
     pub(super) step: u64,
     pub(super) tag: Tag,
     pub(super) change: LogChange,
@@ -54,11 +52,10 @@ pub(super) struct LogWrite {
 pub(super) enum LogChange {
     Append(Vec<u8>),
     Checkpoint(Vec<Vec<u8>>),
-    /// Appends a lazy record, of whose refusal the node does not hear.
+    /// Appends a lazy record. If the disk refuses it, the protocol is not told.
     AppendLazy(Vec<u8>),
 }
 
-/// Something to do with a blob.
 #[derive(Debug)]
 pub(super) enum BlobTask {
     Store {
@@ -73,35 +70,33 @@ pub(super) enum BlobTask {
     Drop {
         id: BlobId,
     },
-    /// A job wants to see it.
+    /// Loads a blob for a job, and sends it to `reply` instead of to the node.
     LoadForJob {
         id: BlobId,
         reply: SyncSender<Blob>,
     },
 }
 
-/// What the thread has done.
+/// A report of a disk thread to the node, on completed or failed I/O.
 #[derive(Debug)]
 pub(super) enum DiskReport {
     /// Every write up to this number is durable, after a sync that took this time.
     Durable(u64, Duration),
-    /// These writes found no room; those after them wait for [`DiskThread::resume_after_refusal`].
+    /// The disk had no room for these writes. Later ones wait for [`DiskThread::resume_after_refusal`].
     Refused(Vec<LogWrite>),
     Blob(BlobInput),
-    /// A blob was deleted.
     BlobDropped,
-    /// Nobody knows what is durable.
+    /// The store has failed, so it is unknown which writes are durable.
     Failed(StoreError),
 }
 
 pub(super) struct DiskShared {
     queue: Mutex<WorkQueue>,
     has_work: Condvar,
-    /// Told without a lock: a refusal has been reported.
+    /// A copy of the queue's `is_refusing`, which the node reads without the lock.
     is_refusing: AtomicBool,
-    /// Bytes that wait.
     backlog_bytes: AtomicUsize,
-    /// A fault: there is no room for records.
+    /// Whether the injected fault of a full disk is active.
     is_full: AtomicBool,
     reports: UnboundedSender<DiskReport>,
     pub(super) activities: DiskActivities,
@@ -116,7 +111,7 @@ struct WorkQueue {
 }
 
 impl DiskThread {
-    /// Starts the thread. The second value is resolved once the thread has ended and the store is closed.
+    /// Starts the disk thread. The returned receiver resolves once the thread has ended and the store is closed.
     pub(super) fn new(
         mut store: Box<dyn Store>,
         activities: DiskActivities,
@@ -144,23 +139,20 @@ impl DiskThread {
         Ok((Self { shared, pack_threads, staged: Vec::new(), reports }, is_closed))
     }
 
-    /// A fault: there is no room for records, or there is again.
+    /// Turns the injected fault of a full disk on or off.
     pub(super) fn set_full(&self, is_full: bool) {
         self.shared.is_full.store(is_full, Ordering::Relaxed);
     }
 
-    /// Bytes that wait for the disk.
     pub(super) fn backlog_bytes(&self) -> usize {
         self.shared.backlog_bytes.load(Ordering::Relaxed)
     }
 
-    /// Stages a write; it goes to the disk with the next [`submit_staged`](Self::submit_staged).
     pub(super) fn stage_write(&mut self, write: LogWrite) {
         self.shared.backlog_bytes.fetch_add(write.backlog_size(), Ordering::Relaxed);
         self.staged.push(write);
     }
 
-    /// Hands over what was staged.
     pub(super) fn submit_staged(&mut self) {
         if !self.staged.is_empty() {
             self.shared.lock().writes.append(&mut self.staged);
@@ -175,7 +167,7 @@ impl DiskThread {
         }
     }
 
-    /// What the thread has done next; pending for ever once it has failed.
+    /// Waits for the next report of the disk threads. Stays pending for ever if none can come.
     pub(super) async fn next_report(&mut self) -> DiskReport {
         match self.reports.recv().await {
             Some(report) => report,
@@ -183,18 +175,17 @@ impl DiskThread {
         }
     }
 
-    /// Whether a refusal has been reported.
+    /// Whether the thread has refused writes, and waits for the node to resume it.
     #[inline]
     pub(super) fn is_refusing(&self) -> bool {
         self.shared.is_refusing.load(Ordering::Relaxed)
     }
 
-    /// What has been reported, without waiting.
     pub(super) fn try_next_report(&mut self) -> Option<DiskReport> {
         self.reports.try_recv().ok()
     }
 
-    /// After a refusal: takes back all writes that were to follow, and lets the disk continue.
+    /// Lets the thread continue after a refusal, and returns all writes that were queued or staged behind the refused ones.
     pub(super) fn resume_after_refusal(&mut self) -> Vec<LogWrite> {
         let mut queue = self.shared.lock();
         let mut refused = std::mem::take(&mut queue.writes);
@@ -208,7 +199,6 @@ impl DiskThread {
         refused
     }
 
-    /// The blobs, for a job.
     pub(super) fn blobs_for_job(&self) -> JobBlobs {
         let pack = self.pack_threads.as_ref().map(|threads| Arc::clone(&threads.pack));
         JobBlobs { shared: Arc::clone(&self.shared), pack, is_cancelled: Arc::default() }
@@ -233,7 +223,7 @@ impl LogWrite {
     }
 }
 
-/// What a write that waits takes in addition to its bytes.
+/// The bytes that each queued write or blob task adds to the backlog, beyond its payload.
 const WRITE_OVERHEAD: usize = 64;
 
 impl BlobTask {
@@ -241,17 +231,17 @@ impl BlobTask {
         match self {
             Self::Store { blob, .. } => WRITE_OVERHEAD + blob.bytes().map_or(0, <[u8]>::len),
             Self::Load { .. } | Self::Drop { .. } => WRITE_OVERHEAD,
-            // One for each job that runs, and the node is not told when it is done.
+            // These need no backpressure: each running job has at most one, and the node is not told when it is done.
             Self::LoadForJob { .. } => 0,
         }
     }
 }
 
-/// The node's blobs, as its jobs see them: each look waits for the disk thread.
+/// A job's view of the node's blobs. Unless they are in a pack, each read waits for the disk thread.
 pub(super) struct JobBlobs {
     shared: Arc<DiskShared>,
     pack: Option<Arc<Pack>>,
-    /// Set once nobody waits for the job.
+    /// Whether the job is cancelled, because nobody waits for its outcome any more.
     pub(super) is_cancelled: Arc<AtomicBool>,
 }
 
@@ -278,7 +268,7 @@ impl BlobStore for JobBlobs {
         }
         let (reply, loaded) = sync_channel(1);
         self.shared.queue_blob(BlobTask::LoadForJob { id, reply });
-        // If the life ends first, the task is dropped, and with it the other end.
+        // If the life ends first, the task is dropped, and with it the sender.
         loaded.recv().ok()
     }
 }
@@ -311,7 +301,7 @@ impl DiskShared {
     }
 
     pub(super) fn send_report(&self, report: DiskReport) {
-        // Nobody listens any more once the life is over.
+        // The receiver is gone once the life is over.
         let _ = self.reports.send(report);
     }
 
@@ -330,7 +320,8 @@ impl DiskShared {
         }
     }
 
-    /// Waits for something to do: takes all writes, and one blob's task. None once the life is over.
+    /// Blocks until there is work. Moves the queued writes into `writes`, unless a refusal is pending, and returns at most one blob task.
+    /// Returns `None` after the shutdown.
     fn wait_for_work(&self, writes: &mut Vec<LogWrite>) -> Option<Option<BlobTask>> {
         let mut queue = self.lock();
         loop {
@@ -348,7 +339,7 @@ impl DiskShared {
         }
     }
 
-    /// Applies writes up to the first that finds no room, and makes them durable.
+    /// Applies the writes up to the first that finds no room, syncs, and reports which are durable and which are refused.
     fn commit_writes(&self, store: &mut dyn Store, writes: &mut Vec<LogWrite>) -> Result<(), StoreError> {
         let mut applied = 0_usize;
         for write in &*writes {
@@ -374,7 +365,7 @@ impl DiskShared {
         }
         let took = began.elapsed();
         let last = applied.checked_sub(1).map(|last| writes[last].number);
-        // Before the report: a node that waits for room looks when it hears of something done.
+        // Reduce the backlog before the report, because a node under backpressure checks it when a report arrives.
         let bytes = writes.iter().map(LogWrite::backlog_size).sum();
         self.backlog_bytes.fetch_sub(bytes, Ordering::Relaxed);
         if let Some(last) = last {

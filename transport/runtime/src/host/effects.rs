@@ -1,4 +1,4 @@
-//! The effects of a step are carried out, in order; what promises something waits for the disk.
+//! Applies the effects of a step in order. Messages and replies that depend on writes wait until those are durable.
 
 use seedbed_contract::frame::{self, Header};
 use seedbed_contract::reserved::Decoded;
@@ -12,7 +12,7 @@ use super::sync_barrier::HeldOutput;
 use crate::link::{Link, SendError};
 use crate::store::pack::Caching;
 
-/// Messages of one step are numbered within it by this many bits, as in the simulator.
+/// The number of low bits of a message's ordinal that count the messages within a step, as in the simulator.
 pub(crate) const SEND_INDEX_BITS: u32 = 24;
 
 impl<P: Protocol> Node<P> {
@@ -85,7 +85,7 @@ impl<P: Protocol> Node<P> {
                 },
             }
         }
-        // The disk was faster than the node's request, so it will report nothing more.
+        // The disk had synced everything before the node requested it, so no further report will come.
         if has_requested_sync && self.barrier.is_open() {
             self.watch.watch.durable(step);
         }
@@ -106,7 +106,7 @@ impl<P: Protocol> Node<P> {
         self.barrier.request_sync();
     }
 
-    /// Gives the disk a change for which no message or reply waits.
+    /// Stages a write for which no message or reply waits, after the buffered lazy records.
     fn write_unsynced(&mut self, step: u64, tag: Tag, change: LogChange) {
         self.write_lazy_records(step);
         self.counters.written += 1;
@@ -118,7 +118,7 @@ impl<P: Protocol> Node<P> {
         self.lazy.push(LazyRecord { tag, bytes: encode_record(record) }, self.now);
     }
 
-    /// Gives the disk the lazy records that wait, as writes of this step.
+    /// Stages the buffered lazy records for the disk, as writes of `step`.
     pub(super) fn write_lazy_records(&mut self, step: u64) {
         for LazyRecord { tag, bytes } in self.lazy.take_all() {
             let number = self.barrier.add_write(step);
@@ -126,7 +126,7 @@ impl<P: Protocol> Node<P> {
         }
     }
 
-    /// What waited for writes that are durable now leaves the node.
+    /// Sends the held messages and replies, and sets the held timers, whose writes have become durable.
     pub(super) fn release_outputs(&mut self) {
         while let Some(output) = self.barrier.pop_ready_output() {
             match output {
@@ -141,7 +141,6 @@ impl<P: Protocol> Node<P> {
         }
     }
 
-    /// A message leaves the node.
     fn send_message(&mut self, to: NodeId, ordinal: u64, message: P::Message, blob: Option<Blob>) {
         if to == self.me {
             if self.loopback.len() < self.limits.inbox_max {
@@ -179,7 +178,7 @@ impl<P: Protocol> Node<P> {
     fn send_reply(&mut self, id: CommandId, reply: P::Reply) {
         if let Some(client) = self.pending_replies.remove(&id) {
             self.counters.replies += 1;
-            // Who asked may have given up.
+            // The client may have stopped waiting.
             let _ = client.send(Ok(reply));
         }
     }
@@ -194,10 +193,10 @@ impl<P: Protocol> Node<P> {
     }
 }
 
-/// The initial room for a record, in bytes. Most records fit into it without asking for more.
+/// The initial capacity of a record's buffer, in bytes. Most records fit without a reallocation.
 const RECORD_CAPACITY: usize = 512;
 
-/// A record as it goes to the disk.
+/// Serialises a record for the disk.
 ///
 /// # Panics
 /// If it cannot be encoded: the protocol's type is wrong, and the life ends before anything is promised.

@@ -1,4 +1,4 @@
-//! What the outside has of a node.
+//! The handles through which clients and operators reach a running node.
 
 use std::fmt;
 use std::ops::Deref;
@@ -14,8 +14,7 @@ use super::disk::DiskActivities;
 use crate::store::StoreError;
 use crate::store::activity::DiskActivity;
 
-/// One life of a node as its protocol's clients see it. It is a [`LifeHandle`], too. Dropping it changes
-/// nothing.
+/// A handle for sending commands to one life of a node. It dereferences to a [`LifeHandle`]. Dropping it does not stop the node.
 pub struct Handle<P: Protocol> {
     life: LifeHandle,
     requests: mpsc::Sender<ClientRequest<P>>,
@@ -23,10 +22,10 @@ pub struct Handle<P: Protocol> {
     pub(crate) config: Arc<P::Config>,
 }
 
-/// One life of a node, whatever its protocol. Clones are the same life; dropping them changes nothing.
+/// A handle that controls one life of a node of any protocol. Clones control the same life. Dropping them does not stop it.
 #[derive(Clone)]
 pub struct LifeHandle {
-    /// Few and small, from whoever runs the node, and taken before all else: hence without a bound.
+    /// The channel of control messages. It needs no bound, because they are few and small, and the node takes them first.
     control: mpsc::UnboundedSender<Control>,
     pub(super) counters: Arc<Mutex<Counters>>,
     ended: watch::Receiver<Option<ExitReason>>,
@@ -34,7 +33,7 @@ pub struct LifeHandle {
     pub(super) activities: DiskActivities,
 }
 
-/// This is written by hand, because a derive would require `P: Clone`.
+/// Clones the handle. A derived implementation would require `P: Clone`.
 impl<P: Protocol> Clone for Handle<P> {
     fn clone(&self) -> Self {
         Self {
@@ -65,7 +64,7 @@ impl fmt::Debug for LifeHandle {
     }
 }
 
-/// What whoever runs a node wants of it.
+/// A control message from the operator of a node.
 #[derive(Debug)]
 pub(super) enum Control {
     SetMembers(Members),
@@ -78,29 +77,26 @@ pub(super) enum Control {
     Stop,
 }
 
-/// What the clients of a node want of it.
 pub(super) enum ClientRequest<P: Protocol> {
     Command(CommandRequest<P>),
     Inspection(Box<dyn FnOnce(&P) + Send>),
-    /// Asks whether the node still works.
+    /// Asks for the progress of the disk. An answer also shows that the node still takes inputs.
     Probe(oneshot::Sender<DiskProgress>),
 }
 
-/// What tells a disk that hangs from one that is idle or slow.
+/// A node's answer to a probe, which distinguishes a hung disk from an idle or slow one.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum DiskProgress {
-    /// No reply has to wait for it.
+    /// No reply has to wait for the disk.
     Idle,
     /// Replies wait for the sync that follows this number of earlier syncs.
     Syncing(u64),
 }
 
-/// Ends the wait for a transfer that its protocol has forgotten.
+/// The overall timeout of a transfer, in case its protocol has forgotten it.
 const TRANSFER_TIMEOUT: Duration = Duration::from_hours(1);
-/// How often the node is probed within the timeout of a transfer.
 const PROBES_PER_TIMEOUT: u32 = 10;
 
-/// A command, and where its reply goes.
 pub(super) struct CommandRequest<P: Protocol> {
     pub(super) command: P::Command,
     pub(super) reply: oneshot::Sender<Result<P::Reply, CommandError>>,
@@ -109,10 +105,10 @@ pub(super) struct CommandRequest<P: Protocol> {
 /// Why a command has no reply.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum CommandError {
-    /// It was not answered in time. Nobody knows whether it was carried out.
+    /// The node did not reply in time. It is unknown whether the command was carried out.
     #[error("the node did not reply in time")]
     TimedOut,
-    /// The life of the node is over. Nobody knows whether it was carried out.
+    /// The life of the node ended. It is unknown whether the command was carried out.
     #[error("the node stopped before it replied")]
     Ended,
     /// The disk had no room for what the command writes. The node may write it later.
@@ -120,12 +116,12 @@ pub enum CommandError {
     DiskFull,
 }
 
-/// Why a command has no reply, for those who must know whether it may have had an effect.
+/// Why a command has no reply, for callers that must know whether it may have had an effect.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Unanswered {
     /// The life of the node was over before it got the command. The command has had no effect.
     Undelivered,
-    /// The node may have got the command.
+    /// The node may have received the command.
     Delivered(CommandError),
 }
 
@@ -138,33 +134,33 @@ impl Unanswered {
     }
 }
 
-/// Why a life is over.
+/// The reason why a life of a node has ended.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ExitReason {
-    /// It was stopped, and all that waited has left.
+    /// The node was stopped gracefully, after it had sent its pending messages and replies.
     #[error("stopped")]
     Stopped,
-    /// It was killed.
+    /// The node was killed.
     #[error("killed")]
     Killed,
-    /// The disk failed, or is damaged: nobody knows what of the last writes is durable.
+    /// The disk failed or is damaged, so it is unknown which of the last writes are durable.
     #[error("{0}")]
     Disk(Arc<StoreError>),
-    /// A record of the log is none of this protocol.
+    /// A record of the log cannot be decoded as a record of this protocol.
     #[error(
         "cannot decode record {place} of the log: it is damaged, or from another version of the protocol"
     )]
     Undecodable {
-        /// Its place in the log, from zero.
+        /// The index of the record in the log, from zero.
         place: usize,
     },
-    /// The link closed by itself.
+    /// The link to the other nodes closed unexpectedly.
     #[error("the link to the other nodes closed unexpectedly")]
     Unlinked,
     /// The protocol panicked.
     #[error("the protocol panicked: {0}")]
     Panicked(String),
-    /// The system lacks what a life needs, or the protocol says so: see [`halt`](Self::halt).
+    /// The operating system denied a resource that the node needs to start, or the protocol has halted: see [`halt`](Self::halt).
     #[error("{}: {}", if self.halt().is_some() { "the protocol has halted" } else { "cannot start" }, .0)]
     Equipment(Arc<std::io::Error>),
 }
@@ -204,13 +200,13 @@ impl<P: Protocol> Handle<P> {
         Self { life, requests, timeout, config }
     }
 
-    /// The life without the protocol's types.
+    /// Returns the handle to the same life that does not depend on the protocol's types.
     #[must_use]
     pub const fn life(&self) -> &LifeHandle {
         &self.life
     }
 
-    /// Asks something of the node. While too much waits there, this waits, too.
+    /// Sends a command to the node and waits for the reply. While the node's inbox is full, this first waits for room.
     ///
     /// # Errors
     /// If there is no answer within the knob `command`, or the life ends before.
@@ -218,10 +214,10 @@ impl<P: Protocol> Handle<P> {
         self.command_within(self.timeout, command).await
     }
 
-    /// The same, if this time is shorter than the knob.
+    /// Like [`command`](Self::command), but times out after `limit` if that is shorter than the knob `command`.
     ///
     /// # Errors
-    /// As of [`command`](Self::command).
+    /// As for [`command`](Self::command).
     pub async fn command_within(
         &self,
         limit: Duration,
@@ -230,8 +226,8 @@ impl<P: Protocol> Handle<P> {
         self.send_command(self.cap_timeout(limit), command).await.map_err(Unanswered::into_error)
     }
 
-    /// Looks at the state of the node between two steps. The node waits meanwhile, so the look must be short. Returns none if
-    /// the life is over.
+    /// Calls `look` on the state of the node between two steps, and returns its result, or `None` if the life is over. The node is blocked
+    /// meanwhile, so `look` must be quick.
     pub async fn inspect<T: Send + 'static>(&self, look: impl FnOnce(&P) -> T + Send + 'static) -> Option<T> {
         let (reply, answer) = oneshot::channel();
         let inspection = Box::new(move |state: &P| drop(reply.send(look(state))));
@@ -239,12 +235,12 @@ impl<P: Protocol> Handle<P> {
         answer.await.ok()
     }
 
-    /// This time, or the knob `command` if that is shorter.
+    /// Returns `limit`, or the knob `command` if that is shorter.
     pub(crate) fn cap_timeout(&self, limit: Duration) -> Duration {
         limit.min(self.timeout)
     }
 
-    /// Gives the node a command, and waits up to `limit` for the reply, whatever the knob says.
+    /// Sends a command to the node, and waits up to `limit` for the reply, regardless of the knob `command`.
     pub(crate) async fn send_command(
         &self,
         limit: Duration,
@@ -262,7 +258,7 @@ impl<P: Protocol> Handle<P> {
         tokio::time::timeout(limit, answered).await.unwrap_or(Err(late))
     }
 
-    /// Gives the node a command, and waits for the reply until the node itself has stood still for `limit`.
+    /// Sends a transfer command to the node, and waits for the reply unless the node itself stalls for `limit`.
     pub(crate) async fn send_transfer(
         &self,
         limit: Duration,
@@ -295,7 +291,7 @@ impl<P: Protocol> Handle<P> {
     }
 }
 
-/// As [`Handle::command`], for a command that moves bytes between nodes, and whose progress the protocol judges.
+/// Like [`Handle::command`], for a command that moves bytes between nodes, and whose progress the protocol itself monitors.
 pub async fn command_transfer<P: Protocol>(
     handle: &Handle<P>,
     command: P::Command,
@@ -303,7 +299,7 @@ pub async fn command_transfer<P: Protocol>(
     handle.send_transfer(handle.timeout, command).await.map_err(Unanswered::into_error)
 }
 
-/// What each thread of a life does with the disk.
+/// Returns the disk activity of each I/O thread of a life: the log's, the pack writer's and the pack reader's.
 #[must_use]
 pub fn disk_activities(life: &LifeHandle) -> Vec<DiskActivity> {
     let DiskActivities { log, pack_writer, pack_reader } = life.activities.clone();
@@ -323,13 +319,12 @@ impl LifeHandle {
         let _ = self.task.set(task);
     }
 
-    /// Tells the node who belongs to the system now.
+    /// Tells the node the current members of the system.
     pub fn members(&self, members: Members) {
         self.send_control(Control::SetMembers(members));
     }
 
-    /// Stops the node where it stands: it takes nothing in and gives nothing out until
-    /// [`resume`](Self::resume). Its disk and its connections work on.
+    /// Pauses the node: it takes no inputs and sends nothing until [`resume`](Self::resume). Its disk and connections keep working.
     pub fn pause(&self) {
         self.send_control(Control::Pause);
     }
@@ -349,7 +344,7 @@ impl LifeHandle {
         self.send_control(Control::SetDrift(ppb));
     }
 
-    /// Lets the disk have no room for records from now on, or have room again.
+    /// Turns the injected fault of a full disk on or off.
     pub fn fill_disk(&self, is_full: bool) {
         self.send_control(Control::FillDisk(is_full));
     }
@@ -359,27 +354,27 @@ impl LifeHandle {
         self.send_control(Control::SetVersion(version));
     }
 
-    /// Ends the life at once: what waits is lost, the link is torn down.
+    /// Ends the life at once. Pending writes and messages are lost, and the link is torn down.
     pub fn kill(&self) {
         if let Some(task) = self.task.get() {
             task.abort();
         }
     }
 
-    /// Ends the life gracefully: the node takes nothing in any more, what waits for the disk leaves,
-    /// outboxes empty, all within the knob `stop`. A paused node stops, too.
+    /// Ends the life gracefully, also of a paused node. The node takes no more inputs, sends the messages and replies that wait for the
+    /// disk, and empties its outboxes. The knob `stop` limits these waits.
     pub async fn stop(&self) -> ExitReason {
         self.send_control(Control::Stop);
         self.ended().await
     }
 
-    /// What the node has done so far; at most a batch of inputs late.
+    /// Returns the node's counters, which lag by at most one batch of inputs.
     #[must_use]
     pub fn counters(&self) -> Counters {
         *self.counters.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits for the end of the life: by then the store is closed, and the watchers know.
+    /// Waits for the end of the life, and returns its reason. By then, the store is closed and the watchers have been told.
     pub async fn ended(&self) -> ExitReason {
         let mut ended = self.ended.clone();
         match ended.wait_for(Option::is_some).await {
@@ -390,7 +385,7 @@ impl LifeHandle {
     }
 
     fn send_control(&self, control: Control) {
-        // After the end of the life there is nobody to hear it.
+        // The receiver is gone once the life is over.
         let _ = self.control.send(control);
     }
 }

@@ -16,12 +16,12 @@ use super::disk::JobBlobs;
 use crate::background_errors::note_job_without_thread;
 use crate::task;
 
-/// Does jobs: given the configuration and the node's blobs. None ends a job without an outcome.
+/// A function that runs a job, given the configuration and the node's blobs. `None` ends the job without an outcome.
 pub type Service<P> = dyn Fn(&<P as Protocol>::Config, &<P as Protocol>::Job, &dyn Store) -> Option<<P as Protocol>::Outcome>
     + Send
     + Sync;
 
-/// The services of a node, by name, and which one does a job.
+/// A node's job services by name, and the function that chooses the service for a job.
 pub struct JobRunner<P: Protocol> {
     services: Vec<(&'static str, Arc<Service<P>>)>,
     choose: fn(&P::Job) -> &'static str,
@@ -39,11 +39,11 @@ impl<P: Protocol> fmt::Debug for JobRunner<P> {
     }
 }
 
-/// The service that does what [`Subject::perform`] does.
+/// The name of the service that runs [`Subject::perform`].
 const DEFAULT_SERVICE: &str = "perform";
 
 impl<P: Subject> JobRunner<P> {
-    /// Every job is done by the protocol's own [`Subject::perform`], under the name `perform`.
+    /// Creates a runner that does every job with the protocol's own [`Subject::perform`], under the name `perform`.
     #[must_use]
     pub fn registered() -> Self {
         Self::none().with(DEFAULT_SERVICE, P::perform)
@@ -51,13 +51,13 @@ impl<P: Subject> JobRunner<P> {
 }
 
 impl<P: Protocol> JobRunner<P> {
-    /// No services: no job is ever done.
+    /// Creates a runner without services, which never does a job.
     #[must_use]
     pub fn none() -> Self {
         Self { services: Vec::new(), choose: |_| DEFAULT_SERVICE }
     }
 
-    /// Knows one more; a name given before means this one from now on.
+    /// Adds a service, which replaces any earlier one of the same name.
     #[must_use]
     pub fn with(
         mut self,
@@ -69,14 +69,14 @@ impl<P: Protocol> JobRunner<P> {
         self
     }
 
-    /// Names the service for a job; without this it is `perform`.
+    /// Sets the function that names the service for a job. By default, every job goes to `perform`.
     #[must_use]
     pub fn choosing(mut self, choose: fn(&P::Job) -> &'static str) -> Self {
         self.choose = choose;
         self
     }
 
-    /// Does a job on this thread. `None` if it fails, or if no service does it.
+    /// Runs a job on this thread. Returns `None` if it fails, or if there is no service for it.
     pub fn perform(&self, config: &P::Config, job: &P::Job, store: &dyn Store) -> Option<P::Outcome> {
         self.service_for(job)?(config, job, store)
     }
@@ -87,17 +87,16 @@ impl<P: Protocol> JobRunner<P> {
     }
 }
 
-/// The jobs of one life. Each that runs has a thread; `limits` bounds their number, and a job that is given up keeps its
-/// own until it really ends: a thread cannot be stopped from outside, only asked to end.
+/// The running and queued jobs of one life. Each running job has a thread, and `limits` bounds their number. An abandoned job keeps its
+/// slot until it really ends, because a thread cannot be stopped from outside, only asked to end.
 pub(super) struct Jobs<P: Protocol> {
     services: JobRunner<P>,
     config: Arc<P::Config>,
     limits: JobLimits,
     running: usize,
-    /// The running jobs whose outcomes are still awaited.
     awaited: Vec<AwaitedJob<P::Job>>,
     waiting: VecDeque<(Arc<Service<P>>, P::Job, JobBlobs)>,
-    /// At most two for each job that runs.
+    /// The events of running jobs. The channel needs no bound, because each job sends at most two.
     events: UnboundedReceiver<JobEvent<P>>,
     event_sender: UnboundedSender<JobEvent<P>>,
 }
@@ -121,17 +120,13 @@ pub(super) struct JobLimits {
     pub(super) timeout: Duration,
 }
 
-/// What becomes of a job that was asked for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum JobAdmission {
     Accepted,
-    /// Too many wait.
     QueueFull,
-    /// No service does it.
     NoService,
 }
 
-/// What became of a job that ran.
 pub(super) enum JobEvent<P: Protocol> {
     Done {
         job: P::Job,
@@ -139,7 +134,7 @@ pub(super) enum JobEvent<P: Protocol> {
     },
     Failed,
     TimedOut,
-    /// One that had timed out or was cancelled has ended at last.
+    /// A job that had timed out or was cancelled has ended, so its slot is free.
     SlotFreed,
 }
 
@@ -158,7 +153,7 @@ impl<P: Protocol> Jobs<P> {
         }
     }
 
-    /// Begins a job, now or when its turn comes.
+    /// Starts a job, or queues it if the maximum number of jobs is running.
     pub(super) fn submit(&mut self, job: P::Job, blobs: JobBlobs) -> JobAdmission {
         let Some(service) = self.services.service_for(&job) else { return JobAdmission::NoService };
         if self.running < self.limits.running_max.max(1) {
@@ -171,22 +166,20 @@ impl<P: Protocol> Jobs<P> {
         JobAdmission::Accepted
     }
 
-    /// Cancels the jobs that the node no longer wants.
     pub(super) fn cancel_unwanted(&mut self, state: &P) {
         self.waiting.retain(|(_, job, _)| state.wants_job(job));
         self.awaited.retain(|it| !it.is_cancelled.load(Ordering::Relaxed) && state.wants_job(&it.job));
     }
 
-    /// What becomes of a job next.
     pub(super) async fn next_event(&mut self) -> JobEvent<P> {
         match self.events.recv().await {
             Some(event) => event,
-            // Cannot be: one sender is here.
+            // This is unreachable, because `self` holds a sender.
             None => std::future::pending().await,
         }
     }
 
-    /// To be called with every news: a job that waits may begin.
+    /// Frees the slot of a job that has ended, and starts the next queued job. It must be called with every event.
     pub(super) fn on_event(&mut self, event: &JobEvent<P>) {
         if matches!(event, JobEvent::TimedOut) {
             return;
@@ -206,7 +199,7 @@ impl<P: Protocol> Jobs<P> {
             let outcome = catch_unwind(AssertUnwindSafe(|| service(&config, &job, &blobs)));
             let _ = done.send(outcome.ok().flatten().map(|outcome| (job, outcome)));
         });
-        // Without a thread the other end is dropped, and the job has failed.
+        // If no thread starts, the sender is dropped, and the job counts as failed.
         if let Err(error) = thread::Builder::new().name("job".into()).spawn(work) {
             note_job_without_thread(&error);
         }
@@ -214,7 +207,7 @@ impl<P: Protocol> Jobs<P> {
     }
 }
 
-/// Waits for a job, but not for ever.
+/// Waits for a job to end, and sends its event. After `limit`, cancels the job and sends a timeout first.
 async fn supervise_job<P: Protocol>(
     mut ended: oneshot::Receiver<Option<(P::Job, P::Outcome)>>,
     limit: Duration,

@@ -3,10 +3,10 @@
 
 use seedbed_contract::{Duration, LAZY_DELAY, Tag, Time};
 
-/// The time after which a full disk gets the records again.
+/// The delay before lazy records are written again after a full disk has refused them.
 const DISK_FULL_BACKOFF: Duration = Duration::from_secs(1);
 
-/// An encoded record with its part of the log.
+/// An encoded lazy record, with the tag of its part of the log.
 pub(super) struct LazyRecord {
     pub(super) tag: Tag,
     pub(super) bytes: Vec<u8>,
@@ -16,10 +16,10 @@ pub(super) struct LazyRecord {
 #[derive(Default)]
 pub(super) struct LazyRecords {
     waiting: Vec<LazyRecord>,
-    /// When the first of them must go to the disk.
+    /// The time by which the oldest waiting record must go to the disk.
     deadline: Time,
-    /// When the host looks at them next. It stays when a write takes the records along, because a busy node would otherwise
-    /// set its alarm anew at each write.
+    /// The time at which the host next checks the deadline. It stays set when a write takes the records along, because a busy node would
+    /// otherwise reset its alarm at each write.
     next_check: Option<Time>,
 }
 
@@ -32,7 +32,7 @@ impl LazyRecords {
         self.waiting.push(record);
     }
 
-    /// Takes back records for which the disk had no room. They come before those that wait.
+    /// Puts records that the full disk has refused back at the front of the queue, to be retried after a backoff.
     pub(super) fn requeue(&mut self, refused: Vec<LazyRecord>, now: Time) {
         if !refused.is_empty() {
             self.waiting.splice(..0, refused);
@@ -49,7 +49,7 @@ impl LazyRecords {
         self.next_check
     }
 
-    /// Whether records have waited long enough. If the alarm has rung, this sets the next one.
+    /// Returns whether the waiting records are due. If the time of the check has come, this also schedules the next one.
     pub(super) fn poll_due(&mut self, now: Time) -> bool {
         if self.next_check.is_none_or(|at| now < at) {
             return false;

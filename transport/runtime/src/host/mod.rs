@@ -1,11 +1,11 @@
-//! A host: one task that owns one node, takes its inputs in turn, and carries out its effects.
+//! A host: one task that owns one node, handles its inputs one at a time, and carries out its effects.
 //!
-//! Around the task stand a thread for the disk, a thread for the alarm, and one for each job that runs. Everything that
-//! waits has a bound: commands and frames in their channels, promises and records while the disk works, jobs.
+//! The task is served by a thread for the disk, a thread for the alarm, and one for each running job. Every queue is bounded: commands and
+//! frames in their channels, outputs and records that wait for the disk, and jobs.
 //!
-//! What effects mean is the same as in the simulator. The one difference: whether the disk has room is known a moment
-//! later there, so between a refusal and [`Input::Full`](seedbed_contract::Input::Full) other steps may have been
-//! taken. What they wrote is refused, too, and what they promised is dropped; each of them gets its own `Full`.
+//! Effects mean the same as in the simulator, with one difference: a host learns of a full disk a moment later, so the node may take more
+//! steps between a refusal and [`Input::Full`](seedbed_contract::Input::Full). Their writes are refused too, and their held messages and
+//! replies are dropped. Each such step gets its own `Full`.
 
 mod counters;
 mod disk;
@@ -34,34 +34,34 @@ use seedbed_contract::{EffectOf, InputOf, Life, NodeId, Protocol, Time};
 /// Observes a running node: recordings, event streams and experiments are made from it. Called in the node's own
 /// task, so it must be quick.
 pub trait Watch<P: Protocol>: Send + 'static {
-    /// A life begins, with this run key.
+    /// Called when a life begins, with its run key.
     fn up(&mut self, node: NodeId, life: Life, key: &[u8; 32]) {
         let _ = (node, life, key);
     }
-    /// An input is about to be handled.
+    /// Called before the node handles an input.
     fn input(&mut self, moment: Moment, input: &InputOf<P>) {
         let _ = (moment, input);
     }
-    /// It has been handled: the state that it left, and what is to be done, in order.
+    /// Called after the node has handled an input, with the resulting state and the step's effects in order.
     fn stepped(&mut self, moment: Moment, state: &P, effects: &VecDeque<EffectOf<P>>) {
         let _ = (moment, state, effects);
     }
-    /// Everything up to and including this step is durable.
+    /// Called when all writes up to and including those of `step` are durable.
     fn durable(&mut self, step: u64) {
         let _ = step;
     }
-    /// The messages and writes of the last steps are about to leave the node.
+    /// Called before the messages and writes of the last steps leave the node.
     fn flush(&mut self) {}
-    /// The life is over.
+    /// Called when the life is over.
     fn down(&mut self, node: NodeId, life: Life) {
         let _ = (node, life);
     }
 }
 
-/// Looks at nothing.
+/// The unit type observes nothing.
 impl<P: Protocol> Watch<P> for () {}
 
-/// Both observe.
+/// A pair passes each call to both of its observers.
 impl<P: Protocol, A: Watch<P>, B: Watch<P>> Watch<P> for (A, B) {
     fn up(&mut self, node: NodeId, life: Life, key: &[u8; 32]) {
         self.0.up(node, life, key);
@@ -89,7 +89,7 @@ impl<P: Protocol, A: Watch<P>, B: Watch<P>> Watch<P> for (A, B) {
     }
 }
 
-/// This one observes, if there is one.
+/// An option passes each call to its observer, if there is one.
 impl<P: Protocol, W: Watch<P>> Watch<P> for Option<W> {
     fn up(&mut self, node: NodeId, life: Life, key: &[u8; 32]) {
         self.iter_mut().for_each(|watch| watch.up(node, life, key));
@@ -111,18 +111,18 @@ impl<P: Protocol, W: Watch<P>> Watch<P> for Option<W> {
     }
 }
 
-/// Which step of which life of which node, and what its clocks say.
+/// The node, life and number of one step, with the node's clock readings.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Moment {
-    /// The node.
+    /// The node that takes the step.
     pub node: NodeId,
-    /// Its life.
+    /// The node's current life.
     pub life: Life,
-    /// Counts the steps of this life.
+    /// The number of the step within this life, from zero.
     pub step: u64,
-    /// Its steady clock.
+    /// The time on the node's steady clock.
     pub now: Time,
-    /// Its wall clock.
+    /// The time on the node's wall clock.
     pub wall: Time,
     /// The version of the protocol that all members read.
     pub version: u16,

@@ -1,4 +1,4 @@
-//! The task that owns a node.
+//! The event loop of the task that owns a node.
 
 use std::collections::{HashMap, VecDeque};
 use std::future::{poll_fn, ready};
@@ -26,10 +26,10 @@ use crate::Limits;
 use crate::clock::{Alarm, Clock};
 use crate::link::{Frames, Incoming, Link};
 
-/// A node, and everything that it stands on. Dropped in this order: the link first.
+/// A running node: its protocol state, link, disk, timers and jobs. The link is the first field, so that it is dropped first.
 pub(super) struct Node<P: Protocol> {
     pub(super) link: Box<dyn Link>,
-    /// The number in the header of its frames.
+    /// The protocol's number in the header of each frame.
     pub(super) protocol_id: u16,
     pub(super) state: P,
     pub(super) me: NodeId,
@@ -37,54 +37,51 @@ pub(super) struct Node<P: Protocol> {
     pub(super) keys: Keys,
     pub(super) members: Option<Members>,
     pub(super) limits: Limits,
-    /// Steps taken in this life.
     pub(super) steps: u64,
     pub(super) clock: Clock,
-    /// The steady clock at the last step.
+    /// The time on the steady clock at the last step.
     pub(super) now: Time,
-    /// Of the step that is being carried out.
+    /// The effects of the current step that are not applied yet.
     pub(super) effects: VecDeque<EffectOf<P>>,
     pub(super) timers: Timers<P::Timer>,
-    /// When this turn began.
+    /// The start of the current turn, which is one batch of events between two flushes.
     pub(super) turn_start: Time,
-    /// When the turn before it began: what is due by then waits for nothing any more.
+    /// The start of the previous turn. A timer that was due by then is overdue, and does not yield to other events.
     pub(super) previous_turn_start: Time,
     pub(super) alarm: Alarm,
     pub(super) barrier: SyncBarrier<P>,
     pub(super) lazy: LazyRecords,
     pub(super) disk: DiskThread,
-    /// What the node has sent to itself.
     pub(super) loopback: VecDeque<(P::Message, Option<Blob>)>,
-    /// Who waits for a reply.
     pub(super) pending_replies: HashMap<CommandId, oneshot::Sender<Result<P::Reply, CommandError>>>,
-    /// Beyond it, those are forgotten who no longer wait.
+    /// The size of `pending_replies` at which the clients that have stopped waiting are removed from it.
     pub(super) prune_replies_at: usize,
     pub(super) last_command: u64,
     pub(super) jobs: Jobs<P>,
     pub(super) counters: Counters,
-    /// Where the counters can be seen from outside.
+    /// The copy of the counters that handles read, updated after each turn.
     pub(super) shared_counters: Arc<Mutex<Counters>>,
     pub(super) inbox: Inbox<P>,
     pub(super) is_paused: bool,
-    /// Why the protocol has halted, if it has. It takes no further step.
+    /// The reason for the protocol's halt, if it has halted. A halted protocol takes no further step.
     pub(super) halt_reason: Option<String>,
     /// The version of the protocol that all members read.
     pub(super) version: u16,
-    /// Where the message comes from that is handled now.
+    /// The sender's life and the ordinal of the message that is about to be handled.
     pub(super) origin: Option<(Life, u64)>,
     pub(super) watch: WatchGuard<P>,
 }
 
-/// Where commands and wishes come in.
+/// The channels on which a node receives control messages and client requests.
 pub(super) struct Inbox<P: Protocol> {
     pub(super) controls: mpsc::UnboundedReceiver<Control>,
     pub(super) requests: mpsc::Receiver<ClientRequest<P>>,
-    /// Kept, so that the channels do not close when all handles are gone.
+    /// A sender that keeps its channel open when all handles are gone, as does the next field.
     pub(super) _control_tx: mpsc::UnboundedSender<Control>,
     pub(super) _request_tx: mpsc::Sender<ClientRequest<P>>,
 }
 
-/// Tells the observer when the life is over, whatever ends it.
+/// A guard that tells the observer when the life is over, whatever ends it.
 pub(super) struct WatchGuard<P: Protocol> {
     pub(super) watch: Box<dyn Watch<P>>,
     node: NodeId,
@@ -103,28 +100,25 @@ impl<P: Protocol> Drop for WatchGuard<P> {
     }
 }
 
-/// What a node can turn to next.
 enum Event<P: Protocol> {
     Control(Control),
     Request(ClientRequest<P>),
     Incoming(Option<Incoming>),
     Disk(DiskReport),
     Job(JobEvent<P>),
-    /// A timer is due.
     Timer,
-    /// The alarm rang: there may be.
+    /// The alarm has rung, so a timer may be due.
     Alarm,
-    /// A message from the node itself.
     Loopback,
 }
 
-/// Events between two flushes.
+/// The maximum number of events between two flushes.
 const TURN_EVENTS_MAX: usize = 64;
-/// A turn ends after this time, and the tasks that send its frames run before the next one.
+/// The time after which a turn ends, so that the tasks that send its frames run before the next turn.
 const TURN_TIME_MAX: seedbed_contract::Duration = seedbed_contract::Duration::from_millis(2);
 
 impl<P: Protocol> Node<P> {
-    /// The whole life.
+    /// Runs the node until its life ends. After a stop or a halt, it drains the pending writes and closes the link.
     pub(super) async fn run(mut self, log: Vec<P::Record>) -> ExitReason {
         let Err(end) = self.event_loop(log).await;
         if !matches!(end, ExitReason::Stopped) && end.halt().is_none() {
@@ -165,7 +159,7 @@ impl<P: Protocol> Node<P> {
         }
     }
 
-    /// What was asked of others in this turn goes to them.
+    /// Flushes the turn's output to the observer, the disk and the link, cancels unwanted jobs, and publishes the counters.
     fn end_turn(&mut self) {
         self.watch.watch.flush();
         self.jobs.cancel_unwanted(&self.state);
@@ -188,8 +182,8 @@ impl<P: Protocol> Node<P> {
         self.alarm.set(next.map(|at| self.clock.instant(at)));
     }
 
-    /// Waits for something to do. A timer lets others go first that have something for the node, for a turn or two: where
-    /// the machine was late, the silence that a timer measures may be its own.
+    /// Waits for the next event. A due timer yields to tasks that may have input for the node, for a turn or two: if this machine was
+    /// stalled, the silence that the timer measures may be its own fault.
     async fn next_event(&mut self) -> Event<P> {
         match self.select_event().await {
             Event::Timer if !self.is_timer_due(self.previous_turn_start) => {
@@ -204,8 +198,7 @@ impl<P: Protocol> Node<P> {
         self.timers.next_deadline().is_some_and(|at| at <= now)
     }
 
-    /// Waits for something to do. Whoever runs the node comes first, timers last that are not overdue; of all else that
-    /// is ready, any may.
+    /// Waits for an event. Control messages come first, and timers that are not overdue last. Other ready events have equal chances.
     async fn select_event(&mut self) -> Event<P> {
         let is_awake = !self.is_paused;
         let is_open = self.can_take_input();
@@ -231,7 +224,6 @@ impl<P: Protocol> Node<P> {
         }
     }
 
-    /// Something to do, if there is anything now.
     async fn try_next_event(&mut self) -> Option<Event<P>> {
         let mut next = pin!(self.next_event());
         poll_fn(|cx| match next.as_mut().poll(cx) {
@@ -241,7 +233,7 @@ impl<P: Protocol> Node<P> {
         .await
     }
 
-    /// Whether the disk keeps up.
+    /// Whether the disk's backlog and the held outputs are below their limits. Otherwise, the node applies backpressure.
     fn can_take_input(&self) -> bool {
         self.disk.backlog_bytes() < self.limits.unsynced_max.0 as usize
             && self.barrier.held_count() < self.limits.inbox_max
@@ -313,7 +305,7 @@ impl<P: Protocol> Node<P> {
         self.step(Input::Command { id, command });
     }
 
-    /// Takes the frames of a peer, one after another; timers that are overdue do not wait for them all.
+    /// Handles a peer's frames in order. After each message, one overdue timer may fire, so that it does not wait for them all.
     fn on_frames(&mut self, frames: &Frames) -> Result<(), ExitReason> {
         let from = frames.from;
         let mut rest = &frames.bytes[..];
@@ -358,7 +350,7 @@ impl<P: Protocol> Node<P> {
         }
     }
 
-    /// A refusal that is known is heard before anything else.
+    /// Handles the disk's reports while a refusal is pending, so that the protocol learns of a full disk before any other input.
     #[inline]
     fn drain_disk_refusals(&mut self) -> Result<(), ExitReason> {
         while self.disk.is_refusing()
@@ -369,7 +361,6 @@ impl<P: Protocol> Node<P> {
         Ok(())
     }
 
-    /// The disk has done something.
     fn on_disk_report(&mut self, report: DiskReport) -> Result<(), ExitReason> {
         match report {
             DiskReport::Durable(upto, took) => {
@@ -388,8 +379,8 @@ impl<P: Protocol> Node<P> {
         Ok(())
     }
 
-    /// The disk had no room for these writes, nor for what came after them. Of each step the node hears of the first
-    /// record.
+    /// Handles writes that the disk had no room for, and takes back all later ones. For each step among them, the protocol gets an
+    /// `Input::Full` with the step's first record.
     fn on_disk_full(&mut self, mut writes: Vec<LogWrite>) -> Result<(), ExitReason> {
         writes.append(&mut self.disk.resume_after_refusal());
         let unanswered = self.barrier.abort_pending();
@@ -410,19 +401,19 @@ impl<P: Protocol> Node<P> {
             };
             match bytes.and_then(|bytes| postcard::from_bytes(&bytes).ok()) {
                 Some(record) => self.step(Input::Full { record }),
-                // An empty checkpoint names no record to tell of.
+                // An empty checkpoint has no record for an `Input::Full`.
                 None => return Err(ExitReason::Disk(Arc::new(crate::store::StoreError::Full))),
             }
         }
-        // Unless the node itself has told them by now.
+        // Fail the commands whose replies were dropped, unless the protocol has answered them meanwhile.
         for client in unanswered.iter().filter_map(|id| self.pending_replies.remove(id)) {
             let _ = client.send(Err(CommandError::DiskFull));
         }
         Ok(())
     }
 
-    /// Takes the lazy records out of refused writes. Those before the first other write wait for room. The others share the
-    /// fate of the write that they follow, because they may speak of it.
+    /// Removes the lazy records from refused writes. Those before the first other write are queued again. The others are dropped with the
+    /// write that they follow, because they may refer to it.
     fn requeue_lazy_records(&mut self, refused: &mut Vec<LogWrite>) {
         let is_lazy = |write: &LogWrite| matches!(write.change, LogChange::AppendLazy(_));
         let leading = refused.iter().take_while(|write| is_lazy(write)).count();
@@ -437,7 +428,7 @@ impl<P: Protocol> Node<P> {
         refused.retain(|write| !is_lazy(write));
     }
 
-    /// One step of the node, and its effects.
+    /// Steps the protocol with one input, and applies the effects.
     pub(super) fn step(&mut self, input: InputOf<P>) {
         if self.halt_reason.is_some() {
             return;
@@ -468,7 +459,7 @@ impl<P: Protocol> Node<P> {
         self.apply_effects(number, moment.origin.is_some());
     }
 
-    /// Waits for the disk, so that what rests on it can leave; the node hears of nothing any more.
+    /// Waits until all writes are durable, and sends the outputs that were held for them. The protocol gets no more inputs.
     async fn drain_writes(&mut self) {
         self.write_lazy_records(self.steps - 1);
         self.barrier.request_sync();
@@ -493,8 +484,8 @@ impl<P: Protocol> Node<P> {
     }
 }
 
-/// The first frame of these bytes, which are a part of all. One of another protocol is unknown here, and so is not looked
-/// into; a blob is what its address says, or the frame is damaged.
+/// Decodes the first frame of `bytes`, which are a part of `all`. A frame of another protocol counts as unknown, and is not decoded. A
+/// frame whose blob does not match its hash counts as damaged.
 fn decode_frame<M: Wire>(bytes: &[u8], all: &Bytes, protocol: u16) -> Result<Frame<M>, FrameError> {
     let sealed = frame::open(bytes)?;
     if sealed.header.protocol != protocol {

@@ -13,15 +13,16 @@ use crate::store::StoreError;
 use crate::store::activity::note_progress;
 use crate::store::pack::Pack;
 
-/// Maximum number of tasks before a sync.
+/// The maximum number of queued tasks that the writer adds to a batch before its sync.
 const BATCH_TASKS_MAX: usize = 256;
-/// While several clients write blobs up to this size, the writer waits for more of them, for as long as its last commit took.
+/// The maximum mean size of blobs for which the writer delays a group commit. While several clients write such blobs, it waits for more of
+/// them, for as long as its last commit took.
 const SMALL_BLOB_MAX: usize = 256 << 10;
 const COMMIT_DELAY_MAX: Duration = Duration::from_millis(2);
-/// The pause before another attempt to read, to free room, or to find lost segments.
+/// The pause before another attempt to read a blob, to reclaim space, or to find lost segments.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-/// The node's side of the threads, which end with it.
+/// The node's handle to the pack's reader and writer threads. Dropping it ends them.
 pub(super) struct PackThreads {
     pub(super) pack: Arc<Pack>,
     writes: Sender<BlobTask>,
@@ -29,7 +30,7 @@ pub(super) struct PackThreads {
 }
 
 impl PackThreads {
-    /// Also returns the thread that writes. The store must stay locked until it has ended.
+    /// Starts both threads, and also returns the writer thread. The store must stay locked until that thread has ended.
     pub(super) fn start(pack: Pack, shared: &Arc<DiskShared>) -> io::Result<(Self, thread::JoinHandle<()>)> {
         let (pack, (writes, tasks), (reads, loads)) = (Arc::new(pack), channel(), channel());
         let [writer, reader] = [(); 2].map(|()| (Arc::clone(&pack), Arc::clone(shared)));
@@ -44,7 +45,7 @@ impl PackThreads {
         Ok((Self { pack, writes, reads }, thread))
     }
 
-    /// If a thread is gone, it has reported why, and the life ends.
+    /// Sends a task to the reader or the writer. If that thread is gone, it has reported why, and the life ends.
     pub(super) fn submit(&self, task: BlobTask) {
         match task {
             BlobTask::Load { tag, id } => _ = self.reads.send((tag, id)),
@@ -79,7 +80,7 @@ fn write_loop(pack: &Pack, shared: &DiskShared, tasks: &Receiver<BlobTask>) -> R
             checked = Instant::now();
             report_lost_blobs(shared, activity.track(|| pack.check_next_segments()));
         }
-        // What cannot be freed is listed again in the next life, which deletes it anew.
+        // Blobs that cannot be freed are listed again in the next life, which deletes them again.
         let has_freed = activity.track(|| pack.reclaim_space()).unwrap_or_else(|error| {
             note_background_error(format!("cannot free the space of deleted chunks: {error}"));
             false
@@ -97,20 +98,20 @@ fn write_loop(pack: &Pack, shared: &DiskShared, tasks: &Receiver<BlobTask>) -> R
         let began = Instant::now();
         let stored = activity.track(|| commit_batch(pack, shared, std::mem::take(&mut batch)))?;
         batch.extend(tasks.try_recv().ok());
-        // One client never waits for company, and neither do long blobs, whose sync is worth its time.
+        // A single client never waits for a group commit, and neither do large blobs, which are worth a sync of their own.
         let expects_more = stored > 0 && stored + batch.len() > 1 && bytes / stored <= SMALL_BLOB_MAX;
         delay = if expects_more { began.elapsed().min(COMMIT_DELAY_MAX) } else { Duration::ZERO };
     }
 }
 
-/// Tells the node's own protocol of lost blobs, although it has not loaded them.
+/// Reports lost blobs to the node's protocol as damaged, although it has not asked to load them.
 fn report_lost_blobs(shared: &DiskShared, lost: Vec<BlobId>) {
     for id in lost {
         shared.send_report(DiskReport::Blob(BlobInput::Damaged { tag: Tag::default(), id }));
     }
 }
 
-/// Carries out tasks with one sync. Returns the number of blobs among them.
+/// Stores and deletes a batch of blobs with one sync, and reports the results. Returns the number of store tasks.
 fn commit_batch(pack: &Pack, shared: &DiskShared, tasks: Vec<BlobTask>) -> Result<usize, StoreError> {
     report_lost_blobs(shared, pack.check_open_segment());
     let mut results = Vec::new();

@@ -1,4 +1,4 @@
-//! How a life begins.
+//! Starts a life of a node: builds the node from its setup, link and store, and spawns its task.
 
 use std::collections::{HashMap, VecDeque};
 use std::pin::Pin;
@@ -23,29 +23,28 @@ use crate::clock::{Alarm, Clock, Skew};
 use crate::link::Link;
 use crate::store::{OpenedStore, Store};
 
-/// What a host is to know of its node.
+/// The settings with which a host starts a node.
 pub struct Setup<P: Protocol> {
-    /// Which node it is.
+    /// The id of the node.
     pub me: NodeId,
     /// The protocol's configuration.
     pub config: Arc<P::Config>,
-    /// Who belongs to the system, if that is to be told when the life begins.
+    /// The members of the system, if the node is to be told them at the start of its life.
     pub members: Option<Members>,
-    /// JobLimits and times.
+    /// The limits and timeouts of the host.
     pub limits: Limits,
-    /// The run key of this life: its draws follow from it. Drawn from the operating system if none is given.
+    /// The run key of this life, from which its random draws follow. If none is given, the operating system provides one.
     pub key: Option<[u8; 32]>,
-    /// Who does its jobs.
+    /// The services that run the node's jobs.
     pub services: JobRunner<P>,
-    /// How its clocks are wrong.
+    /// The error that is injected into the node's clocks.
     pub skew: Skew,
     /// The version of the protocol that all members read.
     pub version: u16,
 }
 
 impl<P: Subject> Setup<P> {
-    /// A node with its protocol's own services, the default limits, a key from the operating system and true
-    /// clocks.
+    /// Creates a setup with the protocol's own services, the default limits, a key from the operating system and no clock skew.
     #[must_use]
     pub fn new(me: NodeId, config: Arc<P::Config>) -> Self {
         let (limits, services, skew) = (Limits::default(), JobRunner::registered(), Skew::default());
@@ -55,12 +54,12 @@ impl<P: Subject> Setup<P> {
 
 impl<P: Protocol> std::fmt::Debug for Setup<P> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        // No configuration, which need not be printable, and no key, which is a secret.
+        // Omit the configuration, which need not be printable, and the key, which is a secret.
         f.debug_struct("Setup").field("me", &self.me).field("limits", &self.limits).finish_non_exhaustive()
     }
 }
 
-/// Begins a life of a node. What is wrong at the start ends it at once: see [`LifeHandle::ended`].
+/// Starts a life of a node. An error at the start ends the life at once: see [`LifeHandle::ended`].
 ///
 /// # Panics
 /// Outside a tokio runtime.
@@ -91,7 +90,7 @@ pub fn start_with_policies<P: Protocol>(
     )
 }
 
-/// Compiled once for each protocol, whatever it stands on.
+/// Starts a life with a boxed link, store and observer, so that this code is compiled only once for each protocol.
 fn start_boxed<P: Protocol>(
     setup: Setup<P>,
     policies: &Policies,
@@ -119,7 +118,7 @@ fn start_boxed<P: Protocol>(
     handle
 }
 
-/// Runs a life as a task, and tells of its end.
+/// Spawns a life as a task, and publishes its exit reason on `ended`.
 fn spawn_life(
     life: Pin<Box<dyn Future<Output = ExitReason> + Send>>,
     closed: oneshot::Receiver<()>,
@@ -129,14 +128,14 @@ fn spawn_life(
     let abort = task.abort_handle();
     tokio::spawn(async move {
         let end = task.await.unwrap_or_else(ExitReason::from_join_error);
-        // The store is closed before anybody hears that the life is over, so that the next may open it.
+        // Wait for the store to close before announcing the end, so that the next life can open it.
         let _ = closed.await;
         let _ = ended.send(Some(end));
     });
     abort
 }
 
-/// The record of [`Protocol::start_record`] as a store holds it, for the end of [`OpenedStore::log`].
+/// Encodes the record of [`Protocol::start_record`] as a store holds it, for the end of [`OpenedStore::log`].
 #[must_use]
 pub fn encoded_start_record<P: Protocol>(occasion: seedbed_contract::Occasion) -> Option<Vec<u8>> {
     postcard::to_allocvec(&P::start_record(occasion)?).ok()
@@ -144,7 +143,6 @@ pub fn encoded_start_record<P: Protocol>(occasion: seedbed_contract::Occasion) -
 
 type PreparedNode<P> = (Node<P>, Vec<<P as Protocol>::Record>, oneshot::Receiver<()>);
 
-/// Puts together what a node needs.
 fn build_node<P: Protocol>(
     setup: Setup<P>,
     policies: &Policies,
@@ -156,7 +154,7 @@ fn build_node<P: Protocol>(
 ) -> Result<PreparedNode<P>, ExitReason> {
     let Setup { me, config, members, limits, key, services, skew, version } = setup;
     let OpenedStore { store, log, life } = opened;
-    // Each record gives back its bytes at once, so that a long log takes no more memory than necessary.
+    // Each record's bytes are freed once it is decoded, so that a long log takes no more memory than necessary.
     let log = log
         .into_iter()
         .enumerate()

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use rustix::time::{ClockId, clock_gettime};
 
-/// Reading the CPU clock takes a system call, so a thread does that at most once in this time. Shorter steps are not
+/// The minimum interval at which a thread reads its CPU clock to start a measurement, since that takes a system call. Shorter steps are not
 /// measured, and longer ones may seem longer by up to this much.
 const RESOLUTION: Duration = Duration::from_micros(500);
 
@@ -14,7 +14,6 @@ thread_local! {
     static LAST_READ: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
 }
 
-/// Measures one step.
 pub(super) struct Stopwatch {
     began: Instant,
     cpu_at_start: Duration,
@@ -33,7 +32,7 @@ impl Stopwatch {
         Self { began, cpu_at_start: reading.1 }
     }
 
-    /// The CPU time since the start, unless the step was short.
+    /// Returns the CPU time since the start, or `None` if the step was shorter than `RESOLUTION`.
     pub(super) fn stop(self) -> Option<Duration> {
         let wall = self.began.elapsed();
         (wall >= RESOLUTION).then(|| cpu_time().saturating_sub(self.cpu_at_start).min(wall))

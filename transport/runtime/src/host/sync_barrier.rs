@@ -1,27 +1,25 @@
-//! What may not leave before the writes that it depends on are durable.
+//! Holds messages, replies and timers back until the writes that they depend on are durable.
 
 use std::collections::VecDeque;
 
 use seedbed_contract::{Blob, CommandId, NodeId, Protocol};
 
-/// What may not leave before the writes that it depends on are durable.
+/// A message or reply that may not leave before the writes that it depends on are durable.
 pub(super) enum HeldOutput<P: Protocol> {
     Send { to: NodeId, ordinal: u64, message: P::Message, blob: Option<Blob> },
     Reply { id: CommandId, reply: P::Reply },
 }
 
-/// Holds promises back, in order, until the writes before them are durable.
+/// Holds outputs back, in order, until the writes before them are durable. Writes are numbered from 1.
 pub(super) struct SyncBarrier<P: Protocol> {
-    /// Writes given to the disk so far.
     last_written: u64,
-    /// The last of them for which the node has asked for a sync. The disk syncs later ones, too, but nothing waits for those.
+    /// The last write for which the node has requested a sync. The disk syncs later ones too, but nothing waits for those.
     last_required: u64,
-    /// Of all writes, how many are durable.
     last_durable: u64,
     held_outputs: VecDeque<(u64, HeldOutput<P>)>,
     /// Timers, each with the number of writes that must be durable before it fires.
     held_timers: VecDeque<(u64, P::Timer)>,
-    /// The last write of each step that is not durable yet.
+    /// Each step whose writes are not all durable yet, as the number of its last write and the number of the step.
     unsynced_steps: VecDeque<(u64, u64)>,
 }
 
@@ -39,24 +37,24 @@ impl<P: Protocol> Default for SyncBarrier<P> {
 }
 
 impl<P: Protocol> SyncBarrier<P> {
-    /// Whether promises may leave at once.
+    /// Whether all required writes are durable, so that outputs may leave at once.
     #[inline]
     pub(super) fn is_open(&self) -> bool {
         self.last_durable >= self.last_required
     }
 
-    /// Counts a write of this step; gives its number.
+    /// Counts a write of `step` for which later outputs must wait, and returns its number.
     pub(super) fn add_write(&mut self, step: u64) -> u64 {
         self.last_required = self.add_unsynced_write(step);
         self.last_required
     }
 
-    /// Promises wait for all writes so far.
+    /// Makes later outputs wait for all writes so far.
     pub(super) fn request_sync(&mut self) {
         self.last_required = self.last_written;
     }
 
-    /// Counts a write of this step for which no promise waits; gives its number.
+    /// Counts a write of `step` for which no output has to wait, and returns its number.
     pub(super) fn add_unsynced_write(&mut self, step: u64) -> u64 {
         self.last_written += 1;
         match self.unsynced_steps.back_mut() {
@@ -69,12 +67,11 @@ impl<P: Protocol> SyncBarrier<P> {
         self.last_written
     }
 
-    /// Holds a promise back until all writes are durable for which the node has asked.
+    /// Holds an output back until all writes are durable for which the node has requested a sync.
     pub(super) fn hold(&mut self, output: HeldOutput<P>) {
         self.held_outputs.push_back((self.last_required, output));
     }
 
-    /// Holds a timer back in the same way.
     pub(super) fn hold_timer(&mut self, timer: P::Timer) {
         self.held_timers.push_back((self.last_required, timer));
     }
@@ -83,35 +80,30 @@ impl<P: Protocol> SyncBarrier<P> {
         self.held_timers.retain(|(_, other)| *other != timer);
     }
 
-    /// The next timer that may fire now.
     pub(super) fn pop_ready_timer(&mut self) -> Option<P::Timer> {
         self.held_timers.pop_front_if(|(needs, _)| *needs <= self.last_durable).map(|(_, timer)| timer)
     }
 
-    /// No promise that waits will leave.
     pub(super) fn drop_held_outputs(&mut self) {
         self.held_outputs.clear();
     }
 
-    /// How many promises wait.
     pub(super) fn held_count(&self) -> usize {
         self.held_outputs.len()
     }
 
-    /// The first `upto` writes are durable. Gives the last step of which everything is, out of `steps` taken so far.
+    /// Notes that the first `upto` writes are durable. Returns the last of the `steps` so far up to which all writes are durable.
     pub(super) fn mark_durable(&mut self, upto: u64, steps: u64) -> Option<u64> {
         self.last_durable = self.last_durable.max(upto);
         while self.unsynced_steps.pop_front_if(|(write, _)| *write <= self.last_durable).is_some() {}
         self.unsynced_steps.front().map_or(steps, |(_, step)| *step).checked_sub(1)
     }
 
-    /// The next promise that may leave now.
     pub(super) fn pop_ready_output(&mut self) -> Option<HeldOutput<P>> {
         self.held_outputs.pop_front_if(|(needs, _)| *needs <= self.last_durable).map(|(_, output)| output)
     }
 
-    /// What is not durable yet never will be: no promise that needs it leaves. Returns the commands whose replies are
-    /// dropped.
+    /// Gives up the writes that are not durable yet, and drops all held outputs and timers. Returns the commands whose replies it drops.
     pub(super) fn abort_pending(&mut self) -> Vec<CommandId> {
         self.unsynced_steps.clear();
         self.held_timers.clear();

@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Data, Time};
 
-/// The timers of one node, by its own steady clock. Of those due, the earliest comes first.
+/// The pending timers of one node, ordered by their deadlines on its steady clock.
 #[derive(Debug)]
 pub(super) struct Timers<T> {
-    /// Deadlines, with a number that tells apart those of the same moment.
+    /// The timers by deadline, with a sequence number that breaks ties.
     queue: OrderedMap<(Time, u64), T>,
     queue_keys: HashMap<T, (Time, u64)>,
     last_sequence: u64,
@@ -21,7 +21,6 @@ impl<T> Default for Timers<T> {
 }
 
 impl<T: Data + Copy> Timers<T> {
-    /// Sets a timer, or sets it anew.
     pub(super) fn set(&mut self, timer: T, at: Time) {
         self.last_sequence += 1;
         let key = (at, self.last_sequence);
@@ -37,12 +36,11 @@ impl<T: Data + Copy> Timers<T> {
         }
     }
 
-    /// When the next one fires.
     pub(super) fn next_deadline(&self) -> Option<Time> {
         self.queue.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// A timer that is due by `now`: it is no longer set.
+    /// Removes and returns the earliest timer, if it is due by `now`.
     pub(super) fn pop_due(&mut self, now: Time) -> Option<T> {
         let entry = self.queue.first_entry().filter(|entry| entry.key().0 <= now)?;
         let timer = entry.remove();

@@ -1,6 +1,6 @@
 //! Tells other threads whether a thread waits for the disk, and whether the disk makes progress.
 //!
-//! It reads no clock. Whoever sees the same operation under way for long knows that the disk hangs.
+//! This module reads no clock. An observer that sees the same operation in progress for a long time knows that the disk hangs.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -11,14 +11,14 @@ thread_local! {
     static CURRENT_ACTIVITY: RefCell<Option<DiskActivity>> = const { RefCell::new(None) };
 }
 
-/// What one thread does with the disk. Clones are the same.
+/// A progress counter of one thread's disk operations. Clones share the counter.
 ///
-/// The number counts the beginnings and the ends of operations, so it is odd while one is under way.
+/// It counts the starts and the ends of operations, so it is odd while one is in progress.
 #[derive(Clone, Debug, Default)]
 pub struct DiskActivity(Arc<AtomicU64>);
 
 impl DiskActivity {
-    /// Does work that waits for the disk. Calls must not be nested.
+    /// Runs `work`, which waits for the disk, as a tracked operation. Calls must not be nested.
     pub fn track<T>(&self, work: impl FnOnce() -> T) -> T {
         debug_assert!(self.current_operation().is_none(), "an activity belongs to one thread");
         CURRENT_ACTIVITY.set(Some(self.clone()));
@@ -27,14 +27,14 @@ impl DiskActivity {
         work()
     }
 
-    /// A number for the operation that is under way. No other operation has the same.
+    /// Returns a unique number for the operation in progress, or `None` if the thread is not waiting for the disk.
     #[must_use]
     pub fn current_operation(&self) -> Option<u64> {
         Some(self.0.load(Relaxed)).filter(|count| count % 2 == 1)
     }
 }
 
-/// Ends an operation, also in a panic.
+/// A guard that ends the tracked operation when it is dropped, also in a panic.
 struct OperationGuard<'a>(&'a DiskActivity);
 
 impl Drop for OperationGuard<'_> {
@@ -44,7 +44,7 @@ impl Drop for OperationGuard<'_> {
     }
 }
 
-/// One operation of this thread has returned, and the next one begins. Thus long work, such as a compaction, does not look hung.
+/// Notes that one disk operation of this thread has returned, so that long work, such as a compaction, does not look hung.
 pub(crate) fn note_progress() {
     CURRENT_ACTIVITY.with_borrow(|current| {
         if let Some(activity) = current {

@@ -1,9 +1,7 @@
-//! The simulator's disk faults on any store: slowness, stalls, failing syncs, no room, and crashes that lose
-//! what was not synced.
+//! Injects the simulator's disk faults into any store: slowness, stalls, failing syncs, a full disk, and crashes that lose unsynced writes.
 //!
-//! What is written is kept in memory until a sync, so that a crash can take it. A sync, or an operation on a
-//! blob, takes *at least* as long as drawn: the real disk's own time counts towards that. What a sync under
-//! way at a crash covers may survive.
+//! Writes stay in memory until a sync, so that a crash can lose them. A sync, or an operation on a blob, takes *at least* the drawn time,
+//! towards which the real disk's own time counts. The writes of a sync that is in progress at a crash may survive.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,42 +16,41 @@ use super::memory::crashed_error;
 use super::unsynced::UnsyncedWrites;
 use super::{Loss, OpenedStore, RecordSizes, Store, StoreError, record_size};
 
-/// How a disk behaves. The default is the disk as it is.
+/// The latencies, capacity and error rate of a faulty disk. The default adds no faults.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Settings {
-    /// How long it takes to write what a sync covers, or to write or read a blob, its bytes aside: one of
-    /// these, each as likely. None for no time.
+    /// The possible latencies of writing a sync's records, or of writing or reading a blob, without the transfer time. Each is equally
+    /// likely. An empty list means no latency.
     pub write: Vec<Duration>,
-    /// How long a sync takes on top, in the same way.
+    /// The possible extra latencies of a sync, drawn like those of `write`.
     pub sync: Vec<Duration>,
-    /// Bytes per second; none for no limit.
+    /// The disk's throughput in bytes per second, or `None` for no limit.
     pub throughput: Option<u64>,
-    /// Bytes that fit, records and blobs together; none for no limit. Blobs of earlier lives are not counted.
+    /// The capacity in bytes for records and blobs together, or `None` for no limit. Blobs of earlier lives are not counted.
     pub capacity: Option<u64>,
     /// The probability that a sync fails, in 2^-64.
     pub sync_error: u64,
-    /// What is drawn is a function of this and the number of the operation.
+    /// The seed of all random draws, which depend only on it and on the number of the operation.
     pub seed: u64,
 }
 
-/// A store with faults.
+/// A wrapper that injects disk faults into a store.
 pub struct FaultyStore<S>(Arc<SharedDisk<S>>);
 
-/// Lets faults strike, from another thread.
+/// A handle through which another thread injects faults into a [`FaultyStore`].
 pub struct Faults<S>(Arc<SharedDisk<S>>);
 
 struct SharedDisk<S> {
     disk: Mutex<FaultyDisk<S>>,
-    /// A stall ends, or a crash strikes.
+    /// Wakes delayed operations when a stall ends or the node crashes.
     wakeup: Condvar,
 }
 
 struct FaultyDisk<S> {
-    /// None after a crash.
+    /// The wrapped store, or `None` after a crash.
     store: Option<S>,
     settings: Settings,
     unsynced: UnsyncedWrites,
-    /// Bytes that the next sync has to write.
     unsynced_bytes: u64,
     records: RecordSizes,
     blob_sizes: BTreeMap<BlobId, u64>,
@@ -64,7 +61,7 @@ struct FaultyDisk<S> {
 }
 
 impl<S: Store> FaultyStore<S> {
-    /// Puts faults around a store.
+    /// Wraps an opened store, and also returns the handle that injects faults into it.
     pub fn around(opened: OpenedStore<S>, settings: Settings) -> (OpenedStore<Self>, Faults<S>) {
         let OpenedStore { store, log, life } = opened;
         let mut records = RecordSizes::default();
@@ -87,23 +84,23 @@ impl<S: Store> FaultyStore<S> {
 }
 
 impl<S: Store> Faults<S> {
-    /// The disk finishes nothing until then.
+    /// Stalls the disk, so that no sync and no read or write of a blob finishes before `until`.
     pub fn stall(&self, until: Instant) {
         self.0.lock().stalled_until = Some(until);
     }
 
-    /// A stall is over at once.
+    /// Ends a stall at once.
     pub fn resume(&self) {
         self.0.lock().stalled_until = None;
         self.0.wakeup.notify_all();
     }
 
-    /// The disk has no more room, or has again.
+    /// Makes the disk full, or gives it room again.
     pub fn fill(&self, is_full: bool) {
         self.0.lock().is_full = is_full;
     }
 
-    /// The next sync fails.
+    /// Makes the next sync fail.
     pub fn fail_next_sync(&self) {
         self.0.lock().fails_next_sync = true;
     }
@@ -116,7 +113,7 @@ impl<S: Store> Faults<S> {
         self.0.wakeup.notify_all();
     }
 
-    /// The node crashes: every later operation fails, and the store is closed when this returns.
+    /// Simulates a crash of the node. Every later operation fails, and the store is closed when this returns.
     ///
     /// # Errors
     /// If the store underneath fails to write what survives.
@@ -135,7 +132,7 @@ impl<S: Store> SharedDisk<S> {
         self.disk.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs `act`, which takes at least the time that `plan` returns, and no shorter than a stall.
+    /// Runs `operation`, and delays its result until the time that `plan` returns has passed and any stall is over.
     fn run_delayed<T>(
         &self,
         plan: impl FnOnce(&mut FaultyDisk<S>) -> Result<Duration, StoreError>,
@@ -170,7 +167,7 @@ impl<S: Store> FaultyDisk<S> {
         !self.is_full && self.settings.capacity.is_none_or(|capacity| used <= capacity)
     }
 
-    /// How long it takes to move these bytes, as drawn.
+    /// Draws the time to read or write `bytes` bytes: a latency plus the transfer time.
     fn io_time(&self, bytes: u64) -> Duration {
         let transfer = self.settings.throughput.map_or(0, |rate| {
             let nanos = u128::from(bytes) * 1_000_000_000 / u128::from(rate.max(1));
@@ -204,7 +201,7 @@ impl<S: Store> FaultyDisk<S> {
 }
 
 impl<S: Store> Store for FaultyStore<S> {
-    /// No fault reaches the blobs of a pack.
+    /// Takes the pack of the wrapped store. No fault reaches its blobs.
     fn take_pack(&mut self) -> Option<super::pack::Pack> {
         self.0.lock().store().ok()?.take_pack()
     }

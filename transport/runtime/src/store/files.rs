@@ -1,4 +1,4 @@
-//! Files that are there whole or not at all.
+//! Atomic and durable file operations, and the conversion of their errors.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
@@ -9,15 +9,15 @@ use seedbed_sort::ColdSort;
 use super::StoreError;
 use super::activity::note_progress;
 
-/// What unfinished files end in. They are removed at open.
+/// The extension of unfinished files, which are removed when the store is opened.
 pub(super) const TEMP_EXTENSION: &str = "tmp";
 
-/// The disk failed at this file.
+/// Returns a function that converts an I/O error at `path` into `StoreError::Failed`.
 pub(super) fn io_failure(path: &Path) -> impl FnOnce(io::Error) -> StoreError {
     move |error| StoreError::Failed { path: path.to_owned(), error }
 }
 
-/// The disk failed at this file, or has no room for it.
+/// Like [`io_failure`], but converts a lack of space or quota into `StoreError::Full`.
 pub(super) fn full_or_failure(path: &Path) -> impl FnOnce(io::Error) -> StoreError {
     move |error| match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => StoreError::Full,
@@ -25,19 +25,19 @@ pub(super) fn full_or_failure(path: &Path) -> impl FnOnce(io::Error) -> StoreErr
     }
 }
 
-/// This is not what was written.
+/// Creates the error for a file whose content is not what was written.
 pub(super) fn damaged(path: &Path, what: impl Into<String>) -> StoreError {
     StoreError::Damaged { path: path.to_owned(), what: what.into() }
 }
 
-/// The names in a folder are as durable as its files.
+/// Syncs a folder, so that the names of its files are durable.
 pub(super) fn sync_folder(path: &Path) -> Result<(), StoreError> {
     File::open(path).and_then(|folder| folder.sync_all()).map_err(io_failure(path))?;
     note_progress();
     Ok(())
 }
 
-/// A folder that is there, durably.
+/// Creates a folder durably, unless it exists.
 pub(super) fn ensure_folder(path: &Path) -> Result<(), StoreError> {
     match fs::create_dir(path) {
         Ok(()) => sync_folder(parent(path)),
@@ -46,21 +46,21 @@ pub(super) fn ensure_folder(path: &Path) -> Result<(), StoreError> {
     }
 }
 
-/// Puts a file in its place, whole and durable, or leaves what is there.
+/// Writes and syncs `temporary`, and renames it to `path`, so that `path` never has partial content.
 pub(super) fn write_atomically(temporary: &Path, path: &Path, content: &[u8]) -> Result<(), StoreError> {
     let written = File::create(temporary).and_then(|mut file| {
         file.write_all(content)?;
         file.sync_all()
     });
     if let Err(error) = written {
-        // What is left of it is removed at the next open, if not now.
+        // If this fails, the file is removed when the store is next opened.
         let _ = fs::remove_file(temporary);
         return Err(full_or_failure(temporary)(error));
     }
     rename_durably(temporary, path)
 }
 
-/// Gives a file that is whole and synced its name.
+/// Renames a complete, synced file, and syncs its folder.
 pub(super) fn rename_durably(temporary: &Path, path: &Path) -> Result<(), StoreError> {
     // The sync of the file has returned.
     note_progress();
@@ -68,7 +68,6 @@ pub(super) fn rename_durably(temporary: &Path, path: &Path) -> Result<(), StoreE
     sync_folder(parent(path))
 }
 
-/// Removes a file, if it is there.
 pub(super) fn remove_if_exists(path: &Path) -> Result<bool, StoreError> {
     let removed = fs::remove_file(path);
     note_progress();
@@ -79,7 +78,7 @@ pub(super) fn remove_if_exists(path: &Path) -> Result<bool, StoreError> {
     }
 }
 
-/// The paths in a folder, in the order of their names; none if there is no such folder.
+/// Returns the sorted paths in a folder, or an empty list if there is no such folder.
 pub(super) fn list_folder(folder: &Path) -> Result<Vec<PathBuf>, StoreError> {
     let entries = match fs::read_dir(folder) {
         Ok(entries) => entries,
@@ -92,7 +91,7 @@ pub(super) fn list_folder(folder: &Path) -> Result<Vec<PathBuf>, StoreError> {
     Ok(paths)
 }
 
-/// The folder of a path.
+/// Returns the folder that contains `path`, which is `.` for a bare file name.
 pub(super) fn parent(path: &Path) -> &Path {
     match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,

@@ -14,7 +14,7 @@ use super::{Loss, OpenedStore, Store, StoreError};
 #[derive(Clone, Debug, Default)]
 pub struct Memory(Arc<Mutex<MemoryDisk>>);
 
-/// A disk that a life has open. When the next one opens it, or a crash strikes, every operation fails.
+/// One life's access to a [`Memory`] disk. Every operation fails after a crash, or once the next life opens the disk.
 #[derive(Debug)]
 pub struct Session {
     disk: Memory,
@@ -27,19 +27,18 @@ struct MemoryDisk {
     tail: UnsyncedWrites,
     blobs: BTreeMap<BlobId, Blob>,
     lives: u32,
-    /// The session that counts.
+    /// The number of the only session that may use the disk.
     session: u64,
 }
 
 impl Memory {
-    /// An empty disk.
+    /// Creates an empty disk.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Opens it; its next life begins. What an earlier session did not sync is lost, unless a [crash](Self::crash) came
-    /// before and left it.
+    /// Opens the disk, and begins its next life. Unsynced writes of the last session are lost, unless a [crash](Self::crash) kept them.
     #[must_use]
     pub fn open(&self) -> OpenedStore<Session> {
         self.crash(Loss::Unsynced);
@@ -50,7 +49,7 @@ impl Memory {
         OpenedStore { store, log: disk.synced.clone(), life }
     }
 
-    /// Ends the session.
+    /// Simulates a crash, which ends the current session. `loss` decides which unsynced writes survive.
     pub fn crash(&self, loss: Loss) {
         let disk = &mut *self.disk();
         disk.session += 1;
@@ -108,7 +107,6 @@ impl Store for Session {
     }
 }
 
-/// The life that used this store is over.
 pub(super) fn crashed_error() -> StoreError {
     StoreError::Failed { path: PathBuf::from("store"), error: io::Error::other("the node has crashed") }
 }

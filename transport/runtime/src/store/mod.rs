@@ -1,4 +1,4 @@
-//! What a node keeps: records and blobs that survive `kill -9`.
+//! A node's durable storage: records and blobs that survive `kill -9`.
 
 pub(crate) mod activity;
 pub mod faulty;
@@ -21,7 +21,7 @@ pub trait Store: Send + 'static {
     /// Appends a record. It is durable after the next [`sync`](Self::sync).
     ///
     /// # Errors
-    /// [`StoreError::Full`] leaves the store as it was; any other error is the end of it.
+    /// [`StoreError::Full`] leaves the store unchanged. After any other error, the store is unusable.
     fn append(&mut self, tag: Tag, record: &[u8]) -> Result<(), StoreError>;
 
     /// Replaces all records of a tag by these, atomically. Durable after the next [`sync`](Self::sync).
@@ -33,8 +33,8 @@ pub trait Store: Send + 'static {
     /// Returns once everything written before is durable.
     ///
     /// # Errors
-    /// [`StoreError::Full`] if the disk had no room after all: nothing counts that was written since the last sync. After any
-    /// other error nobody can know what is durable: the life of the node is over.
+    /// [`StoreError::Full`] if the disk had no room after all, which discards all writes since the last sync. After any other
+    /// error, it is unknown which writes are durable, and the life of the node is over.
     fn sync(&mut self) -> Result<(), StoreError>;
 
     /// Stores a blob under its content address; durable when this returns.
@@ -43,25 +43,25 @@ pub trait Store: Send + 'static {
     /// As for [`append`](Self::append).
     fn put(&mut self, blob: &Blob) -> Result<(), StoreError>;
 
-    /// A blob; none if it is not here.
+    /// Loads a blob. Returns `None` if the store does not have it.
     ///
     /// # Errors
     /// [`StoreError::Damaged`] if its content does not match its address.
     fn load(&mut self, id: BlobId) -> Result<Option<Blob>, StoreError>;
 
-    /// Deletes a blob, if it is here.
+    /// Deletes a blob, if the store has it.
     ///
     /// # Errors
     /// If the disk fails.
     fn remove(&mut self, id: BlobId) -> Result<(), StoreError>;
 
-    /// The pack that keeps the blobs in the place of this store, if there is one.
+    /// Takes the pack that keeps the blobs instead of this store, if there is one.
     fn take_pack(&mut self) -> Option<pack::Pack> {
         None
     }
 }
 
-/// A store that has just been opened, with what survived.
+/// A store that has just been opened, with its recovered records and the new life.
 #[derive(Debug)]
 pub struct OpenedStore<S> {
     /// The store, ready to be appended to.
@@ -72,38 +72,38 @@ pub struct OpenedStore<S> {
     pub life: Life,
 }
 
-/// What can be wrong with a store.
+/// An error of a store.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// There is no room. Nothing was written.
+    /// The disk or the store has no room. Nothing was written.
     #[error("the disk is full")]
     Full,
-    /// What is there is not what was written. A store never starts empty in its place.
+    /// A file is missing, or its content is not what was written. A damaged store never starts empty instead.
     #[error("{} is damaged: {what}", path.display())]
     Damaged {
-        /// The file.
+        /// The damaged file.
         path: PathBuf,
-        /// What was found, and what to do.
+        /// A description of the damage, and advice on what to do.
         what: String,
     },
-    /// It is sound, but this program cannot read it.
+    /// A file has the format of a later version, which this program cannot read.
     #[error("a later version of Seedbed wrote {}: start the node with that version", path.display())]
     Later {
-        /// The file.
+        /// The file in the later format.
         path: PathBuf,
     },
-    /// Another process has it open.
+    /// Another process has the store open.
     #[error("{} is in use by another process: stop that process first", path.display())]
     InUse {
-        /// The folder.
+        /// The folder of the store.
         path: PathBuf,
     },
-    /// The disk failed.
+    /// An I/O operation failed.
     #[error("{}: {error}", path.display())]
     Failed {
-        /// The file.
+        /// The file or folder of the failed operation.
         path: PathBuf,
-        /// What the system says.
+        /// The error of the operating system.
         error: std::io::Error,
     },
 }

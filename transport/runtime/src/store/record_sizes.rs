@@ -1,10 +1,10 @@
-//! What the records that count take.
+//! Accounts for the size of live records, which are those that no checkpoint has replaced.
 
 use std::collections::BTreeMap;
 
 use seedbed_contract::Tag;
 
-/// Their weight, together and by tag.
+/// The size of the live records, in total and by tag.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RecordSizes {
     pub(super) total: u64,
@@ -26,7 +26,7 @@ impl RecordSizes {
     }
 }
 
-/// What a record counts against a bound: as in the simulator.
+/// Returns the bytes that a record counts against a limit: its length plus eight, as in the simulator.
 pub(super) const fn record_size(record: &[u8]) -> u64 {
     record.len() as u64 + 8
 }

@@ -1,22 +1,21 @@
-//! What has been written and not yet synced.
+//! Writes that are not synced yet, and the effect of a crash on them.
 
 use seedbed_contract::Tag;
 
 use super::{Store, StoreError};
 
-/// What a crash does to what was not synced. Everything synced survives.
+/// The effect of a crash on unsynced writes. All synced writes survive.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub enum Loss {
-    /// It is lost: the power went.
+    /// All unsynced writes are lost, as in a power failure.
     #[default]
     Unsynced,
-    /// The first part of it survives, as drawn: 0 for nothing, `u64::MAX` for all of it.
+    /// A prefix of the unsynced writes survives, in proportion to this random draw: none for 0, and all for `u64::MAX`.
     Torn(u64),
-    /// It survives: the process was killed, the machine lives.
+    /// All unsynced writes survive, as when the process is killed but the machine keeps running.
     Nothing,
 }
 
-/// Writes that wait for a sync.
 #[derive(Clone, Debug, Default)]
 pub(super) struct UnsyncedWrites(Vec<UnsyncedWrite>);
 
@@ -35,7 +34,6 @@ impl UnsyncedWrites {
         self.0.push(UnsyncedWrite::Checkpoint(tag, records.to_vec()));
     }
 
-    /// Drops what a crash takes.
     pub(super) fn apply_crash(&mut self, loss: Loss) {
         let count = self.0.len();
         let survive = match loss {
@@ -46,7 +44,6 @@ impl UnsyncedWrites {
         self.0.truncate(survive);
     }
 
-    /// Hands all writes on to a store.
     pub(super) fn write_to(&mut self, store: &mut impl Store) -> Result<(), StoreError> {
         self.0.drain(..).try_for_each(|write| match write {
             UnsyncedWrite::Append(tag, record) => store.append(tag, &record),
@@ -54,7 +51,6 @@ impl UnsyncedWrites {
         })
     }
 
-    /// Applies all writes to a list of records.
     pub(super) fn apply_to(&mut self, log: &mut Vec<(Tag, Vec<u8>)>) {
         for write in self.0.drain(..) {
             match write {

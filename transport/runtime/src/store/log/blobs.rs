@@ -11,20 +11,19 @@ use super::Options;
 use crate::store::StoreError;
 use crate::store::files::{self, damaged, io_failure};
 
-/// The blobs of a store.
+/// The folder in which a store keeps each blob as a file.
 #[derive(Debug)]
 pub(super) struct Blobs {
     folder: PathBuf,
-    /// The longest blob.
     blob_max: u64,
-    /// What all may take.
+    /// The maximum total length of all blobs.
     total_max: u64,
-    /// What all take; counted only where that is limited.
+    /// The total length of all blobs. Existing files are counted only if the total is limited.
     used: u64,
 }
 
 impl Blobs {
-    /// Opens the folder, and removes what a crash left unfinished.
+    /// Opens the blob folder, and removes the temporary files that a crash has left.
     pub(super) fn open(dir: &Path, options: &Options) -> Result<Self, StoreError> {
         let folder = blobs_dir(dir);
         files::ensure_folder(&folder)?;
@@ -50,7 +49,7 @@ impl Blobs {
                 std::io::Error::new(ErrorKind::InvalidInput, "a synthetic blob has no bytes to store");
             return Err(io_failure(&path)(error));
         };
-        // What is there is not written again, unless it has rotted.
+        // An existing file is written again only if it is damaged.
         let old = match fs::metadata(&path) {
             Ok(_) if matches!(self.load(blob.id()), Ok(Some(_))) => return Ok(()),
             Ok(found) => found.len(),
@@ -93,7 +92,7 @@ fn blob_path(folder: &Path, id: BlobId) -> PathBuf {
     folder.join(&name[..2]).join(name)
 }
 
-/// The blobs of the store in this folder, which may be in use.
+/// Lists the ids of the blobs of the store in `dir`, which may be in use.
 ///
 /// # Errors
 /// If the folder cannot be read.
@@ -109,12 +108,12 @@ pub fn import_blob(dir: &Path, blob: &Blob) -> Result<(), StoreError> {
     let (folder, id) = (blobs_dir(dir), blob.id());
     let path = blob_path(&folder, id);
     files::ensure_folder(files::parent(&path))?;
-    // The owner of the store may write the same blob just now, so the temporary file has another name than its own.
+    // The owner of the store may be writing the same blob, so this temporary file needs a different name.
     let temporary = folder.join(format!("import-{}", id_to_hex(id))).with_extension(files::TEMP_EXTENSION);
     files::write_atomically(&temporary, &path, blob.bytes().unwrap_or_default())
 }
 
-/// One of the [`blob_ids`].
+/// Reads and verifies a blob of the store in `dir`, such as one of the [`blob_ids`]. Returns `None` if it is absent.
 ///
 /// # Errors
 /// If the blob is damaged, or cannot be read.
@@ -122,19 +121,17 @@ pub fn read_blob(dir: &Path, id: BlobId) -> Result<Option<Blob>, StoreError> {
     read_verified(&blob_path(&blobs_dir(dir), id), id, Options::default().blob_max)
 }
 
-/// Where the blobs of a store are.
 pub(super) fn blobs_dir(dir: &Path) -> PathBuf {
     dir.join("blobs")
 }
 
-/// The files of all blobs.
 pub(super) fn list_files(dir: &Path) -> Result<Vec<PathBuf>, StoreError> {
     let subfolders = files::list_folder(&blobs_dir(dir))?;
     let subfolders = subfolders.iter().filter(|path| path.is_dir()).map(|path| files::list_folder(path));
     Ok(subfolders.collect::<Result<Vec<_>, _>>()?.concat())
 }
 
-/// What is wrong with the blob at this path, if anything.
+/// Checks that the file at `path` is a blob whose content matches its name.
 pub(super) fn verify_file(path: &Path) -> Result<(), StoreError> {
     let name = path.file_name().and_then(|name| name.to_str()).and_then(id_from_hex);
     let id = name.ok_or_else(|| damaged(path, "it is not a blob: remove it"))?;

@@ -12,11 +12,10 @@ use super::{Log, blobs, no_store_error, segment, segments_dir};
 use crate::store::StoreError;
 use crate::store::files::{self, io_failure};
 
-/// A segment is read in pieces of this size.
 const READ_SIZE: u64 = 4096;
-/// The number of attempts. One fails if the store leaves old segments behind meanwhile.
+/// The maximum number of attempts to copy. An attempt fails if the store removes old segments meanwhile.
 const ATTEMPTS_MAX: u32 = 10;
-/// The pause after an attempt grows by this time, because a store removes its old segments over many syncs.
+/// The time by which the pause grows after each attempt, because a store removes its old segments over many syncs.
 const BACKOFF_STEP: std::time::Duration = std::time::Duration::from_millis(50);
 
 /// Copies the store in `from` to the folder `to`, which must not exist.
@@ -27,7 +26,7 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), StoreError> {
     let mut attempt = 1;
     loop {
         let copied = copy_once(from, to).and_then(|()| match Log::verify(to)?.into_iter().next() {
-            // Checking it has made it.
+            // The verification has created the lock file.
             None => files::remove_if_exists(&to.join("lock")).map(drop),
             Some(problem) => Err(problem),
         });

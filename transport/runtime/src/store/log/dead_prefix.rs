@@ -1,26 +1,26 @@
-//! Finds the oldest segments of a log in which no record counts any more. The log removes them without rewriting anything.
+//! Finds the oldest segments of a log that hold no live record. The log removes them without rewriting anything.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use seedbed_contract::Tag;
 
-/// Maximum number of places at which a log is cut after one sync, so that no sync waits for many files to be removed.
+/// The maximum number of cut points that a log passes after one sync, so that no sync waits for many files to be removed.
 const CUTS_PER_SYNC_MAX: usize = 4;
 
-/// What a log knows of its oldest segments.
+/// Tracks which of a log's oldest segments hold no live record, and can be removed.
 #[derive(Debug)]
 pub(super) struct DeadPrefix {
-    /// For each tag with records, a segment before which it has none that count.
+    /// For each tag with records, a segment before which it has no live record.
     live: BTreeMap<Tag, u64>,
-    /// The same at the last sync.
+    /// The value of `live` at the last sync.
     durable: BTreeMap<Tag, u64>,
-    /// Segments with which the log could begin, each with the bytes of all entries before it. A segment that continues a
-    /// checkpoint is none of them.
+    /// The cut points: segments with which the log could begin, each with the bytes of all entries before it. A segment that continues a
+    /// checkpoint is not a cut point.
     cuts: VecDeque<(u64, u64)>,
 }
 
 impl DeadPrefix {
-    /// Of a log whose first segment may have records of all these tags.
+    /// Creates the tracker for a log whose segment `first` may have records of all these tags.
     pub(super) fn new(tags: impl Iterator<Item = Tag>, first: u64) -> Self {
         let mut live = BTreeMap::new();
         live.extend(tags.map(|tag| (tag, first)));
@@ -45,18 +45,18 @@ impl DeadPrefix {
         }
     }
 
-    /// Entries since the last sync may be lost, so what they replaced counts again.
+    /// Returns to the tags' segments of the last sync. Later entries may be lost, so the records that they replaced are live again.
     pub(super) fn roll_back(&mut self) {
         self.live.extend(&self.durable);
     }
 
-    /// The segment with which the log can begin once it is synced, and the bytes before it.
+    /// Returns a later segment with which the log can begin once it is synced, and the bytes of the entries before it.
     pub(super) fn next_cut(&self) -> Option<(u64, u64)> {
         let is_free = |(cut, _): &(u64, u64)| self.live.values().all(|first| first >= cut);
         self.cuts.iter().copied().take(CUTS_PER_SYNC_MAX).take_while(is_free).last()
     }
 
-    /// The log begins there now.
+    /// Notes that the log begins at `segment`, after entries of `bytes` bytes were removed.
     pub(super) fn apply_cut(&mut self, segment: u64, bytes: u64) {
         self.cuts.retain(|(cut, _)| *cut > segment);
         self.cuts.iter_mut().for_each(|(_, before)| *before -= bytes);

@@ -1,11 +1,11 @@
-//! One entry of the log: 40 bytes, then what it holds, filled up to a multiple of eight.
+//! The format of a log entry: a header of 40 bytes, then the payload, padded to a multiple of eight bytes.
 //!
 //! ```text
 //!  0  u32  CRC32C of all that follows, up to the end of the payload
 //!  4  u32  length of the payload
 //!  8  u64  salt of the segment
 //! 16  u64  sequence number, counted through all segments
-//! 24  u64  everything up to this number was durable when the entry was written
+//! 24  u64  sequence number up to which the log was durable when the entry was written
 //! 32  u32  tag
 //! 36  u32  kind
 //! 40       payload
@@ -13,31 +13,23 @@
 
 use seedbed_contract::Tag;
 
-/// The bytes before the payload.
 pub(super) const HEADER_SIZE: usize = 40;
-/// Entries begin at multiples of this.
 pub(super) const ALIGNMENT: usize = 8;
 
-/// What an entry is.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum EntryKind {
-    /// A record.
     Record,
-    /// All records of a tag, in place of those before.
+    /// A whole checkpoint, whose records replace all earlier records of the tag.
     Checkpoint,
-    /// Several records of a tag.
     Batch,
-    /// The first of all records of a tag, in place of those before: once the last of them are there.
+    /// The first part of a checkpoint of several entries. The checkpoint takes effect only with its last part.
     FirstPart,
-    /// More of them.
     MiddlePart,
-    /// The last of them.
     LastPart,
-    /// Nothing but word that everything before it is durable. The next entry is written over it.
+    /// A marker without payload, which says that all entries before it are durable. The next entry overwrites it.
     SyncMark,
 }
 
-/// An entry as it is read or written.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Entry<'a> {
     pub(super) sequence: u64,
@@ -48,7 +40,7 @@ pub(super) struct Entry<'a> {
 }
 
 impl<'a> Entry<'a> {
-    /// Appends its bytes.
+    /// Appends the encoded entry, with its checksum and padding, to `out`.
     pub(super) fn encode(&self, salt: u64, out: &mut Vec<u8>) {
         let start = out.len();
         let kind: u32 = match self.kind {
@@ -73,7 +65,7 @@ impl<'a> Entry<'a> {
         out.resize(start + padded_size(self.payload.len()) as usize, 0);
     }
 
-    /// The entry at the beginning of these bytes, if there is a whole one of this segment.
+    /// Decodes the entry at the start of `bytes`, if it is complete, has a valid checksum, and has this segment's salt.
     pub(super) fn decode(bytes: &'a [u8], salt: u64) -> Option<Self> {
         let header = bytes.get(..HEADER_SIZE)?;
         if u64_at(header, 8) != salt {
@@ -104,23 +96,22 @@ impl<'a> Entry<'a> {
         })
     }
 
-    /// The bytes it takes in a segment.
     pub(super) fn size(&self) -> u64 {
         padded_size(self.payload.len())
     }
 }
 
-/// The bytes that an entry with a payload of this length takes.
+/// Returns the bytes that an entry with a payload of this length takes, with its header and padding.
 pub(super) const fn padded_size(payload: usize) -> u64 {
     (HEADER_SIZE + payload).next_multiple_of(ALIGNMENT) as u64
 }
 
-/// The bytes that the entry with this header takes, if it is of this segment.
+/// Returns the padded size of the entry with this header, if it has this segment's salt.
 pub(super) fn size_from_header(header: &[u8], salt: u64) -> Option<u64> {
     (u64_at(header, 8) == salt).then(|| padded_size(u32_at(header, 4) as usize))
 }
 
-/// Several records as one payload.
+/// Encodes several records as one payload, each after its length.
 pub(super) fn encode_records(records: &[Vec<u8>]) -> Vec<u8> {
     let mut encoded = Vec::with_capacity(encoded_length(records));
     for record in records {
@@ -130,12 +121,11 @@ pub(super) fn encode_records(records: &[Vec<u8>]) -> Vec<u8> {
     encoded
 }
 
-/// The length of these records as one payload.
 pub(super) fn encoded_length(records: &[Vec<u8>]) -> usize {
     records.iter().map(|record| 4 + record.len()).sum()
 }
 
-/// Several records again, if these bytes are some.
+/// Decodes a payload of [`encode_records`]. Returns `None` if it is malformed.
 pub(super) fn decode_records(mut encoded: &[u8]) -> Option<Vec<Vec<u8>>> {
     let mut records = Vec::new();
     while !encoded.is_empty() {
@@ -147,12 +137,10 @@ pub(super) fn decode_records(mut encoded: &[u8]) -> Option<Vec<Vec<u8>>> {
     Some(records)
 }
 
-/// The eight bytes at this place as a number.
 pub(super) fn u64_at(bytes: &[u8], at: usize) -> u64 {
     bytes[at..].first_chunk().copied().map_or(0, u64::from_le_bytes)
 }
 
-/// The four bytes at this place as a number.
 pub(super) fn u32_at(bytes: &[u8], at: usize) -> u32 {
     bytes[at..].first_chunk().copied().map_or(0, u32::from_le_bytes)
 }

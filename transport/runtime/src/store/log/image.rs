@@ -17,7 +17,7 @@ use crate::store::files::damaged;
 pub struct Image(BTreeMap<PathBuf, Vec<u8>>);
 
 impl Image {
-    /// A new store with these records. Its `id` must be random.
+    /// Creates the image of a new store with these records. The store's `id` must be random.
     #[must_use]
     pub fn of(id: [u8; 16], records: Vec<(Tag, Vec<u8>)>) -> Self {
         let root = Path::new("");
@@ -42,7 +42,7 @@ impl Image {
                     .encode(header.salt(), &mut bytes);
                 manifest.synced += 1;
             }
-            // Whoever opens the store writes a mark after its last entry.
+            // Leave room for the sync mark that is written after the last entry when the store is opened.
             header.length = (bytes.len() as u64 + entry::padded_size(0)).next_multiple_of(ENTRIES_OFFSET);
             bytes.resize(header.length as usize, 0);
             let encoded = header.encode();
@@ -53,17 +53,17 @@ impl Image {
         image
     }
 
-    /// Adds a file. The order does not matter.
+    /// Adds a file to the image. Files may be added in any order.
     pub fn insert(&mut self, path: PathBuf, bytes: Vec<u8>) {
         self.0.insert(path, bytes);
     }
 
-    /// The path and the content of each file.
+    /// Returns the path and the content of each file.
     pub fn into_files(self) -> impl Iterator<Item = (PathBuf, Vec<u8>)> {
         self.0.into_iter()
     }
 
-    /// The records that a node would find in these files, oldest first.
+    /// Recovers the records that a node would find in these files, oldest first.
     ///
     /// # Errors
     /// If a file is missing or damaged.
@@ -88,7 +88,7 @@ impl Image {
 mod tests {
     use super::*;
 
-    /// They fill two segments.
+    /// Returns records that fill two segments.
     fn records() -> Vec<(Tag, Vec<u8>)> {
         (0..100).map(|number: u8| (Tag(u32::from(number % 3)), vec![number; 50_000])).collect()
     }

@@ -1,4 +1,4 @@
-//! Reads the records that count for a compaction, with little more memory than they take.
+//! Reads the live records of a log for a compaction, with little more memory than they take.
 //!
 //! A recovery holds whole segments, and each record until it meets the checkpoint that replaces it. In a running node, that
 //! would double the heap of a small service at each compaction.
@@ -18,9 +18,9 @@ use crate::store::activity::note_progress;
 
 const READ_BUFFER_SIZE: usize = 64 << 10;
 
-/// The records of a synced log whose next entry has this number. None if anything is amiss: a recovery then finds out what.
+/// Reads the live records of a synced log whose next entry is `next`. Returns `None` on any error, which a recovery then diagnoses.
 pub(super) fn read(folder: &Path, manifest: &Manifest, next: u64) -> Option<Vec<(Tag, Vec<u8>)>> {
-    // For each tag, the first entry of its latest checkpoint, and of its latest whole one.
+    // For each tag, the first entry of its latest checkpoint, and of its latest complete one.
     let mut begun = BTreeMap::new();
     let mut complete = BTreeMap::new();
     visit_entries(folder, manifest, next, &mut |entry| {
@@ -40,7 +40,7 @@ pub(super) fn read(folder: &Path, manifest: &Manifest, next: u64) -> Option<Vec<
     Some(replay.into_records())
 }
 
-/// None unless the entries have consecutive numbers that end before `end`.
+/// Calls `visit` on each entry of the log. Returns `None` unless the entries have consecutive numbers that end just before `end`.
 fn visit_entries(
     folder: &Path,
     manifest: &Manifest,

@@ -1,6 +1,6 @@
-//! The marker of a store: who it is, how often it was opened, and which segments it has.
+//! The manifest of a store: its id, how often it was opened, and which segments it has.
 //!
-//! It is replaced as a whole, so a segment belongs to the log from the moment that this file says so.
+//! The file is replaced atomically, so a segment belongs to the log from the moment that the manifest lists it.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -9,43 +9,41 @@ use std::path::{Path, PathBuf};
 use crate::store::StoreError;
 use crate::store::files::{self, damaged, io_failure};
 
-/// A marker is never longer.
 const LENGTH_MAX: u64 = 1024;
 
-/// The first line of a marker, before its version.
+/// The start of a manifest's first line, which the format version follows.
 const MAGIC: &str = "seedbed store ";
 const VERSION: u32 = 1;
 
-/// The version of a marker, of this format or a later one.
+/// Parses the format version of a manifest, also of a later format.
 fn parse_version(text: &str) -> Option<u32> {
     text.lines().next()?.strip_prefix(MAGIC)?.parse().ok()
 }
 
-/// Names a store, so that files of two are never mixed.
+/// The random id of a store, which keeps the files of two stores from being mixed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) struct StoreId(pub(super) [u8; 16]);
 
-/// What the marker says.
+/// The content of a manifest file: the store's id, lives, range of segments and last synced entry.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct Manifest {
     pub(super) id: StoreId,
-    /// Lives that have begun.
+    /// The number of lives that have begun.
     pub(super) lives: u32,
-    /// The oldest segment.
+    /// The number of the oldest segment.
     pub(super) first: u64,
-    /// The newest; one less than the first if there is none yet.
+    /// The number of the newest segment, or `first - 1` if there is none yet.
     pub(super) last: u64,
-    /// Entries up to this number were durable when the marker was written.
+    /// The sequence number up to which entries were durable when the manifest was written.
     pub(super) synced: u64,
 }
 
 impl Manifest {
-    /// The marker of a new store.
     pub(super) const fn new(id: StoreId) -> Self {
         Self { id, lives: 0, first: 1, last: 0, synced: 0 }
     }
 
-    /// The marker of a folder; none if there is none.
+    /// Reads the manifest of the store in `dir`. Returns `None` if there is no such file.
     pub(super) fn load(dir: &Path) -> Result<Option<Self>, StoreError> {
         let path = path(dir);
         match fs::metadata(&path) {
@@ -58,21 +56,21 @@ impl Manifest {
         Self::decode(&bytes, path).map(Some)
     }
 
-    /// The marker in the bytes of the file at this path.
+    /// Parses and verifies the bytes of a manifest file. `path` is for errors only.
     pub(super) fn decode(bytes: &[u8], path: PathBuf) -> Result<Self, StoreError> {
         let text = std::str::from_utf8(bytes).unwrap_or_default();
         if parse_version(text).is_some_and(|version| version > VERSION) {
             return Err(StoreError::Later { path });
         }
         let manifest = Self::parse(text);
-        // What is not written exactly as we write it was not written by us.
+        // Encoding the manifest again must give the same bytes, which also verifies the checksum.
         match manifest.filter(|manifest| manifest.to_text().as_bytes() == bytes) {
             Some(manifest) => Ok(manifest),
             None => Err(damaged(&path, checksum_message())),
         }
     }
 
-    /// Takes the place of the marker before.
+    /// Replaces the manifest file in `dir` atomically and durably.
     pub(super) fn save(&self, dir: &Path) -> Result<(), StoreError> {
         let path = path(dir);
         files::write_atomically(&path.with_extension(files::TEMP_EXTENSION), &path, self.to_text().as_bytes())
@@ -101,7 +99,6 @@ impl Manifest {
     }
 }
 
-/// Where the marker of a store is.
 pub(super) fn path(dir: &Path) -> PathBuf {
     dir.join("store")
 }
@@ -114,7 +111,7 @@ fn checksum_message() -> String {
 mod tests {
     use super::*;
 
-    /// Whoever goes back to an earlier version must not be told to remove sound data.
+    /// An operator who downgrades must not be told to remove intact data.
     #[test]
     fn the_marker_of_a_later_version_is_called_that() {
         let dir = std::env::temp_dir().join(format!("seedbed-later-{}", std::process::id()));

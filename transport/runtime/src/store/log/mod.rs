@@ -1,20 +1,19 @@
 //! The durable store: a log that is preallocated and overwritten, and blobs as files.
 //!
 //! ```text
-//! DIR/store              who this store is, how often it was opened, which segments it has
+//! DIR/store              the manifest: the store's id, how often it was opened, which segments it has
 //! DIR/lock               held by the process that has it open
-//! DIR/log/000000000001.log    segments, each as long as it will ever be from the start
+//! DIR/log/000000000001.log    segments, each preallocated to its full length
 //! DIR/blobs/ab/abcd...   blobs, named by their content
 //! ```
 //!
-//! Appending over zeros that are on disk already makes a sync write data alone, which is twice as fast as a
-//! sync of a file that grows. A checkpoint takes the place of the records before it: one entry, or several of
-//! which the last one counts. When a segment is full and more than half of the log is out of date, what
-//! counts is written into new segments, and the marker is changed to them. That takes seconds for a large log.
-//! A protocol avoids it if it replaces all of its tags now and then: the oldest segments are then simply removed.
+//! Overwriting zeros that are on disk already makes a sync write only data, which is twice as fast as a sync of a growing file. A
+//! checkpoint replaces the earlier records of its tag. It is one entry, or several that take effect with the last one. Records that no
+//! checkpoint has replaced are *live*. When a segment is full and more than half of the log is dead, a compaction writes the live records
+//! into new segments, and switches the manifest to them. That takes seconds for a large log. A protocol avoids it if it replaces all of
+//! its tags now and then: the oldest segments are then simply removed.
 //!
-//! What is appended waits in memory for the next sync, at most [`WRITE_MAX`] bytes of it: a store that is
-//! dropped instead loses it, as if the power had gone.
+//! Appended records wait in memory for the next sync, up to [`WRITE_MAX`] bytes. Dropping the store loses them, as a power failure would.
 
 mod blobs;
 mod copy;
@@ -52,34 +51,34 @@ use super::files::{self, damaged, full_or_failure, io_failure};
 use super::pack::Pack;
 use super::{OpenedStore, RecordSizes, Store, StoreError, record_size};
 
-/// What to do with a store that has lost something.
+/// The advice in error messages about a store that has lost data.
 const ADVICE: &str = "If other nodes have the data, move away this node's folder `data`, or in a cloud only \
     `data/services/NAME` and `NAME.created` beside it. At its next start, the node then recovers from the others. Never copy an \
     old folder back. See \"A node has lost data\" in docs/cloud/troubleshooting.md";
 
-/// What waits for a sync is written to the file, not yet synced, when it is more than this.
+/// The maximum number of bytes that are buffered for a sync. Beyond it, they are written to the file, but not yet synced.
 pub const WRITE_MAX: usize = 1 << 20;
-/// Records are rewritten in batches of this size.
+/// The maximum payload of a batch of several records that a compaction or an image writes.
 const BATCH_BYTES_MAX: usize = 64 << 10;
 
-/// How a store is opened, and its bounds. The defaults are meant to be kept.
+/// The options and size limits of a [`Log`]. The defaults are meant to be kept.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Options {
-    /// A folder that is absent or empty is a first start. Otherwise that is an error: a node that finds
-    /// nothing where its promises should be must not act as if it had made none.
+    /// Whether to create a store if the folder is absent or empty. Otherwise, that is an error: a node that has lost its durable state must
+    /// not act as if it had never promised anything.
     pub create: bool,
-    /// The length of a segment in bytes. One that must take a longer entry is longer.
+    /// The length of a segment in bytes. A segment that must hold a longer entry is longer.
     pub segment: u64,
-    /// The longest record.
+    /// The maximum length of a record, in bytes.
     pub record_max: usize,
-    /// A checkpoint that is longer is written in several entries.
+    /// The maximum bytes of one entry of a checkpoint. A longer checkpoint is split into several entries, between records.
     pub part: usize,
-    /// What all records that count may take, each with eight bytes on top. On disk it is up to three times as
-    /// much, and two segments.
+    /// The maximum total size of the live records, with eight bytes of overhead for each. On disk, the log takes up to three times as much,
+    /// plus two segments.
     pub records_max: u64,
-    /// The longest blob.
+    /// The maximum length of a blob, in bytes.
     pub blob_max: u64,
-    /// What all blobs may take.
+    /// The maximum total length of all blobs, in bytes.
     pub blobs_max: u64,
 }
 
@@ -98,7 +97,7 @@ impl Default for Options {
 }
 
 impl Options {
-    /// What an entry can hold is limited by its form.
+    /// Limits the lengths of records and checkpoint parts to what the format of an entry can hold.
     fn clamped(mut self) -> Self {
         const ENTRY_MAX: usize = 1 << 30;
         self.record_max = self.record_max.min(ENTRY_MAX);
@@ -107,7 +106,7 @@ impl Options {
     }
 }
 
-/// A store on disk.
+/// A store on disk: a segmented write-ahead log of records, and a folder of blobs.
 #[derive(Debug)]
 pub struct Log {
     dir: PathBuf,
@@ -115,19 +114,19 @@ pub struct Log {
     manifest: Manifest,
     writer: Writer,
     live: RecordSizes,
-    /// The same at the last sync.
+    /// The sizes of the live records at the last sync.
     durable: RecordSizes,
     prefix: DeadPrefix,
     blobs: Blobs,
     pack: Option<Pack>,
-    /// An operation has failed, and what is on disk is unknown.
+    /// Whether an operation has failed, so that the state of the disk is unknown.
     is_broken: bool,
-    /// Unlocked when it is closed.
+    /// The locked file that keeps other processes out until the store is dropped.
     _lock: File,
 }
 
 impl Log {
-    /// Opens a store; its next life begins.
+    /// Opens a store, recovers its records, and begins its next life.
     ///
     /// # Errors
     /// If it is damaged, in use, or the disk fails; then nothing of it is changed.
@@ -183,7 +182,7 @@ impl Log {
         Ok(OpenedStore { store, log, life })
     }
 
-    /// Reads everything in a store that nobody has open, changes nothing, and tells what is wrong with it.
+    /// Reads all of a store that nobody has open, and returns the problems that it finds. It changes nothing.
     ///
     /// # Errors
     /// If the store is in use or there is none.
@@ -199,7 +198,7 @@ impl Log {
         Ok(problems)
     }
 
-    /// The records of a store that nobody has open, oldest first. It changes nothing, and begins no life.
+    /// Reads the records of a store that nobody has open, oldest first. It changes nothing, and begins no life.
     ///
     /// # Errors
     /// If the store is damaged or in use, or there is none.
@@ -214,7 +213,7 @@ impl Log {
         self.pack = Some(pack);
     }
 
-    /// Does something, unless something has failed before.
+    /// Runs `operation`, unless an earlier one has failed. An I/O failure marks the log as broken.
     fn unless_broken<T>(
         &mut self,
         operation: impl FnOnce(&mut Self) -> Result<T, StoreError>,
@@ -229,7 +228,7 @@ impl Log {
         done
     }
 
-    /// Sees to it that an entry with a payload of this length fits into the segment.
+    /// Ensures that an entry with a payload of this length fits into the open segment, by garbage collection or a new segment.
     fn make_room(&mut self, payload: usize) -> Result<(), StoreError> {
         if self.writer.fits(payload) {
             return Ok(());
@@ -242,7 +241,7 @@ impl Log {
         Ok(())
     }
 
-    /// Removes some of the oldest segments, if nothing in them counts. The log must be synced.
+    /// Removes some of the oldest segments, if they hold no live record. The log must be synced.
     fn trim_dead_prefix(&mut self) -> Result<(), StoreError> {
         let Some((first, bytes)) = self.prefix.next_cut() else { return Ok(()) };
         self.switch_manifest(Manifest { first, ..self.manifest.clone() })?;
@@ -257,7 +256,7 @@ impl Log {
         Ok(())
     }
 
-    /// Removes the segments before the first. One is kept: the next segment goes over it.
+    /// Removes the segments before the manifest's first. One is kept as the spare, which the next segment overwrites.
     fn remove_old_segments(&self) -> Result<(), StoreError> {
         let folder = segments_dir(&self.dir);
         files::rename_durably(
@@ -267,7 +266,7 @@ impl Log {
         remove_stray_files(&folder, &self.manifest)
     }
 
-    /// Leaves behind what does not count, if it is more than what does.
+    /// Trims or compacts the log, if dead entries take more space than the live records.
     fn collect_garbage(&mut self) -> Result<(), StoreError> {
         if !self.is_mostly_garbage() {
             return Ok(());
@@ -283,21 +282,21 @@ impl Log {
         self.writer.used > self.live.total.saturating_mul(2)
     }
 
-    /// Rewrites the synced log, unless it is enough to remove old segments.
+    /// Compacts the synced log, unless it is enough to remove old segments.
     fn trim_or_compact(&mut self) -> Result<(), StoreError> {
-        // If entries were given up, what they replaced still counts.
+        // If entries were rolled back, the records that they replaced are still live.
         while self.is_mostly_garbage() && !self.writer.is_short && self.prefix.next_cut().is_some() {
             self.trim_dead_prefix()?;
         }
         if self.is_mostly_garbage() { self.compact() } else { Ok(()) }
     }
 
-    /// As [`make_room`](Self::make_room), and leaves alone what is there.
+    /// Starts a new segment, unless an entry with a payload of this length fits into the open one. It collects no garbage.
     fn roll_over_if_full(&mut self, payload: usize) -> Result<(), StoreError> {
         if self.writer.fits(payload) {
             return Ok(());
         }
-        // A segment follows only on one that is whole.
+        // A new segment may only follow one that is completely durable.
         self.writer.sync()?;
         let next = self.writer.create_next_segment(payload)?;
         let manifest =
@@ -311,7 +310,7 @@ impl Log {
         Ok(())
     }
 
-    /// Writes what counts into new segments and leaves the old ones.
+    /// Rewrites the live records into new segments, and removes the old segments.
     fn compact(&mut self) -> Result<(), StoreError> {
         let folder = segments_dir(&self.dir);
         let mut next = self.writer.last_synced() + 1;
@@ -388,7 +387,7 @@ impl Store for Log {
                     (_, false) => EntryKind::MiddlePart,
                     (_, true) => EntryKind::LastPart,
                 };
-                // What has begun and not ended counts for nothing, and must not be left behind.
+                // No garbage collection may run between two parts, because it would drop the incomplete checkpoint.
                 if nth == 0 {
                     log.make_room(payload.len())?
                 } else {
@@ -443,7 +442,6 @@ fn segments_dir(dir: &Path) -> PathBuf {
     dir.join("log")
 }
 
-/// Takes the store for this process.
 fn lock_store(dir: &Path) -> Result<File, StoreError> {
     let path = dir.join("lock");
     let file = match File::options().write(true).create(true).truncate(false).open(&path) {
@@ -458,7 +456,7 @@ fn lock_store(dir: &Path) -> Result<File, StoreError> {
     }
 }
 
-/// The marker of a store that begins now, if it may.
+/// Creates and saves the manifest of a new store, if the options allow that and the folder holds no data.
 fn create_manifest(dir: &Path, options: &Options) -> Result<Manifest, StoreError> {
     let has_segments =
         files::list_folder(&segments_dir(dir))?.iter().any(|path| segment::parse_number(path).is_some());
@@ -485,7 +483,7 @@ fn no_store_error(dir: &Path) -> StoreError {
     damaged(dir, what)
 }
 
-/// Removes what a crash left unfinished, and segments that the marker does not name.
+/// Removes the temporary files that a crash has left, and segments that the manifest does not list.
 fn remove_stray_files(folder: &Path, manifest: &Manifest) -> Result<(), StoreError> {
     for path in files::list_folder(folder)? {
         let is_ours = match segment::parse_number(&path) {
@@ -499,7 +497,7 @@ fn remove_stray_files(folder: &Path, manifest: &Manifest) -> Result<(), StoreErr
     Ok(())
 }
 
-/// The same records in parts that are not longer than this, unless it is a single record. At least one part.
+/// Splits records into one or more parts of at most `length_max` bytes. A single longer record is a part of its own.
 fn split_into_parts(records: &[Vec<u8>], length_max: usize) -> Vec<&[Vec<u8>]> {
     let (mut parts, mut begin, mut length) = (Vec::new(), 0, 0);
     for (at, record) in records.iter().enumerate() {
@@ -513,7 +511,7 @@ fn split_into_parts(records: &[Vec<u8>], length_max: usize) -> Vec<&[Vec<u8>]> {
     parts
 }
 
-/// Neighbours of one tag, together.
+/// Groups consecutive records of the same tag into batches of limited size.
 fn group_into_batches(records: Vec<(Tag, Vec<u8>)>) -> Vec<(Tag, Vec<Vec<u8>>)> {
     let mut batches: Vec<(Tag, Vec<Vec<u8>>)> = Vec::new();
     let mut length = 0;

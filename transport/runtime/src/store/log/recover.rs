@@ -1,9 +1,8 @@
-//! Reading a log back: what counts, where it ends, and whether the end is torn or the middle is damaged.
+//! Recovery of a log: finds its live records and its end, and tells a torn end from damage in the middle.
 //!
-//! The disk may have written the end of the log in any order when the power went, so an entry that cannot be
-//! read ends the log, even if later ones can. But every entry also says up to where all was durable when it
-//! was written. If one says so of the entry that cannot be read, that was there once: the log is damaged, not
-//! torn.
+//! At a power failure, the disk may have written the end of the log in any order, so an unreadable entry ends the log, even if later ones
+//! are readable. But every entry also records up to which entry the log was durable when it was written. If that includes the unreadable
+//! entry, the log is damaged, not torn.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -17,40 +16,38 @@ use super::segment::{self, ENTRIES_OFFSET, SegmentHeader};
 use crate::store::files::damaged;
 use crate::store::{RecordSizes, StoreError, record_size};
 
-/// What a log holds.
+/// The result of a recovery: the log's live records, and the place at which to continue writing.
 #[derive(Debug, Default)]
 pub(super) struct RecoveredLog {
     pub(super) replay: Replay,
-    /// The number of the next entry.
     pub(super) next_sequence: u64,
-    /// Bytes of all entries.
+    /// The total size of all entries, live or dead.
     pub(super) entry_bytes: u64,
-    /// The segment to append to, unless there is none.
+    /// The segment to append to, or `None` if the log has no segment.
     pub(super) last: Option<LastSegment>,
 }
 
-/// The end of a log.
+/// The last segment of a recovered log, with the repairs that it needs before the next append.
 #[derive(Debug)]
 pub(super) struct LastSegment {
     pub(super) header: SegmentHeader,
-    /// Where the next entry goes.
+    /// The offset at which the next entry goes.
     pub(super) end: u64,
-    /// Where entries stand that were never synced and come after one that is torn: they must not come back.
+    /// The offsets of unsynced entries after a torn one. They must be erased, so that no later recovery revives them.
     pub(super) stale_offsets: Vec<u64>,
-    /// The entries that no sync is known to have covered, and their place. After a failed sync, the system may hold
-    /// them in memory alone, and take them for written (Rebello et al., USENIX ATC 2020).
+    /// The offset and bytes of the entries that no sync is known to have covered. After a failed sync, the operating system may hold them
+    /// only in memory, yet treat them as written (Rebello et al., USENIX ATC 2020).
     pub(super) unsynced: (u64, Vec<u8>),
 }
 
-/// Reads all segments.
+/// Reads and replays all segments that the manifest lists.
 pub(super) fn recover(folder: &Path, manifest: &Manifest) -> Result<RecoveredLog, StoreError> {
     recover_with(folder, manifest, &mut |number| segment::read(folder, manifest.id, number))
 }
 
-/// A segment with all its bytes.
 type SegmentResult = Result<(SegmentHeader, Vec<u8>), StoreError>;
 
-/// The same with segments that `read` provides by their numbers.
+/// Like [`recover`], with a function `read` that provides each segment by its number.
 pub(super) fn recover_with(
     folder: &Path,
     manifest: &Manifest,
@@ -82,7 +79,7 @@ pub(super) fn recover_with(
 }
 
 impl RecoveredLog {
-    /// Takes the entries of a segment in turn; gives the place of the first that is none.
+    /// Replays the entries of a segment in order, and returns the offset at which its valid entries end.
     pub(super) fn replay_segment(
         &mut self,
         path: &Path,
@@ -105,13 +102,13 @@ impl RecoveredLog {
     }
 }
 
-/// The entries of a segment after the last one that is said to be durable.
+/// Returns the offset and bytes of a segment's entries after the last one that is known to be durable.
 fn unsynced_entries(bytes: &[u8], end: usize, salt: u64, synced: u64) -> (u64, Vec<u8>) {
     let (mut at, mut durable, mut entries) = (ENTRIES_OFFSET as usize, synced, Vec::new());
     while let Some(entry) = bytes.get(at..).and_then(|bytes| Entry::decode(bytes, salt)) {
         durable = durable.max(entry.synced);
         if at >= end {
-            // A mark after the last entry.
+            // This is the sync mark after the last entry.
             break;
         }
         entries.push((entry.sequence, at));
@@ -121,7 +118,7 @@ fn unsynced_entries(bytes: &[u8], end: usize, salt: u64, synced: u64) -> (u64, V
     (first as u64, bytes[first..end].to_vec())
 }
 
-/// Looks at what comes after the first entry that cannot be read.
+/// Returns the offsets of intact entries beyond the log's end. Fails if one shows that entry `next` was durable.
 fn stale_entries(
     path: &Path,
     bytes: &[u8],
@@ -146,18 +143,17 @@ fn lost_entry_error(path: &Path, sequence: u64) -> StoreError {
     damaged(path, format!("entry {sequence} was durable, but cannot be read. {ADVICE}"))
 }
 
-/// The records that count, in the order in which they were written.
+/// The live records that result from replaying entries, in the order in which they were written.
 #[derive(Debug, Default)]
 pub(super) struct Replay {
     records: Vec<Option<(Tag, Vec<u8>)>>,
-    /// Where those of a tag are.
     indices_by_tag: BTreeMap<Tag, Vec<usize>>,
-    /// What is to take the place of the records of a tag, once the last of it is there.
+    /// For each tag, the records of a checkpoint whose last part has not been read yet.
     incomplete: BTreeMap<Tag, Vec<Vec<u8>>>,
 }
 
 impl Replay {
-    /// Takes the next entry; none if it makes no sense.
+    /// Applies the next entry. Returns `None` if its payload is malformed, or if it continues a checkpoint that has not begun.
     pub(super) fn apply(&mut self, entry: &Entry<'_>) -> Option<()> {
         let tag = entry.tag;
         match entry.kind {
@@ -165,7 +161,7 @@ impl Replay {
             EntryKind::Record => self.add_records(tag, vec![entry.payload.to_vec()]),
             EntryKind::Batch => self.add_records(tag, entry::decode_records(entry.payload)?),
             EntryKind::Checkpoint => self.replace_records(tag, entry::decode_records(entry.payload)?),
-            // One before it was not written to its end.
+            // This discards an earlier checkpoint of the tag that was never completed.
             EntryKind::FirstPart => drop(self.incomplete.insert(tag, entry::decode_records(entry.payload)?)),
             EntryKind::MiddlePart => {
                 self.incomplete.get_mut(&tag)?.extend(entry::decode_records(entry.payload)?)
@@ -192,14 +188,12 @@ impl Replay {
         self.records.extend(records.into_iter().map(|record| Some((tag, record))));
     }
 
-    /// What they weigh.
     pub(super) fn sizes(&self) -> RecordSizes {
         let mut sizes = RecordSizes::default();
         self.records.iter().flatten().for_each(|(tag, record)| sizes.add(*tag, record_size(record)));
         sizes
     }
 
-    /// All that count.
     pub(super) fn into_records(self) -> Vec<(Tag, Vec<u8>)> {
         self.records.into_iter().flatten().collect()
     }

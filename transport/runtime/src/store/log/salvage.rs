@@ -1,4 +1,4 @@
-//! Reads what is left of a log that a node may refuse to open.
+//! Salvages the readable records of a log that may be too damaged for a node to open.
 
 use std::fs::File;
 use std::io::Read;
@@ -14,20 +14,20 @@ use super::segments_dir;
 use crate::store::StoreError;
 use crate::store::files::{self, damaged, io_failure};
 
-/// What can be read of a store.
+/// The records that could be read from a possibly damaged store, and the damage that was found.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Salvaged {
     /// The records before the first damage, oldest first. Older ones may be missing too, if a checkpoint after the damage has
     /// replaced them.
     pub records: Vec<(Tag, Vec<u8>)>,
-    /// Why these may not be all records. A torn end is not damage.
+    /// The damage because of which records may be missing. A torn end is not damage.
     pub damage: Option<StoreError>,
     /// Whether the log ends with the mark of a sync. If not, a crash has interrupted a write, or the end was erased.
     pub has_end_mark: bool,
 }
 
-/// A segment, filled up with zeros to its original length. The checksums of the entries show where that is right.
+/// A segment, padded with zeros to its original length. The checksums of the entries show where the padding is right.
 struct PaddedSegment {
     header: SegmentHeader,
     bytes: Vec<u8>,
@@ -120,7 +120,7 @@ fn records_before_damage(dir: &Path) -> Vec<(Tag, Vec<u8>)> {
     recovered.replay.into_records()
 }
 
-/// A manifest of the segments that exist. It cannot show that they are all.
+/// Infers a manifest from the segments that exist. It cannot show whether any are missing.
 fn infer_manifest(folder: &Path) -> Option<Manifest> {
     let numbers: Vec<u64> =
         files::list_folder(folder).ok()?.iter().filter_map(|path| segment::parse_number(path)).collect();

@@ -1,5 +1,4 @@
-//! A file of the log, as long as it will ever be from the start: what is written later goes over zeros that
-//! are on disk already, so that a sync writes data and nothing else.
+//! A segment: one preallocated file of the log. Entries overwrite zeros that are on disk already, so that a sync writes no metadata.
 //!
 //! ```text
 //!    0  "SEEDBEDL"   8  u32 version   12  u32 CRC32C of the 56 bytes, taken as zero itself
@@ -19,21 +18,21 @@ use crate::store::StoreError;
 use crate::store::activity::note_progress;
 use crate::store::files::{self, damaged, full_or_failure, io_failure};
 
-/// Where entries begin. The header has a page of its own, which is never written again.
+/// The offset of a segment's first entry. The header has a page of its own, which is never written again.
 pub(super) const ENTRIES_OFFSET: u64 = 4096;
 const MAGIC: &[u8; 8] = b"SEEDBEDL";
 const VERSION: u32 = 1;
 const HEADER_SIZE: usize = 56;
-/// No segment is longer: the longest checkpoint and then some.
+/// The maximum length of a segment, which leaves ample room for the longest entry.
 pub(super) const LENGTH_MAX: u64 = 2 << 30;
 
 #[cfg(test)]
 thread_local! {
-    /// Whether the disk has no room for the next sync, as a thin or copy-on-write one may say.
+    /// Whether the next sync fails for lack of space, as it may on a thinly provisioned or copy-on-write disk.
     pub(super) static IS_NEXT_SYNC_FULL: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
 
-/// A segment that is written to.
+/// A segment file that is open for writing.
 #[derive(Debug)]
 pub(super) struct Segment {
     pub(super) path: PathBuf,
@@ -43,7 +42,6 @@ pub(super) struct Segment {
     file: File,
 }
 
-/// What the first page says.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SegmentHeader {
     pub(super) id: StoreId,
@@ -54,7 +52,7 @@ pub(super) struct SegmentHeader {
 }
 
 impl Segment {
-    /// Makes a segment, in the place of the spare one if that is as long.
+    /// Creates a segment. It reuses the spare file if that has the right length.
     pub(super) fn create(folder: &Path, header: SegmentHeader) -> Result<Self, StoreError> {
         let (path, spare) = (path(folder, header.number), spare_path(folder));
         let temporary = path.with_extension(files::TEMP_EXTENSION);
@@ -69,14 +67,13 @@ impl Segment {
         Ok(Self { salt: header.salt(), number: header.number, length: header.length, path, file })
     }
 
-    /// Opens a segment that has been read.
     pub(super) fn open(folder: &Path, header: &SegmentHeader) -> Result<Self, StoreError> {
         let path = path(folder, header.number);
         let file = File::options().read(true).write(true).open(&path).map_err(io_failure(&path))?;
         Ok(Self { salt: header.salt(), number: header.number, length: header.length, path, file })
     }
 
-    /// Writes over what is there. A thin or copy-on-write disk may have no room for that.
+    /// Overwrites the bytes at offset `at`. A thinly provisioned or copy-on-write disk may have no room for that.
     pub(super) fn write(&self, bytes: &[u8], at: u64) -> Result<(), StoreError> {
         self.file.write_all_at(bytes, at).map_err(full_or_failure(&self.path))?;
         note_progress();
@@ -96,7 +93,7 @@ impl Segment {
 }
 
 impl SegmentHeader {
-    /// Marks the entries of this segment: never the same twice in a store, and unlikely in another.
+    /// Returns the salt that marks this segment's entries. It is unique within a store, and unlikely to occur in another.
     pub(super) fn salt(&self) -> u64 {
         let (base, step) = (u64_at(&self.id.0, 0), u64_at(&self.id.0, 8) | 1);
         base.wrapping_add(step.wrapping_mul(self.number))
@@ -124,24 +121,22 @@ impl SegmentHeader {
     }
 }
 
-/// Where a segment is.
 pub(super) fn path(folder: &Path, number: u64) -> PathBuf {
     folder.join(format!("{number:012}.log"))
 }
 
-/// Where a segment that has had its time waits to be written over.
+/// Returns the path at which a retired segment waits to be reused.
 pub(super) fn spare_path(folder: &Path) -> PathBuf {
     folder.join("spare")
 }
 
-/// The number of the segment at this path, if it is one.
 pub(super) fn parse_number(path: &Path) -> Option<u64> {
     let name = path.file_name()?.to_str()?;
     let number = name.strip_suffix(".log")?;
     (number.len() == 12).then(|| number.parse().ok())?
 }
 
-/// A segment with all its bytes, the header checked.
+/// Reads a whole segment, and checks its header.
 pub(super) fn read(folder: &Path, id: StoreId, number: u64) -> Result<(SegmentHeader, Vec<u8>), StoreError> {
     let path = path(folder, number);
     let mut file = File::open(&path).map_err(|error| match error.kind() {
@@ -159,7 +154,7 @@ pub(super) fn read(folder: &Path, id: StoreId, number: u64) -> Result<(SegmentHe
     Ok((header, bytes))
 }
 
-/// The header in the first bytes of a file of this length, if it is that of the expected segment.
+/// Decodes the header in the first bytes of a file, and checks it against the file's length and the expected store and number.
 pub(super) fn check_header(
     path: &Path,
     bytes: &[u8],
@@ -185,7 +180,7 @@ pub(super) fn check_header(
     Ok(header)
 }
 
-/// A new file, all zeros after the header, and on disk.
+/// Creates and syncs a segment file that is all zeros after the header.
 fn create_zeroed(path: &Path, header: &SegmentHeader) -> Result<File, StoreError> {
     let zeros = vec![0; 1 << 16];
     let write = || {
@@ -204,7 +199,7 @@ fn create_zeroed(path: &Path, header: &SegmentHeader) -> Result<File, StoreError
     write().map_err(full_or_failure(path))
 }
 
-/// A file whose bytes are on disk already. Its old entries have another salt.
+/// Turns the spare file into a segment by renaming it and writing a new header. Its old entries have another salt.
 fn recycle_spare(spare: &Path, path: &Path, header: &SegmentHeader) -> Result<File, StoreError> {
     files::rename_durably(spare, path)?;
     let write = || {

@@ -12,11 +12,11 @@ use crate::store::files::{self, damaged, io_failure};
 
 const LOCK_FILE: &str = "lock";
 
-/// A store that no node has open. None can open it while this value exists.
+/// A store that is locked for reading, so that no node can open it while this value exists.
 #[derive(Debug)]
 pub struct StoppedStore {
     dir: PathBuf,
-    /// None for a copy without the lock file.
+    /// The lock file, or `None` for a copy of a store that has none.
     lock: Option<File>,
 }
 
@@ -38,13 +38,13 @@ impl StoppedStore {
         }
     }
 
-    /// Its folder.
+    /// Returns the folder of the store.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.dir
     }
 
-    /// A copy without the lock file cannot keep a node from starting. That node creates the file, which this detects.
+    /// Checks that no node has opened the store. A copy without the lock file cannot keep a node out, but that node creates the file.
     ///
     /// # Errors
     /// If a node has opened the store since [`lock`](Self::lock).
@@ -55,7 +55,7 @@ impl StoppedStore {
         Ok(())
     }
 
-    /// All records that can still be read.
+    /// Returns all records that can still be read, and any damage.
     #[must_use]
     pub fn read(&self) -> Salvaged {
         let mut salvaged = salvage(&self.dir);
@@ -63,7 +63,7 @@ impl StoppedStore {
         salvaged
     }
 
-    /// When its records were last written, according to the file system.
+    /// Returns the time at which the log was last written, according to the file system.
     #[must_use]
     pub fn modified(&self) -> Option<SystemTime> {
         let paths = files::list_folder(&segments_dir(&self.dir)).ok()?;
@@ -71,7 +71,7 @@ impl StoppedStore {
     }
 }
 
-/// The advice to remove the folder is for a node whose cluster runs. This folder may be the last one.
+/// Removes from an error the advice to move the folder away. That suits a running cluster, but this folder may be the last copy.
 fn without_advice(error: StoreError) -> StoreError {
     match error {
         StoreError::Damaged { path, what } => {

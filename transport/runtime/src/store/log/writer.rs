@@ -1,4 +1,4 @@
-//! The end of a log that is written to.
+//! Appends entries to the last segment of a log, and rolls them back if the disk is full.
 
 use std::path::{Path, PathBuf};
 
@@ -11,7 +11,7 @@ use super::segment::{ENTRIES_OFFSET, LENGTH_MAX, Segment, SegmentHeader};
 use super::{Options, WRITE_MAX};
 use crate::store::StoreError;
 
-/// Writes entries, one after the other.
+/// Buffers log entries, appends them to the open segment, and syncs them.
 #[derive(Debug)]
 pub(super) struct Writer {
     folder: PathBuf,
@@ -19,25 +19,25 @@ pub(super) struct Writer {
     /// The length of an ordinary segment.
     length: u64,
     segment: Segment,
-    /// Where what waits will go.
+    /// The offset in the segment at which the buffered entries will be written.
     end: u64,
     waiting: Vec<u8>,
-    /// The number of the next entry.
+    /// The sequence number of the next entry.
     next: u64,
-    /// Entries up to this number are durable.
+    /// The sequence number up to which entries are durable.
     synced: u64,
-    /// Bytes of all entries in all segments.
+    /// The total size of all entries in all segments, live or dead.
     pub(super) used: u64,
-    /// Where the durable entries end, and `used` up to there.
+    /// The values of `end` and `used` at the last sync.
     durable: (u64, u64),
-    /// Up to here there may be entries that the disk had no room for, and that were given up.
+    /// The offset up to which the segment may hold entries that were rolled back because the disk was full, or 0.
     given_up: u64,
-    /// Whether entries were given up since the last look.
+    /// Whether a full disk has caused a rollback since the last call of `take_rolled_back`.
     pub(super) is_short: bool,
 }
 
 impl Writer {
-    /// Begins with a new segment.
+    /// Creates a writer on a new segment, whose first entry will have the sequence number `next`.
     pub(super) fn start(
         folder: &Path,
         id: StoreId,
@@ -50,7 +50,7 @@ impl Writer {
         Ok(Self::new(folder, id, segment, ENTRIES_OFFSET, next, length))
     }
 
-    /// Continues where a log ends, once that is durable and nothing after it can come back.
+    /// Creates a writer at the end of a recovered log. It first erases the stale entries, rewrites the unsynced ones, and syncs.
     pub(super) fn resume(
         folder: &Path,
         last: &LastSegment,
@@ -87,23 +87,21 @@ impl Writer {
         }
     }
 
-    /// The number of the segment.
     pub(super) const fn segment_number(&self) -> u64 {
         self.segment.number
     }
 
-    /// Entries up to this number are durable.
     pub(super) const fn last_synced(&self) -> u64 {
         self.synced
     }
 
-    /// Whether an entry with a payload of this length fits into the segment, and a mark after it.
+    /// Whether an entry with a payload of this length, and a sync mark after it, fit into the open segment.
     pub(super) fn fits(&self, payload: usize) -> bool {
         let needed = self.waiting.len() as u64 + entry::padded_size(payload) + entry::padded_size(0);
         self.end + needed <= self.segment.length
     }
 
-    /// Adds an entry, which must fit.
+    /// Buffers an entry, which must fit into the segment. Flushes the buffer if it exceeds [`WRITE_MAX`].
     pub(super) fn push(&mut self, tag: Tag, kind: EntryKind, payload: &[u8]) -> Result<(), StoreError> {
         debug_assert!(self.fits(payload.len()));
         let entry = Entry { sequence: self.next, synced: self.synced, tag, kind, payload };
@@ -129,8 +127,8 @@ impl Writer {
         }
     }
 
-    /// If the disk has no room, goes back to the last sync. Nobody has heard of the entries since then. Some of them may
-    /// be read after a crash, as after a crash before their sync.
+    /// Rolls back to the last sync if `error` says that the disk is full. The later entries were never acknowledged. Some of them may still
+    /// be read after a crash, as after any crash before their sync.
     fn roll_back_if_full(&mut self, error: &StoreError) {
         if matches!(error, StoreError::Full) {
             self.given_up = self.given_up.max(self.end + self.waiting.len() as u64);
@@ -147,13 +145,12 @@ impl Writer {
         self.durable.1 -= bytes;
     }
 
-    /// Whether entries were given up since the last call.
     pub(super) fn take_rolled_back(&mut self) -> bool {
         std::mem::take(&mut self.is_short)
     }
 
-    /// Leaves word after the last entry that it is durable, so that damage to it is not taken for a torn end. The mark
-    /// reaches the disk when it may: at the latest, what is written over it says the same.
+    /// Writes a mark after the last entry which says that it is durable, so that damage to it is not mistaken for a torn end. The mark is
+    /// not synced: at the latest, the entry that overwrites it says the same.
     pub(super) fn write_sync_mark(&mut self) -> Result<(), StoreError> {
         let mark =
             Entry { sequence: 0, synced: self.synced, tag: Tag(0), kind: EntryKind::SyncMark, payload: &[] };
@@ -165,14 +162,14 @@ impl Writer {
         self.segment.write(&bytes, self.end)
     }
 
-    /// The segment after this one, with room for an entry with a payload of this length.
+    /// Creates the next segment, with room for an entry with a payload of this length.
     pub(super) fn create_next_segment(&self, payload: usize) -> Result<Segment, StoreError> {
         let length = self.length.max(ENTRIES_OFFSET + entry::padded_size(payload) + entry::padded_size(0));
         let number = self.segment.number + 1;
         Segment::create(&self.folder, SegmentHeader { id: self.id, number, first: self.next, length })
     }
 
-    /// Leaves the segment, all of which is durable, for the next.
+    /// Continues in a new segment. All entries of the current one must be durable.
     pub(super) fn switch_segment(&mut self, segment: Segment) {
         debug_assert!(self.waiting.is_empty() && self.synced + 1 == self.next);
         self.segment = segment;
@@ -181,7 +178,7 @@ impl Writer {
         self.given_up = 0;
     }
 
-    /// Hands everything to the system, which may write it to the disk in any order.
+    /// Hands the buffered entries to the operating system, which may write them to the disk in any order.
     pub(super) fn flush(&mut self) -> Result<(), StoreError> {
         let written = self.erase_rolled_back().and_then(|()| self.segment.write(&self.waiting, self.end));
         written.inspect_err(|error| self.roll_back_if_full(error))?;
@@ -190,7 +187,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes zeros over the entries that were given up, so that no crash leaves some of them after new ones.
+    /// Writes zeros over the entries that were rolled back, so that no crash leaves some of them behind new ones.
     fn erase_rolled_back(&mut self) -> Result<(), StoreError> {
         let end = self.given_up.min(self.segment.length);
         if let Some(length) = end.checked_sub(self.end).filter(|length| *length > 0) {
@@ -202,7 +199,7 @@ impl Writer {
     }
 }
 
-/// An ordinary segment has room for its header and a little more, whatever is asked for.
+/// Returns the length of an ordinary segment: the configured one, clamped to hold at least the header and a few entries.
 fn segment_length(options: &Options) -> u64 {
     options.segment.clamp(ENTRIES_OFFSET + entry::padded_size(0) * 4, LENGTH_MAX)
 }

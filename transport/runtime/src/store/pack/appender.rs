@@ -24,14 +24,14 @@ pub(super) struct Appender {
     /// The same file for direct I/O, if it is preallocated and its file system allows that.
     direct: Option<File>,
     run: DirectBuffer,
-    /// The place of the next blob.
+    /// The slot and offset at which the next blob goes.
     pub(super) next: Extent,
 }
 
-/// Blobs that follow each other, and wait for one direct write.
+/// A buffer of consecutive blobs that wait for one direct write.
 #[derive(Debug)]
 struct DirectBuffer {
-    /// It never grows, because the bytes from `start` on must be aligned in memory.
+    /// The bytes to write. The vector is never reallocated, because the bytes from `start` on must be aligned in memory.
     buffer: Vec<u8>,
     start: usize,
     offset: u32,
@@ -69,7 +69,7 @@ impl Appender {
         self.next.slot < SLOT_COUNT && self.next.offset + length <= SEGMENT_SIZE
     }
 
-    /// The blob is readable and durable after the next sync.
+    /// Appends a blob, and returns its extent. The blob is readable and durable after the next sync.
     pub(super) fn append(&mut self, blob: &Blob, caching: Caching) -> io::Result<Extent> {
         let bytes = blob.bytes().unwrap_or_default();
         let extent = Extent { length: bytes.len() as u32, ..self.next };
@@ -89,7 +89,7 @@ impl Appender {
         Ok(extent)
     }
 
-    /// After an error, the run stays. So the next sync writes it, or fails.
+    /// Writes the buffered blobs. After an error, they stay in the buffer, so the next sync writes them or fails.
     fn flush(&mut self) -> io::Result<()> {
         let write = |file: &File| file.write_all_at(self.run.bytes(), self.run.offset.into());
         // Some file systems open a file for direct I/O, and then refuse the writes.
@@ -110,7 +110,7 @@ impl Appender {
         Ok(())
     }
 
-    /// Gives the unused room back, and syncs.
+    /// Truncates the segment to its used length, and syncs it.
     pub(super) fn seal(&mut self) -> io::Result<()> {
         self.file.set_len(self.next.offset.into())?;
         self.sync()

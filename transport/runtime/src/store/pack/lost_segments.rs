@@ -11,7 +11,7 @@ use super::segment::{self, Extent};
 use super::{Pack, WriterState, is_data_loss, lock};
 use crate::store::activity::note_progress;
 
-/// The segments of one check, so that it does not delay writes on a large disk.
+/// The maximum number of segments in one check, so that it does not delay writes on a large disk.
 const SEGMENTS_PER_CHECK: usize = 256;
 
 /// The length that each segment needs to hold its blobs.
@@ -36,7 +36,7 @@ pub(super) fn needed_length(extent: Extent) -> u64 {
 }
 
 impl Pack {
-    /// Checks the next segments in turn. Returns the lost blobs, which the pack no longer lists.
+    /// Checks the lengths of the next segments, round-robin. Returns the lost blobs, which it removes from the index.
     pub(crate) fn check_next_segments(&self) -> Vec<BlobId> {
         let mut writer = lock(&self.writer);
         let lengths = &mut writer.lengths;
@@ -46,7 +46,7 @@ impl Pack {
         self.check_segments(&mut writer, &numbers)
     }
 
-    /// The same for the segment that gets the next blob. That write would extend a truncated file, and so hide the loss.
+    /// Checks the length of the open segment, and returns the lost blobs. The next write would extend a truncated file, and hide them.
     pub(crate) fn check_open_segment(&self) -> Vec<BlobId> {
         let mut writer = lock(&self.writer);
         let number = writer.open.as_ref().map(|open| open.next.segment);

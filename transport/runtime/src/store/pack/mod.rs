@@ -1,7 +1,7 @@
 //! Many blobs in packed, preallocated segments, with one sync for all that are written together.
 //!
-//! Blobs never move: a deletion punches a hole, and a segment goes with its last blob. Only the newest segment can have
-//! unsynced writes, so a node verifies only its blobs at the start, and those of a segment that somebody has restored.
+//! Blobs never move: a deletion punches a hole, and a segment is removed with its last blob. Only the newest segment can have
+//! unsynced writes, so at its start a node verifies only that segment's blobs, and those of a segment that somebody has restored.
 
 mod appender;
 mod lost_segments;
@@ -26,14 +26,13 @@ use super::activity::note_progress;
 use super::files::{self, damaged, full_or_failure, io_failure};
 use crate::background_errors::note_background_error;
 
-/// The folder of a pack, beside the store of its node.
+/// The name of a pack's folder, beside the store of its node.
 pub const FOLDER: &str = "chunks";
-/// The extension of a segment that the disk could not read.
 const UNREADABLE_EXT: &str = "unreadable";
-/// The number of bytes of the disk that blobs leave to the logs, or a quarter of a small disk.
+/// The bytes of the disk that blobs leave free for the logs. On a small disk, they leave a quarter instead.
 const LOG_RESERVE: u64 = 1 << 30;
 
-/// The blobs of a node. One thread writes, and any thread reads.
+/// The blobs of a node, packed into segment files. One thread writes, and any thread reads.
 #[derive(Debug)]
 pub struct Pack {
     dir: PathBuf,
@@ -46,11 +45,11 @@ pub struct Pack {
 #[derive(Debug, Default)]
 struct WriterState {
     open: Option<Appender>,
-    /// The highest number of a segment, also of an unreadable one.
+    /// The highest segment number so far, including unreadable segments.
     last: u32,
-    /// The used slots of each segment.
+    /// The number of used slots in each segment.
     used: BTreeMap<u32, usize>,
-    /// What is deleted, and still on disk.
+    /// For each segment, the extents of deleted blobs whose space is not reclaimed yet.
     deleted: BTreeMap<u32, Vec<Extent>>,
     lengths: SegmentLengths,
 }
@@ -62,7 +61,7 @@ pub(crate) enum Caching {
     Bypass,
 }
 
-/// The errors that tell of the process or of the whole disk, and not of one file.
+/// The error codes that concern the process or the whole disk, and not one file.
 const SYSTEM_WIDE_ERRORS: [Errno; 8] = [
     Errno::MFILE,
     Errno::NFILE,
@@ -80,7 +79,7 @@ fn is_data_loss(error: &io::Error) -> bool {
     Errno::from_io_error(error).is_some_and(|code| !SYSTEM_WIDE_ERRORS.contains(&code))
 }
 
-/// The bytes that blobs may still take on a disk. Some file systems, such as ramfs, tell a size of 0 because they know none.
+/// Returns the bytes that blobs may still take on a disk, or `None` if its size is 0, as on ramfs, which knows no size.
 fn blob_space(size: u64, available: u64) -> Option<u64> {
     (size > 0).then(|| available.saturating_sub(LOG_RESERVE.min(size / 4)))
 }
@@ -93,7 +92,7 @@ fn segment_numbers(dir: &Path, extension: &str) -> Result<Vec<u32>, StoreError> 
     Ok(files::list_folder(dir)?.iter().filter_map(|path| segment::parse_number(path, extension)).collect())
 }
 
-/// The table of a segment; empty if the disk has lost it.
+/// Reads the table of a segment. Returns an empty one if the disk has lost it.
 fn table_or_empty(dir: &Path, number: u32) -> io::Result<Vec<(BlobId, Extent)>> {
     match File::open(segment::path(dir, number)).and_then(|file| segment::read_table(&file, number)) {
         Err(error) if is_data_loss(&error) => Ok(Vec::new()),
@@ -101,7 +100,7 @@ fn table_or_empty(dir: &Path, number: u32) -> io::Result<Vec<(BlobId, Extent)>> 
     }
 }
 
-/// The blobs that the tables of the pack in a folder list. It changes nothing, and verifies no blob.
+/// Returns the ids of the blobs in the segment tables of the pack in `dir`. It changes nothing, and verifies no blob.
 ///
 /// # Errors
 /// If the folder cannot be read.
@@ -113,7 +112,7 @@ pub fn listed(dir: &Path) -> Result<Vec<BlobId>, StoreError> {
     Ok(blobs)
 }
 
-/// The blobs of a segment. If its last writes may be torn, it loses the blobs that do not have their hashes.
+/// Returns the blobs of a segment. If its last writes may be torn, this verifies each blob, and deletes those with a wrong hash.
 fn recover_segment(dir: &Path, number: u32, may_be_torn: bool) -> io::Result<Vec<(BlobId, Extent)>> {
     let file = segment::open(dir, number)?;
     let mut table = segment::read_table(&file, number)?;
@@ -174,7 +173,7 @@ impl Pack {
         }
     }
 
-    /// The node starts without the blobs of this segment, and repair replaces them. The bytes stay, because the error may pass.
+    /// Sets an unreadable segment aside, so that repair replaces its blobs. The bytes stay, because the error may be transient.
     fn quarantine_segment(&mut self, path: PathBuf, error: &io::Error) {
         // Wrong permissions are not damage: the segment is back at the next start after they are right.
         let is_damaged = error.kind() != io::ErrorKind::PermissionDenied;
@@ -184,7 +183,7 @@ impl Pack {
         }
     }
 
-    /// The segments that the pack has set aside, because the disk could not read them.
+    /// Returns the paths of the segments that the pack has set aside, because the disk could not read them.
     #[must_use]
     pub fn unreadable(&self) -> Vec<PathBuf> {
         let numbers = segment_numbers(&self.dir, UNREADABLE_EXT).unwrap_or_default();
@@ -193,7 +192,7 @@ impl Pack {
         renamed.chain(self.left_out.iter().cloned()).collect()
     }
 
-    /// How many more bytes the disk takes, if it tells.
+    /// Returns how many more bytes of blobs fit on the disk, if the file system reports it.
     pub(crate) fn free_space(&self) -> Option<u64> {
         let disk = rustix::fs::statvfs(&self.dir).ok()?;
         blob_space(disk.f_blocks.saturating_mul(disk.f_frsize), disk.f_bavail.saturating_mul(disk.f_frsize))
@@ -205,7 +204,7 @@ impl Pack {
         rest.take(limit).map(|(id, extent)| (*id, extent.length.into())).collect()
     }
 
-    /// Reads and verifies a blob. Only a loss is `Damaged`.
+    /// Reads and verifies a blob. Data loss and a wrong hash are `Damaged`, and other errors are `Failed`.
     pub(crate) fn load(&self, id: BlobId) -> Result<Option<Blob>, StoreError> {
         let Some(extent) = lock(&self.index).get(&id).copied() else { return Ok(None) };
         let path = segment::path(&self.dir, extent.segment);
@@ -213,7 +212,7 @@ impl Pack {
             Ok(Some(blob)) => Ok(Some(blob)),
             Err(error) if !is_data_loss(&error) => Err(io_failure(&path)(error)),
             Err(error) => {
-                // The error may pass. The bytes stay, so that the next life finds them.
+                // The error may be transient. The bytes stay, so that the next life finds them.
                 lock(&self.index).remove(&id);
                 Err(damaged(&path, error.to_string()))
             }
@@ -221,7 +220,7 @@ impl Pack {
         }
     }
 
-    /// Fills a pack that no node uses yet. The blob is durable after [`close`](Self::close).
+    /// Adds a blob to a pack that no node uses yet. The blob is durable after [`close`](Self::close).
     ///
     /// # Errors
     /// If the disk fails or is full.
@@ -229,7 +228,7 @@ impl Pack {
         self.put(blob, Caching::Bypass)
     }
 
-    /// Makes all blobs durable.
+    /// Closes the pack, and makes all blobs durable.
     ///
     /// # Errors
     /// If the disk fails or is full.
@@ -296,7 +295,7 @@ impl Pack {
         writer.used.insert(number, used);
         let file = segment::open(&self.dir, number)?;
         extents.iter().try_for_each(|extent| extent.clear_slot(&file).inspect(|()| note_progress()))?;
-        // Otherwise, a crash could leave a slot that names a hole.
+        // Sync the cleared slots first. Otherwise, a crash could leave a slot that points to a hole.
         file.sync_data()?;
         for extent in &extents {
             note_progress();
@@ -310,7 +309,7 @@ impl Pack {
     }
 }
 
-/// A pack from which its node frees nothing, as long as this lives.
+/// A shared lock on a pack, which keeps its node from reclaiming the space of deleted blobs while this value exists.
 #[derive(Debug)]
 pub struct Pinned {
     dir: PathBuf,
@@ -321,14 +320,14 @@ impl Pinned {
     /// Pins the pack in a folder.
     ///
     /// # Errors
-    /// If there is none.
+    /// If the folder cannot be opened or locked.
     pub fn new(dir: &Path) -> Result<Self, StoreError> {
         let folder = File::open(dir).map_err(io_failure(dir))?;
         folder.lock_shared().map_err(io_failure(dir))?;
         Ok(Self { dir: dir.into(), _lock: folder })
     }
 
-    /// Copies its intact blobs to a new pack.
+    /// Copies the intact blobs of the pinned pack to a new pack in `to`.
     ///
     /// # Errors
     /// If a disk fails or is full.

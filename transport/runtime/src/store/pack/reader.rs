@@ -11,12 +11,12 @@ use super::segment::{self, EXTENSION, Extent};
 use crate::store::StoreError;
 use crate::store::files::{self, io_failure};
 
-/// The blobs in a pack that no node has open.
+/// A read-only view of the blobs in a pack that no node has open.
 #[derive(Debug, Default)]
 pub struct PackReader {
-    /// The `segment` of an extent is an index into these.
+    /// The paths of the segments. The `segment` of an extent is an index into this list.
     paths: Vec<PathBuf>,
-    /// In the order of the ids. A blob that was stored again after damage has several extents.
+    /// The extents of all blobs, sorted by id. A blob that was stored again after damage has several.
     extents: Vec<(BlobId, Extent)>,
     failures: Vec<StoreError>,
 }
@@ -43,20 +43,20 @@ impl PackReader {
         reader
     }
 
-    /// Why tables could not be read.
+    /// Returns the errors that occurred while the folder and the segment tables were read.
     #[must_use]
     pub fn failures(&self) -> &[StoreError] {
         &self.failures
     }
 
-    /// The blob, if the pack has an intact copy that the disk can read.
+    /// Loads a blob, if the pack has an intact copy that the disk can read.
     #[must_use]
     pub fn load(&self, id: BlobId) -> Option<Blob> {
         read_packed_blob(self, id).ok().flatten()
     }
 }
 
-/// The blob, if the pack has an intact copy.
+/// Loads a blob, if the pack has an intact copy. Unlike [`PackReader::load`], this reports read errors.
 ///
 /// # Errors
 /// If no copy was intact, and one could not be read.

@@ -1,4 +1,4 @@
-//! A segment: a table of slots, then blobs that each begin at a block of the file system.
+//! The format of a pack's segment: a table of slots, then blobs that each begin at a block of the file system.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -10,13 +10,13 @@ use seedbed_contract::{Blob, BlobId};
 
 pub(super) const EXTENSION: &str = "pack";
 pub(super) const SLOT_COUNT: u32 = 1024;
-/// The hash of a blob, its offset and its length, zeros, and a CRC of all that. An empty slot has a wrong CRC.
+/// The size of a slot, which holds a blob's hash, offset and length, zeros, and a CRC of all that. An empty slot has a wrong CRC.
 const SLOT_SIZE: usize = 64;
 pub(super) const TABLE_SIZE: u32 = SLOT_COUNT * SLOT_SIZE as u32;
 pub(super) const SEGMENT_SIZE: u32 = 32 << 20;
 pub(super) const BLOCK_SIZE: u32 = 4096;
 
-/// Where a blob is.
+/// The location of a blob in a pack.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) struct Extent {
     pub(super) segment: u32,
@@ -37,7 +37,7 @@ pub(super) fn open(dir: &Path, number: u32) -> io::Result<File> {
     File::options().read(true).write(true).open(path(dir, number))
 }
 
-/// For writes that bypass the page cache. Their bytes and offsets must be aligned to blocks.
+/// Opens a segment for writes that bypass the page cache. Their bytes and offsets must be aligned to blocks.
 #[cfg(target_os = "linux")]
 pub(super) fn open_direct(dir: &Path, number: u32) -> io::Result<File> {
     use rustix::fs::{Mode, OFlags};
@@ -45,13 +45,13 @@ pub(super) fn open_direct(dir: &Path, number: u32) -> io::Result<File> {
     Ok(rustix::fs::open(path(dir, number), flags, Mode::empty())?.into())
 }
 
-/// On other systems, all writes go through the page cache.
+/// Always fails, because on other systems than Linux all writes go through the page cache.
 #[cfg(not(target_os = "linux"))]
 pub(super) fn open_direct(_: &Path, _: u32) -> io::Result<File> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-/// Also tells whether the file system has preallocated the segment.
+/// Creates a segment file, and also returns whether the file system has preallocated it.
 pub(super) fn create(dir: &Path, number: u32) -> io::Result<(File, bool)> {
     let file = File::create(path(dir, number))?;
     let is_preallocated = fallocate(&file, FallocateFlags::empty(), 0, SEGMENT_SIZE.into()).is_ok();
@@ -59,7 +59,7 @@ pub(super) fn create(dir: &Path, number: u32) -> io::Result<(File, bool)> {
     Ok((file, is_preallocated))
 }
 
-/// The blobs in a file that was just opened. A damaged slot loses its own blob, and no other.
+/// Reads the slot table of a file that was just opened. A damaged slot loses its own blob, and no other.
 pub(super) fn read_table(file: &File, segment: u32) -> io::Result<Vec<(BlobId, Extent)>> {
     let mut bytes = Vec::with_capacity(TABLE_SIZE as usize);
     file.take(TABLE_SIZE.into()).read_to_end(&mut bytes)?;
@@ -89,7 +89,7 @@ impl Extent {
         file.write_all_at(&slot, u64::from(self.slot) * SLOT_SIZE as u64)
     }
 
-    /// The blob, if its bytes have this hash.
+    /// Reads the blob in this extent. Returns `None` if its bytes do not have the hash `id`.
     pub(super) fn read(self, mut file: &File, id: BlobId) -> io::Result<Option<Blob>> {
         let mut bytes = Vec::with_capacity(self.length as usize);
         file.seek(SeekFrom::Start(self.offset.into()))?;
@@ -101,7 +101,7 @@ impl Extent {
         file.write_all_at(&[0; SLOT_SIZE], u64::from(self.slot) * SLOT_SIZE as u64)
     }
 
-    /// Gives the blocks back. A file system that cannot do that frees them with the segment.
+    /// Frees the blocks of this extent. A file system that cannot punch holes frees them with the segment.
     #[cfg(target_os = "linux")]
     pub(super) fn punch_hole(self, file: &File) -> io::Result<()> {
         let hole = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
@@ -111,7 +111,7 @@ impl Extent {
         }
     }
 
-    /// Other systems free the blocks with the segment.
+    /// Does nothing, because other systems than Linux free the blocks only with the segment.
     #[cfg(not(target_os = "linux"))]
     pub(super) fn punch_hole(self, _: &File) -> io::Result<()> {
         Ok(())

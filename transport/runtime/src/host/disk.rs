@@ -18,7 +18,7 @@ use tokio::sync::oneshot;
 use super::pack_threads::PackThreads;
 use crate::background_errors::note_background_error;
 use crate::store::activity::{DiskActivity, note_progress};
-use crate::store::pack::{Caching, Pack};
+use crate::store::pack::{CacheMode, Pack};
 use crate::store::{Store, StoreError};
 
 /// The node's handle to the disk thread. Dropping it ends the thread, which then drops the store.
@@ -61,7 +61,7 @@ pub(super) enum BlobTask {
     Store {
         tag: Tag,
         blob: Blob,
-        caching: Caching,
+        caching: CacheMode,
     },
     Load {
         tag: Tag,

@@ -10,7 +10,7 @@ use super::lazy_records::LazyRecord;
 use super::node::Node;
 use super::sync_barrier::HeldOutput;
 use crate::link::{Link, SendError};
-use crate::store::pack::Caching;
+use crate::store::pack::CacheMode;
 
 /// The number of low bits of a message's ordinal that count the messages within a step, as in the simulator.
 pub(crate) const SEND_INDEX_BITS: u32 = 24;
@@ -19,7 +19,7 @@ impl<P: Protocol> Node<P> {
     pub(super) fn apply_effects(&mut self, step: u64, is_from_peer: bool) {
         // Only the node that a client has asked keeps a new blob in the page cache. Replicas and repair would push out what
         // clients read, and fresh pages for them cost more CPU time than their writes.
-        let caching = if is_from_peer { Caching::Bypass } else { Caching::Keep };
+        let caching = if is_from_peer { CacheMode::Bypass } else { CacheMode::Keep };
         let mut ordinal = step << SEND_INDEX_BITS;
         let mut has_requested_sync = false;
         while let Some(effect) = self.effects.pop_front() {

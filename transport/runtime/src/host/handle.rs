@@ -118,14 +118,14 @@ pub enum CommandError {
 
 /// Why a command has no reply, for callers that must know whether it may have had an effect.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Unanswered {
+pub(crate) enum DeliveryError {
     /// The life of the node was over before it got the command. The command has had no effect.
     Undelivered,
     /// The node may have received the command.
     Delivered(CommandError),
 }
 
-impl Unanswered {
+impl DeliveryError {
     const fn into_error(self) -> CommandError {
         match self {
             Self::Undelivered => CommandError::Ended,
@@ -223,7 +223,7 @@ impl<P: Protocol> Handle<P> {
         limit: Duration,
         command: P::Command,
     ) -> Result<P::Reply, CommandError> {
-        self.send_command(self.cap_timeout(limit), command).await.map_err(Unanswered::into_error)
+        self.send_command(self.cap_timeout(limit), command).await.map_err(DeliveryError::into_error)
     }
 
     /// Calls `look` on the state of the node between two steps, and returns its result, or `None` if the life is over. The node is blocked
@@ -245,16 +245,16 @@ impl<P: Protocol> Handle<P> {
         &self,
         limit: Duration,
         command: P::Command,
-    ) -> Result<P::Reply, Unanswered> {
+    ) -> Result<P::Reply, DeliveryError> {
         let (reply, answer) = oneshot::channel();
         let answered = async {
             self.requests
                 .send(ClientRequest::Command(CommandRequest { command, reply }))
                 .await
-                .map_err(|_| Unanswered::Undelivered)?;
-            answer.await.unwrap_or(Err(CommandError::Ended)).map_err(Unanswered::Delivered)
+                .map_err(|_| DeliveryError::Undelivered)?;
+            answer.await.unwrap_or(Err(CommandError::Ended)).map_err(DeliveryError::Delivered)
         };
-        let late = Unanswered::Delivered(CommandError::TimedOut);
+        let late = DeliveryError::Delivered(CommandError::TimedOut);
         tokio::time::timeout(limit, answered).await.unwrap_or(Err(late))
     }
 
@@ -263,11 +263,11 @@ impl<P: Protocol> Handle<P> {
         &self,
         limit: Duration,
         command: P::Command,
-    ) -> Result<P::Reply, Unanswered> {
+    ) -> Result<P::Reply, DeliveryError> {
         tokio::select! {
             biased;
             reply = self.send_command(TRANSFER_TIMEOUT.max(limit), command) => reply,
-            () = self.until_stalled(limit) => Err(Unanswered::Delivered(CommandError::TimedOut)),
+            () = self.until_stalled(limit) => Err(DeliveryError::Delivered(CommandError::TimedOut)),
         }
     }
 
@@ -296,7 +296,7 @@ pub async fn command_transfer<P: Protocol>(
     handle: &Handle<P>,
     command: P::Command,
 ) -> Result<P::Reply, CommandError> {
-    handle.send_transfer(handle.timeout, command).await.map_err(Unanswered::into_error)
+    handle.send_transfer(handle.timeout, command).await.map_err(DeliveryError::into_error)
 }
 
 /// Returns the disk activity of each I/O thread of a life: the log's, the pack writer's and the pack reader's.

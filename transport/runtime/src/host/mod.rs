@@ -22,7 +22,7 @@ mod timers;
 
 pub use counters::Counters;
 pub(crate) use effects::SEND_INDEX_BITS;
-pub(crate) use handle::Unanswered;
+pub(crate) use handle::DeliveryError;
 pub use handle::{CommandError, ExitReason, Handle, LifeHandle};
 pub use jobs::{JobRunner, Service};
 pub use setup::{Setup, encoded_start_record, start, start_with_policies};

@@ -1,6 +1,6 @@
 //! The errors of a node, as the HTTP server tells them.
 
-use crate::host::{CommandError, Unanswered};
+use crate::host::{CommandError, DeliveryError};
 
 /// Why a node did not do as it was asked.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
@@ -33,11 +33,11 @@ pub enum NodeError {
     NotOffered,
 }
 
-impl From<Unanswered> for NodeError {
-    fn from(unanswered: Unanswered) -> Self {
+impl From<DeliveryError> for NodeError {
+    fn from(unanswered: DeliveryError) -> Self {
         match unanswered {
-            Unanswered::Undelivered => Self::Down,
-            Unanswered::Delivered(error) => error.into(),
+            DeliveryError::Undelivered => Self::Down,
+            DeliveryError::Delivered(error) => error.into(),
         }
     }
 }

@@ -223,7 +223,7 @@ impl<S: Store> Store for FaultyStore<S> {
         let disk = &mut *self.0.lock();
         disk.store()?;
         let bytes = records.iter().map(|record| record_size(record)).sum();
-        if !disk.has_room(disk.records.of_tag(tag), bytes) {
+        if !disk.has_room(disk.records.tag_size(tag), bytes) {
             return Err(StoreError::Full);
         }
         disk.records.clear(tag);

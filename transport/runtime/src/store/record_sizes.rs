@@ -17,7 +17,7 @@ impl RecordSizes {
         *self.of.entry(tag).or_default() += size;
     }
 
-    pub(super) fn of_tag(&self, tag: Tag) -> u64 {
+    pub(super) fn tag_size(&self, tag: Tag) -> u64 {
         self.of.get(&tag).copied().unwrap_or_default()
     }
 

@@ -98,7 +98,7 @@ impl Default for Options {
 
 impl Options {
     /// Limits the lengths of records and checkpoint parts to what the format of an entry can hold.
-    fn clamped(mut self) -> Self {
+    fn clamp_lengths(mut self) -> Self {
         const ENTRY_MAX: usize = 1 << 30;
         self.record_max = self.record_max.min(ENTRY_MAX);
         self.part = self.part.min(ENTRY_MAX);
@@ -131,7 +131,7 @@ impl Log {
     /// # Errors
     /// If it is damaged, in use, or the disk fails; then nothing of it is changed.
     pub fn open(dir: &Path, options: Options) -> Result<OpenedStore<Self>, StoreError> {
-        let options = options.clamped();
+        let options = options.clamp_lengths();
         if options.create && !dir.exists() {
             fs::create_dir_all(dir).map_err(full_or_failure(dir))?;
             files::sync_folder(files::parent(dir))?;
@@ -161,7 +161,7 @@ impl Log {
         manifest.synced = recovered.next_sequence - 1;
         manifest.save(dir)?;
         writer.write_sync_mark()?;
-        let live = recovered.replay.sizes();
+        let live = recovered.replay.record_sizes();
         let log = recovered.replay.into_records();
         let dir = dir.to_owned();
         let prefix = DeadPrefix::new(log.iter().map(|(tag, _)| *tag), manifest.first);
@@ -369,7 +369,7 @@ impl Store for Log {
     fn checkpoint(&mut self, tag: Tag, records: &[Vec<u8>]) -> Result<(), StoreError> {
         let size: u64 = records.iter().map(|record| record_size(record)).sum();
         self.unless_broken(|log| {
-            let total = log.live.total - log.live.of_tag(tag) + size;
+            let total = log.live.total - log.live.tag_size(tag) + size;
             let is_long = records.iter().any(|record| record.len() > log.options.record_max);
             if is_long || total > log.options.records_max {
                 return Err(StoreError::Full);

@@ -188,7 +188,7 @@ impl Replay {
         self.records.extend(records.into_iter().map(|record| Some((tag, record))));
     }
 
-    pub(super) fn sizes(&self) -> RecordSizes {
+    pub(super) fn record_sizes(&self) -> RecordSizes {
         let mut sizes = RecordSizes::default();
         self.records.iter().flatten().for_each(|(tag, record)| sizes.add(*tag, record_size(record)));
         sizes

@@ -11,7 +11,7 @@ use std::path::Path;
 
 use seedbed_contract::Blob;
 
-use super::Caching;
+use super::CacheMode;
 use super::segment::{self, BLOCK_SIZE, Extent, SEGMENT_SIZE, SLOT_COUNT, TABLE_SIZE};
 use crate::store::activity::note_progress;
 
@@ -70,10 +70,10 @@ impl Appender {
     }
 
     /// Appends a blob, and returns its extent. The blob is readable and durable after the next sync.
-    pub(super) fn append(&mut self, blob: &Blob, caching: Caching) -> io::Result<Extent> {
+    pub(super) fn append(&mut self, blob: &Blob, caching: CacheMode) -> io::Result<Extent> {
         let bytes = blob.bytes().unwrap_or_default();
         let extent = Extent { length: bytes.len() as u32, ..self.next };
-        if caching == Caching::Bypass && self.direct.is_some() && bytes.len() <= DIRECT_IO_MAX {
+        if caching == CacheMode::Bypass && self.direct.is_some() && bytes.len() <= DIRECT_IO_MAX {
             if !self.run.is_continued_by(extent) {
                 self.flush()?;
                 self.run.offset = extent.offset;
@@ -132,7 +132,7 @@ mod tests {
         let mut written = Vec::new();
         for (number, length) in (1..).zip(lengths.repeat(3)) {
             let blob = Blob::new(vec![number; length]);
-            let caching = if number % 4 == 0 { Caching::Keep } else { Caching::Bypass };
+            let caching = if number % 4 == 0 { CacheMode::Keep } else { CacheMode::Bypass };
             written.push((appender.append(&blob, caching).unwrap(), blob));
             if number % 7 == 0 {
                 appender.sync().unwrap();

@@ -56,7 +56,7 @@ struct WriterState {
 
 /// Whether a new blob goes into the page cache.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Caching {
+pub(crate) enum CacheMode {
     Keep,
     Bypass,
 }
@@ -80,7 +80,7 @@ fn is_data_loss(error: &io::Error) -> bool {
 }
 
 /// Returns the bytes that blobs may still take on a disk, or `None` if its size is 0, as on ramfs, which knows no size.
-fn blob_space(size: u64, available: u64) -> Option<u64> {
+fn free_for_blobs(size: u64, available: u64) -> Option<u64> {
     (size > 0).then(|| available.saturating_sub(LOG_RESERVE.min(size / 4)))
 }
 
@@ -195,7 +195,10 @@ impl Pack {
     /// Returns how many more bytes of blobs fit on the disk, if the file system reports it.
     pub(crate) fn free_space(&self) -> Option<u64> {
         let disk = rustix::fs::statvfs(&self.dir).ok()?;
-        blob_space(disk.f_blocks.saturating_mul(disk.f_frsize), disk.f_bavail.saturating_mul(disk.f_frsize))
+        free_for_blobs(
+            disk.f_blocks.saturating_mul(disk.f_frsize),
+            disk.f_bavail.saturating_mul(disk.f_frsize),
+        )
     }
 
     pub(crate) fn list(&self, after: Option<BlobId>, limit: usize) -> Vec<(BlobId, u64)> {
@@ -225,7 +228,7 @@ impl Pack {
     /// # Errors
     /// If the disk fails or is full.
     pub fn import(&self, blob: &Blob) -> Result<(), StoreError> {
-        self.put(blob, Caching::Bypass)
+        self.put(blob, CacheMode::Bypass)
     }
 
     /// Closes the pack, and makes all blobs durable.
@@ -237,7 +240,7 @@ impl Pack {
     }
 
     /// Writes a blob, which is readable and durable after the next sync.
-    pub(crate) fn put(&self, blob: &Blob, caching: Caching) -> Result<(), StoreError> {
+    pub(crate) fn put(&self, blob: &Blob, caching: CacheMode) -> Result<(), StoreError> {
         let length = blob
             .bytes()
             .map(<[u8]>::len)
@@ -369,7 +372,7 @@ mod tests {
         let dir = std::env::temp_dir().join(format!("seedbed-pack-{}", std::process::id()));
         let blobs: Vec<Blob> = (0..SLOT_COUNT + 2).map(|number| Blob::new(number.to_le_bytes())).collect();
         let pack = Pack::open(&dir).unwrap();
-        blobs.iter().for_each(|blob| pack.put(blob, Caching::Bypass).unwrap());
+        blobs.iter().for_each(|blob| pack.put(blob, CacheMode::Bypass).unwrap());
         pack.sync().unwrap();
         pack.remove(blobs[1].id());
         let pinned = Pinned::new(&dir).unwrap();
@@ -398,7 +401,7 @@ mod tests {
         let stored = Blob::new(*b"stored");
         let missing = Blob::new(*b"missing");
         let pack = Pack::open(&dir).unwrap();
-        pack.put(&stored, Caching::Bypass).unwrap();
+        pack.put(&stored, CacheMode::Bypass).unwrap();
         pack.sync().unwrap();
         let reader = PackReader::open(&dir);
         assert_eq!(reader::read_packed_blob(&reader, stored.id()).unwrap().as_ref(), Some(&stored));
@@ -412,7 +415,10 @@ mod tests {
         let loses = |code: Errno| is_data_loss(&code.into());
         assert!([Errno::IO, Errno::NOENT, Errno::BADMSG, Errno::STALE].into_iter().all(loses));
         assert!(![Errno::MFILE, Errno::NOMEM, Errno::NOSPC].into_iter().any(loses));
-        assert_eq!([blob_space(0, 0), blob_space(400, 300), blob_space(400, 0)], [None, Some(200), Some(0)]);
+        assert_eq!(
+            [free_for_blobs(0, 0), free_for_blobs(400, 300), free_for_blobs(400, 0)],
+            [None, Some(200), Some(0)]
+        );
     }
 
     #[test]
@@ -420,13 +426,13 @@ mod tests {
     fn a_pack_opens_without_the_blobs_of_an_unreadable_segment() {
         let dir = std::env::temp_dir().join(format!("seedbed-pack-unreadable-{}", std::process::id()));
         let [old, new] = [*b"old", *b"new"].map(Blob::new);
-        Pack::open(&dir).unwrap().put(&old, Caching::Keep).unwrap();
+        Pack::open(&dir).unwrap().put(&old, CacheMode::Keep).unwrap();
         // A read at the start of this file fails as on a bad sector.
         std::os::unix::fs::symlink("/proc/self/mem", segment::path(&dir, 2)).unwrap();
         let pack = Pack::open(&dir).unwrap();
         assert_eq!(pack.unreadable(), [dir.join("0000000002.unreadable")]);
         // Nor does a later life take the number, so that the file can be restored under it.
-        Pack::open(&dir).unwrap().put(&new, Caching::Keep).unwrap();
+        Pack::open(&dir).unwrap().put(&new, CacheMode::Keep).unwrap();
         assert_eq!(segment_numbers(&dir, EXTENSION).unwrap(), [1, 3]);
         Pinned::new(&dir).unwrap().copy(&dir.join("backup")).unwrap();
         let pack = Pack::open(&dir.join("backup")).unwrap();

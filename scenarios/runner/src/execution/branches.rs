@@ -1,4 +1,4 @@
-//! Branches of a run. Each is a copy of it, so they share the time before they part.
+//! Branches of a run. Each branch is a clone of the run, so the time before the branching point is simulated only once.
 
 use seedbed_contract::{Duration, Findings, Subject, Time};
 
@@ -10,7 +10,6 @@ use crate::common::run_context::{RunContext, warn};
 use crate::plan::Plan;
 use crate::scenario::{CrashSpec, Rule};
 
-/// Why a tool that copies worlds refuses a protocol.
 pub(crate) const CLONE_DIVERGES_ERROR: &str = "a copy of a node does not behave like the node, so this command would give wrong answers. \
     Perhaps `clone` shares the state, as with `Arc<Mutex<_>>`. For code that cannot be cloned, implement `seedbed::Library` instead \
     of `Protocol`";
@@ -24,7 +23,7 @@ impl Plan {
 }
 
 impl<P: Subject> Run<'_, P> {
-    /// Continues up to this time. Returns the digest to which a copy comes, which must be that of the run itself.
+    /// Runs until `at`, then runs a clone to its end. Returns the clone's digest, which must equal the final digest of the run itself.
     pub(super) fn digest_of_copy(&mut self, at: Duration) -> u64 {
         self.until(Time::ZERO + at, &mut None);
         let mut copy = self.clone();
@@ -34,7 +33,7 @@ impl<P: Subject> Run<'_, P> {
         }
     }
 
-    /// Continues up to the crash. Returns what comes of a copy that has the crash, if it heals `length` later.
+    /// Runs until the time of the crash. Returns the result of a clone that suffers the crash and heals at most `length` later.
     pub(super) fn branch_at_crash(&mut self, crash: &CrashSpec, length: Duration) -> BranchEnd {
         self.until(Time::ZERO + crash.at, &mut None);
         let mut branch = self.clone();
@@ -62,7 +61,8 @@ impl<P: Subject> Run<'_, P> {
     }
 }
 
-/// What a branch leaves must not pass for that of a later one. Only its warnings go on to the trial, which is all that has a reader.
+/// Calls `body` in its own [`RunContext`], so that a branch's output is not taken for that of a later one. Only warnings are passed on to
+/// the trial, because nobody reads the output of a branch.
 fn with_isolated_context<T>(body: impl FnOnce() -> T) -> T {
     let context = RunContext::inherited().enter();
     let result = body();

@@ -1,8 +1,8 @@
-//! What has changed since each condition was last judged: see [`Probe::holds_again`](seedbed_contract::Probe::holds_again).
+//! Tracks the nodes that have stepped since each condition was evaluated, for [`holds_again`](seedbed_contract::Probe::holds_again).
 
 use seedbed_contract::NodeId;
 
-/// A condition that is no longer asked for must not collect steps for ever.
+/// Maximum number of steps listed for a condition, so that one that is not evaluated again does not collect steps for ever.
 const STEPPED_NODES_MAX: usize = 64;
 
 #[derive(Clone, Default)]
@@ -14,7 +14,7 @@ pub(super) struct ChangeTracker {
 pub(super) struct ChangesSinceCheck {
     condition: String,
     stepped_nodes: Vec<NodeId>,
-    /// Whether these steps are all that has happened.
+    /// Whether `stepped_nodes` covers all changes since the last evaluation.
     is_complete: bool,
 }
 
@@ -27,7 +27,7 @@ impl ChangeTracker {
         }
     }
 
-    /// Something has happened that may concern any node.
+    /// Marks all lists of steps as incomplete, after an event that may affect any node.
     pub(super) fn invalidate_all(&mut self) {
         self.conditions.iter_mut().for_each(|since| since.is_complete = false);
     }

@@ -1,4 +1,4 @@
-//! Whether a run had anything to judge a check by. A check that could not have failed has not held.
+//! Finds out whether a run has exercised a check. A *case* is a chance to fail. A check without any does not count as held.
 
 use seedbed_contract::__private::ready_cases;
 use seedbed_contract::ready::LINEARIZABLE;
@@ -8,11 +8,10 @@ use super::probes::Probes;
 use crate::common::remarks::{Gap, note_gaps};
 use crate::plan::checks::BOUNDED_STATE;
 
-/// The reason for a check without cases whose probe gives none.
 const DEFAULT_NO_CASE_REASON: &str = "nothing happened that could have violated it";
 
 impl<P: Subject> Probes<P> {
-    /// What keeps a check or a condition from having held, apart from violations.
+    /// Why a check or condition does not count as held even without a violation: it had no case, or could not be judged.
     pub(crate) fn coverage_gap(&self, check: &str, view: &dyn View<P>) -> Option<Gap> {
         let reason = self.unjudged_reason(check, view);
         if self.case_count(check) == Some(0) {
@@ -21,7 +20,6 @@ impl<P: Subject> Probes<P> {
         reason.map(Gap::Doubt)
     }
 
-    /// Notes the gaps of these checks and conditions, after the end of the run.
     #[cold]
     pub(super) fn record_gaps(&self, checks: &[&'static str], view: &dyn View<P>, findings: &mut Findings) {
         let gaps = checks.iter().filter_map(|check| Some((*check, self.coverage_gap(check, view)?)));
@@ -34,7 +32,7 @@ impl<P: Subject> Probes<P> {
         if name == LINEARIZABLE.name && declared.contains(&LINEARIZABLE) {
             return None;
         }
-        // The whole run is its case.
+        // The whole run counts as one case.
         if self.growth.is_some() && name == BOUNDED_STATE.name {
             return Some(1);
         }

@@ -1,4 +1,4 @@
-//! Tells a coarse [`Listener`] the little that guides a hunt.
+//! Passes to a coarse [`Listener`] only the few events that guide a hunt for bugs.
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -10,27 +10,25 @@ use seedbed_sim::{CrashPoint, Down, Watch, World};
 use super::trial::{Happening, Listener, Risk, RiskKind};
 use crate::common::description::Description;
 
-/// Serves a coarse listener.
+/// A [`Watch`] that reports role changes, notices, replies, risky crash points and node stops to a coarse listener.
 pub(super) struct CoarseRelay<'a, P: Subject> {
     description: &'a dyn Description<P>,
     listener: &'a mut dyn Listener,
     nodes: Vec<NodeState>,
 }
 
-/// What the relay knows of a node.
 #[derive(Clone, Copy, Default)]
 struct NodeState {
-    /// The role that the listener has heard last.
+    /// The role that was last reported to the listener.
     role: &'static str,
     last_step_at: Time,
-    /// The node's steps at that time.
     steps_at_instant: u64,
-    /// When messages have last left after their steps, and a bit for each of their receivers.
+    /// When messages that had waited beyond their steps last left the node. `reached` has a bit for each of their receivers.
     last_release_at: Time,
     reached: u64,
 }
 
-/// Stand for the effects on the disk that have no single record.
+/// Labels for the disk effects that have no single record.
 #[derive(Debug)]
 enum DiskOperation {
     Checkpoint,
@@ -48,12 +46,12 @@ impl<'a, P: Subject> CoarseRelay<'a, P> {
         Self { description, listener, nodes: vec![NodeState::default(); nodes as usize] }
     }
 
-    /// A hunt aims no faults at such a node, so it need not hear of it.
+    /// Whether the node is the second copy of a Byzantine node. A hunt aims no faults at those, so their events are not needed.
     const fn is_second_twin(&self, node: NodeId) -> bool {
         node.0 as usize >= self.nodes.len()
     }
 
-    /// Returns the number of this step among those of its node at this time.
+    /// Counts a step, and reports a changed role. Returns the step's number among those of its node at this instant.
     fn record_step(&mut self, now: Time, node: NodeId, role: &'static str) -> u64 {
         let state = &mut self.nodes[node.0 as usize];
         state.steps_at_instant = if state.last_step_at == now { state.steps_at_instant + 1 } else { 1 };
@@ -65,7 +63,7 @@ impl<'a, P: Subject> CoarseRelay<'a, P> {
         state.steps_at_instant
     }
 
-    /// Tells of each place in a step at which others have seen a part of it, and not the rest.
+    /// Reports each crash point in a step at which some of its messages, replies and notices are out, and others are not.
     fn report_partial_sends(&mut self, now: Time, node: NodeId, step: u64, effects: &VecDeque<EffectOf<P>>) {
         let mut has_sent = false;
         let mut has_notified = false;
@@ -94,7 +92,7 @@ impl<P: Subject> Watch<P> for CoarseRelay<'_, P> {
         }
         let step = self.record_step(world.now(), node, world.state(node).map_or("", P::role));
         self.report_partial_sends(world.now(), node, step, effects);
-        // A record that the node has not asked to sync holds nothing back.
+        // A record that the node has not asked to sync delays no message or reply.
         let mut has_cached = world.cached_records(node) > 0;
         let (mut has_unsynced, mut has_written) = (world.has_unsynced(node), false);
         for (effect, before) in effects.iter().filter(|effect| CrashPoint::counts::<P>(effect)).zip(0..) {

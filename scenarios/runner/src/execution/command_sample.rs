@@ -1,4 +1,4 @@
-//! A sample of the commands of a workload, by which a sweep tells whether its protocols get the same one.
+//! Samples the commands of a workload, so that a sweep can tell whether all its protocols get the same workload.
 
 use seedbed_contract::__private::RequestKind;
 use seedbed_contract::history::Action;
@@ -11,9 +11,9 @@ use crate::plan::client_plan::{ArrivalPlan, ClientPlan};
 use crate::workload::generators::CommandSource;
 
 const SAMPLE_SIZE: u64 = 1024;
-/// Two samples of one mix differ in their shares of reads by less than this, which is 4.5 standard deviations or more.
+/// Maximum difference between the read shares of two samples of one command mix. It is at least 4.5 standard deviations.
 const READ_SHARE_TOLERANCE: f64 = 0.1;
-/// N commands tell what clients do with writes.
+/// The number of commands that are drawn to find out whether clients retry writes.
 const WRITE_SAMPLE_SIZE: u64 = 128;
 const RUST_ENCODING: &str = "Rust";
 const READ: &str = "read";
@@ -21,16 +21,16 @@ const WRITE: &str = "write";
 /// The kinds of commands that mean the same in every protocol.
 const REGISTER_COMMAND_KINDS: [&str; 4] = [READ, WRITE, "cas", "swap"];
 
-/// What can be compared between the commands of two protocols.
+/// The properties of a workload's commands that can be compared between two protocols.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CommandSample {
-    /// `None` unless the commands are reads and writes.
+    /// The share of reads among the commands. `None` unless the commands include reads or writes.
     pub(crate) read_share: Option<f64>,
     /// A fingerprint of commands that only the user's own code understands.
     pub(crate) own: Option<u64>,
-    /// Nothing is known of the commands, so they may be those of any other protocol, in another language.
+    /// Whether nothing is known of the commands, so that they may equal those of any other protocol, in another language.
     is_unknown: bool,
-    /// Whether its clients repeat a write whose outcome is unknown. `None` without such clients, or without writes.
+    /// Whether the clients retry a write whose outcome is unknown. `None` if they make only one attempt, or send no writes.
     pub(crate) repeats_writes: Option<bool>,
     /// Whether a history would show more writes if each attempt were an operation of its own.
     pub(crate) needs_client: bool,
@@ -44,7 +44,7 @@ impl CommandSample {
     }
 }
 
-/// One for each workload. A failure of the user's code gives none, and shows in the runs.
+/// Returns a sample for each workload. If the user's code panics, it returns none, and the runs report the panic.
 pub(super) fn sample_workloads<P: Subject>(prepared: &PreparedRun<P>) -> Vec<CommandSample> {
     let declarations = prepared.description.declarations();
     let sample = |(source, plan): (CommandSource<'_, P>, &ClientPlan)| {
@@ -97,7 +97,7 @@ fn is_write<P: Subject>(command: &P::Command, kinds: &[RequestKind]) -> bool {
     }
 }
 
-/// Clients that wait for replies take turns.
+/// Assigns the command with this number to a client: round robin in a closed loop, and otherwise a new client each time.
 fn client_turn(plan: &ClientPlan, number: u64) -> Turn {
     match plan.arrivals {
         ArrivalPlan::Closed(clients @ 1.., _) => {
@@ -117,7 +117,7 @@ fn summarise_commands(
     is_own: bool,
     kinds: &[RequestKind],
 ) -> CommandSample {
-    /// Other commands may be large, such as those with thousands of tasks. This many tell whether any are reads or writes.
+    /// The number of commands drawn to see if any are reads or writes. It is small, as other commands may hold thousands of tasks.
     const PILOT_SAMPLE_SIZE: u64 = 8;
     let is_a = |name: &str, it: &SampledCommand| {
         it.kind.ends_with(name)

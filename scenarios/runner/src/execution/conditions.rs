@@ -1,5 +1,4 @@
-//! Conditions that are looked at during a run: what must always hold, and what must come to hold once
-//! everything is healed.
+//! Evaluates conditions during a run: invariants that must always hold, and liveness conditions that must hold after the healing.
 
 use std::collections::BTreeMap;
 
@@ -13,23 +12,23 @@ use crate::plan::Plan;
 use crate::plan::checks::Origin;
 use crate::scenario::Rule;
 
-/// A condition that may flicker counts as true at the end of a run if it is so at some time in this last part of the healing.
+/// A condition that may flicker counts as true at the end of a run if it is true at some time in the last 1/N of the healing time.
 const FLICKER_WINDOW_DIVISOR: u64 = 10;
 
-/// The conditions of one run, each until it is decided.
+/// The `always` and `eventually` conditions of one run, each tracked until it is decided.
 #[derive(Clone)]
 pub struct Conditions<'a> {
-    /// The rule's index, the condition, and from when it must hold.
+    /// The invariants that have held so far: the rule's index, the condition, and from when it must hold.
     always: Vec<(usize, &'a str, Time)>,
-    /// The rule's index, the condition, and how long after healing it may take.
+    /// The liveness conditions that have not held yet: the rule's index, the condition, and how long after healing it may take.
     eventually: Vec<(usize, &'a str, Duration)>,
     staying: Vec<StaysCondition<'a>>,
     /// The conditions of `eventually` that give a warning if they are false at the end of the run, each with its rule's index.
     checked_at_end: Vec<(usize, &'a str)>,
-    /// From this time after the healing on, it is enough that they are true once. `None` unless they may flicker.
+    /// The time after the healing from which `checked_at_end` conditions need to be true only once. `None` unless they may flicker.
     flicker_window_start: Option<Duration>,
     healed_at: Option<Time>,
-    /// What the built-in checks say of the conditions that have not become true, by the index of the rule.
+    /// The built-in checks' explanations for the conditions that have not become true, by the index of the rule.
     reasons: Vec<(usize, String)>,
     violations: Vec<RuleViolation>,
 }
@@ -40,10 +39,10 @@ struct StaysCondition<'a> {
     rule: usize,
     name: &'a str,
     within: Duration,
-    /// Whether it was true after the last event.
+    /// Whether the condition was true after the last event.
     is_true: bool,
     violation: Option<RuleViolation>,
-    /// Whether the violation has just come, and does not say yet why the condition is false.
+    /// Whether the violation is new, and does not say yet why the condition is false.
     lacks_reason: bool,
     /// The commands that show the violation.
     evidence: BTreeMap<&'static str, Vec<CommandId>>,
@@ -69,12 +68,12 @@ impl StaysCondition<'_> {
 }
 
 impl<'a> Conditions<'a> {
-    /// The conditions among the rules of a plan.
+    /// Collects the conditions among the rules of a plan.
     pub fn new(plan: &'a Plan) -> Self {
         Self::with_heal_time(plan, plan.heal)
     }
 
-    /// The same for a run that continues for this time after it has healed.
+    /// Like [`new`](Self::new), for a run that continues for `heal` after it has healed.
     pub(super) fn with_heal_time(plan: &'a Plan, heal: Duration) -> Self {
         let may_flicker = plan.additions.final_conditions.may_flicker;
         let mut conditions = Self {
@@ -115,19 +114,19 @@ impl<'a> Conditions<'a> {
         conditions
     }
 
-    /// When something begins that must always hold, in order.
+    /// The times from which the `always` conditions must hold, in ascending order.
     pub fn beginnings(&self) -> Vec<Time> {
         let mut froms: Vec<Time> = self.always.iter().map(|(_, _, from)| *from).collect();
         froms.cold_sort();
         froms
     }
 
-    /// Everything is healed: from here on liveness is owed.
+    /// Records that all faults were healed at this time, from which the liveness deadlines count.
     pub fn heal(&mut self, at: Time) {
         self.healed_at = Some(at);
     }
 
-    /// Whether any is undecided.
+    /// Whether any condition is still undecided.
     #[inline]
     pub fn are_open(&self) -> bool {
         !(self.always.is_empty() && self.eventually.is_empty() && self.staying.is_empty())
@@ -140,18 +139,17 @@ impl<'a> Conditions<'a> {
         !self.violations.is_empty()
     }
 
-    /// Whether a condition among the first `rules` rules has failed so far.
     pub(super) fn is_broken_among(&self, rules: usize) -> bool {
         self.violations.iter().any(|violation| violation.rule < rules)
     }
 
-    /// Looks at all that is undecided. What must always hold is looked at until it is first broken.
+    /// Evaluates all undecided conditions. An `always` condition is evaluated until its first violation.
     pub fn look<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>) {
         self.evaluate_with(view.now(), |name| probe.holds(name, view));
         self.explain_stays_violations(probe, view);
     }
 
-    /// Adds the reason to each violation under `stays` that has just come. At the end of the run, the condition may be true again.
+    /// Adds the reason to each new violation of a `stays` condition. This cannot wait, as the condition may be true again at the end.
     #[inline]
     pub(super) fn explain_stays_violations<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>) {
         for staying in self.staying.iter_mut().filter(|staying| staying.lacks_reason) {
@@ -192,13 +190,13 @@ impl<'a> Conditions<'a> {
         }
     }
 
-    /// The run is over. Asks why the conditions that are left have not become true.
+    /// Ends the run's conditions: evaluates the `stays` conditions once more, and asks why the remaining ones have not become true.
     pub fn end<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
         self.evaluate_stays(view.now(), |name| probe.holds(name, view));
         self.explain_stays_violations(probe, view);
         self.staying.iter_mut().for_each(|staying| findings.evidence.append(&mut staying.evidence));
         for (rule, name, _) in &self.eventually {
-            // One that has become true too late needs no other reason.
+            // A condition that has become true too late needs no other reason.
             if let Some(why) = probe.why_false(name, view, findings).filter(|_| !probe.holds(name, view)) {
                 self.reasons.push((*rule, why));
             }
@@ -206,7 +204,8 @@ impl<'a> Conditions<'a> {
         self.warn_if_reverted(probe, view, findings);
     }
 
-    /// `eventually` holds if its condition is true once, which may be by accident: at the healing, say, before a second leader is back.
+    /// Warns of `eventually` conditions that held once but are false at the end. Holding once may be an accident: at the healing, say,
+    /// before a second leader is back.
     fn warn_if_reverted<P: Subject>(&self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
         for &(rule, name) in &self.checked_at_end {
             let has_held = self.eventually.iter().all(|(open, ..)| *open != rule);
@@ -232,7 +231,7 @@ impl<'a> Conditions<'a> {
         self.eventually.retain(|(rule, ..)| is_judged(*rule));
     }
 
-    /// What was broken. In a run that ended before its time, what has yet to hold is not.
+    /// Returns all violations. Pending `eventually` conditions count only if `is_over`, which says that the run reached its end.
     pub fn finish(self, is_over: bool) -> Vec<RuleViolation> {
         let mut violations = self.violations;
         violations.extend(self.staying.into_iter().filter_map(|staying| staying.violation));

@@ -1,4 +1,4 @@
-//! How the real engine attaches to a registered protocol. The package `seedbed-real` implements [`Driver`].
+//! The interface by which the real engine attaches to a registered protocol. The package `seedbed-real` implements [`Driver`].
 
 use std::any::Any;
 use std::path::Path;
@@ -11,10 +11,10 @@ use crate::common::engine::Engine;
 use crate::common::run_outcome::RunOutcome;
 use crate::scenario::{PastSpec, Scenario};
 
-/// Makes a scenario ready to run with these parameters.
+/// A function that prepares a scenario for running with the given parameters.
 pub type Prepare<'a, P> = &'a dyn Fn(&Node) -> Result<PreparedRun<P>, Problems>;
 
-/// What needs sockets, stores or recordings, for one protocol.
+/// The operations on one protocol that need sockets, stores or recordings.
 pub trait Driver<P: Subject>: Any + Send + Sync {
     /// Runs a scenario on real sockets and clocks, with the stores of its nodes in the folder `scratch`.
     fn run(&self, prepared: &PreparedRun<P>, seed: u64, scratch: &Path) -> RunOutcome;
@@ -34,7 +34,7 @@ pub trait Driver<P: Subject>: Any + Send + Sync {
     /// Prepares a scenario whose runs begin where its recordings end. `changes` are the parameters that the scenario sets.
     ///
     /// # Errors
-    /// What is wrong with the recordings, or with the scenario.
+    /// If the recordings or the scenario are invalid.
     fn prepare_past(
         &self,
         past: &PastSpec,
@@ -43,6 +43,6 @@ pub trait Driver<P: Subject>: Any + Send + Sync {
         prepare: Prepare<'_, P>,
     ) -> Result<PreparedRun<P>, Problems>;
 
-    /// A value that does not depend on the protocol's type, for [`Entry::attachment`](crate::run::Entry::attachment).
+    /// The real engine's type-erased data for this protocol, which [`Entry::attachment`](crate::run::Entry::attachment) returns.
     fn attachment(&self) -> &dyn Any;
 }

@@ -6,7 +6,7 @@ use super::run::Run;
 use crate::common::remarks::warn_of_omission;
 
 impl<P: Subject> Run<'_, P> {
-    /// Whether `run.end_when` has ended the time before healing.
+    /// Records an early end once the clients are done and `run.end_when` holds. Returns whether one is recorded, or false after healing.
     #[inline]
     pub(super) fn check_early_end(&mut self) -> bool {
         let Some(condition) = &self.prepared.plan.additions.end_when else { return false };
@@ -23,7 +23,7 @@ impl<P: Subject> Run<'_, P> {
         self.early_end.is_some()
     }
 
-    /// Whether every command has been sent, and has its outcome. Until then, more work may come.
+    /// Whether every command has been sent and has its outcome. Until then, more work may come.
     fn are_clients_done(&self) -> bool {
         let observer = &self.observer;
         observer.clients.as_ref().is_none_or(|clients| clients.are_done())
@@ -32,7 +32,7 @@ impl<P: Subject> Run<'_, P> {
             && observer.later.as_ref().is_none_or(|later| later.next() == Time::MAX)
     }
 
-    /// The time before healing is over. Warns if `run.end_when` has not done what it says.
+    /// Warns, when the time before healing is over, if `run.end_when` never triggered, or triggered before anything was measured.
     pub(super) fn warn_of_missed_early_end(&mut self) {
         let plan = &self.prepared.plan;
         let Some(condition) = &plan.additions.end_when else { return };

@@ -10,12 +10,12 @@ use super::run::Run;
 
 type UntilFn<P> = fn(&mut Run<'_, P>, Time, &mut Option<&mut dyn Watch<P>>);
 
-/// A public static of this type makes its crate compile `Run::until` for `P`. The crates that name that crate use its copy.
+/// A marker whose public static makes its crate compile `Run::until` for `P`. Crates that depend on that crate use its copy.
 pub struct EventLoop<P: Subject> {
     _until: UntilFn<P>,
 }
 
 impl<P: Subject> EventLoop<P> {
-    /// The value for such a static.
+    /// The value for a public static of this type.
     pub const COMPILED_HERE: Self = Self { _until: |run, limit, log| run.until(limit, log) };
 }

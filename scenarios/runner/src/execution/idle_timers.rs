@@ -1,4 +1,4 @@
-//! Notices a long run in which little happens but timers and the messages that they cause. It counts, and reads no clock.
+//! Detects a long run in which little happens but timers and the messages that they cause. It counts events, and reads no clock.
 
 use std::fmt::Debug;
 
@@ -6,24 +6,23 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_sim::network::names;
 use seedbed_sort::ColdSort;
 
-/// A run with fewer steps takes less than a second or so.
+/// Minimum number of steps for a run to count as slow. A run with fewer takes less than a second or so.
 const SLOW_RUN_STEPS_MIN: u64 = 1_000_000;
-/// The number of steps that a command, a fault or a notice is taken to explain.
+/// The number of steps that one command, fault or notice is assumed to cause.
 const STEPS_PER_ACTIVITY: u64 = 200;
-/// A timer explains a message to each node, its answer, and a sync.
+/// The steps that one timer is assumed to cause for each node: a message, its answer, and a sync.
 const STEPS_PER_TIMER_AND_NODE: u64 = 3;
-/// Only one in N names of timers is read, because a name takes long to find. N is a prime, because timers come in cycles.
+/// One in N timers is sampled, because finding its name is slow. N is a prime, because timers fire in cycles.
 const SAMPLE_ONE_IN: u64 = 251;
-/// A guest may put numbers into the names of its timers.
+/// Maximum number of distinct timer names. Protocols in other languages may put numbers into these names.
 const TIMER_KINDS_MAX: usize = 64;
 const REPORTED_KINDS_MAX: usize = 3;
 
 #[derive(Clone, Default)]
 pub(super) struct IdleTimers {
-    /// Commands, faults, and notices that are not routine.
+    /// The number of commands, faults, and notices that are not routine.
     pub(super) activities: u64,
     fired_timers: u64,
-    /// Those that were read, by their names.
     sampled_names: OrderedMap<String, u64>,
 }
 
@@ -46,7 +45,7 @@ impl IdleTimers {
         }
     }
 
-    /// The line for a run of `steps` steps, if it needs one.
+    /// Returns a note that names the commonest timers, if idle timers have made this run of `steps` steps slow.
     pub(super) fn slowness_note(&self, steps: u64, nodes: u32) -> Option<String> {
         let is_idle = steps >= SLOW_RUN_STEPS_MIN.max(self.activities * STEPS_PER_ACTIVITY);
         let is_of_timers =

@@ -7,11 +7,10 @@ use seedbed_sim::fault::Kind;
 
 use super::prepared_run::PreparedRun;
 
-/// How much a run keeps of the nodes' past.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Retention {
     Everything,
-    /// Only what the rest of the run can read, if the scenario lets the runner know that.
+    /// Keeps only data that the rest of the run can read, if the scenario lets the runner know that.
     OnlyReadable,
 }
 

@@ -37,35 +37,34 @@ pub(crate) enum Part {
     Cpu,
 }
 
-/// Why a part had no effect.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum Reason {
-    /// Its time never came.
+    /// The part's time never came.
     NotDue,
-    /// It found no node or link.
+    /// The part found no node or link to act on.
     NoTarget,
-    /// The message or step that it names never came.
+    /// The message or step that the part names never came.
     NoMatch,
-    /// The nodes never used what it describes.
+    /// The nodes never used the network, disk or CPU that the part describes.
     NotUsed,
-    /// The figure that it bounds had no value.
+    /// The metric that the check bounds had no value.
     Undefined,
 }
 
-/// What an engine knows when a run is over.
+/// An engine's record of a finished run, which shows the parts of the scenario that had no effect.
 pub struct Evidence<'a> {
-    /// What each generator of faults has done. Empty if a list of faults replaced the generators.
+    /// The impact of each fault generator. Empty if a list of faults replaced the generators.
     pub generators: &'a [Impact],
-    /// Whether each `[[message]]` has met its message.
+    /// For each `[[message]]` rule, whether it has matched a message.
     pub messages: &'a [bool],
-    /// The messages that nodes sent.
+    /// The number of messages that nodes sent.
     pub sent: u64,
-    /// What nodes did with disks and CPUs. Only the simulator can tell.
+    /// The nodes' use of disks and CPUs. Only the simulator knows it.
     pub usage: Option<&'a Usage>,
 }
 
 impl Plan {
-    /// The parts that had no effect in a run that is over.
+    /// The parts of the scenario that had no effect in a finished run.
     pub fn unused<P: Subject>(&self, evidence: &Evidence<'_>, observer: &Observer<P>) -> Vec<Unused> {
         let workloads = observer.clients.iter().flat_map(|clients| clients.impacts()).collect();
         self.unused_parts(evidence, workloads, &observer.delivered)
@@ -150,14 +149,13 @@ impl Plan {
 }
 
 impl Unused {
-    /// Adds it to the list of a run.
+    /// Appends this part and its reason to the run's column `no_effect`.
     pub fn note(self, findings: &mut Findings) {
         let list = findings.words.entry(NO_EFFECT.name).or_default();
         let separator = if list.is_empty() { "" } else { ";" };
         *list += &format!("{separator}{}:{}", self.part, self.reason.name());
     }
 
-    /// Reads the list of a run.
     pub(crate) fn parse_list(text: &str) -> impl Iterator<Item = Self> {
         text.split(';').filter_map(|item| {
             let (part, reason) = item.split_once(':')?;
@@ -186,7 +184,7 @@ impl Part {
     }
 }
 
-/// Its key, as `--set` takes it.
+/// Writes the part's key, as `--set` takes it.
 impl fmt::Display for Part {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

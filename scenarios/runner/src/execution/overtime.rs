@@ -1,4 +1,4 @@
-//! A run of servers continues past its planned end, until the final requests of its workload have a verdict.
+//! Overtime: a run of servers continues past its planned end, until the final requests of its workload have a verdict.
 //!
 //! Only its checks continue. Its figures and its conditions end as planned, because the overtime also ends faults.
 
@@ -9,14 +9,14 @@ use seedbed_sim::{Tally, Watch, World};
 
 use super::run::Run;
 
-/// What a world has counted up to some time.
+/// A snapshot of a world's counters at the time `end`.
 #[derive(Clone)]
 pub(super) struct WorldCounters {
     pub(super) end: Time,
     pub(super) traffic: Traffic,
     pub(super) tally: Tally,
     pub(super) meter: Option<Meter>,
-    /// The length of its trace of faults.
+    /// The length of the world's fault trace.
     pub(super) faults: usize,
 }
 
@@ -33,12 +33,12 @@ impl WorldCounters {
 }
 
 impl<P: Subject> Run<'_, P> {
-    /// Whether only the final requests of the workload keep it going.
+    /// Whether the run is past its planned end, and continues only for the final requests of the workload.
     pub(super) const fn is_in_overtime(&self) -> bool {
         self.planned_end_counters.is_some()
     }
 
-    /// The planned time of the run is over.
+    /// Continues past the planned end, with frozen metrics and without temporary faults, if the workload needs that to finish.
     pub(super) fn run_overtime(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         if !self.observer.workload.needs_overtime() || self.failure.is_some() || self.is_cut_short {
             return;
@@ -49,7 +49,7 @@ impl<P: Subject> Run<'_, P> {
         // A `[[command]]` after the planned end is never sent.
         self.agenda.skip(Time::MAX);
         if self.healed_at.is_none() {
-            // This is no healing, which would also restart a node that the scenario has stopped for good.
+            // This does not heal the world, because healing would also restart a node that the scenario has stopped for good.
             end_temporary_faults(&mut self.world, &mut (&mut self.observer, &mut *log));
             self.observer.workload.stop_clients(self.world.now());
         }

@@ -11,59 +11,59 @@ use super::observer::Observer;
 use crate::workload::agenda::Agenda;
 use crate::workload::clients::Earlier;
 
-/// What the recordings of a scenario have come to.
+/// A summary of the recordings from which a scenario's runs continue.
 #[derive(Clone, Debug, Default)]
 pub struct Past {
     /// The moment from which runs continue.
     pub at: Time,
-    /// The recorded steps before it.
+    /// The number of recorded steps before `at`.
     pub steps: u64,
-    /// Whether the scenario itself gives these steps. Then its faults and clients continue, too.
+    /// Whether simulating the scenario reproduces the recorded steps. If it does, its faults and clients continue, too.
     pub is_repeated: bool,
     /// Whether the recordings are those of a simulation.
     pub is_simulated: bool,
-    /// Whether faults of the scenario begin before that moment.
+    /// Whether faults of the scenario begin before `at`.
     pub has_earlier_faults: bool,
     /// The nodes that have no recordings.
     pub unrecorded: Vec<NodeId>,
-    /// The recorded commands after it, which every run gets again.
+    /// The number of recorded commands after `at`, which every run gets again.
     pub commands: usize,
-    /// The nodes that are down.
+    /// The nodes that are down at the time `at`.
     pub down: Vec<NodeId>,
-    /// The nodes that start again, because they would have acted otherwise with the changed parameters.
+    /// The nodes that restart, because they would have acted differently with the changed parameters.
     pub restarted: Vec<NodeId>,
     /// Whether nodes began with data from before their recordings.
     pub has_older_data: bool,
-    /// The first violation before that moment, in words.
+    /// A description of the first violation before `at`.
     pub violation: Option<String>,
 }
 
-/// How a run gets to the end of its past.
+/// The recorded beginning of a run, and the way to reproduce it.
 pub struct Prefix<P: Subject> {
-    /// What reports say of the past.
+    /// The summary of the recordings, for reports.
     pub told: Past,
-    /// How a run gets there.
+    /// How a run reaches the end of the recordings.
     pub way: Way<P>,
 }
 
-/// The two ways to the end of a past.
+/// How a run reaches the state at the end of its recorded past.
 pub enum Way<P: Subject> {
-    /// It repeats the simulated run with this seed.
+    /// The run repeats the recorded simulation, which had this seed.
     Seed(u64),
-    /// It begins with a copy of the world that the recordings have built.
+    /// The run begins with a clone of the world that was built from the recordings.
     Built(Box<Mutex<Built<P>>>),
 }
 
-/// What the recordings have built.
+/// The state that results from replaying the recordings.
 #[derive(Clone)]
 pub struct Built<P: Subject> {
     /// The world at the end of the past.
     pub world: World<P>,
-    /// Its observer, which has seen the past.
+    /// The world's observer, which has seen the recorded events.
     pub observer: Observer<P>,
     /// The recorded commands.
     pub commands: Earlier,
-    /// When the nodes that are down have started again.
+    /// The recorded time at which each node that is down restarts.
     pub restarts: BTreeMap<NodeId, Time>,
 }
 
@@ -75,7 +75,7 @@ impl<P: Subject> Prefix<P> {
         }
     }
 
-    /// Changes the parts of a new run, whose own draws come from these keys.
+    /// Sets up a new run to continue from the recordings. `keys` seed the run's own random draws after that point.
     pub(super) fn apply_to_run(
         &self,
         keys: Keys,
@@ -85,7 +85,7 @@ impl<P: Subject> Prefix<P> {
         faults: &mut Schedule,
     ) {
         let Way::Built(built) = &self.way else {
-            // The recorded seed keeps the keys that a `[[draw]]` may have changed.
+            // A run with the recorded seed keeps its keys, which a `[[draw]]` may have changed.
             let sample = |keys: &Keys| keys.roll(Purpose::Network).at(0, 0);
             if sample(&keys) != sample(world.keys()) {
                 agenda.change_keys(self.told.at, keys);

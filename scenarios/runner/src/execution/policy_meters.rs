@@ -13,27 +13,25 @@ use crate::common::remarks::warn_of_omission;
 pub(super) struct PolicyMeters {
     policies: Policies,
     pub(super) reader: MeterReader,
-    /// For each kind whose meter some node has shown, whether any node has asked the policy for a decision.
+    /// For each kind of policy whose meter some node has shown, whether any node has asked the policy for a decision.
     has_decided: BTreeMap<&'static str, bool>,
     replacement: Option<ReplacementMetrics>,
 }
 
-/// Metrics of policies that have the names of metrics of the protocol. The probe still fills in its own, so what the policies measure
-/// stays apart until the end.
+/// Policy metrics that replace the protocol's metrics of the same names. The probe still fills in its own, so the policies' values stay
+/// apart until the end.
 #[derive(Clone)]
 struct ReplacementMetrics {
     names: Vec<&'static str>,
     findings: Findings,
 }
 
-/// The metrics of the protocol that give way to those of its policies.
 pub(crate) fn replaced_metrics<P: Subject>(policies: &Policies) -> Vec<&'static str> {
     let mut names = P::replaceable_metrics();
     names.retain(|name| policies.metrics().any(|metric| metric.name == *name));
     names
 }
 
-/// Removes all values of a metric.
 pub(crate) fn remove_metric(findings: &mut Findings, name: &str) {
     findings.numbers.remove(name);
     findings.ratios.remove(name);
@@ -43,7 +41,7 @@ pub(crate) fn remove_metric(findings: &mut Findings, name: &str) {
 }
 
 impl PolicyMeters {
-    /// `None` if built-in policies make all decisions.
+    /// Creates the collector for a run's custom policies. Returns `None` if built-in policies make all decisions.
     pub(super) fn of<P: Subject>(policies: Policies, findings: &mut Findings) -> Option<Box<Self>> {
         if policies.is_empty() {
             return None;
@@ -69,7 +67,6 @@ impl PolicyMeters {
         }))
     }
 
-    /// Takes what a node has measured in its latest step.
     #[inline(never)]
     pub(super) fn on_step<P: Subject>(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
         let Some(state) = view.state(node) else { return };
@@ -80,7 +77,7 @@ impl PolicyMeters {
         });
     }
 
-    /// Calls the end hooks. A policy that was lost with its nodes cannot be called.
+    /// Calls the policies' end hooks, and warns of each policy that cannot be called because all its nodes are down.
     pub(super) fn on_end<P: Subject>(&mut self, view: &dyn View<P>, keys: &Keys, findings: &mut Findings) {
         let mut present = BTreeSet::new();
         for state in (0..view.nodes()).filter_map(|node| view.state(NodeId(node))) {
@@ -96,7 +93,7 @@ impl PolicyMeters {
         P::end_policies(view, &mut end_hooks(keys, view.now(), findings));
     }
 
-    /// Adds what was kept apart to the findings of a probe that has ended.
+    /// Overwrites the replaced metrics with the policies' values, in the findings of a probe that has ended.
     pub(super) fn replace_metrics(&self, findings: &mut Findings) {
         let Some(ReplacementMetrics { names, findings: own }) = self.replacement.clone() else { return };
         names.iter().for_each(|name| remove_metric(findings, name));
@@ -106,7 +103,6 @@ impl PolicyMeters {
         findings.series.extend(own.series);
     }
 
-    /// The samples that are kept apart.
     pub(super) fn replacement_samples(&self) -> Option<&BTreeMap<&'static str, Vec<f64>>> {
         Some(&self.replacement.as_ref()?.findings.samples)
     }
@@ -119,7 +115,8 @@ impl PolicyMeters {
         }
     }
 
-    /// Only for a run that has reached its end: in any other, the first decision of a policy may be what has stopped it.
+    /// Warns of policies that were never asked for a decision. Call it only for a run that has reached its end: in any other, the first
+    /// decision of a policy may be what has stopped it.
     pub(super) fn warn_of_unused_policies(&self, findings: &mut Findings) {
         for Identity { kind, name, .. } in self.policies.identities() {
             if self.has_decided.get(kind.as_str()) == Some(&false) {

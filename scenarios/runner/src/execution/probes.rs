@@ -23,10 +23,10 @@ use crate::common::run_context::note_position;
 use crate::plan::byzantine::WithoutLiars;
 use crate::plan::checks::BOUNDED_STATE;
 
-/// Up to this size, a debug build compares each cached verdict with the scan that it replaces.
+/// Maximum number of nodes for which a debug build compares each cached verdict with a full evaluation.
 const CACHE_CHECK_NODES_MAX: u32 = 128;
 
-/// All that judges one run.
+/// All probes and checkers of one run: the protocol's own, and the built-in ones.
 #[derive(Clone)]
 pub struct Probes<P: Subject> {
     pub(crate) own_probe: P::Probe,
@@ -34,13 +34,13 @@ pub struct Probes<P: Subject> {
     pub(super) elections: Option<Box<ElectionProbe<P>>>,
     pub(super) rules: Option<Box<RuleCheckers<P>>>,
     pub(super) growth: Option<Box<GrowthChecker>>,
-    /// They get the same events as `own`.
+    /// The protocol's raw tables, which get the same events as `own_probe`.
     pub(super) raw: NoneOnClone<ProtocolTables<P>>,
     has_byzantine: bool,
-    /// Whether `own` hears of the ends of requests.
+    /// Whether `own_probe` gets [`RunEvent::RequestEnded`].
     pub(super) sees_requests: bool,
     pub(super) changes: ChangeTracker,
-    /// Known from the end of the run on. It tells a built-in check from one of the probe with the same name.
+    /// The declared metrics and checks, set at the end of the run. They tell a built-in check from a probe's check of the same name.
     pub(crate) declared: Option<Arc<Declared>>,
 }
 
@@ -66,7 +66,7 @@ impl<P: Subject> Probes<P> {
         }
     }
 
-    /// Shows an event to both.
+    /// Passes an observation to the built-in checks and to the probes.
     #[inline]
     pub(crate) fn observe(&mut self, what: Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
         if matches!(
@@ -98,7 +98,7 @@ impl<P: Subject> Probes<P> {
         self.own_probe.observe(what, view, findings);
     }
 
-    /// See [`Probe::on_event`]. Byzantine nodes and their twins are hidden as in observations.
+    /// Passes a run event on, as in [`Probe::on_event`]. Byzantine nodes and their twins are hidden as in observations.
     #[inline]
     pub(crate) fn on_event(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
         let hides_byzantine = self.has_byzantine && !P::Probe::SEES_LIARS;
@@ -130,7 +130,7 @@ impl<P: Subject> Probes<P> {
         }
     }
 
-    /// See [`Probe::note_step`]. Probes know only identities, so the steps of a second twin are not for them.
+    /// Reports a step to [`Probe::note_step`] and the change tracker. Probes know only identities, so a second twin is skipped.
     #[inline]
     pub(crate) fn on_step(&mut self, node: NodeId, view: &dyn View<P>) {
         if !self.has_byzantine || node.0 < view.nodes() {
@@ -139,7 +139,7 @@ impl<P: Subject> Probes<P> {
         }
     }
 
-    /// A simulated node is about to take a step.
+    /// Saves the state and input of a simulated node that is about to take a step, for the step rules.
     #[inline]
     pub(super) fn begin_step(&mut self, node: NodeId, input: &InputOf<P>, world: &World<P>) {
         if let Some(rules) = &mut self.rules {
@@ -174,7 +174,7 @@ impl<P: Subject> Probes<P> {
         self.on_step(node, world);
     }
 
-    /// A node has become Byzantine.
+    /// Excludes a node that has become Byzantine from the checks. A probe that does not see such nodes is told that it went down.
     pub(crate) fn on_byzantine(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
         self.has_byzantine = true;
         self.built_in.down(node);
@@ -211,7 +211,6 @@ impl<P: Subject> Probes<P> {
         }
     }
 
-    /// Shows an event to the built-in checks.
     #[inline]
     fn dispatch_to_checks(&mut self, what: &Observation<'_, P>, view: &dyn View<P>, findings: &mut Findings) {
         if let Some(rules) = &mut self.rules {
@@ -263,7 +262,7 @@ impl<P: Subject> Probes<P> {
         built_in.unwrap_or_else(|| self.own_probe.holds(condition, shown))
     }
 
-    /// The same for the simulator, which asks after each event.
+    /// Like [`holds`](Self::holds), but uses cached verdicts where it can, because the simulator asks after each event.
     pub(super) fn holds_again(&mut self, condition: &str, world: &World<P>) -> bool {
         let since = self.changes.for_condition(condition);
         let without_liars = WithoutLiars(world);
@@ -305,7 +304,7 @@ impl<P: Subject> Probes<P> {
         of_own.or_else(|| self.built_in.not_judged(declared?).map(String::from))
     }
 
-    /// Why a condition does not hold, if it is a ready one.
+    /// Explains why a built-in condition does not hold. Returns `None` for other conditions.
     pub(crate) fn why_false(
         &self,
         condition: &str,
@@ -333,7 +332,6 @@ fn is_correct_node<P: Subject>(node: NodeId, view: &dyn View<P>) -> bool {
     !view.is_left_down(node) && !view.is_byzantine(node)
 }
 
-/// The node at which an event happens.
 const fn event_node_mut<'a, P: Subject>(what: &'a mut Observation<'_, P>) -> Option<&'a mut NodeId> {
     match what {
         Observation::Notice { node, .. }

@@ -23,32 +23,32 @@ use crate::common::scratch::Scratch;
 use crate::explore::{Model, TypedModel};
 use crate::scenario::{Additions, ExploreSpec, Rule};
 
-/// A scenario at one point, ready to run with any seed.
+/// A scenario at one point of its sweep, ready to run with any seed.
 pub trait Ready: Send + Sync {
-    /// Runs it in the simulator.
+    /// Runs the scenario in the simulator.
     fn run(&self, seed: u64, options: Options<'_>) -> RunOutcome {
         self.run_watched(seed, options, &Arc::default())
     }
-    /// The same, while another thread may look on.
+    /// Like [`run`](Self::run), while another thread may watch the progress through `monitor`.
     fn run_watched(&self, seed: u64, options: Options<'_>, monitor: &Arc<Monitor>) -> RunOutcome;
-    /// Runs it on real sockets, disks and clocks.
+    /// Runs the scenario on real sockets, disks and clocks.
     fn run_real(&self, seed: u64, scratch: &Scratch) -> RunOutcome;
-    /// The [`PreparedRun`] behind it, and the [attachment](super::driver::Driver::attachment) of its real engine.
+    /// The underlying [`PreparedRun`], and the [attachment](super::driver::Driver::attachment) of its real engine.
     #[doc(hidden)]
     fn for_real_engine(&self) -> Option<(&dyn std::any::Any, &dyn std::any::Any)> {
         None
     }
-    /// [`Subject::unreal`] for the workloads, now that they have read their files.
+    /// The key and reason by which a workload can only be simulated, if any: [`Subject::unreal`] after its files have been read.
     fn unreal(&self) -> Option<(&'static str, String)> {
         None
     }
-    /// Whether a workload has put something into the configuration of the nodes that their parameters do not tell.
+    /// Whether a workload has added something to the nodes' configuration that their parameters do not show.
     fn is_configured_by_workload(&self) -> bool {
         false
     }
-    /// What must hold: the rules that the scenario names, and then the other safety checks of the protocol.
+    /// The rules that must hold: first those that the scenario names, and then the other safety checks of the protocol.
     fn rules(&self) -> &[Rule];
-    /// How many of its rules the scenario names.
+    /// The number of [`rules`](Self::rules) that the scenario names.
     fn named_rules(&self) -> usize {
         self.rules().len()
     }
@@ -60,7 +60,7 @@ pub trait Ready: Send + Sync {
     fn amend(&mut self, additions: &Additions) {
         let _ = additions;
     }
-    /// What it has been amended with.
+    /// The keys that [`amend`](Self::amend) has applied.
     fn additions(&self) -> Additions {
         Additions::default()
     }
@@ -73,23 +73,23 @@ pub trait Ready: Send + Sync {
     fn earlier_versions(&self) -> Range<u16> {
         0..0
     }
-    /// Whether its links send lost messages again.
+    /// Whether the simulated links retransmit lost messages.
     #[doc(hidden)]
     fn retransmits(&self) -> bool {
         false
     }
-    /// Whether its protocol may need other nodes than a majority, and even all.
+    /// Whether the protocol may need another quorum than a majority, even all nodes.
     #[doc(hidden)]
     fn has_own_quorums(&self) -> bool {
         false
     }
-    /// The protocol's parameters as they are in force, those left to their defaults included.
+    /// The protocol's effective parameters, including those left at their defaults.
     fn parameters(&self) -> &str;
     /// The keys that the protocol does not use with these parameters, nor with those of any class.
     fn unused_keys(&self) -> Vec<UnusedKey> {
         Vec::new()
     }
-    /// Where the model does not do what the scenario suggests.
+    /// Remarks on where the model does not do what the scenario suggests.
     #[doc(hidden)]
     fn model_remarks(&self) -> ModelRemarks {
         ModelRemarks::default()
@@ -99,7 +99,7 @@ pub trait Ready: Send + Sync {
         Policies::default()
     }
 
-    /// See [`Subject::replaceable_metrics`].
+    /// The metrics that a custom policy may replace: see [`Subject::replaceable_metrics`].
     fn replaceable_metrics(&self) -> Vec<&'static str> {
         Vec::new()
     }
@@ -109,7 +109,7 @@ pub trait Ready: Send + Sync {
     fn examine(&self, trial: &Trial, listener: Option<&mut dyn Listener>, monitor: &Arc<Monitor>)
     -> Examined;
 
-    /// Runs it on an engine, and records the inputs of its nodes in a folder.
+    /// Runs the scenario on an engine, and records the inputs of its nodes in a folder.
     ///
     /// # Errors
     /// If the run cannot be recorded.
@@ -129,57 +129,57 @@ pub trait Ready: Send + Sync {
         None
     }
 
-    /// The faults that its protocol tolerates.
+    /// The kinds of faults that the protocol tolerates.
     fn bears(&self) -> Vec<FaultKind> {
         FaultKind::USUAL.into()
     }
 
-    /// What its nodes are.
+    /// Whether the nodes are values in the simulator's process, or processes of some kind.
     fn nature(&self) -> Nature {
         Nature::default()
     }
 
-    /// The roles that its nodes can have.
+    /// The roles that the protocol's nodes can have.
     fn roles(&self) -> &'static [&'static str] {
         &[]
     }
 
-    /// What its protocol measures with this scenario.
+    /// The metrics that the protocol measures with this scenario.
     fn metrics(&self) -> Vec<Metric> {
         Vec::new()
     }
 
-    /// Which values of the protocol's own metrics win.
+    /// Whether higher or lower values are better, for the protocol's own metrics.
     fn directions(&self) -> Directions {
         Directions::new()
     }
 
-    /// The nodes that test the others.
+    /// The nodes that act as test clients of the others.
     fn client_nodes(&self) -> Vec<NodeId> {
         Vec::new()
     }
 
-    /// Whether some of its clients may send several commands for one operation.
+    /// Whether some clients are stateful, and so may send several commands for one operation.
     fn has_clients_with_memory(&self) -> bool {
         false
     }
-    /// The names of its protocol's own lies.
+    /// The names of the protocol's own Byzantine behaviours.
     fn lies(&self) -> &'static [&'static str] {
         &[]
     }
 
-    /// What its recordings have come to, if it has a `[past]`.
+    /// The summary of the scenario's recordings, if it has a `[past]`.
     fn past(&self) -> Option<&Past> {
         None
     }
 
-    /// See `Declarations::memory_needed`.
+    /// A low estimate of the bytes of memory that a run needs: see `Declarations::memory_needed`.
     #[doc(hidden)]
     fn memory_needed(&self) -> u64 {
         0
     }
 
-    /// See `Declarations::encoding`.
+    /// The name of the encoding of the protocol's messages and records: see `Declarations::encoding`.
     #[doc(hidden)]
     fn encoding(&self) -> Option<&'static str> {
         None
@@ -191,7 +191,7 @@ pub trait Ready: Send + Sync {
         Vec::new()
     }
 
-    /// The protocol for [`explore`](crate::explore::explore).
+    /// The protocol as a model for the model checker, [`explore`](crate::explore::explore).
     #[doc(hidden)]
     fn model<'a>(&'a self, spec: &'a ExploreSpec) -> Box<dyn Model + 'a>;
 }

@@ -1,4 +1,4 @@
-//! The declared checks of a protocol, for a world that a test drives by itself.
+//! Applies the declared checks of a protocol to a world that a test drives by itself.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -26,12 +26,12 @@ pub struct Referee<P: Subject> {
     findings: Findings,
     recorder: Option<Recorder<P>>,
     paused: BTreeSet<NodeId>,
-    /// The world reports its healing before the restarts, and probes expect it after them.
+    /// The time of a healing that the probes have not seen yet. The world reports it before the restarts, but they expect it after.
     healing_at: Option<Time>,
 }
 
 impl<P: Subject> Referee<P> {
-    /// The referee of a world that has not started yet.
+    /// Creates the referee of a world that has not started yet.
     pub fn new(world: &World<P>) -> Self {
         let metric_set = Arc::new(ElectionMetricSet::of::<P>(&OfType));
         let checks = all_checks::<P>();

@@ -1,4 +1,4 @@
-//! What a report says of a run's requests: why they failed, and when each was sent and ended.
+//! Collects a run's requests for the report: why they failed, and when each was sent and ended.
 
 use std::sync::Arc;
 
@@ -12,13 +12,11 @@ use crate::common::monitor::RequestDetail;
 use crate::plan::Plan;
 use crate::workload::ended::Ended;
 
-/// A protocol may put names or numbers into its reasons, so further ones count together.
+/// Maximum number of failure reasons that are counted separately. A protocol may put names or numbers into its reasons.
 const DISTINCT_REASONS_MAX: usize = 32;
 const OTHER_REASONS: &str = "one of many different reasons";
-/// Maximum length of a reason, in bytes.
 const REASON_BYTES_MAX: usize = 200;
 
-/// Collects the requests of one run.
 #[derive(Clone, Default)]
 pub(crate) struct RequestLog {
     detail: RequestDetail,
@@ -27,7 +25,7 @@ pub(crate) struct RequestLog {
     requests: Vec<TimedRequest>,
 }
 
-/// The measured requests of one workload and kind.
+/// The outcomes of the measured requests of one workload and kind.
 #[derive(Clone, Default)]
 struct OutcomeCounts {
     workload: u32,
@@ -68,7 +66,7 @@ impl RequestLog {
         }
     }
 
-    /// A request that has ended did not know that the warm-up would leave it out.
+    /// Discards the counts of the warm-up. When those requests ended, it was not known that they would be left out.
     pub(crate) fn end_warm_up(&mut self) {
         self.counts.clear();
     }
@@ -82,7 +80,7 @@ impl RequestLog {
         &mut self.counts[place]
     }
 
-    /// Puts the rows among the findings of a run that is over at `end`.
+    /// Adds the request tables to the findings of a run that ended at `end`.
     pub(crate) fn finish(self, end: Time, findings: &mut Findings) {
         if self.counts.is_empty() && self.requests.is_empty() {
             return;
@@ -126,7 +124,7 @@ mod tests {
             counts.count_failure(RequestOutcome::Failed, &format!("no key {key}"));
         }
         counts.count_failure(RequestOutcome::TimedOut, "timed out");
-        // The sign has three bytes.
+        // The euro sign has three bytes.
         assert_eq!(counts.failures[&"€".repeat(66)], 1);
         assert_eq!(counts.failures[OTHER_REASONS], 9);
         assert_eq!(counts.failures["timed out"], 1);

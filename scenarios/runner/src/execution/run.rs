@@ -1,4 +1,4 @@
-//! A run under way: a world, its clients and its observer, from the first moment to the last.
+//! The event loop of a simulated run, which drives a world, its clients and its observer from start to end.
 
 use std::sync::Arc;
 
@@ -24,50 +24,46 @@ use crate::scenario::{Graph, Rule};
 use crate::workload::agenda::Agenda;
 use crate::workload::clients::Clients;
 
-/// A run under way.
+/// A simulated run in progress.
 #[derive(Clone)]
 pub struct Run<'a, P: Subject> {
     pub(crate) prepared: &'a PreparedRun<P>,
     /// The simulated system.
     pub world: World<P>,
     pub(crate) graph: Option<Arc<Graph>>,
-    /// Its observer.
+    /// The observer, which passes the world's events to the probes and the workload.
     pub observer: Observer<P>,
     pub(crate) conditions: Conditions<'a>,
     /// The time before healing.
     pub(crate) duration: Duration,
     pub(crate) agenda: Agenda<'a>,
     pub(crate) trial: Option<&'a Trial>,
-    /// A trial has ended at a violation.
+    /// Whether a trial has stopped early at a violation.
     pub(super) is_cut_short: bool,
-    /// Events, faults and acts of clients so far.
+    /// The number of events, faults and client actions so far.
     pub(crate) events: u64,
     /// When `run.end_when` has ended the time before healing.
     pub(super) early_end: Option<Time>,
     pub(crate) healed_at: Option<Time>,
-    /// Only in the overtime.
+    /// The world's counters at the planned end. `None` unless the run is in overtime.
     pub(super) planned_end_counters: Option<WorldCounters>,
     pub(crate) failure: Option<RunFailure>,
 }
 
-/// The number of events between two looks at the size of a run.
+/// The number of events between two checks of the limits on a run's memory.
 const LIMIT_CHECK_INTERVAL: u64 = 1 << 16;
-/// How many events the first part of a run has: one run of an experiment repeats it, to see whether it comes
-/// out the same.
+/// The number of events in the first part of a run. An experiment repeats that part of one run, to check that it is deterministic.
 const REPEAT_CHECK_EVENTS: u64 = 1 << 14;
-/// The comparison of a run's first part reads the states of nodes until it has N bytes.
-/// Further nodes run the same code, and their events count.
+/// The digest of a run's first part includes node states up to N bytes. Further nodes run the same code, and their events count.
 const REPEAT_CHECK_STATE_BYTES: u64 = 16 << 20;
-/// Maximum number of events under way, plus some for each node.
+/// Maximum number of pending events, in addition to [`PENDING_EVENTS_PER_NODE`] for each node.
 const PENDING_EVENTS_MAX: usize = 20_000_000;
 const PENDING_EVENTS_PER_NODE: usize = 16;
-/// Maximum number of faults that strike in a run.
 const FAULTS_MAX: usize = 5_000_000;
-/// Maximum number of values that a run measures.
 const MEASURED_VALUES_MAX: usize = 50_000_000;
 
 impl<P: Subject> Run<'_, P> {
-    /// Starts the nodes, unless their recordings have.
+    /// Starts the nodes. In a world that was built from recordings, it only restarts those that changed parameters affect.
     pub fn start(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         // If all nodes start late, the first event would come too late for a probe's stopwatch.
         self.observer.ensure_begun(&self.world);
@@ -81,13 +77,12 @@ impl<P: Subject> Run<'_, P> {
         }
     }
 
-    /// Continues to the end.
+    /// Runs all remaining phases: the warm-up, the time before healing, the healing and the overtime.
     pub(super) fn run_to_end(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         let plan = &self.prepared.plan;
         let (healing, heal) = (Time::ZERO + self.duration, self.trial.map_or(plan.heal, |trial| trial.heal));
         seedbed_sim::__private::plan_healing(&mut self.world, healing);
-        // Between events nothing changes: to look at each beginning, and then after every event, is to look
-        // always.
+        // Nothing changes between events, so it is enough to evaluate each condition when it begins to apply, and after every event.
         let warmup = Time::ZERO + plan.warmup;
         let beginnings = self.conditions.beginnings();
         let (before, after): (Vec<Time>, Vec<Time>) = beginnings.into_iter().partition(|from| *from < warmup);
@@ -158,7 +153,7 @@ impl<P: Subject> Run<'_, P> {
         }
     }
 
-    /// Continues until `limit`, or until it gets too much.
+    /// Processes events until the time `limit`, or until the run fails, exceeds a limit or ends early.
     #[inline(never)] // See `event_loop.rs`.
     pub fn until(&mut self, limit: Time, log: &mut Option<&mut dyn Watch<P>>) {
         while self.failure.is_none() {
@@ -215,7 +210,7 @@ impl<P: Subject> Run<'_, P> {
         }
     }
 
-    /// A workload may end its run with its last reply, unless a condition or a `[[command]]` needs the rest of the time.
+    /// Whether the run may end with the workload's last reply, because no condition or `[[command]]` needs the rest of the time.
     fn is_workload_done(&self) -> bool {
         let needs_time = |rule: &Rule| matches!(rule, Rule::Eventually(..));
         self.observer.workload.is_over()
@@ -223,7 +218,7 @@ impl<P: Subject> Run<'_, P> {
             && (self.is_in_overtime() || !self.prepared.plan.rules.iter().any(needs_time))
     }
 
-    /// What there is too much of, if there is.
+    /// Returns the failure message if the run has exceeded its limit on events, pending events, faults or measured values.
     fn exceeded_limit(&self) -> Option<String> {
         let events_max = self.prepared.plan.events_max;
         if self.events > events_max {
@@ -261,10 +256,10 @@ impl<P: Subject> Run<'_, P> {
         digest
     }
 
-    /// The digest of a run whose last event is over.
+    /// The digest of a finished run. It omits node states after a panic, a hang, a machine failure or a stop after the first part.
     pub(super) fn final_digest(&mut self) -> u64 {
         let ends_after_first_part = self.observer.monitor.has_ended_after_first_part();
-        // After a panic the states of nodes may be anything. A run that ends after its first part has told their digest already.
+        // After a panic, node states may be anything. A run that ends after its first part has reported their digest already.
         let has_panicked = |it: &RunFailure| {
             matches!(it.owed, RunGuarantee::NoPanic | RunGuarantee::NoHang | RunGuarantee::Machine)
         };

@@ -1,4 +1,4 @@
-//! What a hunt must know of a run besides its [`RunOutcome`](crate::run::RunOutcome), which cannot grow.
+//! The facts about a run that a hunt needs besides its [`RunOutcome`](crate::run::RunOutcome), which cannot get new fields.
 
 use seedbed_contract::{NodeId, Subject, Time, View};
 
@@ -8,13 +8,13 @@ use crate::scenario::DiskLoss;
 
 #[derive(Debug, Default)]
 pub(crate) struct RunDetails {
-    /// Where the run has panicked.
+    /// The source location of the run's panic, if it had one.
     pub(crate) place: Option<String>,
-    /// What the run has left in its context.
+    /// The warnings and other output that the run has left in its `RunContext`.
     pub(crate) output: RunOutput,
-    /// What the disk has lost in each crash that has struck within a step.
+    /// The kind of disk loss of each scripted crash that has struck within a step.
     pub(crate) crashes_in_steps: Vec<DiskLoss>,
-    /// Whether a `[[message]]` has met its message.
+    /// Whether any `[[message]]` rule has matched a message.
     pub(crate) has_changed_message: bool,
     pub(crate) has_used_disk: bool,
     /// When `run.end_when` has ended the time before healing.
@@ -24,7 +24,6 @@ pub(crate) struct RunDetails {
 }
 
 impl RunDetails {
-    /// The details of a run whose last event is over.
     pub(crate) fn of<P: Subject>(run: &Run<'_, P>, place: Option<String>) -> Self {
         let usage = run.world.usage();
         let crashes = run.trial.iter().flat_map(|trial| &trial.script.crash);

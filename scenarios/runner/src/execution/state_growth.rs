@@ -36,7 +36,7 @@ use crate::plan::checks::BOUNDED_STATE;
 
 const SAMPLES_PER_QUARTER: usize = 16;
 const SAMPLE_COUNT: usize = 3 * SAMPLES_PER_QUARTER;
-/// A size must rise by 1/N, and by `TOLERANCE_BYTES`, because the encodings of counters and times get longer, and short lists fill.
+/// A rise counts if it exceeds 1/N of the size and `TOLERANCE_BYTES`, as encoded counters and times get longer, and short lists fill.
 const TOLERANCE_DIVISOR: u64 = 20;
 const TOLERANCE_BYTES: u64 = 64;
 
@@ -48,7 +48,7 @@ const NO_LOAD: &str =
 const LIVE_DATA_GREW: &str = "the state has grown, but so have the live data, or a history that a parameter limits: \
     raise `run.duration`, or lower that limit";
 
-/// A size that is judged by itself, so that the fluctuations of another one cannot hide its growth.
+/// A part of a node's footprint that is judged by itself, so that the fluctuations of another part cannot hide its growth.
 struct SizeComponent {
     name: &'static str,
     bytes: fn(&Footprint) -> u64,
@@ -60,11 +60,11 @@ const SIZE_COMPONENTS: [SizeComponent; 3] = [
     SizeComponent { name: "blob store", bytes: |footprint| footprint.blob_bytes },
 ];
 
-/// The sizes of all nodes in one run.
+/// The checker of `bounded-state`, with the sampled sizes of all nodes in one run.
 #[derive(Clone, Default)]
 pub(super) struct GrowthChecker {
     has_clients: bool,
-    /// The commands that have succeeded since the last sample.
+    /// The number of commands that have succeeded since the last sample.
     pub(super) successes: u64,
     samples: Vec<SizeSample>,
     pub(super) unjudged_reason: Option<String>,
@@ -77,7 +77,7 @@ struct SizeSample {
 }
 
 impl<P: Subject> Run<'_, P> {
-    /// Like [`until`](Self::until), in a run that has healed for a time of `heal`. It stops for each sample on the way.
+    /// Like [`until`](Self::until), but stops on the way to sample the nodes' sizes. The run must have healed, and lasts `heal` more.
     pub(super) fn until_with_samples(
         &mut self,
         limit: Time,
@@ -134,7 +134,6 @@ impl GrowthChecker {
         }
     }
 
-    /// Judges the run at its end.
     pub(super) fn finish(&mut self, now: Time, findings: &mut Findings) {
         match self.find_violation() {
             Ok(Some(message)) => findings.violation(BOUNDED_STATE.name, now, || message),
@@ -143,7 +142,7 @@ impl GrowthChecker {
         }
     }
 
-    /// The first size that keeps growing, or why the run cannot tell.
+    /// Describes the first size that keeps growing, if any. The error says why the run cannot tell.
     fn find_violation(&self) -> Result<Option<String>, String> {
         if self.samples.len() < SAMPLE_COUNT {
             return Err(self.unjudged_reason.as_deref().unwrap_or(NOT_MEASURED).into());
@@ -183,7 +182,7 @@ impl GrowthChecker {
     }
 }
 
-/// One size in the three quarters that count.
+/// The statistics of one size in the last three quarters of the time after the healing.
 struct SizeSeries {
     first: QuarterStats,
     middle: QuarterStats,
@@ -196,7 +195,7 @@ struct QuarterStats {
     median: u64,
     upper_quartile: u64,
     max: u64,
-    /// From the median of its first half to that of its second.
+    /// The rise from the median of the quarter's first half to that of its second half.
     inner_rise: u64,
 }
 
@@ -233,7 +232,7 @@ impl SizeSeries {
         self.last.median.saturating_sub(self.first.median)
     }
 
-    /// Roles and randomly placed data move between nodes. So a rise means less if the total of all nodes lacks most of it.
+    /// A node's trend, weakened by one level if the total of all nodes lacks most of its rise, as roles and data move between nodes.
     fn trend_given_total(&self, total: &Self) -> Trend {
         let may_have_moved = 2 * total.median_rise() < self.median_rise();
         match self.trend() {

@@ -1,5 +1,5 @@
-//! Runs for the tools that [hunt](crate::hunt) and [explain](crate::explain). Those do not know the types of a protocol, so
-//! they are compiled once.
+//! Trials: variants of a run for the tools that [hunt](crate::hunt) and [explain](crate::explain) bugs. Those tools do not know the types
+//! of a protocol, so they are compiled once.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::{self, Debug};
@@ -19,14 +19,13 @@ use crate::common::remarks::Gaps;
 use crate::common::run_outcome::RunOutcome;
 use crate::scenario::{CrashSpec, Script};
 
-/// What differs from a prepared scenario. The seed is 0, unless the script has another one.
+/// A variant of a prepared scenario, with its own script, faults and durations. The seed is 0, unless the script has another one.
 #[derive(Debug)]
 pub struct Trial {
-    /// In the place of the scenario's.
     pub(crate) script: Script,
-    /// Besides the scenario's.
+    /// Fault generators in addition to the scenario's.
     pub(crate) faults: Vec<Generator>,
-    /// If false, the run has no generated faults at all.
+    /// Whether fault generators are used. If false, the run has no generated faults at all.
     pub(crate) has_faults_of_file: bool,
     pub(crate) duration: Duration,
     pub(crate) heal: Duration,
@@ -34,13 +33,13 @@ pub struct Trial {
     pub(crate) encoding: Encoding,
     /// Whether the digest covers the contents of messages.
     pub(crate) is_audit: bool,
-    /// Whether it continues after the violation of a check that its scenario does not name.
+    /// Whether the trial continues after the violation of a check that its scenario does not name.
     pub(crate) ignores_unnamed: bool,
     pub(crate) branches: Branches,
 }
 
 impl Trial {
-    /// Whether it may have faults that its scenario has not.
+    /// Whether the trial may have faults that its scenario does not have.
     pub(super) const fn adds_faults(&self) -> bool {
         !(self.faults.is_empty()
             && self.script.crash.is_empty()
@@ -49,37 +48,34 @@ impl Trial {
     }
 }
 
-/// Where a trial is copied.
+/// The points at which a trial is cloned into branches.
 #[derive(Debug)]
 pub(crate) enum Branches {
-    /// The trial is one run.
     None,
-    /// At each of these crashes, in the order of their times. A branch heals `length` after its crash.
+    /// One branch for each of these crashes, in the order of their times. A branch heals at most `length` after its crash.
     Crashes { crashes: Vec<CrashSpec>, length: Duration },
-    /// At each of these times, without any change.
+    /// One unchanged clone at each of these times.
     Copies(Vec<Duration>),
 }
 
-/// The end of a trial.
+/// The result of a trial.
 #[derive(Debug)]
 pub struct Examined {
-    /// What the run has found.
+    /// The run's findings, violations and digest.
     pub outcome: RunOutcome,
     pub(crate) events: u64,
     pub(crate) is_cut_short: bool,
-    /// One for each branch that has run.
+    /// The result of each branch that has run.
     pub(crate) branches: Vec<BranchEnd>,
     /// The digest of each unchanged copy.
     pub(crate) copies: Vec<u64>,
     pub(crate) details: RunDetails,
 }
 
-/// What has come of a branch.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) enum BranchEnd {
-    /// It may violate a check, so it must be repeated as a whole run.
+    /// The branch may violate a check, so it must be repeated as a whole run.
     Suspect,
-    /// It violates no check.
     Passed { gaps: Gaps },
 }
 
@@ -96,38 +92,38 @@ impl From<RunOutcome> for Examined {
     }
 }
 
-/// What happens at a node.
+/// An event at a node, as a [`Listener`] gets it.
 #[derive(Clone, Copy)]
 #[expect(missing_debug_implementations, reason = "it borrows closures")]
 pub enum Happening<'a> {
     /// A step begins: the sort of its input, the sender if any, and the content. The sort is `message`, `timer` or
     /// `command`, or `input` for all others.
     Step(&'static str, Option<NodeId>, &'a dyn Debug),
-    /// It has ended.
+    /// A step has ended.
     Stepped(&'a dyn Stepped),
-    /// It has changed the node's role. Only a coarse listener hears this.
+    /// A step has changed the node's role. Only a coarse listener gets this.
     Role(&'static str),
     /// A message leaves: its receiver and its ordinal.
     Sent(NodeId, u64, &'a dyn Debug),
-    /// The sender's life and the ordinal of the next message. Time and node mean nothing.
+    /// Identifies the next message by its sender's life and its ordinal. The time and node of this event mean nothing.
     Decoded(Life, u64),
-    /// The message that has just left is lost by chance. If it has waited for an uplink, [`Decoded`](Self::Decoded) has named it.
+    /// The message that has just left is lost by chance. If it has waited for an uplink, [`Decoded`](Self::Decoded) has identified it.
     Lost,
     /// A command must wait. The node means nothing.
     Queued(CommandId),
     /// The node takes a command. The function returns it as JSON.
     Command(CommandId, &'a dyn Fn() -> serde_json::Value),
-    /// The node reports something.
+    /// The node emits a notice.
     Notice(&'a dyn Debug),
-    /// A life begins.
+    /// The node starts, and begins this life.
     Up(Life),
-    /// It ends.
+    /// The node goes down.
     Down,
-    /// A fault, at node 0 if it has none.
+    /// A fault action is carried out. One that has no node is reported at node 0.
     Fault(&'a Action),
 }
 
-/// The sorts of inputs in [`Happening::Step`]. Saved traces hold these names.
+/// The kinds of inputs in [`Happening::Step`]. Saved traces hold these names.
 pub(crate) mod input_kind {
     pub(crate) const MESSAGE: &str = "message";
     pub(crate) const TIMER: &str = "timer";
@@ -165,7 +161,6 @@ pub enum StepEffect {
     Other(String),
 }
 
-/// What an effect writes to the log.
 fn describe_log_write<P: Subject>(effect: &EffectOf<P>) -> Option<String> {
     match effect.decode() {
         Decoded::Write { record, .. } => Some(format!("without a sync {record:?}")),
@@ -213,58 +208,58 @@ impl fmt::Display for StepEffect {
     }
 }
 
-/// A node after a step.
+/// Access to a node's state and effects just after a step.
 pub trait Stepped {
-    /// Its role.
+    /// The node's role.
     fn role(&self) -> &'static str;
-    /// The effects of the step, in words.
+    /// The effects of the step, as text.
     fn effects(&self) -> Vec<String>;
-    /// The same effects, for a listener that must tell them apart. By default, each is a [`StepEffect::Other`].
+    /// The effects of the step, for a listener that must tell their kinds apart. By default, each is a [`StepEffect::Other`].
     fn typed_effects(&self) -> Vec<StepEffect> {
         self.effects().into_iter().map(StepEffect::Other).collect()
     }
-    /// For each of them, the [true kind](Wire::true_kind) of its message. By default, this is not known.
+    /// For each effect, the [true kind](Wire::true_kind) of its message. The default is an empty list, for unknown.
     fn true_kinds(&self) -> Vec<Option<&'static str>> {
         Vec::new()
     }
-    /// What each [`StepEffect::Write`] among them writes, in their order. By default, this is not known.
+    /// The content of each [`StepEffect::Write`] of the step, in order. The default is an empty list, for unknown.
     fn written(&self) -> Vec<String> {
         Vec::new()
     }
-    /// The numbers of effects after which a crash makes a difference, each with whether something is not synced then.
+    /// The points of the step at which a crash matters: the number of effects before each, and whether a write is unsynced there.
     fn crash_points(&self) -> Vec<(u32, bool)>;
-    /// A hash of its state.
+    /// A hash of the node's state.
     fn digest(&self) -> u64;
-    /// The values in its state, by their paths.
+    /// The values in the node's state, by their paths.
     fn leaves(&self) -> BTreeMap<String, String>;
 }
 
-/// A place in a step at which a crash may do harm.
+/// A point in a step at which a crash may do harm.
 #[derive(Clone, Copy, Debug)]
 pub struct Risk<'a> {
-    /// The number of the step among those of its node at this time, from 1.
+    /// The step's number among those of its node at this instant, from 1. It is 0 for [`RiskKind::FurtherRelease`].
     pub(crate) step: u64,
-    /// The number of effects of the step that come before this place.
+    /// The number of effects of the step that come before this point.
     pub(crate) effects: u32,
     pub(crate) kind: RiskKind,
     /// For [`RiskKind::FurtherRelease`], a bit for each node to which a message has left before.
     pub(crate) reached: u64,
-    /// The record, the message or the reply.
+    /// The record, message, reply or notice that comes next.
     pub(crate) what: &'a dyn Debug,
 }
 
-/// What the next effect does.
+/// The kind of effect that follows a risky crash point.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) enum RiskKind {
-    /// It is the first write of the step.
+    /// The first write of the step.
     FirstWrite,
-    /// It is a further write.
+    /// A write after another one of the same step.
     FurtherWrite,
-    /// It sends a message or reply while earlier writes are not synced.
+    /// A message or reply that leaves while earlier writes are not synced.
     Unsynced,
-    /// It is a message, reply or notice after another one of the step, and not both are notices.
+    /// A message, reply or notice after another one of the same step, unless all of them are notices.
     FurtherSend,
-    /// It is one of several messages that leave together after their step, because they have waited for a sync.
+    /// One of several messages that leave together after their step, because they have waited for a sync.
     FurtherRelease,
 }
 
@@ -276,68 +271,68 @@ impl RiskKind {
     }
 }
 
-/// Hears what happens in a trial.
+/// Receives the events of a trial, without the types of its protocol.
 pub trait Listener {
-    /// One thing.
+    /// Receives an event that happens at `node` at the time `now`.
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>);
 
-    /// A node replies to a command, in its step or after a sync.
+    /// Called when a node replies to a command, in its step or after a sync.
     fn replied(&mut self, now: Time, node: NodeId, id: CommandId, reply: &dyn Debug) {
         let _ = (now, node, id, reply);
     }
 
-    /// A message is lost for any reason. It is the one that has just left, or else one that would arrive now.
+    /// Called when a message is lost for any reason. It is the one that has just left, or else one that would arrive now.
     fn dropped(&mut self, from: NodeId, to: NodeId, why: Drop) {
         let _ = (from, to, why);
     }
 
-    /// The message of the next [`Happening`] has this [true kind](Wire::true_kind).
+    /// Announces the [true kind](Wire::true_kind) of the message in the next [`Happening`].
     fn true_kind(&mut self, kind: &'static str) {
         let _ = kind;
     }
 
-    /// The run heals.
+    /// Called when the run heals its faults.
     fn heals(&mut self, now: Time) {
         let _ = now;
     }
 
-    /// A node stops, or cannot start, because of its disk. [`Happening::Down`] follows.
+    /// Called when a node stops, or cannot start, because of its disk. [`Happening::Down`] follows.
     fn disk_fails(&mut self, node: NodeId, why: Down) {
         let _ = (node, why);
     }
 
-    /// A node halts itself. [`Happening::Down`] follows.
+    /// Called when a node halts itself. [`Happening::Down`] follows.
     fn halts(&mut self, node: NodeId, reason: &str) {
         let _ = (node, reason);
     }
 
-    /// A node that has left gracefully stops. [`Happening::Down`] follows.
+    /// Called when a node that has left gracefully stops. [`Happening::Down`] follows.
     fn departs(&mut self, node: NodeId) {
         let _ = node;
     }
-    /// The message of the next step comes from a second twin, which the step knows only by its identity.
+    /// Announces that the next step's message comes from `twin`, the second copy of a Byzantine node. The step sees only its identity.
     fn sent_by_twin(&mut self, twin: NodeId) {
         let _ = twin;
     }
-    /// A step does something that a crash could interrupt with harm. Only a coarse listener hears this.
+    /// Called at each point of a step at which a crash could do harm. Only a coarse listener gets this call.
     fn risk(&mut self, now: Time, node: NodeId, risk: Risk<'_>) {
         let _ = (now, node, risk);
     }
 
-    /// A notice tells of a program. Only a coarse listener gets this call, in the place of [`Happening::Notice`].
+    /// Called for a notice about a program. Only a coarse listener gets this call, in the place of [`Happening::Notice`].
     #[doc(hidden)]
     fn program_event(&mut self, now: Time, node: NodeId, event: ProgramEvent, notice: &dyn Debug) {
         let _ = event;
         self.hear(now, node, Happening::Notice(notice));
     }
 
-    /// The last notice has made this claim. A coarse listener does not hear this.
+    /// Called with the claim that the last notice has made. A coarse listener does not get this call.
     #[doc(hidden)]
     fn claims(&mut self, now: Time, node: NodeId, claim: &seedbed_contract::ready::Claim) {
         let _ = (now, node, claim);
     }
 
-    /// Whether it hears nothing but roles, notices, risks and the ends of lives. That is faster.
+    /// Whether the listener needs only roles, notices, replies, risks and node stops, which makes the run faster.
     fn is_coarse(&self) -> bool {
         false
     }
@@ -347,7 +342,6 @@ impl Listener for () {
     fn hear(&mut self, _: Time, _: NodeId, _: Happening<'_>) {}
 }
 
-/// A node of a world, just after a step.
 struct NodeAfterStep<'a, P: Subject> {
     identity: NodeId,
     state: &'a P,
@@ -414,14 +408,14 @@ impl<P: Subject> Stepped for NodeAfterStep<'_, P> {
     }
 }
 
-/// Tells a listener every event of a world, in words.
+/// A [`Watch`] that passes every event of a world to a listener, without the protocol's types.
 pub struct Relay<'a>(pub &'a mut dyn Listener);
 
 impl<P: Subject> Watch<P> for Relay<'_> {
     fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
         let what = match input {
             Input::Message { from, message, blob } => {
-                // A recorded step has no delivery that would have told this.
+                // A recorded step has no delivery that would have reported the true kind.
                 if let Some(kind) = message.true_kind(*from, blob.as_ref()) {
                     self.0.true_kind(kind);
                 }

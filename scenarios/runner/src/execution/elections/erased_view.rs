@@ -1,4 +1,4 @@
-//! A view without the states of nodes, so that code which needs only links and faults is not compiled for each protocol.
+//! A view that hides the states of nodes, so that code which needs only links and faults is not compiled for each protocol.
 
 use std::sync::Arc;
 
@@ -13,11 +13,10 @@ pub(super) struct ErasedView<'v, P> {
 
 pub(super) type LinksView<'v> = &'v dyn QuorumView;
 
-/// The one question that needs the state of a node.
+/// A type-erased view with a quorum test, which is the only query that needs the state of a node.
 pub(super) trait QuorumView: View<ErasedProtocol> {
-    /// Whether the protocol declares its quorums.
     fn has_quorums(&self) -> bool;
-    /// Whether the leader takes these nodes for a quorum.
+    /// Whether `leader` accepts these nodes as a quorum.
     fn is_quorum(&self, leader: NodeId, nodes: &[NodeId]) -> bool;
 }
 
@@ -31,7 +30,7 @@ impl<P: Protocol> QuorumView for ErasedView<'_, P> {
     }
 }
 
-/// Stands for any protocol.
+/// A placeholder for the protocol's type in an [`ErasedView`].
 #[derive(Clone, Serialize)]
 pub(super) struct ErasedProtocol;
 

@@ -1,4 +1,4 @@
-//! Which metrics and conditions of elections a protocol gets.
+//! Selects the election metrics and conditions that the runner adds to a protocol.
 
 use seedbed_contract::__private::{Base, ELECTION_CONDITIONS, Leadership, Terms, by_roles};
 use seedbed_contract::settings::Shape;
@@ -23,7 +23,7 @@ const METRICS: [Metric; 12] = [
     Leadership::AVAILABILITY,
 ];
 
-/// What a protocol gets beside its own. It is empty without the role `leader`.
+/// The election metrics and conditions that a protocol gets in addition to its own. It is empty without the role `leader`.
 #[derive(Debug, Default)]
 pub(crate) struct ElectionMetricSet {
     pub(crate) metrics: Vec<Metric>,

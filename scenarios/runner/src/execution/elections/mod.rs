@@ -1,4 +1,4 @@
-//! Measures the elections of any protocol with the role `leader`, by a look at each node after each of its steps.
+//! Measures the elections of any protocol with the role `leader`, by inspecting each node after each of its steps.
 //!
 //! If the protocol says whom its nodes follow, a leader *reaches* its followers, as in the built-in elections. Otherwise, it reaches
 //! each node that is up, has a link to it, and does not lead itself. It is effective if it reaches a quorum: by default, a majority.
@@ -25,19 +25,19 @@ use crate::common::raw_folder::RawFolder;
 const LEADER: &str = "leader";
 const ONE_LEADER: &str = "one-leader";
 const MAJORITY_LED: &str = "majority-led";
-/// A message names the followers of at most this many nodes.
+/// Maximum number of leaders whose followers a message lists.
 const LISTED_LEADERS_MAX: usize = 5;
 
-/// The part that knows the protocol's type. All else is compiled only once.
+/// The probe that measures elections. Only this part knows the protocol's type, so the rest is compiled only once.
 #[derive(Clone)]
 pub(super) struct ElectionProbe<P> {
     metric_set: Arc<ElectionMetricSet>,
     following: Option<fn(&P) -> Option<Following>>,
     quorums: Option<IsQuorum<P>>,
-    /// `None` in `seedbed explore`, which reports no steps.
+    /// The state of the measurement. `None` in `seedbed explore`, which reports no steps.
     tracker: Option<Box<ElectionTracker>>,
     raw: NoneOnClone<RolesWriter>,
-    /// A system with clients has their latencies to show what a slow leader costs.
+    /// Whether the scenario has clients, whose latencies then show what a slow leader costs.
     pub(super) has_clients: bool,
 }
 
@@ -100,7 +100,7 @@ impl<P: Subject> ElectionProbe<P> {
         self.tracker.iter_mut().for_each(|tracker| tracker.end_warm_up());
     }
 
-    /// `None` unless the condition is one of those that the protocol has got.
+    /// Evaluates an election condition. Returns `None` if the runner has not added this condition to the protocol.
     pub(super) fn holds(&self, condition: &str, view: &dyn View<P>) -> Option<bool> {
         if !self.has_condition(condition) {
             return None;
@@ -119,7 +119,7 @@ impl<P: Subject> ElectionProbe<P> {
         Some(tracker.holds(condition, &ErasedView { view, quorums: self.quorums }))
     }
 
-    /// The same for the simulator, which asks after each event.
+    /// Like [`holds`](Self::holds), but with a cache, for the simulator, which asks after each event.
     pub(super) fn holds_again(&mut self, condition: &str, view: &dyn View<P>) -> Option<bool> {
         self.has_condition(condition)
             .then(|| {
@@ -136,7 +136,7 @@ impl<P: Subject> ElectionProbe<P> {
         self.metric_set.conditions.iter().any(|condition| condition.name == name)
     }
 
-    /// How often one of its conditions could have failed. Two of them fail without a leader, so each run is a case.
+    /// How often an election condition could have failed. `one-leader` and `majority-led` fail without a leader, so a run is one case.
     pub(super) fn case_count(&self, condition: &str) -> u64 {
         match condition {
             ONE_LEADER | MAJORITY_LED => 1,
@@ -163,7 +163,7 @@ impl<P: Subject> ElectionProbe<P> {
         }
     }
 
-    /// The leaders, the nodes that are down, and whom the others follow, for the message of a condition that does not hold.
+    /// Lists the leaders, the nodes that are down, and whom the others follow, for the message of a condition that does not hold.
     pub(super) fn describe_leaders(&self, view: &dyn View<P>) -> String {
         let statuses = (0..view.nodes()).map(|node| self.status(NodeId(node), view));
         describe_statuses(&statuses.collect::<Vec<_>>(), self.following.is_some())

@@ -1,4 +1,4 @@
-//! What the nodes of a run have believed, turned into the metrics and conditions of elections.
+//! Tracks the role, term and leader that each node reports, and derives the election metrics and conditions from them.
 
 use std::collections::BTreeMap;
 
@@ -18,13 +18,13 @@ const DOWN: &str = "down";
 
 const NO_FOLLOWER_WARNING: &str = "nodes have led, but no other node has ever named a leader, so none counts as reaching a majority: report whom each node follows";
 
-/// A node names its leader within this time, unless a fault is in the way.
+/// The time within which a follower is expected to name its leader, unless a fault prevents it.
 const TIME_TO_FOLLOW: Duration = Duration::from_secs(1);
 
 const NO_MAJORITY_WARNING: &str = "a node has won a term without reaching a majority at any time of its campaign, but availability and failover \
     count only leaders with a majority: if that is meant, declare the quorums (docs/simulate/property-tests.md)";
 
-/// What a node that is up says of itself.
+/// The role, term, leader and voting state that a running node reports.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub(super) struct NodeStatus {
     pub(super) belief: Belief,
@@ -35,13 +35,12 @@ pub(super) struct NodeStatus {
 #[derive(Clone, Copy)]
 struct Member {
     status: Option<NodeStatus>,
-    /// When it took its role.
     role_since: Time,
-    /// When it started, or last changed its term. No campaign for a later victory begins before this.
+    /// When the node started, or last changed its term. No campaign for a later victory begins before this.
     term_since: Time,
-    /// When it went down or was paused. `None` while it runs.
+    /// When the node went down or was paused. `None` while it runs.
     absent_since: Option<Time>,
-    /// These two outlast a crash.
+    /// The last reported term. Like `is_voter`, it is kept while the node is down.
     term: u64,
     is_voter: bool,
 }
@@ -67,26 +66,25 @@ pub(super) struct ElectionTracker {
     up: usize,
     /// The nodes that believe that they lead, in the order of their victories.
     leaders: Vec<NodeId>,
-    /// `None` if the nodes do not say whom they follow.
+    /// The count of each leader's followers. `None` if the nodes do not say whom they follow.
     census: Option<Census>,
     leadership: Leadership,
     terms: Terms,
     campaigns: u64,
     pub(super) elections_won: u64,
     has_seen_candidate: bool,
-    /// Whether a command has succeeded.
     pub(super) has_served_client: bool,
     successors: Successors,
     has_seen_follower: bool,
-    /// Until the first follower: since when a leader has had a sound link to another node.
+    /// Since when some leader has had a healthy link to another node. It is updated only until the first follower appears.
     reachable_since: Option<Time>,
     was_long_reachable: bool,
     has_lost_degraded_leader: bool,
     has_won_without_majority: bool,
     links_changed_at: Option<Time>,
-    /// The verdict on `one-leader`, until something changes.
+    /// The verdict on `one-leader`, until the leadership is next updated.
     cached_one_leader: Option<bool>,
-    /// Kept apart until the end, because the protocol may have metrics of the same names.
+    /// The election metrics so far. They are kept apart until the end, because the protocol may have metrics of the same names.
     measured: Findings,
 }
 
@@ -136,7 +134,7 @@ impl ElectionTracker {
         }
     }
 
-    /// A node has taken a step, or has gone down.
+    /// Updates a node's status and the metrics after it has taken a step, or has gone down (`None`).
     pub(super) fn set_status(&mut self, node: NodeId, status: Option<NodeStatus>, view: LinksView<'_>) {
         let member = &mut self.members[node.0 as usize];
         if member.status == status {
@@ -185,7 +183,7 @@ impl ElectionTracker {
             self.has_won_without_majority =
                 self.has_won_without_majority || belief.term > 0 && self.lacked_majority(node, before, view);
         }
-        // A look at the faults takes time for each node, so new followers get none.
+        // Inspecting the faults takes time for each node, so it is skipped for new followers.
         if belief.leads || belief.role == CANDIDATE {
             self.successors.note_change(view);
         }
@@ -204,8 +202,8 @@ impl ElectionTracker {
         }
     }
 
-    /// Whether a winner certainly had no majority in reach during its campaign. Voters may come and go, so each one counts that the
-    /// winner could have heard at any time of it.
+    /// Whether a winner certainly could not reach a majority during its campaign. Voters may come and go, so each one counts that was
+    /// reachable at any time of the campaign.
     fn lacked_majority(&self, winner: NodeId, before: &Member, view: LinksView<'_>) -> bool {
         // A node that states its number of voters changes its members, and counts its own majority.
         let Some(NodeStatus { voters: None, .. }) = before.status.filter(|_| !view.has_quorums()) else {
@@ -240,7 +238,6 @@ impl ElectionTracker {
         self.measured.series(Leadership::LEADERS.name, now, self.leaders.len() as f64);
     }
 
-    /// A node is paused, or has resumed.
     pub(super) fn on_pause(&mut self, node: NodeId, view: LinksView<'_>) {
         let member = &mut self.members[node.0 as usize];
         if member.status.is_some() {
@@ -298,7 +295,7 @@ impl ElectionTracker {
             || self.reachable_since.is_some_and(|since| now.since(since) >= TIME_TO_FOLLOW)
     }
 
-    /// A census knows only how many nodes a leader reaches, so this looks at all of them.
+    /// The leader of the highest term whose followers form a declared quorum. It scans all nodes, because a census has only counts.
     fn leader_with_quorum(&self, view: LinksView<'_>) -> Option<Leader> {
         let with_term = |leader: &NodeId| (*leader, self.members[leader.0 as usize].term);
         let has_quorum = |&(leader, term): &Leader| {
@@ -378,7 +375,7 @@ impl ElectionTracker {
                     && (self.census.is_none()
                         || beliefs.all(|(node, belief)| follows(belief) || !is_linked(view, leader, node)))
             }
-            // Nobody can look into a Byzantine leader.
+            // The state of a Byzantine leader is hidden, so only its followers show that it leads.
             [] => {
                 let first = beliefs.next().and_then(|(_, belief)| belief.leader);
                 first.is_some_and(|leader| leader.0 < view.nodes() && view.is_byzantine(leader))
@@ -388,13 +385,13 @@ impl ElectionTracker {
         }
     }
 
-    /// The runner subtracts the totals itself, but has not seen these values yet.
+    /// Discards the samples of the warm-up, which the observer has not seen yet. The observer subtracts the totals itself.
     pub(super) fn end_warm_up(&mut self) {
         self.measured.samples.clear();
         self.measured.unfinished.clear();
     }
 
-    /// Adds the offered metrics to the findings of the run.
+    /// Adds the metrics of `metric_set`, and any warnings about them, to the findings of the run.
     pub(super) fn finish(
         &mut self,
         metric_set: &ElectionMetricSet,
@@ -419,7 +416,7 @@ impl ElectionTracker {
                 .for_each(|(node, member)| add_role_span(node, member, now, &mut measured));
             findings.spans = measured.spans;
         }
-        // A store in which no node has ever sought the lead has no leaders, unless it has failed all its clients for lack of one.
+        // A store in which no node has ever campaigned is leaderless and gets no metrics, unless it has failed all its clients.
         let is_idle_store =
             !has_clients && !metric_set.fills_unavailable && metric_set.metrics.contains(&THROUGHPUT);
         if (self.has_served_client || is_idle_store) && self.elections_won == 0 && !self.has_seen_candidate {

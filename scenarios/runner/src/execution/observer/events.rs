@@ -1,4 +1,4 @@
-//! Makes the [`RunEvent`]s of a run, on both engines.
+//! Emits the [`RunEvent`]s of a run, on both engines.
 
 use seedbed_contract::{NodeId, RunEvent, Subject, Time, View};
 use seedbed_sim::Loss;
@@ -6,18 +6,18 @@ use seedbed_sim::fault::Action;
 
 use super::Observer;
 
-/// The real engine has carried out an action of a fault.
+/// Tells the observer that the real engine has carried out a fault action.
 pub fn note_fault<P: Subject>(observer: &mut Observer<P>, action: &Action, view: &dyn View<P>) {
     observer.on_fault(action, view);
 }
 
-/// The real engine has done something that may have ended requests.
+/// Passes ended requests to the logs and the probe. The real engine calls this after anything that may have ended one.
 pub fn drain_ended_requests<P: Subject>(observer: &mut Observer<P>, view: &dyn View<P>) {
     observer.drain_ended_requests(Some(view));
 }
 
 impl<P: Subject> Observer<P> {
-    /// Sends [`RunEvent::Began`] once. No view exists when the observer is made, so each hook that can be the first calls this.
+    /// Emits [`RunEvent::Began`] once. No view exists when the observer is made, so each hook that can be the first calls this.
     #[inline]
     pub(crate) fn ensure_begun(&mut self, view: &dyn View<P>) {
         if !self.has_begun {
@@ -38,7 +38,7 @@ impl<P: Subject> Observer<P> {
         }
     }
 
-    /// One compiled copy of the probe's handler serves all events but steps.
+    /// Passes an event to the probes. It is not inlined, so that one compiled copy of their handler serves all events but steps.
     #[inline(never)]
     pub(super) fn emit_event(&mut self, event: RunEvent<'_, P>, view: &dyn View<P>) {
         self.probe.on_event(event, view, &mut self.findings);
@@ -58,7 +58,7 @@ impl<P: Subject> Observer<P> {
         }
     }
 
-    /// Reports a change of the node's pause. An action alone is none: it may find its node down, or paused already.
+    /// Reports that a node was paused or resumed, if its state has changed. A fault action may find its node down, or paused already.
     #[cold]
     pub(super) fn update_pause_state(&mut self, node: NodeId, view: &dyn View<P>) {
         let is_paused = view.is_frozen(node);
@@ -72,7 +72,7 @@ impl<P: Subject> Observer<P> {
         self.emit_event(if is_paused { RunEvent::Paused { node } } else { RunEvent::Resumed { node } }, view);
     }
 
-    /// Takes the requests that have ended from the workload. A run that has broken off has no view, and its probe hears no more.
+    /// Moves ended requests from the workload to the logs and the probe. An aborted run has no view, so its probe is skipped.
     pub(crate) fn drain_ended_requests(&mut self, view: Option<&dyn View<P>>) {
         while let Some(ended) = self.workload.pop_ended(self.clients.as_mut()) {
             self.request_log.record(&ended);
@@ -90,7 +90,7 @@ impl<P: Subject> Observer<P> {
         }
     }
 
-    /// Passes on the requests that are still open at the end of the run, unless that has been done.
+    /// Closes and reports the requests that are still open at the end of the run. Later calls do nothing.
     pub(super) fn close_requests(&mut self, end: Time, view: Option<&dyn View<P>>) {
         if !std::mem::replace(&mut self.has_ended, true) {
             self.workload.close_requests(self.clients.as_mut(), end);

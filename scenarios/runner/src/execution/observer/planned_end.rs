@@ -1,11 +1,11 @@
-//! The figures of a run end at its planned end. In the overtime that may follow, only its checks continue.
+//! Freezes the metrics of a run at its planned end. In the overtime that may follow, only its checks continue.
 
 use seedbed_contract::{Findings, Observation, Subject, View};
 
 use super::Observer;
 
 impl<P: Subject> Observer<P> {
-    /// Ends the metrics, the timeline and the raw tables, as if the run were over. What is open now is censored.
+    /// Finishes the metrics, the timeline and the raw tables, as if the run were over. Open measurements are censored.
     pub(in crate::execution) fn freeze_metrics(&mut self, view: &dyn View<P>) {
         self.workload.end_figures(view.now());
         self.close_requests(view.now(), Some(view));
@@ -21,7 +21,7 @@ impl<P: Subject> Observer<P> {
         }
     }
 
-    /// Keeps only the violations of the overtime, if the run has had one.
+    /// Restores the findings of the planned end, but keeps all violations and their evidence. Does nothing without an overtime.
     pub(super) fn discard_overtime_metrics(&mut self) {
         let Some(frozen_findings) = self.frozen_findings.take() else { return };
         let Findings { violations, violated, evidence, .. } = std::mem::take(&mut self.findings);

@@ -7,8 +7,8 @@ use seedbed_contract::{Observation, RunEvent, Subject, View};
 
 use crate::common::raw_folder::RawFolder;
 
-/// Something that writes rows, if the run has raw tables. A copy has none, because only the run itself may write: the warm-up, for
-/// example, ends a copy of the probe.
+/// An optional writer of raw tables whose clone is empty, because only the run itself may write rows. The warm-up, for example, ends a
+/// clone of the probe.
 pub(super) struct NoneOnClone<T>(pub(super) Option<Box<T>>);
 
 impl<T> Clone for NoneOnClone<T> {

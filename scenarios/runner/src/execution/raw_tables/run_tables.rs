@@ -26,7 +26,7 @@ const LOST: &str = "lost";
 const DEGRADED: &str = "degraded";
 
 pub(crate) struct RunTables {
-    /// That of the next message.
+    /// The [true kind](Wire::true_kind) of the next message that is sent.
     pub(crate) true_kind: Option<&'static str>,
     folder: RawFolder,
     nodes: Vec<NodeInterval>,
@@ -39,7 +39,7 @@ struct NodeInterval {
     since: Time,
 }
 
-/// A fault that lasts. Its pairs of nodes are listed only in its rows, because they may be millions.
+/// A link fault that is still active. Its pairs of nodes are expanded only when its rows are written, because they may be millions.
 struct LinkFault {
     number: u64,
     from: Vec<NodeId>,
@@ -103,7 +103,7 @@ impl RunTables {
         }
     }
 
-    /// All writers have seen the end of the run.
+    /// Records the run's end time in the folder. Call it after all writers have seen the end.
     pub(crate) fn record_end(&self, end: Time) {
         self.folder.note_end(end);
     }

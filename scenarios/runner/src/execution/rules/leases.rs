@@ -7,13 +7,13 @@ use seedbed_contract::{Findings, NodeId, Time};
 
 #[derive(Clone, Default)]
 pub(super) struct LeaseChecker {
-    /// The end of each lease that may still be valid, by the clock of its node.
+    /// The expiry of each lease that may still be valid, by the clock of its node.
     expiries: BTreeMap<NodeId, Time>,
     pub(super) case_count: u64,
 }
 
 impl LeaseChecker {
-    /// A node has taken a step. Two leases overlap exactly if one is valid when the other begins, so other moments need no look.
+    /// Checks a node's lease after its step. Two leases overlap exactly if one is valid when the other begins, so steps suffice.
     pub(super) fn on_step(
         &mut self,
         node: NodeId,
@@ -38,7 +38,6 @@ impl LeaseChecker {
         }
     }
 
-    /// A lease ends with the life of its node.
     pub(super) fn on_down(&mut self, node: NodeId) {
         self.expiries.remove(&node);
     }

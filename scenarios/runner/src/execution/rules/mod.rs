@@ -1,4 +1,4 @@
-//! The checks that see a broken rule itself, and not only the rare harm that follows from it.
+//! Checks that detect the breach of a protocol rule directly, and not only the rare harm that follows from it.
 
 mod leases;
 mod steps;
@@ -21,7 +21,7 @@ use self::storage::{ClusterView, StorageChecker};
 use self::terms::{TermChecker, TermStep};
 use crate::common::entry_claim::EntryClaim;
 
-/// The rules of a protocol that declares any.
+/// The checkers for the rules that a protocol declares: on steps, votes, storage, leases and terms.
 #[derive(Clone)]
 pub(super) struct RuleCheckers<P: Subject> {
     pub(super) steps: StepChecker<P>,
@@ -98,7 +98,7 @@ impl<P: Subject> RuleCheckers<P> {
         }
     }
 
-    /// A crash within a step may keep a record, and drop the claim that tells of it.
+    /// Counts entries whose `Stored` claims a crash has dropped as possibly stored. A crash within a step may still keep the record.
     pub(super) fn on_effects_lost(
         &mut self,
         node: NodeId,
@@ -121,7 +121,7 @@ impl<P: Subject> RuleCheckers<P> {
         }
     }
 
-    /// A simulated node has taken a step with these effects.
+    /// Checks the step rules and the term after a simulated node has taken a step with these effects.
     #[inline(never)]
     pub(super) fn end_step(
         &mut self,
@@ -141,7 +141,7 @@ impl<P: Subject> RuleCheckers<P> {
         }
     }
 
-    /// A node has taken a step, on either engine.
+    /// Checks a node's lease after it has taken a step, on either engine.
     #[inline(never)]
     pub(super) fn check_lease(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
         if let Some(lease_end) = self.lease_end {
@@ -150,12 +150,12 @@ impl<P: Subject> RuleCheckers<P> {
         }
     }
 
-    /// A Byzantine node may believe in any lease.
+    /// Forgets the lease of a node that has become Byzantine, because such a node may believe in any lease.
     pub(super) fn forget_lease(&mut self, node: NodeId) {
         self.leases.on_down(node);
     }
 
-    /// `None` for a check that is not one of these.
+    /// How often a check could have failed. Returns `None` for a check that these checkers do not judge.
     pub(super) fn case_count(&self, check: &str) -> Option<u64> {
         match (&self.storage, &self.terms) {
             (Some(storage), _) if check == STORED_BY_MAJORITY.name => Some(storage.case_count),

@@ -15,7 +15,7 @@ type RuleList<P> = Vec<(Check, Box<dyn StepRule<P>>)>;
 #[derive(Clone)]
 pub(in crate::execution) struct StepChecker<P: Subject> {
     declared: RuleList<P>,
-    /// The copies for the present life of each node.
+    /// Each node's own copies of the rules, which are reset when the node starts.
     rules_by_node: BTreeMap<NodeId, RuleList<P>>,
     pending: Option<PendingStep<P>>,
     judged_steps: u64,
@@ -41,7 +41,7 @@ impl<P: Subject> StepChecker<P> {
         self.pending = state.map(|state| PendingStep { before: state.clone(), input: input.clone() });
     }
 
-    /// A step that a crash has cut off lacks effects that a rule may demand.
+    /// Discards a step that a crash has interrupted, because it lacks effects that a rule may demand.
     pub(in crate::execution) fn discard_step(&mut self) {
         self.pending = None;
     }

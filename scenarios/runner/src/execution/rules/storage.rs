@@ -9,20 +9,20 @@ use seedbed_reports::__private::listed;
 
 use crate::common::run_context::note_position;
 
-/// What the check asks of the nodes.
+/// The check's access to the nodes' disks and quorums.
 #[derive(Clone, Copy)]
 pub(super) struct ClusterView<'a> {
     pub(super) disks: &'a dyn Fn(NodeId) -> Option<LogWrites>,
-    /// `None` if the protocol declares no quorums.
+    /// The protocol's quorum test. `None` if it declares no quorums.
     pub(super) is_quorum: Option<IsQuorumFn<'a>>,
 }
 
-/// Whether a node takes these nodes for a quorum. `None` while it is down.
+/// Tests whether a node accepts these nodes as a quorum. Returns `None` while the node is down.
 type IsQuorumFn<'a> = &'a dyn Fn(NodeId, &[NodeId]) -> Option<bool>;
 
 #[derive(Clone, Default)]
 pub(super) struct StorageChecker {
-    /// For each node, in the order of its writes.
+    /// Each node's entries that are written but not yet synced, in the order of its writes.
     unsynced: BTreeMap<NodeId, VecDeque<UnsyncedEntry>>,
     positions: BTreeMap<u64, LogSlot>,
     pub(super) case_count: u64,
@@ -32,15 +32,15 @@ pub(super) struct StorageChecker {
 struct UnsyncedEntry {
     position: u64,
     value: u64,
-    /// The value is on the disk when this number of writes are.
+    /// The entry is durable once this number of the node's writes are.
     writes: u64,
 }
 
 #[derive(Clone, Default)]
 struct LogSlot {
-    /// Each node with a value that its disk has or, after a crash, may have.
+    /// Pairs of a node and a value that its disk has at this position or, after a crash, may have.
     copies: BTreeSet<(NodeId, u64)>,
-    /// The first one that had its quorum.
+    /// The first commit at this position that had its quorum.
     commit: Option<Commit>,
 }
 
@@ -52,7 +52,7 @@ struct Commit {
 }
 
 impl LogSlot {
-    /// Says where the entry is, unless a quorum has it.
+    /// Describes which disks have the committed entry, if they are no quorum. Also returns `None` if the quorum test has no answer.
     fn quorum_shortfall(
         &self,
         Commit { value, voters, committer }: Commit,
@@ -138,7 +138,7 @@ impl StorageChecker {
         });
     }
 
-    /// A crash may keep any of the unsynced records. Both the old and the new entry then count, so that no alarm is false.
+    /// Counts a stopped node's unsynced entries as stored, beside the old ones. A crash may keep either, and no alarm may be false.
     pub(super) fn on_down(&mut self, node: NodeId) {
         for UnsyncedEntry { position, value, .. } in self.unsynced.remove(&node).unwrap_or_default() {
             self.add_possible_copy(node, position, value);

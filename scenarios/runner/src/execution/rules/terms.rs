@@ -19,9 +19,9 @@ pub(super) struct TermChecker {
 #[derive(Clone, Default)]
 struct Incarnation {
     term: u64,
-    /// The messages that its steps have asked to send.
+    /// The number of messages that the node's steps have asked to send since it started.
     messages_issued: u64,
-    /// Those of them that have left.
+    /// The number of issued messages that have left the node.
     messages_sent: u64,
     unsent_terms: VecDeque<UnsentTerm>,
 }
@@ -34,7 +34,6 @@ struct UnsentTerm {
     message: u64,
 }
 
-/// What the check needs of one step.
 #[derive(Clone, Copy)]
 pub(super) struct TermStep {
     /// The term after the step. `None` for a node without a vote.
@@ -72,7 +71,7 @@ impl TermChecker {
         }
     }
 
-    /// The node starts with an empty disk or an old copy.
+    /// Forgets the highest term of a node that starts with an empty disk or an old copy.
     pub(super) fn on_lost_disk(&mut self, node: NodeId) {
         self.highest_sent_term.remove(&node);
     }

@@ -23,7 +23,7 @@ pub(super) struct IdleTimers {
     /// The number of commands, faults, and notices that are not routine.
     pub(super) activities: u64,
     fired_timers: u64,
-    sampled_names: OrderedMap<String, u64>,
+    name_counts: OrderedMap<String, u64>,
 }
 
 impl IdleTimers {
@@ -39,9 +39,9 @@ impl IdleTimers {
     fn sample_timer(&mut self, timer: &dyn Debug) {
         let name = names(timer, &mut String::new()).collect::<Vec<_>>().join(".");
         if !name.is_empty()
-            && (self.sampled_names.len() < TIMER_KINDS_MAX || self.sampled_names.contains_key(&name))
+            && (self.name_counts.len() < TIMER_KINDS_MAX || self.name_counts.contains_key(&name))
         {
-            *self.sampled_names.entry(name).or_default() += 1;
+            *self.name_counts.entry(name).or_default() += 1;
         }
     }
 
@@ -50,10 +50,10 @@ impl IdleTimers {
         let is_idle = steps >= SLOW_RUN_STEPS_MIN.max(self.activities * STEPS_PER_ACTIVITY);
         let is_of_timers =
             steps <= self.fired_timers.saturating_mul(STEPS_PER_TIMER_AND_NODE * u64::from(nodes));
-        if !is_idle || !is_of_timers || self.sampled_names.is_empty() {
+        if !is_idle || !is_of_timers || self.name_counts.is_empty() {
             return None;
         }
-        let mut kinds: Vec<(&String, &u64)> = self.sampled_names.iter().collect();
+        let mut kinds: Vec<(&String, &u64)> = self.name_counts.iter().collect();
         kinds.cold_sort_by_key(|(_, count)| std::cmp::Reverse(**count));
         let sampled = (self.fired_timers / SAMPLE_ONE_IN) as f64;
         let named = kinds

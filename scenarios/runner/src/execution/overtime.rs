@@ -17,7 +17,7 @@ pub(super) struct WorldCounters {
     pub(super) tally: Tally,
     pub(super) meter: Option<Meter>,
     /// The length of the world's fault trace.
-    pub(super) faults: usize,
+    pub(super) fault_count: usize,
 }
 
 impl WorldCounters {
@@ -27,7 +27,7 @@ impl WorldCounters {
             traffic: world.traffic(),
             tally: world.tally(),
             meter: seedbed_sim::__private::meter(world),
-            faults: world.fault_trace().len(),
+            fault_count: world.fault_trace().len(),
         }
     }
 }

@@ -101,26 +101,22 @@ pub fn driver_of<P: Subject>(prepared: &PreparedRun<P>) -> Option<&dyn Driver<P>
 
 /// Whether a world will be copied.
 #[derive(Clone, Copy, Eq, PartialEq)]
-pub(super) enum WorldCloning {
+pub(super) enum Cloning {
     Never,
     Expected,
 }
 
 /// A configuration as the run with this seed has it.
-pub(super) fn config_for_run<P: Subject>(
-    config: &Arc<P::Config>,
-    seed: u64,
-    copies: WorldCloning,
-) -> Arc<P::Config> {
+pub(super) fn run_config<P: Subject>(config: &Arc<P::Config>, seed: u64, copies: Cloning) -> Arc<P::Config> {
     let config = P::config_of_run(config, seed).map_or_else(|| config.clone(), Arc::new);
-    let for_copies = if copies == WorldCloning::Expected { P::config_for_copies(&config) } else { None };
+    let for_copies = if copies == Cloning::Expected { P::config_for_copies(&config) } else { None };
     for_copies.map_or(config, Arc::new)
 }
 
 impl<P: Subject> PreparedRun<P> {
     /// The configuration of the run with this seed.
     pub fn config_of(&self, seed: u64) -> Arc<P::Config> {
-        config_for_run::<P>(&self.config, seed, WorldCloning::Never)
+        run_config::<P>(&self.config, seed, Cloning::Never)
     }
 
     /// The world and its observer, before the first moment.
@@ -131,10 +127,10 @@ impl<P: Subject> PreparedRun<P> {
         options: &mut Options<'_>,
         trial: Option<&'a Trial>,
     ) -> Run<'a, P> {
-        self.begin_with_retention(Retention::Everything, seed, encoding, options, trial)
+        self.begin_retaining(Retention::Everything, seed, encoding, options, trial)
     }
 
-    fn begin_with_retention<'a>(
+    fn begin_retaining<'a>(
         &'a self,
         retention: Retention,
         seed: u64,
@@ -164,13 +160,13 @@ impl<P: Subject> PreparedRun<P> {
             setup.network = setup.network.with_meter(Meter::new(setup.nodes, kinds));
         }
         let copies = match trial.map(|trial| &trial.branches) {
-            None | Some(Branches::None) => WorldCloning::Never,
-            Some(_) => WorldCloning::Expected,
+            None | Some(Branches::None) => Cloning::Never,
+            Some(_) => Cloning::Expected,
         };
         let may_save = retention == Retention::OnlyReadable && self.never_reads_disks(&keys);
         let savings = if may_save { self.description.declarations().savings } else { None };
         let of_run = |config: &Arc<P::Config>| {
-            let config = config_for_run::<P>(config, seed, copies);
+            let config = run_config::<P>(config, seed, copies);
             savings.and_then(|with_savings| with_savings(&config)).map_or(config, Arc::new)
         };
         let mut world = World::new(of_run(&self.config), setup, JobRunner::registered());
@@ -261,15 +257,14 @@ impl<P: Subject> PreparedRun<P> {
         let panicked = |at, panic| Some(RunFailure::of_panic(at, panic));
         let is_plain = trial.is_none() && watch.is_none() && options.faults.is_none();
         let retention = if is_plain { Retention::OnlyReadable } else { Retention::Everything };
-        let mut run =
-            match catch(|| self.begin_with_retention(retention, seed, encoding, &mut options, trial)) {
-                Ok(run) => run,
-                Err(panic) => {
-                    let details = RunDetails { place: panic.place.clone(), ..RunDetails::default() };
-                    let outcome = RunOutcome { failure: panicked(None, panic), ..RunOutcome::default() };
-                    return Examined { details, ..outcome.into() };
-                }
-            };
+        let mut run = match catch(|| self.begin_retaining(retention, seed, encoding, &mut options, trial)) {
+            Ok(run) => run,
+            Err(panic) => {
+                let details = RunDetails { place: panic.place.clone(), ..RunDetails::default() };
+                let outcome = RunOutcome { failure: panicked(None, panic), ..RunOutcome::default() };
+                return Examined { details, ..outcome.into() };
+            }
+        };
         run.observer.monitor = Arc::clone(monitor);
         run.observer.contents = monitor.wants_fingerprint.then(|| Digest::new(0));
         run.observer.request_log = RequestLog::new(&self.plan, monitor.requests);

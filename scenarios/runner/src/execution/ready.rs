@@ -12,7 +12,7 @@ use seedbed_sim::fault::{Generator, Kind};
 use super::coarse_relay::CoarseRelay;
 use super::command_sample::{CommandSample, sample_workloads};
 use super::past::Past;
-use super::prepared_run::{Encoding, NO_REAL_ENGINE, Options, PreparedRun, WorldCloning, config_for_run};
+use super::prepared_run::{Cloning, Encoding, NO_REAL_ENGINE, Options, PreparedRun, run_config};
 use super::trial::{Examined, Listener, Relay, Trial};
 use crate::common::description::Nature;
 use crate::common::event_log::Logger;
@@ -295,7 +295,7 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn model<'a>(&'a self, spec: &'a ExploreSpec) -> Box<dyn Model + 'a> {
         Box::new(TypedModel::new(
-            config_for_run::<P>(&self.config, 0, WorldCloning::Expected),
+            run_config::<P>(&self.config, 0, Cloning::Expected),
             &*self.description,
             &self.plan,
             spec,

@@ -292,7 +292,7 @@ impl<P: Subject> Run<'_, P> {
         if plan.counts_turnover {
             let from = Time::ZERO + plan.warmup;
             network_metrics::note_turnover(
-                &self.world.fault_trace()[..counts.faults],
+                &self.world.fault_trace()[..counts.fault_count],
                 from,
                 &description.metrics(),
                 &mut findings,

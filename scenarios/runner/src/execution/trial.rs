@@ -53,7 +53,10 @@ impl Trial {
 pub(crate) enum Branches {
     None,
     /// One branch for each of these crashes, in the order of their times. A branch heals at most `length` after its crash.
-    Crashes { crashes: Vec<CrashSpec>, length: Duration },
+    Crashes {
+        crashes: Vec<CrashSpec>,
+        length: Duration,
+    },
     /// One unchanged clone at each of these times.
     Copies(Vec<Duration>),
 }
@@ -76,7 +79,9 @@ pub struct Examined {
 pub(crate) enum BranchEnd {
     /// The branch may violate a check, so it must be repeated as a whole run.
     Suspect,
-    Passed { gaps: Gaps },
+    Passed {
+        gaps: Gaps,
+    },
 }
 
 impl From<RunOutcome> for Examined {

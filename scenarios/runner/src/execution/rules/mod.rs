@@ -99,19 +99,13 @@ impl<P: Subject> RuleCheckers<P> {
     }
 
     /// Counts entries whose `Stored` claims a crash has dropped as possibly stored. A crash within a step may still keep the record.
-    pub(super) fn on_effects_lost(
-        &mut self,
-        node: NodeId,
-        effects: &VecDeque<EffectOf<P>>,
-        first_lost: usize,
-    ) {
+    pub(super) fn on_effects_lost(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, lost_at: usize) {
         let writes =
             |effect: &EffectOf<P>| matches!(effect, Effect::Persist { .. } | Effect::Checkpoint { .. });
-        let Some(storage) = self.storage.as_mut().filter(|_| effects.iter().take(first_lost).any(writes))
-        else {
+        let Some(storage) = self.storage.as_mut().filter(|_| effects.iter().take(lost_at).any(writes)) else {
             return;
         };
-        for effect in effects.iter().skip(first_lost) {
+        for effect in effects.iter().skip(lost_at) {
             if let Effect::Notify { notice } = effect
                 && let Some(EntryClaim { position, value, is_commit: false }) =
                     P::claim(notice).as_ref().and_then(EntryClaim::of)

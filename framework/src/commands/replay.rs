@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail};
 use clap::{ArgGroup, Args};
 use seedbed_reports::Drawing;
-use seedbed_runner::__private::{RawFolder, SyscallLog, replay_with_tables, void_verdict_if_overloaded};
+use seedbed_runner::__private::{RawFolder, SyscallLog, replay_with_tables, void_if_overloaded};
 use seedbed_runner::run::{
     ARBITRARY, Engine, Experiment, Point, Registry, Replay as Repeat, Request, RunGuarantee, RunOutcome,
     Scratch, Seeds, panics, read_faults, replay,
@@ -206,7 +206,7 @@ impl Replay {
                 );
             }
         }
-        let outcome = void_verdict_if_overloaded(&experiment, point, outcome);
+        let outcome = void_if_overloaded(&experiment, point, outcome);
         if let Some(path) = &self.save_faults {
             save_faults(path, &outcome.faults)?;
         }

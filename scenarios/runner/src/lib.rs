@@ -39,7 +39,7 @@ pub mod run;
 #[doc(hidden)]
 pub mod __private {
     pub use crate::batch::clock_uncertainty::finish_multi_machine_run;
-    pub use crate::batch::overload::void_verdict_if_overloaded;
+    pub use crate::batch::overload::void_if_overloaded;
     pub use crate::batch::precision::precision_remarks;
     pub use crate::batch::preview::full_run_arguments;
     pub use crate::batch::reuse::{

@@ -70,7 +70,7 @@ pub(super) fn judge_in_run(
         _ if compares_points(bound) => BoundOutcome::NeedsOtherPoints,
         _ => {
             let scope = FormulaScope::new(experiment);
-            scope.judge_bound(point, bound, &|name, _| scope.value_in_base_unit(point, name, &of_run))
+            scope.judge_bound(point, bound, &|name, _| scope.value_of(point, name, &of_run))
         }
     }
 }
@@ -113,7 +113,7 @@ pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedR
                 let other =
                     &runs[*index.get(&(runs[at].run.seed, point.labels.iter().map(label).collect()))?];
                 let of_run = |name: &str| figure_of(other, experiment, &columns, name);
-                scope.value_in_base_unit(&experiment.points[other.run.point as usize], name, &of_run)
+                scope.value_of(&experiment.points[other.run.point as usize], name, &of_run)
             };
             let outcome = match scope.judge_bound(point, bound, &value) {
                 BoundOutcome::Violated(message) => {
@@ -126,7 +126,7 @@ pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedR
                     .map_or(CheckOutcome::Held, CheckOutcome::NotJudged),
             };
             runs[at].remove_check_rows(&point.checks[*rule].label, *role);
-            runs[at].record_rule_outcome(experiment, *rule, outcome);
+            runs[at].record_rule(experiment, *rule, outcome);
         }
     }
 }
@@ -203,12 +203,7 @@ impl FormulaScope {
     }
 
     /// The value of a name in the base unit, where `of_run` gives the columns of a run. Of many values it is their mean.
-    fn value_in_base_unit(
-        &self,
-        point: &Point,
-        name: &str,
-        of_run: &dyn Fn(&str) -> Option<Extent>,
-    ) -> Option<Extent> {
+    fn value_of(&self, point: &Point, name: &str, of_run: &dyn Fn(&str) -> Option<Extent>) -> Option<Extent> {
         let Some(column) = self.column(name) else {
             return axis_or_parameter(point, name).map(|it| Extent::exactly(Unit::base(&it)));
         };

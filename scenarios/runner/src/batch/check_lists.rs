@@ -24,7 +24,7 @@ impl CheckList {
         }
     }
 
-    pub(super) fn contains_check(&self, run: &FinishedRun, label: &str) -> bool {
+    pub(super) fn contains(&self, run: &FinishedRun, label: &str) -> bool {
         self.index.and_then(|index| run.run.values.get(index)).is_some_and(|list| is_listed(list, label))
     }
 }

@@ -21,7 +21,7 @@ pub fn finish_multi_machine_run(
     alternatives: &[RunOutcome],
 ) -> FinishedRun {
     let point = &experiment.points[job.point];
-    let outcome = overload::void_verdict_if_overloaded(experiment, point, outcome);
+    let outcome = overload::void_if_overloaded(experiment, point, outcome);
     let mut run = finish_judged(experiment, job, outcome, &|outcomes| {
         for alternative in alternatives {
             for (own, other) in

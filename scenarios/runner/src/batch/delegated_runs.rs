@@ -3,7 +3,7 @@
 use super::runs::FinishedRun;
 use super::workers::executor::Remote;
 use super::workers::observation::SideEffect;
-use super::workers::{AuditFindings, AuditedRun, WorkOrder, WorkerFailure, WorkerPool};
+use super::workers::{AuditFindings, AuditedRun, WorkOrder, WorkerError, WorkerPool};
 use super::{Job, finish, is_audited_first, is_repeated};
 use crate::common::run_outcome::RunOutcome;
 use crate::experiment::Experiment;
@@ -80,7 +80,7 @@ fn guest_order(experiment: &Experiment, Job { point, seed }: Job, difference: Op
 fn run_or_failure(
     experiment: &Experiment,
     job: Job,
-    answer: Result<FinishedRun, WorkerFailure>,
+    answer: Result<FinishedRun, WorkerError>,
 ) -> FinishedRun {
     answer.unwrap_or_else(|cause| {
         let failure = Some(cause.into_failure());

@@ -256,7 +256,7 @@ pub(super) fn check_outcomes(
                     seen.push(RuleViolation { rule: index, at: None, message });
                     None
                 }
-                kept => kept.not_judged_reason(),
+                other => other.not_judged_reason(),
             },
         };
         if !seen.is_empty() {

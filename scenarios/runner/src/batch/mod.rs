@@ -273,7 +273,7 @@ pub fn run_some_real(
     run_each(jobs, (progress, keep), &|job| {
         let point = &experiment.points[job.point];
         let outcome =
-            overload::void_verdict_if_overloaded(experiment, point, point.ready.run_real(job.seed, scratch));
+            overload::void_if_overloaded(experiment, point, point.ready.run_real(job.seed, scratch));
         let mut run = finish(experiment, job, outcome);
         if experiment.workers_of(point).is_some() {
             // The nodes of a guest have run on many threads of this process.
@@ -358,7 +358,7 @@ fn finish_judged(
     }
     for (rule, outcome) in outcomes.into_iter().enumerate() {
         if let Some(outcome) = outcome {
-            run.record_rule_outcome(experiment, rule, outcome);
+            run.record_rule(experiment, rule, outcome);
         }
     }
     if let Some(failure) = failure {

@@ -10,11 +10,7 @@ use crate::scenario::Rule;
 /// Leaves an overloaded run without a verdict if it misses a bound, because its metrics then measure the machine. The same applies to
 /// a bound that compares points, which would blame another run.
 #[must_use]
-pub fn void_verdict_if_overloaded(
-    experiment: &Experiment,
-    point: &Point,
-    mut outcome: RunOutcome,
-) -> RunOutcome {
+pub fn void_if_overloaded(experiment: &Experiment, point: &Point, mut outcome: RunOutcome) -> RunOutcome {
     let Some(message) = Remarks::of(&outcome.findings).overload else { return outcome };
     let mut rules = point.ready.rules().iter().zip(&point.checks).filter(|(_, check)| check.role.is_some());
     let is_in_doubt = rules.any(|(rule, _)| match rule {

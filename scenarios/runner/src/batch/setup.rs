@@ -24,7 +24,7 @@ pub(crate) fn setup_rows(experiment: &Experiment) -> Vec<About> {
     };
     // The labels for LaTeX follow from this name, so a copy keeps that of its original.
     add("scenario", experiment.copy_of.as_ref().unwrap_or(&experiment.path).display().to_string());
-    let protocols = protocol_names(experiment);
+    let protocols = protocols(experiment);
     add("protocols", protocols.join(", "));
     for protocol in &protocols {
         let rows = parameter_rows(experiment, protocol);
@@ -85,7 +85,7 @@ pub(crate) fn setup_rows(experiment: &Experiment) -> Vec<About> {
 }
 
 /// All protocols that run, by name.
-pub(crate) fn protocol_names(experiment: &Experiment) -> Vec<&str> {
+pub(crate) fn protocols(experiment: &Experiment) -> Vec<&str> {
     let mut protocols: Vec<&str> =
         experiment.points.iter().map(|point| point.scenario.protocol.as_str()).collect();
     protocols.cold_sort();
@@ -177,7 +177,7 @@ fn describe_section<T: Setting>(
 }
 
 fn describe_classes(points: &[Point]) -> String {
-    let braced = |class: &ClassSpec| format!("{{ {} }}", describe_non_defaults(class));
+    let braced = |class: &ClassSpec| format!("{{ {} }}", settings_text(class));
     distinct_values(points, |scenario| scenario.class.iter().map(braced).collect::<Vec<_>>().join(", "))
 }
 
@@ -188,7 +188,7 @@ fn describe_faults(points: &[Point]) -> Vec<(String, String)> {
         return vec![("faults".into(), "none".into())];
     }
     if all().any(|fault| fault.name.is_none()) {
-        let braced = |fault: &Fault| format!("{{ {} }}", describe_non_defaults(fault));
+        let braced = |fault: &Fault| format!("{{ {} }}", settings_text(fault));
         let list = |scenario: &Scenario| match scenario.fault.as_slice() {
             [] => "none".to_owned(),
             faults => faults.iter().map(braced).collect::<Vec<_>>().join(", "),
@@ -223,7 +223,7 @@ fn non_default_keys<T: Setting>(section: &T) -> Vec<(String, String)> {
 }
 
 /// These keys with their values, in one line.
-pub(crate) fn describe_non_defaults<T: Setting>(section: &T) -> String {
+pub(crate) fn settings_text<T: Setting>(section: &T) -> String {
     non_default_keys(section)
         .iter()
         .map(|(key, value)| format!("{key} = {value}"))

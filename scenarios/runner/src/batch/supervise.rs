@@ -29,8 +29,8 @@ const STEP_TIME_MAX: Duration = Duration::from_millis(if cfg!(test) { 500 } else
 /// A guest ends its own step at `run.step_limit`, and can tell the line. It gets this extra time to do that.
 const GUEST_GRACE: Duration = Duration::from_secs(2);
 /// The time for the repetition that finds the input of a step that does not return: at least this, and that of N steps.
-const HANG_REPLAY_TIME_MIN: Duration = Duration::from_secs(60);
-const HANG_REPLAY_STEPS: u32 = 6;
+const REPLAY_TIME_MIN: Duration = Duration::from_secs(60);
+const REPLAY_STEPS: u32 = 6;
 /// A step is starved if the real time is N times its limit, and at least [`REAL_TIME_MAX`].
 const STARVED_FACTOR: u32 = 60;
 /// The longest input that is told, in bytes.
@@ -163,7 +163,7 @@ fn run_supervised<T: Send + 'static>(
         let step = monitor.under_way();
         let is_same_step = std::mem::replace(&mut last_step, step) == step && step.is_some();
         let time_max = match limit {
-            TimeLimit::WholeReplay => HANG_REPLAY_TIME_MIN.max(step_time_max * HANG_REPLAY_STEPS),
+            TimeLimit::WholeReplay => REPLAY_TIME_MIN.max(step_time_max * REPLAY_STEPS),
             TimeLimit::EachStep if is_same_step && !WAITS_FOR_DEBUGGER.load(Ordering::Relaxed) => {
                 step_time_max
             }
@@ -196,7 +196,7 @@ pub(crate) fn repeat_run(
 ) -> (RunOutcome, Option<Fingerprint>) {
     let mut monitor = Monitor::of_repetition(first_part, u64::MAX);
     monitor.wants_fingerprint = first_part != FirstPart::Ignored;
-    run_with_monitor(ready, seed, monitor)
+    run_seed(ready, seed, monitor)
 }
 
 /// The same for the run that a report describes.
@@ -209,21 +209,17 @@ pub(crate) fn run_for_report(
     let mut monitor = Monitor::new(first_part, u64::MAX);
     monitor.requests = requests;
     monitor.wants_fingerprint = first_part != FirstPart::Ignored;
-    run_with_monitor(ready, seed, monitor)
+    run_seed(ready, seed, monitor)
 }
 
-fn run_with_monitor(
-    ready: &Arc<dyn Ready>,
-    seed: u64,
-    monitor: Monitor,
-) -> (RunOutcome, Option<Fingerprint>) {
+fn run_seed(ready: &Arc<dyn Ready>, seed: u64, monitor: Monitor) -> (RunOutcome, Option<Fingerprint>) {
     let monitor = Arc::new(monitor);
     let (own_ready, own_monitor) = (Arc::clone(ready), Arc::clone(&monitor));
     let result = run_supervised(&**ready, &monitor, TimeLimit::EachStep, move || {
         own_ready.run_watched(seed, Options::default(), &own_monitor)
     });
     let outcome =
-        result.unwrap_or_else(|reason| reason.outcome(|| diagnose_hang(ready, seed, None, &monitor)));
+        result.unwrap_or_else(|reason| reason.outcome(|| explain_hang(ready, seed, None, &monitor)));
     // A `Ready` of another crate tells only its digest.
     let of_digest = || Some(Fingerprint { digest: outcome.digest?, contents: 0, state_bytes: 0 });
     let fingerprint = monitor.fingerprint.get().copied().or_else(of_digest);
@@ -319,7 +315,7 @@ pub fn replay_with_tables(
     });
     result.unwrap_or_else(|reason| {
         let written = log.map_or(Ok(()), |mut log| log.flush());
-        (reason.outcome(|| diagnose_hang(&point.ready, seed, faults, &monitor)), written)
+        (reason.outcome(|| explain_hang(&point.ready, seed, faults, &monitor)), written)
     })
 }
 
@@ -342,12 +338,7 @@ impl Write for SharedLog {
 
 /// What a run came to whose step does not return. The same run comes to the same step: it is repeated up to
 /// there, to tell the input.
-fn diagnose_hang(
-    ready: &Arc<dyn Ready>,
-    seed: u64,
-    faults: Option<Vec<Timed>>,
-    hung: &Monitor,
-) -> RunOutcome {
+fn explain_hang(ready: &Arc<dyn Ready>, seed: u64, faults: Option<Vec<Timed>>, hung: &Monitor) -> RunOutcome {
     let step = hung.under_way().unwrap_or(u64::MAX);
     let monitor = Arc::new(Monitor::of_repetition(FirstPart::Ignored, step));
     let (own_ready, own_monitor) = (Arc::clone(ready), Arc::clone(&monitor));

@@ -8,7 +8,7 @@ use seedbed_reports::__private::{
 use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdicts};
 
 use super::runs::{FinishedRun, value_columns};
-use super::setup::{parameter_rows, protocol_names, setup_rows};
+use super::setup::{parameter_rows, protocols, setup_rows};
 use super::unused_parts::{drop_refuted_pattern_warnings, no_effect_warnings};
 use super::{
     JudgedResults, Results, Tally, bounds, input_usage, open_work, overlay_graphs, preview, verdicts,
@@ -36,10 +36,7 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
     let stalled_runs = rows.iter().filter(|row| row.is_stalled(experiment)).count();
     let mut tables = reports::Experiment {
         about: about(experiment),
-        parameters: protocol_names(experiment)
-            .iter()
-            .flat_map(|name| parameter_rows(experiment, name))
-            .collect(),
+        parameters: protocols(experiment).iter().flat_map(|name| parameter_rows(experiment, name)).collect(),
         columns: columns(experiment),
         checks: checks(experiment, &rows, &verdicts),
         flaws: flaws(experiment, &rows),
@@ -414,7 +411,7 @@ fn about(experiment: &Experiment) -> Vec<reports::About> {
     for note in &scenario.notes {
         add(Section::Note, "", note.clone());
     }
-    for protocol in protocol_names(experiment) {
+    for protocol in protocols(experiment) {
         let point = experiment.points.iter().find(|point| point.scenario.protocol.as_str() == protocol);
         for caveat in point.map_or(&[][..], |point| point.caveats) {
             add(Section::Note, protocol, (*caveat).into());

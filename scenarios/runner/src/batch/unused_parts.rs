@@ -11,7 +11,7 @@ use seedbed_reports::Value;
 
 use super::no_effect_axes;
 use super::runs::{FinishedRun, value_columns};
-use super::setup::describe_non_defaults;
+use super::setup::settings_text;
 use crate::common::description::Nature;
 use crate::execution::no_effect::{Part, Reason, Unused};
 use crate::experiment::server_figures::{no_line_warning, output_metrics};
@@ -164,16 +164,16 @@ fn is_set_by_key(part: Part, key: &str, scenario: &Scenario) -> bool {
 fn describe_part(part: Part, point: &Point) -> Option<String> {
     let scenario = &point.scenario;
     let text = match part {
-        Part::Fault(index) => describe_non_defaults(scenario.fault.get(index)?),
-        Part::Message(index) => describe_non_defaults(scenario.script.message.get(index)?),
-        Part::Command(index) => describe_non_defaults(scenario.script.command.get(index)?),
-        Part::Crash(index) => describe_non_defaults(scenario.script.crash.get(index)?),
-        Part::Workload(index) => describe_non_defaults(scenario.workload.get(index)?),
-        Part::Link(index) => describe_non_defaults(scenario.network.link.get(index)?),
+        Part::Fault(index) => settings_text(scenario.fault.get(index)?),
+        Part::Message(index) => settings_text(scenario.script.message.get(index)?),
+        Part::Command(index) => settings_text(scenario.script.command.get(index)?),
+        Part::Crash(index) => settings_text(scenario.script.crash.get(index)?),
+        Part::Workload(index) => settings_text(scenario.workload.get(index)?),
+        Part::Link(index) => settings_text(scenario.network.link.get(index)?),
         // Such a check is not judged, which has a warning of its own.
         Part::Check(_) => return None,
-        Part::Network => describe_non_defaults(&scenario.network),
-        Part::Disk => describe_non_defaults(&scenario.disk),
+        Part::Network => settings_text(&scenario.network),
+        Part::Disk => settings_text(&scenario.disk),
         Part::Cpu => describe_cpus(scenario),
     };
     (!text.is_empty()).then_some(text)
@@ -181,13 +181,11 @@ fn describe_part(part: Part, point: &Point) -> Option<String> {
 
 /// The cores, speeds and the discipline, with those of classes.
 fn describe_cpus(scenario: &Scenario) -> String {
-    let mut texts = vec![describe_non_defaults(&CpuSpec { step: None, ..scenario.cpu.clone() })];
+    let mut texts = vec![settings_text(&CpuSpec { step: None, ..scenario.cpu.clone() })];
     texts.retain(|text| !text.is_empty());
     let classes = scenario.class.iter().filter(|class| class.cpu != CpuOf::default());
     texts.extend(
-        classes.map(|class| {
-            format!("{} of the class `{}`", describe_non_defaults(&class.cpu), class.name.value)
-        }),
+        classes.map(|class| format!("{} of the class `{}`", settings_text(&class.cpu), class.name.value)),
     );
     texts.join("; ")
 }

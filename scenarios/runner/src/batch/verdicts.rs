@@ -26,12 +26,7 @@ const NOT_EXERCISED_REASON: &str =
 
 impl FinishedRun {
     /// Notes what a rule of its point came to.
-    pub(super) fn record_rule_outcome(
-        &mut self,
-        experiment: &Experiment,
-        rule: usize,
-        outcome: CheckOutcome,
-    ) {
+    pub(super) fn record_rule(&mut self, experiment: &Experiment, rule: usize, outcome: CheckOutcome) {
         let check = &experiment.points[self.run.point as usize].checks[rule];
         let Some(role) = check.role else { return };
         self.held[rule] = match outcome {
@@ -101,7 +96,7 @@ pub(super) fn fill_check_columns(experiment: &Experiment, runs: &mut [FinishedRu
         let mut also_violated = Vec::new();
         for (check, held) in experiment.points[run.run.point as usize].checks.iter().zip(&run.held) {
             match (check.role, held) {
-                (Some(_), None) if !check.is_written() && without_case.contains_check(run, &check.label) => {}
+                (Some(_), None) if !check.is_written() && without_case.contains(run, &check.label) => {}
                 (Some(_), None) => not_judged.push(check.label.as_str()),
                 (Some(CheckRole::Unnamed), Some(false)) => also_violated.push(check.label.as_str()),
                 _ => {}
@@ -125,15 +120,15 @@ pub(crate) fn count_verdicts(experiment: &Experiment, runs: &[FinishedRun]) -> V
         let point = &experiment.points[run.run.point as usize];
         for ((check, held), rule) in point.checks.iter().zip(&run.held).zip(point.ready.rules()) {
             let Some(role) = check.role else { continue };
-            let row = find_or_add_row(&mut verdicts, &check.label, role, &check.about);
+            let row = verdict_row(&mut verdicts, &check.label, role, &check.about);
             row.implied = !check.is_written() && (row.implied || row.runs() == 0);
             match held {
                 Some(true) => {
                     row.held += 1;
-                    row.uncounted += u64::from(uncounted.contains_check(run, &check.label));
+                    row.uncounted += u64::from(uncounted.contains(run, &check.label));
                 }
                 Some(false) => row.violated += 1,
-                None if !check.is_written() && without_case.contains_check(run, &check.label) => {
+                None if !check.is_written() && without_case.contains(run, &check.label) => {
                     row.not_exercised += 1
                 }
                 None => row.not_judged += 1,
@@ -146,12 +141,12 @@ pub(crate) fn count_verdicts(experiment: &Experiment, runs: &[FinishedRun]) -> V
             }
         }
         for unchecked in &point.unchecked {
-            let row = find_or_add_row(&mut verdicts, &unchecked.check, CheckRole::Unchecked, "");
+            let row = verdict_row(&mut verdicts, &unchecked.check, CheckRole::Unchecked, "");
             row.not_judged += 1;
             row.reason.clone_from(&unchecked.reason);
         }
         if let Some(owed) = run.failed.filter(|owed| experiment.is_machine_failure(*owed)) {
-            let row = find_or_add_row(
+            let row = verdict_row(
                 &mut verdicts,
                 owed.name(),
                 CheckRole::Named,
@@ -189,7 +184,7 @@ pub(crate) fn count_verdicts(experiment: &Experiment, runs: &[FinishedRun]) -> V
     verdicts
 }
 
-fn find_or_add_row<'v>(
+fn verdict_row<'v>(
     verdicts: &'v mut Verdicts,
     label: &str,
     role: CheckRole,
@@ -214,7 +209,7 @@ fn checks_to_warn_of<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> Or
             let mut unjudged = of_point.iter().filter(|run| run.held[rule].is_none());
             let is_never_judged = unjudged.clone().count() == of_point.len();
             if (check.is_written() && is_never_judged)
-                || unjudged.any(|run| !without_case.contains_check(run, &check.label))
+                || unjudged.any(|run| !without_case.contains(run, &check.label))
             {
                 labels.insert(check.label.as_str());
             }

@@ -15,7 +15,7 @@ use super::strategy::Strategy;
 use super::tally::Reach;
 use super::{Case, Failure, Line};
 use crate::batch::workers::executor::Remote;
-use crate::batch::workers::{WorkOrder, WorkerFailure};
+use crate::batch::workers::{WorkOrder, WorkerError};
 use crate::common::run_failure::RunFailure;
 use crate::execution::ready::Ready;
 use crate::execution::trial::BranchEnd;
@@ -184,7 +184,7 @@ impl Outcome {
 }
 
 /// A run that has ended its process, or has got none.
-fn lost(cause: WorkerFailure) -> Ran<Coverage> {
+fn lost(cause: WorkerError) -> Ran<Coverage> {
     let RunFailure { owed, message, .. } = cause.into_failure();
     let failure = Failure { is_late: true, ..Failure::of_run(owed, None, message) };
     Ran {

@@ -121,14 +121,14 @@ struct WorkerAnswer<T> {
 
 /// Why no worker has answered an order.
 #[derive(Clone, Debug)]
-pub(crate) enum WorkerFailure {
+pub(crate) enum WorkerError {
     /// No process could be started, or made ready. The order has had no part in that.
     NotStarted(String),
     /// The process has failed while it carried out the order.
     Failed(String),
 }
 
-impl WorkerFailure {
+impl WorkerError {
     /// The failure of the run that was ordered. One that ends its process counts as a panic.
     pub(crate) fn into_failure(self) -> RunFailure {
         match self {
@@ -161,23 +161,23 @@ impl WorkerPool {
     ///
     /// # Errors
     /// Why its process has not answered.
-    pub(crate) fn execute<T: DeserializeOwned>(&self, order: &WorkOrder) -> Result<T, WorkerFailure> {
-        let mut worker = self.acquire_worker().map_err(WorkerFailure::NotStarted)?;
+    pub(crate) fn execute<T: DeserializeOwned>(&self, order: &WorkOrder) -> Result<T, WorkerError> {
+        let mut worker = self.acquire_worker().map_err(WorkerError::NotStarted)?;
         let answer = worker.ask(&order.encode());
         self.release_worker(worker);
-        answer.and_then(|answer| accept_answer(&answer, Some(self))).map_err(WorkerFailure::Failed)
+        answer.and_then(|answer| accept_answer(&answer, Some(self))).map_err(WorkerError::Failed)
     }
 
     /// Like [`execute`](Self::execute), for an order whose run is none of the experiment.
     pub(crate) fn execute_unrecorded<T: DeserializeOwned>(
         &self,
         order: &WorkOrder,
-    ) -> Result<T, WorkerFailure> {
-        let mut worker = self.acquire_worker().map_err(WorkerFailure::NotStarted)?;
+    ) -> Result<T, WorkerError> {
+        let mut worker = self.acquire_worker().map_err(WorkerError::NotStarted)?;
         let answer = worker.ask(&order.encode());
         // It would not report the dependencies of this run again, so it must not serve the experiment without a new greeting.
         warm_pool::release_workers(if worker.is_usable() { vec![worker] } else { Vec::new() });
-        answer.and_then(|answer| accept_answer(&answer, None)).map_err(WorkerFailure::Failed)
+        answer.and_then(|answer| accept_answer(&answer, None)).map_err(WorkerError::Failed)
     }
 
     /// The warnings about the data files of the result folder since the last call.
@@ -193,7 +193,7 @@ impl WorkerPool {
     pub(crate) fn execute_twice<T: DeserializeOwned>(
         &self,
         order: &WorkOrder,
-    ) -> Result<[T; 2], WorkerFailure> {
+    ) -> Result<[T; 2], WorkerError> {
         let (first, second) = self.execute_twice_if(order, |_| true)?;
         Ok([first, second.expect("the second is always needed")])
     }
@@ -203,11 +203,11 @@ impl WorkerPool {
         &self,
         order: &WorkOrder,
         needs_second: fn(&T) -> bool,
-    ) -> Result<(T, Option<T>), WorkerFailure> {
-        let mut worker = self.acquire_worker().map_err(WorkerFailure::NotStarted)?;
+    ) -> Result<(T, Option<T>), WorkerError> {
+        let mut worker = self.acquire_worker().map_err(WorkerError::NotStarted)?;
         let answer = worker.ask(&order.encode());
         let first =
-            answer.and_then(|answer| accept_answer(&answer, Some(self))).map_err(WorkerFailure::Failed)?;
+            answer.and_then(|answer| accept_answer(&answer, Some(self))).map_err(WorkerError::Failed)?;
         if !needs_second(&first) {
             self.release_worker(worker);
             return Ok((first, None));
@@ -233,7 +233,7 @@ impl WorkerPool {
                 |first: &Option<Transcript>| first.as_ref().is_some_and(|it| it.digest.is_some());
             let answers =
                 self.execute_twice_if(&WorkOrder::Audit { run: run.clone(), has_steps }, has_digest);
-            if let Err(WorkerFailure::NotStarted(cause)) = &answers {
+            if let Err(WorkerError::NotStarted(cause)) = &answers {
                 guests::warn(format!(
                     "two processes could not compare a run, so it may not be deterministic: {cause}"
                 ));

@@ -1,4 +1,4 @@
-//! Checks of metrics: whether a run keeps a bound, both sides of which may be formulas.
+//! Judges checks that put a bound on a metric. Both sides of a bound may be formulas.
 //!
 //! A formula that names another point of the sweep, as `sent[loss = 0]` does, can be judged only when all runs are done.
 
@@ -14,22 +14,20 @@ use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::Figure;
 use crate::scenario::{Rule, Threshold};
 
-/// What a bound comes to in one run.
+/// The outcome of a metric bound in one run.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum BoundOutcome {
     Held,
-    /// With what was seen.
+    /// The bound is violated. The text gives the measured value.
     Violated(String),
     /// A figure has no value.
     Undefined,
-    /// It depends on how long censored values would have become.
+    /// The outcome depends on how long censored values would have become.
     Censored,
-    /// It needs other runs.
     NeedsOtherPoints,
 }
 
 impl BoundOutcome {
-    /// Why the bound is not judged, if it is not.
     pub(crate) fn not_judged_reason(&self) -> Option<String> {
         let excuse = match self {
             Self::Held | Self::Violated(_) => return None,
@@ -49,7 +47,6 @@ impl BoundOutcome {
     }
 }
 
-/// Judges a bound by one run alone.
 pub(super) fn judge_in_run(
     experiment: &Experiment,
     point: &Point,
@@ -131,7 +128,7 @@ pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedR
     }
 }
 
-/// A figure of a finished run, whose values belong to these columns. A run without a proper end has none to compare.
+/// The range of a figure in a finished run, whose values belong to `columns`. `None` if the run has failed.
 fn figure_of(run: &FinishedRun, experiment: &Experiment, columns: &[String], name: &str) -> Option<Extent> {
     if run.failed.is_some() {
         return None;
@@ -152,7 +149,7 @@ fn compares_points(bound: &Threshold) -> bool {
     sides.any(|side| Formula::parse(side).is_ok_and(|formula| !formula.places().is_empty()))
 }
 
-/// What the names of formulas stand for.
+/// Resolves the names in formulas to metrics, axes and parameters.
 struct FormulaScope {
     columns: Vec<reports::Column>,
 }
@@ -162,7 +159,7 @@ impl FormulaScope {
         Self { columns: experiment.columns.iter().flat_map(|column| column.rows()).collect() }
     }
 
-    /// `value` gives a name's value at a place, in the base unit.
+    /// Evaluates and compares both sides of a bound. `value` gives a name's value at a place, in the base unit.
     fn judge_bound(
         &self,
         point: &Point,
@@ -202,7 +199,7 @@ impl FormulaScope {
         }
     }
 
-    /// The value of a name in the base unit, where `of_run` gives the columns of a run. Of many values it is their mean.
+    /// The value of a name in the base unit; for a sampled metric, its mean. `of_run` gives the columns of a run.
     fn value_of(&self, point: &Point, name: &str, of_run: &dyn Fn(&str) -> Option<Extent>) -> Option<Extent> {
         let Some(column) = self.column(name) else {
             return axis_or_parameter(point, name).map(|it| Extent::exactly(Unit::base(&it)));
@@ -213,13 +210,12 @@ impl FormulaScope {
     }
 }
 
-/// The value of an axis of the sweep, or else of a parameter.
 fn axis_or_parameter(point: &Point, name: &str) -> Option<Quantity> {
     let label = point.labels.iter().find(|(axis, _)| axis == name).map(|(_, label)| label.as_str());
     Quantity::parse(label.or_else(|| parameter_at(point, name))?.trim_matches('"'))
 }
 
-/// A computed number without the last digits, which a change of units may have changed.
+/// Rounds to 12 significant digits, which removes the floating-point noise of unit conversions.
 pub(super) fn round_to_12_digits(number: f64) -> f64 {
     format!("{number:.11e}").parse().unwrap_or(number)
 }

@@ -7,7 +7,7 @@ use super::runs::{FinishedRun, value_columns};
 use crate::experiment::Experiment;
 use crate::plan::metrics::free_name;
 
-/// One such column.
+/// A column of `runs.csv` whose cells list the labels of checks, separated by `;`.
 pub(super) struct CheckList {
     index: Option<usize>,
 }
@@ -29,7 +29,7 @@ impl CheckList {
     }
 }
 
-/// A label may itself contain the separator.
+/// Whether a `;`-separated list contains the label. A label may itself contain the separator.
 pub(super) fn is_listed(list: &Value, label: &str) -> bool {
     *list != Value::Empty && format!(";{list};").contains(&format!(";{label};"))
 }

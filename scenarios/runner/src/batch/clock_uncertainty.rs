@@ -11,8 +11,8 @@ use crate::experiment::Experiment;
 const CLOCK_UNCERTAINTY_REASON: &str =
     "its outcome depends on the offsets of the machines' clocks, within their uncertainty";
 
-/// Judges a run, and makes its rows. `alternatives` are what the same run comes to with other offsets of the clocks. A check that
-/// has another outcome in one of them is not judged.
+/// Judges a run on several machines, and builds its rows. `alternatives` are the outcomes of the same run with other clock offsets. A check
+/// that has another outcome in one of them is not judged.
 #[must_use]
 pub fn finish_multi_machine_run(
     experiment: &Experiment,

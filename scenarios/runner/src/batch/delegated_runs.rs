@@ -1,4 +1,4 @@
-//! The runs that other processes do: those of guests, and all that go to an executor.
+//! Runs that are delegated to other processes: those of guest protocols, and all that go to an executor.
 
 use super::runs::FinishedRun;
 use super::workers::executor::Remote;
@@ -10,10 +10,10 @@ use crate::experiment::Experiment;
 use crate::registry::guests;
 
 impl Remote<'_> {
-    /// Like [`run_some`](super::run_some). `experiment` must be the one with which this began, but may have other seeds.
+    /// Executes the jobs remotely, like [`run_some`](super::run_some). Except for its seeds, `experiment` must be the one given to `begin`.
     ///
     /// # Errors
-    /// If the executor has failed. `keep` has got the runs up to then.
+    /// If the executor has failed. `keep` has received the runs that finished before.
     pub fn run_some(
         &self,
         experiment: &Experiment,
@@ -60,7 +60,7 @@ impl Remote<'_> {
     }
 }
 
-/// Does the run of a guest on this machine.
+/// Executes a guest's run in a local worker process, with its determinism audit.
 pub(super) fn run_in_worker(experiment: &Experiment, workers: &WorkerPool, job: Job) -> FinishedRun {
     let audit = audit_before_run(experiment, workers, job);
     let order = guest_order(experiment, job, audit.difference.clone());
@@ -84,7 +84,7 @@ fn run_or_failure(
 ) -> FinishedRun {
     answer.unwrap_or_else(|cause| {
         let failure = Some(cause.into_failure());
-        // What it has read is lost with its process, so nothing would show that its cause is mended.
+        // The run's dependencies are lost with its process, so nothing would show that the cause has been fixed.
         let side_effect =
             Some(SideEffect { action: "has lost its process".into(), has_unobserved_input: false });
         FinishedRun {
@@ -94,7 +94,7 @@ fn run_or_failure(
     })
 }
 
-/// Does the repetitions of [`audit_after_run`], if they come before the run.
+/// Audits a guest's first run for determinism, if its point needs the audit before the run. See [`audit_after_run`].
 fn audit_before_run(experiment: &Experiment, workers: &WorkerPool, job: Job) -> AuditFindings {
     if !is_repeated(experiment, job) || !is_audited_first(&experiment.points[job.point]) {
         return AuditFindings::default();
@@ -102,7 +102,7 @@ fn audit_before_run(experiment: &Experiment, workers: &WorkerPool, job: Job) -> 
     workers.audit_determinism(&AuditedRun::Point { point: job.point, seed: job.seed })
 }
 
-/// Repeats the first run of a guest in two processes, in which objects have different addresses.
+/// Adds warnings to a guest's run. A first run not yet audited is repeated in two processes, whose objects have different addresses.
 fn audit_after_run(
     experiment: &Experiment,
     workers: &WorkerPool,

@@ -1,4 +1,4 @@
-//! Says where the protocols of a sweep are not measured or judged alike.
+//! Reports where the protocols of a sweep are not measured or judged alike.
 
 use seedbed_contract::__private::{Leadership, by_roles};
 use seedbed_contract::Metric;
@@ -15,7 +15,7 @@ use crate::experiment::{Experiment, Point, charts};
 use crate::plan::metrics::EVERY_RUN;
 use crate::scenario::Rule;
 
-/// Up to N checks are named. More are counted.
+/// The maximum number of checks that a note names. With more, it gives only their count.
 const CHECKS_NAMED_MAX: usize = 3;
 const BYTES_UNIT: &str = "B";
 
@@ -70,7 +70,7 @@ impl ProtocolVariant<'_> {
     }
 }
 
-/// The metrics by which the scenario's answer, comparisons and charts set all points side by side.
+/// The metrics by which the scenario's answer, comparisons and charts compare all points.
 fn compared_metrics(experiment: &Experiment) -> OrderedSet<String> {
     let ranked = experiment.scenario().answer.0.iter().flat_map(|part| ranked_formulas(&part.answer()));
     let paired = experiment.comparisons().into_iter().map(|comparison| comparison.metric);
@@ -88,7 +88,7 @@ fn lacks_safety_verdict(experiment: &Experiment, runs: &[FinishedRun]) -> bool {
     })
 }
 
-/// Protocols read `[workload.command]` in their own ways, and each has its default. A sweep of the workload itself is no concern.
+/// Warns if protocols get different commands: each has its own reading and default of `[workload.command]`. A swept workload is fine.
 fn workload_warnings(experiment: &Experiment) -> Vec<About> {
     let points = &experiment.points;
     let protocol = |point: usize| points[point].scenario.protocol.as_str();
@@ -97,7 +97,7 @@ fn workload_warnings(experiment: &Experiment) -> Vec<About> {
     }
     let samples: Vec<Vec<CommandSample>> = points.iter().map(|point| point.ready.command_samples()).collect();
     let mut warnings: OrderedMap<[&str; 2], About> = OrderedMap::new();
-    // Each point joins the first group in which none is unlike it.
+    // Each point joins the first group that has no point with a different workload.
     let mut groups: Vec<Option<usize>> = Vec::new();
     for other in 0..points.len() {
         let mut barred = OrderedSet::new();
@@ -127,7 +127,7 @@ fn workload_warnings(experiment: &Experiment) -> Vec<About> {
     warnings.values().cloned().chain(row).collect()
 }
 
-/// A client that may repeat a write fails less often, and waits less for a node that has crashed.
+/// Notes if only some protocols' clients retry writes. Such a client fails less often, and waits less for a crashed node.
 fn client_retry_note(experiment: &Experiment) -> Vec<About> {
     let (mut repeating, mut others) = (OrderedSet::new(), OrderedSet::new());
     let has_attempts = |point: &&Point| point.scenario.workload.iter().any(|workload| workload.attempts > 1);
@@ -184,7 +184,7 @@ fn describe_commands(sample: &CommandSample) -> String {
     }
 }
 
-/// The same message has other sizes in other languages, which may be enough to change a ranking.
+/// Notes if byte metrics are compared across encodings. A message's size depends on the language, which may change a ranking.
 fn encoding_note(
     experiment: &Experiment,
     variants: &[ProtocolVariant<'_>],
@@ -212,10 +212,10 @@ fn encoding_note(
     ))]
 }
 
-/// A check that has held says nothing of the protocols that lack it.
+/// Lists the checks that judged only some protocols. A check that has held says nothing about the protocols that lack it.
 fn unjudged_check_rows(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
     let mut judged: OrderedMap<&str, OrderedSet<&str>> = OrderedMap::new();
-    // Who writes a check for some protocols knows that it skips the others.
+    // Explicit checks are left out: their author knows which protocols they skip.
     let mut of_all = OrderedSet::new();
     for run in runs {
         let point = &experiment.points[run.run.point as usize];
@@ -254,7 +254,7 @@ fn unjudged_check_rows(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<Abo
     rows
 }
 
-/// A definition is all that Seedbed knows of a metric: its description, its unit and its kind.
+/// Warns of metrics that the protocols define differently. Seedbed knows only a metric's description, unit and kind.
 fn metric_definition_warnings(
     experiment: &Experiment,
     variants: &[ProtocolVariant<'_>],
@@ -286,7 +286,7 @@ fn metric_definition_warnings(
         if let [one, other] = definitions[..]
             && by_roles(*one) == by_roles(*other)
         {
-            // Such metrics come unasked, also in an experiment on something else.
+            // Such metrics are measured by default, even in an experiment on something else.
             if compared.is_empty() || compared.contains(name) {
                 by_roles_alone.entry(owners(&by_roles(*one))).or_default().push(format!("`{name}`"));
             }
@@ -324,7 +324,7 @@ fn describe_kind_and_unit(metric: &Metric) -> String {
     format!(" ({kind}, unit \"{}\")", metric.unit)
 }
 
-/// Nobody expects the metric of one policy from another one, so only whole protocols can lack a metric.
+/// Warns of compared metrics that a whole protocol lacks. One policy is not expected to have the metrics of another.
 fn missing_metric_warnings(variants: &[ProtocolVariant<'_>], compared: &OrderedSet<String>) -> Vec<About> {
     let warning = |name: &String| {
         let owners: OrderedSet<&str> = variants

@@ -1,4 +1,4 @@
-//! What an experiment says of its input files: how it has read each, and how much of it the runs have used.
+//! Reports on an experiment's input files: how each was parsed, and how much of it the runs used.
 
 use seedbed_contract::Time;
 use seedbed_contract::distribution::{Reading, RowsUsed};
@@ -13,10 +13,10 @@ use crate::registry::programs;
 use crate::registry::summaries::Summary;
 use crate::scenario::{Arrivals, Scenario, Workload};
 
-/// The maximum number of ways of reading one file that its line names.
+/// The maximum number of usages, and of warnings, that are reported for one file.
 const USAGES_MAX: usize = 4;
 
-/// One line for each file, and a warning for each trace that is cut short.
+/// One report line for each input file, and a warning for each trace that is cut short.
 pub(crate) fn input_notes(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
     let mut lines = streamed_input_notes(experiment);
     for (name, text) in experiment.files.iter().filter(|(name, text)| Summary::of(name, text).is_none()) {
@@ -51,7 +51,7 @@ pub(crate) fn input_notes(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<
     lines
 }
 
-/// One line for each file or folder that was streamed, however many settings have done so, and the protocol's doubts of it.
+/// One report line for each streamed file or folder, however many settings stream it, plus the protocol's warnings about it.
 fn streamed_input_notes(experiment: &Experiment) -> Vec<About> {
     let mut streamed = OrderedSet::new();
     let mut warnings = OrderedSet::new();
@@ -67,13 +67,12 @@ fn streamed_input_notes(experiment: &Experiment) -> Vec<About> {
     streamed.into_iter().map(About::input).chain(warnings.into_iter().map(About::warning)).collect()
 }
 
-/// One way in which a file was read, and what the runs have used of it.
+/// One way in which an input file was parsed, and how many of its rows the runs used.
 struct FileUsage<'e> {
     reading: &'e Reading,
     description: String,
-    /// The numbers of rows that runs have used.
     rows_used: OrderedSet<u64>,
-    /// The keys that have cut it short.
+    /// The scenario keys that kept runs from using all rows.
     limits: OrderedSet<&'static str>,
 }
 
@@ -84,7 +83,7 @@ fn file_usages<'e>(
     runs: &[FinishedRun],
 ) -> Vec<FileUsage<'e>> {
     let column = value_columns(experiment).iter().position(|name| name == COMMANDS_BY_WORKLOAD.name);
-    // For each point, the different lists of commands that its runs have.
+    // For each point, the distinct lists of command counts by workload among its runs.
     let mut sent: OrderedMap<usize, OrderedSet<Vec<u64>>> = OrderedMap::new();
     for run in runs {
         let counts = match column.map(|column| &run.run.values[column]) {
@@ -187,7 +186,7 @@ impl FileUsage<'_> {
     }
 }
 
-/// What may have stopped a workload after `sent` commands.
+/// The scenario keys that may have stopped a workload after `sent` commands.
 fn limiting_keys(workload: &Workload, sent: u64) -> &'static str {
     match workload.stop {
         _ if sent >= workload.count => "`workload.count`",
@@ -196,7 +195,6 @@ fn limiting_keys(workload: &Workload, sent: u64) -> &'static str {
     }
 }
 
-/// Whether a setting has the name of a file among its values.
 fn mentions_file(node: &Node, file: &str) -> bool {
     match &node.value {
         Value::Table(table) => table.entries().iter().any(|entry| mentions_file(&entry.node, file)),
@@ -205,7 +203,7 @@ fn mentions_file(node: &Node, file: &str) -> bool {
     }
 }
 
-/// What the futures have made of the recorded commands. It is a warning if any has ended otherwise.
+/// Reports how the recorded later commands ended in the simulated futures. The row is a warning if any differs from its recording.
 fn later_commands_note(experiment: &Experiment, runs: &[FinishedRun]) -> Option<About> {
     let columns = value_columns(experiment);
     let [recorded, otherwise] = OF_LATER_COMMANDS.map(|metric| -> Vec<u64> {

@@ -3,7 +3,7 @@
 //! The file begins with a line that names the experiment. Then each run is a record: its length, its checksum, and the run
 //! in the format `postcard`. A record that was cut off in the middle ends the file. The process that writes it locks it.
 //!
-//! Between the runs stand *notes*, which say what the runs depend on. A note has the complement of its checksum, so it is no run.
+//! *Notes* between the runs record what the runs depend on. A note stores the complement of its checksum, which tells it from a run.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -17,12 +17,12 @@ use std::time::Duration;
 use super::runs::FinishedRun;
 
 const MAGIC: &str = "seedbed runs 1 ";
-/// Runs that end within this time are synced together.
+/// The pause after an fsync. Runs that end within it are synced together.
 const SYNC_INTERVAL: Duration = Duration::from_millis(50);
-/// The length and the checksum of a record.
+/// The size of a record's header, which holds its length and its checksum.
 const HEADER_BYTES: usize = 8;
 
-/// Keeps runs as they finish. A thread writes and syncs them, so no run waits for the disk.
+/// An append-only file of finished runs. A thread writes and syncs them, so no run waits for the disk.
 #[derive(Debug)]
 pub struct Journal {
     give: Sender<Vec<u8>>,
@@ -32,14 +32,13 @@ pub struct Journal {
     kept: Arc<AtomicUsize>,
 }
 
-/// What the file of a journal holds.
 #[derive(Default)]
 pub(super) struct JournalContent<'a> {
     pub(super) notes: Vec<&'a [u8]>,
     pub(super) runs: Vec<FinishedRun>,
     /// Whether any record is damaged. It may have been a note.
     pub(super) is_damaged: bool,
-    /// The length up to the end of the last whole record.
+    /// The file's length up to the end of the last whole record.
     valid_length: usize,
 }
 
@@ -62,7 +61,7 @@ impl<'a> JournalContent<'a> {
 }
 
 impl Journal {
-    /// Begins the file of an experiment, with the runs that it has already.
+    /// Creates the journal file of an experiment, and writes the runs that have already finished.
     ///
     /// # Errors
     /// If it cannot be written.
@@ -80,7 +79,7 @@ impl Journal {
         notes: &[Vec<u8>],
         runs: impl Iterator<Item = &'r FinishedRun>,
     ) -> io::Result<Self> {
-        // A file that is not whole yet has another name.
+        // The file has a temporary name until it is complete.
         let new = path.with_extension("new");
         let mut file = File::create(&new)?;
         lock_file(&file)?;
@@ -97,7 +96,7 @@ impl Journal {
         Ok(Self { notes: Mutex::new(notes), ..Self::spawn_writer(file, kept)? })
     }
 
-    /// Reads the runs of an interrupted experiment, and continues. A run whose record is damaged is done again.
+    /// Reads the runs of an interrupted experiment, and reopens its journal for appending. A run with a damaged record is executed again.
     ///
     /// # Errors
     /// If the file cannot be read or written.
@@ -112,13 +111,13 @@ impl Journal {
         Ok((Self::spawn_writer(file, runs.len())?, runs))
     }
 
-    /// Whether no process writes to the file.
+    /// Whether the journal file exists and no process has locked it for writing.
     #[must_use]
     pub fn is_free(path: &Path) -> bool {
         File::open(path).is_ok_and(|file| file.try_lock_shared().inspect(|()| unlock_file(&file)).is_ok())
     }
 
-    /// The experiment whose runs are in a file, if it is such a file.
+    /// The name of the experiment in a journal's first line. `None` if the file is not a journal.
     #[must_use]
     pub fn experiment(path: &Path) -> Option<String> {
         let mut first = Vec::new();
@@ -140,29 +139,29 @@ impl Journal {
         Ok(Self { give, notes: Mutex::default(), writer, kept })
     }
 
-    /// How many runs are on the disk, now and later.
+    /// A shared counter of the runs that have been synced to disk.
     #[must_use]
     pub fn kept(&self) -> Arc<AtomicUsize> {
         Arc::clone(&self.kept)
     }
 
-    /// Whether runs can no longer be kept, for example because the disk is full: [`finish`](Self::finish) says why.
+    /// Whether the writer thread has failed, for example because the disk is full: [`finish`](Self::finish) says why.
     #[must_use]
     pub fn has_failed(&self) -> bool {
         self.writer.is_finished()
     }
 
-    /// Keeps a run.
+    /// Queues a run for the writer thread.
     pub fn keep(&self, run: &FinishedRun) {
         if let Ok(record) = encode_run(run) {
             // The lock keeps the run of another thread from overtaking these notes.
             let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
-            // A writer that has failed says so at the end.
+            // `finish` reports the error of a failed writer.
             let _ = self.give.send([std::mem::take(&mut *notes), record].concat());
         }
     }
 
-    /// Keeps a note, before all later runs.
+    /// Queues a note, which is written just before the next run.
     pub(super) fn queue_note(&self, note: &[u8]) {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner).extend(note_record(note));
     }
@@ -187,7 +186,7 @@ fn lock_file(file: &File) -> io::Result<()> {
     }
 }
 
-/// Closing the file would not be enough. While another thread starts a program, that process shares the file and its lock.
+/// Releases the lock, for which closing the file is not enough. A child that another thread is spawning shares the file and its lock.
 fn unlock_file(file: &File) {
     // Some file systems have no locks.
     let _ = file.unlock();
@@ -227,13 +226,13 @@ fn frame_record(payload: &[u8], checksum: u32) -> io::Result<Vec<u8>> {
     Ok([&length.to_le_bytes(), &checksum.to_le_bytes(), payload].concat())
 }
 
-/// The run at the beginning of some bytes, unless it is damaged, and the length of its record; none if that is not whole.
+/// Decodes the first record into its run (`None` if damaged) and its length. Returns `None` if the record is incomplete.
 pub(super) fn decode_first_run(bytes: &[u8]) -> Option<(Option<FinishedRun>, usize)> {
     let (payload, checksum) = parse_first_record(bytes)?;
     Some((decode_run(payload, checksum), HEADER_BYTES + payload.len()))
 }
 
-/// The payload and the checksum of the record at the beginning of some bytes; none if it is not whole.
+/// The payload and the checksum of the first record. `None` if the record is incomplete.
 fn parse_first_record(bytes: &[u8]) -> Option<(&[u8], u32)> {
     let number = |at: usize| Some(u32::from_le_bytes(bytes.get(at..at + 4)?.try_into().ok()?));
     Some((bytes.get(HEADER_BYTES..HEADER_BYTES + number(0)? as usize)?, number(4)?))

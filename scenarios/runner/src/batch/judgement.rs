@@ -1,4 +1,4 @@
-//! What each check comes to in one run: held, violated, not judged or not exercised.
+//! Decides the outcome of each check in one run: held, violated, not judged or not exercised.
 
 use std::fmt;
 
@@ -14,17 +14,17 @@ use crate::experiment::{Experiment, Point};
 use crate::registry::guests::DebuggerStop;
 use crate::scenario::Rule;
 
-/// What a check came to in one run.
+/// The outcome of a check in one run.
 #[derive(Clone, Debug, Eq, PartialEq)]
 #[non_exhaustive]
 pub enum CheckOutcome {
-    /// The run has judged it, and found no violation.
+    /// The run has judged the check, and found no violation.
     Held,
     /// The run has found these violations.
     Violated(Vec<RuleViolation>),
-    /// The run could not judge it, for this reason.
+    /// The run could not judge the check, for this reason.
     NotJudged(String),
-    /// Nothing in the run could have violated it, and no `[[check]]` asks for it.
+    /// Nothing in the run could have violated the check, and no `[[check]]` asks for it.
     NotExercised,
 }
 
@@ -32,15 +32,15 @@ pub enum CheckOutcome {
 #[derive(Clone, Debug, Eq, PartialEq)]
 #[non_exhaustive]
 pub struct JudgedCheck {
-    /// Its name in reports.
+    /// The check's name in reports.
     pub label: String,
-    /// What the scenario says of it.
+    /// The check's role in the scenario: named, unnamed, expected to fail, or unchecked.
     pub role: CheckRole,
-    /// What it came to.
+    /// The check's outcome in this run.
     pub outcome: CheckOutcome,
 }
 
-/// What one run came to, judged by the checks of its point.
+/// The digest, figures and check outcomes of one run.
 #[derive(Debug)]
 pub struct Judgement {
     digest: Option<u64>,
@@ -51,7 +51,7 @@ pub struct Judgement {
     uncounted: Vec<String>,
     note: Option<String>,
     is_strict: bool,
-    /// Whether the machine has kept the run from ending.
+    /// Whether the host machine lacked the time or the resources to finish the run.
     is_stalled: bool,
 }
 
@@ -76,7 +76,7 @@ impl Experiment {
             .min_by_key(|stop| stop.at.unwrap_or(Time::MAX))
     }
 
-    /// Judges one run of one of its points.
+    /// Judges one run of a point by the checks of that point.
     #[must_use]
     pub fn judge(&self, point: &Point, outcome: &RunOutcome) -> Judgement {
         let rows = self.columns.iter().flat_map(|column| column.rows());
@@ -126,7 +126,7 @@ impl Experiment {
         }
     }
 
-    /// Whether this failure is the machine's, such as a lack of time or of sockets. It says nothing of the protocol.
+    /// Whether a failure is the host machine's, such as a lack of time or of sockets. Such a failure says nothing about the protocol.
     pub(super) fn is_machine_failure(&self, owed: RunGuarantee) -> bool {
         owed == RunGuarantee::Machine
     }
@@ -149,7 +149,7 @@ impl Judgement {
         !self.is_stalled && !self.has_failed()
     }
 
-    /// Whether the machine has kept the run from ending, and nothing had failed by then.
+    /// Whether the host machine could not finish the run, and no check had failed by then.
     #[must_use]
     pub fn lacks_verdict(&self) -> bool {
         self.is_stalled && !self.has_failed()
@@ -161,7 +161,7 @@ impl Judgement {
         &self.checks
     }
 
-    /// The same without its digest and its figures, so that it shows only the checks.
+    /// Removes the digest and the figures from the judgement, so that it shows only the checks.
     #[must_use]
     pub fn only_checks(self) -> Self {
         Self { digest: None, figures: Vec::new(), ..self }
@@ -176,7 +176,7 @@ impl Judgement {
     }
 }
 
-/// Digest, figures and checks, a line each.
+/// Prints the digest, the figures and the checks, one on each line.
 impl fmt::Display for Judgement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(digest) = self.digest {
@@ -225,7 +225,7 @@ impl fmt::Display for Judgement {
     }
 }
 
-/// What each rule of a point came to in a run. `None` for those that are not meant for the point.
+/// The outcome of each rule of a point in a run. `None` for rules that do not apply to the point.
 pub(super) fn check_outcomes(
     experiment: &Experiment,
     point: &Point,
@@ -249,7 +249,7 @@ pub(super) fn check_outcomes(
                 Some(format!("the run has ended before `from` = {from}"))
             }
             Rule::Always(name, _) | Rule::Eventually(name, _) => reasons.get(name).cloned(),
-            // The machine has decided how far its metrics got.
+            // The metrics of a stalled run depend on where the machine stopped it.
             Rule::Metric(_) if is_stalled => None,
             Rule::Metric(bound) => match bounds::judge_in_run(experiment, point, run, bound) {
                 BoundOutcome::Violated(message) => {
@@ -272,7 +272,7 @@ pub(super) fn check_outcomes(
     rules.map(|(index, (rule, check))| check.role.is_some().then(|| outcome(index, rule))).collect()
 }
 
-/// Why nobody can say that a check has held in a run without a proper end.
+/// The reason why checks are not judged in a run that has failed this guarantee.
 pub(super) fn not_judged_reason(owed: RunGuarantee) -> String {
     match owed {
         RunGuarantee::Machine => "Seedbed could not finish the run".into(),

@@ -15,7 +15,7 @@ use crate::plan::metrics::NO_EFFECT;
 use crate::plan::network_metrics::OF_OVERLAY;
 use crate::scenario::ChartSpec;
 
-/// One warning for each such axis, unless all keys that it varies have a warning of their own.
+/// One warning for each axis without effect, unless all keys that it varies have a warning of their own.
 pub(super) fn axis_warnings(
     experiment: &Experiment,
     runs: &[FinishedRun],
@@ -74,7 +74,7 @@ pub(super) fn flat_chart_notes(experiment: &Experiment, runs: &[FinishedRun]) ->
     rows
 }
 
-/// The indices of points that differ in one axis only.
+/// The indices of sweep points that differ in one axis only.
 type SweepLine = Vec<usize>;
 
 fn lines_along(axis: &str, points: &[Point]) -> Vec<SweepLine> {
@@ -98,7 +98,6 @@ fn varied_keys<'a>(lines: &[SweepLine], points: &'a [Point]) -> OrderedSet<&'a s
 
 struct SweepFigures<'a> {
     points: &'a [Point],
-    /// The name of each value of a run.
     columns: Vec<String>,
     /// The runs of each point, by seed.
     by_point: Vec<OrderedMap<u64, &'a FinishedRun>>,
@@ -139,13 +138,13 @@ impl<'a> SweepFigures<'a> {
         lines.iter().all(|line| self.points_agree(line, &|one, other| self.are_equal_runs(one, other)))
     }
 
-    /// Whether several points agree in all the seeds that they share. In a shard, they may share none, which shows nothing.
+    /// Whether a line has several points, which agree for all shared seeds. False if neighbours share no seed, as may happen in a shard.
     fn points_agree(&self, line: &[usize], are_equal: &dyn Fn(&FinishedRun, &FinishedRun) -> bool) -> bool {
         let agree = |&[point, next]: &[usize; 2]| {
             let ones = &self.by_point[point];
             let others = &self.by_point[next];
             let mut shared = ones.iter().filter_map(|(seed, one)| Some((one, others.get(seed)?))).peekable();
-            // A run that ended early may not have come to the effect.
+            // A run that ended early may have stopped before the effect appeared.
             shared.peek().is_some()
                 && shared.all(|(one, other)| {
                     one.failed.is_none() && other.failed.is_none() && are_equal(one, other)
@@ -199,7 +198,7 @@ impl<'a> SweepFigures<'a> {
             })
     }
 
-    /// What a name in a formula stands for in a run: one column, all those of a metric with many values, or a setting.
+    /// The values of a formula's name in a run: one column, all columns of a sampled metric, or a setting.
     fn values_of_name(&self, name: &str, FinishedRun { run, .. }: &FinishedRun) -> Vec<Value> {
         let is_named = |column: &str| {
             column.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
@@ -218,7 +217,7 @@ impl<'a> SweepFigures<'a> {
     }
 }
 
-/// Compares one metric over time, or all.
+/// Whether two runs have equal time series of `metric`, or of all metrics if that is `None`.
 fn have_equal_series(one: &FinishedRun, other: &FinishedRun, metric: Option<&str>) -> bool {
     let [one, other] = [one, other].map(|run| {
         let steps = run.series.iter().filter(move |step| metric.is_none_or(|metric| step.name == metric));

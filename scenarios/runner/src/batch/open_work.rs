@@ -1,4 +1,4 @@
-//! Says how to let the work finish that was open when a run ended.
+//! Advises on how to let work finish that was still in progress when a run ended.
 
 use seedbed_reports::Value;
 
@@ -13,7 +13,7 @@ pub(super) fn open_work_advice(experiment: &Experiment, runs: &[FinishedRun]) ->
 
 fn advice_for_run(run: &FinishedRun, point: &Point, columns: &[String]) -> Option<&'static str> {
     let scenario = &point.scenario;
-    // With `run.end_when`, a warning says it.
+    // With `run.end_when`, a separate warning covers this.
     if scenario.workload.is_empty() || point.ready.additions().end_when.is_some() {
         return None;
     }

@@ -1,4 +1,4 @@
-//! What a report needs to draw the overlays of an experiment: the degrees of one run of each, and the links of small ones.
+//! The tables for drawing an experiment's overlays: the node degrees in one run of each overlay, and the links of small ones.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{NodeId, Overlay};
@@ -7,7 +7,7 @@ use seedbed_reports as reports;
 use crate::experiment::Experiment;
 use crate::scenario::Cluster;
 
-/// Each overlay is generated once more for the report, which would take seconds for a larger one.
+/// The size of the largest overlay in a report. Each is generated again for the report, which would take seconds for a larger one.
 const DEGREES_NODES_MAX: u32 = 100_000;
 
 /// Adds the first run of each different overlay to the tables.
@@ -36,7 +36,7 @@ fn degree_rows(overlay: &Overlay, run: &reports::Run) -> Vec<reports::Degree> {
     counts.into_iter().map(row).collect()
 }
 
-/// Each link once, and each node without a link. An overlay that is too large to draw has no rows.
+/// One row for each link, and for each isolated node. An overlay that is too large to draw has no rows.
 fn link_rows(overlay: &Overlay, cluster: &Cluster, run: &reports::Run) -> Vec<reports::Link> {
     if overlay.nodes() as usize > reports::Link::NODES_MAX || overlay.links() > reports::Link::LINKS_MAX {
         return Vec::new();

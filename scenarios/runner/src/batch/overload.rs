@@ -1,4 +1,4 @@
-//! The bounds on metrics in a real run whose machine was overloaded.
+//! Handles the bounds on metrics in a real run whose machine was overloaded.
 
 use super::bounds::{self, BoundOutcome};
 use crate::common::remarks::Remarks;

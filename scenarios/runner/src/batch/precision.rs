@@ -1,4 +1,4 @@
-//! `run --until`: more seeds, in fixed rounds, until an interval is narrow enough.
+//! Implements `run --until`, which adds seeds in fixed rounds until a confidence interval is narrow enough.
 
 use std::str::FromStr;
 
@@ -9,7 +9,7 @@ use super::runs::Runs;
 use crate::experiment::Experiment;
 use crate::plan::metrics::Column;
 
-/// An interval that is to be narrow enough at every point of the sweep.
+/// A target width for a metric's confidence interval, which every point of the sweep must reach.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Precision {
     metric: String,
@@ -17,25 +17,24 @@ pub struct Precision {
     width: HalfWidth,
 }
 
-/// What the interval is about.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Statistic {
     Mean,
     Quantile(f64),
 }
 
-/// The greatest half width.
+/// The maximum half width of the confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum HalfWidth {
-    /// As a share of the figure.
+    /// A fraction of the estimated value.
     Share(f64),
-    /// In the unit of the metric.
+    /// A width in the unit of the metric.
     Absolute(f64),
 }
 
-/// The fewest seeds: with fewer, an interval can be narrow by chance.
+/// The minimum number of seeds. With fewer, an interval can be narrow by chance.
 const SEEDS_MIN: u64 = 30;
-/// A metric that has had one value with N seeds is taken for constant. Without a limit, a true constant would never end.
+/// The number of seeds with one value after which a metric counts as constant. Without this limit, a true constant would run forever.
 const CONSTANT_AFTER_SEEDS: usize = 1_000;
 
 impl FromStr for Precision {
@@ -67,13 +66,13 @@ impl FromStr for Precision {
 }
 
 impl Precision {
-    /// The number of seeds of the first round, if the scenario asks for this number.
+    /// The number of seeds in the first round, for a scenario that asks for `seeds`.
     #[must_use]
     pub fn first(seeds: u64) -> u64 {
         seeds.max(SEEDS_MIN)
     }
 
-    /// The number of seeds of the next round: half as many again, whatever was found.
+    /// The number of seeds of the next round: 50 % more, regardless of the results.
     #[must_use]
     pub const fn next(seeds: u64) -> u64 {
         seeds + seeds.div_ceil(2)
@@ -92,7 +91,7 @@ impl Precision {
         self.width_ratio(pool).is_some_and(|width_ratio| width_ratio <= 1.0)
     }
 
-    /// The value of all runs, if a mean is asked for and they do not differ. The interval of a quantile is right for equal values, too.
+    /// The common mean of all runs, if a mean is requested and they do not differ. A quantile's interval is valid for equal values, too.
     fn constant_value(&self, pool: &Pool) -> Option<f64> {
         let (first, others) = pool.means().split_first()?;
         (self.figure == Statistic::Mean && !others.is_empty() && others.iter().all(|other| other == first))
@@ -110,17 +109,17 @@ impl Precision {
         Some(if high == low { 0.0 } else { (high - low) / 2.0 / allowed })
     }
 
-    /// The number of seeds of the first round that is not over, if this number of seeds has runs.
+    /// The size of the first round with at least `done` seeds, for a scenario that asks for `seeds`.
     #[must_use]
     pub fn round(seeds: u64, done: u64) -> u64 {
         let rounds = std::iter::successors(Some(Self::first(seeds)), |seeds| Some(Self::next(*seeds)));
         rounds.into_iter().find(|round| *round >= done).unwrap_or(done)
     }
 
-    /// Whether the experiment has the metric.
+    /// Checks that the experiment has the metric.
     ///
     /// # Errors
-    /// The metrics that it has.
+    /// If the metric is unknown. The message lists the known ones.
     pub fn check(&self, experiment: &Experiment) -> Result<(), String> {
         let with_numbers = |column: &&Column| matches!(column, Column::Number(_) | Column::Samples(_));
         let metrics = experiment.columns.iter().filter(with_numbers).map(|column| column.metric().name);
@@ -156,10 +155,10 @@ impl HalfWidth {
     }
 }
 
-/// What to tell after a round of `--until`: what equal values prove, and how far the end is if it is far.
+/// The remarks after a round of `--until`: what constant values prove, and an estimate of the seeds needed if the target is far off.
 #[must_use]
 pub fn precision_remarks(precision: &Precision, runs: &Runs, experiment: &Experiment) -> Vec<String> {
-    /// An interval that is N times too wide takes many more rounds.
+    /// An interval that is too wide by more than this factor takes many more rounds.
     const FAR_WIDTH_RATIO: f64 = 3.0;
 
     let points = runs.values(experiment, &precision.metric);

@@ -1,4 +1,4 @@
-//! What the results of `--quick` say of the experiment in its full size.
+//! Marks the results of `--quick` as a preview, and gives the command for the full experiment.
 
 use seedbed_reports::__private::Preview;
 use seedbed_reports::About;
@@ -7,9 +7,9 @@ use crate::common::engine::Engine;
 use crate::common::shell::{quoted, quoted_assignment};
 use crate::experiment::Experiment;
 
-/// A longer value, such as the cases of a sweep, is not shown.
+/// The length of the longest value that is shown. A longer one, such as the cases of a sweep, is elided.
 const VALUE_BYTES_MAX: usize = 30;
-/// These only adapt the report to the shorter runs.
+/// The keys that only adapt the report to the shorter runs.
 const REPORT_ONLY_KEYS: [&str; 2] = ["question", "chart"];
 
 /// The rows of `about.csv` that mark a preview. `None` unless `--quick` has set something.
@@ -35,7 +35,7 @@ fn quick_overrides(experiment: &Experiment) -> Vec<String> {
     changes
 }
 
-/// The arguments that run the whole experiment, if this is a preview of it.
+/// The command-line arguments that run the full experiment. `None` unless this is a `--quick` preview.
 #[must_use]
 pub fn full_run_arguments(experiment: &Experiment) -> Option<String> {
     if quick_overrides(experiment).is_empty() {

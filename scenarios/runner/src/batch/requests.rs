@@ -1,4 +1,4 @@
-//! Which runs keep their requests for charts over time.
+//! Decides which runs keep their requests for charts over time.
 
 use seedbed_contract::Findings;
 use seedbed_reports::__private::{RequestTables, shows_requests};
@@ -10,10 +10,10 @@ use crate::common::monitor::RequestDetail;
 use crate::experiment::{Experiment, Point};
 use crate::scenario::ChartSpec;
 
-/// The report's own chart chooses among at most N points, which are spread evenly over the sweep.
+/// The maximum number of points for the report's default request chart. They are spread evenly over the sweep.
 const CHARTED_POINTS_MAX: usize = 64;
 
-/// Like timelines, these charts show the first run of a point.
+/// How much a run must record about its requests. Like timelines, request charts show only the first run of a point.
 pub(super) fn request_detail(experiment: &Experiment, job: Job) -> RequestDetail {
     let is_charted = job.seed == experiment.seeds.start
         && (job.point.is_multiple_of(experiment.points.len().div_ceil(CHARTED_POINTS_MAX))
@@ -41,7 +41,7 @@ pub(super) fn request_tables(job: Job, findings: &Findings) -> RequestTables {
     tables
 }
 
-/// In the journal of an earlier release, a record ends before these tables.
+/// Deserialises a trailing field, or returns its default: in the journal of an earlier release, a record ends before that field.
 pub(super) fn read_if_there<'de, D: Deserializer<'de>, T: Default + Deserialize<'de>>(
     from: D,
 ) -> Result<T, D::Error> {

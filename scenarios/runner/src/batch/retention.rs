@@ -1,4 +1,4 @@
-//! How much an experiment keeps of a run, and whether that is enough for another experiment.
+//! Tracks how much of a run's data an experiment retains, and whether that is enough to reuse the run in another experiment.
 
 use seedbed_contract::ordered::OrderedSet;
 use serde::{Deserialize, Serialize};
@@ -9,32 +9,31 @@ use crate::common::run_outcome::RunOutcome;
 use crate::experiment::{Experiment, Point};
 use crate::scenario::{ChartSpec, Kind};
 
-/// Numbers of rows in the tables that an experiment limits.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 pub(super) struct RowCounts {
-    /// Of one metric or series.
+    /// The number of values of one metric or series.
     pub(super) values: usize,
-    /// Spans, or faults.
+    /// The number of timeline spans, or of faults.
     pub(super) timeline: usize,
-    /// Bars of a Gantt chart, or its nodes.
+    /// The number of bars, or of nodes, in a Gantt chart.
     pub(super) bars: usize,
 }
 
-/// What an experiment asks of one run. It depends on the charts, and on the number of runs.
+/// The data that an experiment needs to retain of one run. This depends on the charts, and on the number of runs.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 pub(super) struct RetentionNeeds {
     pub(super) limits: RowCounts,
     pub(super) has_request_charts: bool,
-    /// The first run of a guest is repeated with another seed, which may give a warning.
+    /// Whether this is a guest's run with the first seed. Such a run is repeated with another seed, which may give a warning.
     pub(super) is_first: bool,
     pub(super) is_audited: bool,
 }
 
-/// What the tables of a run leave out.
+/// The limits under which a run's rows were retained, and what its tables leave out.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(super) struct RetainedData {
     pub(super) demand: RetentionNeeds,
-    /// The sizes without any limit.
+    /// The row counts before any limit was applied.
     sizes: RowCounts,
     /// The metrics with values for which the experiment has no column.
     pub(super) unlisted: OrderedSet<String>,
@@ -61,7 +60,7 @@ impl RetentionNeeds {
     }
 }
 
-/// How many bars may be kept of a point: none, unless a Gantt chart shows it. Each shows the first of its points.
+/// The maximum number of bars retained for a point: 0 unless a Gantt chart shows it. Each chart shows the first point it selects.
 fn bars_max(experiment: &Experiment, point: usize) -> usize {
     let gantts = experiment.scenario().chart.iter().filter(|spec| spec.kind == Kind::Gantt);
     let first = |spec: &ChartSpec| experiment.points.iter().position(|at| spec.selects(&at.labels));
@@ -96,7 +95,7 @@ impl RetainedData {
         Self { demand, sizes, unlisted, cut_series: thinning::truncated_series(findings) }
     }
 
-    /// Whether the rows for another demand follow from those of this run.
+    /// Whether the rows that `wanted` needs can be derived from the retained ones.
     pub(super) fn satisfies(&self, wanted: RetentionNeeds) -> bool {
         let (had, sizes) = (self.demand, self.sizes);
         let is_alike = |of: fn(RowCounts) -> usize| {

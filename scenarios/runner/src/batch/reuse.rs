@@ -1,4 +1,4 @@
-//! The runs that a result folder keeps for `seedbed run --reuse`, and whether they are those of another experiment, too.
+//! The runs that a result folder caches for `seedbed run --reuse`, and the checks of whether another experiment may use them.
 //!
 //! A run is reused only if the experiment would make the same rows of it. Whatever is in doubt runs again.
 
@@ -29,41 +29,39 @@ use crate::scenario::ChartSpec;
 #[derive(Debug)]
 pub struct CachedRuns {
     summary: ScenarioSummary,
-    /// What the runs of guests have found on their machine.
+    /// The files and the environment that the runs of guests depended on.
     pub dependencies: Dependencies,
-    /// The positions of the points in `origin`.
+    /// The index of each point in `summary`, by its labels.
     by_labels: OrderedMap<Vec<(String, String)>, u32>,
     by_keys: OrderedMap<Fingerprint, u32>,
     runs: OrderedMap<(u32, u64), FinishedRun>,
 }
 
-/// The runs that an experiment has taken.
 #[derive(Debug, Default)]
 pub struct ReusedRuns {
-    /// With the numbers of its own points.
+    /// The reused runs, renumbered to the points of the new experiment.
     pub runs: Vec<FinishedRun>,
-    /// Why the first of the others could not be taken.
+    /// The reason why the first rejected run could not be reused.
     pub reason: Option<String>,
 }
 
-/// All that the scenario decides about runs, apart from their seeds.
+/// Everything in a scenario that determines its runs, apart from their seeds.
 #[derive(Debug, Deserialize, Serialize)]
 struct ScenarioSummary {
     files: BTreeMap<String, Hash>,
-    /// Those of [`seedbed_reports::Run::values`].
+    /// The columns of [`seedbed_reports::Run::values`].
     cells: Vec<ValueColumn>,
     replaced_metrics: Vec<String>,
     request_charts: Vec<RequestChart>,
     points: Vec<CachedPoint>,
 }
 
-/// A column of `runs.csv`.
 #[derive(Debug, Deserialize, PartialEq, Serialize)]
 struct ValueColumn {
     name: String,
     role: Role,
     metric: String,
-    /// Its value in a run that has not measured the metric.
+    /// The column's value in a run that has not measured the metric.
     absent: Value,
 }
 
@@ -109,7 +107,7 @@ impl ScenarioSummary {
     }
 }
 
-/// Why the runs of an experiment are never reused, if that is so.
+/// The reason why the runs of an experiment can never be reused. `None` if they can.
 #[must_use]
 pub fn why_never_reused(experiment: &Experiment) -> Option<&'static str> {
     if experiment.request.engine == Engine::Real {
@@ -120,7 +118,7 @@ pub fn why_never_reused(experiment: &Experiment) -> Option<&'static str> {
 }
 
 impl CachedRuns {
-    /// Writes the runs of an experiment. The same runs give the same bytes, in whatever parts they were done.
+    /// Writes the runs of an experiment. The same runs give the same bytes, however they were split into shards or resumed commands.
     ///
     /// # Errors
     /// If `to` fails.
@@ -169,7 +167,7 @@ impl CachedRuns {
         Self { summary, dependencies, by_labels, by_keys, runs }
     }
 
-    /// The highest seed of its runs. `None` if it has no runs.
+    /// The highest seed among the cached runs. `None` if there are no runs.
     #[must_use]
     pub fn last_seed(&self) -> Option<u64> {
         self.runs.keys().map(|(_, seed)| *seed).max()
@@ -183,10 +181,10 @@ impl CachedRuns {
         Some(reason)
     }
 
-    /// Checks that the guests of an experiment would find their machine as these runs have.
+    /// Checks that the guests of an experiment would find the same files and environment as the cached runs did.
     ///
     /// # Errors
-    /// What has changed.
+    /// If a dependency has changed. The message names it.
     pub fn check_dependencies(&self, experiment: &Experiment) -> Result<(), String> {
         self.dependencies.check_unchanged(experiment)
     }
@@ -194,7 +192,7 @@ impl CachedRuns {
     /// Checks those parts of the scenario that all runs depend on.
     ///
     /// # Errors
-    /// Why the experiment can use none of them.
+    /// If the experiment can use none of the cached runs. The message says why.
     pub fn check_scenario(&self, experiment: &Experiment) -> Result<(), String> {
         let (old, new) = (&self.summary, ScenarioSummary::of(experiment));
         let known = new.points.iter().filter_map(|point| Some((point, self.matching_point(point)?.1)));
@@ -222,7 +220,7 @@ impl CachedRuns {
         Ok(())
     }
 
-    /// Whether the experiment has all of its points, with the same keys.
+    /// Whether the experiment has all cached points, with the same keys.
     #[must_use]
     pub fn is_subset_of(&self, experiment: &Experiment) -> bool {
         let keys: OrderedSet<&Fingerprint> =
@@ -230,7 +228,7 @@ impl CachedRuns {
         self.summary.points.iter().all(|point| keys.contains(&point.keys))
     }
 
-    /// The point with the same keys, whatever it was called. Without one, that with the same labels tells what has changed.
+    /// Finds the cached point with the same keys, whatever its labels. Else finds that with the same labels, which shows what changed.
     fn matching_point(&self, point: &CachedPoint) -> Option<(u32, &CachedPoint)> {
         let cached = |place: &u32| (*place, &self.summary.points[*place as usize]);
         let named = self.by_labels.get(&point.labels).map(cached);
@@ -240,12 +238,12 @@ impl CachedRuns {
             .or(named)
     }
 
-    /// For each cell of another experiment, its position among those of these runs.
+    /// For each column of `new`, its index among the columns of the cached runs.
     fn old_cell_indices(&self, new: &ScenarioSummary) -> Vec<Option<usize>> {
         new.cells.iter().map(|cell| self.summary.cells.iter().position(|old| old == cell)).collect()
     }
 
-    /// The run that [`take_runs`](Self::take_runs) may give for a job. Only its digest and its cells are of use.
+    /// Returns a copy of the run that [`take_runs`](Self::take_runs) may give for a job. Use only its digest and its cells.
     pub(super) fn peek_run(&self, experiment: &Experiment, job: Job) -> Option<FinishedRun> {
         let point = CachedPoint::of(&experiment.points[job.point]);
         let (place, _) = self.matching_point(&point).filter(|(_, cached)| cached.keys == point.keys)?;
@@ -264,7 +262,7 @@ impl CachedRuns {
         .ok()
     }
 
-    /// Takes the runs for these jobs. [`check_scenario`](Self::check_scenario) must have passed.
+    /// Removes and returns the reusable runs for these jobs. [`check_scenario`](Self::check_scenario) must have passed.
     pub fn take_runs(&mut self, experiment: &Experiment, jobs: &[Job]) -> ReusedRuns {
         let new = ScenarioSummary::of(experiment);
         let old_indices = self.old_cell_indices(&new);
@@ -288,7 +286,7 @@ impl CachedRuns {
     }
 }
 
-/// Like [`Journal::create`], with the notes that let another experiment of this build reuse the runs.
+/// Creates a journal like [`Journal::create`], with the notes that let another experiment of this build reuse the runs.
 ///
 /// # Errors
 /// If it cannot be written.
@@ -304,7 +302,7 @@ pub fn create_journal(
     Journal::create_with_notes(path, name, &notes, runs.iter())
 }
 
-/// Like [`Journal::keep`], after the dependencies that the journal lacks.
+/// Appends a run like [`Journal::keep`], preceded by the dependencies that the journal lacks.
 pub fn append_to_journal(journal: &Journal, experiment: &Experiment, run: &FinishedRun) {
     experiment.drain_new_dependencies(|dependencies| journal.queue_note(&encode_note(&dependencies)));
     journal.keep(run);
@@ -334,7 +332,7 @@ struct RunConversion<'a> {
     job: Job,
     old: &'a ScenarioSummary,
     new: &'a ScenarioSummary,
-    /// For each new cell, its position among the old ones.
+    /// For each new column, its index among the old ones.
     old_indices: &'a [Option<usize>],
 }
 
@@ -355,7 +353,7 @@ impl RunConversion<'_> {
         let has_own_warnings =
             recorded.demand.is_first && !wanted.is_first || recorded.demand.is_audited && !wanted.is_audited;
         let lacks_chart = new.request_charts.iter().any(|chart| !old.request_charts.contains(chart));
-        // A metric gives way to an axis of its name.
+        // An axis hides a metric with the same name.
         let hides_metric = |(axis, _): &(String, String)| run.samples.iter().any(|row| row.metric == *axis);
         let is_renamed = now.labels != before.labels;
         if is_renamed && now.labels.iter().any(hides_metric)

@@ -14,7 +14,7 @@ use crate::experiment::Experiment;
 use crate::experiment::named_check::NamedCheck;
 use crate::plan::metrics::{ALSO_VIOLATED, NOT_EXERCISED, NOT_JUDGED, free_name};
 
-/// What one run adds to the tables.
+/// The rows that one run adds to the result tables.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct FinishedRun {
     pub(crate) run: reports::Run,
@@ -25,26 +25,26 @@ pub struct FinishedRun {
     pub(crate) series: Vec<reports::Series>,
     pub(crate) faults: Vec<reports::Fault>,
     pub(super) violations: Vec<reports::Violation>,
-    /// For each rule of the point whether it held; none if it was not judged, or is not meant for the point.
+    /// For each rule of the point, whether it held. `None` if it was not judged, or does not apply to the point.
     pub(super) held: Vec<Option<bool>>,
-    /// What it owed and did not keep.
+    /// The guarantee whose violation ended the run, if any.
     pub(crate) failed: Option<RunGuarantee>,
     pub(super) verdicts: Vec<reports::RunVerdict>,
     pub(crate) warnings: Vec<String>,
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) requests: RequestTables,
-    /// A note for the terminal. Older journals end before it.
+    /// A note for the terminal if idle timers have made the run slow. Older journals end before it.
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) idle_timers: Option<String>,
-    /// What `samples` stand for, where they are not all values.
+    /// The statistics of the original values, for each metric whose `samples` were thinned.
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) thinned: Vec<Thinned>,
-    /// `None` if the run was read from tables, which lack some of its rows. Such a run is never reused.
+    /// The retention limits of the rows. `None` if the run was read from tables, which lack some rows; such a run is never reused.
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) recorded: Option<RetainedData>,
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) has_messages_to_oneself: bool,
-    /// A run with a side effect is never reused.
+    /// A side effect of the run, such as writing a file. A run that has one is never reused.
     #[serde(default, deserialize_with = "requests::read_if_there")]
     pub(super) side_effect: Option<SideEffect>,
 }
@@ -56,14 +56,14 @@ pub struct Runs(OrderedMap<(u32, u64), FinishedRun>);
 /// A part of an experiment's runs, for one of several machines: every `count`-th, from `index` on.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Shard {
-    /// From 0.
+    /// The index of this shard, counted from 0.
     pub index: usize,
-    /// The number of parts.
+    /// The total number of shards.
     pub count: usize,
 }
 
 impl Shard {
-    /// All runs.
+    /// The single shard that contains all runs.
     pub const WHOLE: Self = Self { index: 0, count: 1 };
 }
 
@@ -74,33 +74,33 @@ pub fn note_on_idle_timers(runs: &Runs) -> Option<String> {
 }
 
 impl Runs {
-    /// How many there are.
+    /// The number of runs.
     #[must_use]
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there are none.
+    /// Whether there are no runs.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// All of them, in order.
+    /// All runs, ordered by point and seed.
     #[must_use]
     pub fn into_runs(self) -> Vec<FinishedRun> {
         self.0.into_values().collect()
     }
 
-    /// All of them, in order.
+    /// All runs, ordered by point and seed.
     pub fn iter(&self) -> impl Iterator<Item = &FinishedRun> {
         self.0.values()
     }
 
-    /// Adds runs.
+    /// Adds runs, and skips those that are already present.
     ///
     /// # Errors
-    /// If one is there already and came out differently.
+    /// If a run is already present with a different digest.
     pub fn add(&mut self, runs: impl IntoIterator<Item = FinishedRun>) -> Result<(), String> {
         for run in runs {
             let place = (run.run.point, run.run.seed);
@@ -119,7 +119,7 @@ impl Runs {
         Ok(())
     }
 
-    /// The runs of a part of an experiment that are still to be done.
+    /// The jobs of a shard that have no finished run yet.
     #[must_use]
     pub fn missing(&self, experiment: &Experiment, shard: Shard) -> Vec<Job> {
         let all = (0..experiment.points.len())
@@ -128,25 +128,25 @@ impl Runs {
         own.filter(|job| !self.0.contains_key(&(job.point as u32, job.seed))).collect()
     }
 
-    /// The tables of an experiment with these runs.
+    /// Builds the experiment's result tables from these runs.
     #[must_use]
     pub fn results(self, experiment: &Experiment) -> Results {
         self.judged_results(experiment).results
     }
 
-    /// Drops the runs that the machine has kept from ending, so that they are missing.
+    /// Drops the runs that the host machine could not finish, so that they count as missing.
     pub fn forget_stalled(&mut self, experiment: &Experiment) {
         self.0.retain(|_, run| !run.is_stalled(experiment));
     }
 
-    /// The tables of an experiment with these runs, and those of its verdicts.
+    /// Builds the experiment's result tables and verdict tables from these runs.
     #[must_use]
     pub fn judged_results(mut self, experiment: &Experiment) -> JudgedResults {
         self.trim_to_limits(experiment);
         tables::assemble(experiment, self.into_runs())
     }
 
-    /// Leaves each run the rows for which an experiment of this size has room.
+    /// Trims each run to the row limits of an experiment of this size.
     pub(super) fn trim_to_limits(&mut self, experiment: &Experiment) {
         self.0.values_mut().for_each(|run| run.trim_to_limits(experiment));
     }
@@ -170,15 +170,15 @@ impl Runs {
     /// experiment.
     ///
     /// # Errors
-    /// If it has a point that the experiment does not have.
+    /// If the folder has a point that the experiment does not have.
     pub fn of_tables(tables: &reports::Experiment, experiment: &Experiment) -> Result<Self, String> {
         Self::of_judged_tables(tables, &reports::Verdicts::default(), experiment)
     }
 
-    /// The same with the messages of the folder's verdicts.
+    /// Reads runs like [`of_tables`](Self::of_tables), together with the messages of the folder's verdicts.
     ///
     /// # Errors
-    /// If it has a point that the experiment does not have.
+    /// If the folder has a point that the experiment does not have.
     pub fn of_judged_tables(
         tables: &reports::Experiment,
         verdicts: &reports::Verdicts,
@@ -280,7 +280,7 @@ impl Runs {
             };
         }
         rows!(samples, spans, bars, bar_nodes, series, faults);
-        // What is said of all runs together is found out again.
+        // Violations that concern all runs together are computed again.
         let is_of_run = |check: &str| {
             RunGuarantee::named(check).is_some()
                 || experiment.points.iter().any(|point| point.checks.iter().any(|known| known.label == check))
@@ -325,7 +325,7 @@ impl FinishedRun {
         self.run.seed
     }
 
-    /// Whether the machine has kept the run from ending.
+    /// Whether the host machine lacked the time or the resources to finish the run.
     #[must_use]
     pub fn is_stalled(&self, experiment: &Experiment) -> bool {
         self.failed.is_some_and(|owed| experiment.is_machine_failure(owed))
@@ -351,7 +351,7 @@ impl FinishedRun {
     }
 }
 
-/// The names of what a run has in `runs.csv`, in order.
+/// The names of the value columns of `runs.csv`, in order.
 pub(crate) fn value_columns(experiment: &Experiment) -> Vec<String> {
     let columns = experiment.columns.iter().flat_map(|column| column.rows());
     let own = columns.filter(|row| [reports::Role::Metric, reports::Role::Text].contains(&row.role));

@@ -1,5 +1,4 @@
-//! The set-up of an experiment as its report tells it: what was said beyond the defaults, with all values of
-//! the sweep.
+//! Describes an experiment's setup for its report: the settings that differ from the defaults, with all values of the sweep.
 
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::policy::Identity;
@@ -13,7 +12,6 @@ use crate::scenario::{ClassSpec, Fault, Scenario};
 
 /// The maximum number of values of one key that are listed.
 const VALUES_MAX: usize = 8;
-/// The longest value that is told whole, in characters.
 const VALUE_CHARS_MAX: usize = 200;
 
 pub(crate) fn setup_rows(experiment: &Experiment) -> Vec<About> {
@@ -84,7 +82,7 @@ pub(crate) fn setup_rows(experiment: &Experiment) -> Vec<About> {
     rows
 }
 
-/// All protocols that run, by name.
+/// The sorted names of the experiment's protocols.
 pub(crate) fn protocols(experiment: &Experiment) -> Vec<&str> {
     let mut protocols: Vec<&str> =
         experiment.points.iter().map(|point| point.scenario.protocol.as_str()).collect();
@@ -93,7 +91,7 @@ pub(crate) fn protocols(experiment: &Experiment) -> Vec<&str> {
     protocols
 }
 
-/// Values by key, each once, in the order of points; `None` where nothing is said.
+/// The distinct values of each key, in the order of points. `None` stands for a point that does not set the key.
 #[derive(Default)]
 struct ValuesByKey {
     keys: Vec<(String, Vec<Option<String>>)>,
@@ -104,7 +102,7 @@ impl ValuesByKey {
     fn add_table(&mut self, table: &[(String, String)]) {
         for (key, _) in table {
             if !self.keys.iter().any(|(known, _)| known == key) {
-                // Earlier tables did not say it.
+                // Earlier tables did not set this key.
                 self.keys.push((key.clone(), vec![None; self.tables.min(1)]));
             }
         }
@@ -117,13 +115,13 @@ impl ValuesByKey {
         self.tables += 1;
     }
 
-    /// All of it, except some keys.
+    /// Formats all keys but those in `except` as `key = a / b`, separated by commas.
     fn describe(&self, except: &[&str], shape: &Shape) -> String {
         let keys = self.joined_values(shape).filter(|(key, _)| !except.contains(key));
         keys.map(|(key, values)| format!("{key} = {values}")).collect::<Vec<_>>().join(", ")
     }
 
-    /// Each key with its values; where nothing is said, what the shape says of defaults.
+    /// Each key with its values, joined by ` / `. An unset value shows as its default in `shape`.
     fn joined_values(&self, shape: &Shape) -> impl Iterator<Item = (&str, String)> {
         self.keys.iter().map(move |(key, values)| {
             let shown = values.iter().take(VALUES_MAX);
@@ -134,14 +132,13 @@ impl ValuesByKey {
     }
 }
 
-/// What a key is where nobody says anything.
 fn default_value(shape: &Shape, key: &str) -> String {
     let Shape::Table(fields) = shape else { return "none".into() };
     let field = fields.plain.iter().find(|field| field.name == key);
     field.and_then(|field| field.default.clone()).unwrap_or_else(|| "none".into())
 }
 
-/// What differs between points, each once.
+/// The distinct texts that `what` gives for the points, joined by ` / `.
 fn distinct_values(points: &[Point], what: impl Fn(&Scenario) -> String) -> String {
     let mut all: Vec<String> = Vec::new();
     for text in points.iter().map(|point| what(&point.scenario)) {
@@ -162,7 +159,7 @@ fn describe_duration(scenario: &Scenario) -> String {
     }
 }
 
-/// What is said of a section beyond its defaults.
+/// Describes the keys of a scenario section that differ from their defaults, over all points.
 fn describe_section<T: Setting>(
     points: &[Point],
     except: &[&str],
@@ -181,7 +178,7 @@ fn describe_classes(points: &[Point]) -> String {
     distinct_values(points, |scenario| scenario.class.iter().map(braced).collect::<Vec<_>>().join(", "))
 }
 
-/// Faults by their names. Those without a name can only be told as the list that they are in.
+/// Describes each fault under its name. If any fault has no name, one row lists all faults.
 fn describe_faults(points: &[Point]) -> Vec<(String, String)> {
     let all = || points.iter().flat_map(|point| &point.scenario.fault);
     if all().next().is_none() {
@@ -213,7 +210,6 @@ fn describe_faults(points: &[Point]) -> Vec<(String, String)> {
         .collect()
 }
 
-/// The keys that were said to be other than by default.
 fn non_default_keys<T: Setting>(section: &T) -> Vec<(String, String)> {
     let Some(Value::Table(table)) = section.write().map(|value| without_defaults(&value, &T::shape())) else {
         return Vec::new();
@@ -222,7 +218,7 @@ fn non_default_keys<T: Setting>(section: &T) -> Vec<(String, String)> {
     table.entries().iter().map(text).collect()
 }
 
-/// These keys with their values, in one line.
+/// Formats a section's non-default keys with their values, in one line.
 pub(crate) fn settings_text<T: Setting>(section: &T) -> String {
     non_default_keys(section)
         .iter()
@@ -239,12 +235,11 @@ fn truncated(value: &Value) -> String {
     }
 }
 
-/// A value without the keys that are as by default.
 fn without_defaults(value: &Value, shape: &Shape) -> Value {
     match (value, shape) {
         (Value::Table(table), Shape::Table(fields)) => Value::Table(table_without_defaults(table, fields)),
         (Value::Table(table), Shape::Either(shapes)) => {
-            // The short form of a distribution that is constant.
+            // A constant distribution is shown in its short form.
             let is_constant = table.find("distribution").and_then(Node::text) == Some("constant");
             let whole = shapes.iter().find(|shape| matches!(shape, Shape::Table(_)));
             match (table.find("value"), whole) {

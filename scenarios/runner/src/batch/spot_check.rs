@@ -11,16 +11,16 @@ use super::{Job, delegated_runs, run_for_parent};
 use crate::experiment::Experiment;
 use crate::experiment::copy::unchanged_result_folder;
 
-/// The outcome of [`spot_check`].
+/// The result of repeating cached runs in [`spot_check`].
 #[derive(Debug, Default)]
 pub struct SpotCheck {
     /// The number of runs that were repeated.
     pub repeated: usize,
-    /// The run that has come out differently, in words.
+    /// A message about the run whose repetition differed, if any did.
     pub difference: Option<String>,
 }
 
-/// Repeats one of the kept runs for each class and each policy of the user. It stops at the first difference.
+/// Repeats one cached run for each of the user's classes and policies. Stops at the first difference.
 #[must_use]
 pub fn spot_check(experiment: &Experiment, cached: &CachedRuns) -> SpotCheck {
     let mut outcome = SpotCheck::default();
@@ -51,13 +51,13 @@ fn repeat_run(experiment: &Experiment, job: Job) -> FinishedRun {
     }
 }
 
-/// The digest does not cover the metrics that a class computes itself. As texts, two values that are NaN are equal.
+/// Compares digests and values, as the digest omits metrics that a class computes itself. Values compare as text, so NaN equals NaN.
 fn has_same_row(one: &FinishedRun, other: &FinishedRun) -> bool {
     let [one, other] = [one, other].map(|it| (&it.run.digest, format!("{:?}", it.run.values)));
     one == other
 }
 
-/// If the experiment repeats a result folder: a warning if any run has another digest than there. The caller checks the model version.
+/// Warns if the experiment repeats a result folder and any run's digest differs from it. The caller checks the model version.
 #[must_use]
 pub fn digest_mismatch_warning(
     experiment: &Experiment,

@@ -1,5 +1,5 @@
-//! Simulated runs on threads of their own. A step that never returns ends its run, not the experiment: no
-//! thread can be ended from outside, so it is left alone and a new one takes its place.
+//! Executes simulated runs on supervised threads. A step that never returns ends its run, not the experiment. A thread cannot be killed
+//! from outside, so it is abandoned and a new one takes its place.
 
 use std::cell::Cell;
 use std::io::{self, Write};
@@ -22,24 +22,22 @@ use crate::execution::ready::Ready;
 use crate::execution::trial::{Examined, Listener, Trial};
 use crate::experiment::Point;
 
-/// How often a run is looked at.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// How long a step may compute or be blocked, unless `run.step_limit` says it. Most take microseconds.
+/// How long a step may compute or be blocked, unless `run.step_limit` is set. Most take microseconds.
 const STEP_TIME_MAX: Duration = Duration::from_millis(if cfg!(test) { 500 } else { 10_000 });
-/// A guest ends its own step at `run.step_limit`, and can tell the line. It gets this extra time to do that.
+/// Extra time for a guest, which interrupts its own step at `run.step_limit` and can then report the source line.
 const GUEST_GRACE: Duration = Duration::from_secs(2);
-/// The time for the repetition that finds the input of a step that does not return: at least this, and that of N steps.
+/// The minimum time limit of the replay that finds a hung step's input. The replay also gets at least `REPLAY_STEPS` step limits.
 const REPLAY_TIME_MIN: Duration = Duration::from_secs(60);
 const REPLAY_STEPS: u32 = 6;
-/// A step is starved if the real time is N times its limit, and at least [`REAL_TIME_MAX`].
+/// A step counts as starved after this multiple of its limit in real time, but not before [`REAL_TIME_MAX`].
 const STARVED_FACTOR: u32 = 60;
-/// The longest input that is told, in bytes.
 const INPUT_BYTES_MAX: usize = 500;
 
 type ThreadJob = Box<dyn FnOnce() + Send>;
 
 thread_local! {
-    /// Carries out the runs of this thread, one after the other.
+    /// The thread that executes the runs of the current thread, one after the other.
     static RUN_THREAD: Cell<Option<RunThread>> = const { Cell::new(None) };
 }
 
@@ -47,13 +45,13 @@ static WAITS_FOR_DEBUGGER: AtomicBool = AtomicBool::new(false);
 static HAS_ABANDONED_THREAD: AtomicBool = AtomicBool::new(false);
 static DESCRIBE_HANG: OnceLock<fn() -> Option<String>> = OnceLock::new();
 
-/// From now on, a step may take any time, because somebody looks at it in a debugger.
+/// Lifts the time limit of steps, because the user may pause them in a debugger.
 pub fn wait_for_debugger() {
     WAITS_FOR_DEBUGGER.store(true, Ordering::Relaxed);
 }
 
-/// `describe` says where a guest hangs, or returns `None` if none does. No repeat of the run could tell that, because the step
-/// that hangs keeps the interpreter.
+/// Registers a function that says where a guest hangs, or returns `None` if none does. A replay of the run could not find that out, because
+/// the hung step holds the interpreter.
 pub fn describe_hangs_with(describe: fn() -> Option<String>) {
     let _ = DESCRIBE_HANG.set(describe);
 }
@@ -62,25 +60,22 @@ fn step_limit_of(ready: &dyn Ready) -> Option<Duration> {
     ready.additions().step_limit.map(|limit| Duration::from_nanos(limit.as_nanos()))
 }
 
-/// The words for a step of this scenario that has reached its limit.
 fn step_limit_message(ready: &dyn Ready) -> String {
     let seconds = step_limit_of(ready).unwrap_or(STEP_TIME_MAX).as_secs_f64();
     format!("a step did not return within the `run.step_limit` of {seconds} s")
 }
 
-/// Whether a thread of this process was left alone in its step.
 pub(super) fn has_abandoned_thread() -> bool {
     HAS_ABANDONED_THREAD.load(Ordering::Relaxed)
 }
 
-/// The end of a run that a guest does not let continue.
+/// The outcome of a run in which a guest hangs. `None` if no guest reports a hang.
 fn guest_hang_outcome() -> Option<RunOutcome> {
     let message = format!("{}\nIf the step needs more time, raise `run.step_limit`", DESCRIBE_HANG.get()?()?);
     let failure = Some(RunFailure { owed: RunGuarantee::NoHang, at: None, message });
     Some(RunOutcome { failure, ..RunOutcome::default() })
 }
 
-/// A thread for runs.
 struct RunThread {
     jobs: Sender<ThreadJob>,
     thread: Thread,
@@ -98,18 +93,17 @@ impl RunThread {
     }
 }
 
-/// What has a limited time.
+/// The scope of a time limit: each step, or the whole replay of a hung run.
 #[derive(Clone, Copy)]
 enum TimeLimit {
     EachStep,
     WholeReplay,
 }
 
-/// Why a thread was left alone in its step.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum AbandonReason {
     Hangs,
-    /// The machine has given it too little time to tell: less than `limit` in the time `real`.
+    /// The step got too little CPU time for a verdict: less than `limit` within the real time `real`.
     Starved {
         limit: Duration,
         real: Duration,
@@ -117,7 +111,7 @@ enum AbandonReason {
 }
 
 impl AbandonReason {
-    /// The end of its run. `of_hang` gives that of a step that hangs, unless a guest knows better.
+    /// The outcome of the abandoned run. `of_hang` gives it for a hung step, unless a guest describes the hang itself.
     fn outcome(self, of_hang: impl FnOnce() -> RunOutcome) -> RunOutcome {
         let Self::Starved { limit, real } = self else { return guest_hang_outcome().unwrap_or_else(of_hang) };
         let message = format!(
@@ -130,7 +124,7 @@ impl AbandonReason {
     }
 }
 
-/// Does something on another thread, unless it takes too long there.
+/// Executes `work` on another thread, and abandons that thread if it exceeds the time limit.
 fn run_supervised<T: Send + 'static>(
     ready: &dyn Ready,
     monitor: &Arc<Monitor>,
@@ -143,7 +137,7 @@ fn run_supervised<T: Send + 'static>(
     let step_limit = step_limit_of(ready);
     let grace = if DESCRIBE_HANG.get().is_some() { GUEST_GRACE } else { Duration::ZERO };
     let step_time_max = step_limit.map_or(STEP_TIME_MAX, |limit| limit + grace);
-    // If it has ended, nobody tells anything, either.
+    // If the thread has ended, the receiver below reports the disconnection.
     let _ = runner.jobs.send(Box::new(move || {
         MONITOR.set(Some(shared));
         let _context = RunContext { step_limit, ..RunContext::default() }.enter();
@@ -187,8 +181,8 @@ fn run_supervised<T: Send + 'static>(
     }
 }
 
-/// Repeats one point with one seed, and tells its fingerprint after the first part if that is asked, or at its end if
-/// it came before.
+/// Repeats the run of a point and seed. If `first_part` asks for it, the fingerprint is taken after the first part, or at the end of a
+/// shorter run.
 pub(crate) fn repeat_run(
     ready: &Arc<dyn Ready>,
     seed: u64,
@@ -199,7 +193,7 @@ pub(crate) fn repeat_run(
     run_seed(ready, seed, monitor)
 }
 
-/// The same for the run that a report describes.
+/// Executes the run that a report describes. The fingerprint is as in [`repeat_run`].
 pub(crate) fn run_for_report(
     ready: &Arc<dyn Ready>,
     seed: u64,
@@ -220,13 +214,13 @@ fn run_seed(ready: &Arc<dyn Ready>, seed: u64, monitor: Monitor) -> (RunOutcome,
     });
     let outcome =
         result.unwrap_or_else(|reason| reason.outcome(|| explain_hang(ready, seed, None, &monitor)));
-    // A `Ready` of another crate tells only its digest.
+    // A `Ready` of another crate reports only its digest.
     let of_digest = || Some(Fingerprint { digest: outcome.digest?, contents: 0, state_bytes: 0 });
     let fingerprint = monitor.fingerprint.get().copied().or_else(of_digest);
     (outcome, fingerprint)
 }
 
-/// Runs a trial, unless a step hangs: then the listener is lost.
+/// Runs a trial on a supervised thread. If a step hangs, the listener is lost.
 pub(crate) fn run_trial<L: Listener + Send + 'static>(
     ready: &Arc<dyn Ready>,
     trial: Trial,
@@ -235,7 +229,6 @@ pub(crate) fn run_trial<L: Listener + Send + 'static>(
     run_trial_with_monitor(ready, trial, listener, &Arc::default())
 }
 
-/// The same for the first part of a trial.
 pub(crate) fn run_trial_first_part<L: Listener + Send + 'static>(
     ready: &Arc<dyn Ready>,
     trial: Trial,
@@ -267,14 +260,14 @@ fn run_trial_with_monitor<L: Listener + Send + 'static>(
     })
 }
 
-/// How `seedbed replay` repeats a run.
+/// The options with which `seedbed replay` repeats a run.
 #[derive(Default)]
 pub struct Replay {
-    /// Exactly these faults, instead of what the scenario's generators come to.
+    /// The faults to inject instead of those that the scenario generates.
     pub faults: Option<Vec<Timed>>,
-    /// The digest takes in the contents of messages, too.
+    /// Whether the digest also covers the contents of messages.
     pub audit: bool,
-    /// Takes every event in a line.
+    /// The writer of the event log, which gets one line for each event.
     pub log: Option<Box<dyn Write + Send>>,
 }
 
@@ -287,8 +280,7 @@ impl std::fmt::Debug for Replay {
     }
 }
 
-/// Runs one point with one seed, and says whether the log could be written. It is whole up to a step that
-/// does not return.
+/// Runs one point with one seed, and says whether the log could be written. If a step hangs, the log is complete up to that step.
 pub fn replay(point: &Point, seed: u64, how: Replay) -> (RunOutcome, io::Result<()>) {
     replay_with_tables(point, seed, how, None, None)
 }
@@ -319,7 +311,7 @@ pub fn replay_with_tables(
     })
 }
 
-/// A log that two threads can reach. Its reader may take its time, which is not the fault of a step.
+/// An event log that two threads share. Time spent waiting for a slow reader is not charged to a step.
 #[derive(Clone)]
 struct SharedLog {
     out: Arc<Mutex<Box<dyn Write + Send>>>,
@@ -336,8 +328,7 @@ impl Write for SharedLog {
     }
 }
 
-/// What a run came to whose step does not return. The same run comes to the same step: it is repeated up to
-/// there, to tell the input.
+/// Builds the outcome of a run with a hung step. Runs are deterministic, so a replay up to that step finds the step's input.
 fn explain_hang(ready: &Arc<dyn Ready>, seed: u64, faults: Option<Vec<Timed>>, hung: &Monitor) -> RunOutcome {
     let step = hung.under_way().unwrap_or(u64::MAX);
     let monitor = Arc::new(Monitor::of_repetition(FirstPart::Ignored, step));
@@ -351,7 +342,7 @@ fn explain_hang(ready: &Arc<dyn Ready>, seed: u64, faults: Option<Vec<Timed>>, h
             (None, "its input is unknown, because a repetition of the run did not reach this step".into())
         }
     };
-    // It may still be on its way there.
+    // The replay may still be running.
     monitor.end();
     input.truncate(input.floor_char_boundary(INPUT_BYTES_MAX));
     let message = format!("{}: {input}", step_limit_message(&**ready));

@@ -1,4 +1,4 @@
-//! What a run keeps of its samples and series, so that an experiment of any size fits in memory.
+//! Downsamples the samples and series of a run, so that an experiment of any size fits in memory.
 
 use seedbed_contract::Findings;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
@@ -10,23 +10,22 @@ use super::runs::FinishedRun;
 use crate::experiment::Experiment;
 use crate::experiment::server_figures::shown_series_name;
 
-/// [`Findings::series`] ignores further changes.
+/// The maximum number of changes in one series. [`Findings::series`] ignores further ones.
 const CHANGES_MAX: usize = 100_000;
 
-/// The series that end before their run does.
+/// The names of the series that reached [`CHANGES_MAX`], and so end before their run does.
 pub(super) fn truncated_series(findings: &Findings) -> Vec<String> {
     let full = findings.series.iter().filter(|(_, changes)| changes.len() == CHANGES_MAX);
     full.map(|(name, _)| shown_series_name(name).into()).collect()
 }
 
-/// The warning if a chart shows such a series.
 pub(super) fn truncated_series_warning(name: &str) -> String {
     format!(
         "the chart of `{name}` over time has only the first {CHANGES_MAX} changes of a run: shorten the run"
     )
 }
 
-/// The rows for at most `most` values of each metric.
+/// Builds the sample rows of a run, with at most `rows_max` values of each metric.
 pub(super) fn thinned_samples(
     experiment: &Experiment,
     job: Job,
@@ -35,7 +34,7 @@ pub(super) fn thinned_samples(
 ) -> (Vec<Sample>, Vec<Thinned>) {
     let names: OrderedSet<&str> =
         findings.samples.keys().chain(findings.unfinished.keys()).copied().collect();
-    // A metric that has given way to an axis has no column.
+    // A metric that is hidden by an axis of the same name has no column.
     let with_column = names.into_iter().filter(|name| experiment.axes.iter().all(|axis| axis != name));
     let metrics = with_column.map(|name| {
         let [finished, censored] = [&findings.samples, &findings.unfinished]
@@ -46,13 +45,12 @@ pub(super) fn thinned_samples(
 }
 
 impl FinishedRun {
-    /// What it has kept of a metric.
     pub(super) fn sampled_values(&self, metric: &str) -> RunValues {
         let samples = gather(self.samples.iter().filter(|row| row.metric == metric), &self.thinned);
         samples.into_values().flatten().next().map(|(_, values)| values).unwrap_or_default()
     }
 
-    /// Keeps at most `most` rows of each metric.
+    /// Downsamples each metric and each series to at most `rows_max` rows.
     pub(super) fn thin_rows(&mut self, rows_max: usize) {
         if self.samples.len() > rows_max {
             let counts = self.samples.chunk_by(|one, other| one.metric == other.metric);
@@ -75,8 +73,8 @@ impl FinishedRun {
     }
 }
 
-/// Replaces neighbours among the times and values of a series by their mean over time, until at most `most` are left. The last one stays.
-/// Leaving out every second change would show only one state of a number that goes up and down.
+/// Merges neighbouring changes of a series into their time-weighted mean, until at most `rows_max` are left. The last change stays.
+/// Dropping every second change would show only one state of an oscillating value.
 pub(super) fn downsample_series(mut changes: Vec<(f64, f64)>, rows_max: usize) -> Vec<(f64, f64)> {
     while changes.len() > rows_max.max(2) {
         let last = changes.len() - 1;

@@ -1,8 +1,8 @@
 //! Warnings about the parts of a scenario that had no effect in any run.
 //!
-//! Each run lists its own such parts: see [`crate::execution::no_effect`]. A part is the same at all points at which it is written
-//! the same. A disk that only one protocol of a sweep uses gives no warning. A fault that spares one point does, because
-//! that point then looks better than it is.
+//! Each run lists its own such parts: see [`crate::execution::no_effect`]. A part is the same at all points at which it is written the
+//! same. A disk that only one protocol of a sweep uses gives no warning. A fault that misses one point does, because that point then looks
+//! better than it is.
 
 use seedbed_contract::MetricKind;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
@@ -19,9 +19,8 @@ use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::NO_EFFECT;
 use crate::scenario::{CpuOf, CpuSpec, Scenario};
 
-/// The maximum number of warnings that are told one by one.
+/// The maximum number of individual warnings. Further ones are only counted.
 const WARNINGS_MAX: usize = 50;
-/// The maximum number of points that a warning names.
 const POINTS_NAMED_MAX: usize = 3;
 
 /// All warnings of an experiment with these runs: those that the file alone shows, then those of the runs.
@@ -48,7 +47,7 @@ pub(crate) fn no_effect_warnings(experiment: &Experiment, runs: &[FinishedRun]) 
     warnings
 }
 
-/// A run without a line for a count warns that the pattern may be wrong. Once another run has such a line, the 0 is a result.
+/// Drops the warnings that a count's pattern matched no output line, if it matched in another run. The count of 0 is then a result.
 pub(super) fn drop_refuted_pattern_warnings(experiment: &Experiment, runs: &mut [FinishedRun]) {
     let columns = value_columns(experiment);
     for count in
@@ -65,7 +64,7 @@ pub(super) fn drop_refuted_pattern_warnings(experiment: &Experiment, runs: &mut 
 /// The parts that had no effect in any run of a point, each with the reasons.
 type UnusedParts = OrderedMap<Part, OrderedSet<Reason>>;
 
-/// These parts for each point that has a run with a proper end.
+/// The unused parts of each point that has runs. A part is listed only if a run that did not fail gives a reason.
 fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> OrderedMap<usize, UnusedParts> {
     let column = value_columns(experiment).iter().position(|name| name == NO_EFFECT.name);
     let mut points: OrderedMap<usize, UnusedParts> = OrderedMap::new();
@@ -85,10 +84,10 @@ fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> OrderedMap
     points
 }
 
-/// A part as it is written at some points, and what their runs say of it.
+/// One variant of a scenario part, as written at some points, and where it had no effect.
 struct PartVersion<'e> {
     text: String,
-    /// The points at which it had no effect, each with the reasons.
+    /// The points at which the part had no effect, each with the reasons.
     unused_at: Vec<(&'e Point, &'e OrderedSet<Reason>)>,
     has_effect: bool,
 }
@@ -160,7 +159,7 @@ fn is_set_by_key(part: Part, key: &str, scenario: &Scenario) -> bool {
         .any(|path| key == path || key.starts_with(&format!("{path}.")))
 }
 
-/// The part as it is written at a point, unless the point lacks it.
+/// The non-default settings of a part at a point. `None` for a check, or if the point lacks the part or sets nothing in it.
 fn describe_part(part: Part, point: &Point) -> Option<String> {
     let scenario = &point.scenario;
     let text = match part {
@@ -179,7 +178,7 @@ fn describe_part(part: Part, point: &Point) -> Option<String> {
     (!text.is_empty()).then_some(text)
 }
 
-/// The cores, speeds and the discipline, with those of classes.
+/// Describes the cores, speeds and scheduling discipline of the scenario and of its node classes.
 fn describe_cpus(scenario: &Scenario) -> String {
     let mut texts = vec![settings_text(&CpuSpec { step: None, ..scenario.cpu.clone() })];
     texts.retain(|text| !text.is_empty());
@@ -190,7 +189,7 @@ fn describe_cpus(scenario: &Scenario) -> String {
     texts.join("; ")
 }
 
-/// What the user calls a part: its name, or else its key and what is written there.
+/// The name of a part in a warning: the name that the user gave it, or else its key and its settings.
 fn part_name(part: Part, scenario: &Scenario, text: &str) -> String {
     let named =
         |list: &str, name: &Option<Spanned<String>>| Some(format!("the {list} `{}`", name.as_ref()?.value));
@@ -202,7 +201,7 @@ fn part_name(part: Part, scenario: &Scenario, text: &str) -> String {
     own.unwrap_or_else(|| format!("`{part}` ({text})"))
 }
 
-/// ` at protocol = bully; protocol = ring`.
+/// Names the first few points, as in ` at protocol = bully; protocol = ring`.
 fn describe_points(points: &[&Point]) -> String {
     let place = |point: &&Point| {
         let labels = point.labels.iter().map(|(axis, label)| format!("{axis} = {label}"));

@@ -1,4 +1,4 @@
-//! What each check comes to over all runs, with the warnings and the strict mode that follow from it.
+//! Aggregates the outcomes of each check over all runs, and derives the warnings and the failures of strict mode.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::ready::LINEARIZABLE;
@@ -19,13 +19,12 @@ use crate::scenario::Rule;
 const LISTED_RUNS_MAX: usize = 1_000;
 /// The maximum number of different warnings of runs that are kept.
 const WARNINGS_MAX: usize = 50;
-/// The check that fails in strict mode.
 const STRICT_CHECK: &str = "strict";
 const NOT_EXERCISED_REASON: &str =
     "nothing happened that could have violated it. Add a workload, or raise `run.duration`";
 
 impl FinishedRun {
-    /// Notes what a rule of its point came to.
+    /// Records the outcome of the point's rule with this index.
     pub(super) fn record_rule(&mut self, experiment: &Experiment, rule: usize, outcome: CheckOutcome) {
         let check = &experiment.points[self.run.point as usize].checks[rule];
         let Some(role) = check.role else { return };
@@ -37,7 +36,7 @@ impl FinishedRun {
         self.record_check(experiment, JudgedCheck { label: check.label.clone(), role, outcome });
     }
 
-    /// Adds the rows for the outcome of a check.
+    /// Adds the violation or verdict rows for the outcome of a check.
     pub(crate) fn record_check(
         &mut self,
         experiment: &Experiment,
@@ -198,8 +197,8 @@ fn verdict_row<'v>(
     &mut checks[place]
 }
 
-/// The checks that a run has left in doubt, or that `[[check]]` asks of a point at which they never have a case. That only some seeds
-/// give a check a case is no reason to act.
+/// The checks that a run could not judge, and those that `[[check]]` requests at a point where no run exercises them. A check that only
+/// some seeds exercise needs no warning.
 fn checks_to_warn_of<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> OrderedSet<&'e str> {
     let without_case = CheckList::of(experiment, NOT_EXERCISED);
     let mut labels = OrderedSet::new();
@@ -219,7 +218,7 @@ fn checks_to_warn_of<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> Or
     labels
 }
 
-/// What to tell the user if the experiment is a saved finding, and none of its runs shows the bug.
+/// A note for the user if the experiment is a saved finding, and none of its runs shows the bug.
 #[must_use]
 pub fn unreproduced_bug_note(experiment: &Experiment, runs: &Runs) -> Option<String> {
     if runs.iter().any(|run| run.is_stalled(experiment)) {
@@ -268,7 +267,7 @@ pub(crate) fn verdict_warnings(
     warnings
 }
 
-/// What fails an experiment only in strict mode, as one more check with its violations.
+/// The failures that count only in strict mode, as one more check with its violations.
 pub(super) struct StrictFailure {
     pub(crate) check: reports::Check,
     pub(super) violations: Vec<reports::Violation>,

@@ -9,10 +9,10 @@ use super::runs::{FinishedRun, value_columns};
 use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::JUDGED_OPERATIONS;
 
-/// Those that any protocol may have.
+/// The metrics that include the warm-up and that any protocol may have.
 const COMMON_WHOLE_RUN_METRICS: [&str; 2] = [Leadership::SETTLED.name, JUDGED_OPERATIONS.name];
 
-/// Leaves out the figures that are always 0 or empty, to which the warm-up has added nothing.
+/// Names the figures that include the warm-up, except those that are always 0 or empty, to which it has added nothing.
 pub(super) fn warm_up_note(experiment: &Experiment, runs: &[FinishedRun]) -> Option<About> {
     let columns = value_columns(experiment);
     let of_point = |point: &Point| match point.scenario.run.warmup.is_zero() {

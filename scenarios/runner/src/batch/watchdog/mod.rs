@@ -16,15 +16,15 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use crate::common::monitor::Monitor;
 
-/// A step that has neither returned nor used up its time after this real time ends its run without a verdict.
+/// The real time after which a step that has neither returned nor used up its limit ends its run without a verdict.
 pub const REAL_TIME_MAX: Duration = Duration::from_secs(600);
 
 thread_local! {
-    /// That of the run on this thread.
+    /// The monitor of the run on this thread.
     pub(super) static MONITOR: RefCell<Option<Arc<Monitor>>> = const { RefCell::new(None) };
 }
 
-/// The runner stops watching the current step of this thread, because the step has a watchdog of its own.
+/// Exempts the current step of this thread from the runner's watchdog, because the step has a watchdog of its own.
 pub fn exempt_step() {
     MONITOR.with_borrow(|monitor| monitor.iter().for_each(|monitor| monitor.rest()));
 }
@@ -35,22 +35,22 @@ fn watchdog_threads() -> MutexGuard<'static, OrderedSet<Thread>> {
     WATCHERS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The time of one step. The thread that makes it also looks at it.
+/// Measures the time that is charged to one step. The thread that creates this value must also poll it.
 #[derive(Debug)]
 pub struct StepTime {
     thread: Thread,
     watcher: Thread,
-    /// What the last look has seen. Empty before the first.
+    /// The usage of each thread at the last poll. Empty before the first.
     last: OrderedMap<Thread, Usage>,
-    /// The time in which its own thread has computed, or was blocked.
+    /// The time in which the step's thread has computed, or was blocked.
     own: Duration,
-    /// The CPU time of each other thread while its own one slept.
+    /// The CPU time of each other thread while the step's thread slept.
     others: OrderedMap<Thread, Duration>,
     real: Duration,
 }
 
 impl StepTime {
-    /// For a step that is under way on this thread.
+    /// Starts timing a step that is in progress on `thread`.
     #[must_use]
     pub fn new(thread: Thread) -> Self {
         Self {
@@ -63,9 +63,9 @@ impl StepTime {
         }
     }
 
-    /// The step is still under way after the caller has slept for `interval`. The caller must hold no lock that the step needs.
+    /// Polls and charges a step that still runs after the caller slept for `interval`. The caller must hold no lock that the step needs.
     ///
-    /// Intervals count and not the clock, so the time in which the machine was suspended does not.
+    /// Time is summed from the intervals, not read from the clock, so a suspension of the machine does not count.
     pub fn look(&mut self, interval: Duration) {
         self.real += interval;
         watchdog_threads().insert(self.watcher);
@@ -103,19 +103,18 @@ impl StepTime {
         self.last = threads;
     }
 
-    /// The time in which it has computed or was blocked. If that is too much, it hangs.
+    /// The time in which the step has computed or was blocked. A step counts as hung once this reaches its limit.
     #[must_use]
     pub fn charged(&self) -> Duration {
         self.own + self.others.values().copied().max().unwrap_or_default()
     }
 
-    /// Whether it has reached [`REAL_TIME_MAX`].
+    /// Whether the step's real time has reached [`REAL_TIME_MAX`].
     #[must_use]
     pub fn is_starved(&self) -> bool {
         self.real >= REAL_TIME_MAX
     }
 
-    /// The real time for which it has been watched.
     pub(super) const fn real_time(&self) -> Duration {
         self.real
     }
@@ -127,11 +126,11 @@ impl Drop for StepTime {
     }
 }
 
-/// Where `/proc` does not tell: the share of a core that a thread of this process gets now. It spins, and sees how much of the time
-/// it was away.
+/// Measures the share of a core that a thread of this process gets, for cases that `/proc` does not cover. It spins, and detects
+/// preemptions.
 fn measure_core_share() -> f64 {
     const SPIN_TIME: Duration = Duration::from_millis(50);
-    /// Two readings of the clock that are further apart had a preemption between them.
+    /// The longest gap between two clock readings that does not count as a preemption.
     const GAP_MAX: Duration = Duration::from_micros(200);
     let began = Instant::now();
     let mut elapsed = Duration::ZERO;

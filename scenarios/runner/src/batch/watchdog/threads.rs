@@ -1,4 +1,4 @@
-//! What Linux tells of threads in `/proc`. On other systems, these files do not exist, and no thread is found.
+//! Reads the state and CPU time of threads from Linux's `/proc`. On other systems, these files do not exist, and no thread is found.
 
 use std::fs;
 use std::time::Duration;
@@ -7,10 +7,10 @@ use seedbed_contract::ordered::OrderedMap;
 
 /// The unit of CPU times in `/proc`.
 const CLOCK_TICK: Duration = Duration::from_millis(10);
-/// The fields of `stat` between the state and the time in user mode. See `proc_pid_stat(5)`.
+/// The number of fields of `stat` between the state and the time in user mode. See `proc_pid_stat(5)`.
 const FIELDS_BEFORE_TIMES: usize = 10;
 
-/// A thread, as the system names it.
+/// The operating system's id of a thread, if it is available.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub struct Thread(pub(super) Option<u32>);
 
@@ -23,18 +23,18 @@ impl Thread {
     }
 }
 
-/// How one or several threads use the machine.
+/// The CPU time and scheduling state of one or several threads.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct Usage {
-    /// Their CPU time so far.
+    /// The total CPU time of the threads so far.
     pub cpu: Duration,
-    /// Whether any of them runs, or waits for a core or a disk.
+    /// Whether any of the threads runs, or waits for a core or a disk.
     pub is_runnable: bool,
 }
 
 impl Usage {
-    /// That of the living threads of a process and its descendants. Nothing, if the system does not tell.
+    /// The total usage of the live threads of a process and its descendants. Zero if the system does not report it.
     #[must_use]
     pub fn of_process(process: u32) -> Self {
         let threads = process_tree_threads(process);

@@ -1,4 +1,4 @@
-//! The data files that the code of guests opens by itself. Unlike those that a scenario names, they show only during the runs.
+//! The data files that the code of guests opens by itself. Unlike those that a scenario names, they are discovered only during the runs.
 //!
 //! A worker reports each file with the run that first reads it. Its parent copies the file into the result folder, and notes it
 //! before it keeps that run. So the folder of an interrupted experiment knows the files of all its runs.
@@ -18,9 +18,9 @@ use crate::experiment::copy::{FOLDER as COPIES, modules_of_older_folder};
 use crate::experiment::result_folders::is_result_folder;
 use crate::registry::guests;
 
-/// The list of the data files of a result folder.
+/// The name of the file that lists a result folder's data files.
 pub(super) const MANIFEST: &str = "data-files.json";
-/// Of a larger file, results keep only the hash.
+/// The size of the largest data file that results copy. Of a larger one, they keep only the hash.
 const COPY_BYTES_MAX: u64 = 256 << 20;
 /// The number of hexadecimal digits that tell apart the folders of copies.
 pub(super) const FOLDER_DIGITS: usize = 16;
@@ -32,22 +32,22 @@ static NEWLY_READ_FILES: Mutex<Vec<DataFile>> = Mutex::new(Vec::new());
 #[derive(Clone, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[non_exhaustive]
 pub struct DataFile {
-    /// Its relative path, which stays the same when a project moves.
+    /// The file's relative path, which stays the same when a project moves.
     pub name: PathBuf,
-    /// Whether `name` begins at the working folder, and not at that of the scenario.
+    /// Whether `name` is relative to the working folder, rather than to the scenario's folder.
     pub is_from_working_folder: bool,
-    /// Its absolute path at that time.
+    /// The file's absolute path when it was read.
     pub path: PathBuf,
-    /// The path of its copy in a result folder, if it has one.
+    /// The path of the file's copy in a result folder, if it has one.
     pub copy: Option<PathBuf>,
     pub(super) bytes: u64,
     hash: String,
-    /// The name under which the code has imported it, if it is a module.
+    /// The name under which the code has imported the file, if it is a module.
     #[serde(default)]
     module: Option<String>,
 }
 
-/// Makes a file part of the experiment like [`DataFile::note_sent`]. `module` is the name under which the code has imported it.
+/// Registers a data file like [`DataFile::note_sent`]. `module` is the name under which the code has imported it.
 ///
 /// # Errors
 /// If it cannot be read.
@@ -86,7 +86,7 @@ pub(super) fn hash_file(path: &Path) -> io::Result<String> {
     }
 }
 
-/// Results move between systems, and only Windows knows `\` as a separator.
+/// Replaces `\` by `/` on Windows. Results move between systems, and only Windows accepts `\` as a separator.
 fn with_slashes(path: &Path) -> PathBuf {
     match path.to_str() {
         Some(text) if cfg!(windows) => text.replace('\\', "/").into(),
@@ -95,7 +95,7 @@ fn with_slashes(path: &Path) -> PathBuf {
 }
 
 impl DataFile {
-    /// Makes a file part of the experiment whose guest reads it now. The arguments become the fields.
+    /// Registers a file that a guest is reading as a dependency of the current experiment. The arguments become the fields.
     ///
     /// # Errors
     /// If it cannot be read.
@@ -103,7 +103,7 @@ impl DataFile {
         Self::note_sent(name, is_from_working_folder, path.clone(), &path)
     }
 
-    /// The same for a file whose `path` is on the machine of the command. This machine has it at `content`.
+    /// Registers a file like [`note`](Self::note), where `path` is on the command's machine and `content` is the local copy.
     ///
     /// # Errors
     /// If it cannot be read.
@@ -125,7 +125,7 @@ impl DataFile {
         let bytes = content.metadata()?.len();
         let hash = hash_file(content)?;
         let name = with_slashes(name);
-        // People pass results on, and files such as `.env` hold secrets.
+        // Results get shared, and files such as `.env` hold secrets.
         let is_hidden = name
             .components()
             .any(|part| matches!(part, Component::Normal(part) if part.as_encoded_bytes().starts_with(b".")));
@@ -137,7 +137,7 @@ impl DataFile {
             ));
             None
         } else {
-            // Neighbours stay neighbours, and keep their names.
+            // Files from one folder are copied into one folder, and keep their names.
             let folder =
                 format!("{is_from_working_folder} {}", with_slashes(&name.with_file_name("")).display());
             let folder = blake3::hash(folder.as_bytes()).to_hex();
@@ -195,15 +195,15 @@ impl DataFile {
         self.copy.as_ref().map_or_else(|| self.path.clone(), |copy| results.join(copy))
     }
 
-    /// Whether both are versions of one file with different contents.
+    /// Whether `self` and `other` are versions of one file with different contents.
     pub(super) fn conflicts_with(&self, other: &Self) -> bool {
         let has_same_name =
             self.name == other.name && self.is_from_working_folder == other.is_from_working_folder;
         self.hash != other.hash && (has_same_name || self.path == other.path)
     }
 
-    /// Makes its copy in `results`, unless that has one. It takes the copy in the folder `from`, or else the file itself. In an update,
-    /// the older version stays until [`commit_staged_copy`](Self::commit_staged_copy): it may be the only one that is left.
+    /// Copies the file into `results`, unless it is already there. The source is the copy in the folder `from`, or else the original. In an
+    /// update, the older version stays until [`commit_staged_copy`](Self::commit_staged_copy), as it may be the only one left.
     pub(super) fn copy_to(
         &self,
         results: &Path,
@@ -235,7 +235,7 @@ impl DataFile {
         self.path_in_results(results).with_added_extension("next-copy")
     }
 
-    /// At the end of an update: puts the new copy in its place, if there is one.
+    /// Moves the staged copy into place at the end of an update, if there is one.
     pub(super) fn commit_staged_copy(&self, results: &Path) -> Result<(), String> {
         let next = self.staged_copy_path(results);
         let target = self.path_in_results(results);
@@ -254,7 +254,6 @@ impl DataFile {
     }
 }
 
-/// The files that this process has read since the last call.
 pub(super) fn take_newly_read() -> Vec<DataFile> {
     std::mem::take(&mut *lock(&NEWLY_READ_FILES))
 }

@@ -1,4 +1,4 @@
-//! All that the runs of guests have depended on, as the command collects it for a result folder.
+//! Collects the files and the environment that the runs of guests have depended on, for a result folder.
 //!
 //! A process reports each dependency only once, and code may cache what it has read. So dependencies belong to an experiment, and not
 //! to single runs.
@@ -18,16 +18,16 @@ use crate::experiment::Experiment;
 use crate::experiment::copy::FOLDER as COPIES;
 use crate::registry::guests;
 
-/// The data files that runs have read, and the other questions that they have asked their machine.
+/// The data files that runs have read, and their other observations of the machine.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct Dependencies {
     pub(crate) data_files: OrderedSet<DataFile>,
-    /// `run.json` has these, because they differ between machines.
+    /// The observations of the file system and the environment. They are stored in `run.json`, because they differ between machines.
     pub observations: OrderedSet<Observation>,
 }
 
 impl Dependencies {
-    /// Returns those that this process has noted since the last call.
+    /// Returns the dependencies that this process has recorded since the last call.
     pub(super) fn take_pending() -> Self {
         Self {
             data_files: take_newly_read().into_iter().collect(),
@@ -44,7 +44,7 @@ impl Dependencies {
         self.observations.extend(other.observations);
     }
 
-    /// Checks that the guests of an experiment would find everything as it was.
+    /// Checks that the guests of an experiment would find the same data files and make the same observations.
     pub(crate) fn check_unchanged(&self, experiment: &Experiment) -> Result<(), String> {
         let Some(workers) = &experiment.workers else { return Ok(()) };
         if let Some(name) = experiment.changed_data_file(&self.data_files)? {
@@ -57,7 +57,7 @@ impl Dependencies {
         }
     }
 
-    /// What the user's code has found on this machine, and would not find in a result folder.
+    /// The variables and files that the user's code has found on this machine, and that a result folder does not preserve.
     fn inputs_missing_from_results(&self) -> impl Iterator<Item = &Observation> {
         let is_kept = |it: &Observation| {
             self.data_files.iter().any(|file| file.path == it.path || file.name == it.name)
@@ -74,18 +74,18 @@ impl Dependencies {
     }
 }
 
-/// The dependencies of the runs in one result folder. It gives that folder a copy of each data file.
+/// The dependencies of the runs in one result folder. The store copies each data file into that folder.
 pub(super) struct DependencyStore {
     results: PathBuf,
     scenario_folder: PathBuf,
     all: Dependencies,
-    /// Those that the journal does not have yet.
+    /// The dependencies that the journal does not have yet.
     unjournalled: Dependencies,
     /// Whether the folder had runs before this command, whose points should read no new files.
     is_continued: bool,
     /// Whether the folder's list of data files belongs to older tables, which stay until the new ones are written.
     is_update: bool,
-    /// These become warnings of the next runs, so that the results keep them.
+    /// Pending warnings. They are attached to the next runs, so that the results keep them.
     pub(super) warnings: Vec<String>,
     /// The first reason why the folder's runs cannot be trusted.
     problem: Option<String>,
@@ -161,7 +161,7 @@ impl DependencyStore {
         }
     }
 
-    /// Removes the copies that only the replaced results have needed. One that stays does no harm.
+    /// Removes the copies that only the replaced results needed. Errors are ignored, because a leftover copy does no harm.
     fn remove_unlisted_copies(&self) {
         let entries =
             |folder: &Path| std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
@@ -180,8 +180,8 @@ impl DependencyStore {
     }
 }
 
-/// Like [`Experiment::keep_data_in`], for an experiment that reuses runs. Its new points may read new files. An update replaces the
-/// results of the folder, so it begins without their dependencies.
+/// Tracks data files like [`Experiment::keep_data_in`], for an experiment that reuses runs. Its new points may read new files. An update
+/// replaces the results of the folder, so it begins without their dependencies.
 ///
 /// # Errors
 /// If this is no update, and the runs in the folder have read other data.
@@ -206,10 +206,10 @@ pub fn adopt_dependencies(experiment: &Experiment, dependencies: Dependencies, f
 }
 
 impl Experiment {
-    /// Checks that its guests would now read the same data as in the runs of a result folder.
+    /// Checks that the experiment's guests would now read the same data as in the runs of a result folder.
     ///
     /// # Errors
-    /// Which file differs.
+    /// If a data file differs. The message names it.
     pub fn check_data_of(&self, results: &Path) -> Result<(), String> {
         if self.workers.is_none() {
             return Ok(());
@@ -233,7 +233,7 @@ impl Experiment {
         Ok(files.iter().find(|file| !is_unchanged(file)).map(|file| file.name.clone()))
     }
 
-    /// From now on, this result folder gets a copy of each data file that its guests read.
+    /// Starts copying each data file that the experiment's guests read into the folder `results`.
     ///
     /// # Errors
     /// If the runs in the folder have read other data.
@@ -260,12 +260,12 @@ impl Experiment {
         });
     }
 
-    /// `None` if the experiment has no guests, or no result folder.
+    /// Applies `action` to the dependency store. `None` if the experiment has no guests, or no result folder.
     fn with_store<T>(&self, action: impl FnOnce(&mut DependencyStore) -> T) -> Option<T> {
         lock(&self.workers.as_ref()?.dependencies).as_mut().map(action)
     }
 
-    /// Gives `write` the dependencies that no earlier call has got. No other call returns meanwhile, so no thread can put its run into
+    /// Passes `write` the dependencies that no earlier call has taken. No other call returns meanwhile, so no thread can put its run into
     /// the journal before the dependencies of that run.
     pub(crate) fn drain_new_dependencies(&self, write: impl FnOnce(Dependencies)) {
         self.with_store(|store| {
@@ -275,7 +275,7 @@ impl Experiment {
         });
     }
 
-    /// Adds the data files of another result folder to that of [`keep_data_in`](Self::keep_data_in).
+    /// Adds the data files of another result folder to the folder given to [`keep_data_in`](Self::keep_data_in).
     ///
     /// # Errors
     /// If their list cannot be read.
@@ -287,7 +287,7 @@ impl Experiment {
         Ok(())
     }
 
-    /// After the last run: returns one line for people about each data file.
+    /// Completes the copies of data files after the last run, and returns a descriptive line for each file that is not Python code.
     ///
     /// # Errors
     /// If the runs have read different versions of a file, or if a copy could not be made.
@@ -301,7 +301,7 @@ impl Experiment {
         );
         let Some(store) = &mut *lock(&workers.dependencies) else { return Ok(Vec::new()) };
         if self.request.engine == Engine::Real {
-            // Its nodes run in this process.
+            // The real engine's nodes run in this process.
             store.add(Dependencies::take_pending(), None);
         }
         if store.is_update && store.problem.is_none() {
@@ -310,7 +310,7 @@ impl Experiment {
             store.write_manifest();
             store.remove_unlisted_copies();
         }
-        // No run has taken those of `merge` and of the real engine.
+        // No run has taken the warnings of `merge` and of the real engine.
         store.warnings.drain(..).for_each(guests::warn);
         if let Some(problem) = store.problem.take() {
             return Err(problem);

@@ -1,7 +1,7 @@
-//! Runs on other machines. An [`Executor`] carries the orders that local workers would get, and brings their answers back.
+//! Executes runs on other machines. An [`Executor`] carries the work orders that local workers would get, and brings their answers back.
 //!
-//! All else stays in this process: the journal, the rounds of `--until`, the choices of a hunt, the tables. So the results do not
-//! depend on who has done a run.
+//! All else stays in this process: the journal, the rounds of `--until`, the choices of a hunt, the tables. So the results do not depend on
+//! where a run was executed.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,15 +14,15 @@ use crate::common::description::Nature;
 use crate::common::engine::Engine;
 use crate::experiment::Experiment;
 
-/// Brings orders to [`WorkerProcess`](super::process::WorkerProcess)es of the same build, wherever they are.
+/// Delivers encoded work orders to [`WorkerProcess`](super::process::WorkerProcess)es of the same build, wherever they are.
 pub trait Executor: Send + Sync {
-    /// All later orders refer to this experiment.
+    /// Starts an experiment, to which all later orders refer.
     ///
     /// # Errors
     /// If the executor has failed.
     fn begin(&self, shipment: &Shipment<'_>) -> Result<(), String>;
 
-    /// Hands over some orders. All earlier ones have their replies.
+    /// Submits a batch of encoded orders. All earlier orders have been answered by then.
     ///
     /// # Errors
     /// If the executor has failed.
@@ -35,11 +35,11 @@ pub trait Executor: Send + Sync {
     fn receive(&self) -> Result<Vec<Reply>, String>;
 }
 
-/// An experiment on its way to other machines.
+/// The data that an executor ships to other machines to start an experiment.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Shipment<'a> {
-    /// What each process must be greeted with.
+    /// The encoded first message for each worker process, which describes the experiment.
     pub greeting: Vec<u8>,
     /// The texts of the files that the scenario names. They are not in the greeting, so that a machine can keep them.
     pub files: &'a BTreeMap<String, String>,
@@ -47,7 +47,7 @@ pub struct Shipment<'a> {
     pub guest_folder: Option<&'a Path>,
 }
 
-/// What has come of an order.
+/// A worker's encoded answer to one order, or the reason why there is none.
 #[derive(Debug)]
 pub struct Reply {
     place: usize,
@@ -55,14 +55,14 @@ pub struct Reply {
 }
 
 impl Reply {
-    /// `answer` is what a process has returned for the order at this place among the submitted ones.
+    /// Creates the reply to the submitted order with index `place`. `answer` is what the worker process has returned.
     #[must_use]
     pub const fn new(place: usize, answer: Result<Vec<u8>, String>) -> Self {
         Self { place, answer }
     }
 }
 
-/// An experiment whose runs an executor does.
+/// A handle to an experiment whose runs an executor carries out.
 pub struct Remote<'a> {
     executor: &'a dyn Executor,
 }
@@ -74,7 +74,7 @@ impl fmt::Debug for Remote<'_> {
 }
 
 impl<'a> Remote<'a> {
-    /// Gives the experiment to the executor, in the place of any earlier one.
+    /// Ships the experiment to the executor, replacing any earlier one.
     ///
     /// # Errors
     /// If the experiment cannot leave this machine, or the executor has failed.
@@ -108,7 +108,7 @@ impl<'a> Remote<'a> {
         Ok(Self { executor })
     }
 
-    /// Calls `take` with the place and the answer of each order, as they arrive. `workers` keep the data files of the runs.
+    /// Submits the orders, and calls `take` with each index and answer as it arrives. `workers` stores the data files of the runs.
     pub(crate) fn execute_all<T: DeserializeOwned>(
         &self,
         orders: impl Iterator<Item = WorkOrder>,

@@ -19,7 +19,7 @@ type SeedsByCallSite = OrderedMap<String, OrderedSet<u64>>;
 
 static NOTED_SEEDS: Mutex<SeedsByCallSite> = Mutex::new(OrderedMap::new());
 
-/// Notes the hash of a seed that a guest gives a generator. The warning is for the case that all runs have the same.
+/// Records the hash of a seed that a guest gives a generator. `warning` is shown if that seed does not change with the run's seed.
 pub fn note_generator_seed(warning: String, seed: u64) {
     let mut noted = NOTED_SEEDS.lock().unwrap_or_else(PoisonError::into_inner);
     let seeds = noted.entry(warning).or_default();
@@ -28,23 +28,22 @@ pub fn note_generator_seed(warning: String, seed: u64) {
     }
 }
 
-/// What has been noted since the last call.
 pub(super) fn take_noted_seeds() -> SeedsByCallSite {
     std::mem::take(&mut *NOTED_SEEDS.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-/// The warnings about the run with this seed, which has just ended.
+/// The warnings about generators with fixed seeds in the run that has just ended.
 pub(super) fn warnings_after_run(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
     compare_with_next_seed(ready, seed, FirstPart::Ignored)
 }
 
-/// The same after an audit has done the first part of that run. It serves points with policies: these may save files, so no other
-/// run may follow the whole one.
+/// The warnings about fixed seeds after an audit has executed the first part of a run. This serves points with policies, which may save
+/// files, so that no other run may follow the whole one.
 pub(super) fn warnings_after_audit(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
     compare_with_next_seed(ready, seed, FirstPart::Alone)
 }
 
-/// Compares what has been noted with what the next seed gives.
+/// Repeats the run with the next seed, and returns the warnings of the call sites whose generator seeds mostly stay the same.
 fn compare_with_next_seed(ready: &Arc<dyn Ready>, seed: u64, extent: FirstPart) -> Vec<String> {
     let mut first = take_noted_seeds();
     if first.is_empty() {

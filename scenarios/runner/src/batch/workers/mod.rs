@@ -1,7 +1,7 @@
 //! Worker processes for the runs of [guests](crate::run::guests).
 //!
-//! The threads of one Python interpreter take turns, so only processes use several cores. They also keep the command alive if
-//! a guest ends its interpreter, and show what depends on the addresses of a process.
+//! A Python interpreter runs one thread at a time, so only processes use several cores. They also keep the command alive if a guest ends
+//! its interpreter, and reveal what depends on the addresses of a process.
 //!
 //! Each worker reads the experiment again, from the texts that its parent has read. Then it gets one [`WorkOrder`] at a time on its
 //! standard input, and answers on its standard output. It ends as soon as its input ends, so it never outlives its parent.
@@ -35,13 +35,13 @@ use crate::experiment::sets::Set;
 use crate::hunt::{CaseOrder, SentCase};
 use crate::registry::guests::{self, Loader};
 
-/// All that a worker needs to read an experiment.
+/// The scenario text, files and options from which a worker loads an experiment.
 #[derive(Clone, Deserialize, Serialize)]
 pub(crate) struct SentExperiment {
     pub(crate) text: String,
-    /// What reports call the scenario.
+    /// The scenario's path as reports show it.
     pub(crate) path: OsString,
-    /// The folder of the files that it names, and their texts.
+    /// The folder of the files that the scenario names. `files` has their texts.
     pub(crate) folder: OsString,
     pub(crate) files: BTreeMap<String, String>,
     pub(crate) sets: Vec<Set>,
@@ -56,7 +56,7 @@ impl SentExperiment {
     }
 }
 
-/// The first thing that a worker gets of an experiment.
+/// The first message to a worker for each experiment.
 #[derive(Deserialize, Serialize)]
 pub(crate) struct Greeting {
     experiment: SentExperiment,
@@ -64,10 +64,10 @@ pub(crate) struct Greeting {
     is_copy: bool,
 }
 
-/// What a worker is to do.
+/// A request from the parent process to a worker.
 #[derive(Deserialize, Serialize)]
 pub(crate) enum WorkOrder {
-    /// All later orders refer to this experiment. The answer is `()`.
+    /// Loads the experiment to which all later orders refer. The answer is `()`.
     Read(Greeting),
     /// One run without guests, as the parent itself would do it. The answer is a `FinishedRun`.
     Simulate { point: usize, seed: u64, seeds: Range<u64> },
@@ -77,12 +77,12 @@ pub(crate) enum WorkOrder {
         seed: u64,
         /// All seeds of the experiment. They decide how many values a run keeps, and may grow.
         seeds: Range<u64>,
-        /// How a repeat of the run has differed, if it has.
+        /// The divergence that a determinism audit of the run has found, if any.
         difference: Option<String>,
     },
     /// One run of a hunt.
     Case(SentCase, CaseOrder),
-    /// The answer is a [`Transcript`].
+    /// One repetition of a run for a determinism audit. The answer is a [`Transcript`].
     Audit { run: AuditedRun, has_steps: bool },
 }
 
@@ -92,7 +92,7 @@ impl WorkOrder {
     }
 }
 
-/// A run that two processes compare.
+/// A run that two processes execute, to check that it is deterministic.
 #[derive(Clone, Deserialize, Serialize)]
 pub(crate) enum AuditedRun {
     /// The first part of a run of the experiment.
@@ -101,10 +101,10 @@ pub(crate) enum AuditedRun {
     Case(Box<SentCase>),
 }
 
-/// What two processes have found in the same run.
+/// The findings of a determinism audit, which executes one run in two processes.
 #[derive(Default)]
 pub(crate) struct AuditFindings {
-    /// The value that differs first, if any does.
+    /// A description of the first value that differs, if any does.
     pub(crate) difference: Option<String>,
     /// The warnings about generators that ignore the seed, if the audit comes before its run.
     pub(crate) seed_warnings: Vec<String>,
@@ -112,24 +112,23 @@ pub(crate) struct AuditFindings {
 
 #[derive(Deserialize, Serialize)]
 struct WorkerAnswer<T> {
-    /// A step has not returned, and still occupies the interpreter. This comes first, so that one can read it without knowing `T`.
+    /// Whether the worker is unusable, as after a hung step. This field comes first, so that it can be decoded without knowing `T`.
     is_spoilt: bool,
     result: Result<T, String>,
     warnings: Vec<String>,
     dependencies: Dependencies,
 }
 
-/// Why no worker has answered an order.
 #[derive(Clone, Debug)]
 pub(crate) enum WorkerError {
-    /// No process could be started, or made ready. The order has had no part in that.
+    /// No process could be started, or made ready. The order is not the cause.
     NotStarted(String),
     /// The process has failed while it carried out the order.
     Failed(String),
 }
 
 impl WorkerError {
-    /// The failure of the run that was ordered. One that ends its process counts as a panic.
+    /// Converts the error into the failure of the ordered run. A run that ends its process counts as a panic.
     pub(crate) fn into_failure(self) -> RunFailure {
         match self {
             Self::NotStarted(message) => RunFailure { owed: RunGuarantee::Machine, at: None, message },
@@ -138,12 +137,12 @@ impl WorkerError {
     }
 }
 
-/// The workers of one experiment. They start when runs need them, so there are about as many as runs at a time.
+/// The worker processes of one experiment. They start on demand, so there are about as many as concurrent runs.
 pub(crate) struct WorkerPool {
     loader: Arc<dyn Loader>,
     experiment: SentExperiment,
     idle: Mutex<Vec<WorkerProcess>>,
-    /// `None` unless the runs go into a result folder.
+    /// The dependencies of the runs. `None` unless the runs go into a result folder.
     dependencies: Mutex<Option<DependencyStore>>,
 }
 
@@ -152,15 +151,14 @@ impl WorkerPool {
         Self { loader, experiment, idle: Mutex::new(Vec::new()), dependencies: Mutex::new(None) }
     }
 
-    /// The folder of the scenario.
     fn scenario_folder(&self) -> &Path {
         Path::new(&self.experiment.folder)
     }
 
-    /// Lets any worker carry out an order.
+    /// Executes an order on an idle worker, or on a new one.
     ///
     /// # Errors
-    /// Why its process has not answered.
+    /// If no worker could be started, or the worker has failed.
     pub(crate) fn execute<T: DeserializeOwned>(&self, order: &WorkOrder) -> Result<T, WorkerError> {
         let mut worker = self.acquire_worker().map_err(WorkerError::NotStarted)?;
         let answer = worker.ask(&order.encode());
@@ -168,14 +166,14 @@ impl WorkerPool {
         answer.and_then(|answer| accept_answer(&answer, Some(self))).map_err(WorkerError::Failed)
     }
 
-    /// Like [`execute`](Self::execute), for an order whose run is none of the experiment.
+    /// Executes an order whose run is not part of the experiment, without recording its dependencies.
     pub(crate) fn execute_unrecorded<T: DeserializeOwned>(
         &self,
         order: &WorkOrder,
     ) -> Result<T, WorkerError> {
         let mut worker = self.acquire_worker().map_err(WorkerError::NotStarted)?;
         let answer = worker.ask(&order.encode());
-        // It would not report the dependencies of this run again, so it must not serve the experiment without a new greeting.
+        // The worker would not report the dependencies of this run again, so it must not serve the experiment without a new greeting.
         warm_pool::release_workers(if worker.is_usable() { vec![worker] } else { Vec::new() });
         answer.and_then(|answer| accept_answer(&answer, None)).map_err(WorkerError::Failed)
     }
@@ -186,10 +184,10 @@ impl WorkerPool {
         store.as_mut().map(|store| std::mem::take(&mut store.warnings)).unwrap_or_default()
     }
 
-    /// Lets two different processes carry out the same order, one after the other.
+    /// Executes the same order in two different processes, one after the other.
     ///
     /// # Errors
-    /// Why one of them has not answered.
+    /// If either worker could not be started, or has failed.
     pub(crate) fn execute_twice<T: DeserializeOwned>(
         &self,
         order: &WorkOrder,
@@ -198,7 +196,7 @@ impl WorkerPool {
         Ok([first, second.expect("the second is always needed")])
     }
 
-    /// The same, but asks the second process only if the answer of the first one `needs_second`.
+    /// Executes an order in one process, and again in another if `needs_second` holds for the first answer.
     fn execute_twice_if<T: DeserializeOwned>(
         &self,
         order: &WorkOrder,
@@ -221,12 +219,12 @@ impl WorkerPool {
         Ok((first, Some(second?)))
     }
 
-    /// Does a run in two processes. If they differ, says which value differs first.
+    /// Executes a run in two processes. If the results differ, describes the first differing value.
     pub(crate) fn find_divergence(&self, run: &AuditedRun) -> Option<String> {
         self.audit_determinism(run).difference
     }
 
-    /// The same with all that the two processes have found.
+    /// Executes a run in two processes, and returns their first divergence and the warnings about fixed seeds.
     pub(crate) fn audit_determinism(&self, run: &AuditedRun) -> AuditFindings {
         let audit = |has_steps| {
             let has_digest =
@@ -245,7 +243,7 @@ impl WorkerPool {
         // A run that the machine did not let finish has no digest, and proves no difference.
         let differs = second.digest.is_some() && first.digest != second.digest;
         let difference = differs.then(|| {
-            // The steps take much longer to note, so only a run that differs has them.
+            // The steps are slow to record, so they are recorded only for a run that differs.
             let (first, second) = audit(true).unwrap_or_default();
             first.describe_divergence(&second)
         });
@@ -258,7 +256,7 @@ impl WorkerPool {
         }
         let greeting = self.experiment.clone().into_greeting();
         while let Some(mut worker) = warm_pool::take_spare_worker() {
-            // It may have ended meanwhile, or may choose to end now. Only the failure of a new process counts.
+            // A spare worker may have exited meanwhile, or may exit now. Only the failure of a new process counts.
             if worker.greet(&greeting).is_ok() {
                 return Ok(worker);
             }
@@ -281,7 +279,7 @@ impl Drop for WorkerPool {
     }
 }
 
-/// Opens an answer. It prints the warnings, and gives the dependencies to the result folder of `workers`.
+/// Decodes an answer, prints its warnings, and adds its dependencies to the result folder of `workers`.
 fn accept_answer<T: DeserializeOwned>(encoded: &[u8], workers: Option<&WorkerPool>) -> Result<T, String> {
     let WorkerAnswer::<T> { result, warnings, dependencies, .. } = decode_answer(encoded)?;
     warnings.into_iter().for_each(guests::warn);
@@ -293,7 +291,7 @@ fn accept_answer<T: DeserializeOwned>(encoded: &[u8], workers: Option<&WorkerPoo
     result
 }
 
-/// Reads the value at the start of an answer.
+/// Decodes an answer, or only its leading fields if `T` is a prefix of it.
 fn decode_answer<T: DeserializeOwned>(encoded: &[u8]) -> Result<T, String> {
     postcard::from_bytes(encoded).map_err(|error| format!("cannot read the answer of a worker: {error}"))
 }

@@ -1,4 +1,4 @@
-//! What the code of a guest has asked its machine, apart from the content of [data files](super::data_file).
+//! Records a guest's queries of the file system and the environment, apart from the content of [data files](super::data_file).
 //!
 //! A worker reports each question with its answer, once. Runs are reused only while every question still gets the same answer.
 
@@ -45,34 +45,34 @@ pub enum Question {
     PythonPath,
 }
 
-/// A question of a guest's code, with the answer that it got.
+/// A query that a guest's code has made of the file system or the environment, with its answer.
 #[derive(Clone, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub struct Observation {
-    /// What the code has asked.
+    /// The kind of query.
     pub question: Question,
     /// The name of the variable or module, or a relative path that stays the same when a project moves.
     pub name: PathBuf,
-    /// Whether `name` begins at the working folder, and not at that of the scenario.
+    /// Whether `name` is relative to the working folder, rather than to the scenario's folder.
     pub is_from_working_folder: bool,
-    /// The absolute path at that time. It is empty for variables and modules.
+    /// The absolute path at the time of the query. It is empty for variables and modules.
     pub path: PathBuf,
-    /// Whether the user's code has asked itself, and not a library or an import.
+    /// Whether the query came from the user's own code, rather than from a library or an import.
     pub is_direct: bool,
-    /// `None` only on the way from an executor's worker, which cannot see the command's machine.
+    /// The result of the query. `None` only on the way from an executor's worker, which cannot see the command's machine.
     pub answer: Option<String>,
 }
 
 /// Something that a run has done, and that reusing the run would leave undone.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct SideEffect {
-    /// Words that follow "a run", such as "writes `learned.json`".
+    /// A description that completes "a run", such as "writes `learned.json`".
     pub action: String,
     /// Whether the run may also depend on something that nobody has observed, such as the output of a child process.
     pub has_unobserved_input: bool,
 }
 
 impl SideEffect {
-    /// Marks the run that this process does now.
+    /// Records the side effect for the current run. The first one is kept, unless only a later one has unobserved input.
     pub fn note(self) {
         let mut first = lock(&SIDE_EFFECT);
         if first.as_ref().is_none_or(|first| self.has_unobserved_input && !first.has_unobserved_input) {
@@ -80,24 +80,23 @@ impl SideEffect {
         }
     }
 
-    /// Returns the side effect since the last call.
+    /// Takes the side effect that has been recorded since the last call.
     pub(super) fn take() -> Option<Self> {
         lock(&SIDE_EFFECT).take()
     }
 }
 
 impl Observation {
-    /// Makes it part of the experiment whose guest asks now.
+    /// Records the observation as a dependency of the current experiment.
     pub fn note(self) {
         lock(&PENDING_OBSERVATIONS).push(self);
     }
 
-    /// Returns the observations of this process since the last call.
     pub(super) fn take_pending() -> Vec<Self> {
         std::mem::take(&mut *lock(&PENDING_OBSERVATIONS))
     }
 
-    /// Adds the present answer of this machine, unless it has one.
+    /// Fills in this machine's current answer, unless the observation already has one.
     #[must_use]
     pub(super) fn with_answer(mut self) -> Self {
         if self.answer.is_none() {
@@ -106,7 +105,7 @@ impl Observation {
         self
     }
 
-    /// The same in the process that runs the code. A package gets the answer of the time when this process has imported it.
+    /// Fills in the answer within the guest's process. A package keeps the answer from when this process first imported it.
     #[must_use]
     pub fn with_answer_in_guest(mut self) -> Self {
         static IMPORTED: Mutex<OrderedMap<PathBuf, String>> = Mutex::new(OrderedMap::new());
@@ -143,7 +142,6 @@ impl Observation {
         holds_at(&moved) && (!self.path.exists() || holds_at(&self.path))
     }
 
-    /// Names what the code has asked about, for people.
     pub(super) fn describe_subject(&self) -> String {
         match self.question {
             Question::Variable => format!("the environment variable `{}`", self.name.display()),
@@ -169,7 +167,7 @@ impl Observation {
                 let mut files = Vec::new();
                 describe_files(path, &mut files).ok().map(|()| hash_parts(files))
             }
-            // People pass results on, and variables may hold secrets.
+            // Only a hash is kept, because results get shared and variables may hold secrets.
             Question::Variable => {
                 std::env::var_os(&self.name).map(|value| hash_parts([format!("{value:?}")]))
             }

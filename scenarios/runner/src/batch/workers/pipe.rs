@@ -1,11 +1,11 @@
-//! Values on a pipe between two processes of the same program: each is its length, and then its encoding.
+//! Frames values on a pipe between two processes of the same program. Each frame has a marker, a length and the encoded value.
 
 use std::io::{self, Read, Write};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Begins each value. Whatever else a process has written to its standard output does not pass for one.
+/// The bytes that begin each frame, so that other output of the process is not mistaken for one.
 const FRAME_MARKER: [u8; 4] = *b"\0sb\n";
 
 pub(super) fn send(to: &mut impl Write, value: &impl Serialize) -> io::Result<()> {

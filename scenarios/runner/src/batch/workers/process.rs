@@ -5,7 +5,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use super::{WorkerAnswer, decode_answer, pipe};
 
-/// A process that calls [`serve`](super::serve()). It is killed when this is dropped.
+/// A handle to a child process that calls [`serve`](super::serve()). It is killed when this is dropped.
 #[derive(Debug)]
 pub struct WorkerProcess {
     process: Child,
@@ -15,7 +15,7 @@ pub struct WorkerProcess {
 }
 
 impl WorkerProcess {
-    /// Starts the command.
+    /// Spawns the command as a worker, with pipes for its standard input and output.
     ///
     /// # Errors
     /// If the system refuses.
@@ -29,18 +29,18 @@ impl WorkerProcess {
         Ok(Self { process, orders, answers: BufReader::new(answers), is_usable: true })
     }
 
-    /// Lets it read an experiment, to which all later orders refer.
+    /// Makes the worker load an experiment, to which all later orders refer.
     ///
     /// # Errors
-    /// Why it has not.
+    /// If the worker could not load the experiment, or has ended.
     pub fn greet(&mut self, greeting: &[u8]) -> Result<(), String> {
         decode_answer::<WorkerAnswer<()>>(&self.ask(greeting)?)?.result
     }
 
-    /// Returns the encoded answer to an encoded order.
+    /// Sends an encoded order, and waits for its encoded answer.
     ///
     /// # Errors
-    /// How the process has ended instead.
+    /// If the process ends before it answers, or its answer cannot be read.
     pub fn ask(&mut self, order: &[u8]) -> Result<Vec<u8>, String> {
         self.is_usable = false;
         let answer = pipe::send_encoded(&mut self.orders, order)
@@ -51,16 +51,16 @@ impl WorkerProcess {
         Ok(answer)
     }
 
-    /// Whether it can take another order.
+    /// Whether the worker can take another order.
     #[must_use]
     pub const fn is_usable(&self) -> bool {
         self.is_usable
     }
 
-    /// Ends the process, and returns how it has ended.
+    /// Kills the process, and returns its exit status as text.
     pub fn end(&mut self) -> String {
         self.is_usable = false;
-        // It may have ended by itself, and then keeps its own status.
+        // The process may have ended by itself, and then keeps its own status.
         let _ = self.process.kill();
         self.process.wait().map_or_else(|error| error.to_string(), |status| status.to_string())
     }

@@ -48,7 +48,7 @@ impl Parent {
     }
 }
 
-/// Works for the parent process. When that has no more orders or has ended, this process ends, even in the midst of a run.
+/// Executes the parent process's orders. When the parent has no more orders or has ended, this process ends, even in the midst of a run.
 ///
 /// # Errors
 /// If a pipe fails.
@@ -56,7 +56,7 @@ pub fn serve(registry: &Registry, parent: Parent) -> io::Result<()> {
     serve_each(parent, || Ok(Start::new(registry, BTreeMap::new())))
 }
 
-/// What a worker begins an experiment with.
+/// The registry and the files with which a worker starts an experiment.
 #[derive(Debug)]
 pub struct Start<R> {
     registry: R,
@@ -64,13 +64,13 @@ pub struct Start<R> {
 }
 
 impl<R> Start<R> {
-    /// `files` are those of a [`Shipment`](super::executor::Shipment). The greeting of a local parent has them itself.
+    /// Bundles a registry with the `files` of a [`Shipment`](super::executor::Shipment). A local parent sends its files in the greeting.
     pub const fn new(registry: R, files: BTreeMap<String, String>) -> Self {
         Self { registry, files }
     }
 }
 
-/// Like [`serve`], but calls `start` before each experiment, so that nothing of an earlier one remains.
+/// Executes orders like [`serve`], but calls `start` before each experiment, so that nothing of an earlier one remains.
 ///
 /// # Errors
 /// If a pipe fails.
@@ -102,7 +102,7 @@ pub fn serve_each<R: Borrow<Registry>>(
     Ok(())
 }
 
-/// Returns the greeting of the next experiment.
+/// Loads an experiment and executes its orders. Returns the greeting of the next experiment, if one arrives.
 fn serve_experiment(
     registry: &Registry,
     Greeting { experiment: sent, is_copy }: Greeting,
@@ -158,7 +158,7 @@ fn serve_experiment(
                     }
                     transcript
                 });
-                // The run that this repeats gives the same ones.
+                // The audited run itself gives the same warnings.
                 guests::take_warnings();
                 send_answer(answers, Ok(transcript))
             }
@@ -176,7 +176,7 @@ fn run_with_warnings(experiment: &Experiment, job: Job, difference: Option<Strin
     let point = &experiment.points[job.point];
     if job.seed == experiment.seeds.start && run.failed.is_none() && !batch::is_audited_first(point) {
         run.warnings.extend(fixed_seeds::warnings_after_run(&point.ready, job.seed));
-        // The second run is none of the experiment.
+        // The second run is not part of the experiment, so its warnings are dropped.
         guests::take_warnings();
     }
     run
@@ -195,7 +195,7 @@ fn read_experiment(sent: SentExperiment, registry: &Registry) -> Result<Experime
     Ok(experiment)
 }
 
-/// The dependencies of the import go with the next answer, because only that reaches the command from another machine.
+/// Answers a greeting. The import's dependencies go with the next answer, as only that reaches the command from another machine.
 fn answer_greeting(to: &mut File, result: Result<(), String>) -> io::Result<()> {
     pipe::send(
         to,

@@ -1,4 +1,4 @@
-//! A run step by step, to find the first value in which its repeat in another process differs.
+//! Records a run step by step, to find the first value in which its repetition in another process differs.
 
 use std::collections::BTreeMap;
 
@@ -8,9 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::execution::trial::{Happening, Listener};
 
-/// Later steps are not noted.
+/// The maximum number of steps that are recorded.
 const STEPS_MAX: usize = 200_000;
-/// The maximum number of characters of a value in a message.
 const VALUE_CHARS_MAX: usize = 150;
 
 const ADVICE: &str = "Look for `id()`, for `hash()` of objects, for a set that holds None or objects without a `__hash__` of \
@@ -24,10 +23,10 @@ pub(crate) enum AuditExtent {
     Whole,
 }
 
-/// What a process has made of a run.
+/// One process's record of an audited run: its digest and, on request, its steps.
 #[derive(Default, Deserialize, Serialize)]
 pub(super) struct Transcript {
-    /// It covers the contents of messages.
+    /// The run's digest, which also covers the contents of messages.
     pub(super) digest: Option<u64>,
     /// The warnings about generators that ignore the seed, if the audit comes before its run.
     pub(super) seed_warnings: Vec<String>,
@@ -44,7 +43,6 @@ struct RecordedStep {
     changes: OrderedMap<String, Option<String>>,
 }
 
-/// Notes the steps of a run.
 #[derive(Default)]
 pub(super) struct StepRecorder {
     steps: Vec<RecordedStep>,
@@ -79,7 +77,7 @@ impl Transcript {
         }
     }
 
-    /// Says where two runs with different digests part.
+    /// Describes the first step at which two runs with different digests diverge.
     pub(super) fn describe_divergence(&self, other: &Self) -> String {
         let Some((here, there)) = self.steps.iter().zip(&other.steps).find(|(here, there)| here != there)
         else {

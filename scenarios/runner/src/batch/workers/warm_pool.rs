@@ -8,7 +8,7 @@ use super::process::WorkerProcess;
 use crate::experiment::result_folders;
 use crate::registry::guests;
 
-/// The processes that earlier experiments have left. `None` if each ends with its experiment.
+/// The processes that earlier experiments have left. `None` if each worker ends with its experiment.
 static SPARE_WORKERS: Mutex<Option<Vec<WorkerProcess>>> = Mutex::new(None);
 
 /// Prepares this process for one of many commands. It forgets what earlier ones have read and warned of, and reuses their workers.
@@ -31,7 +31,7 @@ pub(super) fn take_spare_worker() -> Option<WorkerProcess> {
     lock(&SPARE_WORKERS).as_mut()?.pop()
 }
 
-/// Keeps the processes for later experiments, or ends them.
+/// Keeps the processes for later experiments if the pool is enabled, and otherwise ends them.
 pub(super) fn release_workers(processes: Vec<WorkerProcess>) {
     if let Some(spare) = &mut *lock(&SPARE_WORKERS) {
         spare.extend(processes);

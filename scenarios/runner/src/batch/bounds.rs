@@ -14,7 +14,6 @@ use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::Figure;
 use crate::scenario::{Rule, Threshold};
 
-/// The outcome of a metric bound in one run.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum BoundOutcome {
     Held,

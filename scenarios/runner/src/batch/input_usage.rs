@@ -186,7 +186,6 @@ impl FileUsage<'_> {
     }
 }
 
-/// The scenario keys that may have stopped a workload after `sent` commands.
 fn limiting_keys(workload: &Workload, sent: u64) -> &'static str {
     match workload.stop {
         _ if sent >= workload.count => "`workload.count`",

@@ -161,7 +161,6 @@ impl Journal {
         }
     }
 
-    /// Queues a note, which is written just before the next run.
     pub(super) fn queue_note(&self, note: &[u8]) {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner).extend(note_record(note));
     }

@@ -272,7 +272,6 @@ pub(super) fn check_outcomes(
     rules.map(|(index, (rule, check))| check.role.is_some().then(|| outcome(index, rule))).collect()
 }
 
-/// The reason why checks are not judged in a run that has failed this guarantee.
 pub(super) fn not_judged_reason(owed: RunGuarantee) -> String {
     match owed {
         RunGuarantee::Machine => "Seedbed could not finish the run".into(),

@@ -86,7 +86,6 @@ fn lines_along(axis: &str, points: &[Point]) -> Vec<SweepLine> {
     lines.into_values().collect()
 }
 
-/// The keys that the sweep sets differently within a line.
 fn varied_keys<'a>(lines: &[SweepLine], points: &'a [Point]) -> OrderedSet<&'a str> {
     let mut keys = OrderedSet::new();
     for pair in lines.iter().flat_map(|line| line.windows(2)) {
@@ -217,7 +216,6 @@ impl<'a> SweepFigures<'a> {
     }
 }
 
-/// Whether two runs have equal time series of `metric`, or of all metrics if that is `None`.
 fn have_equal_series(one: &FinishedRun, other: &FinishedRun, metric: Option<&str>) -> bool {
     let [one, other] = [one, other].map(|run| {
         let steps = run.series.iter().filter(move |step| metric.is_none_or(|metric| step.name == metric));

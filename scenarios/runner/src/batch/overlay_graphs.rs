@@ -7,7 +7,7 @@ use seedbed_reports as reports;
 use crate::experiment::Experiment;
 use crate::scenario::Cluster;
 
-/// The size of the largest overlay in a report. Each is generated again for the report, which would take seconds for a larger one.
+/// The maximum nodes of an overlay in a report. Each is generated again for the report, which would take seconds for a larger one.
 const DEGREES_NODES_MAX: u32 = 100_000;
 
 /// Adds the first run of each different overlay to the tables.

@@ -26,7 +26,6 @@ enum Statistic {
 /// The maximum half width of the confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum HalfWidth {
-    /// A fraction of the estimated value.
     Share(f64),
     /// A width in the unit of the metric.
     Absolute(f64),

@@ -18,7 +18,6 @@ pub(super) fn preview_rows(experiment: &Experiment, program: &str) -> Option<[Ab
     Some(Preview { changes: &quick_overrides(experiment).join(", "), whole_command: &whole_command }.rows())
 }
 
-/// The assignments of `[quick]` that have shaped the runs.
 fn quick_overrides(experiment: &Experiment) -> Vec<String> {
     let seeds = (experiment.seeds.end - experiment.seeds.start).to_string();
     let mut changes = Vec::new();

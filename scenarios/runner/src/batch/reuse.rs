@@ -31,7 +31,6 @@ pub struct CachedRuns {
     summary: ScenarioSummary,
     /// The files and the environment that the runs of guests depended on.
     pub dependencies: Dependencies,
-    /// The index of each point in `summary`, by its labels.
     by_labels: OrderedMap<Vec<(String, String)>, u32>,
     by_keys: OrderedMap<Fingerprint, u32>,
     runs: OrderedMap<(u32, u64), FinishedRun>,
@@ -228,7 +227,7 @@ impl CachedRuns {
         self.summary.points.iter().all(|point| keys.contains(&point.keys))
     }
 
-    /// Finds the cached point with the same keys, whatever its labels. Else finds that with the same labels, which shows what changed.
+    /// Finds the cached point with the same keys, whatever its labels. Falls back to equal labels, which shows what has changed.
     fn matching_point(&self, point: &CachedPoint) -> Option<(u32, &CachedPoint)> {
         let cached = |place: &u32| (*place, &self.summary.points[*place as usize]);
         let named = self.by_labels.get(&point.labels).map(cached);
@@ -238,7 +237,6 @@ impl CachedRuns {
             .or(named)
     }
 
-    /// For each column of `new`, its index among the columns of the cached runs.
     fn old_cell_indices(&self, new: &ScenarioSummary) -> Vec<Option<usize>> {
         new.cells.iter().map(|cell| self.summary.cells.iter().position(|old| old == cell)).collect()
     }

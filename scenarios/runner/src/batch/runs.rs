@@ -146,7 +146,6 @@ impl Runs {
         tables::assemble(experiment, self.into_runs())
     }
 
-    /// Trims each run to the row limits of an experiment of this size.
     pub(super) fn trim_to_limits(&mut self, experiment: &Experiment) {
         self.0.values_mut().for_each(|run| run.trim_to_limits(experiment));
     }

@@ -82,7 +82,6 @@ pub(crate) fn setup_rows(experiment: &Experiment) -> Vec<About> {
     rows
 }
 
-/// The sorted names of the experiment's protocols.
 pub(crate) fn protocols(experiment: &Experiment) -> Vec<&str> {
     let mut protocols: Vec<&str> =
         experiment.points.iter().map(|point| point.scenario.protocol.as_str()).collect();
@@ -115,7 +114,6 @@ impl ValuesByKey {
         self.tables += 1;
     }
 
-    /// Formats all keys but those in `except` as `key = a / b`, separated by commas.
     fn describe(&self, except: &[&str], shape: &Shape) -> String {
         let keys = self.joined_values(shape).filter(|(key, _)| !except.contains(key));
         keys.map(|(key, values)| format!("{key} = {values}")).collect::<Vec<_>>().join(", ")
@@ -138,7 +136,6 @@ fn default_value(shape: &Shape, key: &str) -> String {
     field.and_then(|field| field.default.clone()).unwrap_or_else(|| "none".into())
 }
 
-/// The distinct texts that `what` gives for the points, joined by ` / `.
 fn distinct_values(points: &[Point], what: impl Fn(&Scenario) -> String) -> String {
     let mut all: Vec<String> = Vec::new();
     for text in points.iter().map(|point| what(&point.scenario)) {
@@ -159,7 +156,6 @@ fn describe_duration(scenario: &Scenario) -> String {
     }
 }
 
-/// Describes the keys of a scenario section that differ from their defaults, over all points.
 fn describe_section<T: Setting>(
     points: &[Point],
     except: &[&str],

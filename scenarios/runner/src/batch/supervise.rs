@@ -69,7 +69,6 @@ pub(super) fn has_abandoned_thread() -> bool {
     HAS_ABANDONED_THREAD.load(Ordering::Relaxed)
 }
 
-/// The outcome of a run in which a guest hangs. `None` if no guest reports a hang.
 fn guest_hang_outcome() -> Option<RunOutcome> {
     let message = format!("{}\nIf the step needs more time, raise `run.step_limit`", DESCRIBE_HANG.get()?()?);
     let failure = Some(RunFailure { owed: RunGuarantee::NoHang, at: None, message });
@@ -93,7 +92,6 @@ impl RunThread {
     }
 }
 
-/// The scope of a time limit: each step, or the whole replay of a hung run.
 #[derive(Clone, Copy)]
 enum TimeLimit {
     EachStep,
@@ -181,8 +179,7 @@ fn run_supervised<T: Send + 'static>(
     }
 }
 
-/// Repeats the run of a point and seed. If `first_part` asks for it, the fingerprint is taken after the first part, or at the end of a
-/// shorter run.
+/// Repeats a run. If `first_part` asks for it, the fingerprint is taken after the first part, or at the end of a shorter run.
 pub(crate) fn repeat_run(
     ready: &Arc<dyn Ready>,
     seed: u64,

@@ -13,7 +13,6 @@ use crate::experiment::server_figures::shown_series_name;
 /// The maximum number of changes in one series. [`Findings::series`] ignores further ones.
 const CHANGES_MAX: usize = 100_000;
 
-/// The names of the series that reached [`CHANGES_MAX`], and so end before their run does.
 pub(super) fn truncated_series(findings: &Findings) -> Vec<String> {
     let full = findings.series.iter().filter(|(_, changes)| changes.len() == CHANGES_MAX);
     full.map(|(name, _)| shown_series_name(name).into()).collect()
@@ -25,7 +24,6 @@ pub(super) fn truncated_series_warning(name: &str) -> String {
     )
 }
 
-/// Builds the sample rows of a run, with at most `rows_max` values of each metric.
 pub(super) fn thinned_samples(
     experiment: &Experiment,
     job: Job,
@@ -50,7 +48,6 @@ impl FinishedRun {
         samples.into_values().flatten().next().map(|(_, values)| values).unwrap_or_default()
     }
 
-    /// Downsamples each metric and each series to at most `rows_max` rows.
     pub(super) fn thin_rows(&mut self, rows_max: usize) {
         if self.samples.len() > rows_max {
             let counts = self.samples.chunk_by(|one, other| one.metric == other.metric);

@@ -87,12 +87,10 @@ fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> OrderedMap
 /// One variant of a scenario part, as written at some points, and where it had no effect.
 struct PartVersion<'e> {
     text: String,
-    /// The points at which the part had no effect, each with the reasons.
     unused_at: Vec<(&'e Point, &'e OrderedSet<Reason>)>,
     has_effect: bool,
 }
 
-/// One warning for each version of a part that had no effect.
 fn part_warnings(
     experiment: &Experiment,
     part: Part,
@@ -178,7 +176,6 @@ fn describe_part(part: Part, point: &Point) -> Option<String> {
     (!text.is_empty()).then_some(text)
 }
 
-/// Describes the cores, speeds and scheduling discipline of the scenario and of its node classes.
 fn describe_cpus(scenario: &Scenario) -> String {
     let mut texts = vec![settings_text(&CpuSpec { step: None, ..scenario.cpu.clone() })];
     texts.retain(|text| !text.is_empty());

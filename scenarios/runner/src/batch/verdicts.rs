@@ -24,7 +24,6 @@ const NOT_EXERCISED_REASON: &str =
     "nothing happened that could have violated it. Add a workload, or raise `run.duration`";
 
 impl FinishedRun {
-    /// Records the outcome of the point's rule with this index.
     pub(super) fn record_rule(&mut self, experiment: &Experiment, rule: usize, outcome: CheckOutcome) {
         let check = &experiment.points[self.run.point as usize].checks[rule];
         let Some(role) = check.role else { return };

@@ -9,7 +9,6 @@ use super::runs::{FinishedRun, value_columns};
 use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::JUDGED_OPERATIONS;
 
-/// The metrics that include the warm-up and that any protocol may have.
 const COMMON_WHOLE_RUN_METRICS: [&str; 2] = [Leadership::SETTLED.name, JUDGED_OPERATIONS.name];
 
 /// Names the figures that include the warm-up, except those that are always 0 or empty, to which it has added nothing.

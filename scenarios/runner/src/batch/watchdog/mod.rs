@@ -20,7 +20,6 @@ use crate::common::monitor::Monitor;
 pub const REAL_TIME_MAX: Duration = Duration::from_secs(600);
 
 thread_local! {
-    /// The monitor of the run on this thread.
     pub(super) static MONITOR: RefCell<Option<Arc<Monitor>>> = const { RefCell::new(None) };
 }
 
@@ -126,8 +125,7 @@ impl Drop for StepTime {
     }
 }
 
-/// Measures the share of a core that a thread of this process gets, for cases that `/proc` does not cover. It spins, and detects
-/// preemptions.
+/// Measures the share of a core that a thread of this process gets, by spinning and detecting preemptions. Used if `/proc` is no help.
 fn measure_core_share() -> f64 {
     const SPIN_TIME: Duration = Duration::from_millis(50);
     /// The longest gap between two clock readings that does not count as a preemption.

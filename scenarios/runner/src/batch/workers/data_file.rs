@@ -25,7 +25,6 @@ const COPY_BYTES_MAX: u64 = 256 << 20;
 /// The number of hexadecimal digits that tell apart the folders of copies.
 pub(super) const FOLDER_DIGITS: usize = 16;
 
-/// The files that this process has read, and that no experiment has taken yet.
 static NEWLY_READ_FILES: Mutex<Vec<DataFile>> = Mutex::new(Vec::new());
 
 /// One version of a file that a guest has read.
@@ -235,7 +234,6 @@ impl DataFile {
         self.path_in_results(results).with_added_extension("next-copy")
     }
 
-    /// Moves the staged copy into place at the end of an update, if there is one.
     pub(super) fn commit_staged_copy(&self, results: &Path) -> Result<(), String> {
         let next = self.staged_copy_path(results);
         let target = self.path_in_results(results);

@@ -27,7 +27,6 @@ pub struct Dependencies {
 }
 
 impl Dependencies {
-    /// Returns the dependencies that this process has recorded since the last call.
     pub(super) fn take_pending() -> Self {
         Self {
             data_files: take_newly_read().into_iter().collect(),
@@ -44,7 +43,6 @@ impl Dependencies {
         self.observations.extend(other.observations);
     }
 
-    /// Checks that the guests of an experiment would find the same data files and make the same observations.
     pub(crate) fn check_unchanged(&self, experiment: &Experiment) -> Result<(), String> {
         let Some(workers) = &experiment.workers else { return Ok(()) };
         if let Some(name) = experiment.changed_data_file(&self.data_files)? {
@@ -79,7 +77,6 @@ pub(super) struct DependencyStore {
     results: PathBuf,
     scenario_folder: PathBuf,
     all: Dependencies,
-    /// The dependencies that the journal does not have yet.
     unjournalled: Dependencies,
     /// Whether the folder had runs before this command, whose points should read no new files.
     is_continued: bool,

@@ -32,7 +32,6 @@ pub(super) fn take_noted_seeds() -> SeedsByCallSite {
     std::mem::take(&mut *NOTED_SEEDS.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-/// The warnings about generators with fixed seeds in the run that has just ended.
 pub(super) fn warnings_after_run(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
     compare_with_next_seed(ready, seed, FirstPart::Ignored)
 }

@@ -156,9 +156,6 @@ impl WorkerPool {
     }
 
     /// Executes an order on an idle worker, or on a new one.
-    ///
-    /// # Errors
-    /// If no worker could be started, or the worker has failed.
     pub(crate) fn execute<T: DeserializeOwned>(&self, order: &WorkOrder) -> Result<T, WorkerError> {
         let mut worker = self.acquire_worker().map_err(WorkerError::NotStarted)?;
         let answer = worker.ask(&order.encode());
@@ -178,16 +175,12 @@ impl WorkerPool {
         answer.and_then(|answer| accept_answer(&answer, None)).map_err(WorkerError::Failed)
     }
 
-    /// The warnings about the data files of the result folder since the last call.
     pub(crate) fn take_data_warnings(&self) -> Vec<String> {
         let mut store = lock(&self.dependencies);
         store.as_mut().map(|store| std::mem::take(&mut store.warnings)).unwrap_or_default()
     }
 
     /// Executes the same order in two different processes, one after the other.
-    ///
-    /// # Errors
-    /// If either worker could not be started, or has failed.
     pub(crate) fn execute_twice<T: DeserializeOwned>(
         &self,
         order: &WorkOrder,
@@ -219,7 +212,6 @@ impl WorkerPool {
         Ok((first, Some(second?)))
     }
 
-    /// Executes a run in two processes. If the results differ, describes the first differing value.
     pub(crate) fn find_divergence(&self, run: &AuditedRun) -> Option<String> {
         self.audit_determinism(run).difference
     }

@@ -18,7 +18,6 @@ const ABSENT: &str = "absent";
 /// The folders in which Python caches bytecode. They change without any change of the code.
 const BYTECODE_FOLDER: &str = "__pycache__";
 
-/// The observations of this process that no experiment has taken yet.
 static PENDING_OBSERVATIONS: Mutex<Vec<Observation>> = Mutex::new(Vec::new());
 /// The first side effect of the present run.
 static SIDE_EFFECT: Mutex<Option<SideEffect>> = Mutex::new(None);
@@ -80,7 +79,6 @@ impl SideEffect {
         }
     }
 
-    /// Takes the side effect that has been recorded since the last call.
     pub(super) fn take() -> Option<Self> {
         lock(&SIDE_EFFECT).take()
     }

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::execution::trial::{Happening, Listener};
 
-/// The maximum number of steps that are recorded.
 const STEPS_MAX: usize = 200_000;
 const VALUE_CHARS_MAX: usize = 150;
 
@@ -16,7 +15,6 @@ const ADVICE: &str = "Look for `id()`, for `hash()` of objects, for a set that h
                       their own, for a library with a generator or a clock in native code, for state in globals, and for files \
                       and threads.";
 
-/// How much of a run is compared.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum AuditExtent {
     FirstPart,
@@ -77,7 +75,6 @@ impl Transcript {
         }
     }
 
-    /// Describes the first step at which two runs with different digests diverge.
     pub(super) fn describe_divergence(&self, other: &Self) -> String {
         let Some((here, there)) = self.steps.iter().zip(&other.steps).find(|(here, there)| here != there)
         else {

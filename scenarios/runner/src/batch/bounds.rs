@@ -108,7 +108,7 @@ pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedR
                 };
                 let other =
                     &runs[*index.get(&(runs[at].run.seed, point.labels.iter().map(label).collect()))?];
-                let of_run = |name: &str| figure_of(other, experiment, &columns, name);
+                let of_run = |name: &str| figure_range(other, experiment, &columns, name);
                 scope.value_of(&experiment.points[other.run.point as usize], name, &of_run)
             };
             let outcome = match scope.judge_bound(point, bound, &value) {
@@ -128,7 +128,12 @@ pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedR
 }
 
 /// The range of a figure in a finished run, whose values belong to `columns`. `None` if the run has failed.
-fn figure_of(run: &FinishedRun, experiment: &Experiment, columns: &[String], name: &str) -> Option<Extent> {
+fn figure_range(
+    run: &FinishedRun,
+    experiment: &Experiment,
+    columns: &[String],
+    name: &str,
+) -> Option<Extent> {
     if run.failed.is_some() {
         return None;
     }

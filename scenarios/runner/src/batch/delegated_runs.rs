@@ -64,24 +64,20 @@ impl Remote<'_> {
 pub(super) fn run_in_worker(experiment: &Experiment, workers: &WorkerPool, job: Job) -> FinishedRun {
     let audit = audit_before_run(experiment, workers, job);
     let order = guest_order(experiment, job, audit.difference.clone());
-    let run = run_or_failure(experiment, job, workers.execute(&order));
+    let run = answer_to_run(experiment, job, workers.execute(&order));
     audit_after_run(experiment, workers, job, run, &audit)
 }
 
 /// Repeats the run of a guest, without its audit and without any trace in the result folder.
 pub(super) fn run_unrecorded(experiment: &Experiment, workers: &WorkerPool, job: Job) -> FinishedRun {
-    run_or_failure(experiment, job, workers.execute_unrecorded(&guest_order(experiment, job, None)))
+    answer_to_run(experiment, job, workers.execute_unrecorded(&guest_order(experiment, job, None)))
 }
 
 fn guest_order(experiment: &Experiment, Job { point, seed }: Job, difference: Option<String>) -> WorkOrder {
     WorkOrder::Run { point, seed, seeds: experiment.seeds.clone(), difference }
 }
 
-fn run_or_failure(
-    experiment: &Experiment,
-    job: Job,
-    answer: Result<FinishedRun, WorkerError>,
-) -> FinishedRun {
+fn answer_to_run(experiment: &Experiment, job: Job, answer: Result<FinishedRun, WorkerError>) -> FinishedRun {
     answer.unwrap_or_else(|cause| {
         let failure = Some(cause.into_failure());
         // The run's dependencies are lost with its process, so nothing would show that the cause has been fixed.
@@ -124,7 +120,7 @@ fn audit_after_run(
     match workers.find_divergence(&AuditedRun::Point { point: job.point, seed: job.seed }) {
         None => run,
         difference => {
-            run_or_failure(experiment, job, workers.execute(&guest_order(experiment, job, difference)))
+            answer_to_run(experiment, job, workers.execute(&guest_order(experiment, job, difference)))
         }
     }
 }

@@ -35,12 +35,10 @@ pub(super) fn fairness_notes(experiment: &Experiment, runs: &[FinishedRun]) -> V
             policies.identities().fold(format!("`{}`", point.scenario.protocol.value), |name, policy| {
                 format!("{name} with `{}`", policy.name)
             });
-        variant_of_point.push(variants.iter().position(|variant| variant.name == name).unwrap_or_else(
-            || {
-                variants.push(ProtocolVariant { first_point: point, name, metrics: point.ready.metrics() });
-                variants.len() - 1
-            },
-        ));
+        variant_of_point.push(variants.iter().position(|it| it.name == name).unwrap_or_else(|| {
+            variants.push(ProtocolVariant { first_point: point, name, metrics: point.ready.metrics() });
+            variants.len() - 1
+        }));
     }
     let safety = Vec::from_iter(lacks_safety_verdict(experiment, runs).then(no_safety_row));
     if variants.len() < 2 {
@@ -327,11 +325,8 @@ fn describe_kind_and_unit(metric: &Metric) -> String {
 /// Warns of compared metrics that a whole protocol lacks. One policy is not expected to have the metrics of another.
 fn missing_metric_warnings(variants: &[ProtocolVariant<'_>], compared: &OrderedSet<String>) -> Vec<About> {
     let warning = |name: &String| {
-        let owners: OrderedSet<&str> = variants
-            .iter()
-            .filter(|variant| variant.metric(name).is_some())
-            .map(ProtocolVariant::protocol)
-            .collect();
+        let owners: OrderedSet<&str> =
+            variants.iter().filter(|it| it.metric(name).is_some()).map(ProtocolVariant::protocol).collect();
         let others =
             variants.iter().map(ProtocolVariant::protocol).filter(|protocol| !owners.contains(protocol));
         let others: OrderedSet<String> = others.map(|protocol| format!("`{protocol}`")).collect();

@@ -98,16 +98,15 @@ fn file_usages<'e>(
     for (point, readings) in points {
         for reading in readings {
             let description = reading.to_string();
-            let place =
-                usages.iter().position(|usage| usage.description == description).unwrap_or_else(|| {
-                    usages.push(FileUsage {
-                        reading,
-                        description,
-                        rows_used: OrderedSet::new(),
-                        limits: OrderedSet::new(),
-                    });
-                    usages.len() - 1
+            let place = usages.iter().position(|it| it.description == description).unwrap_or_else(|| {
+                usages.push(FileUsage {
+                    reading,
+                    description,
+                    rows_used: OrderedSet::new(),
+                    limits: OrderedSet::new(),
                 });
+                usages.len() - 1
+            });
             for counts in sent.get(point).into_iter().flatten() {
                 usages[place].add_run(name, &reading.used, &experiment.points[*point].scenario, counts);
             }

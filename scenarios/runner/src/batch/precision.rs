@@ -162,10 +162,8 @@ pub fn precision_remarks(precision: &Precision, runs: &Runs, experiment: &Experi
 
     let points = runs.values(experiment, &precision.metric);
     let mut remarks = Vec::new();
-    let constants: Vec<(f64, usize)> = points
-        .iter()
-        .filter_map(|pool| Some((precision.constant_value(pool)?, pool.means().len())))
-        .collect();
+    let constants: Vec<(f64, usize)> =
+        points.iter().filter_map(|it| Some((precision.constant_value(it)?, it.means().len()))).collect();
     if let Some((value, runs)) = constants.iter().min_by_key(|(_, runs)| *runs) {
         let what = match points.len() {
             1 => format!("{value} in all {runs} runs"),

@@ -237,7 +237,7 @@ impl CachedRuns {
             .or(named)
     }
 
-    fn old_cell_indices(&self, new: &ScenarioSummary) -> Vec<Option<usize>> {
+    fn old_positions(&self, new: &ScenarioSummary) -> Vec<Option<usize>> {
         new.cells.iter().map(|cell| self.summary.cells.iter().position(|old| old == cell)).collect()
     }
 
@@ -249,21 +249,15 @@ impl CachedRuns {
         // A later round of `--until` keeps fewer values of each run than this one, and may then take it.
         run.recorded.as_mut()?.demand.limits.values = usize::MAX;
         let new = ScenarioSummary::of(experiment);
-        RunConversion {
-            experiment,
-            job,
-            old: &self.summary,
-            new: &new,
-            old_indices: &self.old_cell_indices(&new),
-        }
-        .convert(run)
-        .ok()
+        RunConversion { experiment, job, old: &self.summary, new: &new, sources: &self.old_positions(&new) }
+            .convert(run)
+            .ok()
     }
 
     /// Removes and returns the reusable runs for these jobs. [`check_scenario`](Self::check_scenario) must have passed.
     pub fn take_runs(&mut self, experiment: &Experiment, jobs: &[Job]) -> ReusedRuns {
         let new = ScenarioSummary::of(experiment);
-        let old_indices = self.old_cell_indices(&new);
+        let sources = self.old_positions(&new);
         let mut reused = ReusedRuns::default();
         for &job in jobs {
             let point = &new.points[job.point];
@@ -274,7 +268,7 @@ impl CachedRuns {
             }
             let Some(run) = self.runs.remove(&(place, job.seed)) else { continue };
             let conversion =
-                RunConversion { experiment, job, old: &self.summary, new: &new, old_indices: &old_indices };
+                RunConversion { experiment, job, old: &self.summary, new: &new, sources: &sources };
             match conversion.convert(run) {
                 Ok(run) => reused.runs.push(run),
                 Err(reason) => _ = reused.reason.get_or_insert(reason),
@@ -331,7 +325,7 @@ struct RunConversion<'a> {
     old: &'a ScenarioSummary,
     new: &'a ScenarioSummary,
     /// For each new column, its index among the old ones.
-    old_indices: &'a [Option<usize>],
+    sources: &'a [Option<usize>],
 }
 
 impl RunConversion<'_> {
@@ -364,7 +358,7 @@ impl RunConversion<'_> {
         }
         let is_dropped = |metric: &String| before.parts.contains(metric) && !now.parts.contains(metric);
         let mut values = Vec::new();
-        for (cell, old_index) in new.cells.iter().zip(self.old_indices) {
+        for (cell, old_index) in new.cells.iter().zip(self.sources) {
             let was_measured = || {
                 recorded.unlisted.contains(&cell.metric)
                     || old.cells.iter().any(|old| old.metric == cell.metric)
@@ -376,7 +370,7 @@ impl RunConversion<'_> {
             });
         }
         for (at, (cell, value)) in old.cells.iter().zip(&run.run.values).enumerate() {
-            if *value != cell.absent && !is_dropped(&cell.metric) && !self.old_indices.contains(&Some(at)) {
+            if *value != cell.absent && !is_dropped(&cell.metric) && !self.sources.contains(&Some(at)) {
                 recorded.unlisted.insert(cell.metric.clone());
             }
         }

@@ -94,7 +94,7 @@ pub(crate) fn protocols(experiment: &Experiment) -> Vec<&str> {
 #[derive(Default)]
 struct ValuesByKey {
     keys: Vec<(String, Vec<Option<String>>)>,
-    tables: usize,
+    table_count: usize,
 }
 
 impl ValuesByKey {
@@ -102,7 +102,7 @@ impl ValuesByKey {
         for (key, _) in table {
             if !self.keys.iter().any(|(known, _)| known == key) {
                 // Earlier tables did not set this key.
-                self.keys.push((key.clone(), vec![None; self.tables.min(1)]));
+                self.keys.push((key.clone(), vec![None; self.table_count.min(1)]));
             }
         }
         for (key, values) in &mut self.keys {
@@ -111,7 +111,7 @@ impl ValuesByKey {
                 values.push(value);
             }
         }
-        self.tables += 1;
+        self.table_count += 1;
     }
 
     fn describe(&self, except: &[&str], shape: &Shape) -> String {
@@ -165,7 +165,7 @@ fn describe_section<T: Setting>(
     points
         .iter()
         .filter_map(|point| section(&point.scenario))
-        .for_each(|section| by_key.add_table(&non_default_keys(section)));
+        .for_each(|section| by_key.add_table(&changed_keys(section)));
     if by_key.keys.is_empty() { String::new() } else { by_key.describe(except, &T::shape()) }
 }
 
@@ -190,7 +190,7 @@ fn describe_faults(points: &[Point]) -> Vec<(String, String)> {
     }
     let mut by_key: Vec<(&str, ValuesByKey)> = Vec::new();
     for fault in all() {
-        let keys = non_default_keys(fault);
+        let keys = changed_keys(fault);
         match by_key.iter_mut().find(|(label, _)| *label == fault.label()) {
             Some((_, by_key)) => by_key.add_table(&keys),
             None => {
@@ -206,7 +206,7 @@ fn describe_faults(points: &[Point]) -> Vec<(String, String)> {
         .collect()
 }
 
-fn non_default_keys<T: Setting>(section: &T) -> Vec<(String, String)> {
+fn changed_keys<T: Setting>(section: &T) -> Vec<(String, String)> {
     let Some(Value::Table(table)) = section.write().map(|value| without_defaults(&value, &T::shape())) else {
         return Vec::new();
     };
@@ -216,11 +216,7 @@ fn non_default_keys<T: Setting>(section: &T) -> Vec<(String, String)> {
 
 /// Formats a section's non-default keys with their values, in one line.
 pub(crate) fn settings_text<T: Setting>(section: &T) -> String {
-    non_default_keys(section)
-        .iter()
-        .map(|(key, value)| format!("{key} = {value}"))
-        .collect::<Vec<_>>()
-        .join(", ")
+    changed_keys(section).iter().map(|(key, value)| format!("{key} = {value}")).collect::<Vec<_>>().join(", ")
 }
 
 fn truncated(value: &Value) -> String {

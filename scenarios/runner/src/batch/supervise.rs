@@ -153,12 +153,10 @@ fn run_supervised<T: Send + 'static>(
             Err(RecvTimeoutError::Timeout) => {}
         }
         let step = monitor.under_way();
-        let is_same_step = std::mem::replace(&mut last_step, step) == step && step.is_some();
+        let is_stuck = std::mem::replace(&mut last_step, step) == step && step.is_some();
         let time_max = match limit {
             TimeLimit::WholeReplay => REPLAY_TIME_MIN.max(step_time_max * REPLAY_STEPS),
-            TimeLimit::EachStep if is_same_step && !WAITS_FOR_DEBUGGER.load(Ordering::Relaxed) => {
-                step_time_max
-            }
+            TimeLimit::EachStep if is_stuck && !WAITS_FOR_DEBUGGER.load(Ordering::Relaxed) => step_time_max,
             TimeLimit::EachStep => {
                 step_time = None;
                 continue;
@@ -209,8 +207,7 @@ fn run_seed(ready: &Arc<dyn Ready>, seed: u64, monitor: Monitor) -> (RunOutcome,
     let result = run_supervised(&**ready, &monitor, TimeLimit::EachStep, move || {
         own_ready.run_watched(seed, Options::default(), &own_monitor)
     });
-    let outcome =
-        result.unwrap_or_else(|reason| reason.outcome(|| explain_hang(ready, seed, None, &monitor)));
+    let outcome = result.unwrap_or_else(|why| why.outcome(|| explain_hang(ready, seed, None, &monitor)));
     // A `Ready` of another crate reports only its digest.
     let of_digest = || Some(Fingerprint { digest: outcome.digest?, contents: 0, state_bytes: 0 });
     let fingerprint = monitor.fingerprint.get().copied().or_else(of_digest);
@@ -247,13 +244,13 @@ fn run_trial_with_monitor<L: Listener + Send + 'static>(
     let result = run_supervised(&**ready, monitor, TimeLimit::EachStep, move || {
         (own_ready.examine(&trial, listener.as_mut().map(|it| it as _), &own_monitor), listener)
     });
-    result.unwrap_or_else(|reason| {
+    result.unwrap_or_else(|why| {
         let failure = Some(RunFailure {
             owed: RunGuarantee::NoHang,
             at: None,
             message: "a step does not return within `run.step_limit`".into(),
         });
-        (reason.outcome(|| RunOutcome { failure, ..RunOutcome::default() }).into(), None)
+        (why.outcome(|| RunOutcome { failure, ..RunOutcome::default() }).into(), None)
     })
 }
 
@@ -302,9 +299,9 @@ pub fn replay_with_tables(
             ready.run_watched(seed, Options { faults: own_faults, log: log.as_mut(), audit }, &own_monitor);
         (outcome, log.map_or(Ok(()), |log| log.finish().map(drop)))
     });
-    result.unwrap_or_else(|reason| {
+    result.unwrap_or_else(|why| {
         let written = log.map_or(Ok(()), |mut log| log.flush());
-        (reason.outcome(|| explain_hang(&point.ready, seed, faults, &monitor)), written)
+        (why.outcome(|| explain_hang(&point.ready, seed, faults, &monitor)), written)
     })
 }
 

@@ -87,7 +87,7 @@ fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> OrderedMap
 /// One variant of a scenario part, as written at some points, and where it had no effect.
 struct PartVersion<'e> {
     text: String,
-    unused_at: Vec<(&'e Point, &'e OrderedSet<Reason>)>,
+    unused: Vec<(&'e Point, &'e OrderedSet<Reason>)>,
     has_effect: bool,
 }
 
@@ -101,22 +101,21 @@ fn part_warnings(
         let point = &experiment.points[*index];
         let Some(text) = describe_part(part, point) else { continue };
         let place = versions.iter().position(|version| version.text == text).unwrap_or_else(|| {
-            versions.push(PartVersion { text, unused_at: Vec::new(), has_effect: false });
+            versions.push(PartVersion { text, unused: Vec::new(), has_effect: false });
             versions.len() - 1
         });
         let version = &mut versions[place];
         match unused.get(&part) {
-            Some(reasons) => version.unused_at.push((point, reasons)),
+            Some(reasons) => version.unused.push((point, reasons)),
             None => version.has_effect = true,
         }
     }
     for version in versions.iter_mut().filter(|version| version.has_effect) {
-        version.unused_at.retain(|(_, reasons)| has_missed_event(part, reasons));
+        version.unused.retain(|(_, reasons)| has_missed_event(part, reasons));
     }
     let warning = |version: &PartVersion<'_>| {
-        let points: Vec<&Point> = version.unused_at.iter().map(|(point, _)| *point).collect();
-        let reasons: OrderedSet<&Reason> =
-            version.unused_at.iter().flat_map(|(_, reasons)| *reasons).collect();
+        let points: Vec<&Point> = version.unused.iter().map(|(point, _)| *point).collect();
+        let reasons: OrderedSet<&Reason> = version.unused.iter().flat_map(|(_, reasons)| *reasons).collect();
         let scenario = &points[0].scenario;
         let at =
             if points.len() < experiment.points.len() { describe_points(&points) } else { String::new() };
@@ -128,7 +127,7 @@ fn part_warnings(
             reasons.join(", or ")
         )
     };
-    versions.iter().filter(|version| !version.unused_at.is_empty()).map(warning).collect()
+    versions.iter().filter(|version| !version.unused.is_empty()).map(warning).collect()
 }
 
 /// Whether a point has missed an event that others got. A point that needs no disk, or lacks a link, has missed nothing.

@@ -86,7 +86,7 @@ impl FinishedRun {
 
 /// Fills in the columns `not_judged` and `also_violated`.
 pub(super) fn fill_check_columns(experiment: &Experiment, runs: &mut [FinishedRun]) {
-    let without_case = CheckList::of(experiment, NOT_EXERCISED);
+    let no_case = CheckList::of(experiment, NOT_EXERCISED);
     let not_judged_column = CheckList::of(experiment, NOT_JUDGED);
     let also_violated_column = CheckList::of(experiment, ALSO_VIOLATED);
     for run in runs {
@@ -94,7 +94,7 @@ pub(super) fn fill_check_columns(experiment: &Experiment, runs: &mut [FinishedRu
         let mut also_violated = Vec::new();
         for (check, held) in experiment.points[run.run.point as usize].checks.iter().zip(&run.held) {
             match (check.role, held) {
-                (Some(_), None) if !check.is_written() && without_case.contains(run, &check.label) => {}
+                (Some(_), None) if !check.is_written() && no_case.contains(run, &check.label) => {}
                 (Some(_), None) => not_judged.push(check.label.as_str()),
                 (Some(CheckRole::Unnamed), Some(false)) => also_violated.push(check.label.as_str()),
                 _ => {}
@@ -111,7 +111,7 @@ pub(super) fn fill_check_columns(experiment: &Experiment, runs: &mut [FinishedRu
 pub(crate) fn count_verdicts(experiment: &Experiment, runs: &[FinishedRun]) -> Verdicts {
     let mut verdicts = Verdicts::default();
     let operations = value_columns(experiment).iter().position(|name| name == JUDGED_OPERATIONS.name);
-    let without_case = CheckList::of(experiment, NOT_EXERCISED);
+    let no_case = CheckList::of(experiment, NOT_EXERCISED);
     let uncounted = CheckList::of(experiment, UNCOUNTED);
     let mut listed: OrderedMap<(&str, CheckRole, RunResult), usize> = OrderedMap::new();
     for run in runs {
@@ -126,9 +126,7 @@ pub(crate) fn count_verdicts(experiment: &Experiment, runs: &[FinishedRun]) -> V
                     row.uncounted += u64::from(uncounted.contains(run, &check.label));
                 }
                 Some(false) => row.violated += 1,
-                None if !check.is_written() && without_case.contains(run, &check.label) => {
-                    row.not_exercised += 1
-                }
+                None if !check.is_written() && no_case.contains(run, &check.label) => row.not_exercised += 1,
                 None => row.not_judged += 1,
             }
             if matches!(rule, Rule::Promise(name) if name == LINEARIZABLE.name)
@@ -199,7 +197,7 @@ fn verdict_row<'v>(
 /// The checks that a run could not judge, and those that `[[check]]` requests at a point where no run exercises them. A check that only
 /// some seeds exercise needs no warning.
 fn checks_to_warn_of<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> OrderedSet<&'e str> {
-    let without_case = CheckList::of(experiment, NOT_EXERCISED);
+    let no_case = CheckList::of(experiment, NOT_EXERCISED);
     let mut labels = OrderedSet::new();
     for of_point in runs.chunk_by(|one, next| one.run.point == next.run.point) {
         let checks = &experiment.points[of_point[0].run.point as usize].checks;
@@ -207,7 +205,7 @@ fn checks_to_warn_of<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> Or
             let mut unjudged = of_point.iter().filter(|run| run.held[rule].is_none());
             let is_never_judged = unjudged.clone().count() == of_point.len();
             if (check.is_written() && is_never_judged)
-                || unjudged.any(|run| !without_case.contains(run, &check.label))
+                || unjudged.any(|run| !no_case.contains(run, &check.label))
             {
                 labels.insert(check.label.as_str());
             }

@@ -48,8 +48,7 @@ impl Dependencies {
         if let Some(name) = experiment.changed_data_file(&self.data_files)? {
             return Err(format!("`{}` has changed", name.display()));
         }
-        match self.observations.iter().find(|observation| !observation.still_holds(workers.scenario_folder()))
-        {
+        match self.observations.iter().find(|it| !it.still_holds(workers.scenario_folder())) {
             Some(changed) => Err(format!("{} has changed", changed.describe_subject())),
             None => Ok(()),
         }
@@ -93,10 +92,7 @@ impl DependencyStore {
     pub(super) fn add(&mut self, added: Dependencies, from: Option<&Path>) {
         let count = self.all.data_files.len();
         added.data_files.into_iter().for_each(|file| self.add_file(file, from));
-        added
-            .observations
-            .into_iter()
-            .for_each(|observation| self.add_observation(observation.with_answer()));
+        added.observations.into_iter().for_each(|it| self.add_observation(it.with_answer()));
         if self.all.data_files.len() > count && !self.is_update {
             self.write_manifest();
         }

@@ -176,7 +176,6 @@ impl Judgement {
     }
 }
 
-/// Prints the digest, the figures and the checks, one on each line.
 impl fmt::Display for Judgement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(digest) = self.digest {

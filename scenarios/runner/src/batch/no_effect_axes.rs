@@ -98,7 +98,6 @@ fn varied_keys<'a>(lines: &[SweepLine], points: &'a [Point]) -> OrderedSet<&'a s
 struct SweepFigures<'a> {
     points: &'a [Point],
     columns: Vec<String>,
-    /// The runs of each point, by seed.
     by_point: Vec<OrderedMap<u64, &'a FinishedRun>>,
     /// For each value of a run, whether it is compared.
     is_figure: Vec<bool>,

@@ -9,7 +9,6 @@ use crate::experiment::Experiment;
 
 /// The length of the longest value that is shown. A longer one, such as the cases of a sweep, is elided.
 const VALUE_BYTES_MAX: usize = 30;
-/// The keys that only adapt the report to the shorter runs.
 const REPORT_ONLY_KEYS: [&str; 2] = ["question", "chart"];
 
 /// The rows of `about.csv` that mark a preview. `None` unless `--quick` has set something.

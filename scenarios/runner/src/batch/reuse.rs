@@ -36,6 +36,7 @@ pub struct CachedRuns {
     runs: OrderedMap<(u32, u64), FinishedRun>,
 }
 
+/// The cached runs that an experiment has reused.
 #[derive(Debug, Default)]
 pub struct ReusedRuns {
     /// The reused runs, renumbered to the points of the new experiment.

@@ -10,7 +10,6 @@ use crate::common::engine::Engine;
 use crate::experiment::{Experiment, Point};
 use crate::scenario::{ClassSpec, Fault, Scenario};
 
-/// The maximum number of values of one key that are listed.
 const VALUES_MAX: usize = 8;
 const VALUE_CHARS_MAX: usize = 200;
 

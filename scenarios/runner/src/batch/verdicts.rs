@@ -17,7 +17,6 @@ use crate::scenario::Rule;
 
 /// The maximum number of runs that `run_verdicts.csv` lists for each check and outcome. `runs.csv` has all.
 const LISTED_RUNS_MAX: usize = 1_000;
-/// The maximum number of different warnings of runs that are kept.
 const WARNINGS_MAX: usize = 50;
 const STRICT_CHECK: &str = "strict";
 const NOT_EXERCISED_REASON: &str =

@@ -194,7 +194,6 @@ impl DataFile {
         self.copy.as_ref().map_or_else(|| self.path.clone(), |copy| results.join(copy))
     }
 
-    /// Whether `self` and `other` are versions of one file with different contents.
     pub(super) fn conflicts_with(&self, other: &Self) -> bool {
         let has_same_name =
             self.name == other.name && self.is_from_working_folder == other.is_from_working_folder;

@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use super::data_file::hash_file;
 use super::lock;
 
-/// The answer for a path or a variable that does not exist.
 const ABSENT: &str = "absent";
 /// The folders in which Python caches bytecode. They change without any change of the code.
 const BYTECODE_FOLDER: &str = "__pycache__";

@@ -44,7 +44,7 @@ fn an_index_is_committed_when_a_majority_of_each_set_has_it() {
 #[test]
 fn a_vote_is_won_with_a_majority_of_each_set_and_lost_when_none_is_left() {
     let mut count = 0;
-    for Case { voters, values, result } in cases(VOTE_TAG) {
+    for Case { voters, values, result } in cases(VOTES) {
         let votes = |some: &[&str]| {
             voters.is_quorum(|node| {
                 values.iter().any(|(id, vote)| *id == node && some.contains(&vote.as_str()))
@@ -125,7 +125,7 @@ const INDEXES: &str = "
     1 2 3 / 2 3 4 / 100 99 _ 101 / 99
 ";
 
-const VOTE_TAG: &str = "
+const VOTES: &str = "
     1 / / _ / pending
     1 / / n / lost
     123 / / y / won

@@ -1,4 +1,4 @@
-//! Commitment, and what follows from it: the machine changes, and clients get their answers.
+//! Commits entries, applies them to the state machine, and answers reads (paper 5.3; thesis 6.4).
 
 use std::collections::VecDeque;
 
@@ -13,33 +13,30 @@ use super::group::{Cx, Group, Origin};
 use super::messages::{Message, Outcome, Timer};
 use super::parameters::Flaw;
 
-/// The entries that one step applies, so that no step takes long.
+/// The maximum number of entries that one step applies, so that no step takes long.
 const APPLY_ENTRIES_MAX: u32 = 64;
-/// The applied entries that are not packed yet. The probe reads those of the last steps.
+/// The number of applied entries that stay unpacked, because the probe reads those of the last steps.
 const UNPACKED_ENTRIES: u64 = 4 * APPLY_ENTRIES_MAX as u64;
-/// After this many bytes, a step applies no further entry.
+/// A step stops applying entries after this many bytes.
 const APPLY_BYTES_MAX: usize = 4 << 10;
-/// After this many outputs, a step applies no further entry.
+/// A step stops applying entries after this many outputs of the machine.
 const APPLY_OUTPUTS_MAX: usize = 128;
-/// The questions that wait for an answer of the machine.
 const LOCAL_READS_MAX: usize = 10_000;
-/// A question that waits is answered in any case after this time.
+/// A waiting local read is answered in any case after this time.
 const LOCAL_READ_TIMEOUT: Duration = Duration::from_secs(5);
-/// The shortest time between two entries that only let time pass.
 const TICK_INTERVAL_MIN: Duration = Duration::from_millis(10);
 
-/// A question that needs a confirmed leader.
+/// A linearizable read that waits until a quorum has confirmed the leader, and its read index is applied (thesis 6.4).
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct PendingRead<Q> {
     pub(super) asker: Asker,
     pub(super) query: Q,
-    /// When it came.
     pub(super) asked: Time,
-    /// The last committed entry at that time.
+    /// The read index: the commit index on arrival, but at least the first entry of the leader's term.
     pub(super) index: u64,
 }
 
-/// What follows on the last entry that was applied.
+/// The result of looking for the next entry to apply.
 enum NextEntry<E> {
     /// An entry to apply. A change in several parts is one entry again, and has the index of its last part.
     Committed { index: u64, entry: SharedEntry<E> },
@@ -49,15 +46,14 @@ enum NextEntry<E> {
     Unreadable,
 }
 
-/// The questions that wait until the machine has an answer.
+/// The local reads that wait until the machine has an answer.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct LocalReads<M: Machine>(VecDeque<LocalRead<M::Query>>);
 
-/// A question that any replica may answer.
+/// A read that any replica may answer from its own, possibly stale state.
 #[derive(Clone, Debug, Serialize)]
 struct LocalRead<Q> {
-    /// When it came.
     asked: Time,
     asker: Asker,
     query: Q,
@@ -76,7 +72,7 @@ impl<M: Machine> LocalReads<M> {
 }
 
 impl<M: Machine> Group<M> {
-    /// The entries up to this one are committed.
+    /// Raises the commit index to `index`, but not beyond the end of the log, and begins to apply the entries.
     pub(super) fn commit_upto(&mut self, index: u64, cx: &mut Cx<'_, M>) {
         let index = index.min(self.log.last().index);
         if index > self.commit_index {
@@ -94,7 +90,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Applies committed entries, and answers those who wait for them.
+    /// Applies a bounded number of committed entries, and answers the clients that wait for them.
     pub(super) fn apply_committed(&mut self, cx: &mut Cx<'_, M>) {
         let (before, outputs) = (self.state.at.index, self.outputs.len());
         let mut of_entry = Vec::new();
@@ -131,7 +127,7 @@ impl<M: Machine> Group<M> {
             if let (Some(proposal), Some(outcome)) = (proposal, outcome) {
                 self.send_answer(proposal.asker, outcome, cx);
             }
-            // Questions must get their turn between two long entries.
+            // Reads must get their turn between two long entries.
             if is_continued {
                 break;
             }
@@ -181,7 +177,6 @@ impl<M: Machine> Group<M> {
         NextEntry::NotCommitted
     }
 
-    /// From which leader an entry is.
     fn origin_of(&self, index: u64) -> Origin {
         match &self.leading {
             _ if index <= self.last_index_at_start => Origin::Restored,
@@ -190,7 +185,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// A question whose answer must hold everything that was answered before.
+    /// Queues a linearizable read at the leader, with its read index (thesis 6.4).
     pub(super) fn start_read(&mut self, asker: Asker, query: M::Query, cx: &mut Cx<'_, M>) {
         let index = self.commit_index;
         if let Some(leading) = &mut self.leading {
@@ -204,7 +199,7 @@ impl<M: Machine> Group<M> {
         self.answer_confirmed_reads(cx);
     }
 
-    /// Answers the questions since which a majority has confirmed that this node leads.
+    /// Answers the reads for which a quorum or the lease has confirmed this leader, and whose read index is applied.
     pub(super) fn answer_confirmed_reads(&mut self, cx: &mut Cx<'_, M>) {
         let is_sure = self.has_flaw(Flaw::StaleReads) || self.raft.holds_lease(cx.now);
         let followed = if is_sure { Some(cx.now) } else { self.raft.followed_at() };
@@ -221,7 +216,7 @@ impl<M: Machine> Group<M> {
         self.start_read_index_round(followed, cx);
     }
 
-    /// Begins a round of heartbeats for the questions that still wait, unless one is under way.
+    /// Begins a round of heartbeats to confirm the leadership for the waiting reads, unless a round is under way.
     fn start_read_index_round(&mut self, followed: Option<Time>, cx: &mut Cx<'_, M>) {
         let Some(leading) = &mut self.leading else { return };
         let Some(last) = leading.reads.back().map(|read| read.asked) else { return };
@@ -236,7 +231,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Answers a question from the present state. Returns false if it must wait.
+    /// Answers a read from the machine's present state. Returns false if the read must wait.
     fn try_answer_read(
         &mut self,
         asker: Asker,
@@ -251,7 +246,7 @@ impl<M: Machine> Group<M> {
         true
     }
 
-    /// A question that any replica may answer.
+    /// Answers a read from this replica's own state, or queues it until the machine has an answer.
     pub(super) fn serve_local_read(&mut self, asker: Asker, query: M::Query, cx: &mut Cx<'_, M>) {
         if self.try_answer_read(asker, &query, false, cx) {
             return;
@@ -263,7 +258,7 @@ impl<M: Machine> Group<M> {
         self.set_retry_timer(cx);
     }
 
-    /// Asks the machine again for those who wait. With `only_expired`, those who have waited long enough get an answer.
+    /// Tries again to answer the waiting local reads. With `only_expired`, tries only those that have reached their timeout.
     pub(super) fn answer_local_reads(&mut self, only_expired: bool, cx: &mut Cx<'_, M>) {
         for _ in 0..self.local_reads.0.len() {
             let Some(read) = self.local_reads.0.pop_front() else { return };
@@ -274,7 +269,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Sets the timer for what the machine has to do next. A timer that fires too early does no harm.
+    /// Sets the leader's timer for the machine's next deadline. A timer that fires too early does no harm.
     fn set_wake_timer(&mut self, cx: &mut Cx<'_, M>) {
         if self.leading.is_some()
             && let Some(at) = self.state.machine.wake_at()

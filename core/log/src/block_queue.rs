@@ -1,11 +1,11 @@
-//! A queue in blocks. One that is a single array copies a million entries in the step in which it grows.
+//! A queue that is stored in blocks. A single array would copy a million entries in the step in which it grows.
 
 use std::collections::VecDeque;
 use std::ops::{Index, IndexMut};
 
 const BLOCK_LEN: usize = 4096;
 
-/// All blocks but the first and the last are full. Only a single block may be empty.
+/// A queue of items in blocks. All blocks but the first and the last are full, and a block is empty only if it is the only one.
 #[derive(Clone, Debug)]
 pub(super) struct BlockQueue<T> {
     blocks: VecDeque<VecDeque<T>>,
@@ -45,7 +45,6 @@ impl<T> BlockQueue<T> {
         Some(item)
     }
 
-    /// Keeps the first items.
     pub(super) fn truncate(&mut self, len: usize) {
         while self.len > len
             && let Some(last) = self.blocks.back_mut()
@@ -57,7 +56,6 @@ impl<T> BlockQueue<T> {
         }
     }
 
-    /// The items from this place on.
     pub(super) fn iter_from(&self, index: usize) -> impl Iterator<Item = &T> {
         let Location { block, offset } = self.locate(index.min(self.len));
         let first = self.blocks.get(block).map(|items| items.range(offset..));

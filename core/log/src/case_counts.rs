@@ -1,6 +1,6 @@
 //! Counts how often each check of a log could have failed.
 
-/// See [`Probe::cases`](seedbed_contract::Probe::cases).
+/// For each safety check, the number of events at which it could have failed: see [`Probe::cases`](seedbed_contract::Probe::cases).
 #[derive(Clone, Debug, Default)]
 pub(super) struct CaseCounts {
     pub(super) leaders: u64,
@@ -20,7 +20,7 @@ pub(super) struct CaseCounts {
 }
 
 impl CaseCounts {
-    /// The cases of a check or a condition, if it is one of the log.
+    /// The number of cases of a check or a condition, or `None` if the log has none of this name.
     pub(super) fn count_of(&self, check: &str) -> Option<u64> {
         match check {
             // Both fail without a leader, so each run is a case.
@@ -29,7 +29,7 @@ impl CaseCounts {
         }
     }
 
-    /// What was missing, if a check has no case.
+    /// The reason why a check had no case in this run, or `None` if it had one.
     pub(super) fn why_no_cases(&self, check: &str) -> Option<&'static str> {
         self.count_and_reason(check).and_then(|(count, reason)| (count == 0).then_some(reason))
     }

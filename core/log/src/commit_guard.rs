@@ -1,6 +1,6 @@
-//! The last defence: a replica never gives up an entry that it knows as committed.
+//! The commit guard: a replica never gives up an entry that it knows to be committed.
 //!
-//! Raft never asks that of a replica, unless voters have forgotten what they promised: an old copy of a disk was put back by
+//! Raft never demands that, unless voters have forgotten their votes or entries: an old copy of a disk was put back by
 //! hand, or empty disks have founded a second log. The replica then halts, and leaves its data as they are. It does not
 //! record the halt: after a restart, it takes part again if the other history is gone.
 
@@ -15,7 +15,7 @@ use super::messages::{Message, Notice};
 use super::stamp::HistoryStamp;
 
 impl<M: Machine> Group<M> {
-    /// The last entry in this node's log that it knows as committed, also from an earlier life.
+    /// The last entry in this node's log that it knows to be committed, also from before a restart.
     pub(super) fn known_commit(&self) -> Position {
         self.committed_position().max(self.remembered_commit)
     }
@@ -29,7 +29,7 @@ impl<M: Machine> Group<M> {
         self.leader().is_some_and(|leader| leader != self.me) && known.index > 0 && !has_matched
     }
 
-    /// Whether the sender of a stamp and this node have committed entries of different logs.
+    /// Whether the sender of a stamp and this node have committed entries in logs of different identities.
     pub(super) fn is_from_other_log(&self, stamp: &HistoryStamp) -> bool {
         let identities = self.lineage.identity.zip(stamp.identity);
         identities.is_some_and(|(own, other)| own != other)
@@ -37,8 +37,8 @@ impl<M: Machine> Group<M> {
             && self.known_commit().index > 0
     }
 
-    /// A node of another log has sent a message. Its terms and positions mean nothing here. A log with a leader continues, so
-    /// that one node with a wrong folder cannot stop a cluster.
+    /// Handles a message from a node of another log, whose terms and positions mean nothing here. Halts only if the sender leads
+    /// while this node knows no leader or is the only voter. So one node with a wrong folder cannot stop a cluster.
     pub(super) fn on_other_log_message(
         &mut self,
         from: NodeId,
@@ -51,7 +51,7 @@ impl<M: Machine> Group<M> {
                 | Message::Offer { .. }
                 | Message::Election { message: raft::Message::Heartbeat { .. }, .. }
         );
-        // A single voter elects itself, also after it has lost the log that gave it company.
+        // A single voter elects itself, also after it has lost the log that named other voters.
         if self.leader().is_some() && self.raft.voters().ids() != [self.me] {
             return;
         }
@@ -61,7 +61,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Whether the node may answer a message, which may be from the leader of an earlier term. If not, it has halted.
+    /// Checks a message that may be from the leader of an earlier term. Halts and returns false if it contradicts this node's commits.
     ///
     /// Terms of two histories say nothing about which one is newer. The answer would depose that leader, this node could win the
     /// next election, and all who serve the other history would halt in its place. So a node without a leader first compares
@@ -104,7 +104,7 @@ impl<M: Machine> Group<M> {
             && self.check_snapshot(from, committed, stamp.and_then(HistoryStamp::lineage), cx)
     }
 
-    /// Whether the node may take these entries of its leader, which follow on `after`. If not, it has halted.
+    /// Checks a leader's entries, which follow on `after`. Halts and returns false if they contradict this node's commits.
     pub(super) fn check_entries(
         &mut self,
         leader: NodeId,
@@ -120,7 +120,7 @@ impl<M: Machine> Group<M> {
         self.continue_unless(is_contradicted, leader, cx)
     }
 
-    /// Whether the node may take the state of its leader, which ends with the entry `at`. If not, it has halted.
+    /// Checks a leader's snapshot, which ends with the entry `at`. Halts and returns false if it contradicts this node's commits.
     pub(super) fn check_snapshot(
         &mut self,
         leader: NodeId,
@@ -136,8 +136,8 @@ impl<M: Machine> Group<M> {
         self.continue_unless(is_lacking || has_earlier_term || self.contradicts_commit(at), leader, cx)
     }
 
-    /// Whether the node may follow a leader with this stamp. If so, it adopts the leader's identity and marks. If not, it has
-    /// halted.
+    /// Checks a leader's stamp. Halts and returns false if it contradicts this node's commits. Otherwise, truncates the log before the
+    /// first term that had a rival leader, and adopts the marks. It also adopts the identity, unless it has one and knows a commit.
     pub(super) fn check_leader_stamp(
         &mut self,
         leader: NodeId,
@@ -170,9 +170,9 @@ impl<M: Machine> Group<M> {
         true
     }
 
-    /// Draws the mark of this node's term as a leader. The first leader of a log draws its identity, too.
+    /// Draws the random mark of this leader's term. The first leader of a log draws the log's identity, too.
     pub(super) fn draw_term_mark(&mut self, cx: &mut Cx<'_, M>) {
-        // The number of this life is a random draw. The clock tells lives apart where a scenario has fixed all draws.
+        // The incarnation is a random draw. The clock tells incarnations apart where a scenario has fixed all draws.
         let number = self.requests.incarnation() ^ cx.wall.0;
         self.lineage.set_mark(TermMark { term: self.term(), number });
         if self.log.last().index == 0 {
@@ -181,7 +181,7 @@ impl<M: Machine> Group<M> {
         self.persist_lineage(cx);
     }
 
-    /// Whether an entry of the leader is another than the one that this node knows as committed at the same index.
+    /// Whether a leader's entry differs from the one that this node knows to be committed at the same index.
     fn contradicts_commit(&self, entry: Position) -> bool {
         let known = self.known_commit();
         if entry.index > known.index {
@@ -191,7 +191,7 @@ impl<M: Machine> Group<M> {
         entry.term > known.term || own_term.is_some_and(|term| term != entry.term)
     }
 
-    /// Returns whether the node continues.
+    /// Halts if `is_contradicted` and the node handles disk loss. Returns whether the node continues.
     fn continue_unless(&mut self, is_contradicted: bool, leader: NodeId, cx: &mut Cx<'_, M>) -> bool {
         let halts = is_contradicted && self.handles_disk_loss();
         if halts {

@@ -6,7 +6,6 @@ use seedbed_contract::{Machine, NodeId, View, all_follow_one_liar, unknown_condi
 use super::group::Group;
 use super::probe::live_replicas;
 
-/// The last verdicts.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CachedConditions {
     has_leader: CachedCondition,
@@ -14,7 +13,7 @@ pub(super) struct CachedConditions {
 }
 
 impl CachedConditions {
-    /// See [`CachedCondition::holds`].
+    /// Whether a condition holds, scanning all nodes only if the cached verdict may be stale: see [`CachedCondition::holds`].
     pub(super) fn holds<M: Machine>(
         &mut self,
         condition: &str,
@@ -42,12 +41,12 @@ impl CachedConditions {
     }
 }
 
-/// Does what [`is_met`] does, and names a member that is behind.
+/// Evaluates a condition as [`is_met`] does. If the condition fails, names a member that is behind.
 pub(super) fn scan<M: Machine>(condition: &str, view: &dyn View<Group<M>>) -> Scan {
     if is_met(condition, view) {
         return Scan::Holds;
     }
-    // Until this node changes, not all follow a leader that the probe cannot see.
+    // Until this node changes, not all nodes follow a Byzantine leader, which the probe cannot see.
     let follows_no_liar = |state: &Group<M>| state.leader().is_none_or(|leader| !view.is_byzantine(leader));
     let Some((unmisled, _)) =
         live_replicas(view).find(|(node, state)| !view.is_byzantine(*node) && follows_no_liar(state))

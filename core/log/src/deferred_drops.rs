@@ -1,4 +1,4 @@
-//! States and logs that a node no longer needs. It frees them in small parts, because a large one would take a long step.
+//! Frees the states and logs that a node is done with in small parts, because dropping a large one would take a long step.
 
 use std::collections::VecDeque;
 
@@ -7,9 +7,8 @@ use seedbed_contract::Machine;
 use super::log::Log;
 use super::state::State;
 
-/// If more states wait, the oldest one goes at once.
+/// The maximum number of states that wait to be freed. Beyond it, the oldest one is dropped at once.
 const QUEUED_STATES_MAX: usize = 4;
-/// The bytes of entries that one step frees.
 pub(super) const FREED_BYTES_PER_STEP: usize = 32 << 10;
 
 #[derive(Clone, Debug)]
@@ -30,7 +29,6 @@ impl<M: Machine> DeferredDrops<M> {
         }
     }
 
-    /// Frees the next part.
     pub(super) fn free_some(&mut self) {
         self.states.pop_front_if(State::free_some);
         self.log.take_if(|log| {

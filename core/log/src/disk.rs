@@ -1,9 +1,8 @@
-//! What a node writes to its disk, and what it finds there when it starts.
+//! A replica's stable storage: how it writes votes, entries and checkpoints (the paper's snapshots), and reads them at a start.
 //!
-//! Term and vote have a part of the log for themselves. Entries and checkpoints come in generations, each with a part of its
-//! own. A checkpoint begins a generation, copies the entries after it there, and adds the pages of the state one by one. Each
-//! page waits until the disk has the one before, so that entries of clients come in between. At the end, the earlier
-//! generations are superfluous.
+//! Term and vote have a tag of their own on disk. Entries and checkpoints come in generations, each with its own tag. A checkpoint
+//! begins a generation, copies the entries after it there, and adds the pages of the state one by one. Each page waits until the
+//! one before is durable, so that entries of clients come in between. At the end, the earlier generations are removed.
 
 use std::collections::VecDeque;
 
@@ -25,18 +24,17 @@ use super::parameters::Flaw;
 use super::replay::{EntryEq, Replay};
 use super::state::State;
 
-/// The maximum number of records with entries of a leader that wait for its disk.
+/// The maximum number of a leader's writes of entries that wait for an fsync.
 const WRITES_IN_FLIGHT_MAX: usize = 2;
-/// The maximum number of bytes of entries in one record.
 const RECORD_BYTES_MAX: usize = 1 << 20;
 /// After a checkpoint, this many bytes of the entries that it covers stay in memory for followers that lack them.
 const TRAILING_LOG_BYTES: usize = 1 << 20;
-/// The log grows to this size before a checkpoint, however large the state is.
+/// The upper limit of the checkpoint threshold that follows from the size of the state.
 const LOG_BYTES_MAX: usize = 64 << 20;
-/// With their headers and notes, the records of a generation are at most N times as long as its entries and pages.
+/// With their headers and notes, the records of a generation are at most this many times as long as its entries and pages.
 const DISK_OVERHEAD_FACTOR: usize = 4;
 
-/// Takes the entries and the keys of requests that a replica is meant to keep out of the footprint of its node.
+/// Subtracts from a node's footprint the entries and idempotency keys that its replica is meant to retain.
 #[must_use]
 pub fn without_retained_entries<M: Machine>(group: &Group<M>, whole: Footprint) -> Footprint {
     let limit = group.checkpoint_threshold();
@@ -51,39 +49,36 @@ pub fn without_retained_entries<M: Machine>(group: &Group<M>, whole: Footprint) 
     }
 }
 
-/// What a node has asked its disk to keep.
+/// A node's bookkeeping of its writes to disk: entries, term and vote, and checkpoints.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Disk<M: Machine> {
-    /// The last entry that the disk was asked to keep.
+    /// The index of the last entry that was handed to the disk, which may not be durable yet.
     saved: u64,
-    /// The present generation, and the first one that is not superfluous.
+    /// The present generation, and the oldest one that has not been removed.
     generation: u32,
     oldest: u32,
-    /// The pages in this generation, and their bytes.
+    /// The number of pages in this generation, and their bytes.
     pages: u32,
     bytes: usize,
     /// The last record of term and vote that the node knows of.
     vote: Option<raft::Record>,
     /// Whether this step has written term and vote.
     pub(super) has_voted: bool,
-    /// When the leader wrote the entries that its disk has not confirmed yet.
+    /// The times of the leader's writes that the disk has not confirmed yet, oldest first.
     waits: VecDeque<Time>,
-    /// Whether the disk has refused something, and nothing has been stored since.
+    /// Whether the disk has refused a record, and has confirmed no write since.
     pub(super) is_full: bool,
     saving: Option<Box<PendingCheckpoint<M>>>,
-    /// The last checkpoint that is complete.
     checkpoint: Checkpoint,
-    /// The last checkpoint that this life has saved itself.
+    /// The hash of the last checkpoint that the node has saved itself since its start.
     pub(super) checked: Option<CheckpointHash>,
 }
 
-/// A state on disk, which the paper calls a snapshot.
+/// The last index and the size in bytes of a complete checkpoint, which the paper calls a snapshot.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 struct Checkpoint {
-    /// The last entry in it.
     index: u64,
-    /// The length of its pages.
     bytes: usize,
 }
 
@@ -94,13 +89,12 @@ pub(super) struct CheckpointHash {
     pub(super) hash: [u8; 32],
 }
 
-/// A state that is being saved.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 struct PendingCheckpoint<M: Machine> {
     state: State<M>,
     members: Membership,
-    /// The place of the next page; none if all pages are written.
+    /// The cursor of the next page, or `None` if all pages are written.
     place: Option<Bytes>,
     #[serde(skip)]
     hash: blake3::Hasher,
@@ -125,13 +119,12 @@ impl<M: Machine> Default for Disk<M> {
     }
 }
 
-/// The part of the log that holds a generation.
 pub(super) const fn generation_tag(generation: u32) -> Tag {
     Tag(2 + generation)
 }
 
 impl<M: Machine> Disk<M> {
-    /// The record of term and vote, if it is another than before.
+    /// Remembers the latest record of term and vote. Returns the record if it has changed.
     pub(super) fn update_vote(&mut self, vote: Option<raft::Record>) -> Option<raft::Record> {
         if self.vote == vote {
             return None;
@@ -162,7 +155,7 @@ impl<M: Machine> Disk<M> {
         self.generation
     }
 
-    /// Whether the disk has not answered for the time `patience`.
+    /// Whether the oldest unconfirmed write has waited for at least `patience`.
     pub(super) fn is_hanging(&self, now: Time, patience: Duration) -> bool {
         self.waits.front().is_some_and(|since| now.since(*since) >= patience)
     }
@@ -180,7 +173,6 @@ impl<M: Machine> Disk<M> {
         cx.persist_in(generation_tag(generation), Record::Page { generation, bytes });
     }
 
-    /// All pages are written.
     pub(super) fn end_checkpoint(&self, at: Position, members: &Membership, cx: &mut Cx<'_, M>) {
         self.end_checkpoint_with_count(self.pages, at, members, cx);
     }
@@ -191,7 +183,7 @@ impl<M: Machine> Disk<M> {
         cx.persist_in(generation_tag(generation), Record::Checkpoint { generation, at, pages, members });
     }
 
-    /// The disk has a whole checkpoint: earlier generations are superfluous.
+    /// Removes the earlier generations, which a complete checkpoint has made superfluous.
     pub(super) fn drop_old_generations(&mut self, cx: &mut Cx<'_, M>) {
         let generation = self.generation;
         for old in self.oldest..generation {
@@ -208,13 +200,12 @@ impl<M: Machine> Disk<M> {
 }
 
 impl<M: Machine> Group<M> {
-    /// The last entry in the latest checkpoint.
+    /// The index of the last entry in the latest checkpoint.
     #[must_use]
     pub const fn last_checkpoint(&self) -> u64 {
         self.disk.checkpoint.index
     }
 
-    /// Writes the entries that the disk does not have yet.
     pub(super) fn persist_entries(&mut self, cx: &mut Cx<'_, M>) {
         let last = self.log.last().index;
         while self.disk.saved < last {
@@ -234,7 +225,7 @@ impl<M: Machine> Group<M> {
         cx.persist_in(generation_tag(generation), Record::Entries { generation, first, entries: Vec::new() });
     }
 
-    /// Writes the leader's new entries, unless enough are on their way to the disk: then they go together later.
+    /// Writes the leader's new entries. If too many writes are in flight, the entries wait and go into a later batch.
     pub(super) fn persist_as_leader(&mut self, cx: &mut Cx<'_, M>) {
         if self.config.is_volatile {
             return self.mark_all_stored(cx);
@@ -248,8 +239,8 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// A checkpoint also writes the entries that were held back, and nothing reports when the disk has them. If no further write
-    /// follows, and the quorum needs the leader's copy, they would never be committed.
+    /// Asks for a confirmation of the leader's entries that a checkpoint has written, since nothing else reports when they are
+    /// durable. If no further write follows, and the quorum needs the leader's copy, they would never be committed.
     pub(super) fn await_unreported_entries(&mut self, cx: &mut Cx<'_, M>) {
         if self.config.is_volatile {
             return;
@@ -260,19 +251,19 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The message arrives when all that was written before it is durable.
+    /// Sends this node a [`Message::Stored`], which arrives when all earlier writes are durable.
     fn await_fsync(&mut self, cx: &mut Cx<'_, M>) {
         self.disk.waits.push_back(cx.now);
         cx.send(cx.me, Message::Stored { term: self.term(), last: self.disk.saved });
     }
 
-    /// The bytes of new entries after which a checkpoint is due.
+    /// The number of bytes of new entries after which a checkpoint is due.
     fn checkpoint_threshold(&self) -> usize {
         (self.config.parameters.checkpoint.0 as usize)
             .max((2 * self.disk.checkpoint.bytes).min(LOG_BYTES_MAX))
     }
 
-    /// The leader asks for a checkpoint, if the log has become long enough.
+    /// Appends a [`Payload::Checkpoint`] entry, if this node leads, no checkpoint is under way, and the log is long enough.
     pub(super) fn propose_checkpoint_if_due(&mut self, cx: &mut Cx<'_, M>) {
         let checkpoint = self.disk.checkpoint;
         let limit = self.checkpoint_threshold();
@@ -284,7 +275,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Begins to save the state. A node that is still busy with an earlier checkpoint leaves this one out.
+    /// Begins to save the state as a checkpoint. A node that is still saving or receiving another state skips this one.
     pub(super) fn begin_checkpoint(&mut self, cx: &mut Cx<'_, M>) {
         if self.config.is_volatile {
             self.disk.checkpoint = Checkpoint { index: self.state.at.index, bytes: 0 };
@@ -294,7 +285,7 @@ impl<M: Machine> Group<M> {
         if self.disk.saving.is_some() || self.installing.is_some() {
             return;
         }
-        // Until the checkpoint is whole, the earlier generations count: they must have everything up to here.
+        // Until the checkpoint is complete, a restart reads the earlier generations, so they must have all entries up to here.
         self.persist_entries(cx);
         self.disk.begin_generation();
         self.disk.saved = self.state.at.index;
@@ -305,11 +296,11 @@ impl<M: Machine> Group<M> {
             place: Some(Bytes::new()),
             hash: blake3::Hasher::new(),
         }));
-        // Not in this step, which may still write entries: see `on_disk_full`.
+        // The first page waits for a later step, because this one may still write entries: see `on_disk_full`.
         cx.send(cx.me, Message::Save);
     }
 
-    /// Saves the next page of the state. The disk has all pages before it.
+    /// Writes the next page of the pending checkpoint, or completes it. All earlier pages are durable.
     pub(super) fn save_next_page(&mut self, cx: &mut Cx<'_, M>) {
         let Some(mut saving) = self.disk.saving.take() else { return };
         let Some(place) = saving.place else { return self.on_checkpoint_durable(*saving, cx) };
@@ -333,7 +324,7 @@ impl<M: Machine> Group<M> {
         cx.send(cx.me, Message::Save);
     }
 
-    /// The disk has the whole checkpoint.
+    /// Removes the old generations and compacts the log after a checkpoint, and sends the checkpoint's hash to the leader.
     fn on_checkpoint_durable(&mut self, saving: PendingCheckpoint<M>, cx: &mut Cx<'_, M>) {
         let (at, hash) = (saving.state.at, *saving.hash.finalize().as_bytes());
         let is_compared = (self.is_compared)(&saving.state.machine);
@@ -352,7 +343,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Frees some more of the entries that the last checkpoint covers: more bytes than the step has `applied`.
+    /// Discards some of the entries that the last checkpoint covers. The limit exceeds the bytes that the step has `applied`.
     pub(super) fn compact_log(&mut self, applied: usize, now: Time) {
         let keep = if self.config.is_volatile { 0 } else { TRAILING_LOG_BYTES };
         let upto = self.disk.checkpoint.index.min(self.compaction_limit(now));
@@ -360,7 +351,7 @@ impl<M: Machine> Group<M> {
         self.members.compact(self.log.base().index);
     }
 
-    /// Most replicas have another state than this one.
+    /// Halts the node if its checkpoint at `index` does not have the `hash` on which a quorum agrees.
     pub(super) fn on_diverged(&mut self, index: u64, hash: [u8; 32], cx: &mut Cx<'_, M>) {
         if self.disk.checked.is_some_and(|own| own.index == index && own.hash != hash) {
             let generation = self.disk.generation;
@@ -370,7 +361,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Stops permanently, and tells everybody who waits.
+    /// Stops the node from taking part, and refuses all pending requests of its clients.
     pub(super) fn halt(&mut self, refusal: Refusal, cx: &mut Cx<'_, M>) {
         self.step_election(Raft::resign, cx);
         self.raft.bar(true);
@@ -378,15 +369,15 @@ impl<M: Machine> Group<M> {
         self.refuse_all_requests(refusal, cx);
     }
 
-    /// The disk has stored something.
+    /// Clears the flag of a full disk after a confirmed write, and rewrites the notes that the disk may have dropped.
     pub(super) fn on_disk_has_room(&mut self, cx: &mut Cx<'_, M>) {
         if std::mem::take(&mut self.disk.is_full) {
             self.persist_all_notes(cx);
         }
     }
 
-    /// The disk has refused a record, and everything that the same step wrote after it. No step writes entries after term
-    /// and vote, so the record tells which entries are missing.
+    /// Handles a record that a full disk has refused, together with all that the same step wrote after it. No step writes entries
+    /// after term and vote, so the record tells which entries are missing.
     pub(super) fn on_disk_full(&mut self, record: Record<M::Entry>, cx: &mut Cx<'_, M>) {
         if let Record::Entries { first, .. } = &record {
             let first = *first;
@@ -397,10 +388,10 @@ impl<M: Machine> Group<M> {
                 return;
             }
         } else if record.is_note() {
-            // The protocol around the log does not call notes lazy. Any entries may have followed on this one.
+            // The embedding protocol does not treat notes as lazy. Any entries may have followed on this one.
             self.disk.saved = self.disk.saved.min(self.log.base().index.max(self.disk.checkpoint.index));
         } else if let Some(leading) = &self.leading {
-            // The protocol around a leader may have added entries in the same step.
+            // The protocol that embeds a leader may have added entries in the same step.
             self.disk.saved = self.disk.saved.min(leading.stored.max(self.disk.checkpoint.index));
         }
         if let Record::Superfluous { generation } = record {
@@ -416,7 +407,7 @@ impl<M: Machine> Group<M> {
         self.step_election(|raft, cx| raft.step(Input::Full { record }, cx), cx);
     }
 
-    /// A life begins, with what the disk has.
+    /// Restores the node from the records on its disk, starts the election, and begins to rejoin the group.
     pub(super) fn on_start(&mut self, mut log: Vec<Record<M::Entry>>, cx: &mut Cx<'_, M>) {
         self.requests.start_numbering(cx.dice.below(u64::MAX));
         self.leader_seen_at = cx.now;
@@ -445,7 +436,7 @@ impl<M: Machine> Group<M> {
         self.begin_rejoin(cx);
     }
 
-    /// Takes over what earlier lives have noted. `is_empty` tells whether the disk holds nothing else.
+    /// Restores the commit, lineage and disk history from the notes. `is_empty` tells whether the disk holds nothing else.
     fn restore_notes(&mut self, notes: Notes, is_empty: bool, cx: &mut Cx<'_, M>) {
         self.disk.oldest = notes.oldest.map_or(self.disk.oldest, |oldest| oldest.min(self.disk.oldest));
         if !self.handles_disk_loss() {
@@ -458,7 +449,7 @@ impl<M: Machine> Group<M> {
         self.occasion = notes.occasion;
         self.history = DiskHistory::at_start(notes.history, is_empty, self.log.last(), notes.occasion);
         if self.history != notes.history.unwrap_or_default() {
-            // Before any other record, or the next life would take this disk for whole.
+            // This note must precede any other record, or the next start would take this disk for intact.
             self.persist_disk_history(cx);
         }
         if self.is_recovering() {
@@ -466,7 +457,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Takes over the last complete checkpoint and the entries after it. Returns `None` if this program cannot read them.
+    /// Restores the last complete checkpoint and the entries after it. Returns `None` if they are incomplete or unreadable.
     fn replay_records(&mut self, records: Vec<Record<M::Entry>>) -> Option<()> {
         // After an old copy was put back, two leaders of one term may have written different entries.
         let is_same: EntryEq<M::Entry> = if self.handles_disk_loss() {
@@ -520,7 +511,6 @@ impl<M: Machine> Group<M> {
         Some(())
     }
 
-    /// The disk's part of the [invariants](super::invariants).
     pub(super) fn assert_disk_invariants(&self) {
         let disk = &self.disk;
         debug_assert!(disk.saved <= self.log.last().index, "only entries of the log count as written");
@@ -537,7 +527,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Gives all own clients the same refusal, except those whose change may have reached a leader.
+    /// Refuses all pending requests of this node's clients. A change that may have reached a leader gets [`Refusal::Unknown`].
     fn refuse_all_requests(&mut self, refusal: Refusal, cx: &mut Cx<'_, M>) {
         for number in self.requests.pending_numbers() {
             let refusal = if self.requests.may_take_effect(number) { Refusal::Unknown } else { refusal };

@@ -1,8 +1,7 @@
-//! What a probe knows of lost disks, and so of what a group still guarantees.
+//! The probe's record of lost disks, from which it tells what a group still guarantees.
 //!
-//! An entry that a voter still has on an intact disk must survive any wipe or restore. Only two cases may fork the history,
-//! because no node can recognise them: an old copy that was put back by hand while other nodes fail, and a majority of empty
-//! disks that founds a new log.
+//! An entry that a voter still has on an intact disk must survive any wipe or restore. Only two cases may fork the history, because no node
+//! can recognise them: an old copy that was put back by hand while other nodes fail, and a majority of empty disks that founds a new log.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Machine, NodeId, Time, View};
@@ -12,50 +11,49 @@ use super::disk_trust::{DiskTrust, VOTE_FLOOR_DURATION};
 use super::group::Group;
 use super::members::Membership;
 
-/// The disks of a group.
+/// The probe's record of each node's durable state, of lost data, and of the forks that the losses excuse.
 #[derive(Clone, Debug)]
 pub(super) struct DiskLosses {
     disks: Vec<DurableState>,
     /// The members of the latest leader.
     members: Membership,
-    /// The first members. An empty disk knows no others.
+    /// The initial members, the only ones that a node with an empty disk knows.
     founders: Membership,
     /// The nodes that have lost data, and have not stored as much again.
     lagging: OrderedMap<NodeId, DataLoss>,
-    /// Whether one of the two cases has forked the history. Raft guarantees nothing across a fork.
+    /// Whether an old copy of a disk or a second log has forked the history. Raft guarantees nothing across a fork.
     is_forked: bool,
-    /// The checks that were broken since.
+    /// The checks whose violations the fork has excused.
     excused: OrderedSet<&'static str>,
     has_founded_second_log: bool,
 }
 
-/// What a disk is known to hold.
+/// The last entry and the term that a node's disk is known to hold.
 #[derive(Clone, Copy, Debug, Default)]
 struct DurableState {
     last: Position,
     term: u64,
 }
 
-/// A node that has lost data.
+/// The circumstances in which one node has lost data.
 #[derive(Clone, Copy, Debug)]
 struct DataLoss {
-    /// What its disk held before.
     before: DurableState,
     is_old_copy: bool,
     /// Whether another node or a link has failed before the node has heard from the others.
     is_disturbed: bool,
-    /// Whether a majority of the disks has been empty since.
+    /// Whether a majority of the disks has been empty since the loss.
     is_among_empty: bool,
     /// Whether all voters have lost their data at once. Then no first log is left, and clients have lost their writes.
     is_total: bool,
     /// Whether the node has taken part without having heard of a log.
     is_founder: bool,
-    /// When it began to take part.
+    /// When the node rejoined the group.
     back_at: Option<Time>,
 }
 
 impl DataLoss {
-    /// Whether the node may break a promise of its earlier life without a fault of the protocol.
+    /// Whether the node may contradict its earlier votes or acknowledgements without a fault of the protocol.
     fn is_excused(&self, now: Time) -> bool {
         let has_waited = self.back_at.is_some_and(|back_at| now.since(back_at) >= VOTE_FLOOR_DURATION);
         self.is_old_copy && (self.is_disturbed || has_waited) || self.is_founder && self.is_among_empty
@@ -76,7 +74,7 @@ impl DiskLosses {
         }
     }
 
-    /// Whether a violated safety property of Raft is the result of a fork that the group cannot prevent.
+    /// Returns whether a fork that the group cannot prevent excuses a violation of `check`, and records the excuse.
     pub(super) fn excuse_if_forked(&mut self, check: &'static str, now: Time) -> bool {
         // A holder of the first log may return at any time.
         self.is_forked |= self.has_founded_second_log;
@@ -87,17 +85,15 @@ impl DiskLosses {
         self.is_forked
     }
 
-    /// Whether a wiped node has helped a majority of empty disks to found a log, although there may be one.
+    /// Whether a wiped node has helped a majority of empty disks to found a log, although one may exist already.
     pub(super) const fn has_founded_second_log(&self) -> bool {
         self.has_founded_second_log
     }
 
-    /// Whether a fork has excused a violation of this check.
     pub(super) fn has_excused(&self, check: &str) -> bool {
         self.excused.contains(check)
     }
 
-    /// Whether the log on the disk of a voter is known to reach this index.
     pub(super) fn any_voter_reaches(&self, index: u64) -> bool {
         self.voter_disks().any(|disk| disk.last.index >= index)
     }
@@ -113,7 +109,7 @@ impl DiskLosses {
         }
     }
 
-    /// The disk of a node holds this term, and its log reaches this position.
+    /// Records that a node's disk holds this term, and that its log reaches this position.
     pub(super) fn on_stored(&mut self, node: NodeId, term: u64, last: Position) {
         let Some(disk) = self.disks.get_mut(node.0 as usize) else { return };
         *disk = DurableState { last: disk.last.max(last), term: disk.term.max(term) };
@@ -126,7 +122,7 @@ impl DiskLosses {
         }
     }
 
-    /// A node starts with an empty disk, a backup or an old copy.
+    /// Records that a node starts with an empty disk, a backup or an old copy.
     pub(super) fn on_data_lost<M: Machine>(&mut self, node: NodeId, view: &dyn View<Group<M>>) {
         // Nodes that are down may have lost their disks, too.
         for other in (0..view.nodes()).map(NodeId).filter(|other| view.lost_data(*other)) {
@@ -167,7 +163,7 @@ impl DiskLosses {
         }
     }
 
-    /// This node has stopped, or links have changed.
+    /// Records that the node `stopped` has stopped or, with `None`, that links have changed. Either may disturb a rejoin.
     pub(super) fn on_node_or_link_fault(&mut self, stopped: Option<NodeId>) {
         let is_voter = stopped.is_none_or(|stopped| self.members.is_voter(stopped));
         for (node, loss) in self.lagging.iter_mut() {
@@ -180,7 +176,6 @@ impl DiskLosses {
         }
     }
 
-    /// A node takes part again.
     pub(super) fn on_rejoined(&mut self, node: NodeId, has_seen_log: bool, now: Time) {
         if let Some(loss) = self.lagging.get_mut(&node) {
             loss.is_founder |= !has_seen_log;
@@ -192,12 +187,11 @@ impl DiskLosses {
         }
     }
 
-    /// Whether a voter has a committed entry on its disk.
     pub(super) fn any_voter_holds(&self, entry: Position) -> bool {
         self.voter_disks().any(|disk| disk.last.index >= entry.index && disk.last.term >= entry.term)
     }
 
-    /// The latest term that this node has stored since it last lost data.
+    /// The latest term that a node has stored since it last lost data.
     pub(super) fn stored_term(&self, node: NodeId) -> u64 {
         self.disks.get(node.0 as usize).map_or(0, |disk| disk.term)
     }

@@ -1,8 +1,7 @@
 //! After a start, a replica first asks the other voters what it may have forgotten.
 //!
-//! A node with an empty or restored disk [recovers](super::recovery). Any other disk may still be an old copy that was put back
-//! by hand. Its node cannot wait for all who might know better, or no group could start while a voter is down. So it asks
-//! those that answer in time.
+//! A node with an empty or restored disk [recovers](super::recovery). Any other disk may still be an old copy that was put back by hand.
+//! Its node cannot wait for all who might know better, or no group could start while a voter is down. So it asks those that answer in time.
 
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{Duration, Machine, NodeId, Time};
@@ -18,8 +17,8 @@ use super::parameters::Flaw;
 use super::recovery::{Recovery, RecoveryReport};
 use super::stamp::{HistoryStamp, StampDetail};
 
-/// For this long, a node that has started helps only candidates that have everything which it may have had itself. Afterwards,
-/// whoever has it is permanently gone, and only what is known to be committed counts.
+/// The time for which a restarted node votes only for candidates that have all entries which it may have had itself. Afterwards,
+/// their holders are taken to be permanently gone, and only entries that are known to be committed count.
 pub(super) const VOTE_FLOOR_DURATION: Duration = Duration::from_secs(4);
 
 /// The entries that a node may have acknowledged before its disk was replaced by an older copy.
@@ -28,33 +27,27 @@ pub(super) const VOTE_FLOOR_DURATION: Duration = Duration::from_secs(4);
 /// candidate without them (paper 5.4.1). The floor stands in for the lost part of that log.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct VoteFloor {
-    /// The last of these entries, as the other voters tell it.
+    /// The last entry that the node may have acknowledged, as the other voters report it.
     pub(super) last: Position,
-    /// When the floor ends: see [`VOTE_FLOOR_DURATION`].
     pub(super) until: Time,
 }
 
 impl VoteFloor {
-    /// Takes the answer of a voter. The time of the floor begins anew.
+    /// Raises the floor to a voter's answer, and restarts its duration.
     fn raise(&mut self, last: Position, now: Time) {
         self.last = self.last.max(last);
         self.until = now + VOTE_FLOOR_DURATION;
     }
 }
 
-/// Whether a node can rely on its disk.
+/// How far a node trusts its disk, which decides whether it votes and whether its acknowledgements count.
 #[derive(Clone, Debug, Serialize)]
 pub(super) enum DiskTrust {
-    /// The node takes part.
+    /// The node trusts its disk, and takes part fully.
     Sound,
-    /// The disk looks whole, but may be an old copy. The node waits for the other voters to tell it what it must have had.
-    Restarted {
-        /// When the node began to ask.
-        since: Time,
-        /// The voters that have answered.
-        answered: OrderedSet<NodeId>,
-    },
-    /// The disk was empty or restored.
+    /// The disk looks intact, but may be an old copy. The node waits for the other voters to tell it what it must have had.
+    Restarted { since: Time, answered: OrderedSet<NodeId> },
+    /// The disk was empty or restored, so the node [recovers](super::recovery).
     Recovering(Box<Recovery>),
 }
 
@@ -67,7 +60,7 @@ pub(super) struct RecoveryResponse {
 }
 
 impl RecoveryResponse {
-    /// What an answer without a stamp tells. A sender that knows of no entry may have lost its disk, too.
+    /// Derives a report from an answer without a stamp. A sender that knows of no entry may have lost its disk, too.
     fn to_report(&self) -> RecoveryReport {
         let last = self.committed.max(self.had);
         RecoveryReport {
@@ -81,8 +74,7 @@ impl RecoveryResponse {
 }
 
 impl<M: Machine> Group<M> {
-    /// Asks the other voters what this node must have had. A node without a vote asks too, because it may have lost a log that
-    /// gave it one.
+    /// Asks the other voters which entries this node must have had. A non-voter asks too: it may have lost a log that gave it a vote.
     pub(super) fn begin_rejoin(&mut self, cx: &mut Cx<'_, M>) {
         let may_have_grown = matches!(self.history.trust, RecordedTrust::Recovering { .. })
             && self.other_cluster_nodes().next().is_some();
@@ -107,7 +99,7 @@ impl<M: Machine> Group<M> {
         self.set_retry_timer(cx);
     }
 
-    /// Without other voters, nobody knows more than this disk.
+    /// Ends a recovery without asking anybody: without other voters, nobody knows more than this disk.
     fn trust_own_disk(&mut self, cx: &mut Cx<'_, M>) {
         if let RecordedTrust::Recovering { .. } = self.history.trust {
             self.history.trust = RecordedTrust::default();
@@ -122,19 +114,19 @@ impl<M: Machine> Group<M> {
         self.raft.voters().ids().len() == 1 && self.config.hosts.contains(self.me)
     }
 
-    /// The nodes that know what this one must have had.
+    /// The nodes that this one asks after a start, because they know which entries it must have had.
     fn recovery_peers(&self) -> &Voters {
         if self.knows_only_first_voter() { &self.config.hosts } else { self.raft.voters() }
     }
 
-    /// The same in a log with these members.
+    /// The [recovery peers](Self::recovery_peers) in a log with these members.
     pub(super) fn recovery_peers_of(&self, members: &Membership) -> Voters {
         let voters = members.electorate();
         let is_first_voter_alone = voters.ids().len() == 1 && self.config.hosts.contains(self.me);
         if is_first_voter_alone { self.config.hosts.clone() } else { voters }
     }
 
-    /// The node relies on its disk again. The only voter leads at once.
+    /// Trusts the disk again, and lets the node vote and campaign. The only voter leads at once.
     fn resume_voting(&mut self, cx: &mut Cx<'_, M>) {
         self.standing = DiskTrust::Sound;
         self.raft.bar(false);
@@ -143,7 +135,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Takes part after the others have answered, and tells the leader that its acknowledgements count again.
+    /// Resumes voting after the others have answered, and tells the leader that this node's acknowledgements count again.
     pub(super) fn rejoin(&mut self, cx: &mut Cx<'_, M>) {
         self.resume_voting(cx);
         cx.notify(Notice::Back);
@@ -152,7 +144,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Sends [`Message::Returned`] to the nodes whose answer is missing.
+    /// Sends [`Message::Returned`] to the nodes whose answer is missing, and rejoins if the answers suffice.
     pub(super) fn query_recovery_peers(&mut self, cx: &mut Cx<'_, M>) {
         let nodes = match &self.standing {
             DiskTrust::Sound => return,
@@ -175,9 +167,8 @@ impl<M: Machine> Group<M> {
         self.advance_recovery(cx);
     }
 
-    /// Takes part once all other voters have answered, or after a while a majority. Only the leader may know what this node
-    /// has promised last, so the others alone are not enough as long as the leader may answer. From now on, the node helps
-    /// only a candidate that has everything which it must have had itself.
+    /// Rejoins once all other voters have answered, or a majority after an election timeout. Only the leader may know this node's last
+    /// acknowledgement, so the others do not suffice while the leader may still answer. The [`VoteFloor`] then limits its votes.
     fn rejoin_if_answered(&mut self, cx: &mut Cx<'_, M>) {
         let DiskTrust::Restarted { since, answered } = &self.standing else { return };
         let has_answered = |node: NodeId| node == self.me || answered.contains(&node);
@@ -189,7 +180,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Tells a node that has started what it may have forgotten.
+    /// Answers a [`Message::Returned`]: tells a restarted node which term and entries it may have forgotten.
     pub(super) fn on_recovery_request(
         &mut self,
         from: NodeId,
@@ -200,13 +191,13 @@ impl<M: Machine> Group<M> {
         let knows_members = !self.is_host_of_growing_group() || self.log.last().index > 0;
         let members =
             Some(self.members.current()).filter(|members| knows_members && members.is_voter(self.me));
-        // What others remember would hide this bug.
+        // The other nodes' memory of the entries would hide this bug.
         let is_hiding = self.has_flaw(Flaw::Unsynced);
         let had = match self.leading {
-            // Without a vote, the node has seen entries that nobody was promised.
+            // This node has no vote, so its copies of entries have counted towards no commit.
             _ if members.is_none() => None,
             Some(_) => self.promised_position(from),
-            // Who led before may have counted any of these entries as stored by the receiver.
+            // An earlier leader may have counted any of these entries as stored by the receiver.
             None if self.leader().is_none() && !is_hiding => Some(self.log.last()),
             // A leader may have counted its own copy of whatever it has sent.
             None if self.leader_match.leader == from => self
@@ -232,7 +223,7 @@ impl<M: Machine> Group<M> {
         self.on_follower_restarted(from, cx);
     }
 
-    /// Takes an answer to this node's [`Message::Returned`].
+    /// Handles a [`Message::Seen`], which answers this node's [`Message::Returned`].
     pub(super) fn on_recovery_response(
         &mut self,
         from: NodeId,
@@ -254,7 +245,7 @@ impl<M: Machine> Group<M> {
                     {
                         *report
                     }
-                    // It answers an earlier life, which may have made promises afterwards.
+                    // The answer is for an earlier incarnation, which may have voted or acknowledged afterwards.
                     Some(_) => return,
                     None => seen.to_report(),
                 };

@@ -1,4 +1,4 @@
-//! What the protocol around a group asks of it.
+//! The methods by which an embedding protocol changes the machine or the members, or bootstraps a group.
 
 use seedbed_contract::{Input, Machine, NodeId, Protocol, Time};
 use seedbed_core_elections::raft::{self, Position};
@@ -11,16 +11,16 @@ use super::messages::Record;
 use super::state::State;
 
 impl<M: Machine> Group<M> {
-    /// Changes the machine, if this node leads. The change may get lost with the leader, and nobody gets its answer.
+    /// Proposes a change of the machine, if this node leads. The change may get lost with the leader, and nobody gets its answer.
     pub fn change(&mut self, entry: M::Entry, cx: &mut Cx<'_, M>) {
         if self.leading.is_some() && !self.is_transferring_lead() {
-            // It cannot be too long: the protocol around the group makes it.
+            // The entry cannot be too long, because the embedding protocol makes it.
             let _ = self.append_change(Request::default(), entry, cx);
             self.replicate(cx);
         }
     }
 
-    /// Begins the first life of a group whose machine has a past without a log. `now` is the log's clock.
+    /// Starts a new group from a machine that has a state, but no log yet. `now` is the log's clock.
     pub fn bootstrap(&mut self, machine: M, now: Time, cx: &mut Cx<'_, M>) {
         let at = Position { term: 1, index: 1 };
         let mut state = State::from_machine(machine, at, now);
@@ -46,13 +46,13 @@ impl<M: Machine> Group<M> {
         self.bootstrap(machine, now, cx);
     }
 
-    /// Brings the voters one step closer to these, if this node leads and no other change is under way.
+    /// Adds or removes one voter to get closer to `voters`, if this node leads and no other change is under way.
     pub fn aim_for(&mut self, voters: &[NodeId], cx: &mut Cx<'_, M>) {
         let members = self.members();
         if !self.may_change_members() || members.is_joint() {
             return;
         }
-        // One that does not come must not keep the others waiting.
+        // A joining node that never catches up must not keep the others waiting.
         let is_missing = |node: &&NodeId| !members.voters.contains(*node) && !members.joining.contains(*node);
         let missing = voters.iter().find(is_missing);
         let superfluous = members.voters.iter().find(|node| !voters.contains(node));

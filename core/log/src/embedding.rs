@@ -36,7 +36,7 @@ use super::group::{Group, NO_MAJORITY_REASON, Origin};
 use super::messages::{Command, Message, Notice, Outcome, Record, Timer};
 use super::parameters::Config;
 
-/// A replica inside another protocol, with those who wait for its answers.
+/// A replica inside another protocol, with a waiter for each open request.
 ///
 /// A waiter of the type `W` tells the protocol what to do with an answer: for example, to give it to a client.
 ///
@@ -49,20 +49,20 @@ pub struct Embedded<M: Machine, W> {
     group: Group<M>,
     /// The waiters, by the numbers of their requests.
     waiters: OrderedMap<u64, W>,
-    /// The latest entry that an answer has named in this life. No step reads it.
+    /// The highest index that an answer has named since the node's start. No step reads it.
     #[serde(skip)]
     answered: u64,
 }
 
-/// What the protocol must handle after a step of its log.
+/// The outputs and answers of one step of the log, which the embedding protocol must handle.
 #[derive(Debug)]
 #[must_use = "nobody else gets these outputs and answers"]
 pub struct Stepped<M: Machine, W> {
-    /// What the machine wants to be done, in order.
+    /// The outputs of the machine, in order.
     pub outputs: Vec<(Origin, M::Output)>,
-    /// The requests that have ended, in order.
+    /// The waiters of the requests that have ended, each with its outcome, in order.
     pub answers: Vec<(W, Outcome<M::Answer>)>,
-    /// Whether the state of the leader has replaced that of this node. The entries in between yield no outputs here.
+    /// Whether the leader's snapshot has replaced this node's state. The entries in between yield no outputs here.
     pub is_installed: bool,
 }
 
@@ -179,12 +179,12 @@ impl<M: Machine, W> Embedded<M, W> {
     }
 }
 
-/// Lets the replicas compare their checkpoints only in some states: those in which no released version has made them differ.
+/// Lets the replicas compare checkpoints only of states that pass `is_compared`: those that no released version has made differ.
 pub fn compare_checkpoints_only_if<M: Machine, W>(log: &mut Embedded<M, W>, is_compared: fn(&M) -> bool) {
     log.group.is_compared = is_compared;
 }
 
-/// The latest entry that an answer has named in this life. The node may not have applied it yet.
+/// The highest index that an answer has named since the node's start. The node may not have applied it yet.
 #[must_use]
 pub const fn last_answered_index<M: Machine, W>(log: &Embedded<M, W>) -> u64 {
     log.answered
@@ -219,14 +219,13 @@ impl<M: Machine> Group<M> {
         gauges
     }
 
-    /// See [`Embedded::on_other_record_refused`].
     fn on_other_record_refused(&mut self, cx: &mut Context<'_, Self>) {
         // A refused vote means the same to the log: it tells nothing of which entries are missing, and its content is not read.
         self.step(Input::Full { record: Record::Vote(raft::Record::default()) }, cx);
     }
 }
 
-/// Wraps the data of a log as the protocol around it says.
+/// Wraps the messages, timers, records and tags of a log into those of the embedding protocol.
 #[derive(Clone, Copy)]
 struct LogWrapper;
 

@@ -13,69 +13,68 @@ use super::members::Membership;
 pub struct Entry<E> {
     /// The term of the leader that wrote it.
     pub term: u64,
-    /// The log's clock when it was written.
+    /// The log's clock when the leader wrote the entry.
     pub at: Time,
-    /// What it says.
+    /// The content of the entry.
     pub payload: Payload<E>,
 }
 
-/// What an entry says.
+/// The content of an entry: a change of the machine or of the members, or an instruction to the replicas.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Payload<E> {
-    /// The first entry of a leader. Once it is committed, so are all entries before it.
+    /// The no-op with which a leader begins its term (paper 8). Once it is committed, so are all entries before it.
     Begin,
-    /// A change of the machine.
+    /// A command for the state machine.
     Change {
-        /// Who asked for it, so that a repeated request counts once.
+        /// The identity of the request, so that a repeated request counts once.
         request: Request,
-        /// A random draw.
+        /// A random number that the leader has drawn for the machine.
         draw: u64,
         /// The change.
         entry: E,
     },
-    /// Time has passed, and something is due.
+    /// Advances the log's clock, because a deadline of the machine has come.
     Tick,
-    /// The members from this entry on.
+    /// A configuration entry: the members from this entry on.
     Members(Box<Membership>),
-    /// All replicas save their state as it is here, and compare its hash.
+    /// Tells all replicas to save their state at this entry, and to compare its hash.
     Checkpoint,
     /// A part of a change that is too long for one entry. The other parts follow, up to the last one.
     Part(Bytes),
     /// The last part of a change.
     LastPart {
-        /// Who asked for the change.
+        /// The identity of the request, so that a repeated request counts once.
         request: Request,
-        /// A random draw.
+        /// A random number that the leader has drawn for the machine.
         draw: u64,
         /// The end of the encoded change.
         rest: Bytes,
     },
-    /// Writes may have been lost, as in the restore of a whole cluster. From the next entry on, the machine and the clients see
-    /// only indexes above the floor, so that no version is handed out twice.
+    /// Raises the versions after writes may have been lost, as in the restore of a whole cluster. From the next entry on, the
+    /// machine and the clients see only indexes above the floor, so that no version is handed out twice.
     Raise {
-        /// The floor.
+        /// The highest version that may have been handed out before.
         floor: u64,
     },
 }
 
-/// Identifies a request, however often it is repeated. The default stands for a change that nobody repeats, and whose answer
-/// nobody gets.
+/// Identifies a request, however often it is repeated. The default stands for a change that nobody repeats, and whose answer nobody gets.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 pub struct Request {
-    /// A random number of the client: a life of a node, or somebody outside who names its request.
+    /// The client's random id: the incarnation of a node, or the idempotency key of an outside client.
     pub client: u64,
     /// The number of the request among those of the client, from 1.
     pub number: u64,
-    /// The client has the answers to all its requests below this number, and does not repeat them.
+    /// The lowest number that the client may still repeat: it has the answers to all its requests below it.
     pub answered: u64,
 }
 
-/// Who waits for an answer: a node, and its number for the request.
+/// The return address of a request: the node that waits for the answer, and that node's number for the request.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 pub struct Asker {
-    /// The node.
+    /// The node that has the request from a client.
     pub node: NodeId,
-    /// The node's number.
+    /// That node's number for the request.
     pub number: u64,
 }
 
@@ -104,11 +103,10 @@ impl<E> Entry<E> {
 }
 
 impl<E: Serialize> Entry<E> {
-    /// The length of the encoded entry.
     pub(super) fn size(&self) -> usize {
         postcard::experimental::serialized_size(self).unwrap_or(usize::MAX)
     }
 }
 
-/// An entry that several places hold: the log, messages and records.
+/// An entry that the log, messages and records share without copying it.
 pub(super) type SharedEntry<E> = Arc<Entry<E>>;

@@ -1,4 +1,4 @@
-//! A follower: it takes entries or a whole state from its leader.
+//! The follower: it accepts `AppendEntries` and snapshots from its leader (paper, figures 2 and 13).
 
 use bytes::Bytes;
 use seedbed_contract::refusal::Refusal;
@@ -17,7 +17,7 @@ use super::parameters::Flaw;
 use super::stamp::HistoryStamp;
 use super::state::State;
 
-/// The content of [`Message::Append`].
+/// The arguments of `AppendEntries`: the fields of [`Message::Append`].
 pub(super) struct AppendArgs<E> {
     pub(super) term: u64,
     pub(super) after: Position,
@@ -31,15 +31,14 @@ pub(super) struct AppendArgs<E> {
 /// Here a heartbeat brings the commit index without such a check, so the follower remembers the result of the last one.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct LeaderMatch {
-    /// The last entry that is the same in both logs.
+    /// The index of the last entry that is the same in both logs.
     pub(super) index: u64,
-    /// The term of the leader that has last passed the check. It is not the term of the entry.
+    /// The term of the leader whose consistency check has last passed. It is not the term of the entry.
     pub(super) term: u64,
-    /// That leader.
     pub(super) leader: NodeId,
 }
 
-/// A state that a follower receives page by page.
+/// A snapshot that a follower receives page by page.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct IncomingSnapshot<M: Machine> {
@@ -48,21 +47,21 @@ pub(super) struct IncomingSnapshot<M: Machine> {
     members: Membership,
     lineage: Option<Box<Lineage>>,
     state: State<M>,
-    /// The place of the next page; none if all have arrived.
+    /// The cursor of the next page, or `None` if all pages have arrived.
     place: Option<Bytes>,
-    /// The bytes in the pages so far.
+    /// The bytes of the pages that have arrived.
     #[serde(skip)]
     received: u64,
 }
 
-/// How much of its leader's state a replica has received, while it lacks the rest. Its commit index stands still meanwhile.
+/// The bytes that a replica has received of a snapshot that it has not installed yet. Its commit index stands still meanwhile.
 #[must_use]
 pub fn received_snapshot_bytes<M: Machine>(group: &Group<M>) -> u64 {
     group.installing.as_ref().map_or(0, |installing| installing.received)
 }
 
 impl<M: Machine> Group<M> {
-    /// The receiver of `AppendEntries` (paper, figure 2).
+    /// Handles `AppendEntries` (paper, figure 2).
     pub(super) fn on_append(
         &mut self,
         from: NodeId,
@@ -112,14 +111,14 @@ impl<M: Machine> Group<M> {
         self.advance_recovery(cx);
     }
 
-    /// Takes the sender of entries or of a state as the leader. Returns false if the election refuses it.
+    /// Accepts the sender of entries or of a snapshot as the leader. Returns false if it does not lead in the latest term.
     fn try_follow(&mut self, leader: NodeId, term: u64, cx: &mut Cx<'_, M>) -> bool {
         let mut follows = false;
         self.step_election(|raft, cx| follows = raft.follow(leader, term, cx), cx);
         follows
     }
 
-    /// A deliberate bug: see [`Flaw::Unfenced`].
+    /// Appends and acknowledges the entries of a deposed leader. This is the deliberate bug [`Flaw::Unfenced`].
     fn append_unfenced(
         &mut self,
         from: NodeId,
@@ -134,21 +133,21 @@ impl<M: Machine> Group<M> {
         cx.send(from, Message::Appended { term, matched: self.log.last().index, counts: true });
     }
 
-    /// Notes that the log is the same as that of the present leader up to this entry.
+    /// Records that the log is the same as that of the present leader up to the index `upto`.
     fn extend_match(&mut self, upto: u64) {
         self.leader_match.index = self.leader_match.index.max(upto);
         self.leader_match.term = self.term();
         self.leader_match.leader = self.leader().unwrap_or(self.me);
     }
 
-    /// Tells the leader which entries this node has on disk, in its latest term.
+    /// Writes the new entries, and once they are durable, acknowledges those up to `matched` in this node's latest term.
     pub(super) fn acknowledge_entries(&mut self, leader: NodeId, matched: u64, cx: &mut Cx<'_, M>) {
-        // A full disk may have refused them before.
+        // A full disk may have refused the entries before.
         self.persist_entries(cx);
         self.step_election(Raft::save_term, cx);
         let counts = matches!(self.standing, DiskTrust::Sound);
         if self.disk.is_full {
-            // It comes back if the disk has room again.
+            // This message arrives only if the disk has room again.
             cx.send(cx.me, Message::Stored { term: self.term(), last: 0 });
         }
         let message = Message::Appended { term: self.term(), matched, counts };
@@ -168,14 +167,14 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// An entry says who the members are, from now on.
+    /// Switches to the members of a new configuration entry, which count before it is committed (paper 6).
     pub(super) fn add_membership(&mut self, index: u64, members: Membership, cx: &mut Cx<'_, M>) {
         cx.notify(Notice::Members { index, voters: members.voters.iter().copied().collect() });
         self.members.push(index, members);
         self.update_electorate(cx);
     }
 
-    /// Removes entries that the leader does not have.
+    /// Removes the entries from this index on, which conflict with the leader's, and any memberships among them.
     pub(super) fn truncate_log(&mut self, from: u64, cx: &mut Cx<'_, M>) {
         debug_assert!(from > self.commit_index, "a committed entry is never removed");
         self.log.truncate(from);
@@ -188,7 +187,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The leader has forgotten entries that this node lacks, and offers its state.
+    /// Handles the offer of a snapshot, whose entries the leader has compacted. Begins to fetch it, unless this log has them.
     pub(super) fn on_snapshot_offer(
         &mut self,
         from: NodeId,
@@ -207,12 +206,12 @@ impl<M: Machine> Group<M> {
             return;
         }
         if at.index <= self.commit_index || self.log.contains(at) {
-            // The state is committed, so this log is the leader's up to there.
+            // The snapshot is committed, so this log is the leader's up to there.
             self.extend_match(at.index.max(self.commit_index));
             self.acknowledge_entries(from, self.leader_match.index, cx);
             return self.commit_upto(at.index, cx);
         }
-        // One that is on its way to the disk comes first.
+        // A snapshot that has arrived completely, and waits for the disk, is not replaced.
         let is_other = |installing: &IncomingSnapshot<M>| {
             installing.place.is_some() && (installing.leader, installing.at) != (from, at)
         };
@@ -236,8 +235,8 @@ impl<M: Machine> Group<M> {
         self.request_next_page(cx);
     }
 
-    /// Gives up an incomplete state whose entries have come from another leader. Nobody sends its other pages, so it would keep
-    /// the node from all further checkpoints.
+    /// Drops an incomplete snapshot whose entries have come from another leader. Nobody sends its other pages, so it would keep the
+    /// node from all further checkpoints.
     pub(super) fn drop_stale_snapshot(&mut self) {
         let applied = self.state.at.index;
         let stale = self
@@ -254,7 +253,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Loads and stores the next page of an offered state, and asks for the one after it.
+    /// Loads and stores the next page of the incoming snapshot, and asks for the one after it.
     pub(super) fn on_snapshot_page(
         &mut self,
         from: NodeId,
@@ -280,7 +279,7 @@ impl<M: Machine> Group<M> {
         cx.send(cx.me, Message::Install(at));
     }
 
-    /// Takes over the state that has arrived. The disk has it.
+    /// Replaces the state and the log by the received snapshot, which is durable, unless the log has caught up meanwhile.
     pub(super) fn install_snapshot(&mut self, at: Position, cx: &mut Cx<'_, M>) {
         let is_complete =
             |installing: &mut Box<IncomingSnapshot<M>>| installing.at == at && installing.place.is_none();

@@ -1,4 +1,4 @@
-//! A replica: how it starts, and who handles which input.
+//! A replica: its state, and the `step` that passes each input to its handler.
 
 use std::sync::Arc;
 
@@ -43,11 +43,11 @@ pub struct Group<M: Machine> {
     pub(super) members: MembershipLog,
     /// The nodes of the cluster, if the driver has named them. Only these can become members.
     pub(super) nodes: OrderedSet<NodeId>,
-    /// The paper's `commitIndex`: the last entry that this node has, and knows in this life to be committed.
+    /// The paper's `commitIndex`: the last entry that this node has, and has learnt since its start to be committed.
     ///
-    /// The node applies entries up to here. A life begins with the index of its checkpoint.
+    /// The node applies entries up to here. At a start, it is the index of the last checkpoint.
     pub(super) commit_index: u64,
-    /// The commit index that an earlier life has noted on disk.
+    /// The last committed entry that the node had noted on disk before its start.
     ///
     /// The paper keeps no such note. The node uses it to [defend](super::commit_guard) these entries against a leader that lacks
     /// them. It applies them only when a leader has confirmed them.
@@ -65,22 +65,20 @@ pub struct Group<M: Machine> {
     /// The state after the last entry that this node has applied. Its position is the paper's `lastApplied`.
     pub(super) state: State<M>,
     pub(super) clock: LogClock,
-    /// The latest time at which this node heard a leader, led or started.
-    ///
-    /// A new leader takes the time since then out of the log's clock, because nobody could renew a lease meanwhile.
+    /// The latest time at which this node heard from a leader, led or started. A new leader takes the time since then out of the
+    /// log's clock, because nobody could renew a lease meanwhile.
     pub(super) leader_seen_at: Time,
     pub(super) disk: Disk<M>,
-    /// How far this node's log is known to be the same as that of its latest leader.
     pub(super) leader_match: LeaderMatch,
-    /// What a candidate's log must hold for a while after this node has started.
+    /// The entry that a candidate's log must hold for a while after this node has started.
     pub(super) vote_floor: VoteFloor,
     /// Whether the node can rely on its disk. Until it can, its acknowledgements do not count.
     pub(super) standing: DiskTrust,
     pub(super) history: DiskHistory,
-    /// The circumstances in which this life began.
+    /// The circumstances of this start, such as a restore from a backup.
     pub(super) occasion: Occasion,
     pub(super) lineage: Lineage,
-    /// A node of another log that has written to this one since it last had a leader.
+    /// A node of another log that has sent a message to this one since it last had a leader.
     pub(super) foreigner: Option<NodeId>,
     #[serde(skip)]
     pub(super) last_stamp: Option<CachedStamp>,
@@ -90,39 +88,39 @@ pub struct Group<M: Machine> {
     #[serde(skip)]
     pub(super) long_answers: LongAnswers,
     pub(super) local_reads: LocalReads<M>,
-    /// Why the node does nothing any more.
+    /// The reason why the node has halted, if it has.
     pub(super) halted: Option<Refusal>,
-    /// Whether the replicas compare their checkpoints of this state.
+    /// Tells whether the replicas compare the hashes of their checkpoints of a given state.
     #[serde(skip)]
     pub(super) is_compared: fn(&M) -> bool,
     #[serde(skip)]
     pub(super) retired: DeferredDrops<M>,
-    /// What the protocol around this one must do, as long as this node leads.
+    /// The machine's outputs that the embedding protocol has not taken yet, each with the origin of its entry.
     #[serde(skip)]
     pub(super) outputs: Vec<(Origin, M::Output)>,
-    /// The last entry that the disk had when this life began.
+    /// The index of the last entry that the disk had at the node's start.
     ///
-    /// An earlier life may have reported the outputs of the entries up to here: see [`Origin::Restored`]. The index falls
-    /// when a leader replaces some of them.
+    /// The node may have reported the outputs of the entries up to here before: see [`Origin::Restored`]. The index falls when a
+    /// leader replaces some of them.
     pub(super) last_index_at_start: u64,
-    /// When the timer for the machine fires.
+    /// When [`Timer::Wake`] fires for the machine's next deadline.
     pub(super) wake_at: Option<Time>,
 }
 
-/// From which entry an output of the machine is.
+/// The source of the entry that has caused an output of the machine.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Origin {
     /// This node leads, and has written the entry in its term. So it acts on the output.
     Own,
     /// Another leader has written the entry.
     Other,
-    /// An earlier life of this node had the entry, and may have reported the output.
+    /// This node had the entry before its last start, and may have reported the output.
     Restored,
 }
 
 pub(super) type Cx<'a, M> = Context<'a, Group<M>>;
 
-/// The log's clock, as this node continues it.
+/// This node's estimate of the log's clock: the time of an entry, plus the steady time since.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct LogClock {
     base: Time,
@@ -130,17 +128,16 @@ pub(super) struct LogClock {
 }
 
 impl LogClock {
-    /// The log's time, when the node's steady clock shows `now`.
     pub(super) fn time_at(self, now: Time) -> Time {
         self.base + now.since(self.since)
     }
 
-    /// Leaves out the time since `from`, in which nobody led: what ends by this clock could not be renewed.
+    /// Takes the time since `from` out of the clock. Nobody led in it, so leases on this clock could not be renewed.
     pub(super) fn skip_leaderless_time(&mut self, from: Time, now: Time) {
         self.since = (self.since + now.since(from)).min(now);
     }
 
-    /// An entry has been written at this time.
+    /// Sets the clock to `at`, the time of the latest entry.
     pub(super) fn reset_to(&mut self, at: Time, now: Time) {
         *self = Self { base: at, since: now };
     }
@@ -255,7 +252,7 @@ pub fn has_entries<M: Machine>(group: &Group<M>) -> bool {
     group.log.last().index > 0
 }
 
-/// Whether the machine's state lacks the effects of entries that are in the log.
+/// Whether the log has entries that the machine has not applied yet.
 #[must_use]
 pub fn has_unapplied_entries<M: Machine>(group: &Group<M>) -> bool {
     group.log.last().index > group.state.at.index
@@ -267,7 +264,7 @@ pub const fn commit_index<M: Machine>(group: &Group<M>) -> u64 {
     group.commit_index
 }
 
-/// Whom a voter follows, for the metrics of elections. During a change of members, the new voters count.
+/// The leader and term that a voter follows, for the metrics of elections. During a change of members, the new voters count.
 #[must_use]
 pub fn followed_leader<M: Machine>(group: &Group<M>) -> Option<Following> {
     let voters = &group.members().voters;
@@ -279,10 +276,10 @@ pub fn followed_leader<M: Machine>(group: &Group<M>) -> Option<Following> {
 /// The roles of a node in every group.
 pub const ROLES: &[&str] = &["leader", "candidate", "follower", "observer", "halted"];
 
-/// Why a node is not ready that lacks nothing but a leader.
+/// The reason why a node is not ready, if it lacks nothing but a leader.
 pub(super) const NO_MAJORITY_REASON: &str = "there is no leader: no majority of the voters can be reached";
 
-/// Term and vote have a part of the disk for themselves.
+/// The tag under which the disk keeps the records of term and vote.
 pub(super) const VOTE_TAG: Tag = Tag(1);
 
 impl<M: Machine> Embeds<Raft> for Group<M> {
@@ -340,7 +337,7 @@ impl<M: Machine> Group<M> {
         self.raft.term()
     }
 
-    /// The members that count for this node.
+    /// The latest members in this node's log, whether or not their entry is committed.
     #[must_use]
     pub fn members(&self) -> &Membership {
         self.members.current()
@@ -370,7 +367,7 @@ impl<M: Machine> Group<M> {
         ]
     }
 
-    /// Why the node should get no requests.
+    /// The reason why the node should get no requests, or `None` if it is ready.
     #[must_use]
     pub fn unready(&self) -> Option<String> {
         if let Some(refusal) = self.halted {
@@ -393,12 +390,12 @@ impl<M: Machine> Group<M> {
         })
     }
 
-    /// What the machine wants to be done. The protocol around this one takes it after each step.
+    /// Takes the machine's outputs. The embedding protocol calls this after each step.
     pub fn take_outputs(&mut self) -> Vec<(Origin, M::Output)> {
         std::mem::take(&mut self.outputs)
     }
 
-    /// Whether a majority has followed this leader just now. A node that was paused may have been replaced.
+    /// Whether a majority has followed this leader within an election timeout. A node that was paused may have been replaced.
     #[must_use]
     pub fn is_followed(&self, now: Time) -> bool {
         self.raft.is_followed(now)
@@ -410,19 +407,19 @@ impl<M: Machine> Group<M> {
         self.disk.is_full
     }
 
-    /// Why the node does nothing any more, if it has stopped.
+    /// The reason why the node has halted, if it has.
     #[must_use]
     pub const fn halted(&self) -> Option<Refusal> {
         self.halted
     }
 
-    /// The log's clock.
+    /// The log's time when the node's steady clock shows `now`.
     #[must_use]
     pub fn clock(&self, now: Time) -> Time {
         self.clock.time_at(now).max(self.state.now)
     }
 
-    /// Whether a node belongs to the cluster, as far as this one knows.
+    /// Whether a node belongs to the cluster. Any node does until the driver has named them.
     pub(super) fn is_cluster_node(&self, node: NodeId) -> bool {
         self.nodes.is_empty() || self.nodes.contains(&node)
     }
@@ -437,7 +434,7 @@ impl<M: Machine> Group<M> {
         self.has_flaw(Flaw::None) && !self.config.is_volatile
     }
 
-    /// Runs a step of the election, and reacts to what it reports.
+    /// Runs a step of the election, and reacts to the changes of role that it reports.
     pub(super) fn step_election(
         &mut self,
         run: impl FnOnce(&mut Raft, &mut Context<'_, Raft>),
@@ -480,7 +477,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Where this node's log ends when it compares logs with a candidate.
+    /// The position that this node takes as the end of its log when it compares logs with a candidate (paper 5.4.1).
     ///
     /// The entry that takes a node's vote may be in its log alone. The node then does not campaign, while the others still need
     /// its vote (thesis 4.2.2). If it refused them for that entry, nobody could ever lead again. No leader has counted this node
@@ -503,13 +500,13 @@ impl<M: Machine> Group<M> {
         self.log.last()
     }
 
-    /// The entry that a candidate must hold to get this node's help, apart from those in the node's own log.
+    /// The entry that a candidate must hold to get this node's vote, apart from those in the node's own log.
     pub(super) fn min_candidate_position(&self, now: Time) -> Position {
         let mut least = self.cluster_commit;
         if now < self.vote_floor.until {
             least = least.max(self.vote_floor.last);
         }
-        // What is known to be committed would hide these bugs.
+        // The knowledge of committed entries would hide these bugs.
         let would_hide_flaw = self.has_flaw(Flaw::OldTerms) || self.has_flaw(Flaw::SingleChanges);
         if would_hide_flaw || least <= self.lost_commit {
             least = Position::default();
@@ -520,7 +517,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The driver names the first members. Once the log names members, only the log does.
+    /// Takes the cluster's nodes from the driver, and also its voters as long as the log names no members.
     fn on_members(&mut self, members: &Members, cx: &mut Cx<'_, M>) {
         self.nodes = members.voters.iter().chain(&*members.others).copied().collect();
         if self.members.current_index() == 0 && !members.voters.is_empty() {
@@ -532,7 +529,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The members in the log have changed.
+    /// Passes the log's current members to the election.
     pub(super) fn update_electorate(&mut self, cx: &mut Cx<'_, M>) {
         let members = match self.has_flaw(Flaw::LateMembers) {
             true => self.members.at(self.state.at.index),
@@ -608,7 +605,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// On a narrow link, heartbeats and their answers may queue behind many requests or answers.
+    /// Counts requests and replies as signs of life. On a narrow link, heartbeats and their answers may queue behind them.
     fn record_sign_of_life(
         &mut self,
         from: NodeId,

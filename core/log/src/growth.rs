@@ -27,7 +27,7 @@ impl<M: Machine> Group<M> {
         self.is_host_of_growing_group() && !self.nodes.is_empty() && !has_answered && !self.occasion.is_alone
     }
 
-    /// The members of a log that begins with the state of a machine. In a growing group, only this node has that state.
+    /// The members of a log that is bootstrapped from a machine's state. In a growing group, only this node has that state.
     pub(super) fn bootstrap_members(&self) -> Membership {
         match self.is_host_of_growing_group() {
             true => Membership::of([self.me]),
@@ -53,7 +53,6 @@ impl<M: Machine> Group<M> {
         hosts.filter(move |host| !members.contains(*host) || members.joining.contains(host))
     }
 
-    /// Why the node is not ready, if the growth of the group is the reason.
     pub(super) fn growth_unready_reason(&self) -> Option<String> {
         if let super::disk_trust::DiskTrust::Recovering(recovery) = &self.standing {
             return (!self.has_seen_log() && self.awaits_first_host(recovery)).then(|| {

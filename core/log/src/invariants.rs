@@ -1,5 +1,5 @@
-//! What holds for a replica after each step, whatever its peers send and whatever its disk held. Builds with debug assertions
-//! check it in constant time. What holds between replicas is the matter of the [probe](super::probe).
+//! The invariants of one replica, which hold after each step, whatever its peers send and whatever its disk held. Builds with debug
+//! assertions check them in constant time. The [probe](super::probe) checks the properties that span replicas.
 
 use seedbed_contract::{Machine, Protocol};
 
@@ -8,7 +8,7 @@ use super::group::Group;
 use super::notes::RecordedTrust;
 use super::parameters::Flaw;
 
-/// The values before a step that it must not take back.
+/// The term, indexes and role before a step, by which the invariants check that nothing goes backwards.
 #[derive(Clone, Copy)]
 pub(super) struct Watermarks {
     term: u64,
@@ -19,7 +19,8 @@ pub(super) struct Watermarks {
 }
 
 impl<M: Machine> Group<M> {
-    /// Planted bugs are left to the probe, so that all builds report them alike. A halted replica may have read half a disk.
+    /// Whether this step checks invariants. Planted bugs are left to the probe, so that all builds report them alike, and a halted
+    /// replica may have read half a disk.
     pub(super) fn asserts_invariants(&self) -> bool {
         cfg!(debug_assertions) && self.has_flaw(Flaw::None) && self.halted.is_none()
     }

@@ -1,13 +1,13 @@
 //! A replicated log: a [`Machine`](seedbed_contract::Machine) runs on several nodes, and continues while a majority is up.
 //!
-//! [`Group`] is Raft whole. It contains the election of [`raft`](seedbed_core_elections::raft), and adds the log, commitment,
-//! checkpoints, changes of members, reads and the memory of requests. A group of one node runs the same code. A protocol
+//! [`Group`] is a complete Raft. It contains the election of [`raft`](seedbed_core_elections::raft), and adds the log, commitment,
+//! checkpoints (snapshots), membership changes, reads and client sessions. A group of one node runs the same code. A protocol
 //! is a group, like `kv`, or contains one: see [`Embedded`].
 //!
 //! Sources: D. Ongaro and J. Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014 ("paper"), and
 //! D. Ongaro, "Consensus: Bridging Theory and Practice", 2014 ("thesis").
 //!
-//! # The way of a request
+//! # The path of a request
 //!
 //! ```text
 //! client --> any node --Request--> leader --Append--> followers
@@ -24,8 +24,8 @@
 //!   full or does not answer, the leader steps down. Entries stay in memory and are written again, so no index gets two
 //!   entries of the same term.
 //! - A change of more than 64 KiB takes several consecutive entries. It counts once the last of them is committed.
-//! - At most two messages with entries are on their way to each follower, or 2 MiB of full ones. What is proposed in the
-//!   meantime goes together into the next one. Long messages take the bulk lane, and leave again only if they were lost.
+//! - At most two messages with entries are in flight to each follower, or 2 MiB of full ones. What is proposed in the
+//!   meantime goes together into the next one. Long messages take the bulk lane, and are resent only if they were lost.
 //! - A leader adds the round trip to its timeouts if the majority is far. A candidate whose votes keep coming late waits longer.
 //!   While heartbeats queue behind requests and answers, these count as signs of life.
 //! - A follower whose acknowledgement the quorum did not need gets the next entries in a batch: see [`Parameters::linger`].
@@ -33,7 +33,7 @@
 //!   entries, and no node votes for one that lacks a committed entry, even if it lacks that entry itself.
 //! - A node that starts first asks the other voters what it must have had: its folder may have been replaced by an older
 //!   copy. Until it knows, it neither votes nor acknowledges. Then it votes only for a candidate that has all of it.
-//! - A node with an empty or restored disk recovers: it waits until it holds what enough other voters tell it of.
+//! - A node with an empty or restored disk recovers: it waits until it holds what enough other voters report.
 //! - A node halts if a leader lacks entries that it knows as committed, or has a log of another identity.
 //! - The log has a clock of its own, which the leader's steady clock drives. It does not depend on anybody's time of day.
 //! - All replicas save their state at the same entries, and compare its hash. One that differs from the majority stops.

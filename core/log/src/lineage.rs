@@ -1,8 +1,7 @@
-//! What tells one history from another: the identity of the log, and a random mark for each term.
+//! The data that tell one history from another: the identity of the log, and a random mark (a nonce) for each term.
 //!
-//! Raft takes two entries of the same index and term for the same entry. That holds only while no voter forgets a vote. After
-//! an old copy of a disk was put back, or a second log was founded, two leaders may have had the same term. Their marks
-//! differ.
+//! Raft takes two entries of the same index and term for the same entry. That holds only while no voter forgets a vote. After an
+//! old copy of a disk was put back, or a second log was founded, two leaders may have had the same term. Their marks differ.
 
 use seedbed_core_elections::raft::Position;
 use serde::{Deserialize, Serialize};
@@ -10,25 +9,25 @@ use serde::{Deserialize, Serialize};
 /// The maximum number of terms that a lineage remembers. It can say nothing of earlier ones.
 const TERMS_MAX: usize = 256;
 
-/// Where the entries of a log come from. A part is unknown if a program without lineages has written or sent it.
+/// A log's identity, term marks, and terms of committed entries. A part is unknown if a program without lineages wrote or sent it.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct Lineage {
-    /// A random number, which the first leader of the log has drawn.
+    /// The identity of the log: a random number that its first leader has drawn.
     pub(super) identity: Option<u64>,
-    /// In the order of their terms.
+    /// The marks of the known terms, in ascending order.
     marks: Vec<TermMark>,
-    /// The committed entries, in order. They outlast the checkpoints that replace the entries.
+    /// The terms of the committed entries, in order. They outlast the checkpoints that replace the entries.
     spans: Vec<TermSpan>,
 }
 
-/// The random number of the leader of a term.
+/// A random number that the leader of a term draws, by which two leaders of the same term differ.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct TermMark {
     pub(super) term: u64,
     pub(super) number: u64,
 }
 
-/// Consecutive committed entries of one term.
+/// A range of consecutive committed entries of one term.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 struct TermSpan {
     term: u64,
@@ -41,12 +40,12 @@ impl Lineage {
         self.marks.iter().rfind(|mark| mark.term == term).copied()
     }
 
-    /// Whether this lineage knows of another leader in the same term.
+    /// Whether this lineage has a different mark for the same term, and so knows of another leader in it.
     pub(super) fn has_other_leader(&self, mark: TermMark) -> bool {
         self.mark_of_term(mark.term).is_some_and(|own| own != mark)
     }
 
-    /// Remembers a mark, in the place of another one of its term. Returns whether it is new.
+    /// Stores a mark, replacing another one of its term. Returns whether the mark is new.
     pub(super) fn set_mark(&mut self, mark: TermMark) -> bool {
         match self.marks.binary_search_by_key(&mark.term, |known| known.term) {
             Ok(place) => std::mem::replace(&mut self.marks[place], mark) != mark,
@@ -70,7 +69,7 @@ impl Lineage {
         }
     }
 
-    /// Takes over the past of a leader whose state replaces the entries of this node.
+    /// Adopts the marks and committed terms of a leader whose snapshot replaces the entries of this node.
     pub(super) fn adopt_from_leader(&mut self, leader: Self) {
         for mark in leader.marks {
             self.set_mark(mark);
@@ -83,7 +82,7 @@ impl Lineage {
         self.spans.iter().rfind(|span| (span.first..=span.last).contains(&index)).map(|span| span.term)
     }
 
-    /// Whether this history is known to have another entry at this place. `mark` is that of the entry's term.
+    /// Whether this history is known to have another committed entry at this index. `mark` is that of the entry's term.
     pub(super) fn has_other_entry(&self, entry: Position, mark: Option<TermMark>) -> bool {
         self.term_at(entry.index)
             .is_some_and(|term| term != entry.term || mark.is_some_and(|mark| self.has_other_leader(mark)))
@@ -112,7 +111,7 @@ impl Ancestry {
             || other.lacks_commit_of(self)
     }
 
-    /// Two histories that share an entry share all entries before it, so the last one decides.
+    /// Whether this history has another entry in the place of the other's last commit. If they share that, they share all before it.
     fn lacks_commit_of(&self, other: &Self) -> bool {
         self.lineage.has_other_entry(other.committed, other.lineage.mark_of_term(other.committed.term))
     }

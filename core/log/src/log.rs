@@ -10,13 +10,12 @@ use serde::{Serialize, Serializer};
 use super::block_queue::BlockQueue;
 use super::entry::SharedEntry;
 
-/// Consecutive entries, after a base that a checkpoint covers.
+/// The entries in memory, which are consecutive and follow on a base that a checkpoint covers.
 #[derive(Clone, Debug)]
 pub(super) struct Log<E> {
-    /// The position of the entry before the first one.
     base: Position,
     entries: BlockQueue<Slot<E>>,
-    /// The encoded length of all entries before the first one that this life has seen.
+    /// The encoded length of the entries that this log has compacted.
     forgotten: usize,
     /// The number of entries at the start that are [packed](Self::pack_upto), and their encodings.
     packed_count: usize,
@@ -27,14 +26,13 @@ pub(super) struct Log<E> {
 #[derive(Clone, Debug)]
 struct PackedBytes {
     chunks: VecDeque<Vec<u8>>,
-    /// The number of bytes of the first chunk that have left the queue.
     popped: usize,
 }
 
 impl PackedBytes {
     const CHUNK_BYTES: usize = 64 << 10;
 
-    /// No entry spans two chunks.
+    /// Appends the encoding of an entry. No entry spans two chunks.
     fn push(&mut self, entry: &impl Serialize, size: usize) {
         let last = self.chunks.pop_back_if(|last| last.capacity() - last.len() >= size);
         let chunk = last.unwrap_or_else(|| Vec::with_capacity(size.max(Self::CHUNK_BYTES)));
@@ -55,10 +53,10 @@ impl PackedBytes {
 
 #[derive(Clone, Debug)]
 struct Slot<E> {
-    /// `None` if it is packed.
+    /// The entry, or `None` if it is packed.
     entry: Option<SharedEntry<E>>,
     term: u64,
-    /// The encoded length of all entries up to this one that this life has seen.
+    /// The encoded length of all entries up to and including this one, compacted ones too.
     end: usize,
 }
 
@@ -119,7 +117,7 @@ impl<E: Serialize> Log<E> {
         }
     }
 
-    /// The index after which entries can be read.
+    /// The index of the last packed entry, or of the base. Only later entries can be read.
     pub(super) const fn last_packed(&self) -> u64 {
         self.base.index + self.packed_count as u64
     }
@@ -129,7 +127,6 @@ impl<E: Serialize> Log<E> {
         self.base
     }
 
-    /// The position of the last entry.
     pub(super) fn last(&self) -> Position {
         match self.entries.back() {
             Some(slot) => Position { term: slot.term, index: self.base.index + self.entries.len() as u64 },
@@ -137,7 +134,7 @@ impl<E: Serialize> Log<E> {
         }
     }
 
-    /// The place of an index in the list, if the entry is held.
+    /// The offset of an index in `entries`, if the log holds that entry.
     fn offset_of(&self, index: u64) -> Option<usize> {
         let place = usize::try_from(index.checked_sub(self.base.index + 1)?).ok()?;
         (place < self.entries.len()).then_some(place)
@@ -147,7 +144,7 @@ impl<E: Serialize> Log<E> {
         Some(self.entries[self.offset_of(index)?].entry())
     }
 
-    /// The term of an entry; none if the log does not reach so far, or has forgotten it.
+    /// The term of an entry, or `None` if the index is after the end of the log or before its base.
     pub(super) fn term(&self, index: u64) -> Option<u64> {
         if index == self.base.index {
             return Some(self.base.term);
@@ -155,22 +152,20 @@ impl<E: Serialize> Log<E> {
         Some(self.entries[self.offset_of(index)?].term)
     }
 
-    /// Whether the log has an entry of this term at this index.
     pub(super) fn contains(&self, position: Position) -> bool {
         self.term(position.index) == Some(position.term)
     }
 
-    /// Where the encoded entries up to this index end.
+    /// The running total of encoded bytes up to and including the entry at this index.
     fn end_offset(&self, index: u64) -> usize {
         self.offset_of(index).map_or(self.forgotten, |place| self.entries[place].end)
     }
 
-    /// The encoded length of the entries after this index.
     pub(super) fn bytes_after(&self, index: u64) -> usize {
         self.bytes_between(index, self.last().index)
     }
 
-    /// The same up to another index.
+    /// The encoded length of the entries after the index `after`, up to and including `upto`.
     pub(super) fn bytes_between(&self, after: u64, upto: u64) -> usize {
         self.end_offset(upto).saturating_sub(self.end_offset(after))
     }
@@ -180,20 +175,18 @@ impl<E: Serialize> Log<E> {
         self.push_sized(entry, size);
     }
 
-    /// The same for an entry whose encoded length is known.
     pub(super) fn push_sized(&mut self, entry: SharedEntry<E>, size: usize) {
         let end = self.entries.back().map_or(self.forgotten, |last| last.end) + size;
         self.entries.push_back(Slot { term: entry.term, entry: Some(entry), end });
     }
 
-    /// Removes all entries from this index on.
     pub(super) fn truncate(&mut self, from: u64) {
         let keeps = from.saturating_sub(self.base.index + 1);
         assert!(keeps >= self.packed_count as u64, "only applied entries are packed");
         self.entries.truncate(usize::try_from(keeps).unwrap_or(usize::MAX));
     }
 
-    /// Forgets the entries up to this index, except for the last `keep` bytes of them. Stops after `bytes_max` bytes.
+    /// Discards the entries up to this index, except for the last `keep` bytes of them. Stops after `bytes_max` bytes.
     pub(super) fn compact(&mut self, upto: u64, keep: usize, bytes_max: usize) {
         let end = self.end_offset(upto).saturating_sub(keep);
         let before = self.forgotten;
@@ -221,7 +214,7 @@ impl<E: Serialize> Log<E> {
         self.entries.iter_from(place).take_while(|slot| slot.end <= limit).count().max(1)
     }
 
-    /// The entries from this index on: at least one if there is one, otherwise as many as fit.
+    /// The entries from this index on that fit into `count` and `bytes`, but at least one if there is one.
     pub(super) fn batch(&self, from: u64, count: usize, bytes: usize) -> Vec<SharedEntry<E>> {
         let Some(place) = self.offset_of(from) else { return Vec::new() };
         let fitting = self.batch_len(from, count, bytes);
@@ -230,8 +223,7 @@ impl<E: Serialize> Log<E> {
         batch
     }
 
-    /// The last position that this log may share with one that has the entry `other`: not after it, and not of a later
-    /// term.
+    /// The last position that this log may share with one that has the entry `other`: not after it, and not of a later term.
     pub(super) fn last_possible_match(&self, other: Position) -> Position {
         let mut index = other.index.min(self.last().index);
         while let Some(term) = self.term(index) {

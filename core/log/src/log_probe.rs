@@ -19,7 +19,7 @@ use super::probe::GroupProbe;
 /// A [volatile](super::Config::volatile) log is not judged: it has neither a second replica nor a disk.
 #[derive(Clone, Debug)]
 pub struct LogProbe<M: Machine> {
-    /// None until the first node with a log is seen.
+    /// The checks of the log, or `None` until the first node with a durable log is seen.
     watched: Option<WatchedLog<M>>,
     conditions: CachedConditions,
 }
@@ -27,13 +27,13 @@ pub struct LogProbe<M: Machine> {
 #[derive(Clone, Debug)]
 struct WatchedLog<M: Machine> {
     probe: GroupProbe<M>,
-    /// The nodes below this number have a log.
+    /// The number of nodes that have a log, from node 0 on.
     hosts: u32,
-    /// For each of them, the latest entry that its answers have named in this life.
+    /// For each node with a log, the highest index that its answers have named since its start.
     answered: Vec<u64>,
-    /// For each of them, the term in which the probe knows it to lead.
+    /// For each node with a log, the term in which the probe knows it to lead.
     leading: Vec<Option<u64>>,
-    /// What the probe finds. Only the violations are passed on.
+    /// The findings of the inner probe. Only the violations are passed on.
     findings: Findings,
 }
 
@@ -44,7 +44,7 @@ impl<M: Machine> Default for LogProbe<M> {
 }
 
 impl<M: Machine> LogProbe<M> {
-    /// See [`Probe::observe`](seedbed_contract::Probe::observe).
+    /// Checks one event of the protocol: see [`Probe::observe`](seedbed_contract::Probe::observe).
     pub fn observe<P: EmbedsLog<Machine = M>>(
         &mut self,
         what: &Observation<'_, P>,
@@ -60,7 +60,7 @@ impl<M: Machine> LogProbe<M> {
         }
     }
 
-    /// See [`Probe::not_judged`](seedbed_contract::Probe::not_judged).
+    /// The reason why a check of the log could not be judged: see [`Probe::not_judged`](seedbed_contract::Probe::not_judged).
     #[must_use]
     pub fn not_judged(&self, check: &str) -> Option<String> {
         match &self.watched {
@@ -72,7 +72,7 @@ impl<M: Machine> LogProbe<M> {
         }
     }
 
-    /// See [`Probe::cases`](seedbed_contract::Probe::cases). `None` for a name that the log does not have.
+    /// How often a check could have failed, or `None` if the log lacks it: see [`Probe::cases`](seedbed_contract::Probe::cases).
     #[must_use]
     pub fn cases(&self, check: &str) -> Option<u64> {
         match &self.watched {
@@ -81,14 +81,14 @@ impl<M: Machine> LogProbe<M> {
         }
     }
 
-    /// See [`Probe::holds`](seedbed_contract::Probe::holds).
+    /// Whether a condition of the log holds or is waived: see [`Probe::holds`](seedbed_contract::Probe::holds).
     #[must_use]
     pub fn holds<P: EmbedsLog<Machine = M>>(&self, condition: &str, view: &dyn View<P>) -> bool {
         self.watched.as_ref().is_some_and(|watched| watched.probe.is_waived(condition))
             || conditions::is_met(condition, &LogView { view, hosts: view.nodes() })
     }
 
-    /// See [`Probe::holds_again`](seedbed_contract::Probe::holds_again).
+    /// Evaluates a condition with a cache of the last verdict: see [`Probe::holds_again`](seedbed_contract::Probe::holds_again).
     pub fn holds_again<P: EmbedsLog<Machine = M>>(
         &mut self,
         condition: &str,
@@ -101,14 +101,14 @@ impl<M: Machine> LogProbe<M> {
     }
 }
 
-/// Whether a majority of empty disks has founded a second log. It lacks what the first one has acknowledged.
+/// Whether a majority of empty disks has founded a second log, which lacks the entries that the first one has acknowledged.
 #[must_use]
 pub fn has_founded_second_log<M: Machine>(log: &LogProbe<M>) -> bool {
     log.watched.as_ref().is_some_and(|watched| watched.probe.losses.has_founded_second_log())
 }
 
 impl<M: Machine> WatchedLog<M> {
-    /// Begins to watch, if this node has a log that can be checked.
+    /// Creates the checks for the log of this node, unless it has none or a volatile one.
     fn try_new<P: EmbedsLog<Machine = M>>(node: NodeId, view: &dyn View<P>) -> Option<Self> {
         let config = &view.state(node)?.embedded_log()?.group().config;
         if config.is_volatile {
@@ -157,8 +157,8 @@ impl<M: Machine> WatchedLog<M> {
         }
     }
 
-    /// The notices of an embedded log come after the messages of the same step. But the probe must judge a new leader before
-    /// it sees what that leader stores, so it gets this notice at the step's first event, in the place of the node's own.
+    /// Tells the probe of a new leader at the first event of its step, in the place of the node's own notice. That notice comes
+    /// after the step's messages, but the probe must judge a new leader before it sees what that leader stores.
     fn announce_leader(&mut self, node: NodeId, logs: &dyn View<Group<M>>) {
         let term = logs.state(node).filter(|group| group.leads()).map(Group::term);
         let before = std::mem::replace(&mut self.leading[node.0 as usize], term);
@@ -183,7 +183,6 @@ impl<M: Machine> WatchedLog<M> {
     }
 }
 
-/// The node at which something has happened.
 const fn acting_node<P: EmbedsLog>(what: &Observation<'_, P>) -> Option<NodeId> {
     match *what {
         Observation::Sent { from: node, .. }
@@ -196,7 +195,7 @@ const fn acting_node<P: EmbedsLog>(what: &Observation<'_, P>) -> Option<NodeId> 
     }
 }
 
-/// An event of the protocol as an event of its log, if it is one.
+/// Converts an event of the protocol into an event of its log, if it is one.
 fn as_log_observation<'a, P: EmbedsLog>(
     what: &Observation<'a, P>,
 ) -> Option<Observation<'a, Group<P::Machine>>> {
@@ -214,7 +213,7 @@ fn as_log_observation<'a, P: EmbedsLog>(
     })
 }
 
-/// Shows only the logs of a system.
+/// A view of a simulated system that shows only the embedded log of each node.
 struct LogView<'a, P: EmbedsLog> {
     view: &'a dyn View<P>,
     hosts: u32,

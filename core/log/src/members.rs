@@ -43,13 +43,13 @@ impl Membership {
         Self { voters: voters.into_iter().collect(), ..Self::default() }
     }
 
-    /// Whether a change is under way.
+    /// Whether this is a joint configuration, with old and new voters.
     #[must_use]
     pub fn is_joint(&self) -> bool {
         !self.outgoing.is_empty()
     }
 
-    /// Whether the node gets the log.
+    /// Whether the node is a voter or a learner, and so gets the log.
     #[must_use]
     pub fn contains(&self, node: NodeId) -> bool {
         self.is_voter(node) || self.learners.contains(&node)
@@ -66,14 +66,14 @@ impl Membership {
         self.voters.iter().chain(&self.outgoing).chain(&self.learners).copied().collect()
     }
 
-    /// The members as an election takes them.
+    /// The voters and learners, in the form that the election uses.
     #[must_use]
     pub fn electorate(&self) -> Voters {
         let list = |ids: &OrderedSet<NodeId>| ids.iter().copied().collect::<Vec<_>>();
         Voters::joint(&list(&self.voters), &list(&self.outgoing), &list(&self.learners))
     }
 
-    /// Applies changes to the new voters.
+    /// Applies changes to the new voters and the learners. Fails if no voter is left.
     fn apply_changes(&mut self, changes: &[MemberChange]) -> Result<(), MemberError> {
         for change in changes {
             match *change {
@@ -103,7 +103,7 @@ impl Membership {
         if self.voters.is_empty() { Err(MemberError::NoVoters) } else { Ok(()) }
     }
 
-    /// The members while these changes are under way.
+    /// The joint configuration that begins these changes: the paper's `C_old,new`.
     ///
     /// # Errors
     /// If another change is under way, or nobody could vote.
@@ -119,7 +119,7 @@ impl Membership {
         Ok(next)
     }
 
-    /// The members after the change that is under way.
+    /// The configuration that follows this joint one: the paper's `C_new`.
     ///
     /// # Errors
     /// If there is none.
@@ -151,9 +151,7 @@ impl Membership {
     }
 }
 
-/// The memberships in a log, in the order of their entries. There is at least one.
-///
-/// The last one counts, also before its entry is committed (paper 6).
+/// The memberships in a log, in order; there is at least one. The last one is in effect, even before its entry is committed (paper 6).
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct MembershipLog(Vec<Configuration>);
 
@@ -173,22 +171,21 @@ impl MembershipLog {
         &self.0[self.0.len() - 1]
     }
 
-    /// The members that count.
     pub(super) fn current(&self) -> &Membership {
         &self.latest().members
     }
 
-    /// The index of the entry that says who they are.
+    /// The index of the entry that names the current members, or 0 if the log names none.
     pub(super) fn current_index(&self) -> u64 {
         self.latest().since
     }
 
-    /// The members at an entry.
+    /// The members that are in effect at this index.
     pub(super) fn at(&self, index: u64) -> &Membership {
         &self.configuration_at(index).members
     }
 
-    /// The index of the entry that names the members at this one.
+    /// The index of the configuration entry that is in effect at this index.
     pub(super) fn entry_index_at(&self, index: u64) -> u64 {
         self.configuration_at(index).since
     }
@@ -202,14 +199,14 @@ impl MembershipLog {
         self.0.push(Configuration { since: index, members });
     }
 
-    /// Entries from this index on are gone.
+    /// Removes the memberships of the entries from this index on, but always keeps the first one.
     pub(super) fn truncate(&mut self, from: u64) {
         while self.0.len() > 1 && self.current_index() >= from {
             self.0.pop();
         }
     }
 
-    /// Entries up to this index are part of a checkpoint.
+    /// Removes the memberships before the one that is in effect at this index.
     pub(super) fn compact(&mut self, upto: u64) {
         let after = self.0.partition_point(|configuration| configuration.since <= upto);
         self.0.drain(..after.saturating_sub(1));

@@ -1,6 +1,6 @@
-//! What nodes need that hand requests to each other: heartbeats with a status, and blobs under flow control.
+//! A mesh of nodes that hand requests to each other: heartbeats with a status, and reliable blobs under flow control.
 //!
-//! A node sends a blob again until its peer acknowledges it, or is lost. At most one life of the peer gets it, and only once.
+//! A node resends a blob until its peer acknowledges it, or is lost. At most one incarnation of the peer gets it, and only once.
 
 #[cfg(test)]
 mod tests;
@@ -11,66 +11,64 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Blob, Context, Data, Duration, Lane, Members, NodeId, Protocol, Time};
 use serde::{Deserialize, Serialize};
 
-/// How often the owner of a mesh lets it beat.
+/// The interval at which the owner of a mesh calls [`Mesh::beat`].
 pub const HEARTBEAT: Duration = Duration::from_millis(500);
 /// A peer that is silent for this long is lost.
 const PEER_TIMEOUT: Duration = Duration::from_secs(2);
-/// No further blob leaves for a peer while this many bytes are on their way to it.
+/// No further blob is sent to a peer while this many bytes are in flight to it.
 const WINDOW_BYTES: u64 = 2 << 20;
-/// The maximum number of blobs on their way to one peer.
+/// The maximum number of blobs in flight to one peer.
 const WINDOW_BLOBS: usize = 256;
-/// With more bytes on their way, the link may just be slow. So the sender asks by a loss probe before it sends them again.
+/// The maximum of bytes in flight that are resent without a loss probe first. With more, the link may just be slow.
 const BLIND_RETRANSMISSION_MAX: u64 = 4 << 10;
-/// A lost peer may not have lost this node, and still wait for its answers. They are kept for this long.
+/// The time for which a silent peer's queue is kept. A lost peer may not have lost this node, and still wait for its answers.
 const LOST_PEER_RETENTION: Duration = Duration::from_secs(10);
-/// The maximum number of bytes that wait for one peer, including those on their way. Further blobs are refused.
+/// The maximum number of bytes that are queued for one peer, including those in flight. Further blobs are refused.
 const QUEUED_BYTES_MAX: u64 = 256 << 20;
-/// The same for the number of blobs.
 const QUEUED_BLOBS_MAX: usize = 8192;
-/// Incarnations are drawn below this number.
 const INCARNATION_LIMIT: u64 = 1 << 52;
 
 /// A message between two nodes, with a status `S` or with a header `H` that describes a blob.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Packet<S, H> {
-    /// The sender is alive.
+    /// Tells that the sender is alive.
     Heartbeat(
-        /// Its incarnation, which it draws at each start.
+        /// The sender's incarnation, which it draws at each start.
         u64,
-        /// Its status.
+        /// The sender's status.
         S,
     ),
-    /// Comes with a blob.
+    /// Carries a blob, or without one is a loss probe.
     Data {
         /// The incarnation of the sender, then that of the receiver.
         incarnations: (u64, u64),
-        /// It rises with each blob of the sender.
+        /// The sequence number, which rises with each blob of the sender.
         number: u64,
-        /// The sender has finished with all lower numbers.
+        /// The lowest number that the sender may still resend.
         floor: u64,
-        /// What the blob is.
+        /// The header that describes the blob.
         header: H,
     },
-    /// A blob has arrived.
+    /// Acknowledges a blob.
     Ack(
-        /// Its number.
+        /// The blob's number.
         u64,
     ),
 }
 
 impl<S, H> Packet<S, H> {
-    /// The lane on which it travels: blobs must not delay heartbeats.
+    /// The lane on which the packet travels: blobs must not delay heartbeats.
     pub const fn lane(&self) -> Lane {
         if matches!(self, Self::Data { .. }) { Lane::Bulk } else { Lane::Control }
     }
 }
 
-/// What the owner of a mesh must handle.
+/// An event that the owner of a mesh must handle.
 #[derive(Debug)]
 pub enum Arrival<H> {
     /// A blob has arrived for the first time.
     Blob(
-        /// Its header.
+        /// The blob's header.
         H,
         /// The blob.
         Blob,
@@ -79,30 +77,29 @@ pub enum Arrival<H> {
     Restart,
 }
 
-/// What one node knows of its peers, and the blobs that wait for them.
+/// One node's view of its peers, with the blobs that are queued for them.
 #[derive(Clone, Debug, Serialize)]
 pub struct Mesh<S, H> {
     members: Vec<NodeId>,
     incarnation: u64,
     last_number: u64,
     peers: OrderedMap<NodeId, Peer<S, H>>,
-    /// What has arrived from each incarnation of a sender. It outlasts the entry in `peers`, because a forgotten peer may
-    /// come back and send a blob again. No entry is ever removed.
+    /// The blobs that have arrived from each incarnation of a sender. An entry outlasts that in `peers`, because a forgotten peer
+    /// may come back and send a blob again. No entry is ever removed.
     seen: OrderedMap<u64, ReceivedBlobs>,
 }
 
-/// One life of another node.
+/// One incarnation of another node, with its status and its queue of blobs.
 #[derive(Clone, Debug, Serialize)]
 struct Peer<S, H> {
     incarnation: u64,
     status: S,
-    /// When its last heartbeat arrived.
     heard_at: Time,
     is_lost: bool,
-    /// The blobs that it has not acknowledged, the oldest first.
+    /// The blobs that the peer has not acknowledged, oldest first.
     queue: VecDeque<QueuedBlob<H>>,
     queued_bytes: u64,
-    /// The number of blobs at the front of the queue that are on their way.
+    /// The number of blobs at the front of the queue that are in flight.
     in_flight: usize,
     /// When the oldest blob was last sent, or the one before it was acknowledged.
     progress_at: Time,
@@ -110,11 +107,11 @@ struct Peer<S, H> {
     probe: Option<LossProbe>,
 }
 
-/// Once the peer has acknowledged this packet, the blobs before it have arrived or are lost.
+/// A packet that follows the blobs in flight. Once the peer has acknowledged it, these have arrived or are lost.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct LossProbe {
     number: u64,
-    /// The last blob before it.
+    /// The number of the last blob before the probe.
     follows: u64,
 }
 
@@ -125,10 +122,10 @@ struct QueuedBlob<H> {
     blob: Blob,
 }
 
-/// The blobs that have arrived from one life of a sender.
+/// The numbers of the blobs that have arrived from one incarnation of a sender, by which duplicates are dropped.
 #[derive(Clone, Debug, Default, Serialize)]
 struct ReceivedBlobs {
-    /// The sender has finished with all lower numbers.
+    /// The lowest number that the sender may still resend.
     floor: u64,
     /// The numbers that have arrived, from the floor on.
     numbers: OrderedSet<u64>,
@@ -146,13 +143,13 @@ impl<S: Data, H: Data> Mesh<S, H> {
         }
     }
 
-    /// Draws the incarnation by which peers tell this life from earlier ones.
+    /// Draws the incarnation by which peers tell this start of the node from earlier ones.
     pub fn start<P: Protocol>(&mut self, cx: &mut Context<'_, P>) {
         self.incarnation = cx.dice.below(INCARNATION_LIMIT);
         self.last_number = self.incarnation;
     }
 
-    /// A number that no earlier life of this node is likely to have used.
+    /// Returns a new number, which no earlier incarnation of this node is likely to have used.
     pub const fn next_number(&mut self) -> u64 {
         self.last_number += 1;
         self.last_number
@@ -180,7 +177,7 @@ impl<S: Data, H: Data> Mesh<S, H> {
         }
     }
 
-    /// Tells all members the status.
+    /// Sends a heartbeat with this status to all other members.
     pub fn tell<P: Protocol<Message: From<Packet<S, H>>>>(&self, status: &S, cx: &mut Context<'_, P>) {
         let me = cx.me;
         for node in self.members.iter().filter(|node| **node != me) {
@@ -188,7 +185,7 @@ impl<S: Data, H: Data> Mesh<S, H> {
         }
     }
 
-    /// Sends heartbeats, and what is overdue. Returns the peers that are lost.
+    /// Sends heartbeats, and retransmits or probes for overdue blobs. Returns the peers that have just timed out.
     pub fn beat<P: Protocol<Message: From<Packet<S, H>>>>(
         &mut self,
         status: &S,
@@ -231,7 +228,7 @@ impl<S: Data, H: Data> Mesh<S, H> {
         true
     }
 
-    /// Handles a packet of a peer. Returns what the owner must handle.
+    /// Handles a packet of a peer. Returns the event that the owner must handle, if any.
     pub fn receive<P: Protocol<Message: From<Packet<S, H>>>>(
         &mut self,
         from: NodeId,
@@ -242,7 +239,7 @@ impl<S: Data, H: Data> Mesh<S, H> {
         match packet {
             Packet::Heartbeat(incarnation, status) => self.on_heartbeat(from, incarnation, status, cx.now),
             Packet::Data { incarnations: (sender, receiver), number, floor, header } => {
-                // A blob from or for another life gets no acknowledgement.
+                // A blob from or for another incarnation gets no acknowledgement.
                 if sender != self.peers.get(&from)?.incarnation || receiver != self.incarnation {
                     return None;
                 }
@@ -275,7 +272,7 @@ impl<S: Data, H: Data> Mesh<S, H> {
             peer.is_lost = false;
             return None;
         }
-        // The queue of an earlier life is dropped, because that life may have got the blobs.
+        // The queue of an earlier incarnation is dropped, because that one may have got the blobs.
         let earlier_life = self.peers.insert(from, Peer::new(incarnation, status, now));
         earlier_life.map(|_| Arrival::Restart)
     }
@@ -300,7 +297,6 @@ impl<S, H: Clone> Peer<S, H> {
         blob.length() <= QUEUED_BYTES_MAX - self.queued_bytes && self.queue.len() < QUEUED_BLOBS_MAX
     }
 
-    /// Whether the oldest blob should have been acknowledged by now.
     fn is_overdue(&self, now: Time) -> bool {
         !self.queue.is_empty() && now.since(self.progress_at) >= HEARTBEAT
     }
@@ -309,7 +305,7 @@ impl<S, H: Clone> Peer<S, H> {
         self.queue.iter().take(self.in_flight).map(|queued| queued.blob.length()).sum()
     }
 
-    /// The packet that follows the blobs on their lane. It has no blob, so the peer only acknowledges it.
+    /// Makes the packet that follows the blobs on their lane. It has no blob, so the peer only acknowledges it.
     fn loss_probe(&mut self, own_incarnation: u64, last_number: &mut u64) -> Packet<S, H> {
         let last_sent = &self.queue[self.in_flight - 1];
         let probe = self.probe.get_or_insert_with(|| {
@@ -324,13 +320,13 @@ impl<S, H: Clone> Peer<S, H> {
         }
     }
 
-    /// Lets the whole window leave again.
+    /// Counts no blob as in flight, so that the whole window is sent again.
     const fn rewind_window(&mut self) {
         self.in_flight = 0;
         self.probe = None;
     }
 
-    /// Takes a blob out of the queue. Returns false if it was not on its way.
+    /// Takes an acknowledged blob out of the queue. Returns false if it was not in flight.
     fn on_ack(&mut self, number: u64, now: Time) -> bool {
         let position = self.queue.iter().take(self.in_flight).position(|queued| queued.number == number);
         let Some(acknowledged) = position.and_then(|position| self.queue.remove(position)) else {
@@ -345,7 +341,6 @@ impl<S, H: Clone> Peer<S, H> {
         true
     }
 
-    /// Sends as many blobs as the window allows.
     fn fill_window<P: Protocol<Message: From<Packet<S, H>>>>(
         &mut self,
         to: NodeId,
@@ -374,7 +369,7 @@ impl<S, H: Clone> Peer<S, H> {
 }
 
 impl ReceivedBlobs {
-    /// Notes a blob, and the floor that came with it. Returns whether the blob is new.
+    /// Records a blob's number, and the floor that came with it. Returns whether the blob is new.
     fn insert(&mut self, number: u64, floor: u64) -> bool {
         self.floor = self.floor.max(floor);
         while self.numbers.first().is_some_and(|first| *first < self.floor) {

@@ -10,7 +10,7 @@ use super::entry::{Request, SharedEntry};
 use super::members::{MemberChange, Membership};
 use super::signals::{RequestSignal, SIGNAL_KIND};
 
-/// Where the sender's log ends, and up to where it is committed. Each message of the election carries it, so that heartbeats
+/// The last entry and the last committed entry of the sender's log. Each message of the election carries both, so that heartbeats
 /// show who lacks entries.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Tip {
@@ -30,31 +30,31 @@ pub enum Ask<E, Q> {
         /// The entry.
         entry: E,
     },
-    /// Answers a question from a state that holds everything that was answered before.
+    /// A linearizable read: its answer reflects all changes that were answered before.
     Query(Q),
-    /// Answers a question from the state of any replica, which may be older.
+    /// A read from the state of any replica, which may be stale.
     ReadLocal(Q),
     /// Changes the members.
     Members(MemberChange),
     /// Lists the members.
     Status,
-    /// Lets another voter lead.
+    /// Transfers the leadership to this voter.
     Transfer(NodeId),
 }
 
 /// The result of an [`Ask`].
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Outcome<A> {
-    /// The answer.
+    /// The machine has answered the request.
     Done {
-        /// The entry that the request became, or the last entry that a question has seen.
+        /// The entry that the request became, or the last entry that a read has seen.
         index: u64,
         /// The answer of the machine.
         answer: A,
     },
-    /// The members.
+    /// The leader's view of the group, which answers a request about the members.
     Status(Box<GroupStatus>),
-    /// The request got no answer.
+    /// The request was refused or has timed out, for this reason.
     Refused(Refusal),
 }
 
@@ -63,7 +63,7 @@ pub enum Outcome<A> {
 pub struct GroupStatus {
     /// The leader.
     pub leader: NodeId,
-    /// Its term.
+    /// The leader's term.
     pub term: u64,
     /// The last committed entry.
     pub committed: u64,
@@ -84,33 +84,33 @@ pub enum Command<E, Q> {
         /// to several nodes.
         key: Option<u64>,
     },
-    /// Answers a question from a state that holds everything that was answered before.
+    /// A linearizable read: its answer reflects all changes that were answered before.
     Query(Q),
-    /// Answers a question from the state of the node that is asked, which may be older.
+    /// A read from the state of the node that is asked, which may be stale.
     ReadLocal(Q),
     /// Changes the members.
     Members(MemberChange),
     /// Lists the members.
     Status,
-    /// Lets another voter lead.
+    /// Transfers the leadership to this voter.
     Transfer(NodeId),
 }
 
 /// A message between two nodes.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Message<E, Q, A> {
-    /// A message of the election.
+    /// A message of the election, such as the paper's `RequestVote` or a heartbeat.
     Election {
         /// The message.
         message: raft::Message,
-        /// The sender's log.
+        /// The end of the sender's log, and its last committed entry.
         tip: Tip,
     },
     /// To a follower: entries, which follow on `after`. This is the paper's `AppendEntries`.
     Append {
         /// The leader's term.
         term: u64,
-        /// The entry before them: the paper's `prevLogTerm` and `prevLogIndex`.
+        /// The entry before the new ones: the paper's `prevLogTerm` and `prevLogIndex`.
         after: Position,
         /// The entries.
         entries: Vec<SharedEntry<E>>,
@@ -124,7 +124,7 @@ pub enum Message<E, Q, A> {
         term: u64,
         /// The last entry that both have. The leader takes it as the paper's `matchIndex`.
         matched: u64,
-        /// Whether this is a promise. It is none as long as the follower may have forgotten earlier promises.
+        /// Whether the leader may count this towards a commit. It may not while the follower may have forgotten votes or entries.
         counts: bool,
     },
     /// To the leader: the follower lacks the entry on which the others should follow. This is the reply that rejects
@@ -137,20 +137,20 @@ pub enum Message<E, Q, A> {
         /// The last entry that both may have. The leader sets `nextIndex` back to there at once, and not entry by entry.
         common: Position,
     },
-    /// From a node to itself: the disk has its entries.
+    /// From a node to itself: the entries that it has written are durable.
     Stored {
-        /// The term in which the node wrote them.
+        /// The term in which the node wrote the entries.
         term: u64,
-        /// The last of them.
+        /// The index of the last durable entry.
         last: u64,
     },
-    /// From a node to itself: the disk has its term and vote.
+    /// From a node to itself: its term and vote are durable.
     Kept(raft::Record),
     /// From a node to itself: there are more entries to apply.
     Apply,
-    /// From a node to itself: the disk has the last page of a checkpoint, and waits for the next.
+    /// From a node to itself: the latest page of a checkpoint is durable, so the next one may be written.
     Save,
-    /// From a node to itself: the disk has the state of the leader, up to this entry.
+    /// From a node to itself: the leader's snapshot up to this entry is durable, and can be installed.
     Install(Position),
     /// To a voter: the leader asks it to lead. This is `TimeoutNow` (thesis 3.10).
     TakeOver {
@@ -159,7 +159,7 @@ pub enum Message<E, Q, A> {
     },
     /// To the leader: a request for a client of the sender.
     Request {
-        /// The sender's number for it.
+        /// The sender's number for the request.
         number: u64,
         /// The request.
         ask: Ask<E, Q>,
@@ -171,44 +171,44 @@ pub enum Message<E, Q, A> {
         /// The outcome.
         outcome: Outcome<A>,
     },
-    /// To the node of a client: the sender does not lead.
+    /// To the node of a client: a redirect, because the sender does not lead.
     Elsewhere {
         /// The number of the request.
         number: u64,
         /// The leader, if the sender knows it.
         leader: Option<NodeId>,
     },
-    /// To a follower: the entries that it needs are gone, and the leader's state takes their place. With `Fetch` and
-    /// `Page`, this is the paper's `InstallSnapshot`.
+    /// To a follower: the offer of a snapshot, because the entries that it needs are compacted. With `Fetch` and `Page`, this is
+    /// the paper's `InstallSnapshot`.
     Offer {
         /// The leader's term.
         term: u64,
-        /// The last entry in the state.
+        /// The last entry in the snapshot: the paper's `lastIncludedTerm` and `lastIncludedIndex`.
         at: Position,
-        /// The members at that entry.
+        /// The members at the last entry in the snapshot.
         members: Membership,
     },
-    /// To the leader: the follower wants a page of an offered state.
+    /// To the leader: the follower asks for a page of an offered snapshot, and so acknowledges the earlier ones.
     Fetch {
-        /// The last entry in the state.
+        /// The last entry in the snapshot.
         at: Position,
-        /// The place of the page.
+        /// The cursor that identifies the page. It is empty for the first one.
         place: Bytes,
     },
-    /// To a follower: a page.
+    /// To a follower: a page of an offered snapshot, which the paper calls a chunk.
     Page {
-        /// The last entry in the state.
+        /// The last entry in the snapshot.
         at: Position,
-        /// The place of the page.
+        /// The cursor that identifies the page.
         place: Bytes,
-        /// The page.
+        /// The page's bytes, and the cursor of the next one.
         page: Page,
     },
     /// To the leader: the hash of the sender's state at a checkpoint.
     Checked {
         /// The checkpoint's entry.
         index: u64,
-        /// The hash.
+        /// The hash of the checkpoint's pages.
         hash: [u8; 32],
     },
     /// To a replica: its state differs from that of the others.
@@ -220,8 +220,7 @@ pub enum Message<E, Q, A> {
     },
     /// To all voters: the sender has started, and may hold an old copy of its disk.
     ///
-    /// Raft has no such message, because it assumes that disks forget nothing. It is the `Recovery` message of Viewstamped
-    /// Replication.
+    /// Raft has no such message, because it assumes that disks forget nothing. It is the `Recovery` message of Viewstamped Replication.
     Returned,
     /// Answers [`Returned`](Self::Returned), as `RecoveryResponse` does in Viewstamped Replication.
     Seen {
@@ -237,12 +236,12 @@ pub enum Message<E, Q, A> {
     },
 }
 
-/// On a narrow link, a batch with more bytes of entries would delay the heartbeats behind it.
+/// The maximum bytes of entries in a batch on the control lane. On a narrow link, more would delay the heartbeats behind it.
 pub(super) const SHORT_BATCH_MAX: usize = 4 << 10;
-/// The same for requests and answers, of which many travel at once. This is about one packet.
+/// The maximum bytes of a request or an answer on the control lane. Many travel at once, so this is about one packet.
 pub(super) const SHORT_REQUEST_MAX: u64 = 1400;
 
-/// The encoded length of a request, a change or an answer if it is long, and otherwise 0.
+/// The encoded length of a request, a change or an answer if it exceeds [`SHORT_REQUEST_MAX`], and otherwise 0.
 pub(super) fn bulk_bytes(value: &impl Serialize) -> u64 {
     let size = encoded_bytes(value);
     if size > SHORT_REQUEST_MAX { size } else { 0 }
@@ -253,15 +252,15 @@ pub(super) fn encoded_bytes(value: &impl Serialize) -> u64 {
 }
 
 impl<E, Q, A> Message<E, Q, A> {
-    /// Follows long batches on their lane, and asks whether their last entry has arrived. It names no commit, which tells it
-    /// from other empty batches.
+    /// Makes an empty `Append` that follows long batches on their lane, and asks whether their last entry has arrived. It names no
+    /// commit, which tells it from other empty batches.
     pub(super) fn loss_probe(term: u64, last: Position) -> Self {
         Self::Append { term, after: last, entries: Vec::new(), committed: Position::default() }
     }
 }
 
 impl<E: Data, Q: Data, A: Data> Wire for Message<E, Q, A> {
-    /// What is long may wait, and must not delay heartbeats.
+    /// Chooses the bulk lane for long messages, which may wait and must not delay heartbeats.
     fn lane(&self) -> Lane {
         let is_bulk = match self {
             Self::Page { .. } | Self::Fetch { .. } => true,
@@ -295,24 +294,24 @@ impl<E: Data, Q: Data, A: Data> Wire for Message<E, Q, A> {
 pub enum Timer {
     /// A timer of the election.
     Election(raft::Timer),
-    /// Send again what has got no answer.
+    /// The timer for resending requests that have no answer.
     Retry,
-    /// The machine has something to do.
+    /// The timer for the machine's next deadline.
     Wake,
-    /// A batch of entries is due for a follower that the quorum does not need.
+    /// The timer for the next batch of entries to a follower that the quorum does not need.
     Linger,
 }
 
-/// A record in the log of a node.
+/// A record on the disk of a node.
 ///
 /// A node writes its records in generations. Each checkpoint begins one, and its end makes the earlier ones superfluous.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Record<E> {
-    /// Term and vote.
+    /// The paper's `currentTerm` and `votedFor`.
     Vote(raft::Record),
-    /// Entries. They take the place of all earlier ones from `first` on.
+    /// Log entries, which replace all earlier ones from `first` on.
     Entries {
-        /// The generation.
+        /// The generation to which the record belongs.
         generation: u32,
         /// The index of the first entry.
         first: u64,
@@ -321,20 +320,20 @@ pub enum Record<E> {
     },
     /// A page of a checkpoint, or in generation 0 a [note](Record::is_note).
     Page {
-        /// The generation.
+        /// The generation to which the record belongs.
         generation: u32,
         /// The page.
         bytes: Bytes,
     },
     /// The end of a checkpoint, after all its pages.
     Checkpoint {
-        /// The generation.
+        /// The generation that the checkpoint has begun.
         generation: u32,
-        /// The last entry in the state.
+        /// The last entry in the checkpoint.
         at: Position,
         /// The number of pages.
         pages: u32,
-        /// The members at that entry.
+        /// The members at the last entry in the checkpoint.
         members: Box<Membership>,
     },
     /// The state of this replica differs from that of the others.
@@ -342,9 +341,9 @@ pub enum Record<E> {
         /// The checkpoint's entry.
         index: u64,
     },
-    /// The records of the earlier generations from this one on were removed.
+    /// Marks the removal of the earlier generations, so that a full disk has a record to refuse in its place.
     Superfluous {
-        /// The generation.
+        /// The oldest generation that was removed.
         generation: u32,
     },
 }
@@ -354,25 +353,25 @@ pub enum Record<E> {
 pub enum Notice {
     /// An event of the election.
     Election(seedbed_core_elections::Notice),
-    /// The members are others from an entry on.
+    /// The node has appended an entry that names the members.
     Members {
         /// The index of the entry.
         index: u64,
         /// The voters; during a change, the new ones.
         voters: Vec<NodeId>,
     },
-    /// The node takes part again.
+    /// The node has rejoined the group after a start, so its votes and acknowledgements count again.
     Back,
-    /// The node has saved its state.
+    /// The node has saved its state as a checkpoint.
     Checkpoint {
-        /// The last entry in it.
+        /// The last entry in the checkpoint.
         index: u64,
         /// The number of pages.
         pages: u32,
     },
-    /// The node has received the state of its leader, because it lacked entries that the leader has forgotten.
+    /// The node has installed its leader's snapshot, because it lacked entries that the leader has compacted.
     Installed {
-        /// The last entry in it.
+        /// The last entry in the snapshot.
         index: u64,
     },
     /// The disk is full.
@@ -381,7 +380,7 @@ pub enum Notice {
     Unreadable,
     /// The state differs from that of the other replicas, so the node has stopped.
     Diverged {
-        /// The checkpoint at which that was found.
+        /// The index of the checkpoint whose hash differs.
         index: u64,
     },
     /// The disk was empty or restored, so the node neither votes nor acknowledges until it has caught up.
@@ -393,12 +392,12 @@ pub enum Notice {
     },
     /// Every disk that held a committed entry is lost. The group continues with what the voters still have.
     CommitLost {
-        /// That entry.
+        /// The index of the lost entry.
         committed: u64,
     },
     /// A leader lacks entries that this node knows as committed. The node has stopped, and keeps them.
     Conflict {
-        /// That leader.
+        /// The leader that lacks the entries.
         leader: NodeId,
         /// The last entry that the node knows as committed.
         committed: u64,

@@ -1,8 +1,8 @@
-//! Notes: what a replica remembers besides its entries and votes. They are [lazy](seedbed_contract::Protocol::is_lazy) records, so
-//! no client waits for them.
+//! Notes: the metadata that a replica stores besides its entries and votes. They are [lazy](seedbed_contract::Protocol::is_lazy)
+//! records, so no client waits for them.
 //!
-//! On disk, a note is a [`Record::Page`] of generation 0. No checkpoint has that generation, so release 231e01b skips it, and
-//! a node can go back to that release in the middle of an upgrade.
+//! On disk, a note is a [`Record::Page`] of generation 0. No checkpoint has that generation, so release 231e01b skips it, and a
+//! node can go back to that release in the middle of an upgrade.
 
 use seedbed_contract::{Machine, Occasion};
 use seedbed_core_elections::raft::Position;
@@ -13,42 +13,41 @@ use super::group::{Cx, Group};
 use super::lineage::Lineage;
 use super::messages::Record;
 
-/// The generation in the record of a note.
 const NOTE_GENERATION: u32 = 0;
 
 #[derive(Deserialize, Serialize)]
 enum Note {
-    /// This entry is committed.
+    /// The last entry that the node knows to be committed.
     Committed(Position),
     Lineage(Lineage),
     History(DiskHistory),
-    /// From the driver, for one start.
+    /// The circumstances of one start, which the driver supplies.
     Occasion(Occasion),
 }
 
-/// A note, and the generation whose part of the log holds it.
+/// A note, and the generation under whose tag it is stored.
 #[derive(Deserialize, Serialize)]
 struct NoteRecord {
     generation: u32,
     note: Note,
 }
 
-/// What has happened to the disk of a node.
+/// A node's stored record of the losses and restores of its disk.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct DiskHistory {
     pub(super) trust: RecordedTrust,
-    /// The latest restore that the node has heard of.
+    /// The id of the latest restore that the node has heard of.
     pub(super) restore_id: Option<u64>,
-    /// Versions up to this number may have been handed out for writes that are lost.
+    /// The highest version that may have been handed out for a write that is lost.
     pub(super) version_floor: u64,
 }
 
-/// Whether a disk holds all that its node has promised.
+/// A disk's own record of whether it holds all votes and entries that its node has acknowledged.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) enum RecordedTrust {
-    /// It does, if its log reaches this position.
+    /// The disk is intact, if its log reaches this position.
     Whole { from: Position },
-    /// It was empty or restored, and the node has not caught up yet.
+    /// The disk was empty or restored, and the node has not caught up yet.
     Recovering { has_seen_log: bool },
 }
 
@@ -61,12 +60,12 @@ impl Default for RecordedTrust {
 /// The notes that a node finds when it starts.
 #[derive(Debug, Default)]
 pub(super) struct Notes {
-    /// In ascending order. A leader may know an entry as committed that has not reached its own disk.
+    /// The noted commits, in ascending order. A leader may know an entry as committed that has not reached its own disk.
     pub(super) committed: Vec<Position>,
     pub(super) lineage: Lineage,
     pub(super) history: Option<DiskHistory>,
     pub(super) occasion: Occasion,
-    /// The first generation whose part holds a note.
+    /// The oldest generation that holds a note.
     pub(super) oldest: Option<u32>,
 }
 
@@ -115,7 +114,7 @@ impl<E> Record<E> {
 
 impl<M: Machine> Group<M> {
     pub(super) fn persist_commit(&self, cx: &mut Cx<'_, M>) {
-        // They would pile up in front of a full disk. All notes are written anew when it has room.
+        // Such notes would pile up in front of a full disk. All notes are written anew when it has room.
         if !self.disk.is_full {
             self.persist_note(Note::Committed(self.known_commit()), cx);
         }

@@ -92,7 +92,7 @@ impl Parameters {
         seedbed_core_elections::check_timing(self.heartbeat, self.timeout_min, self.timeout_max)
     }
 
-    /// The parameters of the election: everything that a log needs is on.
+    /// The parameters of the election, with pre-vote, check-quorum and leader stickiness switched on.
     fn election_parameters(&self) -> raft::Parameters {
         // The other precautions would hide these bugs.
         let is_careful = !matches!(self.flaw, Flaw::VoteBeforeDisk | Flaw::Unfenced | Flaw::SingleChanges);
@@ -117,7 +117,7 @@ impl Parameters {
 pub struct Config<R> {
     /// The parameters.
     pub parameters: Parameters,
-    /// The first voters, unless the driver names others.
+    /// The initial voters, unless the driver names others.
     pub voters: Arc<[NodeId]>,
     /// All nodes that may become voters, if the log begins with one alone. When that one starts, it asks them first: the group
     /// may have continued without it.
@@ -127,7 +127,7 @@ pub struct Config<R> {
     /// The number of nodes that run a replica, unless the driver names them.
     pub(super) replicas: u32,
     pub(super) election: Arc<raft::Config>,
-    /// What the machine needs to know.
+    /// The configuration of the state machine.
     pub rules: Arc<R>,
     policies: Policies,
     /// Whether the only voter keeps nothing on disk: it forgets everything when it stops.
@@ -136,7 +136,7 @@ pub struct Config<R> {
     pub(super) packs_entries: bool,
 }
 
-/// The configuration for a simulated run in which no node restarts. With a single replica, nobody needs an applied entry again.
+/// Lets a single replica pack its applied entries, for a simulated run in which no node restarts. Nobody needs those again.
 #[must_use]
 pub fn with_packed_entries<R>(config: &Config<R>) -> Config<R> {
     let has_one_replica = config.replicas == 1 && config.hosts.ids().len() <= 1 && !config.is_on_all_nodes;
@@ -174,25 +174,25 @@ impl<R> Config<R> {
         })
     }
 
-    /// The same for a log that may have begun with one voter, and later has those from node 0 on.
+    /// Configures a log that may have begun with one voter, and grows to `voters` voters, from node 0 on.
     #[must_use]
     pub fn growing_to(self, voters: u32) -> Self {
         Self { hosts: Voters::first(voters), ..self }
     }
 
-    /// The same for a [growing](Self::growing_to) group that any other node may join. Its probe then watches all nodes.
+    /// Lets any other node join a [growing](Self::growing_to) group. Its probe then watches all nodes.
     #[must_use]
     pub fn on_all_nodes(self) -> Self {
         Self { is_on_all_nodes: true, ..self }
     }
 
-    /// The same in a cluster in which `nodes` nodes run a replica, and may get a vote later.
+    /// Sets the number of nodes that run a replica, and may get a vote later.
     #[must_use]
     pub fn among(self, nodes: u32) -> Self {
         Self { replicas: nodes, ..self }
     }
 
-    /// The same with policies for [`Machine::equip`](seedbed_contract::Machine::equip).
+    /// Sets the policies for [`Machine::equip`](seedbed_contract::Machine::equip).
     #[must_use]
     pub fn with_policies(self, policies: Policies) -> Self {
         Self { policies, ..self }
@@ -204,7 +204,7 @@ impl<R> Config<R> {
         &self.policies
     }
 
-    /// The same for a group of one node that keeps nothing on disk.
+    /// Configures a group of one node that keeps nothing on disk.
     #[must_use]
     pub fn volatile(self) -> Self {
         Self { is_volatile: true, ..self }

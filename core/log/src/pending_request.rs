@@ -1,4 +1,4 @@
-//! A request without an answer: when its node sends it again, and when it gives up.
+//! A client's request that has no answer yet, and its timeouts for resending and for giving up.
 //!
 //! Both timeouts allow for the length of the request, and do not run while the requests before it are getting their answers.
 
@@ -10,9 +10,9 @@ use super::messages::{Ask, SHORT_BATCH_MAX, SHORT_REQUEST_MAX, encoded_bytes};
 
 /// A short request that got no answer for this long is sent again, although the leader is the same.
 pub(super) const RESEND_TIMEOUT: Duration = Duration::from_secs(1);
-/// A long request waits at most this much longer before its first retransmission, because it may be lost with a connection.
+/// The maximum extra time that a long request gets before its first retransmission. It may have been lost with a connection.
 const TRANSFER_ALLOWANCE_MAX: Duration = Duration::from_secs(30);
-/// That allowance doubles with each try, at most this many times.
+/// The transfer allowance doubles with each try, at most this many times.
 const BACKOFF_DOUBLINGS_MAX: u32 = 6;
 
 #[derive(Clone, Debug, Serialize)]
@@ -21,17 +21,17 @@ pub(super) struct PendingRequest<M: Machine> {
     pub(super) command: CommandId,
     pub(super) ask: Ask<M::Entry, M::Query>,
     pub(super) since: Time,
-    /// To whom it was sent last, and when.
+    /// The node to which the request was last sent, and when.
     pub(super) sent: Option<(NodeId, Time)>,
-    /// How often it was sent without an answer that it was not taken.
+    /// How often the request was sent, not counting the tries that were redirected.
     pub(super) tries: u32,
-    /// Its length if it is long, and otherwise 0.
+    /// The request's encoded length if it is long, and otherwise 0.
     #[serde(skip)]
     pub(super) bulk_bytes: u64,
-    /// Its length if it is a short change, and otherwise 0.
+    /// The request's encoded length if it is a short change, and otherwise 0.
     #[serde(skip)]
     pub(super) short_bytes: u64,
-    /// Up to this time, it is known to wait behind others.
+    /// The time until which the request is known to be queued behind others. Its timeouts run from then.
     #[serde(skip)]
     pub(super) queued_until: Time,
     /// Whether a [marker](super::signals) has arrived without the long answer before it.
@@ -67,7 +67,7 @@ impl<M: Machine> PendingRequest<M> {
         leader.is_none_or(|leader| leader == to) && now.since(sent_at.max(self.queued_until)) < timeout
     }
 
-    /// Whether the client should learn that there is no answer. Without a leader nothing moves, so the length is no excuse.
+    /// Whether the client should learn that there is no answer. A long request gets extra time only while there is a leader.
     pub(super) fn has_timed_out(&self, patience: Duration, has_leader: bool, now: Time) -> bool {
         // The request travels to the leader, and from there to the followers.
         let allowance = if has_leader { time_at_min_rate(2 * self.bulk_bytes) } else { Duration::ZERO };
@@ -75,8 +75,8 @@ impl<M: Machine> PendingRequest<M> {
     }
 }
 
-/// The time for which a node's short changes, of `short_bytes` bytes together, may fill its link. No answer comes meanwhile, because the
-/// node's acknowledgements queue behind them. It leaves time for a second try.
+/// The extra time for which a node's short changes, of `short_bytes` bytes together, may fill its link. No answer comes meanwhile,
+/// because the node's acknowledgements queue behind them. It leaves time for a second try.
 pub(super) fn queueing_allowance(short_bytes: u64, patience: Duration) -> Duration {
     if short_bytes <= SHORT_BATCH_MAX as u64 {
         return Duration::ZERO;

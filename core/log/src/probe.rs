@@ -1,4 +1,4 @@
-//! Watches a group from outside: the safety properties of Raft (paper, figure 3), and how long it cannot write.
+//! The probe of a simulated group: it checks Raft's safety properties (paper, figure 3), and measures how long it cannot write.
 
 use std::sync::Arc;
 
@@ -24,13 +24,13 @@ use super::members::Membership;
 use super::messages::{Command, Message, Notice, Outcome};
 use super::subject::MachineSubject;
 
-/// The entries that the probe remembers, to compare them.
+/// The maximum number of entries, votes, checkpoints or queries that the probe remembers for its checks.
 const TRACKED_ENTRIES_MAX: usize = 100_000;
 
 /// The metrics of every group.
 pub const METRICS: &[Metric] = &[
     Metric::samples("election_ms", "ms", "from the crash of a leader until the next node becomes leader"),
-    // The runner measures it, together with `unavailable_total_ms`.
+    // The runner measures this metric, together with `unavailable_total_ms`.
     Leadership::UNAVAILABLE,
     Metric::total("elections", "", "campaigns that nodes started"),
     Metric::total("leader_changes", "", "how often a node became leader, not counting the first time"),
@@ -48,7 +48,7 @@ const fn check(name: &'static str, about: &'static str) -> Check {
     Check { name, about }
 }
 
-/// Why nothing is owed that rests on what a log has acknowledged.
+/// The reason why checks that rest on acknowledged entries are not judged after a second log was founded.
 pub const SECOND_LOG_REASON: &str = "a majority of empty disks has founded a second log";
 
 /// The safety properties of every group.
@@ -94,26 +94,25 @@ pub struct GroupProbe<M: Machine> {
     committed: OrderedMap<u64, (u64, u64)>,
     /// The hash of the state at each checkpoint, by its index, with the node that was the first to save it.
     states: OrderedMap<u64, (NodeId, [u8; 32])>,
-    /// The last entry that a client knows of.
+    /// The highest index that an answer to a client has named.
     acknowledged: u64,
-    /// The last entry that was ever committed. It may have been lost with all its disks.
+    /// The highest index that was ever committed. Its entry may have been lost with all its disks.
     ever_committed: u64,
-    /// What answers add to the index of an entry, at most.
+    /// The largest offset that any node adds to an index to get the version in an answer.
     offset: u64,
     pub(super) losses: DiskLosses,
-    /// For each node, the last entry that it knows as committed in this life.
+    /// For each node, the last entry that it knows as committed since its start.
     known_commits: Vec<Option<KnownCommit<M::Entry>>>,
-    /// For each node, what it must still know after a restart.
+    /// For each node, the commit that it must still know after a restart.
     commit_notes: Vec<CommitNotes<M::Entry>>,
-    /// The questions that have no answer yet, if the machine has safety properties for its answers.
+    /// The reads that have no answer yet, if the machine has safety properties for its answers.
     queries: OrderedMap<CommandId, M::Query>,
     leader: Option<NodeId>,
     cases: CaseCounts,
-    /// The answers that each safety property of the machine has judged.
+    /// The number of answers that each safety property of the machine has judged.
     judged_answers: OrderedMap<&'static str, u64>,
     /// Whether the run has healed without a minority of its nodes.
     is_minority_down: bool,
-    /// For each node, what [`Self::update_waivers`] has last read of it.
     waiver_inputs: Vec<Option<WaiverInputs>>,
     conditions: CachedConditions,
     election: Stopwatch<()>,
@@ -121,24 +120,22 @@ pub struct GroupProbe<M: Machine> {
     unjudged: OrderedMap<&'static str, &'static str>,
 }
 
-/// An entry that some log has held.
 #[derive(Clone, Debug)]
 struct ObservedEntry<E> {
     entry: SharedEntry<E>,
-    /// The term of the entry before it.
     term_before: u64,
 }
 
-/// An entry that a node must keep.
+/// An entry that a node knows to be committed, and so must keep.
 #[derive(Clone, Debug)]
 struct KnownCommit<E> {
     position: Position,
-    /// None if a checkpoint has replaced it.
+    /// The entry itself, or `None` if a checkpoint has replaced it.
     entry: Option<SharedEntry<E>>,
     mark: Option<TermMark>,
 }
 
-/// A note of a commit is on disk when a later entry is.
+/// A node's notes of commits: the last durable one, and one in flight. A note is durable when a later entry is.
 #[derive(Clone, Debug)]
 struct CommitNotes<E> {
     durable: Option<KnownCommit<E>>,
@@ -149,7 +146,7 @@ struct CommitNotes<E> {
 /// In a larger group, the probe sees a change of a node's [`WaiverInputs`] only at that node's next event.
 const SCANNED_NODES_MAX: u32 = 16;
 
-/// What decides whether a node keeps the group from owing its conditions.
+/// The parts of a node's state that decide whether the group's conditions are waived.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 struct WaiverInputs {
     is_awaiting_recovery: bool,
@@ -157,7 +154,7 @@ struct WaiverInputs {
     members_since: u64,
 }
 
-/// What the probe last saw of a node.
+/// A node's log end, commit index and leadership when the probe last checked it.
 #[derive(Clone, Copy, Debug, Default)]
 struct LastObserved {
     last: Position,
@@ -252,7 +249,7 @@ impl<M: MachineSubject> GroupProbe<M> {
     }
 }
 
-/// What holds for any machine. [`LogProbe`](super::LogProbe) calls these methods for a log inside another protocol.
+/// The checks for any machine. [`LogProbe`](super::LogProbe) calls these methods for a log inside another protocol.
 impl<M: Machine> GroupProbe<M> {
     pub(super) fn for_nodes(config: &super::Config<M::Rules>, nodes: u32) -> Self {
         Self {
@@ -332,7 +329,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    /// After an event of one node, the look at all nodes is needed only if that node has changed.
+    /// Waives the conditions if the group cannot meet them. After an event of `actor`, scans all nodes only if that one has changed.
     fn update_waivers(&mut self, actor: Option<NodeId>, view: &dyn View<Group<M>>) {
         if let Some(node) = actor
             && let Some(known) = self.waiver_inputs.get_mut(node.0 as usize)
@@ -362,12 +359,12 @@ impl<M: Machine> GroupProbe<M> {
         self.unjudged.extend(CONDITIONS.iter().map(|condition| (condition.name, reason)));
     }
 
-    /// Whether the group does not owe this condition in this run. It is then reported as not judged.
+    /// Whether the group need not meet this condition in this run. The condition is then reported as not judged.
     pub(super) fn is_waived(&self, condition: &str) -> bool {
         self.unjudged.contains_key(condition)
     }
 
-    /// A node has given an answer that names this entry.
+    /// Checks the log of a node that has given an answer, and that the entry which the answer names is committed.
     pub(super) fn on_answer(
         &mut self,
         node: NodeId,
@@ -379,7 +376,6 @@ impl<M: Machine> GroupProbe<M> {
         self.check_answer_is_committed(index, view, findings);
     }
 
-    /// Why a check could not be judged in this run.
     pub(super) fn why_not_judged(&self, check: &str) -> Option<String> {
         if self.losses.has_excused(check) {
             return Some("an old copy of a disk, or a majority of empty ones, has forked the log".into());
@@ -474,7 +470,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    /// A node that starts in an earlier term than it has stored is free to vote again.
+    /// Checks that a node does not start in an earlier term than it has stored, which would leave it free to vote again.
     fn check_term_is_kept(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let Some(state) = view.state(node).filter(|state| !state.config.is_volatile) else { return };
         let (term, stored) = (state.term(), self.losses.stored_term(node));
@@ -486,7 +482,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    /// A successor that lacks entries loses its election, and the group is without a leader for a timeout.
+    /// Checks that a successor has all entries. Otherwise it loses its election, and the group has no leader for a timeout.
     fn on_leadership_transfer(
         &mut self,
         from: NodeId,
@@ -533,7 +529,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    /// No protocol can keep an entry or a vote whose disks are all lost. Everything else is promised as before.
+    /// Forgets the entries and votes whose disks are all lost, which no protocol can keep. All else is promised as before.
     fn forget_what_no_disk_holds(&mut self) {
         while let Some((&index, &(term, _))) = self.committed.last_key_value()
             && !self.losses.any_voter_holds(Position { term, index })
@@ -549,7 +545,7 @@ impl<M: Machine> GroupProbe<M> {
         self.entries.retain(|(_, term), _| *term <= latest);
     }
 
-    /// Some messages leave a node only after its disk has what they speak of.
+    /// Infers a node's durable term and entries from a message that is sent only after they are on disk.
     fn record_durable_state(&mut self, node: NodeId, message: &MessageOf<M>, view: &dyn View<Group<M>>) {
         let (term, index) = match *message {
             Message::Appended { term, matched: index, .. } | Message::Stored { term, last: index } => {
@@ -624,7 +620,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    /// A node keeps what it knows as committed, also across a fork: it halts instead of following the other history.
+    /// Checks that a node keeps what it knows as committed, also across a fork: it halts instead of following the other history.
     fn check_commit_is_kept(&mut self, node: NodeId, state: &Group<M>, now: Time, findings: &mut Findings) {
         let kept = &mut self.known_commits[node.0 as usize];
         if let Some(KnownCommit { position, entry, mark }) = kept {
@@ -734,7 +730,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    /// A client was told of an entry: it must be committed.
+    /// Checks that the entry which an answer to a client names is committed.
     fn check_answer_is_committed(
         &mut self,
         version: u64,
@@ -827,8 +823,8 @@ fn is_minority_down<M: Machine>(view: &dyn View<Group<M>>) -> bool {
     down > 0 && 2 * down < view.nodes() as usize
 }
 
-/// A minority of the nodes can take the quorum with it: not all nodes vote, and a voter that has missed the founding of the log
-/// recovers before it votes.
+/// Whether a live node's voters lack a quorum that can vote. A minority of the nodes can cause that: not all nodes vote, and a
+/// voter that has missed the founding of the log recovers before it votes.
 fn lacks_quorum<M: Machine>(view: &dyn View<Group<M>>) -> bool {
     let can_vote = |node| !view.is_left_down(node) && !view.state(node).is_some_and(is_awaiting_recovery);
     live_replicas(view).any(|(_, state)| !state.raft.voters().is_quorum(can_vote))

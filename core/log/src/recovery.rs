@@ -1,5 +1,5 @@
 //! A replica whose disk was empty or restored *recovers*: it may have forgotten votes and entries, so it neither votes nor
-//! acknowledges until it holds what the other voters tell it of. No timer ends that.
+//! acknowledges until it holds the entries that the other voters report. No timer ends that.
 //!
 //! Whatever a majority has promised is on one of any n - majority + 1 other voters, unless that one recovers, too. So the
 //! node needs answers from that many voters that do not recover, or from all voters. It also needs the answer of the leader,
@@ -27,62 +27,59 @@ use super::notes::{DiskHistory, RecordedTrust};
 /// start at the same moment, and one with a large log takes longest.
 const FOUNDING_WAIT_TIMEOUTS: u64 = 10;
 
-/// What a recovering node has learnt in this life.
+/// The state of a node's recovery from an empty or restored disk. It lasts only until the node stops.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Recovery {
-    /// When it began to ask.
     pub(super) since: Time,
-    /// The wall clock at that time.
+    /// The wall clock when the recovery began.
     pub(super) wall: Time,
-    /// The latest answer of each node.
     pub(super) answers: OrderedMap<NodeId, RecoveryReport>,
-    /// The last candidate or leader that has written to it. That node may know voters which this one does not.
+    /// The last sender of a message of the election. That node may know voters which this one does not.
     pub(super) contact: Option<NodeId>,
-    /// The end of the latest log that a voter has told it of.
+    /// The end of the latest log that a voter has reported, which this node's log must reach.
     pub(super) target: Position,
-    /// The nodes that have asked it for its report while it knew of no log.
+    /// The nodes that have asked this one for its report while it knew of no log.
     #[serde(skip_serializing_if = "OrderedSet::is_empty")]
     pub(super) fellow_founders: OrderedSet<NodeId>,
 }
 
 impl Recovery {
-    /// Whether a node has ended its first start without this life of this node. It has then agreed to found a log with others, or
-    /// with an earlier life. That log may exist, although the node has never received an entry of it.
+    /// Whether a node has completed its first start without this incarnation. It has then agreed to found a log with others, or
+    /// with an earlier incarnation. That log may exist, although the node has never received an entry of it.
     fn is_earlier_founder(&self, node: NodeId) -> bool {
         let has_started = self.answers.get(&node).is_some_and(|report| !report.is_recovering);
         has_started && !self.fellow_founders.contains(&node)
     }
 }
 
-/// What a node tells one that recovers.
+/// A node's description of its own log, for a peer that recovers.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct RecoveryReport {
-    /// Whether it recovers, too.
     pub(super) is_recovering: bool,
-    /// Whether it holds a log, or has heard of one.
+    /// Whether the sender holds a log, or has heard of one.
     pub(super) has_seen_log: bool,
-    /// The end of its log.
+    /// The end of the sender's log.
     pub(super) last: Position,
-    /// The members in its log.
+    /// The members in the sender's log.
     pub(super) members: Option<Membership>,
-    /// The floor of its latest restore, or 0. None if its program cannot raise versions.
+    /// The version floor of the sender's latest restore, or 0. `None` if its program cannot raise versions.
     pub(super) restore_floor: Option<u64>,
 }
 
-/// What the answers so far amount to.
+/// The quorums that a recovering node's answers reach so far. A voter is *whole* if it is not recovering itself.
 struct RecoveryTally {
-    /// All voters have answered, and the other nodes have had time to do so.
+    /// Whether all voters have answered, and the other nodes have had time to do so.
     is_complete: bool,
-    /// A majority has answered, and the others have had time to do so.
+    /// Whether a majority has answered, and the others have had time to do so.
     has_majority: bool,
-    /// The whole voters that have answered have a member in every majority.
+    /// Whether the whole voters that have answered intersect every majority.
     covers_majorities: bool,
-    /// These voters are a majority themselves, so they can elect a leader without this node.
+    /// Whether the whole voters that have answered are a majority, and so can elect a leader without this node.
     has_whole_majority: bool,
 }
 
 impl DiskHistory {
-    /// The history of a disk at a start. `noted` is what the disk says itself, and `last` is the end of its log.
+    /// The history of a disk at a start. `noted` is the history that the disk has stored, and `last` is the end of its log.
     pub(super) fn at_start(noted: Option<Self>, is_empty: bool, last: Position, occasion: Occasion) -> Self {
         let mut history = noted.unwrap_or_default();
         let restore_id = occasion.restore.map(|restore| restore.id);
@@ -126,7 +123,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The nodes that a recovering node asks now.
+    /// The nodes whose answer a recovering node lacks, or holds for stale.
     pub(super) fn nodes_to_ask(&self, recovery: &Recovery) -> Vec<NodeId> {
         let members = self.latest_members(recovery);
         let mut nodes: OrderedSet<NodeId> = self.recovery_peers_of(members).others(self.me).collect();
@@ -143,12 +140,12 @@ impl<M: Machine> Group<M> {
         nodes.into_iter().filter(|node| recovery.answers.get(node).is_none_or(is_stale)).collect()
     }
 
-    /// The other nodes of the cluster. They may have become voters since this disk was lost or copied.
+    /// The other nodes of the cluster, which may have become voters since this disk was lost or copied.
     pub(super) fn other_cluster_nodes(&self) -> impl Iterator<Item = NodeId> {
         self.config.voters.iter().chain(&self.nodes).copied().filter(|node| *node != self.me)
     }
 
-    /// Takes part as far as the answers and the node's own log allow it.
+    /// Lets a recovering node vote or rejoin, as far as the answers and its own log allow it.
     pub(super) fn advance_recovery(&mut self, cx: &mut Cx<'_, M>) {
         let DiskTrust::Recovering(recovery) = &self.standing else { return };
         let members = self.latest_members(recovery);
@@ -220,7 +217,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Why a recovering member is not ready, and whom it waits for.
+    /// The reason why a recovering member is not ready, with the nodes that it waits for.
     pub(super) fn recovery_unready_reason(&self) -> Option<String> {
         let DiskTrust::Recovering(recovery) = &self.standing else { return None };
         let members = self.latest_members(recovery);
@@ -258,7 +255,6 @@ impl<M: Machine> Group<M> {
         self.has_seen_log() || recovery.answers.values().any(|report| report.has_seen_log)
     }
 
-    /// The voters that have not answered.
     fn silent_voters(&self) -> Vec<NodeId> {
         let DiskTrust::Recovering(recovery) = &self.standing else { return Vec::new() };
         let voters = self.recovery_peers_of(self.latest_members(recovery));
@@ -306,7 +302,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// From now on, the node helps no candidate whose log ends before `target`.
+    /// Lets the node vote only for candidates whose log reaches `target`, and not at all unless `votes` is set.
     fn set_recovery_target(&mut self, target: Position, votes: bool) {
         if let DiskTrust::Recovering(recovery) = &mut self.standing {
             recovery.target = target;
@@ -314,7 +310,7 @@ impl<M: Machine> Group<M> {
         self.raft.bar(!votes);
     }
 
-    /// Too few whole voters have answered to rule out lost writes. Their versions must not be handed out again.
+    /// Raises the version floor when too few whole voters have answered to rule out lost writes, whose versions must not be reused.
     fn skip_lost_versions(&mut self, cx: &mut Cx<'_, M>) {
         let DiskTrust::Recovering(recovery) = &self.standing else { return };
         let floors = recovery.answers.values().map(|report| report.restore_floor);
@@ -325,7 +321,7 @@ impl<M: Machine> Group<M> {
         self.raise_version_floor(floors.into_iter().fold(by_clock, u64::max), cx);
     }
 
-    /// The next leader that hears from this node raises the versions above this number.
+    /// Raises and stores the version floor. The next leader that hears from this node raises the versions above it.
     pub(super) fn raise_version_floor(&mut self, floor: u64, cx: &mut Cx<'_, M>) {
         let floor = floor.min(Restore::FLOOR_MAX);
         if floor > self.history.version_floor {
@@ -334,7 +330,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The node holds all that it was told of, which ends at `target`.
+    /// Records that the disk is intact from `target` on, and rejoins the group.
     fn end_recovery(&mut self, target: Position, cx: &mut Cx<'_, M>) {
         self.history.trust = RecordedTrust::Whole { from: target };
         self.persist_disk_history(cx);

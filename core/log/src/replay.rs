@@ -9,7 +9,6 @@ use super::entry::{Entry, SharedEntry};
 use super::members::Membership;
 use super::messages::Record;
 
-/// Tells whether two entries of the same index are the same.
 pub(super) type EntryEq<E> = fn(&Entry<E>, &Entry<E>) -> bool;
 
 /// The last complete checkpoint on a disk, and the entries after it.
@@ -17,13 +16,13 @@ pub(super) type EntryEq<E> = fn(&Entry<E>, &Entry<E>) -> bool;
 pub(super) struct Replay<E> {
     /// The last entry in the checkpoint.
     pub(super) base: Position,
-    /// The members at that entry; none without a checkpoint.
+    /// The members at `base`, or `None` without a checkpoint.
     pub(super) members: Option<Membership>,
     pub(super) pages: Vec<Bytes>,
     pub(super) entries: Vec<SharedEntry<E>>,
     pub(super) oldest_generation: u32,
     pub(super) newest_generation: u32,
-    /// Whether the checkpoint was written with another number of pages.
+    /// Whether the number of pages differs from that in the checkpoint's last record.
     pub(super) lacks_pages: bool,
     /// Whether the disk has lost entries. Then `entries` ends before the gap.
     pub(super) has_gap: bool,
@@ -79,13 +78,12 @@ impl<E> Replay<E> {
         Position { term, index: self.base.index + self.entries.len() as u64 }
     }
 
-    /// Whether this entry is among those after the checkpoint.
     pub(super) fn contains(&self, position: Position) -> bool {
         let entry = self.offset_of(position.index).and_then(|offset| self.entries.get(offset));
         entry.is_some_and(|entry| entry.term == position.term)
     }
 
-    /// Where an index belongs in `entries`; none if the checkpoint covers it.
+    /// The offset at which an index belongs in `entries`, or `None` if the checkpoint covers it.
     fn offset_of(&self, index: u64) -> Option<usize> {
         let offset = index.checked_sub(self.base.index)?.checked_sub(1)?;
         Some(usize::try_from(offset).unwrap_or(usize::MAX))

@@ -18,36 +18,35 @@ use super::messages::{Ask, Command, Message, Outcome, Timer, bulk_bytes};
 use super::pending_request::{PendingRequest, RESEND_TIMEOUT, queueing_allowance};
 use super::signals::RequestSignal;
 
-/// How often a node checks what has got no answer.
+/// The interval at which a node checks its pending requests.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// A life numbers its requests from a random number below this.
+/// Each incarnation numbers its requests from a random number below this.
 const FIRST_NUMBER_MAX: u64 = 1 << 40;
-/// The number of the question with which a node looks for the leader. No request of a client has it.
+/// The request number with which a node asks who leads. No request of a client has it.
 const LEADER_SEARCH: u64 = 0;
-/// The maximum number of requests of a node's clients that wait.
 const PENDING_REQUESTS_MAX: usize = 65_536;
 /// The maximum number of bytes of a change in one entry, if it takes several.
 const PART_BYTES_MAX: usize = 60 << 10;
-/// If more bytes of long requests wait, the node refuses further long ones. Its link would drop them.
+/// With more bytes of long requests pending, the node refuses further long ones. Its link would drop them.
 const BULK_BYTES_MAX: u64 = 4 << 20;
-/// It also refuses them while more bytes than this wait, and one of them has waited for [`OVERLOAD_DELAY`].
+/// The smaller limit that replaces [`BULK_BYTES_MAX`] while a long request has waited for [`OVERLOAD_DELAY`].
 const OVERLOAD_BYTES: u64 = 256 << 10;
 const OVERLOAD_DELAY: Duration = Duration::from_secs(2);
-/// An answer that took longer has waited in a queue.
+/// An answer that took at least this long has waited in a queue.
 const QUEUEING_DELAY: Duration = Duration::from_millis(500);
 
-/// The requests of a node's own clients.
+/// The pending requests of a node's own clients.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct ClientRequests<M: Machine> {
-    /// The identity of this life of the node.
+    /// The random client id of this incarnation of the node.
     client: u64,
     /// The number of the last request.
     last: u64,
     waiting: OrderedMap<u64, PendingRequest<M>>,
-    /// For a node that gets no heartbeats: the leader, as somebody else has said.
+    /// The leader as another node has named it, for a node that gets no heartbeats.
     hint: Option<NodeId>,
-    /// The bytes of the long requests that wait.
+    /// The total bytes of the pending long requests.
     #[serde(skip)]
     bulk_bytes: u64,
     #[serde(skip)]
@@ -60,9 +59,9 @@ pub(super) struct ClientRequests<M: Machine> {
 /// A sign that a queue moves, so that the requests in it are not lost.
 #[derive(Clone, Copy, Debug)]
 struct QueueProgress {
-    /// The requests with higher numbers are in that queue.
+    /// The request number after which all requests are in the queue.
     after: u64,
-    /// When the next sign is due at the minimum rate.
+    /// When the next sign of progress is due at the minimum rate.
     until: Time,
 }
 
@@ -84,11 +83,11 @@ impl<M: Machine> ClientRequests<M> {
     pub(super) fn start_numbering(&mut self, client: u64) {
         // The default request has no client.
         self.client = client.max(1);
-        // An answer to an earlier life must not pass for one to this life.
+        // An answer to an earlier incarnation must not pass for one to this incarnation.
         self.last = client % FIRST_NUMBER_MAX;
     }
 
-    /// A random number, which differs from life to life.
+    /// A random number, which differs from one start of the node to the next.
     pub(super) const fn incarnation(&self) -> u64 {
         self.client
     }
@@ -109,12 +108,12 @@ impl<M: Machine> ClientRequests<M> {
         self.waiting.keys().copied().collect()
     }
 
-    /// A part of a long change is committed. All other changes wait behind the rest of it.
+    /// Extends the timeouts when a part of a long change is committed, because all other changes wait behind the rest of it.
     pub(super) fn on_part_committed(&mut self, bytes: usize, now: Time) {
         self.progress = Some(QueueProgress { after: 0, until: now + time_at_min_rate(bytes as u64) });
     }
 
-    /// These requests wait only for a busy link.
+    /// Restarts the timeouts of these requests, which wait only for a busy link.
     pub(super) fn extend_timeouts(&mut self, numbers: &[u64], now: Time) {
         for number in numbers {
             // Otherwise, an answer that is lost each time would keep its client waiting for ever.
@@ -124,14 +123,14 @@ impl<M: Machine> ClientRequests<M> {
         }
     }
 
-    /// The marker behind the answer to this request has arrived.
+    /// Marks a request's long answer as lost, because the marker behind it has arrived while the request is still pending.
     pub(super) fn on_answer_marker(&mut self, number: u64) {
         if let Some(waiting) = self.waiting.get_mut(&number) {
             waiting.is_answer_lost = true;
         }
     }
 
-    /// Notes whether an answer shows that later requests wait in a queue.
+    /// Extends the timeouts of later requests, if a slow answer shows that they wait in a queue.
     fn on_answered(&mut self, number: u64, waiting: &PendingRequest<M>, answer: &M::Answer, now: Time) {
         // A local read waits for news, and not for its turn.
         if now.since(waiting.since) < QUEUEING_DELAY || matches!(waiting.ask, Ask::ReadLocal(_)) {
@@ -151,7 +150,7 @@ impl<M: Machine> ClientRequests<M> {
         self.bulk_bytes <= if self.is_overloaded { OVERLOAD_BYTES } else { BULK_BYTES_MAX }
     }
 
-    /// A request as a member of the group takes it.
+    /// Turns a client's command into a request for the leader. A change gets the identity by which it counts once.
     fn make_request(&self, number: u64, command: Command<M::Entry, M::Query>) -> Ask<M::Entry, M::Query> {
         match command {
             Command::Change { entry, key: Some(client) } => {
@@ -173,7 +172,7 @@ impl<M: Machine> ClientRequests<M> {
 }
 
 impl<M: Machine> Group<M> {
-    /// A client asks this node.
+    /// Registers a client's command as a pending request and routes it, or refuses it.
     pub(super) fn on_command(
         &mut self,
         id: CommandId,
@@ -211,18 +210,18 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Whether the node answers from its own state if that may be old. One that recovers may lack what it has shown before.
+    /// Whether the node answers local reads from its own state. A node that recovers may lack what it has shown before.
     fn serves_local_reads(&self) -> bool {
         self.members.current().contains(self.me) && !matches!(self.standing, DiskTrust::Recovering(_))
     }
 
-    /// Gives a request to whoever can answer it.
+    /// Serves a pending request on this node, or sends it to the leader, or to a voter that may know the leader.
     fn route_request(&mut self, number: u64, cx: &mut Cx<'_, M>) {
         let serves_local_reads = self.serves_local_reads();
         let me = cx.me;
         let own = self.leader();
         let Some(waiting) = self.requests.waiting.get_mut(&number) else { return };
-        // A replica that hears of no leader for long may have been removed: others know.
+        // A replica that hears of no leader for long may have been removed, so it asks the others.
         let asks_others = !serves_local_reads || cx.now.since(waiting.since) >= RESEND_TIMEOUT;
         let leader = own.or(self.requests.hint.filter(|_| asks_others));
         let asker = Asker { node: me, number };
@@ -266,7 +265,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// There is another leader: it gets everything that has no answer.
+    /// Routes all pending requests again, after the leader has changed.
     pub(super) fn resend_requests(&mut self, cx: &mut Cx<'_, M>) {
         for number in self.requests.pending_numbers() {
             self.route_request(number, cx);
@@ -277,7 +276,7 @@ impl<M: Machine> Group<M> {
         cx.set(Timer::Retry, RETRY_INTERVAL);
     }
 
-    /// Repeats what may have got lost, and gives up what has waited too long.
+    /// Resends the requests that may have got lost, refuses those that have timed out, and repeats the questions of a recovery.
     pub(super) fn on_retry_timer(&mut self, cx: &mut Cx<'_, M>) {
         self.query_recovery_peers(cx);
         self.answer_local_reads(true, cx);
@@ -326,15 +325,13 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// A node outside the log knows only the voters with which the log began, and they may all have gone. So it asks the other
-    /// nodes of the cluster who leads.
+    /// Asks the cluster's other nodes who leads. A node outside the log knows only the initial voters, which may all have gone.
     fn search_leader(&self, cx: &mut Cx<'_, M>) {
         for node in self.other_cluster_nodes().filter(|node| !self.members().contains(*node)) {
             cx.send_now(node, Message::Request { number: LEADER_SEARCH, ask: Ask::Status });
         }
     }
 
-    /// The leader has answered.
     pub(super) fn on_answer(
         &mut self,
         from: NodeId,
@@ -348,9 +345,9 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The outcome of a request of an own client.
+    /// Ends a pending request, and gives its outcome to the client.
     pub(super) fn reply_to_client(&mut self, number: u64, outcome: Outcome<M::Answer>, cx: &mut Cx<'_, M>) {
-        // An earlier try may still be carried out.
+        // `Busy` is no final answer if an earlier try may still be carried out.
         let is_unsure =
             |waiting: &PendingRequest<M>| waiting.tries > 1 && matches!(waiting.ask, Ask::Change { .. });
         if outcome == Outcome::Refused(Refusal::Busy)
@@ -367,7 +364,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Tells the outcome of a request to the node that has it from a client.
+    /// Sends the outcome of a request to the node that has it from a client. A long answer is not sent while a copy is in flight.
     pub(super) fn send_answer(&mut self, asker: Asker, outcome: Outcome<M::Answer>, cx: &mut Cx<'_, M>) {
         if asker.node == cx.me {
             self.reply_to_client(asker.number, outcome, cx);
@@ -376,7 +373,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Another node asks for its client.
+    /// Serves a request that another node forwards for its client, or redirects it to the leader.
     pub(super) fn on_request(
         &mut self,
         from: NodeId,
@@ -396,7 +393,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The node that was asked does not lead.
+    /// Handles the reply that the asked node does not lead: updates the hint, and resends the request if the hint is new.
     pub(super) fn on_redirect(
         &mut self,
         from: NodeId,
@@ -417,7 +414,7 @@ impl<M: Machine> Group<M> {
             && waiting.sent.is_some_and(|(to, _)| to == from)
         {
             waiting.tries = waiting.tries.saturating_sub(1);
-            // Who is asked again at once must be somebody else. Otherwise, the next retry is soon enough.
+            // Only another node is asked again at once. For the same one, the next retry is soon enough.
             let is_own = self.raft.leader() == Some(from);
             waiting.sent = waiting.sent.filter(|_| is_own);
             if is_news && !is_own {
@@ -426,7 +423,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The leader takes a request.
+    /// Passes a request to the leader's handler for its kind.
     fn serve_as_leader(&mut self, asker: Asker, ask: Ask<M::Entry, M::Query>, cx: &mut Cx<'_, M>) {
         if self.leading.is_none() {
             return;

@@ -1,4 +1,4 @@
-//! The answers that a group remembers, so that a repeated request has no second effect (thesis, section 6.3).
+//! Client sessions: the answers that a group remembers, so that a repeated request has no second effect (thesis, section 6.3).
 
 use std::collections::VecDeque;
 
@@ -8,60 +8,57 @@ use serde::{Deserialize, Serialize};
 
 use super::entry::Request;
 
-/// The maximum number of clients that a group remembers.
 const CLIENTS_MAX: usize = 100_000;
-/// A client that has sent nothing for this long is forgotten when there is no room.
+/// The idle time after which a client's session may be evicted, if there is no room for another.
 const SESSION_TTL: Duration = Duration::from_secs(600);
 
-/// The clients that a request looks at, to free those that are forgotten.
+/// The number of sessions that each request examines, to free the expired ones.
 const SWEEP_BATCH: usize = 16;
 
-/// The clients of a group, with the answers that they may not have received.
+/// The sessions of a group's clients, with the answers that they may not have received.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Sessions<A: Clone> {
     clients: SharedMap<u64, Session<A>>,
-    /// If there was no room at this time, there is none until something can be forgotten.
+    /// The time until which new clients are refused, after an eviction has made no room.
     pub(super) full_until: Time,
-    /// Clients that were last used before this time are forgotten. Later requests free them, a few at a time.
+    /// Sessions that were last used before this time have expired. Later requests free them, a few at a time.
     #[serde(skip)]
     horizon: Time,
-    /// The number of clients that are forgotten and not freed yet, and the client at which the search for them continues.
+    /// The number of sessions that have expired and are not freed yet, and the client at which the sweep continues.
     #[serde(skip)]
     forgotten: usize,
     #[serde(skip)]
     swept: u64,
 }
 
-/// A client, and its requests whose answers may have got lost.
+/// One client's session: the answers to its requests that may have got lost.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct Session<A> {
     /// When the client last sent something, by the log's clock.
     pub(super) used: Time,
-    /// All requests below this number are answered.
+    /// The lowest request number whose answer the client may still lack.
     pub(super) answered: u64,
     /// The answers, in the ascending order of their requests.
     answers: VecDeque<CachedAnswer<A>>,
 }
 
-/// The answer to a request that was carried out.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 struct CachedAnswer<A> {
-    /// The client's number for the request.
     number: u64,
-    /// The entry that the request became.
+    /// The version of the entry that the request became.
     index: u64,
     answer: A,
 }
 
-/// What is known of a request.
+/// The status of a request in its client's session.
 pub(super) enum RequestStatus<'a, A> {
-    /// Nothing: it can be carried out.
+    /// The request is unknown, and can be carried out.
     New,
-    /// It was carried out, with this answer at this index.
+    /// The request was carried out, with this answer at this index.
     Answered(u64, &'a A),
-    /// It was carried out, and the client has the answer.
+    /// The request was carried out, and the client has confirmed the answer.
     Over,
-    /// It is new, and there is no room to remember another client.
+    /// The request is new, and there is no room for another session.
     Full,
 }
 
@@ -82,7 +79,7 @@ impl<A: Clone> Sessions<A> {
         self.clients.get(&client).filter(|session| session.used >= self.horizon)
     }
 
-    /// The encoded length of the requests with a key, up to their limit. Each is a client that never confirms its answer.
+    /// The encoded length of the sessions of idempotency keys, up to their limit. Each is a client that never confirms its answer.
     pub(super) fn idempotency_key_bytes(&self) -> usize
     where
         A: Serialize,
@@ -126,7 +123,6 @@ impl<A: Clone> Sessions<A> {
         self.has_room()
     }
 
-    /// Frees some of the forgotten clients.
     fn free_expired(&mut self) {
         let mut next = self.clients.range(&self.swept);
         let some = next.by_ref().take(SWEEP_BATCH).filter(|(_, session)| session.used < self.horizon);
@@ -160,7 +156,7 @@ impl<A: Clone> Sessions<A> {
         }
     }
 
-    /// The clients from this one on.
+    /// The sessions that have not expired, from this client on.
     pub(super) fn iter_from(&self, client: u64) -> impl Iterator<Item = (&u64, &Session<A>)> {
         self.clients.range(&client).filter(|(_, session)| session.used >= self.horizon)
     }

@@ -1,4 +1,4 @@
-//! What nodes tell each other about requests that take long.
+//! Signals: the keepalives and loss probes that nodes exchange about requests that take long.
 //!
 //! [`Message`] cannot grow. So a signal is a small blob beside a message that earlier releases ignore.
 //!
@@ -26,11 +26,11 @@ const TRACKED_ANSWERS_MIN: usize = 4096;
 
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum RequestSignal {
-    /// The receiver's requests with these numbers have arrived, and wait only for a busy link.
+    /// A keepalive: the receiver's requests with these numbers have arrived, and wait only for a busy link.
     UnderWay(Vec<u64>),
-    /// Follows the long answer to this request on the bulk lane.
+    /// A loss probe, which follows the long answer to this request on the bulk lane.
     Marker(u64),
-    /// That marker has arrived, so the answer has arrived too, or is lost.
+    /// The reply to a marker: the answer before it has arrived too, or is lost.
     MarkerArrived(u64),
 }
 
@@ -51,7 +51,7 @@ impl RequestSignal {
     }
 }
 
-/// Whose long answers may still be on their way.
+/// The requests whose long answers may still be in flight.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LongAnswers {
     recent: OrderedSet<Asker>,
@@ -63,7 +63,7 @@ impl LongAnswers {
         self.recent.contains(&asker) || self.older.contains(&asker)
     }
 
-    /// Returns false if this request has such an answer already.
+    /// Records a long answer. Returns false if one to this request is in flight already.
     pub(super) fn insert(&mut self, asker: Asker) -> bool {
         if self.recent.len() >= TRACKED_ANSWERS_MIN {
             self.older = std::mem::take(&mut self.recent);
@@ -89,7 +89,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Keeps a node from giving up these requests of its clients.
+    /// Keeps a node from timing out these requests of its clients.
     pub(super) fn extend_request_timeouts(&mut self, node: NodeId, numbers: Vec<u64>, cx: &mut Cx<'_, M>) {
         if node == self.me {
             self.requests.extend_timeouts(&numbers, cx.now);

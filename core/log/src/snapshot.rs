@@ -14,7 +14,7 @@ use super::members::Membership;
 use super::messages::Record;
 use super::state::{PageContent, State};
 
-/// The machine and the remembered answers of a group, after one committed entry.
+/// The machine and the client sessions of a group, after one committed entry.
 #[derive(Clone, Debug)]
 pub struct Snapshot<M: Machine>(pub(super) State<M>);
 
@@ -76,7 +76,7 @@ impl<M: Machine> State<M> {
 }
 
 impl<M: Machine> Snapshot<M> {
-    /// One without any page yet.
+    /// An empty snapshot, into which pages can be [loaded](Self::load).
     #[must_use]
     pub fn new(rules: &Arc<M::Rules>) -> Self {
         Self(State::new(rules))
@@ -88,13 +88,13 @@ impl<M: Machine> Snapshot<M> {
         self.0.load_page(page)
     }
 
-    /// The entry after which it was taken.
+    /// The last entry that the snapshot includes.
     #[must_use]
     pub const fn position(&self) -> Position {
         self.0.at
     }
 
-    /// The machine.
+    /// The snapshot's state machine.
     pub const fn machine(&mut self) -> &mut M {
         &mut self.0.machine
     }
@@ -114,7 +114,7 @@ impl<M: Machine> Snapshot<M> {
         postcard::to_allocvec(&PageContent::<M::Answer>::Machine(page)).ok().map(Bytes::from)
     }
 
-    /// Encodes it, one page at a time.
+    /// Encodes the snapshot, one page at a time.
     pub fn into_pages(mut self) -> impl Iterator<Item = Bytes> {
         let mut place = Some(Bytes::new());
         std::iter::from_fn(move || {
@@ -135,7 +135,6 @@ pub fn founding_records<E>(
     [Record::founding_vote(at)].into_iter().chain(pages.into_iter().map(Record::founding_page)).chain([end])
 }
 
-/// The generation of the checkpoint with which a new group begins.
 const FOUNDING_GENERATION: u32 = 1;
 
 impl<E> Record<E> {
@@ -145,7 +144,7 @@ impl<E> Record<E> {
         (VOTE_TAG, Self::Vote(raft::Record { term: at.term, voted_for: None }))
     }
 
-    /// The one of the [`founding_records`] that holds this page.
+    /// The record among the [`founding_records`] that holds this page.
     #[must_use]
     pub const fn founding_page(bytes: Bytes) -> (Tag, Self) {
         (generation_tag(FOUNDING_GENERATION), Self::Page { generation: FOUNDING_GENERATION, bytes })

@@ -1,7 +1,7 @@
-//! A restored disk whose log names its own node as the only voter proves nothing: other nodes may have got votes after the
-//! backup, and continued without this one. The node is its own majority, so the usual [recovery](super::recovery) would end at
-//! once, and begin a second history. It therefore waits for all other nodes of the cluster, without a timeout. So does a wiped
-//! node that learns of such a log from a former voter.
+//! The recovery of a node whose restored log names it as the only voter. Other nodes may have got votes after the backup, and
+//! continued without it. The node is its own majority, so the usual [recovery](super::recovery) would end at once, and begin a
+//! second history. It therefore waits for all other nodes of the cluster, without a timeout. So does a wiped node that learns of
+//! such a log from a former voter.
 
 use seedbed_contract::{Machine, NodeId, Time};
 
@@ -9,7 +9,7 @@ use super::group::Group;
 use super::members::Membership;
 use super::recovery::Recovery;
 
-/// Why such a node is not ready.
+/// The reason why a recovering sole voter is not ready.
 pub(super) const SOLE_VOTER_REASON: &str = "the node is recovering from an empty or restored disk on which it is the only voter, and \
     waits for the other nodes, which may have later writes. If no other voter is left, start it with `seedbed node --alone`: \
     those writes are then lost";

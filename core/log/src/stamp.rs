@@ -1,4 +1,4 @@
-//! Stamps: what a replica says about its history, in a small blob beside a message.
+//! Stamps: a summary of a replica's history, in a small blob beside a message.
 //!
 //! Replicas of release 231e01b ignore such a blob, and send none. So both kinds work in one group, whatever the version of
 //! their machine is.
@@ -13,14 +13,13 @@ use super::lineage::{Lineage, TermMark};
 use super::messages::Message;
 use super::recovery::RecoveryReport;
 
-/// What the sender of a message says about its history.
+/// A summary of the sender's history, by which the receiver detects another log or a fork.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct HistoryStamp {
-    /// The identity of its log.
     pub(super) identity: Option<u64>,
-    /// Whether it knows a committed entry. Until then, the log of another first leader may replace its own.
+    /// Whether the sender knows a committed entry. Until then, the log of another first leader may replace its own.
     pub(super) is_established: bool,
-    /// The next leader must raise the versions above this number.
+    /// The number above which the next leader must raise the versions.
     pub(super) version_floor: u64,
     /// A committed entry that no voter holds any more.
     pub(super) lost_commit: Position,
@@ -29,18 +28,18 @@ pub(super) struct HistoryStamp {
     pub(super) detail: StampDetail,
 }
 
-/// What only some messages need.
+/// The part of a stamp that only some kinds of messages need.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) enum StampDetail {
     None,
-    /// With `Returned`: a number that tells this life of the sender from earlier ones.
+    /// With `Returned`: the sender's incarnation.
     Question(u64),
-    /// With `Seen`: the number of the question, and what a recovering node needs to know.
+    /// With `Seen`: the incarnation that has asked, and the sender's report.
     Answer {
         question: u64,
         report: Box<RecoveryReport>,
     },
-    /// With `Offer`: the lineage of the state.
+    /// With `Offer`: the lineage of the snapshot.
     Lineage(Box<Lineage>),
 }
 
@@ -56,7 +55,6 @@ impl HistoryStamp {
         postcard::from_bytes(blob.bytes()?).ok()
     }
 
-    /// The lineage of an offered state.
     pub(super) fn lineage(&self) -> Option<&Lineage> {
         match &self.detail {
             StampDetail::Lineage(lineage) => Some(lineage),

@@ -1,4 +1,4 @@
-//! What all replicas have in common at an entry: the machine, the answers that are remembered, and the log's clock.
+//! The replicated state, which all replicas share at an entry: the machine, the client sessions, and the log's clock.
 
 use std::sync::Arc;
 
@@ -13,30 +13,29 @@ use super::entry::{Payload, Request, SharedEntry};
 use super::messages::Outcome;
 use super::sessions::{RequestStatus, Session, Sessions};
 
-/// The state of a group after an entry of its log.
+/// The replicated state of a group after an entry of its log.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct State<M: Machine> {
-    /// The entry.
+    /// The last applied entry: the paper's `lastApplied`, with its term.
     pub(super) at: Position,
-    /// The log's clock at that entry.
+    /// The log's clock at the last applied entry.
     pub(super) now: Time,
-    /// What the machine adds to the index of an entry: see [`Payload::Raise`].
+    /// The difference between an entry's version and its index: see [`Payload::Raise`].
     offset: u64,
     pub(super) machine: M,
     pub(super) sessions: Sessions<M::Answer>,
     /// The next entry with its index, if the machine has applied a part of it.
     #[serde(skip)]
     pub(super) unfinished: Option<(u64, SharedEntry<M::Entry>)>,
-    /// Whether the machine has done all that was due before that entry.
+    /// Whether the machine has done all that was due before the unfinished entry.
     #[serde(skip)]
     is_advanced: bool,
 }
 
-/// The clients on one page.
 const CLIENTS_ON_A_PAGE: usize = 256;
 
-/// What a page holds. The first page is a head.
+/// The content of one page of a snapshot. The first page is a head.
 #[derive(Deserialize, Serialize)]
 pub(super) enum PageContent<A> {
     Head {
@@ -53,7 +52,7 @@ pub(super) enum PageContent<A> {
     },
 }
 
-/// The place of a page.
+/// The cursor that says where the next page of a snapshot begins.
 #[derive(Deserialize, Serialize)]
 enum PageCursor {
     Sessions(u64),
@@ -65,14 +64,14 @@ impl<M: Machine> State<M> {
         Self::from_machine(M::new(rules), Position::default(), Time::ZERO)
     }
 
-    /// The state with which a running replica begins.
+    /// The initial state of a running replica, whose machine has the configured policies.
     pub(super) fn of_replica(config: &Config<M::Rules>) -> Self {
         let mut state = Self::new(&config.rules);
         state.machine.equip(config.policies());
         state
     }
 
-    /// The state of a machine that has a past, after a first entry that stands for it.
+    /// Wraps an existing machine into a state whose last applied entry is `at`.
     pub(super) fn from_machine(machine: M, at: Position, now: Time) -> Self {
         Self {
             at,
@@ -85,17 +84,17 @@ impl<M: Machine> State<M> {
         }
     }
 
-    /// The number by which the machine and the clients know the entry at this index.
+    /// The version of an entry: the number by which the machine and the clients know its index.
     pub(super) const fn version_of(&self, index: u64) -> u64 {
         index.saturating_add(self.offset)
     }
 
-    /// The answer to a request that was carried out before.
+    /// The outcome of a request that was carried out before or has no room for a session, or `None` if it can be carried out.
     pub(super) fn cached_outcome(&self, request: Request) -> Option<Outcome<M::Answer>> {
         match self.sessions.status_of(request, self.now) {
             RequestStatus::New => None,
             RequestStatus::Answered(index, answer) => Some(Outcome::Done { index, answer: answer.clone() }),
-            // The client repeats nothing that was answered. Whoever does has made a mistake.
+            // A client repeats no request whose answer it has confirmed, so this one has made a mistake.
             RequestStatus::Over => Some(Outcome::Refused(Refusal::Repeated)),
             RequestStatus::Full => Some(Outcome::Refused(Refusal::Busy)),
         }
@@ -140,12 +139,12 @@ impl<M: Machine> State<M> {
         Some(Outcome::Done { index: version, answer })
     }
 
-    /// A deliberate bug: see [`Flaw::Repeats`](super::Flaw::Repeats).
+    /// Forgets all client sessions. This is the deliberate bug [`Flaw::Repeats`](super::Flaw::Repeats).
     pub(super) fn clear_sessions(&mut self) {
         self.sessions = Sessions::default();
     }
 
-    /// Encodes a part of the state: see [`Machine::page`].
+    /// Encodes the page at the cursor `place`: see [`Machine::page`].
     pub(super) fn encode_page(&mut self, place: &[u8]) -> Option<Page> {
         let encode = |part: &PageContent<M::Answer>| postcard::to_allocvec(part).ok().map(Bytes::from);
         let next = |place: &PageCursor| postcard::to_allocvec(place).ok().map(Bytes::from);
@@ -178,7 +177,7 @@ impl<M: Machine> State<M> {
         }
     }
 
-    /// See [`Machine::shed`].
+    /// Frees a part of the state, and returns whether it is done: see [`Machine::shed`].
     pub(super) fn free_some(&mut self) -> bool {
         self.sessions.free_some() && self.machine.shed()
     }

@@ -1,4 +1,4 @@
-//! What the records on the disk of a stopped replica say, for programs that examine it.
+//! Reads the log from the disk of a stopped replica, for programs that examine it.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use super::replay::Replay;
 use super::snapshot::Snapshot;
 use super::state::State;
 
-/// The last whole checkpoint of a replica, and all entries after it. The last ones of these may not be committed.
+/// The last complete checkpoint of a replica, and all entries after it. The last ones of these may not be committed.
 #[derive(Clone, Debug)]
 pub struct StoredLog<E> {
     replay: Replay<E>,
@@ -74,7 +74,7 @@ impl<E> StoredLog<E> {
         self.ancestry.clone()
     }
 
-    /// The members that count for the replica; none if its log is empty.
+    /// The latest members in the replica's log, or `None` if the log is empty.
     #[must_use]
     pub fn members(&self) -> Option<&Membership> {
         let latest = self.replay.entries.iter().rev().find_map(|entry| match &entry.payload {

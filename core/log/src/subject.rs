@@ -24,9 +24,9 @@ pub trait MachineSubject: Machine<Output = Never> {
     type Load: Setting + Default + Clone + Send + Sync + 'static;
     /// One line about the machine.
     const ABOUT: &'static str;
-    /// Its known limits, in whole sentences.
+    /// The machine's known limits, in whole sentences.
     const CAVEATS: &'static [&'static str] = &[];
-    /// Its safety properties for the answers to questions: see [`judge`](Self::judge).
+    /// The machine's safety properties for the answers to reads: see [`judge`](Self::judge).
     const PROMISES: &'static [Check] = &[];
     /// The name of the parameter that holds a secret of the members.
     const SECRET: Option<&'static str> = None;
@@ -260,7 +260,7 @@ pub const fn key_of<E, Q>(command: &Command<E, Q>) -> Option<u64> {
     if let Command::Change { key, .. } = command { *key } else { None }
 }
 
-/// Whether a second effect of the command is impossible.
+/// Whether a client may repeat the command, because it cannot have a second effect.
 pub const fn may_repeat<E, Q>(command: &Command<E, Q>) -> bool {
     !matches!(command, Command::Change { key: None, .. } | Command::Members(_) | Command::Transfer(_))
 }

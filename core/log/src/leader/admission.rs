@@ -1,4 +1,4 @@
-//! Which changes a leader takes into its log, and when.
+//! Admission control: which proposals a leader appends to its log, and when.
 //!
 //! An entry waits for all entries before it. Therefore long changes wait outside the log while it has about a second of work, and
 //! short ones, such as the renewal of a lease, pass them. What waits there too long is refused, and certainly not carried out.
@@ -15,30 +15,28 @@ use crate::entry::{Asker, Request};
 use crate::group::{Cx, Group};
 use crate::messages::{Outcome, bulk_bytes};
 
-/// If more bytes of entries are not committed, the leader refuses all changes.
+/// With more uncommitted bytes than this, the leader refuses all changes.
 const UNCOMMITTED_BYTES_MAX: usize = 4 << 20;
-/// With fewer bytes that are not committed, no change waits outside the log.
+/// With fewer uncommitted bytes than this, the log has room for long changes.
 const UNCOMMITTED_BYTES_MIN: usize = 64 << 10;
-/// Beyond that, as many bytes may be uncommitted as were committed in this period and in the last one.
+/// The period for measuring throughput. As many bytes may be uncommitted as were committed in this period and the last one.
 const THROUGHPUT_PERIOD: Duration = Duration::from_millis(500);
-/// If more bytes wait outside the log, the leader refuses long changes.
+/// With more bytes than this in the backlog, the leader refuses long changes.
 const BACKLOG_BYTES_MAX: u64 = 4 << 20;
-/// The longest wait outside the log.
 const BACKLOG_TIME_MAX: Duration = Duration::from_secs(4);
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Admission<E> {
-    /// Who waits for a change in the log or in the backlog.
+    /// The askers whose changes are in the log or in the backlog.
     pending: OrderedSet<Asker>,
     backlog: VecDeque<DeferredChange<E>>,
     backlog_bytes: u64,
     period_began: Time,
-    /// The commit index at that time.
+    /// The commit index when the period began.
     period_index: u64,
     committed_in_last_period: usize,
 }
 
-/// A long change that waits outside the log.
 #[derive(Clone, Debug, Serialize)]
 struct DeferredChange<E> {
     asker: Asker,
@@ -66,12 +64,12 @@ impl<E> Admission<E> {
 }
 
 impl<M: Machine> LeaderState<M> {
-    /// Whether this leader has a change already, and will answer it.
+    /// Whether this leader already has the change of this asker, and will answer it.
     pub(crate) fn is_pending(&self, asker: Asker) -> bool {
         self.admission.pending.contains(&asker)
     }
 
-    /// Who has waited for this entry.
+    /// Removes and returns the proposal that waits for the entry at this index.
     pub(crate) fn take_proposal(&mut self, index: u64) -> Option<Proposal> {
         let proposal = self.askers.pop_front_if(|proposal| proposal.index == index)?;
         self.admission.pending.remove(&proposal.asker);
@@ -80,7 +78,7 @@ impl<M: Machine> LeaderState<M> {
 }
 
 impl<M: Machine> Group<M> {
-    /// The leader gets a change.
+    /// Appends a client's change to the leader's log. A long change waits in the backlog if the log has no room, or is refused.
     pub(crate) fn propose(&mut self, asker: Asker, request: Request, entry: M::Entry, cx: &mut Cx<'_, M>) {
         let has_room = self.has_room_for_long_changes();
         let Some(leading) = &mut self.leading else { return };
@@ -142,7 +140,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// If only busy links keep the next entries from a quorum, tells the nodes that wait for entries to be patient.
+    /// Extends the timeouts of the waiting proposals, if only congested links keep the next entries from a quorum.
     fn extend_proposal_timeouts(&mut self, cx: &mut Cx<'_, M>) {
         let Some(leading) = self.leading.as_ref().filter(|leading| !leading.askers.is_empty()) else {
             return;
@@ -170,7 +168,7 @@ impl<M: Machine> Group<M> {
             return self.send_answer(asker, known, cx);
         }
         if self.is_transferring_lead() {
-            // The successor gets it in a moment.
+            // The successor gets the request in a moment.
             return;
         }
         if let Some(answer) = self.state.machine.refuse(&entry) {

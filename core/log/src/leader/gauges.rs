@@ -5,7 +5,7 @@ use seedbed_contract::{Gauge, Machine};
 use crate::group::Group;
 
 impl<M: Machine> Group<M> {
-    /// What waits for each follower and for a commit, and how often that has advanced. Empty unless this node leads.
+    /// The gauges of uncommitted entries, of each follower's lag, and of their progress. Empty unless this node leads.
     pub(crate) fn leader_gauges(&self) -> Vec<Gauge> {
         let Some(leading) = &self.leading else { return Vec::new() };
         let last = self.log.last().index;

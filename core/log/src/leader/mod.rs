@@ -1,4 +1,4 @@
-//! The leader: it writes entries, brings them to the followers, and counts who has them.
+//! The leader: it appends entries, replicates them to the followers, and commits those that a quorum has (paper 5.3, 5.4).
 
 mod admission;
 mod gauges;
@@ -26,81 +26,76 @@ use super::state::State;
 use admission::Admission;
 use progress::{BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, Progress};
 
-/// The shortest wait for a batch. A timer may fire a moment early, and must not be set again for no time at all.
+/// The shortest time for [`Timer::Linger`]. A timer may fire a moment early, and must not be set again for no time at all.
 const LINGER_MIN: Duration = Duration::from_micros(10);
-/// A disk that does not answer for this many election timeouts hangs. Now and then, a store takes long to tidy up.
+/// The number of election timeouts after which a silent disk counts as hung. Now and then, a store takes long to tidy up.
 const DISK_HANG_TIMEOUTS: u64 = 10;
-/// The checkpoints of which a leader compares the hashes.
 const COMPARED_CHECKPOINTS_MAX: usize = 4;
 /// The maximum number of bytes of entries that a leader keeps in memory for a follower that is catching up.
 const RETAINED_BYTES_MAX: usize = 256 << 20;
 
-/// What a leader knows, from its election until it steps down.
+/// The paper's volatile state on leaders, which lasts from the election until the leader steps down.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct LeaderState<M: Machine> {
-    /// The first entry of its term.
+    /// The index of the first entry of the leader's term.
     ///
     /// Once that is committed, so are all before it. Until then, the leader does not know the commit index of the group, so it
-    /// answers no question (paper 8) and changes no members.
+    /// answers no read (paper 8) and changes no members.
     pub(super) first_index: u64,
     followers: OrderedMap<NodeId, Progress>,
-    /// The last entry that its own disk has.
+    /// The index of the last entry that is durable on the leader's own disk.
     pub(super) stored: u64,
-    /// Who waits for an entry, in the order of the entries.
+    /// The proposals that wait until their entries are applied, in the order of the entries.
     pub(super) askers: VecDeque<Proposal>,
     #[serde(skip_serializing_if = "Admission::has_no_backlog")]
     admission: Admission<M::Entry>,
-    /// The questions that wait until a majority has confirmed that this node leads.
+    /// The reads that wait until a majority has confirmed that this node leads.
     pub(super) reads: VecDeque<PendingRead<M::Query>>,
-    /// When the round of heartbeats began that is to confirm them.
+    /// When the latest round of heartbeats for the waiting reads began.
     pub(super) confirming: Option<Time>,
-    /// Who waits for which change of members.
+    /// The requested changes of members, each with the asker that waits for it.
     changing: Vec<(Asker, MemberChange)>,
-    /// The transfer of the leadership that is under way.
     transfer: Option<LeadershipTransfer>,
-    /// A state for followers that lack forgotten entries.
+    /// The snapshot for followers that lack compacted entries.
     offer: Option<OfferedSnapshot<M>>,
-    /// Of the last checkpoints, the hash of each replica.
+    /// For each of the last checkpoints, the hash that each replica has reported.
     checks: OrderedMap<u64, OrderedMap<NodeId, [u8; 32]>>,
-    /// The last entry that asks for a checkpoint.
+    /// The index of the last [`Payload::Checkpoint`] entry that this leader has appended.
     pub(super) checkpoint: u64,
 }
 
-/// An entry of this leader, and the client that waits until it is applied.
+/// The index of an entry of this leader, and the asker that waits until it is applied.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Proposal {
     pub(super) index: u64,
     pub(super) asker: Asker,
 }
 
-/// A transfer of the leadership (thesis 3.10).
+/// A leadership transfer that is under way (thesis 3.10).
 #[derive(Clone, Copy, Debug, Serialize)]
 struct LeadershipTransfer {
-    /// The voter that is to lead.
     to: NodeId,
     /// When the transfer began. The leader gives it up after an election timeout.
     since: Time,
 }
 
-/// What the leader sends in the place of entries that it has forgotten (paper 7).
+/// The snapshot that the leader sends in the place of compacted entries (paper 7), with the members at its last entry.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 struct OfferedSnapshot<M: Machine> {
     state: State<M>,
-    /// The members at the last entry of that state.
     members: Membership,
 }
 
 impl<M: Machine> LeaderState<M> {
-    /// The state that this leader has kept for followers.
     pub(super) fn into_offered_state(self) -> Option<State<M>> {
         self.offer.map(|offer| offer.state)
     }
 }
 
 impl<M: Machine> Group<M> {
-    /// The node has won an election.
+    /// Sets up the leader's state after a won election, and appends the first entries of the term.
     pub(super) fn become_leader(&mut self, cx: &mut Cx<'_, M>) {
         self.installing = None;
         self.foreigner = None;
@@ -125,7 +120,7 @@ impl<M: Machine> Group<M> {
         self.update_followers(cx.now);
         // The first entry of all names the members, so that the log alone says who they are.
         let first = match self.members.current_index() {
-            // Who has this bug also lacks the entry, which hides it.
+            // A leader with this bug also appends no no-op, which would hide the bug.
             _ if self.has_flaw(Flaw::OldTerms) && first_index > 1 => return self.replicate(cx),
             0 => Payload::Members(Box::new(self.members.current().clone())),
             _ => Payload::Begin,
@@ -141,7 +136,7 @@ impl<M: Machine> Group<M> {
         self.resend_requests(cx);
     }
 
-    /// Keeps a record of each member, and of nobody else.
+    /// Keeps a [`Progress`] for each other member, and for nobody else.
     fn update_followers(&mut self, now: Time) {
         let next = self.log.last().index + 1;
         let Some(leading) = &mut self.leading else { return };
@@ -154,7 +149,6 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Appends an entry to the log, and begins to replicate it.
     pub(super) fn append_and_replicate(&mut self, payload: Payload<M::Entry>, cx: &mut Cx<'_, M>) {
         let at = self.clock.time_at(cx.now);
         self.append_entry(Entry { term: self.term(), at, payload }, cx);
@@ -174,7 +168,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Brings new entries to the disk and to all followers that can take them.
+    /// Writes new entries to the leader's disk, and sends them to all followers whose window has room.
     pub(super) fn replicate(&mut self, cx: &mut Cx<'_, M>) {
         self.persist_as_leader(cx);
         let Some(leading) = &self.leading else { return };
@@ -204,7 +198,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Sends a follower its next entries, or none to find out where the logs agree.
+    /// Sends a follower `AppendEntries` with its next batch, which may be empty, or offers a snapshot if the batch is compacted.
     fn send_entries(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
         let (term, mut committed) = (self.term(), self.committed_position());
         let Some(leading) = &mut self.leading else { return };
@@ -233,7 +227,7 @@ impl<M: Machine> Group<M> {
         );
     }
 
-    /// The last entry that a follower has promised to keep, as far as this leader knows.
+    /// The last entry that a follower has acknowledged to this leader, even if it has lost the entry since.
     pub(super) fn promised_position(&self, node: NodeId) -> Option<Position> {
         let index = self.leading.as_ref()?.followers.get(&node)?.promised;
         Some(Position { term: self.log.term(index)?, index })
@@ -243,11 +237,11 @@ impl<M: Machine> Group<M> {
         Position { term: self.log.term(self.commit_index).unwrap_or_default(), index: self.commit_index }
     }
 
-    /// Offers the leader's state to a follower that lacks forgotten entries.
+    /// Offers a snapshot of the leader's state to a follower that lacks compacted entries.
     fn offer_snapshot(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
         let term = self.term();
         let Some(leading) = &mut self.leading else { return };
-        // An older state is good enough as long as the log follows on it.
+        // An older snapshot is good enough as long as the log follows on it.
         if leading.offer.as_ref().is_none_or(|offer| offer.state.at.index < self.log.base().index) {
             if self.state.unfinished.is_some() {
                 return;
@@ -266,7 +260,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// A follower has accepted `AppendEntries`, or tells a deposed leader of a later term.
+    /// Handles a successful reply to `AppendEntries`, which may also tell a deposed leader of a later term.
     pub(super) fn on_append_accepted(
         &mut self,
         from: NodeId,
@@ -293,7 +287,7 @@ impl<M: Machine> Group<M> {
         self.replicate(cx);
     }
 
-    /// A follower has rejected `AppendEntries`, because it lacks the entry before them. The leader goes back (paper 5.3).
+    /// Handles a failed consistency check of `AppendEntries`: sets the follower's `nextIndex` back, and retries (paper 5.3).
     pub(super) fn on_append_rejected(
         &mut self,
         from: NodeId,
@@ -317,7 +311,7 @@ impl<M: Machine> Group<M> {
         self.send_entries(from, cx);
     }
 
-    /// A heartbeat was answered. Whoever lacks entries although nothing is on its way gets them again.
+    /// Handles the answer to a heartbeat. A follower that lacks entries although none are in flight gets them again.
     pub(super) fn on_heartbeat_ack(&mut self, node: NodeId, tip: Tip, cx: &mut Cx<'_, M>) {
         let (last, patience) = (self.log.last().index, self.config.parameters.timeout_min);
         let committed = self.commit_index;
@@ -339,14 +333,14 @@ impl<M: Machine> Group<M> {
         self.send_entries(node, cx);
     }
 
-    /// Sends again what got no answer, and probes each follower whose place in the log is still unknown.
+    /// Retransmits to each follower whose answer is overdue, and probes each one whose `matchIndex` is still unknown.
     fn resend_unanswered(&mut self, cx: &mut Cx<'_, M>) {
         let patience = self.config.parameters.timeout_min + round_trip_allowance(&self.raft);
         let Some(leading) = &self.leading else { return };
         let mut late = Vec::new();
         for (node, progress) in &leading.followers {
-            // In an idle log, a new member gets its first entries when it answers a heartbeat. A member that waits for its
-            // witnesses answers none. So the leader also probes a follower to which it has sent nothing yet.
+            // In an idle log, a new member gets its first entries when it answers a heartbeat. A member that waits for its recovery
+            // peers answers none. So the leader also probes a follower to which it has sent nothing yet.
             let waits = !progress.is_idle() || progress.is_installing || progress.is_probing;
             if waits && cx.now.since(progress.sent_at) >= patience {
                 late.push(*node);
@@ -357,7 +351,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Starts anew after the last entry that a follower has. Long batches may still be on their way, so they get a loss probe.
+    /// Resends from a follower's `matchIndex` on. If long batches may still be in flight, sends only a loss probe behind them.
     fn retransmit(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
         let term = self.term();
         let Some(leading) = &mut self.leading else { return };
@@ -374,9 +368,8 @@ impl<M: Machine> Group<M> {
         self.send_entries(node, cx);
     }
 
-    /// The last entry that no follower needs which is catching up.
-    ///
-    /// Without the later ones, a transfer that takes longer than two checkpoints would start anew for ever.
+    /// The index up to which the log may be compacted, so that followers which are catching up keep the entries that they need.
+    /// Otherwise, a transfer that takes longer than two checkpoints would start anew for ever.
     pub(super) fn compaction_limit(&self, now: Time) -> u64 {
         let Some(leading) = &self.leading else { return u64::MAX };
         let last_held = |progress: &Progress| match &leading.offer {
@@ -387,7 +380,7 @@ impl<M: Machine> Group<M> {
         held.filter(|index| self.log.bytes_after(*index) <= RETAINED_BYTES_MAX).min().unwrap_or(u64::MAX)
     }
 
-    /// A follower has started again: what was on its way is lost, and what it promised does not count yet.
+    /// Stops counting a restarted follower's acknowledgements until it has rejoined, and resends what was in flight.
     pub(super) fn on_follower_restarted(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
         let Some(leading) = &mut self.leading else { return };
         let Some(progress) = leading.followers.get_mut(&node) else { return };
@@ -395,7 +388,7 @@ impl<M: Machine> Group<M> {
         self.retransmit(node, cx);
     }
 
-    /// The leader's own disk has its entries up to this one.
+    /// Handles the disk's confirmation of the entries up to `last`. A leader then counts its own copy towards the quorum.
     pub(super) fn on_entries_stored(&mut self, term: u64, last: u64, cx: &mut Cx<'_, M>) {
         self.disk.on_write_confirmed();
         self.on_disk_has_room(cx);
@@ -408,7 +401,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// A leader without a disk has its entries as soon as it has written them.
+    /// Counts all entries of a volatile leader as stored, because it has no disk to wait for.
     pub(super) fn mark_all_stored(&mut self, cx: &mut Cx<'_, M>) {
         let last = self.log.last().index;
         if let Some(leading) = self.leading.as_mut().filter(|leading| leading.stored < last) {
@@ -417,7 +410,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The last entry that a quorum has on disk.
+    /// The highest index that a quorum has on disk, or `None` unless this node leads.
     fn quorum_match_index(&self) -> Option<u64> {
         let leading = self.leading.as_ref()?;
         let own = if self.has_flaw(Flaw::Unsynced) { self.log.last().index } else { leading.stored };
@@ -432,7 +425,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Commits what a quorum has, if the last entry of it is of this term (paper 5.4.2).
+    /// Commits the entries that a quorum has, if the last of them is of this term (paper 5.4.2).
     pub(super) fn advance_commit_index(&mut self, cx: &mut Cx<'_, M>) {
         let Some(index) = self.quorum_match_index() else { return };
         if self.log.term(index) == Some(self.term()) || self.has_flaw(Flaw::OldTerms) {
@@ -442,7 +435,7 @@ impl<M: Machine> Group<M> {
         self.try_finish_transfer(cx);
     }
 
-    /// Continues with everything that takes long, at each heartbeat.
+    /// Does the leader's periodic work: checks for a hung disk, times out a transfer, retransmits, and advances waiting changes.
     pub(super) fn on_heartbeat_timer(&mut self, cx: &mut Cx<'_, M>) {
         let patience = self.config.parameters.timeout_max;
         if self.leading.is_some()
@@ -451,7 +444,7 @@ impl<M: Machine> Group<M> {
                 Duration::from_nanos(patience.as_nanos().saturating_mul(DISK_HANG_TIMEOUTS)),
             )
         {
-            // Its heartbeats would keep the others from electing a leader that can write.
+            // This leader's heartbeats would keep the others from electing one that can write.
             return self.step_election(Raft::resign, cx);
         }
         // The successor needs one round trip to catch up, and one to campaign.
@@ -470,7 +463,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The [invariants](super::invariants) that take time for each follower, and are therefore checked once per heartbeat.
+    /// Asserts the [invariants](super::invariants) that take time for each follower, and are therefore checked once per heartbeat.
     fn assert_progress_invariants(&self) {
         let Some(leading) = &self.leading else { return };
         let last = self.log.last().index;
@@ -485,7 +478,7 @@ impl<M: Machine> Group<M> {
                 "the next entry for {node} leaves no gap"
             );
         }
-        // Members that the log does not name are the word of a peer.
+        // Members that the log does not name are only what a peer has reported.
         if self.members.current_index() > 0 {
             let members = self.members.current();
             debug_assert!(
@@ -499,7 +492,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// A replica has saved its state at a checkpoint. Whoever differs from a majority must stop.
+    /// Records a replica's hash of a checkpoint. Once a quorum agrees on a hash, tells the replicas that differ to halt.
     pub(super) fn on_checkpoint_hash(
         &mut self,
         from: NodeId,

@@ -1,4 +1,4 @@
-//! What a leader knows of a follower, and how many entries may be on their way to it.
+//! The leader's record of each follower's progress, and the flow control of the entries in flight to it.
 //!
 //! Short batches take the control lane, and are retransmitted after a timeout. Long batches take the bulk lane, where they
 //! delay no heartbeat. No timeout suits them, because it would depend on the link. So the leader sends an empty `Append`
@@ -11,51 +11,46 @@ use super::snapshot_transfer::PageWindow;
 use crate::log::Log;
 use crate::messages::SHORT_BATCH_MAX;
 
-/// The maximum number of entries in one message.
 pub(super) const BATCH_ENTRIES_MAX: usize = 1024;
 /// The maximum number of bytes of entries in one message, unless a single entry is longer.
 pub(super) const BATCH_BYTES_MAX: usize = 64 << 10;
-/// The maximum number of batches on their way to one follower, unless they are full. What is proposed meanwhile goes together into
-/// the next one.
+/// The maximum number of batches in flight to one follower, unless they are full. Later proposals go together into the next one.
 const WINDOW_BATCHES: u32 = 2;
-/// The maximum number of bytes of full batches on their way to one follower.
+/// The maximum number of bytes of full batches in flight to one follower.
 const WINDOW_BYTES: usize = 2 << 20;
 /// The bulk lane is congested if a long batch has not arrived after this time, although heartbeats are answered.
 const CONGESTION_DELAY: Duration = Duration::from_secs(1);
-/// The follower then gets short batches for this long. They pass whatever else fills the lane, such as the chunks of files.
+/// A congested follower gets short batches for this long. They overtake whatever fills the bulk lane, such as the chunks of files.
 const CONGESTION_BACKOFF: Duration = Duration::from_secs(30);
-/// A longer entry takes the bulk lane in every protocol, even in a batch of its own.
+/// The longest entry that may take the control lane. A longer one takes the bulk lane in every protocol, even in a batch of its own.
 const CONTROL_LANE_ENTRY_MAX: usize = 10 << 10;
 /// A follower is catching up if it has acknowledged a long batch or asked for a long page within this time.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Long batches on their way to a follower.
+/// The long batches that are in flight to a follower on the bulk lane.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct BulkInFlight {
-    /// The entry before the first of them.
+    /// The index of the entry before the first unacknowledged batch.
     after: u64,
-    /// Their last entry.
+    /// The index of the last entry in flight.
     pub(super) last: u64,
-    /// Whether a loss probe has followed them.
+    /// Whether a loss probe has followed the batches.
     pub(super) is_probed: bool,
-    /// When the first of them left, or the one before it was acknowledged.
+    /// When the first batch was sent, or the one before it was acknowledged.
     since: Time,
 }
 
-/// What a leader knows of a follower.
+/// The leader's record of one follower: its `matchIndex` and `nextIndex`, and the messages in flight to it.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Progress {
     /// The paper's `matchIndex`: the last entry that the follower has on disk.
     ///
     /// In the paper it only rises. Here it falls when the follower turns out to have lost entries with its disk.
     pub(super) match_index: u64,
-    /// Whether `match_index` counts towards a commit.
-    ///
-    /// It does not while the follower has not found out yet what it has forgotten: see [`DiskTrust`](crate::disk_trust::DiskTrust).
+    /// Whether `match_index` counts towards a commit. It does not until the follower has found out what it has forgotten: see
+    /// [`DiskTrust`](crate::disk_trust::DiskTrust).
     pub(super) counts: bool,
-    /// The highest `match_index` of this term.
-    ///
-    /// The leader may have counted it towards a commit, so it tells it to a follower that has started again.
+    /// The highest `match_index` of this term. The leader may have counted it towards a commit, so it tells it to a restarted follower.
     pub(super) promised: u64,
     /// The paper's `nextIndex`: the next entry to send.
     ///
@@ -63,13 +58,13 @@ pub(super) struct Progress {
     pub(super) next_index: u64,
     /// The number of messages with entries that have no answer yet.
     pub(super) in_flight: u32,
-    /// When the last of them left, or the last page.
+    /// When the leader last sent the follower entries, a loss probe, an offer or a page.
     pub(super) sent_at: Time,
-    /// Whether it is unknown where the logs agree. Then one message at a time finds out.
+    /// Whether the leader is still searching for the index up to which the logs agree, with one message at a time.
     pub(super) is_probing: bool,
-    /// Whether the follower gets the leader's state.
+    /// Whether the follower is receiving a snapshot.
     pub(super) is_installing: bool,
-    /// Whether its last acknowledgement came when the entries were committed already: the quorum is faster without it.
+    /// Whether the follower's last acknowledgement was for entries that were committed already, so the quorum is faster without it.
     pub(super) is_spare: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) bulk: Option<BulkInFlight>,
@@ -106,7 +101,7 @@ impl Progress {
         }
     }
 
-    /// Starts anew after the last entry that both have.
+    /// Sets `next_index` back to just after `match_index`, and forgets the messages in flight.
     pub(super) const fn start_probing(&mut self) {
         self.next_index = self.match_index + 1;
         self.in_flight = 0;
@@ -115,22 +110,22 @@ impl Progress {
         self.bulk = None;
     }
 
-    /// The follower has answered a heartbeat, and its log ends at this entry. That need not be on disk, so a hung disk is not
-    /// taken for a busy link.
+    /// Detects a congested bulk lane from the answer to a heartbeat, in which the follower's log ends at `last`. That entry need
+    /// not be on disk, so a hung disk is not taken for a busy link.
     pub(super) fn on_heartbeat_ack<E: Serialize>(&mut self, last: u64, log: &Log<E>, now: Time) {
         self.congested_at.take_if(|at| now.since(*at) >= CONGESTION_BACKOFF);
         let is_stuck =
             |flight: &BulkInFlight| last <= flight.after && now.since(flight.since) >= CONGESTION_DELAY;
         let Some(flight) = self.bulk.filter(is_stuck) else { return };
         let is_news = self.congested_at.replace(now).is_none();
-        // The batch may wait for half a minute, and all commits with it. So its entries leave again, if they can pass it.
+        // The batch may wait for half a minute, and all commits with it. So its entries are resent, if they can overtake it.
         if is_news && log.bytes_between(flight.after, flight.after + 1) <= CONTROL_LANE_ENTRY_MAX {
             self.start_probing();
             self.next_index = flight.after + 1;
         }
     }
 
-    /// Whether the follower answers, and its next entries wait for the link.
+    /// Whether the follower answers heartbeats, while its next entries are stuck in the bulk lane.
     pub(super) fn is_congested(&self, now: Time) -> bool {
         self.congested_at.is_some_and(|at| now.since(at) < CONGESTION_DELAY)
     }
@@ -144,7 +139,7 @@ impl Progress {
         if self.congested_at.is_some() { SHORT_BATCH_MAX } else { BATCH_BYTES_MAX }
     }
 
-    /// Whether there is a next batch, and it may leave.
+    /// Whether there is a next batch, and the window lets it be sent.
     pub(super) fn may_send<E: Serialize>(&self, log: &Log<E>) -> bool {
         if self.next_index > log.last().index || self.is_installing {
             return false;
@@ -174,7 +169,6 @@ impl Progress {
         self.in_flight == 0 && self.bulk.is_none()
     }
 
-    /// A batch with the given number of `entries` leaves.
     pub(super) fn on_sent<E: Serialize>(&mut self, entries: usize, log: &Log<E>, now: Time) {
         let after = self.next_index - 1;
         let last = after + entries as u64;
@@ -188,7 +182,6 @@ impl Progress {
         self.sent_at = now;
     }
 
-    /// The follower has all entries up to this one.
     pub(super) fn on_acknowledged(&mut self, matched: u64, now: Time) {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.advances += u64::from(matched > self.match_index);

@@ -1,4 +1,4 @@
-//! The leader changes the members, or transfers the leadership.
+//! The leader's side of membership changes (paper 6) and of leadership transfer (thesis 3.10).
 
 use seedbed_contract::{Machine, NodeId, Time};
 use seedbed_core_elections::raft::Raft;
@@ -10,20 +10,19 @@ use crate::{
     Refusal,
 };
 
-/// A learner gets its vote once it lacks no more entries than this.
+/// The maximum number of entries that a learner may lack to be promoted to a voter.
 const PROMOTION_LAG_MAX: u64 = 256;
-/// It must also lack no more bytes of committed entries, because the next commit may have to wait for them.
+/// The maximum number of committed bytes that a learner may lack to be promoted. The next commit may have to wait for them.
 const PROMOTION_LAG_BYTES_MAX: usize = 256 << 10;
-/// The clients that wait for a change of members.
 const PENDING_CHANGES_MAX: usize = 64;
 
 impl<M: Machine> Group<M> {
-    /// Begins a change of members.
+    /// Begins a change of members, or answers at once if it is already made or impossible.
     pub(crate) fn change_members(&mut self, asker: Asker, change: MemberChange, cx: &mut Cx<'_, M>) {
         let may_change_members = self.may_change_members();
         let members = self.members.current();
         if !may_change_members || members.is_joint() {
-            // First, this leader ends what has begun. The node of the client asks again.
+            // This leader first completes what has begun. The node of the client asks again.
             return;
         }
         let next = match change {
@@ -46,7 +45,7 @@ impl<M: Machine> Group<M> {
                 if self.quorum_needs(node, cx.now) =>
             {
                 if self.raft.is_new_leader(cx.now) {
-                    // Not all have had the time to answer. The node of the client asks again.
+                    // Not all voters have had the time to answer. The node of the client asks again.
                     return;
                 }
                 Err(MemberError::NoQuorum)
@@ -92,15 +91,15 @@ impl<M: Machine> Group<M> {
         voters.contains(&voter) && voters.len() > 1 && 2 * up < voters.len()
     }
 
-    /// Whether the members can change: a leader must have committed an entry of its own before, or two majorities could
-    /// decide without a common voter.
+    /// Whether this leader has committed the last configuration and an entry of its own term, so that the members may change. An
+    /// earlier change could let two majorities decide without a common voter.
     pub(crate) fn may_change_members(&self) -> bool {
         let is_hasty = self.has_flaw(Flaw::SingleChanges);
         self.leading.as_ref().is_some_and(|leading| self.commit_index >= leading.first_index || is_hasty)
             && self.members.current_index() <= self.commit_index
     }
 
-    /// Takes the next step of a change of members.
+    /// Takes the next step of a change of members: promotes a learner, leaves the joint configuration, or answers the askers.
     pub(super) fn advance_member_change(&mut self, cx: &mut Cx<'_, M>) {
         if !self.may_change_members() {
             return;
@@ -136,7 +135,6 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The group as this node sees it.
     pub(crate) fn group_status(&self) -> Outcome<M::Answer> {
         let followers = self.leading.iter().flat_map(|leading| leading.followers.iter());
         let followers = followers.map(|(node, progress)| (*node, progress.match_index));
@@ -150,7 +148,7 @@ impl<M: Machine> Group<M> {
         }))
     }
 
-    /// Another voter shall lead.
+    /// Begins to transfer the leadership to the voter `to`, and answers without waiting for the result.
     pub(crate) fn transfer_leadership(&mut self, asker: Asker, to: NodeId, cx: &mut Cx<'_, M>) {
         if !self.members.current().is_voter(to) {
             return self.send_answer(asker, Outcome::Refused(MemberError::NoVote.into()), cx);
@@ -163,8 +161,8 @@ impl<M: Machine> Group<M> {
         self.try_finish_transfer(cx);
     }
 
-    /// Lets the voter lead that has most of the log, because this leader is to lose its vote. If it took its own vote, the
-    /// entry that says so would be in its log alone.
+    /// Transfers the leadership to the voter with the highest `matchIndex`, because this leader is to lose its vote. If it took its
+    /// own vote, the entry that says so would be in its log alone.
     fn transfer_to_best_voter(&mut self, cx: &mut Cx<'_, M>) {
         let voters = &self.members.current().voters;
         let Some(leading) = self.leading.as_mut().filter(|leading| leading.transfer.is_none()) else {
@@ -184,7 +182,7 @@ impl<M: Machine> Group<M> {
             && !self.has_flaw(Flaw::BusyTransfer)
     }
 
-    /// Lets the successor lead, once it has all entries.
+    /// Sends `TimeoutNow` to the successor and steps down, once the successor has all entries.
     pub(super) fn try_finish_transfer(&mut self, cx: &mut Cx<'_, M>) {
         let Some(leading) = &self.leading else { return };
         let Some(LeadershipTransfer { to, since }) = leading.transfer else { return };
@@ -203,7 +201,7 @@ impl<M: Machine> Group<M> {
 }
 
 impl Membership {
-    /// Whether a change has been made, so that nothing is left to do.
+    /// Whether these members already reflect the change, so that nothing is left to do.
     fn includes_change(&self, change: MemberChange) -> bool {
         !self.is_joint()
             && match change {

@@ -1,4 +1,4 @@
-//! The leader sends its state to a follower, page by page.
+//! The leader sends a snapshot to a follower, page by page: the chunks of the paper's `InstallSnapshot`.
 //!
 //! A follower asks for the page that it needs next, and asks again at each repeated offer. So a `Fetch` acknowledges all
 //! earlier pages, and a repeated one does not show that a page is lost.
@@ -14,24 +14,24 @@ use serde::Serialize;
 use crate::group::{Cx, Group};
 use crate::messages::{Message, SHORT_BATCH_MAX};
 
-/// No further page leaves for a follower while this many bytes are on their way to it.
+/// No further page is sent to a follower while this many bytes are in flight to it.
 const WINDOW_BYTES: usize = 2 << 20;
-/// Each acknowledged page lets this many pages leave, so the window doubles in each round trip, and no step takes long.
+/// The number of pages sent for each acknowledged one. So the window doubles in each round trip, and no step takes long.
 const PAGES_PER_FETCH: usize = 2;
 /// The window does not grow while pages take longer than this. So on a narrow link, a retransmission repeats few pages.
 const PAGE_DELAY_MAX: Duration = Duration::from_secs(1);
 /// The timeout of a page doubles with each retransmission, at most this many times.
 const BACKOFF_DOUBLINGS_MAX: u32 = 4;
 
-/// The pages that are on their way to one follower.
+/// The pages of a snapshot that are in flight to one follower.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct PageWindow {
-    /// The last entry in the state.
+    /// The last entry in the snapshot.
     at: Position,
     sent: VecDeque<SentPage>,
-    /// The place of the page after them.
+    /// The cursor of the next page to send.
     next: Option<Bytes>,
-    /// When the first of them became the first, or left again.
+    /// When the first page in flight became the first, or was retransmitted.
     since: Time,
     /// How often the timeout is doubled. Only a page that was sent once ends the backoff, as in Karn's algorithm.
     doublings: u32,
@@ -50,7 +50,7 @@ impl PageWindow {
         self.sent.iter().map(|page| page.length).sum()
     }
 
-    /// Short pages cost little, so they leave one for each `Fetch`.
+    /// Whether the pages in flight are long enough for a window. Short pages cost little, so one is sent for each `Fetch`.
     fn is_bulk(&self) -> bool {
         self.bytes_in_flight() > SHORT_BATCH_MAX
     }
@@ -61,7 +61,7 @@ impl PageWindow {
         !self.is_bulk() || now.since(self.since) >= timeout
     }
 
-    /// The follower needs this page next. Returns how many pages may leave.
+    /// Records that the follower needs the page at `place` next. Returns how many pages may be sent.
     fn on_fetch(&mut self, place: &Bytes, now: Time) -> usize {
         let acknowledged = self.sent.iter().position(|page| page.place == place);
         let is_repeated = acknowledged == Some(0);
@@ -87,7 +87,7 @@ impl PageWindow {
         if may_grow { PAGES_PER_FETCH } else { 1 }
     }
 
-    /// The place of the next page, if that may leave.
+    /// Takes the cursor of the next page, if the window has room for it.
     fn take_next_cursor(&mut self) -> Option<Bytes> {
         let has_room = self.sent.is_empty() || self.is_bulk() && self.bytes_in_flight() < WINDOW_BYTES;
         self.next.take_if(|_| has_room)
@@ -95,7 +95,7 @@ impl PageWindow {
 }
 
 impl<M: Machine> Group<M> {
-    /// A follower asks for a page of the offered state.
+    /// Answers a follower's `Fetch` with as many pages of the offered snapshot as the window allows.
     pub(crate) fn on_page_request(&mut self, from: NodeId, at: Position, place: &Bytes, cx: &mut Cx<'_, M>) {
         let Some(leading) = &mut self.leading else { return };
         let Some(offer) = leading.offer.as_mut().filter(|offer| offer.state.at == at) else { return };

@@ -211,7 +211,7 @@ impl<M: Machine> Group<M> {
                 followed.is_some_and(|followed| read.asked <= followed) && (read.index <= applied || stale)
             })
         {
-            self.try_answer_read(read.asker, &read.query, true, cx);
+            self.answer_read(read.asker, &read.query, true, cx);
         }
         self.start_read_index_round(followed, cx);
     }
@@ -232,13 +232,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Answers a read from the machine's present state. Returns false if the read must wait.
-    fn try_answer_read(
-        &mut self,
-        asker: Asker,
-        query: &M::Query,
-        must_answer: bool,
-        cx: &mut Cx<'_, M>,
-    ) -> bool {
+    fn answer_read(&mut self, asker: Asker, query: &M::Query, must_answer: bool, cx: &mut Cx<'_, M>) -> bool {
         let answer = if self.is_applying() { None } else { self.state.machine.query(query, must_answer) };
         let Some(answer) = answer else { return false };
         let index = self.applied();
@@ -248,7 +242,7 @@ impl<M: Machine> Group<M> {
 
     /// Answers a read from this replica's own state, or queues it until the machine has an answer.
     pub(super) fn serve_local_read(&mut self, asker: Asker, query: M::Query, cx: &mut Cx<'_, M>) {
-        if self.try_answer_read(asker, &query, false, cx) {
+        if self.answer_read(asker, &query, false, cx) {
             return;
         }
         if self.local_reads.0.len() >= LOCAL_READS_MAX {
@@ -263,7 +257,7 @@ impl<M: Machine> Group<M> {
         for _ in 0..self.local_reads.0.len() {
             let Some(read) = self.local_reads.0.pop_front() else { return };
             let is_expired = cx.now.since(read.asked) >= LOCAL_READ_TIMEOUT;
-            if only_expired && !is_expired || !self.try_answer_read(read.asker, &read.query, is_expired, cx) {
+            if only_expired && !is_expired || !self.answer_read(read.asker, &read.query, is_expired, cx) {
                 self.local_reads.0.push_back(read);
             }
         }

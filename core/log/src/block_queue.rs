@@ -12,7 +12,7 @@ pub(super) struct BlockQueue<T> {
     len: usize,
 }
 
-struct Location {
+struct BlockOffset {
     block: usize,
     offset: usize,
 }
@@ -57,16 +57,16 @@ impl<T> BlockQueue<T> {
     }
 
     pub(super) fn iter_from(&self, index: usize) -> impl Iterator<Item = &T> {
-        let Location { block, offset } = self.locate(index.min(self.len));
+        let BlockOffset { block, offset } = self.locate(index.min(self.len));
         let first = self.blocks.get(block).map(|items| items.range(offset..));
         first.into_iter().flatten().chain(self.blocks.iter().skip(block + 1).flatten())
     }
 
     #[inline]
-    fn locate(&self, index: usize) -> Location {
+    fn locate(&self, index: usize) -> BlockOffset {
         match index.checked_sub(self.blocks.front().map_or(0, VecDeque::len)) {
-            None => Location { block: 0, offset: index },
-            Some(rest) => Location { block: 1 + rest / BLOCK_LEN, offset: rest % BLOCK_LEN },
+            None => BlockOffset { block: 0, offset: index },
+            Some(rest) => BlockOffset { block: 1 + rest / BLOCK_LEN, offset: rest % BLOCK_LEN },
         }
     }
 }
@@ -76,14 +76,14 @@ impl<T> Index<usize> for BlockQueue<T> {
 
     #[inline]
     fn index(&self, index: usize) -> &T {
-        let Location { block, offset } = self.locate(index);
+        let BlockOffset { block, offset } = self.locate(index);
         &self.blocks[block][offset]
     }
 }
 
 impl<T> IndexMut<usize> for BlockQueue<T> {
     fn index_mut(&mut self, index: usize) -> &mut T {
-        let Location { block, offset } = self.locate(index);
+        let BlockOffset { block, offset } = self.locate(index);
         &mut self.blocks[block][offset]
     }
 }

@@ -12,7 +12,7 @@ use super::entry::SharedEntry;
 use super::group::{Cx, Group};
 use super::lineage::{Lineage, TermMark};
 use super::messages::{Message, Notice};
-use super::stamp::HistoryStamp;
+use super::stamp::LogStamp;
 
 impl<M: Machine> Group<M> {
     /// The last entry in this node's log that it knows to be committed, also from before a restart.
@@ -30,7 +30,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Whether the sender of a stamp and this node have committed entries in logs of different identities.
-    pub(super) fn is_from_other_log(&self, stamp: &HistoryStamp) -> bool {
+    pub(super) fn is_from_other_log(&self, stamp: &LogStamp) -> bool {
         let identities = self.lineage.identity.zip(stamp.identity);
         identities.is_some_and(|(own, other)| own != other)
             && stamp.is_established
@@ -70,7 +70,7 @@ impl<M: Machine> Group<M> {
         &mut self,
         from: NodeId,
         message: &<Self as Protocol>::Message,
-        stamp: Option<&HistoryStamp>,
+        stamp: Option<&LogStamp>,
         cx: &mut Cx<'_, M>,
     ) -> bool {
         if self.leader().is_some() {
@@ -100,8 +100,8 @@ impl<M: Machine> Group<M> {
         let is_of_second_leader = mark.is_some_and(|mark| {
             self.lineage.has_other_leader(*mark) && self.known_commit().term >= mark.term
         });
-        self.continue_unless(is_of_second_leader, from, cx)
-            && self.check_snapshot(from, committed, stamp.and_then(HistoryStamp::lineage), cx)
+        self.check_conflict(is_of_second_leader, from, cx)
+            && self.check_snapshot(from, committed, stamp.and_then(LogStamp::lineage), cx)
     }
 
     /// Checks a leader's entries, which follow on `after`. Halts and returns false if they contradict this node's commits.
@@ -117,7 +117,7 @@ impl<M: Machine> Group<M> {
         let mut positions = positions.map(|(index, entry)| Position { term: entry.term, index });
         let is_contradicted =
             self.contradicts_commit(after) || positions.any(|entry| self.contradicts_commit(entry));
-        self.continue_unless(is_contradicted, leader, cx)
+        self.check_conflict(is_contradicted, leader, cx)
     }
 
     /// Checks a leader's snapshot, which ends with the entry `at`. Halts and returns false if it contradicts this node's commits.
@@ -133,7 +133,7 @@ impl<M: Machine> Group<M> {
             .is_some_and(|lineage| lineage.has_other_entry(known, self.lineage.mark_of_term(known.term)));
         // In one log, the terms never fall.
         let has_earlier_term = at.index >= known.index && at.term < known.term;
-        self.continue_unless(is_lacking || has_earlier_term || self.contradicts_commit(at), leader, cx)
+        self.check_conflict(is_lacking || has_earlier_term || self.contradicts_commit(at), leader, cx)
     }
 
     /// Checks a leader's stamp. Halts and returns false if it contradicts this node's commits. Otherwise, truncates the log before the
@@ -141,7 +141,7 @@ impl<M: Machine> Group<M> {
     pub(super) fn check_leader_stamp(
         &mut self,
         leader: NodeId,
-        stamp: Option<&HistoryStamp>,
+        stamp: Option<&LogStamp>,
         cx: &mut Cx<'_, M>,
     ) -> bool {
         let Some(stamp) = stamp.filter(|_| self.handles_disk_loss()) else { return true };
@@ -149,7 +149,7 @@ impl<M: Machine> Group<M> {
         let other_leaders = stamp.marks.iter().filter(|mark| self.lineage.has_other_leader(**mark));
         if let Some(term) = other_leaders.map(|mark| mark.term).min() {
             // This node's entries from that term on are not those of the leader, although their positions may be the same.
-            if !self.continue_unless(known.index > 0 && known.term >= term, leader, cx) {
+            if !self.check_conflict(known.index > 0 && known.term >= term, leader, cx) {
                 return false;
             }
             let shared =
@@ -192,7 +192,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Halts if `is_contradicted` and the node handles disk loss. Returns whether the node continues.
-    fn continue_unless(&mut self, is_contradicted: bool, leader: NodeId, cx: &mut Cx<'_, M>) -> bool {
+    fn check_conflict(&mut self, is_contradicted: bool, leader: NodeId, cx: &mut Cx<'_, M>) -> bool {
         let halts = is_contradicted && self.handles_disk_loss();
         if halts {
             self.halt_on_conflict(leader, Refusal::Contradicted, cx);

@@ -15,7 +15,7 @@ use super::messages::{Message, Notice};
 use super::notes::RecordedTrust;
 use super::parameters::Flaw;
 use super::recovery::{Recovery, RecoveryReport};
-use super::stamp::{HistoryStamp, StampDetail};
+use super::stamp::{LogStamp, StampDetail};
 
 /// The time for which a restarted node votes only for candidates that have all entries which it may have had itself. Afterwards,
 /// their holders are taken to be permanently gone, and only entries that are known to be committed count.
@@ -52,14 +52,14 @@ pub(super) enum DiskTrust {
 }
 
 /// The content of [`Message::Seen`].
-pub(super) struct RecoveryResponse {
+pub(super) struct RecoveryReply {
     pub(super) term: u64,
     pub(super) committed: Position,
     pub(super) had: Position,
     pub(super) members: Option<Box<Membership>>,
 }
 
-impl RecoveryResponse {
+impl RecoveryReply {
     /// Derives a report from an answer without a stamp. A sender that knows of no entry may have lost its disk, too.
     fn to_report(&self) -> RecoveryReport {
         let last = self.committed.max(self.had);
@@ -181,12 +181,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Answers a [`Message::Returned`]: tells a restarted node which term and entries it may have forgotten.
-    pub(super) fn on_recovery_request(
-        &mut self,
-        from: NodeId,
-        stamp: Option<&HistoryStamp>,
-        cx: &mut Cx<'_, M>,
-    ) {
+    pub(super) fn on_recovery_request(&mut self, from: NodeId, stamp: Option<&LogStamp>, cx: &mut Cx<'_, M>) {
         // An empty node of a growing group knows only the configured voters. The only voter must not take them for those of its log.
         let knows_members = !self.is_host_of_growing_group() || self.log.last().index > 0;
         let members =
@@ -224,11 +219,11 @@ impl<M: Machine> Group<M> {
     }
 
     /// Handles a [`Message::Seen`], which answers this node's [`Message::Returned`].
-    pub(super) fn on_recovery_response(
+    pub(super) fn on_recovery_reply(
         &mut self,
         from: NodeId,
-        seen: RecoveryResponse,
-        stamp: Option<HistoryStamp>,
+        seen: RecoveryReply,
+        stamp: Option<LogStamp>,
         cx: &mut Cx<'_, M>,
     ) {
         let mut is_first_answer = true;

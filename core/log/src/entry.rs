@@ -103,7 +103,7 @@ impl<E> Entry<E> {
 }
 
 impl<E: Serialize> Entry<E> {
-    pub(super) fn size(&self) -> usize {
+    pub(super) fn encoded_len(&self) -> usize {
         postcard::experimental::serialized_size(self).unwrap_or(usize::MAX)
     }
 }

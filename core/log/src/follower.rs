@@ -14,7 +14,7 @@ use super::log::Log;
 use super::members::{Membership, MembershipLog};
 use super::messages::{Message, Notice};
 use super::parameters::Flaw;
-use super::stamp::HistoryStamp;
+use super::stamp::LogStamp;
 use super::state::State;
 
 /// The arguments of `AppendEntries`: the fields of [`Message::Append`].
@@ -66,7 +66,7 @@ impl<M: Machine> Group<M> {
         &mut self,
         from: NodeId,
         AppendArgs { term, after, entries, committed }: AppendArgs<M::Entry>,
-        stamp: Option<&HistoryStamp>,
+        stamp: Option<&LogStamp>,
         cx: &mut Cx<'_, M>,
     ) {
         let follows = self.try_follow(from, term, cx);
@@ -194,14 +194,14 @@ impl<M: Machine> Group<M> {
         term: u64,
         at: Position,
         members: Membership,
-        stamp: Option<HistoryStamp>,
+        stamp: Option<LogStamp>,
         cx: &mut Cx<'_, M>,
     ) {
         let follows = self.try_follow(from, term, cx);
         if !follows {
             return self.acknowledge_entries(from, 0, cx);
         }
-        let lineage = stamp.as_ref().and_then(HistoryStamp::lineage);
+        let lineage = stamp.as_ref().and_then(LogStamp::lineage);
         if !self.check_snapshot(from, at, lineage, cx) || !self.check_leader_stamp(from, stamp.as_ref(), cx) {
             return;
         }

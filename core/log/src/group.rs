@@ -17,7 +17,7 @@ use serde::Serialize;
 use super::apply::LocalReads;
 use super::deferred_drops::DeferredDrops;
 use super::disk::Disk;
-use super::disk_trust::{DiskTrust, RecoveryResponse, VoteFloor};
+use super::disk_trust::{DiskTrust, RecoveryReply, VoteFloor};
 use super::follower::{AppendArgs, IncomingSnapshot, LeaderMatch};
 use super::leader::LeaderState;
 use super::lineage::Lineage;
@@ -28,7 +28,7 @@ use super::notes::DiskHistory;
 use super::parameters::{Config, Flaw};
 use super::requests::ClientRequests;
 use super::signals::{LongAnswers, RequestSignal};
-use super::stamp::{CachedStamp, HistoryStamp};
+use super::stamp::{CachedStamp, LogStamp};
 use super::state::State;
 
 /// A node that replicates a machine, or forwards the requests of its clients to those that do.
@@ -206,7 +206,7 @@ impl<M: Machine> Protocol for Group<M> {
             Input::Members(members) => self.on_members(&members, cx),
             Input::Message { from, message, blob } => match blob.as_ref().and_then(RequestSignal::decode) {
                 Some(signal) => self.on_signal(from, signal, cx),
-                None => self.on_message(from, message, blob.as_ref().and_then(HistoryStamp::decode), cx),
+                None => self.on_message(from, message, blob.as_ref().and_then(LogStamp::decode), cx),
             },
             Input::Timer { timer: Timer::Election(timer) } => {
                 self.step_election(|raft, cx| raft.step(Input::Timer { timer }, cx), cx);
@@ -455,8 +455,7 @@ impl<M: Machine> Group<M> {
                 election::Notice::Leading { .. } => self.become_leader(cx),
                 election::Notice::Following { leader, .. } => {
                     self.foreigner = None;
-                    self.retired
-                        .push_state(self.leading.take().and_then(|leading| leading.into_offered_state()));
+                    self.retired.push_state(self.leading.take().and_then(|leading| leading.into_snapshot()));
                     self.leader_seen_at = cx.now;
                     let is_new_term = self.leader_match.term != self.term();
                     // After an old copy was put back, a term may have two leaders.
@@ -468,8 +467,7 @@ impl<M: Machine> Group<M> {
                     self.resend_requests(cx);
                 }
                 election::Notice::SteppedDown { .. } if self.leading.is_some() => {
-                    self.retired
-                        .push_state(self.leading.take().and_then(|leading| leading.into_offered_state()));
+                    self.retired.push_state(self.leading.take().and_then(|leading| leading.into_snapshot()));
                     self.leader_seen_at = cx.now;
                 }
                 _ => {}
@@ -543,7 +541,7 @@ impl<M: Machine> Group<M> {
         &mut self,
         from: NodeId,
         message: <Self as Protocol>::Message,
-        stamp: Option<HistoryStamp>,
+        stamp: Option<LogStamp>,
         cx: &mut Cx<'_, M>,
     ) {
         if let Some(stamp) = &stamp {
@@ -556,7 +554,7 @@ impl<M: Machine> Group<M> {
         if !self.check_stale_leader(from, &message, stamp.as_ref(), cx) {
             return;
         }
-        self.record_sign_of_life(from, &message, cx);
+        self.record_liveness(from, &message, cx);
         match message {
             Message::Election { message, tip } => self.on_election(from, message, tip, stamp.as_ref(), cx),
             Message::Append { term, after, entries, committed } => {
@@ -585,16 +583,11 @@ impl<M: Machine> Group<M> {
             }
             Message::Fetch { at, place } => self.on_page_request(from, at, &place, cx),
             Message::Page { at, place, page } => self.on_snapshot_page(from, at, &place, page, cx),
-            Message::Checked { index, hash } => self.on_checkpoint_hash(from, index, hash, cx),
+            Message::Checked { index, hash } => self.on_state_hash(from, index, hash, cx),
             Message::Diverged { index, hash } => self.on_diverged(index, hash, cx),
             Message::Returned => self.on_recovery_request(from, stamp.as_ref(), cx),
             Message::Seen { term, committed, had, members } => {
-                self.on_recovery_response(
-                    from,
-                    RecoveryResponse { term, committed, had, members },
-                    stamp,
-                    cx,
-                );
+                self.on_recovery_reply(from, RecoveryReply { term, committed, had, members }, stamp, cx);
             }
             Message::Stored { .. }
             | Message::Kept(_)
@@ -606,12 +599,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Counts requests and replies as signs of life. On a narrow link, heartbeats and their answers may queue behind them.
-    fn record_sign_of_life(
-        &mut self,
-        from: NodeId,
-        message: &<Self as Protocol>::Message,
-        cx: &mut Cx<'_, M>,
-    ) {
+    fn record_liveness(&mut self, from: NodeId, message: &<Self as Protocol>::Message, cx: &mut Cx<'_, M>) {
         match message {
             Message::Request { .. }
             | Message::Appended { .. }
@@ -630,7 +618,7 @@ impl<M: Machine> Group<M> {
         from: NodeId,
         message: raft::Message,
         tip: Tip,
-        stamp: Option<&HistoryStamp>,
+        stamp: Option<&LogStamp>,
         cx: &mut Cx<'_, M>,
     ) {
         self.cluster_commit = self.cluster_commit.max(tip.committed);

@@ -171,7 +171,7 @@ impl<E: Serialize> Log<E> {
     }
 
     pub(super) fn push(&mut self, entry: SharedEntry<E>) {
-        let size = entry.size();
+        let size = entry.encoded_len();
         self.push_sized(entry, size);
     }
 

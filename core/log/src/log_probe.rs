@@ -137,12 +137,12 @@ impl<M: Machine> WatchedLog<M> {
         if let Some(node) = node {
             self.announce_leader(node, &logs);
         }
-        match as_log_observation(what) {
+        match as_log_event(what) {
             Some(Observation::Notice {
                 node,
                 notice: Notice::Election(election::Notice::Leading { term }),
             }) if self.leading[node.0 as usize] == Some(*term) => {}
-            Some(of_log) => self.probe.on_observation(of_log, &logs, &mut self.findings),
+            Some(of_log) => self.probe.on_event(of_log, &logs, &mut self.findings),
             None => {}
         }
         // The log answers the protocol, not the client. So its answers are not events of the run, and the node's state tells them.
@@ -164,11 +164,7 @@ impl<M: Machine> WatchedLog<M> {
         let before = std::mem::replace(&mut self.leading[node.0 as usize], term);
         if let Some(term) = term.filter(|term| Some(*term) != before) {
             let notice = Notice::Election(election::Notice::Leading { term });
-            self.probe.on_observation(
-                Observation::Notice { node, notice: &notice },
-                logs,
-                &mut self.findings,
-            );
+            self.probe.on_event(Observation::Notice { node, notice: &notice }, logs, &mut self.findings);
         }
     }
 
@@ -196,9 +192,7 @@ const fn acting_node<P: EmbedsLog>(what: &Observation<'_, P>) -> Option<NodeId> 
 }
 
 /// Converts an event of the protocol into an event of its log, if it is one.
-fn as_log_observation<'a, P: EmbedsLog>(
-    what: &Observation<'a, P>,
-) -> Option<Observation<'a, Group<P::Machine>>> {
+fn as_log_event<'a, P: EmbedsLog>(what: &Observation<'a, P>) -> Option<Observation<'a, Group<P::Machine>>> {
     Some(match *what {
         Observation::Sent { from, to, message } => {
             Observation::Sent { from, to, message: P::log_message(message)? }

@@ -270,8 +270,9 @@ impl<E: Data, Q: Data, A: Data> Wire for Message<E, Q, A> {
                 *committed == Position::default()
             }
             Self::Append { entries, .. } => {
-                let room_left =
-                    entries.iter().try_fold(SHORT_BATCH_MAX, |room, entry| room.checked_sub(entry.size()));
+                let room_left = entries
+                    .iter()
+                    .try_fold(SHORT_BATCH_MAX, |room, entry| room.checked_sub(entry.encoded_len()));
                 room_left.is_none()
             }
             _ => false,

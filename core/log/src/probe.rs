@@ -195,7 +195,7 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
                     self.judge_answer(node, &query, answer, view.now(), findings);
                 }
             }
-            other => self.on_observation(other, view, findings),
+            other => self.on_event(other, view, findings),
         }
     }
 
@@ -278,7 +278,7 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     /// Handles all events but commands and replies.
-    pub(super) fn on_observation(
+    pub(super) fn on_event(
         &mut self,
         what: Observation<'_, Group<M>>,
         view: &dyn View<Group<M>>,
@@ -373,7 +373,7 @@ impl<M: Machine> GroupProbe<M> {
         findings: &mut Findings,
     ) {
         self.check_log(node, view, findings);
-        self.check_answer_is_committed(index, view, findings);
+        self.check_answered_entry(index, view, findings);
     }
 
     pub(super) fn why_not_judged(&self, check: &str) -> Option<String> {
@@ -410,7 +410,7 @@ impl<M: Machine> GroupProbe<M> {
             Notice::Election(election::Notice::Campaigning { .. }) => findings.add("elections", 1.0),
             Notice::Checkpoint { .. } => {
                 findings.add("checkpoints", 1.0);
-                self.check_checkpoint_hash(node, view, findings);
+                self.check_state_hash(node, view, findings);
             }
             Notice::Installed { .. } => findings.add("installed", 1.0),
             // No fault changes a record in silence, so the node itself has left its log in this state.
@@ -714,7 +714,7 @@ impl<M: Machine> GroupProbe<M> {
 
     /// Compares the checkpoint that a node has just saved with those of others. The replicas do that, too, but they halt only a node
     /// that differs from a majority.
-    fn check_checkpoint_hash(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
+    fn check_state_hash(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let Some(CheckpointHash { index, hash }) = view.state(node).and_then(|state| state.disk.checked)
         else {
             return;
@@ -731,12 +731,7 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     /// Checks that the entry which an answer to a client names is committed.
-    fn check_answer_is_committed(
-        &mut self,
-        version: u64,
-        view: &dyn View<Group<M>>,
-        findings: &mut Findings,
-    ) {
+    fn check_answered_entry(&mut self, version: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let index = version.saturating_sub(self.offset);
         // An answer may still be on its way when the last disk with its entry is lost.
         self.acknowledged =

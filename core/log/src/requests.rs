@@ -448,7 +448,7 @@ impl<M: Machine> Group<M> {
     ) -> Result<(), Refusal> {
         let (term, at, draw) = (self.term(), self.clock.time_at(cx.now), cx.dice.below(u64::MAX));
         let whole = Entry { term, at, payload: Payload::Change { request, draw, entry } };
-        let size = whole.size();
+        let size = whole.encoded_len();
         if size > M::CHANGE_MAX {
             return Err(Refusal::TooLarge);
         }

@@ -15,7 +15,7 @@ use super::recovery::RecoveryReport;
 
 /// A summary of the sender's history, by which the receiver detects another log or a fork.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) struct HistoryStamp {
+pub(super) struct LogStamp {
     pub(super) identity: Option<u64>,
     /// Whether the sender knows a committed entry. Until then, the log of another first leader may replace its own.
     pub(super) is_established: bool,
@@ -46,11 +46,11 @@ pub(super) enum StampDetail {
 /// The last stamp without a detail, encoded. Nearly every message gets the same one.
 #[derive(Clone, Debug)]
 pub(super) struct CachedStamp {
-    stamp: HistoryStamp,
+    stamp: LogStamp,
     blob: Blob,
 }
 
-impl HistoryStamp {
+impl LogStamp {
     pub(super) fn decode(blob: &Blob) -> Option<Self> {
         postcard::from_bytes(blob.bytes()?).ok()
     }
@@ -100,7 +100,7 @@ impl<M: Machine> Group<M> {
         let mut terms = SmallVec::<[u64; 4]>::from_slice(terms);
         terms.extend(self.leads().then(|| self.term()));
         terms.dedup();
-        let stamp = HistoryStamp {
+        let stamp = LogStamp {
             identity: self.lineage.identity,
             is_established: self.known_commit().index > 0,
             version_floor: self.history.version_floor,

@@ -89,7 +89,7 @@ struct OfferedSnapshot<M: Machine> {
 }
 
 impl<M: Machine> LeaderState<M> {
-    pub(super) fn into_offered_state(self) -> Option<State<M>> {
+    pub(super) fn into_snapshot(self) -> Option<State<M>> {
         self.offer.map(|offer| offer.state)
     }
 }
@@ -493,13 +493,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Records a replica's hash of a checkpoint. Once a quorum agrees on a hash, tells the replicas that differ to halt.
-    pub(super) fn on_checkpoint_hash(
-        &mut self,
-        from: NodeId,
-        index: u64,
-        hash: [u8; 32],
-        cx: &mut Cx<'_, M>,
-    ) {
+    pub(super) fn on_state_hash(&mut self, from: NodeId, index: u64, hash: [u8; 32], cx: &mut Cx<'_, M>) {
         let is_compared = (self.is_compared)(&self.state.machine);
         let Some(leading) = self.leading.as_mut().filter(|_| is_compared) else { return };
         if !leading.checks.contains_key(&index) && leading.checks.len() >= COMPARED_CHECKPOINTS_MAX {

@@ -7,6 +7,15 @@
 //! Sources: D. Ongaro and J. Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014 ("paper"), and
 //! D. Ongaro, "Consensus: Bridging Theory and Practice", 2014 ("thesis").
 //!
+//! # Read first
+//!
+//! 1. `group.rs`: the state of a replica, and its `step`.
+//! 2. `leader/mod.rs`: how the leader replicates entries, and commits them.
+//! 3. `follower.rs`: how a follower accepts entries and snapshots.
+//!
+//! `probe.rs`, `log_probe.rs`, `case_counts.rs`, `conditions.rs` and `disk_losses.rs` are only probes: they check a run from
+//! outside, and no replica uses them.
+//!
 //! # The path of a request
 //!
 //! ```text

@@ -100,6 +100,7 @@ pub enum Command<E, Q> {
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub enum Message<E, Q, A> {
     /// A message of the election, such as the paper's `RequestVote` or a heartbeat.
+    #[doc(alias = "RequestVote")]
     Election {
         /// The message.
         message: raft::Message,
@@ -107,6 +108,7 @@ pub enum Message<E, Q, A> {
         tip: Tip,
     },
     /// To a follower: entries, which follow on `after`. This is the paper's `AppendEntries`.
+    #[doc(alias = "AppendEntries")]
     Append {
         /// The leader's term.
         term: u64,
@@ -119,6 +121,7 @@ pub enum Message<E, Q, A> {
     },
     /// To the leader: the follower has all entries up to this one on disk. This is the reply to `AppendEntries` with
     /// `success` set. A deposed leader gets it too, with the later term and no entry.
+    #[doc(alias = "AppendEntriesResponse")]
     Appended {
         /// The follower's term.
         term: u64,
@@ -129,6 +132,7 @@ pub enum Message<E, Q, A> {
     },
     /// To the leader: the follower lacks the entry on which the others should follow. This is the reply that rejects
     /// `AppendEntries` because the consistency check has failed (paper 5.3).
+    #[doc(alias = "AppendEntriesResponse")]
     Lacking {
         /// The follower's term.
         term: u64,
@@ -153,6 +157,7 @@ pub enum Message<E, Q, A> {
     /// From a node to itself: the leader's snapshot up to this entry is durable, and can be installed.
     Install(Position),
     /// To a voter: the leader asks it to lead. This is `TimeoutNow` (thesis 3.10).
+    #[doc(alias = "TimeoutNow")]
     TakeOver {
         /// The leader's term.
         term: u64,
@@ -180,6 +185,7 @@ pub enum Message<E, Q, A> {
     },
     /// To a follower: the offer of a snapshot, because the entries that it needs are compacted. With `Fetch` and `Page`, this is
     /// the paper's `InstallSnapshot`.
+    #[doc(alias = "InstallSnapshot")]
     Offer {
         /// The leader's term.
         term: u64,
@@ -196,6 +202,7 @@ pub enum Message<E, Q, A> {
         place: Bytes,
     },
     /// To a follower: a page of an offered snapshot, which the paper calls a chunk.
+    #[doc(alias = "InstallSnapshot")]
     Page {
         /// The last entry in the snapshot.
         at: Position,
@@ -221,8 +228,10 @@ pub enum Message<E, Q, A> {
     /// To all voters: the sender has started, and may hold an old copy of its disk.
     ///
     /// Raft has no such message, because it assumes that disks forget nothing. It is the `Recovery` message of Viewstamped Replication.
+    #[doc(alias = "Recovery")]
     Returned,
     /// Answers [`Returned`](Self::Returned), as `RecoveryResponse` does in Viewstamped Replication.
+    #[doc(alias = "RecoveryResponse")]
     Seen {
         /// The sender's `currentTerm`. The receiver may have voted in that term, so it does not vote in it again.
         term: u64,

@@ -35,7 +35,7 @@ pub struct Schedule {
     impacts: Vec<Impact>,
     /// The next fault of each generator, and the ends of those that have begun.
     due: BTreeMap<Moment, DueFault>,
-    active: ActiveFaults,
+    covers: ActiveFaults,
     /// The crashes and pauses of nodes that have not joined. Only those that last until the join concern the run.
     latent: BTreeMap<NodeId, Vec<Latent>>,
     upcoming: Upcoming,
@@ -151,7 +151,7 @@ impl Default for Schedule {
             addresses: Vec::new(),
             impacts: Vec::new(),
             due: BTreeMap::new(),
-            active: ActiveFaults::default(),
+            covers: ActiveFaults::default(),
             latent: BTreeMap::new(),
             upcoming: Upcoming::default(),
             order: 0,
@@ -225,14 +225,14 @@ impl Schedule {
             self.pop(scene, keys);
         }
         self.impacts = impacts;
-        self.active = ActiveFaults::default();
+        self.covers = ActiveFaults::default();
         self.latent.clear();
     }
 
     /// Removes all faults that have not begun, and the ends of those that have.
     pub fn clear(&mut self) {
         self.due.clear();
-        self.active = ActiveFaults::default();
+        self.covers = ActiveFaults::default();
         self.latent.clear();
         self.next = Time::MAX;
     }
@@ -339,7 +339,7 @@ impl Schedule {
     pub(crate) fn take_planned(&mut self) -> Vec<Action> {
         let planned = std::mem::take(&mut self.due).into_iter().filter_map(|(moment, due)| match due {
             DueFault::Act(action) => Some(action),
-            DueFault::End { begun, .. } => self.active.end(&begun, moment.at),
+            DueFault::End { begun, .. } => self.covers.end(&begun, moment.at),
             DueFault::Fire { .. } | DueFault::Strike { .. } => None,
         });
         let planned = planned.collect();
@@ -349,7 +349,7 @@ impl Schedule {
 
     /// Notes a crash that no generator has made, and plans its end.
     pub(crate) fn add_outage(&mut self, node: NodeId, loss: Loss, until: Time) {
-        self.active.keep_down(node, until);
+        self.covers.keep_down(node, until);
         self.insert(until, DueFault::End { begun: Action::Crash { node, loss }, fault: None });
     }
 
@@ -360,7 +360,7 @@ impl Schedule {
             DueFault::Act(action) => {
                 if let Action::Crash { node, .. } = action {
                     // The list has its own restart.
-                    self.active.keep_down(node, Time::MAX);
+                    self.covers.keep_down(node, Time::MAX);
                 }
                 let mut actions = Vec::new();
                 self.begin_latent(&action, at, targets, &mut actions);
@@ -368,7 +368,7 @@ impl Schedule {
                 Step { fault: None, actions }
             }
             DueFault::End { begun, fault } => {
-                Step { fault, actions: Vec::from_iter(self.active.end(&begun, at)) }
+                Step { fault, actions: Vec::from_iter(self.covers.end(&begun, at)) }
             }
             DueFault::Fire { generator, nth } => {
                 if !self.generators[generator].kind.has(nth) {
@@ -477,7 +477,7 @@ impl Schedule {
                 latent.push(Latent { action: begun.clone(), until, generator });
             } else {
                 self.begin_latent(&begun, at, targets, &mut actions);
-                self.active.begin(&begun, until, targets, &mut actions);
+                self.covers.begin(&begun, until, targets, &mut actions);
             }
             if lasts.is_some() && end_of(&begun).is_some() {
                 self.insert(until, DueFault::End { begun, fault: Some(address) });
@@ -490,7 +490,7 @@ impl Schedule {
     fn begin_latent(&mut self, action: &Action, now: Time, targets: &Targets<'_>, out: &mut Vec<Action>) {
         let Action::Join { node } = action else { return };
         for latent in self.latent.remove(node).into_iter().flatten().filter(|latent| latent.until > now) {
-            self.active.begin(&latent.action, latent.until, targets, out);
+            self.covers.begin(&latent.action, latent.until, targets, out);
             self.impacts[latent.generator] = Impact::Struck;
         }
     }

@@ -59,7 +59,7 @@ pub struct Observer<P: Subject> {
     /// What was measured in the warm-up, which is left out.
     warm_up: Option<WarmUp>,
     /// In the overtime: the findings of the planned end.
-    frozen_findings: Option<Box<Findings>>,
+    figures: Option<Box<Findings>>,
     /// Tells another thread that the run makes progress.
     pub(crate) monitor: Arc<Monitor>,
     /// Commands from recordings that have no reply yet.
@@ -114,9 +114,9 @@ impl<P: Subject> Observer<P> {
     pub fn of_run(prepared: &PreparedRun<P>, config: &P::Config, keys: &Keys) -> Self {
         let description = &*prepared.description;
         let mut checks = prepared.plan.workload.spec().checks(description.checks());
-        let conditions = [description.conditions(), prepared.election_metrics.conditions.clone()].concat();
+        let conditions = [description.conditions(), prepared.election_offer.conditions.clone()].concat();
         let nodes = prepared.plan.setup.nodes;
-        let mut probe = Probes::new(config, nodes, description, &prepared.election_metrics);
+        let mut probe = Probes::new(config, nodes, description, &prepared.election_offer);
         probe
             .elections
             .iter_mut()
@@ -176,7 +176,7 @@ impl<P: Subject> Observer<P> {
             contents: None,
             idle: IdleTimers::default(),
             warm_up: None,
-            frozen_findings: None,
+            figures: None,
             request_log: RequestLog::new(&prepared.plan, RequestDetail::Charts),
             monitor: Arc::default(),
             recorded: BTreeSet::new(),

@@ -76,7 +76,7 @@ pub struct PreparedRun<P: Subject> {
     /// Whether the machines have given the nodes a configuration that no parameters could.
     pub(crate) is_beyond_parameters: bool,
     pub(crate) model_remarks: ModelRemarks,
-    pub(crate) election_metrics: Arc<ElectionMetricSet>,
+    pub(crate) election_offer: Arc<ElectionMetricSet>,
     /// What each node finds on a new disk.
     pub(crate) initial_log: Arc<[P::Record]>,
     /// For each class, the configuration of its nodes, if they have one of their own.
@@ -101,22 +101,22 @@ pub fn driver_of<P: Subject>(prepared: &PreparedRun<P>) -> Option<&dyn Driver<P>
 
 /// Whether a world will be copied.
 #[derive(Clone, Copy, Eq, PartialEq)]
-pub(super) enum Cloning {
-    Never,
-    Expected,
+pub(super) enum Copies {
+    None,
+    Some,
 }
 
 /// A configuration as the run with this seed has it.
-pub(super) fn run_config<P: Subject>(config: &Arc<P::Config>, seed: u64, copies: Cloning) -> Arc<P::Config> {
+pub(super) fn of_run<P: Subject>(config: &Arc<P::Config>, seed: u64, copies: Copies) -> Arc<P::Config> {
     let config = P::config_of_run(config, seed).map_or_else(|| config.clone(), Arc::new);
-    let for_copies = if copies == Cloning::Expected { P::config_for_copies(&config) } else { None };
+    let for_copies = if copies == Copies::Some { P::config_for_copies(&config) } else { None };
     for_copies.map_or(config, Arc::new)
 }
 
 impl<P: Subject> PreparedRun<P> {
     /// The configuration of the run with this seed.
     pub fn config_of(&self, seed: u64) -> Arc<P::Config> {
-        run_config::<P>(&self.config, seed, Cloning::Never)
+        of_run::<P>(&self.config, seed, Copies::None)
     }
 
     /// The world and its observer, before the first moment.
@@ -127,12 +127,12 @@ impl<P: Subject> PreparedRun<P> {
         options: &mut Options<'_>,
         trial: Option<&'a Trial>,
     ) -> Run<'a, P> {
-        self.begin_retaining(Retention::Everything, seed, encoding, options, trial)
+        self.begin_keeping(Retention::Everything, seed, encoding, options, trial)
     }
 
-    fn begin_retaining<'a>(
+    fn begin_keeping<'a>(
         &'a self,
-        retention: Retention,
+        keeping: Retention,
         seed: u64,
         encoding: Encoding,
         options: &mut Options<'_>,
@@ -160,13 +160,13 @@ impl<P: Subject> PreparedRun<P> {
             setup.network = setup.network.with_meter(Meter::new(setup.nodes, kinds));
         }
         let copies = match trial.map(|trial| &trial.branches) {
-            None | Some(Branches::None) => Cloning::Never,
-            Some(_) => Cloning::Expected,
+            None | Some(Branches::None) => Copies::None,
+            Some(_) => Copies::Some,
         };
-        let may_save = retention == Retention::OnlyReadable && self.never_reads_disks(&keys);
+        let may_save = keeping == Retention::OnlyReadable && self.never_reads_disks(&keys);
         let savings = if may_save { self.description.declarations().savings } else { None };
         let of_run = |config: &Arc<P::Config>| {
-            let config = run_config::<P>(config, seed, copies);
+            let config = of_run::<P>(config, seed, copies);
             savings.and_then(|with_savings| with_savings(&config)).map_or(config, Arc::new)
         };
         let mut world = World::new(of_run(&self.config), setup, JobRunner::registered());
@@ -256,8 +256,8 @@ impl<P: Subject> PreparedRun<P> {
     ) -> Examined {
         let panicked = |at, panic| Some(RunFailure::of_panic(at, panic));
         let is_plain = trial.is_none() && watch.is_none() && options.faults.is_none();
-        let retention = if is_plain { Retention::OnlyReadable } else { Retention::Everything };
-        let mut run = match catch(|| self.begin_retaining(retention, seed, encoding, &mut options, trial)) {
+        let keeping = if is_plain { Retention::OnlyReadable } else { Retention::Everything };
+        let mut run = match catch(|| self.begin_keeping(keeping, seed, encoding, &mut options, trial)) {
             Ok(run) => run,
             Err(panic) => {
                 let details = RunDetails { place: panic.place.clone(), ..RunDetails::default() };

@@ -12,7 +12,7 @@ use seedbed_sim::fault::{Generator, Kind};
 use super::coarse_relay::CoarseRelay;
 use super::command_sample::{CommandSample, sample_workloads};
 use super::past::Past;
-use super::prepared_run::{Cloning, Encoding, NO_REAL_ENGINE, Options, PreparedRun, run_config};
+use super::prepared_run::{Copies, Encoding, NO_REAL_ENGINE, Options, PreparedRun, of_run};
 use super::trial::{Examined, Listener, Relay, Trial};
 use crate::common::description::Nature;
 use crate::common::event_log::Logger;
@@ -295,7 +295,7 @@ impl<P: Subject> Ready for PreparedRun<P> {
 
     fn model<'a>(&'a self, spec: &'a ExploreSpec) -> Box<dyn Model + 'a> {
         Box::new(TypedModel::new(
-            run_config::<P>(&self.config, 0, Cloning::Expected),
+            of_run::<P>(&self.config, 0, Copies::Some),
             &*self.description,
             &self.plan,
             spec,
@@ -354,7 +354,7 @@ impl<P: Subject> Ready for PreparedRun<P> {
     }
 
     fn metrics(&self) -> Vec<Metric> {
-        [self.description.metrics(), self.election_metrics.metrics.clone()].concat()
+        [self.description.metrics(), self.election_offer.metrics.clone()].concat()
     }
 
     fn directions(&self) -> Directions {

@@ -149,7 +149,7 @@ impl<P: Subject> Registration<P> {
         let client_roles = self.description.roles().iter().copied().filter(is_target).collect();
         Ok(PreparedRun {
             client_roles,
-            election_metrics: ElectionMetricSet::of(&*self.description).into(),
+            election_offer: ElectionMetricSet::of(&*self.description).into(),
             config: Arc::new(config),
             parameters: parameters.map_or_else(String::new, in_lines),
             model_remarks,

@@ -14,7 +14,7 @@ impl<P: Subject> Observer<P> {
         probe.raw.0 = self.probe.raw.0.take();
         let mut frozen_findings = self.findings.clone();
         probe.observe(Observation::End, view, &mut frozen_findings);
-        self.frozen_findings = Some(Box::new(frozen_findings));
+        self.figures = Some(Box::new(frozen_findings));
         if let Some(mut raw) = self.raw.0.take() {
             raw.observe(&Observation::End, view);
             raw.record_end(view.now());
@@ -23,7 +23,7 @@ impl<P: Subject> Observer<P> {
 
     /// Restores the findings of the planned end, but keeps all violations and their evidence. Does nothing without an overtime.
     pub(super) fn discard_overtime_metrics(&mut self) {
-        let Some(frozen_findings) = self.frozen_findings.take() else { return };
+        let Some(frozen_findings) = self.figures.take() else { return };
         let Findings { violations, violated, evidence, .. } = std::mem::take(&mut self.findings);
         self.findings = Findings { violations, violated, evidence, ..*frozen_findings };
     }

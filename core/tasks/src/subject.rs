@@ -19,7 +19,7 @@ use crate::cluster::{
 };
 use crate::experiment::raw::ClusterWriter;
 use crate::experiment::workload::recorded;
-use crate::hub::time_sharing::slots;
+use crate::hub::time_sharing::core_slots;
 
 impl Subject for Cluster {
     type Settings = Parameters;
@@ -159,7 +159,7 @@ impl Subject for Cluster {
                 ("tasks failed", hub.ended().failed.to_string()),
                 ("decisions", hub.rules().decisions().to_string()),
             ];
-            return log.into_iter().chain(facts).chain(hub.concerns()).collect();
+            return log.into_iter().chain(facts).chain(hub.operator_warnings()).collect();
         }
         let Some(worker) = self.worker() else { return Vec::new() };
         vec![
@@ -196,7 +196,7 @@ impl Subject for Cluster {
             Gauge::number(
                 "seedbed_workers_rested",
                 "Workers whose failed tasks succeed elsewhere.",
-                hub.rested_workers().count() as u64,
+                hub.describe_quarantined().count() as u64,
             ),
         ];
         gauges.extend(hub_node.log().group_gauges());
@@ -299,7 +299,7 @@ impl Subject for Cluster {
 
     fn jobs_max(config: &Config, node: NodeId) -> Option<u32> {
         // A worker starts a copy only if it has a free slot, and a revoked copy frees its slots at once.
-        Self::cores(config, node).map(|(cores, _)| slots(cores, &config.worker(node).tags))
+        Self::cores(config, node).map(|(cores, _)| core_slots(cores, &config.worker(node).tags))
     }
 
     fn issued_numbers(reply: &Reply) -> Vec<u64> {

@@ -18,7 +18,7 @@ use super::signal::Signal;
 use super::upgrade::JOBS_ALWAYS_SAVED;
 use super::{Cx, questions};
 use crate::call::MODULE_BYTES_MAX;
-use crate::hub::state::jobs::KEEPS_JOB;
+use crate::hub::state::jobs::KEEP_JOB_MARKER;
 use crate::hub::{Event, Hub, TaskId, TaskStage};
 
 /// The maximum number of clients that wait for tasks to end.
@@ -80,7 +80,7 @@ impl HubNode {
             return self.reply(id, Reply::Refused(refusal), cx);
         }
         let is_early = cx.version >= JOBS_ALWAYS_SAVED && !self.hub().rules().sends_ahead();
-        let mark = if is_early { KEEPS_JOB } else { NOBODY };
+        let mark = if is_early { KEEP_JOB_MARKER } else { NOBODY };
         match command {
             Command::Submit { user, tasks, edges, wait } => {
                 self.submit(id, Event::Submit { command: mark, user, tasks, edges }, wait, cx);

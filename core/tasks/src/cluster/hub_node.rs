@@ -414,7 +414,7 @@ impl HubNode {
 
     /// Tells the hub of the workers that cannot return. One that is still registered must get no further task.
     fn forget_revoked(&mut self, cx: &mut Cx<'_>) {
-        if self.hub().rules().tracks_strays()
+        if self.hub().rules().tracks_orphaned_runs()
             && std::mem::take(&mut self.may_await_revoked)
             && let Some(members) = &self.members
         {
@@ -493,7 +493,7 @@ impl HubNode {
     fn join(&mut self, worker: Identity, begun: u64, capacity: Capacity, cx: &mut Cx<'_>) {
         let registered = self.log.machine().begun(worker);
         let is_registered = registered == Some(begun);
-        let offers_programs = self.hub().rules().tracks_strays() && capacity.offers_programs();
+        let offers_programs = self.hub().rules().tracks_orphaned_runs() && capacity.offers_programs();
         let has_other_life = registered.is_some() || self.restarts.has_admitted_other(worker, begun);
         // The entries before this request may yet give a program to that life.
         let may_get_programs = offers_programs && has_other_life && has_unapplied_entries(&self.log);
@@ -550,7 +550,7 @@ impl HubNode {
         const CLOCK_ERROR_MAX: Duration = Duration::from_secs(86_400);
         cx.program_version >= SPARES_LATER_COPIES
             && self.config.is_replicated()
-            && !self.hub().has_numbered(copy)
+            && !self.hub().is_copy_id_used(copy)
             && copy < first_copy_at(cx.wall + CLOCK_ERROR_MAX)
     }
 
@@ -574,7 +574,7 @@ impl HubNode {
         let copies = hub.dropped(worker, &has);
         // A lost copy that has not returned with its worker would use cores that the hub takes for free.
         let is_wanted = if hub.rules().tracks_incidents() { Hub::is_current } else { Hub::is_wanted };
-        let unwanted = has.into_iter().filter(|copy| !is_wanted(hub, *copy) && !hub.is_spared(*copy));
+        let unwanted = has.into_iter().filter(|copy| !is_wanted(hub, *copy) && !hub.must_run_to_end(*copy));
         let unwanted: Vec<CopyId> = unwanted.filter(|copy| !self.may_be_of_successor(*copy, cx)).collect();
         // Each order of data comes with an assignment.
         if !unwanted.is_empty() || !outbox.assign.is_empty() {

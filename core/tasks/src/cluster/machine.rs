@@ -12,7 +12,7 @@ use super::messages::{Query, Refusal, Reply};
 use super::questions;
 use super::shutdown::AFTER_SHUTDOWN;
 use crate::hub::data::reports::{DISK_TAG, DataReport};
-use crate::hub::{self, BUDGET, Capacity, CopyId, Event, Hub, HubLoader, Output, Rules, SlicedEvent};
+use crate::hub::{self, Capacity, CopyId, Event, Hub, HubLoader, Output, Rules, STEP_BUDGET, SlicedEvent};
 use crate::trust::Identity;
 
 /// A hub and its log.
@@ -147,7 +147,7 @@ impl ReplicatedHub {
         outputs: &mut Vec<Output>,
         progress: &mut Progress,
     ) -> bool {
-        let mut budget = BUDGET;
+        let mut budget = STEP_BUDGET;
         while let Some(event) = events.get(progress.done) {
             let when = (moment.now, moment.draw.wrapping_add(progress.done as u64));
             let refusal =
@@ -286,7 +286,7 @@ impl Machine for ReplicatedHub {
         }
         let when = (moment.now, self.draw.wrapping_add(moment.index));
         self.resume(|machine, progress| {
-            machine.decide(when, &Event::Tick, outputs, (progress, &mut { BUDGET }))
+            machine.decide(when, &Event::Tick, outputs, (progress, &mut { STEP_BUDGET }))
         })
         .is_some()
     }
@@ -305,7 +305,7 @@ impl Machine for ReplicatedHub {
     }
 
     fn shed(&mut self) -> bool {
-        self.hub.shed()
+        self.hub.free_some_tasks()
     }
 
     fn load(&mut self, page: &[u8]) -> bool {

@@ -13,7 +13,7 @@ use crate::experiment::offers::Offers;
 use crate::experiment::probe::Watts;
 use crate::experiment::saboteurs::Saboteurs;
 use crate::experiment::workload::recorded::RecordedJobs;
-use crate::hub::data::sources::{OWN_RATE, is_network_tag};
+use crate::hub::data::sources::{OWN_RATE_TAG, is_network_tag};
 use crate::hub::{self, CORES_MAX, Rules, WORKER_TAGS_MAX};
 use crate::trust::{self, Comparator, Saboteur};
 
@@ -379,7 +379,7 @@ impl Config {
 fn note_links(rules: &mut Rules, workers: &[WorkerSpec]) {
     let tags = || workers.iter().flat_map(|worker| &worker.tags);
     rules.topology.moves_data = tags().any(|tag| is_network_tag(tag));
-    rules.topology.names_files = !tags().any(|tag| tag == OWN_RATE);
+    rules.topology.has_named_files = !tags().any(|tag| tag == OWN_RATE_TAG);
 }
 
 /// The configuration of the log for hubs with these rules.
@@ -395,7 +395,7 @@ fn log_config(
     };
     let log = replication::Parameters { flaw, ..parameters.log.clone() };
     // A new log begins with all hubs. An existing one may have fewer voters, because `replicas` can be raised.
-    let log = replication::Config::new(&log, replicas, rules.compatible())?.growing_to(replicas);
+    let log = replication::Config::new(&log, replicas, rules.as_compatible())?.growing_to(replicas);
     let log = if parameters.any_hub { log.on_all_nodes().among(nodes) } else { log };
     Ok(if parameters.durable { log } else { log.volatile() })
 }

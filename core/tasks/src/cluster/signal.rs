@@ -19,7 +19,7 @@ use super::messages::{AssignedCopy, Command, JobOutcome, Message, Reply};
 use super::parameters::USUAL_RATE;
 use crate::call::Call;
 use crate::hub::data::reports::DataReport;
-use crate::hub::data::sources::{DataId, Piece, Shortage};
+use crate::hub::data::sources::{DataId, MissingData, Piece};
 use crate::hub::{CopyId, Key, TaskId};
 use crate::trust::Identity;
 
@@ -39,7 +39,7 @@ pub(crate) enum Signal {
     /// To the hub.
     Progress(Progress),
     /// To a worker: the source of some data is lost, so a copy has other needs.
-    Resupply { copy: CopyId, shortage: Shortage },
+    Resupply { copy: CopyId, shortage: MissingData },
     /// To the hub: a worker offloads the tasks of its own client.
     Forward { id: CommandId, command: Box<Command> },
     /// The hub's reply to that.
@@ -86,7 +86,7 @@ pub(crate) struct Progress {
     /// Those whose outputs are on their way back.
     pub(crate) computed: Vec<CopyId>,
     /// Those whose data must be sent now.
-    pub(crate) shortages: Vec<(CopyId, Shortage)>,
+    pub(crate) shortages: Vec<(CopyId, MissingData)>,
 }
 
 impl Signal {
@@ -171,7 +171,7 @@ impl Signal {
             Self::Pong => urgent([10, 0, 0]),
             Self::Awaited { id, .. } => urgent([11, id.0, 0]),
             Self::Report { reports, .. } => {
-                let [kind, number, further] = reports.last().map_or([0; 3], |report| report.numbers());
+                let [kind, number, further] = reports.last().map_or([0; 3], |report| report.encode());
                 urgent([12 + kind, number, further])
             }
             Self::Ship(_)
@@ -191,7 +191,7 @@ pub(crate) struct Terms {
     pub(crate) is_ahead: bool,
     /// Whether its data come first, and it joins the line only then.
     pub(crate) is_offloaded: bool,
-    pub(crate) shortage: Shortage,
+    pub(crate) shortage: MissingData,
     /// Whether the hub orders these data only when the worker asks.
     pub(crate) must_ask: bool,
     /// Its output, if that returns.

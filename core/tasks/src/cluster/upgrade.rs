@@ -53,7 +53,7 @@ impl HubNode {
             return;
         }
         self.upgraded_to = version;
-        let rules = self.config.rules.of_version(version);
+        let rules = self.config.rules.for_protocol(version);
         if self.hub().rules().decisions() < rules.decisions() {
             let change = Arc::new(Change::Events(vec![rules.event()]));
             self.with_log(|log, cx| log.change(change, cx), cx);

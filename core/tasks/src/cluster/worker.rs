@@ -491,7 +491,7 @@ impl Worker {
             (cores + u64::from(*more), bytes.saturating_add(ram.0))
         });
         self.occupied.is_empty()
-            || taken.0 + u64::from(cores) <= u64::from(self.capacity.slots())
+            || taken.0 + u64::from(cores) <= u64::from(self.capacity.core_slots())
                 && taken.1.saturating_add(ram.0) <= self.capacity.ram.0
     }
 

@@ -11,8 +11,8 @@ use seedbed_contract::settings::{Setting, Value};
 
 use super::links::Links;
 use crate::cluster::{Config, KINDS_MAX, Load, WorkerSpec, Workflow};
-use crate::hub::data::sources::{OWN_RATE, SHARED_LINKS};
-use crate::hub::time_sharing::{TIME_SHARED, slots};
+use crate::hub::data::sources::{OWN_RATE_TAG, SHARED_LINKS_TAG};
+use crate::hub::time_sharing::{TIME_SHARED_TAG, core_slots};
 use crate::hub::{Binding, DagPolicy};
 
 const SPARE_CORES: &str = "`cpu.cores` gives a worker no more tasks than the `cores` of `params.worker`, nor do those of a class: \
@@ -124,7 +124,7 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
             }
         }
         if (has_data || hardware.has_other_commands) && !hardware.has_past {
-            add_tag(&mut offer, if written.rate { OWN_RATE } else { SHARED_LINKS });
+            add_tag(&mut offer, if written.rate { OWN_RATE_TAG } else { SHARED_LINKS_TAG });
         }
         has_own_rate.push(written.rate || hardware.has_past);
         offers.by_node.push(offer);
@@ -210,7 +210,7 @@ fn has_times(load: &Load) -> bool {
 /// Whether a worker would offer something else on this machine. More cores than it has are deliberate.
 fn has_other_cpu(offer: &WorkerSpec, machine: &NodeHardware<'_>, hardware: &Hardware<'_>) -> bool {
     let cores = machine.cores.unwrap_or(offer.cores);
-    let can_share = slots(offer.cores, &offer.tags) > cores;
+    let can_share = core_slots(offer.cores, &offer.tags) > cores;
     cores > offer.cores
         || machine.speed.is_some_and(|speed| speed != offer.speed)
         || hardware.is_time_shared && !can_share
@@ -259,7 +259,7 @@ fn take_cpu(
     }
     offer.cores = cores.unwrap_or(offer.cores);
     if hardware.is_time_shared {
-        add_tag(offer, TIME_SHARED);
+        add_tag(offer, TIME_SHARED_TAG);
     }
 }
 

@@ -84,7 +84,7 @@ pub struct Spec {
     /// The minimum trust in a worker that gets the task.
     pub trust: Fixed,
     /// The validation policy of the task; `None` uses the hub's.
-    #[serde(with = "named")]
+    #[serde(with = "validation_name")]
     pub validation: Option<Validation>,
     /// The number of workers that run the task, for policies that use it; `None` uses the hub's parameters.
     pub overlap: Option<u32>,
@@ -420,11 +420,11 @@ impl Spec {
     }
 
     /// Checks the task. Returns the reason if it is invalid.
-    pub(super) fn flaw(&self) -> Option<&'static str> {
+    pub(super) fn validation_error(&self) -> Option<&'static str> {
         if self.needs.cores == 0 || self.needs.cores > CORES_MAX {
             return Some("it must need between 1 and 1,000,000 cores");
         }
-        if !are_tags(&self.needs.tags, TAGS_MAX) {
+        if !are_valid_tags(&self.needs.tags, TAGS_MAX) {
             return Some("tags must be few, short, in ascending order, and each there once");
         }
         if let Some(flaw) = self.call.flaw() {
@@ -466,7 +466,7 @@ impl Capacity {
     }
 
     /// The amount of data that this worker receives in this time, rounded up.
-    pub(super) fn gets(&self, time: Duration) -> u64 {
+    pub(super) fn bytes_received_in(&self, time: Duration) -> u64 {
         let bits = u128::from(time.as_nanos()) * u128::from(self.rate.0);
         u64::try_from(bits.div_ceil(8 * 1_000_000_000)).unwrap_or(u64::MAX)
     }
@@ -480,14 +480,14 @@ impl Capacity {
 }
 
 /// Whether this is a valid list of tags.
-pub(super) fn are_tags(tags: &[String], count_max: usize) -> bool {
+pub(super) fn are_valid_tags(tags: &[String], count_max: usize) -> bool {
     tags.len() <= count_max
         && tags.iter().all(|tag| tag.len() <= TAG_BYTES_MAX)
         && tags.windows(2).all(|pair| pair[0] < pair[1])
 }
 
 /// Encodes a policy as its name.
-mod named {
+mod validation_name {
     use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
     use crate::trust::Validation;

@@ -64,14 +64,14 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedSet;
 
-use custom::Custom;
+use custom::CustomPolicies;
 use dispatch::in_order::HeldWorkers;
 use dispatch::overrides::OverrideCounts;
-use state::profile::Part;
+use state::profile::WorkerCores;
 
 pub use builtin::node::{Candidate, NodePolicy};
 pub use builtin::queue::{Key, QueuePolicy, Shares};
-pub(crate) use custom::Usage;
+pub(crate) use custom::PolicyUsage;
 pub(crate) use dispatch::overrides::Override;
 pub(crate) use dispatch::send_ahead::{NO_LEASE, report_period};
 pub use dispatch::worker_queue::Binding;
@@ -88,7 +88,7 @@ pub(crate) use lifecycle::stranded_tasks::LOSSES_MAX;
 pub use planning::plan::{DagPolicy, PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MAX};
 pub(crate) use rules::Tariff;
 pub use rules::{Parameters, Rules};
-pub(crate) use sliced::{BUDGET, SlicedEvent};
+pub(crate) use sliced::{STEP_BUDGET, SlicedEvent};
 pub use state::State;
 pub use state::audit::Breach;
 pub use state::history::{KEYS_MAX, REASON_BYTES_MAX, TaskHistory};
@@ -100,7 +100,7 @@ use crate::trust::{Identity, TaskAnswer, TrustBook};
 use seedbed_contract::{Dice, Life, NodeId, Time};
 
 /// The initial capacity for the outputs of an entry: most entries have no more.
-const OUTPUTS: usize = 8;
+const OUTPUTS_CAPACITY: usize = 8;
 
 /// A hub: its state, and the rules by which it changes.
 #[derive(Clone, Debug)]
@@ -108,7 +108,7 @@ pub struct Hub {
     rules: Arc<Rules>,
     state: State,
     /// The custom policies of the rules, from the first event on.
-    custom: Option<Box<Custom>>,
+    custom: Option<Box<CustomPolicies>>,
     /// The overrides before decisions 6. Snapshots do not hold them, so they are no part of the state.
     early_overrides: OverrideCounts,
 }
@@ -117,7 +117,7 @@ pub struct Hub {
 struct Transition<'a> {
     rules: &'a Rules,
     state: &'a mut State,
-    custom: Option<&'a mut Custom>,
+    custom: Option<&'a mut CustomPolicies>,
     early_overrides: &'a mut OverrideCounts,
     /// The built-in node policy, or the one whose search a custom policy shares.
     node_policy: NodePolicy,
@@ -128,32 +128,32 @@ struct Transition<'a> {
     dice: Dice<'a>,
     outputs: Vec<Output>,
     /// Workers that may have new room, or may get more tasks, since this entry.
-    workers_with_room: OrderedSet<Identity>,
+    available_workers: OrderedSet<Identity>,
     /// Tasks that need a worker since this entry.
     unassigned: OrderedSet<(Key, TaskId)>,
     /// The pairs of tasks and workers that were refused in this entry.
-    refused: OrderedSet<(TaskId, Identity)>,
+    refused_pairs: OrderedSet<(TaskId, Identity)>,
     /// Tasks that may have no worker left since this entry.
     maybe_stranded: OrderedSet<TaskId>,
     /// Workers that may have further tasks to wait for since this entry.
-    changed_lines: OrderedSet<Identity>,
+    changed_worker_queues: OrderedSet<Identity>,
     /// Whether the hub goes through the queue in order in this entry.
-    in_order: bool,
+    dispatches_in_order: bool,
     /// Whether a task has left the queue, so that later ones may have their turn, or a batch policy needs a call.
-    has_left: bool,
+    needs_queue_pass: bool,
     /// What waiting tasks keep from later ones.
     holds: HeldWorkers,
     /// The workers for the next copy of a task, if it spans several.
-    parts: Vec<Part>,
+    spanned_cores: Vec<WorkerCores>,
     /// The workers that the node policy has compared in this step.
-    compared: usize,
+    compared_workers: usize,
 }
 
 impl Hub {
     /// A hub without workers and tasks.
     #[must_use]
     pub fn new(rules: Arc<Rules>) -> Self {
-        let book = rules.policy(None).book();
+        let book = rules.trust_policy(None).book();
         Self::resume(rules, State::new(book))
     }
 
@@ -210,7 +210,7 @@ impl Hub {
     /// Applies one entry, and returns what must be done. `at` is the time at which the entry was written, by the hub's
     /// clock.
     pub fn apply(&mut self, at: Time, entry: &Entry) -> Vec<Output> {
-        let mut outputs = Vec::with_capacity(OUTPUTS);
+        let mut outputs = Vec::with_capacity(OUTPUTS_CAPACITY);
         self.decide(at, entry.draw, &entry.event, &mut outputs);
         outputs
     }
@@ -228,23 +228,27 @@ impl Hub {
         Transition {
             rules: &self.rules,
             state: &mut self.state,
-            node_policy: self.custom.as_ref().and_then(|it| it.searches_like).unwrap_or(self.rules.hub.node),
-            queue_policy: self.custom.as_ref().and_then(|it| it.queues_like).unwrap_or(self.rules.hub.queue),
+            node_policy: self.custom.as_ref().and_then(|it| it.builtin_search).unwrap_or(self.rules.hub.node),
+            queue_policy: self
+                .custom
+                .as_ref()
+                .and_then(|it| it.builtin_overtaking)
+                .unwrap_or(self.rules.hub.queue),
             binding: self.rules.hub.binding,
             custom: self.custom.as_deref_mut(),
             early_overrides: &mut self.early_overrides,
             dice,
             outputs: std::mem::take(outputs),
-            workers_with_room: OrderedSet::new(),
+            available_workers: OrderedSet::new(),
             unassigned: OrderedSet::new(),
-            refused: OrderedSet::new(),
+            refused_pairs: OrderedSet::new(),
             maybe_stranded: OrderedSet::new(),
-            changed_lines: OrderedSet::new(),
-            in_order: false,
-            has_left: false,
+            changed_worker_queues: OrderedSet::new(),
+            dispatches_in_order: false,
+            needs_queue_pass: false,
             holds: HeldWorkers::default(),
-            parts: Vec::new(),
-            compared: 0,
+            spanned_cores: Vec::new(),
+            compared_workers: 0,
         }
     }
 }

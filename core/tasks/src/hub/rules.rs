@@ -12,7 +12,7 @@ use seedbed_contract::{choice, settings};
 
 use super::builtin::node::NodePolicy;
 use super::builtin::queue::QueuePolicy;
-use super::custom::Factories;
+use super::custom::PolicyFactories;
 use super::dispatch::worker_queue::Binding;
 use super::entry::{Event, TAGS_MAX, WORKER_TAGS_MAX};
 use super::lifecycle::health::Health;
@@ -109,34 +109,34 @@ settings! {
 }
 
 /// The bit of `candidates`, far above its maximum, that stands for `ties = "lowest"`.
-const LOWEST_OF_TIES: u32 = 1 << 31;
+const LOWEST_TIE_FLAG: u32 = 1 << 31;
 
 impl LaterKeys {
     fn join(self, mut parameters: Parameters) -> Parameters {
         if self.ties == Some(Ties::Lowest) {
-            parameters.candidates |= LOWEST_OF_TIES;
+            parameters.candidates |= LOWEST_TIE_FLAG;
         }
         parameters
     }
 
     /// The default is left out, so that the rules in a log keep the bytes of earlier releases.
     fn split(parameters: &Parameters) -> (Self, Parameters) {
-        let ties = parameters.takes_lowest_of_ties().then_some(Ties::Lowest);
+        let ties = parameters.breaks_ties_by_lowest_id().then_some(Ties::Lowest);
         (
             Self { ties },
-            Parameters { candidates: parameters.candidates & !LOWEST_OF_TIES, ..parameters.clone() },
+            Parameters { candidates: parameters.candidates & !LOWEST_TIE_FLAG, ..parameters.clone() },
         )
     }
 }
 
 impl Parameters {
-    pub(crate) const fn takes_lowest_of_ties(&self) -> bool {
-        self.candidates & LOWEST_OF_TIES != 0
+    pub(crate) const fn breaks_ties_by_lowest_id(&self) -> bool {
+        self.candidates & LOWEST_TIE_FLAG != 0
     }
 
     /// The parameter `candidates`.
     pub(super) const fn candidates_max(&self) -> usize {
-        (self.candidates & !LOWEST_OF_TIES) as usize
+        (self.candidates & !LOWEST_TIE_FLAG) as usize
     }
 }
 
@@ -159,10 +159,10 @@ impl Parameters {
 ///   Policies that balance load draw among ties. In a simulation, lost results are computed again, and uploads take no room.
 pub(super) const DECISIONS: u32 = 10;
 /// The decisions of hubs that speak version 8 of the protocol.
-const AHEAD_DECISIONS: u32 = 9;
+const SEND_AHEAD_DECISIONS: u32 = 9;
 /// The decisions of hubs that speak version 7 of the protocol. A program that drives a [`Hub`](super::Hub) by itself has them, too,
 /// because its workers expect only copies for which they have room.
-const STRAY_DECISIONS: u32 = 8;
+const ORPHANED_RUN_DECISIONS: u32 = 8;
 /// The decisions of hubs that speak version 6 of the protocol.
 const INCIDENT_DECISIONS: u32 = 7;
 /// The decisions of hubs that speak version 5 of the protocol.
@@ -189,7 +189,7 @@ pub struct Rules {
     /// Keys that are not secret: the unpredictable part of a draw is in the entries.
     pub(super) keys: Keys,
     /// The custom policies, which take the place of those that the parameters name.
-    pub(super) factories: Option<Arc<Factories>>,
+    pub(super) factories: Option<Arc<PolicyFactories>>,
     /// What custom policies will see of each node's power and price.
     pub(super) tariffs: Arc<[Tariff]>,
     pub(crate) topology: Topology,
@@ -213,7 +213,7 @@ pub(crate) struct Topology {
     /// Whether the data of tasks cross a simulated network.
     pub(crate) moves_data: bool,
     /// Whether they share its links. Otherwise, files count by their edges, as in HEFT's model.
-    pub(crate) names_files: bool,
+    pub(crate) has_named_files: bool,
     /// How many workers there should be.
     pub(crate) workers: usize,
     /// Whether the hubs keep jobs that their checkpoints lack. Only for the replay of a recording of release 0.2.4, which did.
@@ -232,7 +232,7 @@ impl Rules {
         Self {
             hub: hub.clone(),
             trust_parameters: trust.clone(),
-            decisions: STRAY_DECISIONS,
+            decisions: ORPHANED_RUN_DECISIONS,
             is_logged: false,
             policies: Validation::ALL.iter().map(policy).collect(),
             validation: trust.validation,
@@ -252,19 +252,19 @@ impl Rules {
     }
 
     /// These parameters, with decisions that hubs of all supported releases make alike.
-    pub(crate) fn compatible(&self) -> Self {
+    pub(crate) fn as_compatible(&self) -> Self {
         Self { decisions: COMPATIBLE_DECISIONS, ..self.clone() }
     }
 
     /// These parameters, with the decisions of a version of the protocol.
-    pub(crate) fn of_version(&self, version: u16) -> Self {
+    pub(crate) fn for_protocol(&self, version: u16) -> Self {
         let decisions = match version {
             ..=3 => COMPATIBLE_DECISIONS,
             4 => STRANDED_DECISIONS,
             5 => PROGRAM_DECISIONS,
             6 => INCIDENT_DECISIONS,
-            7 => STRAY_DECISIONS,
-            8 => AHEAD_DECISIONS,
+            7 => ORPHANED_RUN_DECISIONS,
+            8 => SEND_AHEAD_DECISIONS,
             _ => DECISIONS,
         };
         Self { decisions, ..self.clone() }
@@ -276,12 +276,12 @@ impl Rules {
     }
 
     /// Whether policies and plans choose among all workers.
-    pub(super) const fn sees_all_workers(&self) -> bool {
+    pub(super) const fn considers_all_workers(&self) -> bool {
         self.decisions >= 6
     }
 
-    /// Whether the state has a [`Supplement`](super::state::supplement::Supplement).
-    pub(super) const fn has_supplement(&self) -> bool {
+    /// Whether the state has a [`StateSinceV6`](super::state::since_v6::StateSinceV6).
+    pub(super) const fn has_v6_state(&self) -> bool {
         self.decisions >= 6
     }
 
@@ -293,13 +293,13 @@ impl Rules {
         self.decisions >= 6
     }
 
-    /// Whether the state has [`Incidents`](super::state::incidents::Incidents), and the trails of tasks.
+    /// Whether the state has [`WorkerIncidents`](super::state::incidents::WorkerIncidents), and the trails of tasks.
     pub(crate) const fn tracks_incidents(&self) -> bool {
         self.decisions >= 7
     }
 
-    /// Whether the state has [`Strays`](super::state::strays::Strays).
-    pub(crate) const fn tracks_strays(&self) -> bool {
+    /// Whether the state has [`OrphanedRuns`](super::state::orphaned_runs::OrphanedRuns).
+    pub(crate) const fn tracks_orphaned_runs(&self) -> bool {
         self.decisions >= 8
     }
 
@@ -310,7 +310,7 @@ impl Rules {
 
     /// Whether hubs may differ in their [jobs](super::state::jobs). Release 0.2.4 has kept some that its earlier checkpoints lack.
     pub(crate) const fn may_differ_in_jobs(&self) -> bool {
-        self.decisions == AHEAD_DECISIONS
+        self.decisions == SEND_AHEAD_DECISIONS
     }
 
     /// Whether the state counts the [orderly stops](super::lifecycle::shutdown) of workers.
@@ -324,8 +324,8 @@ impl Rules {
     }
 
     /// Whether the policies that balance load draw among equally good workers.
-    pub(super) const fn draws_ties(&self) -> bool {
-        self.decisions >= 10 && !self.hub.takes_lowest_of_ties()
+    pub(super) const fn breaks_ties_randomly(&self) -> bool {
+        self.decisions >= 10 && !self.hub.breaks_ties_by_lowest_id()
     }
 
     /// Whether the search for a worker begins with those that have a tag of the task.
@@ -378,8 +378,8 @@ impl Rules {
 
     /// The decisions that follow when the log names these. Each term opens with compatible ones, but a state that has a supplement
     /// cannot go back to them.
-    pub(super) fn decisions_after(&self, named: u32) -> u32 {
-        if self.is_logged && self.has_supplement() { named.max(self.decisions) } else { named }
+    pub(super) fn decisions_after(&self, logged: u32) -> u32 {
+        if self.is_logged && self.has_v6_state() { logged.max(self.decisions) } else { logged }
     }
 
     /// Whether stranded tasks get their next attempt at once. That would hide DistriCloud's flaw.
@@ -388,7 +388,7 @@ impl Rules {
     }
 
     /// The length of the lease for a computation that should take this time.
-    pub(super) fn lease(&self, expected: Duration, call: &Call) -> Duration {
+    pub(super) fn lease_length(&self, expected: Duration, call: &Call) -> Duration {
         let lease = self.hub.lease.max(expected * u64::from(self.hub.lease_times));
         if self.decisions >= 1 && call.service != Service::StandIn {
             // The worker ends the computation by then, and its heartbeats tell if it has lost it.
@@ -400,27 +400,27 @@ impl Rules {
     /// The rules as an event for the log.
     #[must_use]
     pub fn event(&self) -> Event {
-        let hub = Factories::record_with(self.factories.as_deref(), StoredValue::of(&self.hub));
+        let hub = PolicyFactories::stored_parameters(self.factories.as_deref(), StoredValue::of(&self.hub));
         let trust = StoredValue::of(&self.trust_parameters);
         Event::Rules { decisions: self.decisions, hub, trust }
     }
 
     /// The rules in an event of the log. Returns `None` if they are invalid, or record other custom policies than these.
-    pub(super) fn restore(
+    pub(super) fn from_log(
         decisions: u32,
         hub: &StoredValue,
         trust: &StoredValue,
-        factories: Option<Arc<Factories>>,
+        factories: Option<Arc<PolicyFactories>>,
         topology: Topology,
     ) -> Option<Self> {
-        let hub = Factories::parameters_in(factories.as_deref(), hub)?;
+        let hub = PolicyFactories::parameters_in(factories.as_deref(), hub)?;
         let (hub, trust): (Parameters, trust::Parameters) = (hub.read()?, trust.read()?);
         let comparator = Comparator::of(&trust);
         Some(Self { decisions, is_logged: true, factories, topology, ..Self::new(&hub, &trust, comparator) })
     }
 
     /// The policy with this name; without a name, the hub's own.
-    pub(super) fn policy(&self, validation: Option<Validation>) -> &Policy {
+    pub(super) fn trust_policy(&self, validation: Option<Validation>) -> &Policy {
         &self.policies[validation.unwrap_or(self.validation) as usize]
     }
 }

@@ -22,26 +22,26 @@ use super::{Event, Hub, Key, Output, Reply, RequestError, Rules, TaskId, Transit
 use crate::trust::Identity;
 
 /// The events, timeouts and dependent tasks that one step handles.
-pub(crate) const BUDGET: usize = 2 * TASKS_PER_STEP;
+pub(crate) const STEP_BUDGET: usize = 2 * TASKS_PER_STEP;
 
 /// How far an event has come, and what its [`Transition`] has noted.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SlicedEvent {
     /// Whether it is the registration of a lost worker that has not restarted. The frozen [`Event`] cannot say so.
     pub(crate) is_return: bool,
-    next: Next,
-    workers_with_room: OrderedSet<Identity>,
+    next: NextPart,
+    available_workers: OrderedSet<Identity>,
     unassigned: OrderedSet<(Key, TaskId)>,
-    refused: OrderedSet<(TaskId, Identity)>,
+    refused_pairs: OrderedSet<(TaskId, Identity)>,
     maybe_stranded: OrderedSet<TaskId>,
-    changed_lines: OrderedSet<Identity>,
-    in_order: bool,
-    has_left: bool,
+    changed_worker_queues: OrderedSet<Identity>,
+    dispatches_in_order: bool,
+    needs_queue_pass: bool,
     drawn: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default)]
-enum Next {
+enum NextPart {
     #[default]
     Begin,
     Submit(Box<SubmitPhase>),
@@ -55,7 +55,7 @@ enum Next {
 
 impl SlicedEvent {
     pub(crate) const fn has_begun(&self) -> bool {
-        !matches!(self.next, Next::Begin)
+        !matches!(self.next, NextPart::Begin)
     }
 
     /// Continues with [`Hub::decide`] until the budget is used up. Returns whether the event is done.
@@ -67,23 +67,23 @@ impl SlicedEvent {
         outputs: &mut Vec<Output>,
         budget: &mut usize,
     ) -> bool {
-        if let (Next::Begin, Event::Rules { decisions, hub: parameters, trust }) = (&self.next, event) {
+        if let (NextPart::Begin, Event::Rules { decisions, hub: parameters, trust }) = (&self.next, event) {
             // Rules that this program cannot read were never valid: the writer had read them, too.
             let decisions = hub.rules.decisions_after(*decisions);
-            if let Some(rules) = Rules::restore(
+            if let Some(rules) = Rules::from_log(
                 decisions,
                 parameters,
                 trust,
                 hub.rules.factories.clone(),
                 hub.rules.topology.clone(),
             ) {
-                rules.policy(None).take_over(&mut hub.state.book);
+                rules.trust_policy(None).take_over(&mut hub.state.book);
                 if rules.tracks_incidents() && !hub.rules.tracks_incidents() {
                     hub.state.drop_earlier_inputs();
                 }
-                if rules.tracks_strays() && !hub.rules.tracks_strays() {
+                if rules.tracks_orphaned_runs() && !hub.rules.tracks_orphaned_runs() {
                     hub.state.now = hub.state.now.max(at);
-                    hub.state.strays.since = hub.state.wall();
+                    hub.state.strays.since = hub.state.wall_clock();
                 }
                 if hub.rules.may_differ_in_jobs() && !rules.may_differ_in_jobs() {
                     hub.state.jobs = Default::default();
@@ -96,17 +96,17 @@ impl SlicedEvent {
         }
         let first_output = outputs.len();
         let mut step = hub.transition(at, draw, outputs);
-        self.exchange(&mut step);
+        self.swap_pending_work(&mut step);
         let mut next = std::mem::take(&mut self.next);
         let is_done = loop {
-            next = step.go_on(next, event, self.is_return, budget);
-            let is_done = matches!(next, Next::Done);
+            next = step.run_part(next, event, self.is_return, budget);
+            let is_done = matches!(next, NextPart::Done);
             if is_done || *budget == 0 {
                 break is_done;
             }
         };
         self.next = next;
-        self.exchange(&mut step);
+        self.swap_pending_work(&mut step);
         *outputs = step.outputs;
         if is_done {
             hub.assert_invariants(&outputs[first_output..]);
@@ -114,90 +114,90 @@ impl SlicedEvent {
         is_done
     }
 
-    fn exchange(&mut self, step: &mut Transition<'_>) {
-        swap(&mut self.workers_with_room, &mut step.workers_with_room);
+    fn swap_pending_work(&mut self, step: &mut Transition<'_>) {
+        swap(&mut self.available_workers, &mut step.available_workers);
         swap(&mut self.unassigned, &mut step.unassigned);
-        swap(&mut self.refused, &mut step.refused);
+        swap(&mut self.refused_pairs, &mut step.refused_pairs);
         swap(&mut self.maybe_stranded, &mut step.maybe_stranded);
-        swap(&mut self.changed_lines, &mut step.changed_lines);
-        swap(&mut self.in_order, &mut step.in_order);
-        swap(&mut self.has_left, &mut step.has_left);
+        swap(&mut self.changed_worker_queues, &mut step.changed_worker_queues);
+        swap(&mut self.dispatches_in_order, &mut step.dispatches_in_order);
+        swap(&mut self.needs_queue_pass, &mut step.needs_queue_pass);
         swap(&mut self.drawn, &mut step.dice.drawn);
     }
 }
 
 impl Transition<'_> {
     /// Does the next part of an event. A part that is enough for a step uses up the budget.
-    fn go_on(&mut self, next: Next, event: &Event, is_return: bool, budget: &mut usize) -> Next {
+    fn run_part(&mut self, next: NextPart, event: &Event, is_return: bool, budget: &mut usize) -> NextPart {
         match next {
-            Next::Begin => {
+            NextPart::Begin => {
                 // Under new rules, tasks may start that waited under the old ones.
-                self.has_left = matches!(event, Event::Rules { .. });
-                self.in_order = self.has_left || self.must_dispatch_in_order();
+                self.needs_queue_pass = matches!(event, Event::Rules { .. });
+                self.dispatches_in_order = self.needs_queue_pass || self.must_dispatch_in_order();
                 // This step has decoded the entry, which is work enough if it is large.
                 let is_large = Submission::from_event(event).is_some_and(Submission::is_large);
                 *budget = if is_large { 0 } else { budget.saturating_sub(1) };
-                self.outdate_keys();
-                self.take(event, is_return)
+                self.mark_keys_stale();
+                self.on_event(event, is_return)
             }
-            Next::Submit(mut phase) => {
-                let Some(batch) = Submission::from_event(event) else { return Next::Dispatch };
+            NextPart::Submit(mut phase) => {
+                let Some(batch) = Submission::from_event(event) else { return NextPart::Dispatch };
                 *phase = self.continue_submission(batch, *phase);
                 if batch.is_large() {
                     *budget = 0;
                 }
-                if matches!(*phase, SubmitPhase::Done) { Next::Dispatch } else { Next::Submit(phase) }
+                if matches!(*phase, SubmitPhase::Done) { NextPart::Dispatch } else { NextPart::Submit(phase) }
             }
-            Next::Tick(mut tick) => match self.fire_due_alarms(&mut tick, budget) {
-                true => Next::Dispatch,
-                false => Next::Tick(tick),
+            NextPart::Tick(mut tick) => match self.fire_due_alarms(&mut tick, budget) {
+                true => NextPart::Dispatch,
+                false => NextPart::Tick(tick),
             },
-            Next::Cascade(mut cascade, command) => {
+            NextPart::Cascade(mut cascade, command) => {
                 if !self.continue_cascade(&mut cascade, budget) {
-                    return Next::Cascade(cascade, command);
+                    return NextPart::Cascade(cascade, command);
                 }
                 self.outputs
                     .extend(command.map(|command| Output::Reply { command, reply: Reply::Cancelled }));
-                Next::Dispatch
+                NextPart::Dispatch
             }
-            Next::Dispatch if self.dispatch(BUDGET) => self.after_dispatch(),
-            Next::ContinueDispatch if self.continue_dispatch(BUDGET) => self.after_dispatch(),
-            Next::Dispatch | Next::ContinueDispatch => {
+            NextPart::Dispatch if self.dispatch(STEP_BUDGET) => self.finish_dispatch(),
+            NextPart::ContinueDispatch if self.continue_dispatch(STEP_BUDGET) => self.finish_dispatch(),
+            NextPart::Dispatch | NextPart::ContinueDispatch => {
                 *budget = 0;
-                Next::ContinueDispatch
+                NextPart::ContinueDispatch
             }
-            Next::Done => Next::Done,
+            NextPart::Done => NextPart::Done,
         }
     }
 
     /// A stranded task leaves the queue, so those behind it may have their turn. The tasks of a barred worker need others.
-    fn after_dispatch(&mut self) -> Next {
-        if self.bar_blacklisted() || self.retry_stranded_tasks() {
-            return Next::Dispatch;
+    fn finish_dispatch(&mut self) -> NextPart {
+        if self.exclude_blacklisted() || self.retry_stranded_tasks() {
+            return NextPart::Dispatch;
         }
         self.send_copies_ahead();
         self.prune_earliest_alarms();
         self.sweep_obsolete_alarms();
-        Next::Done
+        NextPart::Done
     }
 
-    fn take(&mut self, event: &Event, is_return: bool) -> Next {
+    fn on_event(&mut self, event: &Event, is_return: bool) -> NextPart {
         match event {
             Event::Submit { .. } | Event::SubmitProfiled { .. } | Event::SubmitOnce { .. } => {
-                return Next::Submit(Box::new(SubmitPhase::Admit));
+                return NextPart::Submit(Box::new(SubmitPhase::Admit));
             }
             &Event::Cancel { command, user, task } => match self.cancellation_cascade(user, task) {
-                Some(cascade) => return Next::Cascade(cascade, Some(command)),
+                Some(cascade) => return NextPart::Cascade(cascade, Some(command)),
                 None => {
                     self.outputs.push(Output::Reply { command, reply: Reply::Refused(RequestError::NoTask) })
                 }
             },
             Event::Result { worker, copy, outcome } => {
                 if let Some(cascade) = self.on_result(*worker, *copy, outcome) {
-                    return Next::Cascade(cascade, None);
+                    return NextPart::Cascade(cascade, None);
                 }
             }
-            Event::Tick => return Next::Tick(TickProgress::default()),
+            Event::Tick => return NextPart::Tick(TickProgress::default()),
             Event::WorkerJoined { worker, capacity } => self.on_worker_joined(*worker, capacity),
             Event::WorkerLeft { worker } => self.remove_worker(*worker),
             Event::Heartbeat { worker: Identity::HUB, running: computed } if self.rules.sends_ahead() => {
@@ -219,9 +219,9 @@ impl Transition<'_> {
                 self.on_worker_shutdown(*worker);
             }
             Event::Dropped { worker, copies }
-                if self.rules.tracks_data() && DataReport::among(copies).is_some() =>
+                if self.rules.tracks_data() && DataReport::from_copies(copies).is_some() =>
             {
-                DataReport::among(copies)
+                DataReport::from_copies(copies)
                     .into_iter()
                     .for_each(|report| self.apply_data_report(*worker, report));
             }
@@ -229,6 +229,6 @@ impl Transition<'_> {
             Event::Dropped { worker, copies } => self.on_copies_dropped(*worker, copies),
             Event::Led => self.on_new_leader(),
         }
-        Next::Dispatch
+        NextPart::Dispatch
     }
 }

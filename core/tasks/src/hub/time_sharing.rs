@@ -7,41 +7,45 @@ use seedbed_contract::{Duration, Time};
 use super::Transition;
 use super::entry::{Capacity, CopyId};
 use super::state::workers::Worker;
-use super::state::{Alarm, SlotState, State};
+use super::state::{Alarm, CopyState, State};
 use crate::trust::Identity;
 
 /// The tag of a worker whose copies share its cores.
-pub(crate) const TIME_SHARED: &str = "seedbed:time-shared";
+pub(crate) const TIME_SHARED_TAG: &str = "seedbed:time-shared";
 /// The maximum number of cores that the copies of a time-shared worker can need beyond its own. Each heartbeat lists all copies.
 pub(crate) const OVERCOMMITMENT_MAX: u32 = 10_000;
 /// The longest wait for the other workers of a cluster that is starting.
 const REGISTRATION_GRACE: Duration = Duration::from_millis(500);
 
 /// The cores that the copies of a worker with these cores and tags may need together.
-pub(crate) fn slots(cores: u32, tags: &[String]) -> u32 {
-    if tags.iter().any(|tag| tag == TIME_SHARED) { cores.saturating_add(OVERCOMMITMENT_MAX) } else { cores }
+pub(crate) fn core_slots(cores: u32, tags: &[String]) -> u32 {
+    if tags.iter().any(|tag| tag == TIME_SHARED_TAG) {
+        cores.saturating_add(OVERCOMMITMENT_MAX)
+    } else {
+        cores
+    }
 }
 
 impl Capacity {
-    /// See [`slots`].
-    pub(crate) fn slots(&self) -> u32 {
-        slots(self.cores, &self.tags)
+    /// See [`core_slots`].
+    pub(crate) fn core_slots(&self) -> u32 {
+        core_slots(self.cores, &self.tags)
     }
 
     pub(crate) fn is_time_shared(&self) -> bool {
-        self.slots() > self.cores
+        self.core_slots() > self.cores
     }
 
     /// How many times as long a copy may take, because later ones share its cores.
     pub(super) fn slowdown_max(&self) -> u64 {
-        self.slots().div_ceil(self.cores.max(1)).into()
+        self.core_slots().div_ceil(self.cores.max(1)).into()
     }
 }
 
 impl Worker {
     /// How many times as long its copies take at present, rounded up.
     fn slowdown(&self) -> u64 {
-        let needed = self.capacity.slots().saturating_sub(self.free_cores);
+        let needed = self.capacity.core_slots().saturating_sub(self.free_cores);
         needed.div_ceil(self.capacity.cores.max(1)).max(1).into()
     }
 }
@@ -53,7 +57,7 @@ impl State {
     }
 
     /// A copy has left an overcommitted worker. The progress of the others is unknown, so their timeouts count from now.
-    pub(super) fn restart_shared_copies(&mut self, who: Identity) {
+    pub(super) fn restart_shared_timeouts(&mut self, who: Identity) {
         let Some(worker) = self.workers.worker(who) else { return };
         // While they still share, the newest one holds the time for all.
         let count = if worker.slowdown() > 1 { 1 } else { worker.copies.len() };
@@ -65,15 +69,15 @@ impl State {
 
 impl Transition<'_> {
     /// The later time of a timeout that is due only because its copy has shared cores.
-    pub(super) fn postponed(&self, alarm: Alarm) -> Option<Time> {
+    pub(super) fn postponed_deadline(&self, alarm: Alarm) -> Option<Time> {
         let (Alarm::Lease(copy) | Alarm::Straggler(copy)) = alarm else { return None };
         let state = &*self.state;
-        let assignment = state.copies.get(&copy).filter(|it| it.slot == SlotState::Live)?;
+        let assignment = state.copies.get(&copy).filter(|it| it.slot == CopyState::Live)?;
         let worker = state.workers.worker(assignment.worker).filter(|it| it.capacity.is_time_shared())?;
         let timed: &CopyId = if worker.slowdown() > 1 { worker.copies.last()? } else { &copy };
         let expected = state.expected_time(assignment, assignment.data.0) * worker.slowdown();
         let length = match alarm {
-            Alarm::Lease(_) => self.rules.lease(expected, &assignment.call),
+            Alarm::Lease(_) => self.rules.lease_length(expected, &assignment.call),
             _ => expected * u64::from(self.rules.hub.stragglers),
         };
         let end = *state.supplement.started.get(timed)? + length;
@@ -81,13 +85,13 @@ impl Transition<'_> {
     }
 
     /// Holds the queue while workers are registering, because the first one would take all of it. Returns whether it is held.
-    pub(super) fn hold_for_registrations(&mut self) -> bool {
+    pub(super) fn pause_for_registrations(&mut self) -> bool {
         let state = &mut *self.state;
         if !state.copies.is_empty() {
             return false;
         }
         let Some((who, first)) = state.workers.iter().next() else { return false };
-        if !first.capacity.is_time_shared() || state.queue.busy().next().is_none() {
+        if !first.capacity.is_time_shared() || state.queue.nonempty_lanes().next().is_none() {
             return false;
         }
         let end = first.heard + REGISTRATION_GRACE;
@@ -96,7 +100,7 @@ impl Transition<'_> {
             // Only wakes the hub, since the worker's silence is due at another time.
             state.alarms.insert((end, Alarm::Silence(who)));
         } else {
-            self.workers_with_room.extend(state.workers.iter().map(|(who, _)| who));
+            self.available_workers.extend(state.workers.iter().map(|(who, _)| who));
         }
         is_held
     }

@@ -9,7 +9,7 @@ use axum::http::{StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use seedbed_contract::users::{Grant, Level};
 use seedbed_core_tasks::__private::{
-    ProgramCall, VALUE_FORM, is_value, knows_tag, manages_batches, takes_programs, task_record, values_tag,
+    ProgramCall, VALUE_FORM, accepts_programs, is_value, knows_tag, supports_reruns, task_record, values_tag,
 };
 use seedbed_core_tasks::call::MODULE_BYTES_MAX;
 use seedbed_core_tasks::cluster::{Cluster, Command, Refusal, Reply, TaskStatus};
@@ -105,11 +105,11 @@ pub(super) fn require_programs(caller: &Caller, service: &str, tasks: &[Spec]) -
 
 /// A new cluster uses its release only when its nodes have met, a moment after it is ready. Waits for that, but not for long.
 pub(super) async fn require_upgrade(api: &ApiState<Cluster>, feature: &str) -> Result<(), Problem> {
-    if details::await_hub(api, UPGRADE_WAIT, manages_batches).await? {
+    if details::await_hub(api, UPGRADE_WAIT, supports_reruns).await? {
         return Ok(());
     }
     details::catch_up(api).await?;
-    if details::await_hub(api, Duration::ZERO, manages_batches).await? {
+    if details::await_hub(api, Duration::ZERO, supports_reruns).await? {
         return Ok(());
     }
     Err(Problem::bad_request(format!(
@@ -159,7 +159,7 @@ pub(super) async fn submit(State(api): State<ApiState<Cluster>>, caller: Caller,
     };
     if tasks.iter().any(|task| ProgramCall::of(&task.call).is_some()) {
         // If the wait is in vain, the hub's own refusal tells the cause.
-        details::await_hub(&api, UPGRADE_WAIT, takes_programs).await?;
+        details::await_hub(&api, UPGRADE_WAIT, accepts_programs).await?;
         check_strict_values(&api, &tasks).await?;
     }
     let caller = caller.confirmed().await?;

@@ -16,8 +16,8 @@ use super::parameters::USUAL_RATE;
 use super::signal::{Cargo, Progress, Shipment, Signal, Terms, UploadTerms};
 use super::{Cluster, Config, Cx};
 use crate::hub::data::reports::DataReport;
-use crate::hub::data::sources::{DataId, OWN_RATE, Piece, Shortage, Source, Sourced};
-use crate::hub::state::jobs::Homes;
+use crate::hub::data::sources::{DataId, DataSource, MissingData, OWN_RATE_TAG, Piece, ResolvedSources};
+use crate::hub::state::jobs::InputLocations;
 use crate::hub::{Capacity, CopyId, Event, Hub, TaskId};
 use crate::trust::Identity;
 use origin::{Origin, Submission};
@@ -25,7 +25,7 @@ use origin::{Origin, Submission};
 /// The transfers that follow from one input of a hub.
 #[derive(Default)]
 pub(super) struct Orders {
-    shipments: OrderedMap<Source, Vec<Shipment>>,
+    shipments: OrderedMap<DataSource, Vec<Shipment>>,
     /// For each worker, the data that several nodes have or may get, with their holders.
     choices: OrderedMap<NodeId, Vec<(Cargo, Vec<NodeId>)>>,
 }
@@ -45,7 +45,7 @@ impl Orders {
         &mut self,
         hub: &Hub,
         (who, task): (Identity, TaskId),
-        found: &[(Source, Piece)],
+        found: &[(DataSource, Piece)],
         (occasion, bytes_left_max): (Occasion, u64),
         me: NodeId,
     ) {
@@ -53,7 +53,7 @@ impl Orders {
         let total = found.iter().fold(0_u64, |sum, (_, piece)| sum.saturating_add(piece.bytes));
         for &(source, piece) in found {
             let mut cargo = cargo(piece, capacity);
-            if source == Source::Hub && node(who) == me {
+            if source == DataSource::Hub && node(who) == me {
                 // No link limits it, so it must not be slower than a fast one.
                 cargo.rate = cargo.rate.max(capacity.rate);
             }
@@ -61,7 +61,7 @@ impl Orders {
             let together = total.min(bytes_left_max).max(piece.bytes);
             cargo.rate.0 =
                 (u128::from(cargo.rate.0) * u128::from(piece.bytes)).div_ceil(together.into()) as u64;
-            if let Source::Node(first) = source
+            if let DataSource::Node(first) = source
                 && occasion != Occasion::Plan
                 && let Some(others) = hub.other_holders(task, piece, first)
             {
@@ -81,8 +81,11 @@ impl Orders {
     pub(super) fn pass_on(&mut self, hub: &Hub, task: TaskId, me: NodeId) {
         for (dependent, who, piece) in hub.planned_data_of(task) {
             if hub.capacity(who).is_some_and(Capacity::is_networked) {
-                let sourced =
-                    hub.find_sources(who, dependent, Shortage { pieces: vec![piece], ..Shortage::default() });
+                let sourced = hub.find_sources(
+                    who,
+                    dependent,
+                    MissingData { pieces: vec![piece], ..MissingData::default() },
+                );
                 self.supply(hub, (who, dependent), &sourced.found, (Occasion::Plan, piece.bytes), me);
             }
         }
@@ -105,7 +108,7 @@ impl Orders {
         }
         for (source, shipments) in self.shipments {
             match source {
-                Source::Node(holder) if holder != cx.me => {
+                DataSource::Node(holder) if holder != cx.me => {
                     cx.send_now(holder, Signal::Ship(shipments).into_message())
                 }
                 _ => shipments.into_iter().for_each(|shipment| shipment.send(cx)),
@@ -116,7 +119,7 @@ impl Orders {
 
 /// A piece on its way to or from a worker.
 fn cargo(piece: Piece, worker: &Capacity) -> Cargo {
-    let is_reserved = worker.tags.iter().any(|tag| tag == OWN_RATE);
+    let is_reserved = worker.tags.iter().any(|tag| tag == OWN_RATE_TAG);
     Cargo { piece, rate: if is_reserved { worker.rate } else { USUAL_RATE }, is_reserved }
 }
 
@@ -167,11 +170,13 @@ pub(super) fn assignment(hub: &Hub, copy: CopyId, me: NodeId, orders: &mut Order
 /// Makes this node the origin of a command that offloads tasks, unless it has one. Returns whether it does offload.
 pub(super) fn claim_origin(command: &mut Command, me: NodeId, is_from_hub: bool) -> bool {
     let Command::SubmitProfiled { tasks, profiles, .. } = command else { return false };
-    let Some(homes @ Homes { origin: Some(origin), .. }) = Homes::among(profiles, tasks.len()) else {
+    let Some(homes @ InputLocations { origin: Some(origin), .. }) =
+        InputLocations::from_profiles(profiles, tasks.len())
+    else {
         return false;
     };
-    if origin == Homes::RECEIVER {
-        Homes { origin: Some(me), is_from_hub, ..homes }.append_to(profiles, tasks.len());
+    if origin == InputLocations::RECEIVER {
+        InputLocations { origin: Some(me), is_from_hub, ..homes }.append_to(profiles, tasks.len());
     }
     true
 }
@@ -312,7 +317,7 @@ impl HubNode {
             let (pieces, repeats) = (reported.pieces.len(), reported.repeats.len());
             let estimate = hub.work(copy).map_or(0, |work| work.data.0);
             let Some((task, _)) = hub.task_of(copy) else { continue };
-            let Sourced { shortage, found } = hub.find_sources(worker, task, reported);
+            let ResolvedSources { shortage, found } = hub.find_sources(worker, task, reported);
             if found.len() < shortage.pieces.len() {
                 events.push(DataReport::Starved(copy).into_event(worker));
                 continue;

@@ -18,7 +18,7 @@ use crate::cluster::messages::{AssignedCopy, Job, JobOutcome, Timer};
 use crate::cluster::signal::{Arrived, Progress, Shipment, Signal, UploadTerms};
 use crate::cluster::upgrade::WIDE_COPIES_WAIT;
 use crate::hub::data::reports::DataReport;
-use crate::hub::data::sources::{DataId, Piece, Shortage};
+use crate::hub::data::sources::{DataId, MissingData, Piece};
 use crate::hub::{CopyId, TaskId};
 
 #[derive(Clone, Debug, Default)]
@@ -43,7 +43,7 @@ pub(super) struct Supply {
     unreported_uploads: Vec<CopyId>,
     /// The time in the latest such report.
     last_upload: Time,
-    /// The copies for which the worker first computes lost data again: see [`Shortage::repeats`].
+    /// The copies for which the worker first computes lost data again: see [`MissingData::repeats`].
     pub(super) repeating: OrderedMap<CopyId, AssignedCopy>,
     /// The outputs that must return before the hub gets their results.
     pub(super) outputs: OrderedMap<CopyId, Shipment>,
@@ -72,7 +72,7 @@ struct Vacancy {
 
 impl Supply {
     /// Replaces the needs of a copy.
-    pub(super) fn expect(&mut self, copy: CopyId, Shortage { pieces, repeats }: Shortage) {
+    pub(super) fn expect(&mut self, copy: CopyId, MissingData { pieces, repeats }: MissingData) {
         self.take_needs(copy);
         let pieces: OrderedSet<Piece> =
             pieces.into_iter().filter(|piece| !self.arrived.contains(piece.id)).collect();
@@ -102,13 +102,13 @@ impl Supply {
         self.needs.get(&copy).is_some_and(|needs| !needs.pieces.is_empty())
     }
 
-    fn shortage_of(&self, copy: CopyId) -> Option<(CopyId, Shortage)> {
+    fn shortage_of(&self, copy: CopyId) -> Option<(CopyId, MissingData)> {
         let Needs { pieces, repeats } = self.needs.get(&copy).filter(|needs| !needs.pieces.is_empty())?;
-        Some((copy, Shortage { pieces: pieces.iter().copied().collect(), repeats: repeats.clone() }))
+        Some((copy, MissingData { pieces: pieces.iter().copied().collect(), repeats: repeats.clone() }))
     }
 
     /// The data that should be on their way.
-    pub(super) fn requested(&self) -> Vec<(CopyId, Shortage)> {
+    pub(super) fn requested(&self) -> Vec<(CopyId, MissingData)> {
         let copies = self.needs.keys().filter(|copy| !self.unrequested.contains(copy));
         copies.filter_map(|copy| self.shortage_of(*copy)).collect()
     }
@@ -297,7 +297,7 @@ impl Worker {
         };
         let mut vacancies: BinaryHeap<Reverse<Vacancy>> = self.supply.ends.iter().map(end_of).collect();
         let busy_cores: u32 = vacancies.iter().map(|Reverse(vacancy)| vacancy.cores).sum();
-        let mut free_cores = self.capacity.slots().saturating_sub(busy_cores);
+        let mut free_cores = self.capacity.core_slots().saturating_sub(busy_cores);
         let horizon = cx.now + self.supply.round_trip;
         for assignment in self.line.iter() {
             let mut first =

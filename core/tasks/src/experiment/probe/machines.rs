@@ -139,7 +139,7 @@ impl Machines {
         let needed = self.utilisation.of(node).busy + order.cores;
         findings.lanes(node, capacity.cores.max(needed.min(Lanes::MAX)));
         if capacity.is_time_shared() {
-            if needed + order.cores > capacity.slots() {
+            if needed + order.cores > capacity.core_slots() {
                 self.warnings.insert(format!("a worker has reached its limit of {OVERCOMMITMENT_MAX} shared cores beyond its own, so further tasks wait"));
             }
             if computed_on != node {
@@ -163,7 +163,7 @@ impl Machines {
         let (cores, ram) = self.copies_on(node).fold((0_u64, 0_u64), |(cores, ram), (_, running)| {
             (cores + u64::from(running.order.cores), ram.saturating_add(running.order.ram))
         });
-        if cores > u64::from(capacity.slots()) || ram > capacity.ram.0 {
+        if cores > u64::from(capacity.core_slots()) || ram > capacity.ram.0 {
             findings.violation("capacity-is-respected", now, || {
                 let (has, bytes) = (capacity.cores, capacity.ram.0);
                 format!("{node} uses {cores} cores and {ram} bytes, but it has only {has} and {bytes}")

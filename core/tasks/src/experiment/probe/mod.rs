@@ -328,7 +328,7 @@ impl ClusterProbe {
     fn note_line(&mut self, node: NodeId, view: WorldView<'_>) {
         let Some(worker) = view.state(node).and_then(Cluster::worker) else { return };
         if view.now() >= self.tasks.measured_from {
-            let unsent = hub(&self.config, view).map_or(0, |hub| hub.unsent_in_line(worker.identity()));
+            let unsent = hub(&self.config, view).map_or(0, |hub| hub.unsent_queue_len(worker.identity()));
             self.tasks.queues.note_line(worker.line_length() + unsent);
         }
     }

@@ -6,7 +6,7 @@ use seedbed_core_log as replication;
 use super::WorldView;
 use super::overrides::OverrideProbe;
 use crate::cluster::{Cluster, Config, HubNode, Notice};
-use crate::hub::Usage;
+use crate::hub::PolicyUsage;
 
 const ADVICE: &str = "a policy must depend only on its arguments and on state that snapshots keep";
 const LOST_LOG: &str =
@@ -17,7 +17,7 @@ pub(super) struct PolicyProbe {
     has_custom: bool,
     overrides: OverrideProbe,
     /// The sum over all hubs and their lives.
-    usage: Usage,
+    usage: PolicyUsage,
     /// The hubs are compared again from this entry on. It doubles, so all comparisons cost about twice the last one.
     next_comparison: u64,
     has_diverged: bool,

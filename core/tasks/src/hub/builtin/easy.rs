@@ -11,9 +11,9 @@ use seedbed_contract::ordered::OrderedMap;
 
 use crate::hub::Transition;
 use crate::hub::entry::{CopyId, TaskId};
-use crate::hub::state::profile::Part;
+use crate::hub::state::profile::WorkerCores;
 use crate::hub::state::workers::Worker;
-use crate::hub::state::{Assignment, SlotState, Task};
+use crate::hub::state::{Assignment, CopyState, Task};
 use crate::trust::Identity;
 
 /// The claim of the first task in line.
@@ -33,39 +33,40 @@ pub(in crate::hub) struct Reservation {
 impl Reservation {
     /// What free cores and memory of one worker are worth: the cores, if the task may span workers, otherwise one if the
     /// task fits.
-    fn worth(&self, (cores, ram): (u32, u64)) -> u64 {
+    fn usable_units(&self, (cores, ram): (u32, u64)) -> u64 {
         match (ram >= self.ram, self.spans) {
             (true, true) => cores.into(),
             (has_ram, _) => u64::from(has_ram && cores >= self.cores),
         }
     }
 
-    const fn needed(&self) -> u64 {
+    const fn needed_units(&self) -> u64 {
         if self.spans { self.cores as u64 } else { 1 }
     }
 
     /// Changes what is free at a worker.
-    fn change(&mut self, who: Identity, change: impl FnOnce((u32, u64)) -> (u32, u64)) {
+    fn update_free(&mut self, who: Identity, change: impl FnOnce((u32, u64)) -> (u32, u64)) {
         let Some(before) = self.free.get(&who).copied() else { return };
         let after = change(before);
-        self.worth = self.worth - self.worth(before) + self.worth(after);
+        self.worth = self.worth - self.usable_units(before) + self.usable_units(after);
         self.free.insert(who, after);
     }
 
     /// Whether a task that occupies these cores until `end` does not delay the first one in line.
-    pub(in crate::hub) fn permits(&self, parts: &[Part], ram: u64, end: Time) -> bool {
-        let loss = |(who, cores): &Part| {
+    pub(in crate::hub) fn allows_backfill(&self, parts: &[WorkerCores], ram: u64, end: Time) -> bool {
+        let loss = |(who, cores): &WorkerCores| {
             let before = self.free.get(who).copied().unwrap_or_default();
-            self.worth(before) - self.worth((before.0.saturating_sub(*cores), before.1.saturating_sub(ram)))
+            self.usable_units(before)
+                - self.usable_units((before.0.saturating_sub(*cores), before.1.saturating_sub(ram)))
         };
-        end <= self.start || self.worth - parts.iter().map(loss).sum::<u64>() >= self.needed()
+        end <= self.start || self.worth - parts.iter().map(loss).sum::<u64>() >= self.needed_units()
     }
 
     /// Records that a task occupies these cores until `end`.
-    pub(in crate::hub) fn take(&mut self, parts: &[Part], ram: u64, end: Time) {
+    pub(in crate::hub) fn record_backfill(&mut self, parts: &[WorkerCores], ram: u64, end: Time) {
         if end > self.start {
             for (who, cores) in parts {
-                self.change(*who, |free| (free.0.saturating_sub(*cores), free.1.saturating_sub(ram)));
+                self.update_free(*who, |free| (free.0.saturating_sub(*cores), free.1.saturating_sub(ram)));
             }
         }
     }
@@ -73,7 +74,7 @@ impl Reservation {
 
 /// The time without fractions of a second. Users estimate in seconds, and the milliseconds that messages take must not
 /// decide whether a job ends in time.
-const fn to_the_second(time: Time) -> Time {
+const fn truncate_to_second(time: Time) -> Time {
     const SECOND: u64 = 1_000_000_000;
     Time(time.0 / SECOND * SECOND)
 }
@@ -90,35 +91,35 @@ impl Transition<'_> {
         let profile = self.state.extras.profiles.get(&id);
         let estimate = profile.and_then(|profile| profile.estimate);
         let work = estimate.unwrap_or_else(|| self.state.work_on(id, who));
-        to_the_second(
+        truncate_to_second(
             self.state.now
-                + worker.takes(work)
-                + worker.receives(self.state.missing_bytes(id, task, who, self.rules)),
+                + worker.compute_time(work)
+                + worker.transfer_time(self.state.missing_bytes(id, task, who, self.rules)),
         )
     }
 
     /// Notes when the next copy should end.
-    pub(in crate::hub) fn expect_end(&mut self, assignment: &Assignment, parts: &[Part]) {
+    pub(in crate::hub) fn record_expected_end(&mut self, assignment: &Assignment, parts: &[WorkerCores]) {
         let (id, who) = (assignment.task, assignment.worker);
         let state = &*self.state;
         let Some(worker) = state.workers.worker(who) else { return };
         let end = match state.tasks.get(&id).filter(|_| assignment.right.is_none()) {
             Some(task) => self.expected_end(id, task, who, worker),
-            None => {
-                to_the_second(state.now + worker.takes(assignment.work) + worker.receives(assignment.data.0))
-            }
+            None => truncate_to_second(
+                state.now + worker.compute_time(assignment.work) + worker.transfer_time(assignment.data.0),
+            ),
         };
         let alone = [(who, assignment.needs.cores)];
         let parts = if parts.is_empty() { &alone } else { parts };
         if let Some(reservation) = &mut self.holds.reservation {
-            reservation.take(parts, assignment.needs.ram.0, end);
+            reservation.record_backfill(parts, assignment.needs.ram.0, end);
         }
         self.state.extras.ends.insert(CopyId(self.state.next_copy), end);
     }
 
     /// The claim of a task: the earliest time at which there is room for it, if all copies end when they should. None if
     /// no worker could take the task, or all of them together are too small.
-    pub(in crate::hub) fn reserve(&self, id: TaskId) -> Option<Reservation> {
+    pub(in crate::hub) fn make_reservation(&self, id: TaskId) -> Option<Reservation> {
         let state = &*self.state;
         let task = state.tasks.get(&id)?;
         let usable = state.workers.iter().filter(|(who, worker)| self.could_use(id, task, *who, worker));
@@ -126,14 +127,14 @@ impl Transition<'_> {
         let (cores, ram) = (task.spec.needs.cores, task.spec.needs.ram.0);
         let spans = state.extras.spans(id);
         let mut claim = Reservation { start: state.now, cores, ram, spans, free, worth: 0 };
-        claim.worth = claim.free.values().map(|free| claim.worth(*free)).sum();
+        claim.worth = claim.free.values().map(|free| claim.usable_units(*free)).sum();
 
-        let occupying = state.copies.iter().filter(|(_, assignment)| assignment.slot != SlotState::Gone);
+        let occupying = state.copies.iter().filter(|(_, assignment)| assignment.slot != CopyState::Gone);
         let end = |copy: &CopyId| state.extras.ends.get(copy).copied().unwrap_or_default().max(state.now);
         let mut ends: Vec<(Time, CopyId)> = occupying.map(|(copy, _)| (end(copy), *copy)).collect();
         ends.sort_unstable();
         for (end, copy) in ends {
-            if claim.worth >= claim.needed() && end > claim.start {
+            if claim.worth >= claim.needed_units() && end > claim.start {
                 break;
             }
             claim.start = end;
@@ -141,9 +142,9 @@ impl Transition<'_> {
             let lead = (assignment.worker, assignment.needs.cores);
             let ram = assignment.needs.ram.0;
             for (who, cores) in state.extras.parts.get(&copy).into_iter().flatten().chain([&lead]) {
-                claim.change(*who, |free| (free.0.saturating_add(*cores), free.1.saturating_add(ram)));
+                claim.update_free(*who, |free| (free.0.saturating_add(*cores), free.1.saturating_add(ram)));
             }
         }
-        (claim.worth >= claim.needed()).then_some(claim)
+        (claim.worth >= claim.needed_units()).then_some(claim)
     }
 }

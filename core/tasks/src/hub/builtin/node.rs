@@ -69,7 +69,7 @@ pub struct Candidate {
 
 impl Candidate {
     /// The approximate time that a task waits at this worker: zero if there is room.
-    pub(in crate::hub) fn delay(&self, needs: &Needs) -> Duration {
+    pub(in crate::hub) fn wait_time(&self, needs: &Needs) -> Duration {
         let has_room = self.free_cores >= needs.cores && self.free_ram >= needs.ram;
         if has_room { Duration::ZERO } else { self.occupied + Duration::from_nanos(1) }
     }
@@ -92,21 +92,21 @@ impl NodePolicy {
         };
         // If no worker has room, fit does not matter: the task goes to the one with the shortest wait.
         let fitting = |score: &dyn Fn(&Candidate) -> (u128, u64)| {
-            let rated = candidates.iter().min_by_key(|it| (it.delay(needs), score(it), it.who));
+            let rated = candidates.iter().min_by_key(|it| (it.wait_time(needs), score(it), it.who));
             rated.map(|best| best.who)
         };
         match self {
-            Self::Districloud => fitting(&|it| (misfit(needs, it), u64::MAX - it.trust.0)),
+            Self::Districloud => fitting(&|it| (fit_distance(needs, it), u64::MAX - it.trust.0)),
             Self::ShortestQueue => best(&|it| (it.copies.into(), 0)),
             Self::LeastLoaded => best(&|it| (load(it), 0)),
             Self::PowerOfD => {
-                let drawn = (0..choices).filter_map(|_| drawn(candidates, dice));
+                let drawn = (0..choices).filter_map(|_| draw_candidate(candidates, dice));
                 drawn.min_by_key(|it| (load(it), it.who)).map(|it| it.who)
             }
-            Self::BestFit => fitting(&|it| (emptiness(needs, it).into(), 0)),
-            Self::Spread => fitting(&|it| (u128::from(u64::MAX - emptiness(needs, it)), 0)),
+            Self::BestFit => fitting(&|it| (emptiness_score(needs, it).into(), 0)),
+            Self::Spread => fitting(&|it| (u128::from(u64::MAX - emptiness_score(needs, it)), 0)),
             Self::Locality => best(&|it| ((it.occupied + it.transfer).as_nanos().into(), 0)),
-            Self::Random => drawn(candidates, dice).map(|it| it.who),
+            Self::Random => draw_candidate(candidates, dice).map(|it| it.who),
             Self::RoundRobin => {
                 let all = || candidates.iter().map(|it| it.who);
                 all().filter(|who| Some(*who) > last).min().or_else(|| all().min())
@@ -115,7 +115,7 @@ impl NodePolicy {
     }
 
     /// The same for a policy that balances load, with a uniformly random one of equally good workers.
-    pub(in crate::hub) fn choose_among_ties(
+    pub(in crate::hub) fn choose_with_random_ties(
         self,
         candidates: &[Candidate],
         choices: u32,
@@ -123,7 +123,7 @@ impl NodePolicy {
     ) -> Option<Identity> {
         if self == Self::PowerOfD {
             return (0..choices)
-                .filter_map(|_| drawn(candidates, dice))
+                .filter_map(|_| draw_candidate(candidates, dice))
                 .min_by_key(|it| load(it))
                 .map(|it| it.who);
         }
@@ -140,18 +140,18 @@ impl NodePolicy {
     }
 }
 
-fn drawn<'a>(candidates: &'a [Candidate], dice: &mut Dice<'_>) -> Option<&'a Candidate> {
+fn draw_candidate<'a>(candidates: &'a [Candidate], dice: &mut Dice<'_>) -> Option<&'a Candidate> {
     candidates.get(dice.below(candidates.len() as u64) as usize)
 }
 
-const UNIT: u128 = 1_000_000_000;
+const BILLION: u128 = 1_000_000_000;
 const GIB: u128 = 1 << 30;
 
 /// DistriCloud's measure of fit in billionths, 0 for a perfect fit: |free - needed| / max(needed, 1) for the
 /// cores, plus the same for the memory in GiB. Memory is compared in bytes, so that rounding errors are
 /// billionths.
-fn misfit(needs: &Needs, it: &Candidate) -> u128 {
-    let part = |free: u128, needed: u128, one: u128| free.abs_diff(needed) * UNIT / needed.max(one);
+fn fit_distance(needs: &Needs, it: &Candidate) -> u128 {
+    let part = |free: u128, needed: u128, one: u128| free.abs_diff(needed) * BILLION / needed.max(one);
     part(it.free_cores.into(), needs.cores.into(), 1) + part(it.free_ram.0.into(), needs.ram.0.into(), GIB)
 }
 
@@ -161,15 +161,16 @@ fn load(it: &Candidate) -> u128 {
 }
 
 pub(in crate::hub) fn share_in_use(taken_cores: u64, cores: u32) -> u128 {
-    u128::from(taken_cores) * UNIT / u128::from(cores.max(1))
+    u128::from(taken_cores) * BILLION / u128::from(cores.max(1))
 }
 
 /// 10^(free cores) + 10^(free memory) in billionths, where both are the shares that stay free with the task:
 /// between 2 and 20. Nomad's bin-packing score is 20 minus this, and its spreading score this minus 2.
-fn emptiness(needs: &Needs, it: &Candidate) -> u64 {
+fn emptiness_score(needs: &Needs, it: &Candidate) -> u64 {
     let left = |free: u64, needed: u64, all: u64| {
-        let share = u128::from(free.saturating_sub(needed)) * u128::from(ONE_SHARE) / u128::from(all.max(1));
-        ten_to_the(share.min(ONE_SHARE.into()) as u64)
+        let share =
+            u128::from(free.saturating_sub(needed)) * u128::from(WHOLE_SHARE) / u128::from(all.max(1));
+        pow10_of_share(share.min(WHOLE_SHARE.into()) as u64)
     };
     left(it.free_cores.into(), needs.cores.into(), it.cores.into())
         + left(it.free_ram.0, needs.ram.0, it.ram.0)
@@ -177,14 +178,14 @@ fn emptiness(needs: &Needs, it: &Candidate) -> u64 {
 
 /// The number of bits of a share: a whole machine is 2^20.
 const SHARE_BITS: usize = 20;
-const ONE_SHARE: u64 = 1 << SHARE_BITS;
+const WHOLE_SHARE: u64 = 1 << SHARE_BITS;
 
 /// 10^(2^-1), 10^(2^-2), ... in billionths of billionths: each is the square root of the one before it.
-const ROOTS: [u128; SHARE_BITS] = {
+const ROOTS_OF_TEN: [u128; SHARE_BITS] = {
     let mut roots = [0; SHARE_BITS];
-    let (mut at, mut power) = (0, 10 * UNIT * UNIT);
+    let (mut at, mut power) = (0, 10 * BILLION * BILLION);
     while at < SHARE_BITS {
-        power = (power * UNIT * UNIT).isqrt();
+        power = (power * BILLION * BILLION).isqrt();
         roots[at] = power;
         at += 1;
     }
@@ -193,12 +194,12 @@ const ROOTS: [u128; SHARE_BITS] = {
 
 /// 10 to the power of a share, in billionths. Computed with integers, because the result decides and must be
 /// the same on every machine.
-fn ten_to_the(share: u64) -> u64 {
-    if share >= ONE_SHARE {
-        return (10 * UNIT) as u64;
+fn pow10_of_share(share: u64) -> u64 {
+    if share >= WHOLE_SHARE {
+        return (10 * BILLION) as u64;
     }
-    let bits = ROOTS.iter().enumerate().filter(|(at, _)| share >> (SHARE_BITS - 1 - at) & 1 == 1);
-    (bits.fold(UNIT * UNIT, |power, (_, root)| power * root / (UNIT * UNIT)) / UNIT) as u64
+    let bits = ROOTS_OF_TEN.iter().enumerate().filter(|(at, _)| share >> (SHARE_BITS - 1 - at) & 1 == 1);
+    (bits.fold(BILLION * BILLION, |power, (_, root)| power * root / (BILLION * BILLION)) / BILLION) as u64
 }
 
 #[cfg(test)]
@@ -313,10 +314,10 @@ mod tests {
     fn bin_packing_scores_are_those_of_nomad() {
         let score = |free: u32| {
             let it = worker(0, [free, 1_000], [u64::from(free), 1_000]);
-            20_000_000_000 - emptiness(&needs(0, 0), &it)
+            20_000_000_000 - emptiness_score(&needs(0, 0), &it)
         };
         assert_eq!([0, 1_000].map(score), [18_000_000_000, 0]);
         assert!(score(500).abs_diff(13_675_444_680) < 20);
-        assert!(ten_to_the(1 << 18).abs_diff(1_778_279_410) < 10);
+        assert!(pow10_of_share(1 << 18).abs_diff(1_778_279_410) < 10);
     }
 }

@@ -59,17 +59,17 @@ impl Key {
     }
 
     /// The key of one of several tasks to which the policy gives the same key.
-    pub(in crate::hub) fn then(self, rank: u32) -> Self {
+    pub(in crate::hub) fn with_rank(self, rank: u32) -> Self {
         Self(self.0.saturating_add(rank.into()))
     }
 
-    /// The part of the key that [`then`](Self::then) has added.
+    /// The part of the key that [`with_rank`](Self::with_rank) has added.
     pub(in crate::hub) const fn rank(self) -> u32 {
         (self.0 & ((1 << RANK_BITS) - 1)) as u32
     }
 
     /// The part of the key that the policy set.
-    pub(in crate::hub) const fn policy(self) -> i128 {
+    pub(in crate::hub) const fn policy_part(self) -> i128 {
         self.0 >> RANK_BITS
     }
 }
@@ -124,7 +124,7 @@ impl Shares {
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Queue {
     lanes: OrderedMap<LaneId, Lane>,
-    by_shape: OrderedMap<Shape, LaneId>,
+    by_shape: OrderedMap<Requirements, LaneId>,
     next_lane: u32,
     /// A counter for the places in the lines of workers: first come, first served.
     next_place: u64,
@@ -139,7 +139,7 @@ pub(in crate::hub) struct LaneId(u32);
 
 /// The properties of a task that decide which workers can take it.
 #[derive(Clone, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
-pub(in crate::hub) struct Shape {
+pub(in crate::hub) struct Requirements {
     pub(in crate::hub) needs: Needs,
     pub(in crate::hub) trust: Fixed,
     /// Whether the tasks may span several workers.
@@ -150,7 +150,7 @@ pub(in crate::hub) struct Shape {
 /// The tasks of one shape.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Lane {
-    pub(in crate::hub) shape: Shape,
+    pub(in crate::hub) shape: Requirements,
     /// The number of unfinished tasks in the lane, queued or not.
     open: u32,
     pub(in crate::hub) queue: SharedSet<(Key, TaskId)>,
@@ -160,21 +160,21 @@ pub(in crate::hub) struct Lane {
 
 impl Queue {
     /// Whether there is room for tasks of these shapes: the number of lanes is limited.
-    pub(in crate::hub) fn admits(&self, shapes: &OrderedSet<Shape>) -> bool {
+    pub(in crate::hub) fn has_lanes_for(&self, shapes: &OrderedSet<Requirements>) -> bool {
         let new = shapes.iter().filter(|shape| !self.by_shape.contains_key(shape)).count();
         self.by_shape.len() + new <= NEEDS_MAX
     }
 
     /// Whether some unfinished task may span several workers or, if `by_room`, needs more or less room than another.
-    pub(in crate::hub) fn is_mixed(&self, by_room: bool) -> bool {
-        let room = |shape: &Shape| (shape.needs.cores, shape.needs.ram);
+    pub(in crate::hub) fn has_mixed_needs(&self, by_room: bool) -> bool {
+        let room = |shape: &Requirements| (shape.needs.cores, shape.needs.ram);
         let first = self.lanes.values().next().map(|lane| room(&lane.shape));
         let mut shapes = self.lanes.values().map(|lane| &lane.shape);
         shapes.any(|shape| shape.spans || by_room && Some(room(shape)) != first)
     }
 
     /// Marks the lanes whose tasks may span several workers, which the encoding leaves out.
-    pub(in crate::hub) fn restore(&mut self, spanning: &[LaneId]) {
+    pub(in crate::hub) fn mark_spanning(&mut self, spanning: &[LaneId]) {
         for id in spanning {
             if let Some(lane) = self.lanes.get_mut(id) {
                 lane.shape.spans = true;
@@ -184,7 +184,7 @@ impl Queue {
     }
 
     /// Adds a task to the lane for its shape.
-    pub(in crate::hub) fn open(&mut self, shape: Shape) -> LaneId {
+    pub(in crate::hub) fn add_open_task(&mut self, shape: Requirements) -> LaneId {
         let id = *self.by_shape.entry(shape.clone()).or_insert_with(|| {
             self.next_lane = self.next_lane.wrapping_add(1);
             LaneId(self.next_lane)
@@ -195,13 +195,13 @@ impl Queue {
     }
 
     /// The last place in any line.
-    pub(in crate::hub) fn next_place(&mut self) -> Key {
+    pub(in crate::hub) fn next_arrival_key(&mut self) -> Key {
         self.next_place += 1;
         Key(self.next_place.into())
     }
 
     /// Removes a finished task from its lane.
-    pub(in crate::hub) fn close(&mut self, id: LaneId) {
+    pub(in crate::hub) fn remove_open_task(&mut self, id: LaneId) {
         let Some(lane) = self.lanes.get_mut(&id) else { return };
         lane.open = lane.open.saturating_sub(1);
         if lane.open == 0
@@ -228,19 +228,19 @@ impl Queue {
         self.lanes.get(&id)
     }
 
-    pub(in crate::hub) fn block(&mut self, id: LaneId, is_blocked: bool) {
+    pub(in crate::hub) fn set_blocked(&mut self, id: LaneId, is_blocked: bool) {
         if let Some(lane) = self.lanes.get_mut(&id) {
             lane.is_blocked = is_blocked && !lane.queue.is_empty();
         }
     }
 
     /// The lanes with waiting tasks.
-    pub(in crate::hub) fn busy(&self) -> impl Iterator<Item = (LaneId, &Lane)> {
+    pub(in crate::hub) fn nonempty_lanes(&self) -> impl Iterator<Item = (LaneId, &Lane)> {
         self.lanes.iter().filter(|(_, lane)| !lane.queue.is_empty()).map(|(id, lane)| (*id, lane))
     }
 
     /// The queued tasks from a place on, in the order of lanes.
-    pub(in crate::hub) fn from(
+    pub(in crate::hub) fn iter_from(
         &self,
         first: LaneId,
         key: Key,

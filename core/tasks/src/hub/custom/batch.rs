@@ -8,7 +8,7 @@ use seedbed_contract::policy::Call;
 
 use crate::dag::Resources;
 use crate::hub::dispatch::overrides::Override;
-use crate::hub::state::profile::Part;
+use crate::hub::state::profile::WorkerCores;
 use crate::hub::state::workers::Worker;
 use crate::hub::state::{Alarm, Assignment, Task};
 use crate::hub::{Key, Rules, State, TaskId, Transition};
@@ -16,9 +16,9 @@ use crate::policy::{self, Batch, Queued, Running, Source};
 use crate::trust::{Fixed, Identity};
 
 /// A [`Placement`](policy::Placement) with identities.
-struct Decided {
+struct BatchDecision {
     task: TaskId,
-    parts: Vec<Part>,
+    parts: Vec<WorkerCores>,
     starts: bool,
 }
 
@@ -31,34 +31,34 @@ struct Summary {
 }
 
 impl Transition<'_> {
-    pub(in crate::hub) fn has_batch(&self) -> bool {
+    pub(in crate::hub) fn has_batch_policy(&self) -> bool {
         self.custom.as_ref().is_some_and(|custom| custom.batch.is_some())
     }
 
     /// Asks the policy if the event has changed the queue or the room of workers.
     pub(in crate::hub) fn dispatch_batch(&mut self) {
         let mut has_changed =
-            self.has_left || !self.unassigned.is_empty() || !self.workers_with_room.is_empty();
-        self.advance_lines();
-        while has_changed && self.state.queue.busy().next().is_some() {
+            self.needs_queue_pass || !self.unassigned.is_empty() || !self.available_workers.is_empty();
+        self.start_worker_queue_heads();
+        while has_changed && self.state.queue.nonempty_lanes().next().is_some() {
             self.unassigned.clear();
-            let decisions = self.ask_batch();
+            let decisions = self.call_batch_policy();
             for decided in &decisions {
-                self.carry_out(decided);
+                self.apply_batch_decision(decided);
             }
-            self.advance_lines();
+            self.start_worker_queue_heads();
             // Each round uses up room, or a pair of a task and a worker, so they end.
             has_changed =
                 !self.unassigned.is_empty() || decisions.iter().any(|it| self.awaits_worker(it.task));
         }
         self.unassigned.clear();
-        self.has_left = false;
+        self.needs_queue_pass = false;
     }
 
     /// Starts the tasks at the heads of lines for which there is room.
-    fn advance_lines(&mut self) {
-        while !self.workers_with_room.is_empty() {
-            for who in mem::take(&mut self.workers_with_room) {
+    fn start_worker_queue_heads(&mut self) {
+        while !self.available_workers.is_empty() {
+            for who in mem::take(&mut self.available_workers) {
                 while let Some((_, id)) = self.startable_queue_head(who) {
                     self.start_bound_task(id, who);
                 }
@@ -66,16 +66,16 @@ impl Transition<'_> {
         }
     }
 
-    fn ask_batch(&mut self) -> Vec<Decided> {
+    fn call_batch_policy(&mut self) -> Vec<BatchDecision> {
         let Some(instance) = self.custom.as_deref_mut().and_then(|custom| custom.batch.as_mut()) else {
             return Vec::new();
         };
-        let mut batch = Batch::of(View::new(self.state, self.rules, &self.refused));
+        let mut batch = Batch::of(BatchView::new(self.state, self.rules, &self.refused_pairs));
         let input = Summary { tasks: batch.task_count(), workers: batch.worker_count() };
         let call = Call::new("schedule", self.state.now, &input);
         instance.call(call, &mut self.dice, |policy, cx| policy.schedule(&mut batch, cx));
 
-        let decided = |placement: &policy::Placement| Decided {
+        let decided = |placement: &policy::Placement| BatchDecision {
             task: batch.task_id(placement.task),
             parts: placement.parts.iter().map(|part| (batch.worker_id(part.worker), part.cores)).collect(),
             starts: placement.starts,
@@ -85,7 +85,7 @@ impl Transition<'_> {
         let is_cut_short = batch.is_cut_short();
         drop(batch);
         if let Some(after) = wakes_after {
-            self.wake_within(after);
+            self.set_wake_alarm(after);
         }
         if is_cut_short {
             self.count_override(Override::CutShort, 1);
@@ -93,7 +93,7 @@ impl Transition<'_> {
         decisions
     }
 
-    fn carry_out(&mut self, decided: &Decided) {
+    fn apply_batch_decision(&mut self, decided: &BatchDecision) {
         let id = decided.task;
         if !self.awaits_worker(id) {
             return;
@@ -101,10 +101,10 @@ impl Transition<'_> {
         let task = &self.state.tasks[&id];
         let (lead, _) = decided.parts[0];
         // An earlier decision may have led to a spot-check of another size, or to the end of a task.
-        let has_room = |(who, cores): &Part| {
+        let has_room = |(who, cores): &WorkerCores| {
             let needs = &task.spec.needs;
             self.state.workers.worker(*who).is_some_and(|worker| {
-                worker.could_share(needs, *cores)
+                worker.could_provide_cores(needs, *cores)
                     && worker.free_cores >= *cores
                     && worker.free_ram >= needs.ram.0
             })
@@ -113,23 +113,23 @@ impl Transition<'_> {
             self.bind_to_worker(id, lead)
         } else if decided.parts.iter().all(has_room) {
             if decided.parts.len() > 1 {
-                self.parts.clone_from(&decided.parts);
+                self.spanned_cores.clone_from(&decided.parts);
             }
             self.assign_or_spot_check(id, lead)
         } else {
             false
         };
-        self.parts.clear();
+        self.spanned_cores.clear();
         if !is_taken {
-            self.refused.insert((id, lead));
+            self.refused_pairs.insert((id, lead));
             self.count_override(Override::Refused, 1);
         }
         // The policy has counted on that for its later decisions.
-        self.advance_lines();
+        self.start_worker_queue_heads();
     }
 
     /// The policy has one alarm, however often it asks.
-    fn wake_within(&mut self, time: Duration) {
+    fn set_wake_alarm(&mut self, time: Duration) {
         let Some(custom) = &mut self.custom else { return };
         let at = self.state.now + time;
         if custom.wakes_at.is_some_and(|known| known <= at) {
@@ -142,33 +142,33 @@ impl Transition<'_> {
     }
 
     /// The time has come that the policy has asked for.
-    pub(in crate::hub) fn wake(&mut self) {
+    pub(in crate::hub) fn on_wake_alarm(&mut self) {
         if let Some(custom) = &mut self.custom {
             custom.wakes_at = None;
         }
-        self.has_left = true;
+        self.needs_queue_pass = true;
     }
 }
 
 /// The queue and the workers of a hub, by their positions.
-struct View<'a> {
+struct BatchView<'a> {
     state: &'a State,
     rules: &'a Rules,
-    refused: &'a OrderedSet<(TaskId, Identity)>,
+    refused_pairs: &'a OrderedSet<(TaskId, Identity)>,
     tasks: Vec<TaskId>,
     workers: Vec<(Identity, &'a Worker)>,
 }
 
-impl<'a> View<'a> {
-    fn new(state: &'a State, rules: &'a Rules, refused: &'a OrderedSet<(TaskId, Identity)>) -> Self {
-        let lanes = state.queue.busy().flat_map(|(_, lane)| lane.queue.iter().copied());
+impl<'a> BatchView<'a> {
+    fn new(state: &'a State, rules: &'a Rules, refused_pairs: &'a OrderedSet<(TaskId, Identity)>) -> Self {
+        let lanes = state.queue.nonempty_lanes().flat_map(|(_, lane)| lane.queue.iter().copied());
         let mut queue: Vec<(Key, TaskId)> = lanes.collect();
         queue.sort_unstable();
         let tasks = queue.into_iter().map(|(_, id)| id).collect();
-        Self { state, rules, refused, tasks, workers: state.workers.iter().collect() }
+        Self { state, rules, refused_pairs, tasks, workers: state.workers.iter().collect() }
     }
 
-    fn waiting(&self, task: usize) -> &Task {
+    fn task_at(&self, task: usize) -> &Task {
         &self.state.tasks[&self.tasks[task]]
     }
 
@@ -178,20 +178,20 @@ impl<'a> View<'a> {
 
     fn expected_time(&self, id: TaskId, who: Identity, worker: &Worker) -> Duration {
         let work = self.estimate(id).unwrap_or_else(|| self.state.work_on(id, who));
-        worker.takes(work)
-            + worker.receives(self.state.missing_bytes(id, &self.state.tasks[&id], who, self.rules))
+        worker.compute_time(work)
+            + worker.transfer_time(self.state.missing_bytes(id, &self.state.tasks[&id], who, self.rules))
     }
 
     fn expected_length(&self, assignment: &Assignment) -> Duration {
         let is_spot_check = assignment.right.is_some();
         let estimate = if is_spot_check { None } else { self.estimate(assignment.task) };
         self.state.workers.worker(assignment.worker).map_or(Duration::ZERO, |worker| {
-            worker.takes(estimate.unwrap_or(assignment.work)) + worker.receives(assignment.data.0)
+            worker.compute_time(estimate.unwrap_or(assignment.work)) + worker.transfer_time(assignment.data.0)
         })
     }
 }
 
-impl Source for View<'_> {
+impl Source for BatchView<'_> {
     fn task_count(&self) -> usize {
         self.tasks.len()
     }
@@ -205,7 +205,7 @@ impl Source for View<'_> {
     }
 
     fn demand(&self, task: usize) -> Resources {
-        self.waiting(task).spec.needs.resources()
+        self.task_at(task).spec.needs.resources()
     }
 
     fn spans(&self, task: usize) -> bool {
@@ -215,16 +215,16 @@ impl Source for View<'_> {
     fn is_indifferent(&self, task: usize) -> bool {
         let has_times =
             self.state.extras.profiles.get(&self.tasks[task]).is_some_and(|it| !it.times.is_empty());
-        let has_failed = !self.state.setbacks(self.tasks[task]).is_empty();
+        let has_failed = !self.state.failures_of(self.tasks[task]).is_empty();
         let has_home = self.state.jobs.holders_of(self.tasks[task]).next().is_some();
-        let task = self.waiting(task);
+        let task = self.task_at(task);
         !has_times
             && !has_home
             && !has_failed
             && task.spec.trust == Fixed::ZERO
             && task.dependencies.is_empty()
             && task.votes.seats().next().is_none()
-            && self.refused.is_empty()
+            && self.refused_pairs.is_empty()
     }
 
     fn worker_count(&self) -> usize {
@@ -264,7 +264,7 @@ impl Source for View<'_> {
                 task: assignment.task,
                 cores: self.state.cores_on(*copy, who)?,
                 ram: assignment.needs.ram,
-                remaining: self.state.remaining(*copy, self.expected_length(assignment)),
+                remaining: self.state.remaining_time(*copy, self.expected_length(assignment)),
             })
         });
         running.collect()
@@ -281,16 +281,16 @@ impl Source for View<'_> {
 
     fn is_suitable(&self, task: usize, worker: usize) -> bool {
         let (who, worker) = self.workers[worker];
-        let spec = &self.waiting(task).spec;
-        worker.could_share(&spec.needs, 1) && self.state.is_trusted(who, spec.trust)
+        let spec = &self.task_at(task).spec;
+        worker.could_provide_cores(&spec.needs, 1) && self.state.is_trusted(who, spec.trust)
     }
 
     fn has_had(&self, task: usize, worker: usize) -> bool {
         let id = self.tasks[task];
         let who = self.worker_id(worker);
         self.state.is_excluded(who, id)
-            || self.waiting(task).is_promised_to(who)
-            || self.refused.contains(&(id, who))
+            || self.task_at(task).is_promised_to(who)
+            || self.refused_pairs.contains(&(id, who))
     }
 
     fn run_time(&self, task: usize, worker: usize) -> Duration {

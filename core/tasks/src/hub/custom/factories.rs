@@ -10,7 +10,7 @@ use crate::policy::{BatchPolicy, NodePolicy, QueuePolicy, TrustPolicy, WorkflowP
 
 /// The custom policies that a scenario or cluster has chosen.
 #[derive(Clone, Debug)]
-pub(in crate::hub) struct Factories {
+pub(in crate::hub) struct PolicyFactories {
     pub(super) node: Option<Factory<dyn NodePolicy>>,
     pub(super) queue: Option<Factory<dyn QueuePolicy>>,
     pub(super) workflow: Option<Factory<dyn WorkflowPolicy>>,
@@ -27,7 +27,7 @@ impl Rules {
     /// The same rules with custom policies.
     pub(crate) fn with_policies(&self, policies: &Policies) -> Self {
         let mut rules = self.clone();
-        rules.factories = Some(Arc::new(Factories {
+        rules.factories = Some(Arc::new(PolicyFactories {
             node: policies.factory(),
             queue: policies.factory(),
             workflow: policies.factory(),
@@ -54,12 +54,12 @@ impl Rules {
     }
 
     /// Whether this event was written by a hub with other custom policies.
-    pub(crate) fn is_foreign(&self, event: &Event) -> bool {
-        matches!(event, Event::Rules { hub, .. } if Factories::parameters_in(self.factories.as_deref(), hub).is_none())
+    pub(crate) fn has_other_policies(&self, event: &Event) -> bool {
+        matches!(event, Event::Rules { hub, .. } if PolicyFactories::parameters_in(self.factories.as_deref(), hub).is_none())
     }
 }
 
-impl Factories {
+impl PolicyFactories {
     fn identities(&self) -> impl Iterator<Item = &Identity> {
         let all = [
             self.node.as_ref().map(Factory::identity),
@@ -85,7 +85,10 @@ impl Factories {
 
     /// The hub's parameters as the log has them. With policies, they are the last item of a list: earlier releases would ignore
     /// a new key, but cannot read a list.
-    pub(in crate::hub) fn record_with(factories: Option<&Self>, parameters: StoredValue) -> StoredValue {
+    pub(in crate::hub) fn stored_parameters(
+        factories: Option<&Self>,
+        parameters: StoredValue,
+    ) -> StoredValue {
         let mut items = Self::records(factories);
         if items.is_empty() {
             return parameters;
@@ -94,7 +97,7 @@ impl Factories {
         StoredValue::List(items)
     }
 
-    /// The inverse of [`record_with`](Self::record_with). Returns `None` if the value records other policies.
+    /// The inverse of [`stored_parameters`](Self::stored_parameters). Returns `None` if the value records other policies.
     pub(in crate::hub) fn parameters_in<'v>(
         factories: Option<&Self>,
         stored: &'v StoredValue,

@@ -4,46 +4,46 @@
 //! built-in one. Without state, it adds no byte to a snapshot. So a copy of a built-in policy gives the same run.
 
 mod batch;
-mod end;
+mod end_hooks;
 mod factories;
 mod node;
-mod outcomes;
+mod notifications;
 mod queue;
 mod records;
 mod trust;
-mod tuples;
+mod tuple_keys;
 mod workflow;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::policy::{Call, Factory, Instance, Kind, Meter};
 use seedbed_contract::{Dice, Life, NodeId, Time};
 
-pub(super) use factories::Factories;
-use tuples::Tuples;
+pub(super) use factories::PolicyFactories;
+use tuple_keys::TupleKeys;
 pub(super) use workflow::FinishedPlan;
 
-use super::state::{Alarm, SlotState, State};
+use super::state::{Alarm, CopyState, State};
 use super::{CopyId, Hub, NodePolicy, QueuePolicy, Rules, TaskId};
 use crate::policy::{self, Overtaking, Search};
 use crate::trust::Identity;
 
 /// The custom policies of a hub, and what the hub notes for them.
 #[derive(Clone, Debug)]
-pub(super) struct Custom {
+pub(super) struct CustomPolicies {
     node: Option<Instance<dyn policy::NodePolicy>>,
     queue: Option<Instance<dyn policy::QueuePolicy>>,
     workflow: Option<Instance<dyn policy::WorkflowPolicy>>,
     trust: Option<Instance<dyn policy::TrustPolicy>>,
     batch: Option<Instance<dyn policy::BatchPolicy>>,
     /// The built-in policy whose search for workers the node policy shares.
-    pub(super) searches_like: Option<NodePolicy>,
+    pub(super) builtin_search: Option<NodePolicy>,
     /// The built-in policy whose rule for overtaking the queue policy shares.
-    pub(super) queues_like: Option<QueuePolicy>,
+    pub(super) builtin_overtaking: Option<QueuePolicy>,
     has_dynamic_keys: bool,
     plans_bags: bool,
     checks_voters: bool,
     accepts_majority: bool,
-    tuples: Tuples,
+    tuples: TupleKeys,
     /// Whether rounding has spoilt the latest key. Only a warning depends on it.
     was_key_coarse: bool,
     /// When each copy under a lease was assigned. It follows from the alarms, so snapshots leave it out.
@@ -55,18 +55,18 @@ pub(super) struct Custom {
     /// Whether keys have changed, or must be renewed, since the hub began to go through the queue.
     has_stale_keys: bool,
     /// Workers that are blacklisted in the book, and not yet barred. Empty between events.
-    to_bar: OrderedSet<Identity>,
-    usage: Usage,
+    newly_blacklisted: OrderedSet<Identity>,
+    usage: PolicyUsage,
 }
 
 /// What has happened to the custom policies since a replica started or loaded a snapshot. No decision depends on it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Usage {
+pub(crate) struct PolicyUsage {
     /// Why a decision was made without its policy, or otherwise than its author may think.
     pub(crate) warnings: OrderedSet<&'static str>,
 }
 
-impl Custom {
+impl CustomPolicies {
     /// The policies before their first decision, if the rules have any.
     fn new(rules: &Rules) -> Option<Box<Self>> {
         let factories = rules.factories.as_ref()?;
@@ -74,27 +74,28 @@ impl Custom {
         let queue = factories.queue.as_ref().map(Factory::instance);
         let workflow = factories.workflow.as_ref().map(Factory::instance);
         let trust = factories.trust.as_ref().map(Factory::instance);
-        let searches_like = declared(&node, rules, "search", |it| match it.search() {
+        let builtin_search = read_option(&node, rules, "search", |it| match it.search() {
             Search::Emptiest => NodePolicy::LeastLoaded,
             Search::Fullest => NodePolicy::BestFit,
             Search::Random => NodePolicy::Random,
             Search::Sample => NodePolicy::PowerOfD,
             Search::Next => NodePolicy::RoundRobin,
         });
-        let queues_like = declared(&queue, rules, "overtaking", |it| match it.overtaking() {
+        let builtin_overtaking = read_option(&queue, rules, "overtaking", |it| match it.overtaking() {
             Overtaking::Allowed => QueuePolicy::FirstFit,
             Overtaking::Never => QueuePolicy::Fifo,
             Overtaking::Backfill => QueuePolicy::Easy,
         });
         Some(Box::new(Self {
-            searches_like,
-            queues_like,
-            has_dynamic_keys: declared(&queue, rules, "is_dynamic", |it| it.is_dynamic()).unwrap_or(false),
-            plans_bags: declared(&workflow, rules, "plans_bags", |it| it.plans_bags()).unwrap_or(false),
-            checks_voters: declared(&trust, rules, "checks_voters", |it| it.checks_voters()).unwrap_or(false),
-            accepts_majority: declared(&trust, rules, "accepts_majority", |it| it.accepts_majority())
+            builtin_search,
+            builtin_overtaking,
+            has_dynamic_keys: read_option(&queue, rules, "is_dynamic", |it| it.is_dynamic()).unwrap_or(false),
+            plans_bags: read_option(&workflow, rules, "plans_bags", |it| it.plans_bags()).unwrap_or(false),
+            checks_voters: read_option(&trust, rules, "checks_voters", |it| it.checks_voters())
                 .unwrap_or(false),
-            tuples: Tuples::default(),
+            accepts_majority: read_option(&trust, rules, "accepts_majority", |it| it.accepts_majority())
+                .unwrap_or(false),
+            tuples: TupleKeys::default(),
             was_key_coarse: false,
             node,
             queue,
@@ -105,8 +106,8 @@ impl Custom {
             assigned_at: OrderedMap::new(),
             reconsider_at: OrderedMap::new(),
             has_stale_keys: false,
-            to_bar: OrderedSet::new(),
-            usage: Usage::default(),
+            newly_blacklisted: OrderedSet::new(),
+            usage: PolicyUsage::default(),
         }))
     }
 
@@ -115,10 +116,10 @@ impl Custom {
     pub(super) fn index_alarms(&mut self, rules: &Rules, state: &State) {
         let lease_of = |copy: CopyId| {
             let assignment =
-                state.copies.get(&copy).filter(|it| it.slot == SlotState::Live && it.right.is_none())?;
+                state.copies.get(&copy).filter(|it| it.slot == CopyState::Live && it.right.is_none())?;
             let output = state.tasks.get(&assignment.task)?.spec.output;
             let expected = state.expected_time(assignment, assignment.data.0.saturating_add(output.0));
-            Some(rules.lease(expected * state.slowdown_max(assignment.worker), &assignment.call))
+            Some(rules.lease_length(expected * state.slowdown_max(assignment.worker), &assignment.call))
         };
         for &(at, alarm) in state.alarms.iter() {
             if let Alarm::Reconsider(task) = alarm {
@@ -135,7 +136,7 @@ impl Custom {
 }
 
 /// What a policy declares through a method without input.
-fn declared<K: Kind + ?Sized, T>(
+fn read_option<K: Kind + ?Sized, T>(
     instance: &Option<Instance<K>>,
     rules: &Rules,
     method: &'static str,
@@ -149,7 +150,7 @@ impl Hub {
     /// Creates the custom policies, unless they exist. That runs the user's code, so it waits for a step, which can fail.
     pub(super) fn start_policies(&mut self) {
         if self.custom.is_none() && self.rules.factories.is_some() {
-            self.custom = Custom::new(&self.rules);
+            self.custom = CustomPolicies::new(&self.rules);
             if let Some(custom) = &mut self.custom {
                 custom.index_alarms(&self.rules, &self.state);
             }
@@ -187,7 +188,7 @@ impl Hub {
         self.start_policies();
         // As above: saved state without a policy to read it is refused.
         let Some(custom) = &mut self.custom else { return bytes.is_empty().then_some(()) };
-        let (([node, queue, workflow, trust], tuples), batch): (([&[u8]; 4], Tuples), &[u8]) =
+        let (([node, queue, workflow, trust], tuples), batch): (([&[u8]; 4], TupleKeys), &[u8]) =
             if bytes.is_empty() { Default::default() } else { postcard::take_from_bytes(bytes).ok()? };
         custom.tuples = tuples;
         load(&mut custom.node, node)?;
@@ -211,7 +212,7 @@ impl Hub {
         meters.flatten()
     }
 
-    pub(crate) fn policy_usage(&self) -> Option<&Usage> {
+    pub(crate) fn policy_usage(&self) -> Option<&PolicyUsage> {
         self.custom.as_ref().map(|custom| &custom.usage)
     }
 }

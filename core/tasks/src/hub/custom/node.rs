@@ -10,12 +10,12 @@ use crate::policy::{Choice, Worker};
 use crate::trust::Identity;
 
 impl Transition<'_> {
-    pub(in crate::hub) fn has_custom_node(&self) -> bool {
+    pub(in crate::hub) fn has_custom_node_policy(&self) -> bool {
         self.custom.as_ref().is_some_and(|custom| custom.node.is_some())
     }
 
     /// Whether the policy has let a task wait.
-    pub(in crate::hub) fn is_kept_waiting(&self, id: TaskId) -> bool {
+    pub(in crate::hub) fn is_delayed_by_policy(&self, id: TaskId) -> bool {
         self.custom.as_ref().is_some_and(|custom| custom.reconsider_at.contains_key(&id))
     }
 
@@ -70,15 +70,15 @@ impl Transition<'_> {
             }
             Choice::Wait(time) => {
                 // So the task keeps none of them from later tasks.
-                self.refused.extend(workers.iter().map(|worker| (id, worker.id)));
-                self.reconsider_within(id, time);
+                self.refused_pairs.extend(workers.iter().map(|worker| (id, worker.id)));
+                self.set_reconsider_alarm(id, time);
                 None
             }
         }
     }
 
     /// A task has one such alarm, however often its policy lets it wait.
-    fn reconsider_within(&mut self, id: TaskId, time: Duration) {
+    fn set_reconsider_alarm(&mut self, id: TaskId, time: Duration) {
         let Some(custom) = &mut self.custom else { return };
         let at = self.state.now + time;
         let known = custom.reconsider_at.entry(id).or_insert_with(|| at);
@@ -88,7 +88,7 @@ impl Transition<'_> {
     }
 
     /// The wait that the policy has asked for is over.
-    pub(in crate::hub) fn reconsider(&mut self, id: TaskId) {
+    pub(in crate::hub) fn on_reconsider_alarm(&mut self, id: TaskId) {
         if let Some(custom) = &mut self.custom {
             custom.reconsider_at.remove(&id);
         }

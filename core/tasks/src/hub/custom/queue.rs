@@ -3,12 +3,12 @@
 use seedbed_contract::Duration;
 use seedbed_contract::policy::Call;
 
-use super::tuples::POSITION_MAX;
+use super::tuple_keys::POSITION_MAX;
 use crate::hub::{Binding, Key, Spec, TaskId, Transition};
 use crate::policy::{KeyForm, Task, Tuple};
 
-const MIXED_FORMS: &str = "some keys are tuples, and others finite single numbers";
-const COARSE_KEYS: &str = "keys of the queue policy are so small that rounding them to nine decimals can change their order: \
+const MIXED_KEYS_ERROR: &str = "some keys are tuples, and others finite single numbers";
+const COARSE_KEYS_WARNING: &str = "keys of the queue policy are so small that rounding them to nine decimals can change their order: \
                            scale them up, or return tuples, which are exact";
 
 impl Transition<'_> {
@@ -55,21 +55,25 @@ impl Transition<'_> {
             KeyForm::Illegal(why) => instance.illegal(call, why),
             KeyForm::First => i128::MIN,
             KeyForm::Last => i128::MAX,
-            KeyForm::Number { .. } if !custom.tuples.is_empty() => instance.illegal(call, MIXED_FORMS),
+            KeyForm::Number { .. } if !custom.tuples.is_empty() => instance.illegal(call, MIXED_KEYS_ERROR),
             KeyForm::Number { billionths, is_coarse } => {
                 // A single key can be near zero by chance.
                 if is_coarse && custom.was_key_coarse {
-                    custom.usage.warnings.insert(COARSE_KEYS);
+                    custom.usage.warnings.insert(COARSE_KEYS_WARNING);
                 }
                 custom.was_key_coarse = is_coarse;
                 billionths
             }
             KeyForm::Tuple(tuple) => {
-                let is_finite = |(key, _): &(Key, TaskId)| key.policy().abs() < POSITION_MAX;
+                let is_finite = |(key, _): &(Key, TaskId)| key.policy_part().abs() < POSITION_MAX;
                 if custom.tuples.is_empty()
-                    && self.state.queue.busy().any(|(_, lane)| lane.queue.first().is_some_and(is_finite))
+                    && self
+                        .state
+                        .queue
+                        .nonempty_lanes()
+                        .any(|(_, lane)| lane.queue.first().is_some_and(is_finite))
                 {
-                    instance.illegal(call, MIXED_FORMS);
+                    instance.illegal(call, MIXED_KEYS_ERROR);
                 }
                 return self.key_of_tuple(&tuple, task.id, count);
             }
@@ -98,7 +102,7 @@ impl Transition<'_> {
     }
 
     /// Notes that time has passed, or that the policy has heard of an assignment.
-    pub(in crate::hub) fn outdate_keys(&mut self) {
+    pub(in crate::hub) fn mark_keys_stale(&mut self) {
         if let Some(custom) = &mut self.custom {
             custom.has_stale_keys |= custom.has_dynamic_keys;
         }
@@ -106,7 +110,8 @@ impl Transition<'_> {
 
     /// Whether the order of the queue is outdated, and matters because a worker has room.
     pub(in crate::hub) fn needs_new_keys(&self) -> bool {
-        self.custom.as_ref().is_some_and(|custom| custom.has_stale_keys) && self.state.workers.idle() > 0
+        self.custom.as_ref().is_some_and(|custom| custom.has_stale_keys)
+            && self.state.workers.available_count() > 0
     }
 
     /// Asks a dynamic policy for the keys of all queued tasks again.
@@ -129,7 +134,7 @@ impl Transition<'_> {
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
         let old = task.key;
-        task.key = key.then(old.rank());
+        task.key = key.with_rank(old.rank());
         if task.key == old {
             return;
         }
@@ -144,8 +149,8 @@ impl Transition<'_> {
         // With push binding, lines have the order of arrival.
         if self.rules.hub.binding == Binding::Late {
             for (who, place) in task.bound.iter_mut().filter(|(_, place)| !place.is_uploading()) {
-                state.workers.step_out(*who, (*place, id), &task.spec);
-                state.workers.line_up(*who, (task.key, id), &task.spec);
+                state.workers.dequeue_at(*who, (*place, id), &task.spec);
+                state.workers.enqueue_at(*who, (task.key, id), &task.spec);
                 *place = task.key;
             }
         }

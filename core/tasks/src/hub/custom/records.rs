@@ -31,7 +31,7 @@ impl State {
             dependents: self.tasks.get(&id.original()).map_or(0, |task| task.dependents.len() as u32),
             job: self.jobs.number_of(id),
             origin: self.jobs.origin_of(id).map(Identity::from),
-            holders: self.homes_of(id).map(Identity::from).collect(),
+            holders: self.intact_holders_of(id).map(Identity::from).collect(),
         })
     }
 
@@ -69,7 +69,7 @@ impl State {
             free_ram: Bytes(worker.free_ram.saturating_sub(worker.line_ram)),
             load: taken_cores as f64 / f64::from(capacity.cores),
             copies: (worker.copies.len() + worker.line.len()) as u32,
-            backlog: worker.occupied(),
+            backlog: worker.backlog_time(),
             ..history
         }
     }

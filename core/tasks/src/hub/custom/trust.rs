@@ -14,7 +14,8 @@ use crate::trust::{
     Verdict,
 };
 
-const OWN_VALIDATION: &str = "the trust policy was not asked for tasks that name their own `validation`";
+const OWN_VALIDATION_WARNING: &str =
+    "the trust policy was not asked for tasks that name their own `validation`";
 
 impl Transition<'_> {
     /// Whether a custom policy validates this task.
@@ -26,7 +27,7 @@ impl Transition<'_> {
     pub(in crate::hub) fn learns_from_checks(&self, task: &Task) -> bool {
         match &self.custom {
             Some(custom) if self.has_custom_trust(task) => custom.checks_voters,
-            _ => self.rules.policy(task.spec.validation).learns_from_checks(),
+            _ => self.rules.trust_policy(task.spec.validation).learns_from_checks(),
         }
     }
 
@@ -47,7 +48,7 @@ impl Transition<'_> {
         let custom = self.custom.as_deref_mut().filter(|custom| custom.trust.is_some())?;
         let task = self.state.tasks.get(&id)?;
         if task.spec.validation.is_some() {
-            custom.usage.warnings.insert(OWN_VALIDATION);
+            custom.usage.warnings.insert(OWN_VALIDATION_WARNING);
             return None;
         }
         Some((self.state.task_record(id)?, self.state.votes_record(&task.votes, self.rules)))
@@ -63,11 +64,13 @@ impl Transition<'_> {
                 call,
                 "the verdict needs 0 answers while none is pending, so the task would never end",
             ),
-            policy::Verdict::Need(missing) => {
-                bookkeeper(self.rules).ask_beside(&self.state.tasks.get(&id)?.votes, votes.pending, missing)
-            }
+            policy::Verdict::Need(missing) => bookkeeping_policy(self.rules).ask_beside(
+                &self.state.tasks.get(&id)?.votes,
+                votes.pending,
+                missing,
+            ),
             policy::Verdict::Accept { answer, confidence } => Verdict::Accept(
-                accepted(&votes, answer, confidence).unwrap_or_else(|why| instance.illegal(call, why)),
+                accepted_answer(&votes, answer, confidence).unwrap_or_else(|why| instance.illegal(call, why)),
             ),
             policy::Verdict::Fail if votes.answers.is_empty() => Verdict::Fail(Reason::Silent),
             policy::Verdict::Fail => Verdict::Fail(Reason::Divided),
@@ -79,7 +82,7 @@ impl Transition<'_> {
         // The policy is asked only if the worker may have a seat, and the seat counts only if the policy agrees.
         let mut seated = self.state.tasks.get(&id)?.votes.clone();
         let permitted =
-            bookkeeper(self.rules).draw(&mut self.state.book, &mut seated, who, day, &mut self.dice);
+            bookkeeping_policy(self.rules).draw(&mut self.state.book, &mut seated, who, day, &mut self.dice);
         if permitted != Draw::Work {
             return Some(permitted);
         }
@@ -110,7 +113,8 @@ impl Transition<'_> {
         let before: OrderedMap<Identity, Worker> =
             seats.map(|(who, _)| (who, state.worker_record(who, self.rules))).collect();
         let seats = &mut state.tasks.get_mut(&id)?.votes;
-        let judged = bookkeeper(self.rules).settle(&mut state.book, seats, accepted, &self.rules.comparator);
+        let judged =
+            bookkeeping_policy(self.rules).settle(&mut state.book, seats, accepted, &self.rules.comparator);
 
         let custom = self.custom.as_deref_mut()?;
         let instance = custom.trust.as_mut()?;
@@ -123,17 +127,17 @@ impl Transition<'_> {
             let call = Call::new("settle", state.now, &input);
             let change = instance
                 .call(call, &mut self.dice, |policy, cx| policy.settle(&task, &votes, worker, judgement, cx));
-            apply(change, standing, self.rules, instance, call);
+            apply_trust_change(change, standing, self.rules, instance, call);
             if standing.blacklisted {
                 // Barring a worker weighs its tasks again, and this one is in the middle of its end.
-                custom.to_bar.insert(who);
+                custom.newly_blacklisted.insert(who);
             }
         }
         Some(judged)
     }
 
     /// Records the result of a spot-check, like [`Policy::check`]. Returns whether that has blacklisted the worker.
-    pub(in crate::hub) fn custom_check(&mut self, who: Identity, is_right: bool) -> Option<bool> {
+    pub(in crate::hub) fn custom_settle_spot_check(&mut self, who: Identity, is_right: bool) -> Option<bool> {
         let instance = self.custom.as_deref_mut()?.trust.as_mut()?;
         if self.state.book.standing(who).blacklisted {
             return None;
@@ -143,16 +147,16 @@ impl Transition<'_> {
         let call = Call::new("settle_check", self.state.now, &input);
         let change =
             instance.call(call, &mut self.dice, |policy, cx| policy.settle_check(&worker, is_right, cx));
-        bookkeeper(self.rules).check(&mut self.state.book, who, is_right);
+        bookkeeping_policy(self.rules).check(&mut self.state.book, who, is_right);
         let standing = self.state.book.change(who)?;
-        apply(change, standing, self.rules, instance, call);
+        apply_trust_change(change, standing, self.rules, instance, call);
         Some(standing.blacklisted)
     }
 
     /// Bars the workers that the policy has blacklisted for their answers. Returns whether there was one.
-    pub(in crate::hub) fn bar_blacklisted(&mut self) -> bool {
+    pub(in crate::hub) fn exclude_blacklisted(&mut self) -> bool {
         let mut has_barred = false;
-        while let Some(who) = self.custom.as_mut().and_then(|custom| custom.to_bar.pop_first()) {
+        while let Some(who) = self.custom.as_mut().and_then(|custom| custom.newly_blacklisted.pop_first()) {
             self.exclude_worker(who);
             for id in self.state.seats.get(&who).cloned().unwrap_or_default() {
                 self.apply_verdict(id);
@@ -163,24 +167,28 @@ impl Transition<'_> {
     }
 
     /// The hub knows its first answer. Workers may be idle because the policy insists on a spot-check for them.
-    pub(in crate::hub) fn offer_first_checks(&mut self) {
+    pub(in crate::hub) fn offer_first_spot_checks(&mut self) {
         if self.custom.as_ref().is_some_and(|custom| custom.trust.is_some()) {
-            let idle = self.state.workers.idlest().filter(|(who, worker)| {
-                let lanes = self.state.queue.busy().filter(|(_, lane)| worker.has_room(&lane.shape.needs));
-                lanes.flat_map(|(_, lane)| lane.queue.iter()).any(|(_, id)| !self.state.is_seated(*who, *id))
+            let idle = self.state.workers.by_most_free_cores().filter(|(who, worker)| {
+                let lanes = self
+                    .state
+                    .queue
+                    .nonempty_lanes()
+                    .filter(|(_, lane)| worker.has_capacity_for(&lane.shape.needs));
+                lanes.flat_map(|(_, lane)| lane.queue.iter()).any(|(_, id)| !self.state.is_voter(*who, *id))
             });
             let idle: Vec<Identity> = idle.map(|(who, _)| who).collect();
-            self.workers_with_room.extend(idle);
+            self.available_workers.extend(idle);
         }
     }
 }
 
-fn bookkeeper(rules: &Rules) -> &Policy {
-    rules.policy(Some(Validation::None))
+fn bookkeeping_policy(rules: &Rules) -> &Policy {
+    rules.trust_policy(Some(Validation::None))
 }
 
 /// The answer of this worker, or why it cannot be accepted.
-fn accepted(votes: &Votes, who: Identity, confidence: Option<f64>) -> Result<AcceptedAnswer, String> {
+fn accepted_answer(votes: &Votes, who: Identity, confidence: Option<f64>) -> Result<AcceptedAnswer, String> {
     let answer = votes.answers.iter().find(|answer| answer.workers.iter().any(|worker| worker.id == who));
     let answer = answer.ok_or_else(|| format!("the votes have no answer of worker {}", who.0))?;
     let confidence = match confidence {
@@ -195,7 +203,7 @@ fn accepted(votes: &Votes, who: Identity, confidence: Option<f64>) -> Result<Acc
 }
 
 /// Overrides the default change of a worker that was not blacklisted before it.
-fn apply(
+fn apply_trust_change(
     change: TrustChange,
     standing: &mut Standing,
     rules: &Rules,

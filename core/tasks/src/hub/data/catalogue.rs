@@ -16,10 +16,10 @@ use crate::hub::{State, TaskId, Transition};
 use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(in crate::hub) struct Catalogue {
+pub(in crate::hub) struct DataCatalogue {
     /// The open submissions that have dependencies, homes or files, by their last tasks.
     pub(in crate::hub) jobs: SharedMap<TaskId, JobData>,
-    pub(in crate::hub) losses: Losses,
+    pub(in crate::hub) losses: DataLosses,
 }
 
 /// The data of one submission.
@@ -40,12 +40,12 @@ pub(in crate::hub) struct JobData {
 
 /// The data that are lost, and the tasks that wait for them.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Losses {
+pub(in crate::hub) struct DataLosses {
     /// Whether the cluster has ever lost a worker. Until then, no task needs a look at its data.
     pub(super) has_any: bool,
     /// Whether the present event has lost one.
     pub(super) has_new: bool,
-    erased: OrderedMap<NodeId, Erasure>,
+    erased: OrderedMap<NodeId, DiskReplacement>,
     /// The open recomputation of each lost task.
     pub(in crate::hub) recomputations: OrderedMap<TaskId, TaskId>,
     /// The number of recomputations so far.
@@ -58,14 +58,14 @@ pub(in crate::hub) struct Losses {
 
 /// The latest replacement of a node's disk.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-struct Erasure {
+struct DiskReplacement {
     /// The number of replacements so far.
     count: u64,
     /// The first task whose input the new disk can hold.
     first_task: TaskId,
 }
 
-impl Catalogue {
+impl DataCatalogue {
     /// The job of a task or of its recomputation, with its last task.
     fn find(&self, id: TaskId) -> Option<(TaskId, &JobData)> {
         let id = id.original();
@@ -80,7 +80,7 @@ impl Catalogue {
 
     /// By how much the key of a task is lowered. Recomputations go before the other tasks of their submission, because some of these
     /// wait for them. Among themselves, they keep the order of their tasks.
-    pub(in crate::hub) fn precedence(&self, id: TaskId) -> u64 {
+    pub(in crate::hub) fn recomputation_boost(&self, id: TaskId) -> u64 {
         let last = id.is_recomputation().then(|| self.find(id)).flatten();
         last.map_or(0, |(last, _)| 1 + last.0 - id.original().0)
     }
@@ -113,7 +113,7 @@ impl Catalogue {
     }
 }
 
-impl Losses {
+impl DataLosses {
     pub(in crate::hub) const fn note_lost_worker(&mut self) {
         (self.has_any, self.has_new) = (true, true);
     }
@@ -144,7 +144,7 @@ impl State {
     }
 
     /// The nodes that had the input of a task from the start, and whose disks have not been erased since.
-    pub(in crate::hub) fn homes_of(&self, id: TaskId) -> impl Iterator<Item = NodeId> {
+    pub(in crate::hub) fn intact_holders_of(&self, id: TaskId) -> impl Iterator<Item = NodeId> {
         let erased = &self.catalogue.losses.erased;
         self.jobs
             .holders_of(id)
@@ -152,8 +152,8 @@ impl State {
     }
 
     /// Whether the input of a task lay on nodes whose disks have all been erased.
-    pub(in crate::hub) fn has_lost_homes(&self, id: TaskId) -> bool {
-        self.jobs.holders_of(id).next().is_some() && self.homes_of(id).next().is_none()
+    pub(in crate::hub) fn is_input_erased(&self, id: TaskId) -> bool {
+        self.jobs.holders_of(id).next().is_some() && self.intact_holders_of(id).next().is_none()
     }
 }
 
@@ -196,7 +196,7 @@ impl Transition<'_> {
         catalogue
             .losses
             .erased
-            .insert(node(who), Erasure { count, first_task: TaskId(self.state.next_task) });
+            .insert(node(who), DiskReplacement { count, first_task: TaskId(self.state.next_task) });
         for last in catalogue.jobs.iter().map(|(last, _)| *last).collect::<Vec<_>>() {
             let Some(job) = catalogue.jobs.get_mut(&last) else { continue };
             job.producers.values_mut().for_each(|producers| producers.retain(|other| *other != who));

@@ -22,7 +22,7 @@ pub(crate) struct File {
 
 impl Files {
     /// Commands and events are frozen, so a submission carries its files as a profile after that of its
-    /// [homes](crate::hub::state::jobs::Homes). Each time in it stands for one byte of their encoding.
+    /// [homes](crate::hub::state::jobs::InputLocations). Each time in it stands for one byte of their encoding.
     pub(crate) fn append_to(&self, profiles: &mut Vec<Profile>) {
         let bytes = postcard::to_allocvec(self).expect("files have an encoding");
         let times = bytes.into_iter().map(|byte| Duration::from_nanos(byte.into())).collect();
@@ -31,7 +31,7 @@ impl Files {
     }
 
     /// Undoes [`append_to`](Self::append_to). A script can submit any profiles, so this checks them.
-    pub(in crate::hub) fn among(profiles: &[Profile], tasks: usize) -> Option<Self> {
+    pub(in crate::hub) fn from_profiles(profiles: &[Profile], tasks: usize) -> Option<Self> {
         let bytes: Vec<u8> =
             profiles.get(tasks + 1)?.times.iter().map(|time| time.as_nanos() as u8).collect();
         let files: Self = postcard::from_bytes(&bytes).ok()?;

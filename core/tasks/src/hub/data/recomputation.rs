@@ -10,15 +10,15 @@
 use seedbed_contract::Duration;
 use seedbed_contract::ordered::OrderedSet;
 
-use super::sources::{DataId, Location};
-use crate::hub::builtin::queue::Shape;
+use super::sources::{DataId, DataLocation};
+use crate::hub::builtin::queue::Requirements;
 use crate::hub::lifecycle::cascade::Cascade;
 use crate::hub::state::Task;
 use crate::hub::{CopyId, Hub, State, TaskFailure, TaskId, TaskStage, Transition};
 
 /// The number of a recomputation has that of its task in this many low bits. The others count the recomputations of the hub.
 const TASK_BITS: u32 = 40;
-const LOST_INPUT: &str = "its input was lost with the disks that held it";
+const LOST_INPUT_REASON: &str = "its input was lost with the disks that held it";
 
 impl TaskId {
     /// The task that this one computes again, or else itself.
@@ -43,12 +43,12 @@ impl State {
         let pieces = self.pieces_of(id, Some(job));
         let certain =
             pieces.filter(|piece| !are_only_files_certain || matches!(piece.id, DataId::File { .. }));
-        let lost = certain.filter(|piece| matches!(self.locate(job, id, *piece, None), Location::Lost));
+        let lost = certain.filter(|piece| matches!(self.locate(job, id, *piece, None), DataLocation::Lost));
         lost.map(|piece| job.writer_of(piece.id)).collect()
     }
 
     /// Whether a worker may have got the input and the edges of a task already.
-    fn may_be_supplied(&self, id: TaskId, task: &Task) -> bool {
+    fn may_have_received_data(&self, id: TaskId, task: &Task) -> bool {
         task.live > 0 || task.place.is_some() || !task.bound.is_empty() && self.jobs.origin_of(id).is_some()
     }
 
@@ -60,7 +60,7 @@ impl State {
 impl Hub {
     /// Whether a task needs an input that lay only on erased disks.
     pub(crate) fn has_lost_input(&self, id: TaskId) -> bool {
-        self.state.has_lost_homes(id)
+        self.state.is_input_erased(id)
     }
 }
 
@@ -85,10 +85,10 @@ impl Transition<'_> {
         let state = &*self.state;
         state.catalogue.losses.has_any
             && state.tasks.get(&id).is_some_and(|task| !task.stage.is_final())
-            && self.recover(id, state.may_be_supplied(id, &state.tasks[&id]))
+            && self.recover_lost_data(id, state.may_have_received_data(id, &state.tasks[&id]))
     }
 
-    pub(super) fn take_back_starved(&mut self, copy: CopyId) {
+    pub(super) fn on_missing_data(&mut self, copy: CopyId) {
         let state = &*self.state;
         let Some(assignment) = state.assignment(copy).filter(|it| it.right.is_none()) else { return };
         let id = assignment.task;
@@ -97,17 +97,17 @@ impl Transition<'_> {
             .get(&id)
             .is_some_and(|task| task.stage.is_ready() && task.attempt == assignment.attempt)
         {
-            self.recover(id, false);
+            self.recover_lost_data(id, false);
         }
     }
 
-    fn recover(&mut self, id: TaskId, are_only_files_certain: bool) -> bool {
+    fn recover_lost_data(&mut self, id: TaskId, are_only_files_certain: bool) -> bool {
         let mut lost = self.state.lost_writers(id, are_only_files_certain);
         if lost.is_empty() && !self.state.awaits_recomputation(id) {
             return false;
         }
         if self.state.tasks[&id].stage.is_ready() {
-            self.rest_for_data(id);
+            self.suspend_for_data(id);
             // Its next worker may be another one, which has nothing.
             lost = self.state.lost_writers(id, false);
         }
@@ -130,7 +130,11 @@ impl Transition<'_> {
             }
         }
         for id in hopeless {
-            self.state.tasks.get_mut(&id).into_iter().for_each(|task| task.history.fail(LOST_INPUT));
+            self.state
+                .tasks
+                .get_mut(&id)
+                .into_iter()
+                .for_each(|task| task.history.record_error(LOST_INPUT_REASON));
             self.run_cascade(Some(Cascade::give_up(id, TaskStage::Failed(TaskFailure::Unclaimed))));
         }
         for id in created {
@@ -142,11 +146,11 @@ impl Transition<'_> {
     }
 
     /// Takes a task from the queue and from its workers. That costs it no retry.
-    fn rest_for_data(&mut self, id: TaskId) {
+    fn suspend_for_data(&mut self, id: TaskId) {
         self.abandon_plan(id);
         if self.state.tasks[&id].votes.seats().next().is_some() {
             self.count_free_attempt(id);
-            self.state.trail_mut(id).unstarted_attempts += 1;
+            self.state.attempt_history_mut(id).unstarted_attempts += 1;
             self.back_off(id, Duration::ZERO);
         } else {
             self.revoke_and_dequeue(id, TaskStage::Resting);
@@ -163,7 +167,7 @@ impl Transition<'_> {
 
         let original = &state.tasks[&of];
         let profile = state.extras.profiles.get(&of).cloned();
-        let lane = state.queue.open(Shape::of(&original.spec, profile.as_ref()));
+        let lane = state.queue.add_open_task(Requirements::of(&original.spec, profile.as_ref()));
         let task = Task {
             key: original.key,
             is_ranked: original.is_ranked,
@@ -183,7 +187,7 @@ impl Transition<'_> {
         for reader in paired_with(&self.state.catalogue.losses.readers, writer).collect::<Vec<_>>() {
             self.state.catalogue.losses.readers.remove(&(writer, reader));
             self.state.catalogue.losses.awaited.remove(&(reader, writer));
-            self.resume(reader);
+            self.resume_if_supplied(reader);
         }
     }
 
@@ -195,11 +199,11 @@ impl Transition<'_> {
             let still_lost = self.state.lost_writers(reader, false);
             let needless = self.stop_awaiting(reader, |writer| !still_lost.contains(&Some(writer)));
             self.run_cascade((!needless.is_empty()).then_some(Cascade::GiveUp(needless)));
-            self.resume(reader);
+            self.resume_if_supplied(reader);
         }
     }
 
-    fn resume(&mut self, id: TaskId) {
+    fn resume_if_supplied(&mut self, id: TaskId) {
         if self.state.tasks.get(&id).is_some_and(|task| task.stage == TaskStage::Resting)
             && !self.state.awaits_recomputation(id)
         {
@@ -228,7 +232,7 @@ impl Transition<'_> {
     }
 
     /// The further tasks that end because this one ends without an answer.
-    pub(in crate::hub) fn ends_for_lack_of_data(&mut self, id: TaskId) -> Vec<(TaskId, TaskStage)> {
+    pub(in crate::hub) fn ends_caused_by(&mut self, id: TaskId) -> Vec<(TaskId, TaskStage)> {
         let mut ends = self.stop_awaiting(id, |_| true);
         if id.is_recomputation() {
             let failed = TaskStage::Failed(TaskFailure::Dependency(id.original()));

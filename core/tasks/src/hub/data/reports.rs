@@ -9,7 +9,7 @@ use crate::trust::Identity;
 /// The beginning of the tag that says how often the disk of a worker was replaced. The hub removes it.
 pub(crate) const DISK_TAG: &str = "seedbed:replaced-disks:";
 /// No copy has this number.
-const MARK: CopyId = CopyId(u64::MAX - 1);
+const REPORT_MARKER: CopyId = CopyId(u64::MAX - 1);
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) enum DataReport {
@@ -25,7 +25,7 @@ pub(crate) enum DataReport {
 
 impl DataReport {
     /// Numbers that tell it from all other reports of its worker.
-    pub(crate) fn numbers(self) -> [u64; 3] {
+    pub(crate) fn encode(self) -> [u64; 3] {
         match self {
             Self::Received { job, file } => [0, job.0, file.into()],
             Self::Uploaded(copy, at) => [1, copy.0, at.0],
@@ -36,18 +36,21 @@ impl DataReport {
 
     /// [`Event`] is frozen, so this is a report of no real copies.
     pub(crate) fn into_event(self, worker: Identity) -> Event {
-        Event::Dropped { worker, copies: [MARK].into_iter().chain(self.numbers().map(CopyId)).collect() }
+        Event::Dropped {
+            worker,
+            copies: [REPORT_MARKER].into_iter().chain(self.encode().map(CopyId)).collect(),
+        }
     }
 
     /// Undoes [`into_event`](Self::into_event) for the copies of an [`Event::Dropped`].
-    pub(in crate::hub) fn among(copies: &[CopyId]) -> Option<Self> {
+    pub(in crate::hub) fn from_copies(copies: &[CopyId]) -> Option<Self> {
         match *copies {
-            [MARK, CopyId(0), CopyId(job), CopyId(file)] => {
+            [REPORT_MARKER, CopyId(0), CopyId(job), CopyId(file)] => {
                 Some(Self::Received { job: TaskId(job), file: file as u32 })
             }
-            [MARK, CopyId(1), copy, CopyId(at)] => Some(Self::Uploaded(copy, Time(at))),
-            [MARK, CopyId(2), copy, _] => Some(Self::Starved(copy)),
-            [MARK, CopyId(3), CopyId(count), _] => Some(Self::ReplacedDisks(count)),
+            [REPORT_MARKER, CopyId(1), copy, CopyId(at)] => Some(Self::Uploaded(copy, Time(at))),
+            [REPORT_MARKER, CopyId(2), copy, _] => Some(Self::Starved(copy)),
+            [REPORT_MARKER, CopyId(3), CopyId(count), _] => Some(Self::ReplacedDisks(count)),
             _ => None,
         }
     }
@@ -60,8 +63,8 @@ impl Transition<'_> {
                 self.state.catalogue.add_receiver(job, file, who);
                 self.review_recomputations();
             }
-            DataReport::Uploaded(copy, at) => self.end_upload(copy, at),
-            DataReport::Starved(copy) => self.take_back_starved(copy),
+            DataReport::Uploaded(copy, at) => self.on_upload_done(copy, at),
+            DataReport::Starved(copy) => self.on_missing_data(copy),
             DataReport::ReplacedDisks(count) => self.replace_disk(who, count),
         }
     }

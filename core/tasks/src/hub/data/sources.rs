@@ -12,12 +12,12 @@ use crate::trust::Identity;
 
 /// The tag of a worker whose data cross a simulated network. [`Capacity`] is part of the stored log, so it cannot get a field.
 /// Without this tag or the next one, a worker only waits for the estimated time.
-pub(crate) const SHARED_LINKS: &str = "seedbed:shared-links";
+pub(crate) const SHARED_LINKS_TAG: &str = "seedbed:shared-links";
 /// The same for a worker whose data have its `rate` on every path.
-pub(crate) const OWN_RATE: &str = "seedbed:own-rate";
+pub(crate) const OWN_RATE_TAG: &str = "seedbed:own-rate";
 
 pub(crate) fn is_network_tag(tag: &str) -> bool {
-    tag == SHARED_LINKS || tag == OWN_RATE
+    tag == SHARED_LINKS_TAG || tag == OWN_RATE_TAG
 }
 
 impl Capacity {
@@ -59,7 +59,7 @@ pub(crate) struct Piece {
 
 /// What a worker needs before it can compute a copy.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct Shortage {
+pub(crate) struct MissingData {
     pub(crate) pieces: Vec<Piece>,
     /// The lost tasks that it must compute again itself, each with its work. Only the logs of release 0.2.4 lead to any.
     pub(crate) repeats: OrderedMap<TaskId, Duration>,
@@ -67,28 +67,28 @@ pub(crate) struct Shortage {
 
 /// Where a worker can get a piece.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum Source {
+pub(crate) enum DataSource {
     /// The leading hub.
     Hub,
     Node(NodeId),
 }
 
-pub(super) enum Location {
+pub(super) enum DataLocation {
     AtHand,
     /// With the first of the nodes that have it.
-    Remote(Source),
+    Remote(DataSource),
     Lost,
 }
 
-/// What a worker needs of a [`Shortage`].
+/// What a worker needs of a [`MissingData`].
 #[derive(Default)]
-pub(crate) struct Sourced {
-    pub(crate) shortage: Shortage,
+pub(crate) struct ResolvedSources {
+    pub(crate) shortage: MissingData,
     /// The pieces that some node has, each with the first such node.
-    pub(crate) found: Vec<(Source, Piece)>,
+    pub(crate) found: Vec<(DataSource, Piece)>,
 }
 
-impl Sourced {
+impl ResolvedSources {
     pub(crate) fn has_lost_data(&self) -> bool {
         self.found.len() < self.shortage.pieces.len() || !self.shortage.repeats.is_empty()
     }
@@ -110,7 +110,7 @@ impl JobData {
 
 impl Hub {
     /// All data of a copy, wherever they are.
-    pub(crate) fn data_of(&self, copy: CopyId) -> Shortage {
+    pub(crate) fn data_of(&self, copy: CopyId) -> MissingData {
         let state = &self.state;
         let pieces = match state.assignment(copy) {
             Some(check) if check.right.is_some() => {
@@ -121,56 +121,61 @@ impl Hub {
             }
             None => Vec::new(),
         };
-        Shortage { pieces, ..Shortage::default() }
+        MissingData { pieces, ..MissingData::default() }
     }
 
     /// Finds a source for each piece that a worker lacks for a task.
-    pub(crate) fn find_sources(&self, who: Identity, task: TaskId, shortage: Shortage) -> Sourced {
+    pub(crate) fn find_sources(&self, who: Identity, task: TaskId, shortage: MissingData) -> ResolvedSources {
         let state = &self.state;
         let job = state.catalogue.job_of(task);
-        let Shortage { pieces: mut open, repeats } = shortage;
-        let mut sourced = Sourced { shortage: Shortage { pieces: Vec::new(), repeats }, found: Vec::new() };
+        let MissingData { pieces: mut open, repeats } = shortage;
+        let mut sourced =
+            ResolvedSources { shortage: MissingData { pieces: Vec::new(), repeats }, found: Vec::new() };
         while let Some(piece) = open.pop() {
             let location = match job {
                 Some(job) => state.locate(job, task, piece, Some(who)),
                 None => self.locate_without_catalogue(piece, who),
             };
             match (location, piece.id) {
-                (Location::AtHand, _) => {}
-                (Location::Remote(source), _) => {
+                (DataLocation::AtHand, _) => {}
+                (DataLocation::Remote(source), _) => {
                     sourced.found.push((source, piece));
                     sourced.shortage.pieces.push(piece);
                 }
-                (Location::Lost, DataId::Edge { from, .. }) if job.is_none() => {
+                (DataLocation::Lost, DataId::Edge { from, .. }) if job.is_none() => {
                     if sourced.shortage.repeats.insert(from, state.work_on(from, who)).is_none() {
                         open.extend(state.pieces_of(from, None));
                     }
                 }
-                (Location::Lost, _) => sourced.shortage.pieces.push(piece),
+                (DataLocation::Lost, _) => sourced.shortage.pieces.push(piece),
             }
         }
         sourced
     }
 
     /// The place of the input of a plain task, and of all data in the logs of release 0.2.4.
-    fn locate_without_catalogue(&self, piece: Piece, who: Identity) -> Location {
+    fn locate_without_catalogue(&self, piece: Piece, who: Identity) -> DataLocation {
         match piece.id {
-            _ if piece.bytes == 0 => Location::AtHand,
+            _ if piece.bytes == 0 => DataLocation::AtHand,
             DataId::Input(task) => match self.state.source_of_input(task, who) {
-                Source::Node(holder) if holder == node(who) => Location::AtHand,
-                source => Location::Remote(source),
+                DataSource::Node(holder) if holder == node(who) => DataLocation::AtHand,
+                source => DataLocation::Remote(source),
             },
             DataId::Edge { from, .. } => {
                 // The hub stands in for a task that it has computed itself, or has forgotten.
-                let Some(first) = self.state.producer_of(from) else { return Location::Remote(Source::Hub) };
+                let Some(first) = self.state.producer_of(from) else {
+                    return DataLocation::Remote(DataSource::Hub);
+                };
                 let mut producers = [first].into_iter().chain(self.supporters(from).into_iter().flatten());
                 match producers.find(|producer| self.has_worker(*producer)) {
-                    Some(producer) if node(producer) == node(who) => Location::AtHand,
-                    Some(producer) => Location::Remote(Source::Node(node(producer))),
-                    None => Location::Lost,
+                    Some(producer) if node(producer) == node(who) => DataLocation::AtHand,
+                    Some(producer) => DataLocation::Remote(DataSource::Node(node(producer))),
+                    None => DataLocation::Lost,
                 }
             }
-            DataId::Check(_) | DataId::Output { .. } | DataId::File { .. } => Location::Remote(Source::Hub),
+            DataId::Check(_) | DataId::Output { .. } | DataId::File { .. } => {
+                DataLocation::Remote(DataSource::Hub)
+            }
         }
     }
 
@@ -239,7 +244,7 @@ impl State {
         let writer = job.writer_of(id);
         let producers = writer.and_then(|writer| job.producers.get(&writer)).into_iter().flatten().copied();
         // The homes of a file are its first receivers. All its readers see one order, or a worker would get it from two of them.
-        let homes = matches!(id, DataId::Input(_)).then(|| self.homes_of(reader));
+        let homes = matches!(id, DataId::Input(_)).then(|| self.intact_holders_of(reader));
         let homes = homes.into_iter().flatten().map(Identity::from);
         let receivers = if let DataId::File { file, .. } = id { job.receivers.get(&file) } else { None };
         producers.chain(homes).chain(receivers.into_iter().flatten().copied())
@@ -252,35 +257,36 @@ impl State {
         reader: TaskId,
         piece: Piece,
         who: Option<Identity>,
-    ) -> Location {
+    ) -> DataLocation {
         if piece.bytes == 0 {
-            return Location::AtHand;
+            return DataLocation::AtHand;
         }
         if matches!(piece.id, DataId::Check(_)) {
-            return Location::Remote(Source::Hub);
+            return DataLocation::Remote(DataSource::Hub);
         }
         let mut first = None;
         for holder in self.holders(job, reader, piece.id) {
             if who.is_some_and(|who| holder == who || holder == node(who).into()) {
-                return Location::AtHand;
+                return DataLocation::AtHand;
             }
             first = first.or_else(|| self.workers.worker(holder).map(|_| node(holder)));
         }
         let source = match job.writer_of(piece.id) {
             // The hub stands in for a task that it has computed itself, or has forgotten.
-            Some(writer) if !job.producers.contains_key(&writer) => Some(Source::Hub),
-            Some(writer) => {
-                first.map(Source::Node).or_else(|| self.tasks.get(&writer).is_none().then_some(Source::Hub))
-            }
-            None if self.jobs.holders_of(reader).next().is_none() => Some(Source::Hub),
+            Some(writer) if !job.producers.contains_key(&writer) => Some(DataSource::Hub),
+            Some(writer) => first
+                .map(DataSource::Node)
+                .or_else(|| self.tasks.get(&writer).is_none().then_some(DataSource::Hub)),
+            None if self.jobs.holders_of(reader).next().is_none() => Some(DataSource::Hub),
             // A home that is not registered is a hub, or may return.
             None => {
-                let origin =
-                    self.homes_of(reader).find(|home| Some(*home) == self.jobs.hub_as_origin(reader));
-                origin.or(first).or_else(|| self.homes_of(reader).next()).map(Source::Node)
+                let origin = self
+                    .intact_holders_of(reader)
+                    .find(|home| Some(*home) == self.jobs.sole_hub_origin(reader));
+                origin.or(first).or_else(|| self.intact_holders_of(reader).next()).map(DataSource::Node)
             }
         };
-        source.map_or(Location::Lost, Location::Remote)
+        source.map_or(DataLocation::Lost, DataLocation::Remote)
     }
 
     /// The worker whose answer to a task was accepted.
@@ -289,9 +295,9 @@ impl State {
     }
 
     /// The worker itself if it has the input. If all holders are away, it waits for the first one.
-    fn source_of_input(&self, id: TaskId, who: Identity) -> Source {
+    fn source_of_input(&self, id: TaskId, who: Identity) -> DataSource {
         let rank = |holder: &NodeId| (*holder != node(who), self.workers.worker((*holder).into()).is_none());
-        self.jobs.holders_of(id).min_by_key(rank).map_or(Source::Hub, Source::Node)
+        self.jobs.holders_of(id).min_by_key(rank).map_or(DataSource::Hub, DataSource::Node)
     }
 
     /// In a workflow, the outputs of the last tasks return. In one from a file, so do the files that no task reads.
@@ -303,7 +309,7 @@ impl State {
         returns.then_some(origin)
     }
 
-    /// The amount of data that a task moves if this worker computes it, [scaled](Self::at_own_rate) to their paths.
+    /// The amount of data that a task moves if this worker computes it, [scaled](Self::scale_by_rate) to their paths.
     pub(in crate::hub) fn missing_bytes(&self, id: TaskId, task: &Task, who: Identity, rules: &Rules) -> u64 {
         if let Some(job) = self.catalogue.job_of(id) {
             let pieces = self.pieces_of(id, Some(job));
@@ -315,14 +321,14 @@ impl State {
             task.dependencies.iter().map(|(dependency, data)| match self.producer_of(*dependency) {
                 Some(source) if source == who => 0,
                 source => {
-                    self.at_own_rate(data.0, (node(source.unwrap_or(Identity::HUB)), node(who)), who, rules)
+                    self.scale_by_rate(data.0, (node(source.unwrap_or(Identity::HUB)), node(who)), who, rules)
                 }
             });
-        of_dependencies.fold(self.own_bytes(id, task, who, rules), u64::saturating_add)
+        of_dependencies.fold(self.own_io_bytes(id, task, who, rules), u64::saturating_add)
     }
 
     /// The part of that which does not come from dependencies: the input, and an output that returns.
-    pub(in crate::hub) fn own_bytes(&self, id: TaskId, task: &Task, who: Identity, rules: &Rules) -> u64 {
+    pub(in crate::hub) fn own_io_bytes(&self, id: TaskId, task: &Task, who: Identity, rules: &Rules) -> u64 {
         let here = node(who);
         let input = match (self.catalogue.job_of(id), self.source_of_input(id, who)) {
             _ if task.spec.input.0 == 0 => 0,
@@ -330,10 +336,12 @@ impl State {
                 let inputs = self.pieces_of(id, Some(job)).filter(|piece| job.writer_of(piece.id).is_none());
                 self.bytes_to_fetch(job, id, inputs, who, rules)
             }
-            (None, Source::Node(holder)) if holder == here => 0,
-            (None, Source::Node(holder)) => self.at_own_rate(task.spec.input.0, (holder, here), who, rules),
-            (None, Source::Hub) => {
-                self.at_own_rate(task.spec.input.0, (node(Identity::HUB), here), who, rules)
+            (None, DataSource::Node(holder)) if holder == here => 0,
+            (None, DataSource::Node(holder)) => {
+                self.scale_by_rate(task.spec.input.0, (holder, here), who, rules)
+            }
+            (None, DataSource::Hub) => {
+                self.scale_by_rate(task.spec.input.0, (node(Identity::HUB), here), who, rules)
             }
         };
         input.saturating_add(self.bytes_to_return(id, task, who, rules))
@@ -349,22 +357,22 @@ impl State {
     ) -> u64 {
         let bytes = pieces.map(|piece| {
             let from = match self.locate(job, id, piece, Some(who)) {
-                Location::AtHand => return 0,
-                Location::Remote(Source::Node(holder)) => holder,
-                Location::Remote(Source::Hub) | Location::Lost => node(Identity::HUB),
+                DataLocation::AtHand => return 0,
+                DataLocation::Remote(DataSource::Node(holder)) => holder,
+                DataLocation::Remote(DataSource::Hub) | DataLocation::Lost => node(Identity::HUB),
             };
-            self.at_own_rate(piece.bytes, (from, node(who)), who, rules)
+            self.scale_by_rate(piece.bytes, (from, node(who)), who, rules)
         });
         bytes.fold(0, u64::saturating_add)
     }
 
     fn bytes_to_return(&self, id: TaskId, task: &Task, who: Identity, rules: &Rules) -> u64 {
         let origin = self.destination_of(id, task, rules).filter(|origin| *origin != node(who));
-        origin.map_or(0, |origin| self.at_own_rate(task.spec.output.0, (node(who), origin), who, rules))
+        origin.map_or(0, |origin| self.scale_by_rate(task.spec.output.0, (node(who), origin), who, rules))
     }
 
     /// The bytes that take as long at a worker's rate as these do from one node to another. [`Identity::HUB`] is the slowest hub.
-    pub(in crate::hub) fn at_own_rate(
+    pub(in crate::hub) fn scale_by_rate(
         &self,
         bytes: u64,
         (from, to): (NodeId, NodeId),

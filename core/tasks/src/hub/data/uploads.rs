@@ -16,22 +16,22 @@ use crate::hub::{Binding, CopyId, Hub, Rules, TaskId, Transition};
 use crate::trust::Identity;
 
 /// The places of the tasks whose inputs are on their way begin here. Only the keys that mean "last" are higher.
-const UPLOADING: i128 = i128::MAX / 2;
+const UPLOADING_KEY_MIN: i128 = i128::MAX / 2;
 
 impl Key {
     /// The place of a task that waits for its input, from its place by the order of arrival.
     pub(in crate::hub) const fn while_uploading(self) -> Self {
-        Self(UPLOADING + self.0)
+        Self(UPLOADING_KEY_MIN + self.0)
     }
 
     pub(in crate::hub) const fn is_uploading(self) -> bool {
-        self.0 >= UPLOADING && self.0 - UPLOADING <= u64::MAX as i128
+        self.0 >= UPLOADING_KEY_MIN && self.0 - UPLOADING_KEY_MIN <= u64::MAX as i128
     }
 }
 
 impl Rules {
     /// Whether offloaded tasks wait at their worker in the order of their keys. Otherwise, they do in that of their arrival there.
-    fn orders_lines_of_servers(&self) -> bool {
+    fn orders_offloaded_by_key(&self) -> bool {
         let is_first_come = matches!(self.hub.queue, QueuePolicy::Fifo | QueuePolicy::FirstFit);
         let has_custom = |kind| self.custom_policies().any(|policy| policy.kind == kind);
         self.tracks_data() && (!is_first_come || has_custom("queue")) && !has_custom("batch")
@@ -49,14 +49,14 @@ impl Hub {
 
     /// The place of an offloaded task in its worker's line, as at the hub. Without one, the task joins the end.
     pub(crate) fn key_at_worker(&self, id: TaskId) -> Option<(Key, TaskId)> {
-        let is_ordered = self.rules.orders_lines_of_servers();
+        let is_ordered = self.rules.orders_offloaded_by_key();
         self.state.tasks.get(&id).filter(|task| is_ordered && !task.is_ranked).map(|task| (task.key, id))
     }
 }
 
 impl Transition<'_> {
     /// Whether a task is offloaded, and can wait at its worker.
-    pub(in crate::hub) fn waits_at_server(&self, id: TaskId) -> bool {
+    pub(in crate::hub) fn can_queue_offloaded(&self, id: TaskId) -> bool {
         self.rules.tracks_data()
             && self.state.jobs.origin_of(id).is_some()
             && self.state.tasks.get(&id).is_some_and(|task| {
@@ -67,10 +67,10 @@ impl Transition<'_> {
     }
 
     /// Whether a task gets its worker at once, although others get theirs late.
-    pub(in crate::hub) fn uploads_first(&self, id: TaskId) -> bool {
-        self.waits_at_server(id)
+    pub(in crate::hub) fn binds_before_upload(&self, id: TaskId) -> bool {
+        self.can_queue_offloaded(id)
             && self.rules.hub.binding == Binding::Late
-            && !self.has_batch()
+            && !self.has_batch_policy()
             && self.state.tasks.get(&id).is_some_and(|task| {
                 // A job that may need several workers gets them when they have room.
                 task.spec.input.0 > 0 && (task.spec.needs.cores == 1 || !self.state.extras.spans(id))
@@ -82,11 +82,11 @@ impl Transition<'_> {
             return;
         }
         let new = self.unassigned.iter().map(|(_, id)| *id);
-        for id in new.filter(|id| self.uploads_first(*id)).collect::<Vec<_>>() {
+        for id in new.filter(|id| self.binds_before_upload(*id)).collect::<Vec<_>>() {
             self.place_task(id, None);
         }
-        for who in self.workers_with_room.clone() {
-            while let Some((id, from)) = self.task_to_move(who) {
+        for who in self.available_workers.clone() {
+            while let Some((id, from)) = self.task_to_steal(who) {
                 self.unbind_from_worker(id, from);
                 self.update_queue_entry(id);
                 if !self.place_upload(id, Some(&OrderedSet::from_iter([who]))) {
@@ -97,10 +97,11 @@ impl Transition<'_> {
     }
 
     /// The task that gains most by moving to this worker, with the worker for which it waits.
-    fn task_to_move(&mut self, to: Identity) -> Option<(TaskId, Identity)> {
+    fn task_to_steal(&mut self, to: Identity) -> Option<(TaskId, Identity)> {
         let worker = self.state.workers.worker(to)?;
-        let free_cores = u64::from(worker.capacity.slots()).saturating_sub(worker.taken_cores());
-        let is_awaited = || self.state.queue.busy().any(|(_, lane)| worker.could_take(&lane.shape.needs));
+        let free_cores = u64::from(worker.capacity.core_slots()).saturating_sub(worker.taken_cores());
+        let is_awaited =
+            || self.state.queue.nonempty_lanes().any(|(_, lane)| worker.could_take(&lane.shape.needs));
         if free_cores == 0 || is_awaited() {
             return None;
         }
@@ -118,31 +119,31 @@ impl Transition<'_> {
                 && worker.could_take(needs)
                 && self.may_start(id, to)
                 && !task.is_promised_to(to)
-                && self.uploads_first(id))
+                && self.binds_before_upload(id))
             {
                 return None;
             }
-            let own_share = other.takes(task.spec.work).as_nanos() / u64::from(other.capacity.cores);
-            let wait = other.occupied().as_nanos().saturating_sub(own_share);
-            let transfer = worker.receives(state.missing_bytes(id, task, to, self.rules));
+            let own_share = other.compute_time(task.spec.work).as_nanos() / u64::from(other.capacity.cores);
+            let wait = other.backlog_time().as_nanos().saturating_sub(own_share);
+            let transfer = worker.transfer_time(state.missing_bytes(id, task, to, self.rules));
             Some((wait.checked_sub(transfer.as_nanos())?, id, from))
         };
         overloaded.into_iter().filter_map(gain).max().map(|(_, id, from)| (id, from))
     }
 
-    pub(super) fn end_upload(&mut self, copy: CopyId, at: Time) {
+    pub(super) fn on_upload_done(&mut self, copy: CopyId, at: Time) {
         let state = &mut *self.state;
         let Some((id, who)) = state.assignment(copy).map(|it| (it.task, it.worker)) else { return };
-        let is_ordered = self.rules.orders_lines_of_servers();
+        let is_ordered = self.rules.orders_offloaded_by_key();
         let Some(task) = state.tasks.get_mut(&id) else { return };
         for (_, place) in task.bound.iter_mut().filter(|(other, place)| *other == who && place.is_uploading())
         {
-            state.workers.step_out(who, (*place, id), &task.spec);
+            state.workers.dequeue_at(who, (*place, id), &task.spec);
             // The hub must expect the order that the worker takes. The keys that mean "last" come before the uploads, too.
             let is_by_key = is_ordered && !task.is_ranked;
-            *place = if is_by_key { task.key.min(Key(UPLOADING - 1)) } else { Key::of(at.0.into()) };
-            state.workers.line_up(who, (*place, id), &task.spec);
-            self.workers_with_room.insert(who);
+            *place = if is_by_key { task.key.min(Key(UPLOADING_KEY_MIN - 1)) } else { Key::of(at.0.into()) };
+            state.workers.enqueue_at(who, (*place, id), &task.spec);
+            self.available_workers.insert(who);
         }
     }
 }

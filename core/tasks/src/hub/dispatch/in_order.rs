@@ -47,7 +47,7 @@ impl Transition<'_> {
     /// Whether the hub must go through the queue in order.
     pub(in crate::hub) fn must_dispatch_in_order(&self) -> bool {
         let hub = &self.rules.hub;
-        hub.binding == Binding::Late && self.state.queue.is_mixed(self.has_strict_order())
+        hub.binding == Binding::Late && self.state.queue.has_mixed_needs(self.has_strict_order())
     }
 
     /// Whether a waiting task keeps workers from later ones.
@@ -59,10 +59,10 @@ impl Transition<'_> {
     }
 
     pub(in crate::hub) fn dispatch_in_order(&mut self) {
-        while self.has_left || !self.unassigned.is_empty() || !self.workers_with_room.is_empty() {
+        while self.needs_queue_pass || !self.unassigned.is_empty() || !self.available_workers.is_empty() {
             self.unassigned.clear();
-            let workers_with_room = mem::take(&mut self.workers_with_room);
-            while let Some(((_, id), who)) = self.next_bound_task(&workers_with_room) {
+            let available_workers = mem::take(&mut self.available_workers);
+            while let Some(((_, id), who)) = self.next_bound_task(&available_workers) {
                 self.start_bound_task(id, who);
             }
             if self.needs_new_keys() {
@@ -71,7 +71,7 @@ impl Transition<'_> {
             self.scan_queue_in_order();
             self.holds = HeldWorkers::default();
             // An assignment can change the order of a dynamic policy, so another pass follows.
-            self.has_left = self.needs_new_keys();
+            self.needs_queue_pass = self.needs_new_keys();
         }
     }
 
@@ -80,13 +80,14 @@ impl Transition<'_> {
         if self.has_strict_order() {
             self.hold_workers_with_bound_tasks();
         }
-        let heads = self.state.queue.busy().filter_map(|(id, lane)| Some((*lane.queue.first()?, id)));
+        let heads =
+            self.state.queue.nonempty_lanes().filter_map(|(id, lane)| Some((*lane.queue.first()?, id)));
         let mut heads: OrderedSet<((Key, TaskId), LaneId)> = heads.collect();
         let mut misses: OrderedMap<LaneId, u32> = OrderedMap::new();
         let mut waiting = 0;
         while waiting < PASSED_OVER_MAX
             && !self.needs_new_keys()
-            && self.state.workers.idle() > self.holds.workers.len()
+            && self.state.workers.available_count() > self.holds.workers.len()
             && let Some((place, id)) = heads.pop_first()
         {
             let task = place.1;
@@ -114,8 +115,8 @@ impl Transition<'_> {
         if waiting >= PASSED_OVER_MAX && !heads.is_empty() {
             self.count_override(Override::CutShort, 1);
         }
-        for id in self.state.queue.busy().map(|(id, _)| id).collect::<Vec<_>>() {
-            self.state.queue.block(id, false);
+        for id in self.state.queue.nonempty_lanes().map(|(id, _)| id).collect::<Vec<_>>() {
+            self.state.queue.set_blocked(id, false);
         }
     }
 
@@ -128,7 +129,7 @@ impl Transition<'_> {
         let lines = self
             .state
             .workers
-            .idlest()
+            .by_most_free_cores()
             .filter(|(_, worker)| worker.line.first().is_some_and(|(place, _)| !place.is_uploading()));
         self.holds.workers = lines.map(|(who, _)| who).collect();
     }
@@ -139,11 +140,11 @@ impl Transition<'_> {
             return;
         }
         let Some(task) = self.state.tasks.get(&id) else { return };
-        let idle = self.state.workers.idlest();
+        let idle = self.state.workers.by_most_free_cores();
         let of_use = idle.filter(|(who, worker)| self.could_use(id, task, *who, worker)).map(|(who, _)| who);
         let of_use: Vec<Identity> = of_use.collect();
         if self.queue_policy == QueuePolicy::Easy {
-            self.holds.reservation = self.reserve(id);
+            self.holds.reservation = self.make_reservation(id);
             if self.holds.reservation.is_some() {
                 return;
             }
@@ -155,10 +156,10 @@ impl Transition<'_> {
     pub(in crate::hub) fn could_use(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
         let spans = self.state.extras.spans(id);
         let cores = if spans { 1 } else { task.spec.needs.cores };
-        worker.could_share(&task.spec.needs, cores)
+        worker.could_provide_cores(&task.spec.needs, cores)
             && self.state.is_trusted(who, task.spec.trust)
             && (spans || !self.state.is_excluded(who, id) && !task.is_promised_to(who))
-            && !self.refused.contains(&(id, who))
+            && !self.refused_pairs.contains(&(id, who))
     }
 
     /// Whether a worker is not kept for an earlier task.
@@ -166,7 +167,7 @@ impl Transition<'_> {
         !self.holds.contains(who)
             && self.holds.reservation.as_ref().is_none_or(|reservation| {
                 let end = self.expected_end(id, task, who, worker);
-                reservation.permits(&[(who, task.spec.needs.cores)], task.spec.needs.ram.0, end)
+                reservation.allows_backfill(&[(who, task.spec.needs.cores)], task.spec.needs.ram.0, end)
             })
     }
 
@@ -176,11 +177,11 @@ impl Transition<'_> {
         let needs = &task.spec.needs;
         let spans = self.state.extras.spans(id);
         let mut cores = 0_u64;
-        self.state.workers.idlest().any(|(who, worker)| {
+        self.state.workers.by_most_free_cores().any(|(who, worker)| {
             let is_held = self.holds.contains(who);
-            let has_ram = worker.free_ram >= needs.ram.0 && worker.could_share(needs, 1);
+            let has_ram = worker.free_ram >= needs.ram.0 && worker.could_provide_cores(needs, 1);
             cores += if is_held || !has_ram { 0 } else { worker.idle_cores().into() };
-            spans && cores >= needs.cores.into() || !is_held && worker.has_room(needs)
+            spans && cores >= needs.cores.into() || !is_held && worker.has_capacity_for(needs)
         })
     }
 }

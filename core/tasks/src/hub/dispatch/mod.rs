@@ -26,9 +26,9 @@ use super::Transition;
 use super::builtin::node::NodePolicy;
 use super::builtin::queue::{Key, Lane, LaneId, QueuePolicy};
 use super::entry::{CopyId, Needs, TaskId};
-use super::state::profile::Part;
+use super::state::profile::WorkerCores;
 use super::state::workers::Worker;
-use super::state::{Alarm, Assignment, SlotState, Task};
+use super::state::{Alarm, Assignment, CopyState, Task};
 use crate::trust::{Draw, Identity};
 use overrides::Override;
 use search::SearchResult;
@@ -82,22 +82,22 @@ impl QueueCursor {
 impl Transition<'_> {
     /// Assigns tasks until no worker with room could take a queued task. Returns false if work may remain after `rounds` iterations.
     pub(super) fn dispatch(&mut self, rounds: usize) -> bool {
-        self.bar_blacklisted();
+        self.exclude_blacklisted();
         if self.rules.tracks_data() {
             self.review_lost_data();
             self.bind_uploads();
         }
-        if self.has_batch() {
+        if self.has_batch_policy() {
             self.dispatch_batch();
             return true;
         }
         if self.queue_policy == QueuePolicy::Districloud {
             self.advance_active_window();
         }
-        if self.hold_for_registrations() {
+        if self.pause_for_registrations() {
             return true;
         }
-        if self.in_order || self.must_dispatch_in_order() {
+        if self.dispatches_in_order || self.must_dispatch_in_order() {
             self.dispatch_in_order();
             return true;
         }
@@ -108,24 +108,24 @@ impl Transition<'_> {
         // With push binding, a worker with room would get all tasks if it were asked first.
         let is_push = self.rules.hub.binding == Binding::Push;
         for _ in 0..rounds {
-            if self.compared > COMPARED_WORKERS_MAX {
+            if self.compared_workers > COMPARED_WORKERS_MAX {
                 return false;
             }
             if self.needs_new_keys() && !self.unassigned.is_empty() {
                 self.renew_keys();
             }
-            if (is_push || self.workers_with_room.is_empty())
+            if (is_push || self.available_workers.is_empty())
                 && let Some((_, id)) = self.unassigned.pop_first()
             {
                 let lane = self.state.tasks.get(&id).and_then(|task| self.state.queue.lane(task.lane));
                 if lane.is_some_and(|lane| !lane.is_blocked) {
                     self.place_task(id, None);
                 }
-            } else if self.workers_with_room.is_empty() {
+            } else if self.available_workers.is_empty() {
                 return true;
             } else {
-                let workers_with_room = mem::take(&mut self.workers_with_room);
-                self.assign_queued_tasks(&workers_with_room);
+                let available_workers = mem::take(&mut self.available_workers);
+                self.assign_queued_tasks(&available_workers);
             }
         }
         false
@@ -134,7 +134,7 @@ impl Transition<'_> {
     /// The first and third step of DistriCloud's pass.
     fn advance_active_window(&mut self) {
         let state = &mut *self.state;
-        let pass = state.queue.window.pass(state.now, self.rules.hub.active);
+        let pass = state.queue.window.rotate(state.now, self.rules.hub.active);
         if let Some((id, task)) = pass.out.and_then(|id| Some((id, state.tasks.get(&id)?))) {
             state.queue.remove(task.lane, task.key, id);
         }
@@ -147,7 +147,7 @@ impl Transition<'_> {
     }
 
     /// Assigns queued tasks, in order, to workers that may have room.
-    fn assign_queued_tasks(&mut self, workers_with_room: &OrderedSet<Identity>) {
+    fn assign_queued_tasks(&mut self, available_workers: &OrderedSet<Identity>) {
         let mut cursors: OrderedMap<LaneId, QueueCursor> = OrderedMap::new();
         let is_push = self.rules.hub.binding == Binding::Push;
         loop {
@@ -156,13 +156,13 @@ impl Transition<'_> {
                 cursors.clear();
             }
             let (queued, bound) = (
-                self.next_fitting_task(workers_with_room, &cursors),
-                self.next_bound_task(workers_with_room),
+                self.next_fitting_task(available_workers, &cursors),
+                self.next_bound_task(available_workers),
             );
             let next = queued.map(|(_, next)| next).into_iter().chain(bound.map(|(next, _)| next)).min();
-            if next.is_some_and(|next| self.place_new_task(next, workers_with_room)) {
-                if self.compared > COMPARED_WORKERS_MAX {
-                    return self.workers_with_room.extend(workers_with_room.iter().copied());
+            if next.is_some_and(|next| self.place_new_task(next, available_workers)) {
+                if self.compared_workers > COMPARED_WORKERS_MAX {
+                    return self.available_workers.extend(available_workers.iter().copied());
                 }
                 continue;
             }
@@ -176,8 +176,8 @@ impl Transition<'_> {
             let Some((lane, next)) = queued else { break };
             let (_, task) = next;
             // Other workers with room cannot take this task, unless its policy has let it wait although they could.
-            let may_choose_all = self.rules.sees_all_workers() && self.is_kept_waiting(task);
-            let among = if may_choose_all { None } else { Some(workers_with_room) };
+            let may_choose_all = self.rules.considers_all_workers() && self.is_delayed_by_policy(task);
+            let among = if may_choose_all { None } else { Some(available_workers) };
             let placed = self.place_task(task, among);
             let cursor = cursors.entry(lane).or_default();
             cursor.after = Some(next);
@@ -185,13 +185,17 @@ impl Transition<'_> {
             if placed {
                 cursor.skips = 0;
             } else {
-                self.skip_tried(lane, workers_with_room, cursor);
+                self.skip_tried(lane, available_workers, cursor);
             }
         }
         // These lanes fit a worker with room, but only new tasks can use it.
-        let open = self.state.queue.busy().filter(|(_, lane)| self.any_worker_fits(workers_with_room, lane));
+        let open = self
+            .state
+            .queue
+            .nonempty_lanes()
+            .filter(|(_, lane)| self.any_worker_fits(available_workers, lane));
         for id in open.map(|(id, _)| id).collect::<Vec<_>>() {
-            self.state.queue.block(id, false);
+            self.state.queue.set_blocked(id, false);
             let given_up_at = cursors.get(&id).filter(|cursor| cursor.has_given_up()).and_then(|it| it.after);
             let lane = self.state.queue.lane(id);
             if given_up_at.zip(lane).is_some_and(|(at, lane)| lane.queue.after(at).next().is_some()) {
@@ -202,16 +206,16 @@ impl Transition<'_> {
 
     /// Offers the first task that no worker has been offered yet to all of them, if it comes no later than `next`. Returns false
     /// if there is none.
-    fn place_new_task(&mut self, next: (Key, TaskId), workers_with_room: &OrderedSet<Identity>) -> bool {
+    fn place_new_task(&mut self, next: (Key, TaskId), available_workers: &OrderedSet<Identity>) -> bool {
         let is_push = self.rules.hub.binding == Binding::Push;
-        if !self.rules.sees_all_workers()
+        if !self.rules.considers_all_workers()
             || !self.unassigned.first().is_some_and(|new| is_push || *new <= next)
         {
             return false;
         }
         let Some((_, id)) = self.unassigned.pop_first() else { return false };
         let lane = self.state.tasks.get(&id).and_then(|task| self.state.queue.lane(task.lane));
-        if lane.is_some_and(|lane| !lane.is_blocked || self.any_worker_fits(workers_with_room, lane)) {
+        if lane.is_some_and(|lane| !lane.is_blocked || self.any_worker_fits(available_workers, lane)) {
             self.place_task(id, None);
         }
         true
@@ -220,31 +224,31 @@ impl Transition<'_> {
     /// The next task after the cursors for which one of these workers has room.
     fn next_fitting_task(
         &self,
-        workers_with_room: &OrderedSet<Identity>,
+        available_workers: &OrderedSet<Identity>,
         cursors: &OrderedMap<LaneId, QueueCursor>,
     ) -> Option<(LaneId, (Key, TaskId))> {
         let idle = |who: &Identity| self.state.workers.worker(*who).is_some_and(|it| it.free_cores > 0);
-        if self.rules.hub.binding == Binding::Late && !workers_with_room.iter().any(idle) {
+        if self.rules.hub.binding == Binding::Late && !available_workers.iter().any(idle) {
             return None;
         }
-        let nexts = self.state.queue.busy().filter_map(|(id, lane)| {
+        let nexts = self.state.queue.nonempty_lanes().filter_map(|(id, lane)| {
             let next = match cursors.get(&id) {
                 Some(cursor) if cursor.has_given_up() => None,
                 Some(QueueCursor { after: Some(after), .. }) => lane.queue.after(*after).next(),
                 _ => lane.queue.first(),
             }?;
-            self.any_worker_fits(workers_with_room, lane).then_some((*next, id))
+            self.any_worker_fits(available_workers, lane).then_some((*next, id))
         });
         nexts.min().map(|(next, lane)| (lane, next))
     }
 
     /// Skips tasks that each of these workers with room has had, because asking the node policy costs more
     /// time. Before decisions 6, it does not apply to policies that draw random numbers.
-    fn skip_tried(&self, id: LaneId, workers_with_room: &OrderedSet<Identity>, cursor: &mut QueueCursor) {
-        let is_early = !self.rules.sees_all_workers();
+    fn skip_tried(&self, id: LaneId, available_workers: &OrderedSet<Identity>, cursor: &mut QueueCursor) {
+        let is_early = !self.rules.considers_all_workers();
         let is_drawn = is_early && matches!(self.node_policy, NodePolicy::Random | NodePolicy::PowerOfD);
         let Some(lane) = self.state.queue.lane(id).filter(|_| !is_drawn) else { return };
-        let open = workers_with_room.iter().filter(|who| self.worker_fits(**who, lane));
+        let open = available_workers.iter().filter(|who| self.worker_fits(**who, lane));
         let tried: Option<Vec<&OrderedSet<TaskId>>> = open.map(|who| self.state.seats.get(who)).collect();
         let (Some(tried), Some(after)) = (tried.filter(|tried| !tried.is_empty()), cursor.after) else {
             return;
@@ -262,8 +266,8 @@ impl Transition<'_> {
         }
     }
 
-    fn any_worker_fits(&self, workers_with_room: &OrderedSet<Identity>, lane: &Lane) -> bool {
-        workers_with_room.iter().any(|who| self.worker_fits(*who, lane))
+    fn any_worker_fits(&self, available_workers: &OrderedSet<Identity>, lane: &Lane) -> bool {
+        available_workers.iter().any(|who| self.worker_fits(*who, lane))
     }
 
     /// Whether a worker may be chosen for tasks of this lane.
@@ -276,7 +280,7 @@ impl Transition<'_> {
     /// Whether a worker may be chosen for a task with these needs.
     pub(super) fn worker_accepts(&self, worker: &Worker, needs: &Needs) -> bool {
         match self.binding {
-            Binding::Late => worker.has_room(needs),
+            Binding::Late => worker.has_capacity_for(needs),
             Binding::Push => worker.could_take(needs),
         }
     }
@@ -284,7 +288,11 @@ impl Transition<'_> {
     /// Assigns a task to workers until it needs no more or none is left. `among` restricts the choice.
     /// Returns true if any worker got it.
     pub(super) fn place_task(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
-        if self.uploads_first(id) { self.place_upload(id, None) } else { self.place_by_binding(id, among) }
+        if self.binds_before_upload(id) {
+            self.place_upload(id, None)
+        } else {
+            self.place_by_binding(id, among)
+        }
     }
 
     /// The same for a task that joins a line at once, although the binding is late.
@@ -302,7 +310,7 @@ impl Transition<'_> {
                 SearchResult::Worker(who) => who,
                 SearchResult::Nobody => break,
                 SearchResult::NoCapacity => {
-                    self.state.queue.block(self.state.tasks[&id].lane, true);
+                    self.state.queue.set_blocked(self.state.tasks[&id].lane, true);
                     break;
                 }
             };
@@ -321,7 +329,7 @@ impl Transition<'_> {
                 }
                 false => {
                     refusals += 1;
-                    self.refused.insert((id, who));
+                    self.refused_pairs.insert((id, who));
                 }
             }
         }
@@ -336,8 +344,9 @@ impl Transition<'_> {
             return state.missing_bytes(id, task, who, self.rules);
         }
         let arrival = state.extras.arrivals.get(&id).copied().unwrap_or_default();
-        let rest = state.workers.worker(who).map_or(0, |it| it.capacity.gets(arrival.since(state.now)));
-        state.own_bytes(id, task, who, self.rules).saturating_add(rest)
+        let rest =
+            state.workers.worker(who).map_or(0, |it| it.capacity.bytes_received_in(arrival.since(state.now)));
+        state.own_io_bytes(id, task, who, self.rules).saturating_add(rest)
     }
 
     /// Gives a worker a task, or a spot-check in its place. Returns false if it gets neither.
@@ -378,7 +387,7 @@ impl Transition<'_> {
         let day = self.state.now.0 / NANOS_PER_DAY;
         self.custom_draw(id, who, day).or_else(|| {
             let task = self.state.tasks.get_mut(&id)?;
-            let policy = self.rules.policy(task.spec.validation);
+            let policy = self.rules.trust_policy(task.spec.validation);
             Some(policy.draw(&mut self.state.book, &mut task.votes, who, day, &mut self.dice))
         })
     }
@@ -387,7 +396,7 @@ impl Transition<'_> {
         let is_planned = |task: &Task| task.place.as_ref().is_some_and(|place| place.worker == who);
         let data = self.state.tasks.get(&id).map_or(0, |task| self.bytes_to_send(id, task, who));
         let work = self.work_at_slowest_part(id, who);
-        let parts = mem::take(&mut self.parts);
+        let parts = mem::take(&mut self.spanned_cores);
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
         let (attempt, mut needs) = (task.attempt, claim.applied_to(&task.spec.needs));
@@ -402,7 +411,7 @@ impl Transition<'_> {
         task.extra = task.extra.saturating_sub(1);
         state.seats.entry(who).or_default().insert(id);
         if self.queue_policy == QueuePolicy::Fair {
-            state.queue.shares.advance(u128::try_from(task.key.policy()).unwrap_or_default());
+            state.queue.shares.advance(u128::try_from(task.key.policy_part()).unwrap_or_default());
         }
         let planned = is_planned(task);
         let call = Arc::clone(&task.spec.call);
@@ -414,7 +423,7 @@ impl Transition<'_> {
             work,
             call,
             data,
-            slot: SlotState::Live,
+            slot: CopyState::Live,
             right: None,
         };
         let copy = self.start_copy(assignment, bytes, parts);
@@ -423,7 +432,7 @@ impl Transition<'_> {
         }
         self.record_overlapping_runs(id);
         self.unbind_from_worker(id, who);
-        self.tell_assigned(id, who);
+        self.notify_assigned(id, who);
         self.apply_verdict(id);
         if planned {
             self.remove_from_plan(id);
@@ -437,7 +446,7 @@ impl Transition<'_> {
         let hub = &self.rules.hub;
         let state = &mut *self.state;
         let expected = state.expected_time(assignment, bytes);
-        let length = self.rules.lease(expected * state.slowdown_max(worker), call);
+        let length = self.rules.lease_length(expected * state.slowdown_max(worker), call);
         let lease = state.now + length;
         if let Some(custom) = &mut self.custom
             && assignment.right.is_none()
@@ -447,7 +456,7 @@ impl Transition<'_> {
         state.alarms.insert((lease, Alarm::Lease(copy)));
         if state.slowdown_max(worker) > 1 {
             // The usual lease applies, too, but is postponed while the copy shares its cores.
-            state.alarms.insert((state.now + self.rules.lease(expected, call), Alarm::Lease(copy)));
+            state.alarms.insert((state.now + self.rules.lease_length(expected, call), Alarm::Lease(copy)));
             state.supplement.started.insert(copy, state.now);
         }
         // A second copy of a program would repeat its effects.
@@ -459,16 +468,21 @@ impl Transition<'_> {
     }
 
     /// Starts a copy at a worker that has room for it. If it spans several, `parts` are the cores on all of them.
-    pub(super) fn start_copy(&mut self, assignment: Assignment, bytes: u64, parts: Vec<Part>) -> CopyId {
+    pub(super) fn start_copy(
+        &mut self,
+        assignment: Assignment,
+        bytes: u64,
+        parts: Vec<WorkerCores>,
+    ) -> CopyId {
         if self.queue_policy == QueuePolicy::Easy {
-            self.expect_end(&assignment, &parts);
+            self.record_expected_end(&assignment, &parts);
         }
-        let needs_start = self.rules.has_supplement() && (self.has_batch() || self.makes_plans());
+        let needs_start = self.rules.has_v6_state() && (self.has_batch_policy() || self.makes_plans());
         let state = &mut *self.state;
         let worker = assignment.worker;
         let sent_ahead =
             if assignment.right.is_none() { state.ahead.remove(assignment.task, worker) } else { None };
-        let copy = sent_ahead.unwrap_or_else(|| state.new_copy());
+        let copy = sent_ahead.unwrap_or_else(|| state.allocate_copy_id());
         if needs_start {
             state.supplement.started.insert(copy, state.now);
         }
@@ -479,7 +493,7 @@ impl Transition<'_> {
         let state = &mut *self.state;
         let has_room = state.workers.reserve(worker, copy, &assignment.needs, assignment.work);
         debug_assert!(has_room, "{worker:?} was chosen without room");
-        let others: Vec<Part> = parts.into_iter().skip(1).collect();
+        let others: Vec<WorkerCores> = parts.into_iter().skip(1).collect();
         for (who, cores) in &others {
             let needs = Needs { cores: *cores, ..assignment.needs.clone() };
             state.workers.reserve(*who, copy, &needs, assignment.work);
@@ -487,7 +501,7 @@ impl Transition<'_> {
         if !others.is_empty() {
             state.extras.parts.insert(copy, others);
         }
-        self.outputs.push(assignment.output(copy, lease));
+        self.outputs.push(assignment.assign_output(copy, lease));
         state.copies.insert(copy, Box::new(assignment));
         copy
     }

@@ -11,8 +11,8 @@ use super::overrides::Override;
 use crate::call::Service;
 use crate::hub::Transition;
 use crate::hub::entry::{CopyId, Needs, Output, TaskId};
-use crate::hub::state::SlotState;
-use crate::hub::state::profile::Part;
+use crate::hub::state::CopyState;
+use crate::hub::state::profile::WorkerCores;
 use crate::trust::Identity;
 
 /// The maximum number of workers in a row that refuse a task.
@@ -28,25 +28,25 @@ impl Transition<'_> {
             }
             let Some(parts) = self.find_cores_across_workers(id) else { return };
             let lead = parts[0].0;
-            self.parts = parts;
+            self.spanned_cores = parts;
             if !self.assign_or_spot_check(id, lead) {
-                self.refused.insert((id, lead));
-            } else if self.parts.is_empty() {
+                self.refused_pairs.insert((id, lead));
+            } else if self.spanned_cores.is_empty() {
                 // A spot-check in the task's place would have left the parts.
                 self.count_override(Override::Spanned, 1);
             }
-            self.parts.clear();
+            self.spanned_cores.clear();
         }
         self.count_override(Override::CutShort, 1);
     }
 
     /// Free cores for a task, on as few workers as possible. The first one is the slowest that can compute it.
-    fn find_cores_across_workers(&self, id: TaskId) -> Option<Vec<Part>> {
+    fn find_cores_across_workers(&self, id: TaskId) -> Option<Vec<WorkerCores>> {
         let state = &*self.state;
         let task = state.tasks.get(&id).filter(|_| state.extras.spans(id))?;
         let needs = &task.spec.needs;
         let (mut missing, mut parts, mut end) = (needs.cores, Vec::new(), state.now);
-        for (who, worker) in state.workers.idlest() {
+        for (who, worker) in state.workers.by_most_free_cores() {
             let has_ram = worker.free_ram >= needs.ram.0;
             if has_ram
                 && worker.idle_cores() > 0
@@ -63,7 +63,7 @@ impl Transition<'_> {
             }
         }
         let reservation = self.holds.reservation.as_ref();
-        if missing > 0 || reservation.is_some_and(|claim| !claim.permits(&parts, needs.ram.0, end)) {
+        if missing > 0 || reservation.is_some_and(|claim| !claim.allows_backfill(&parts, needs.ram.0, end)) {
             return None;
         }
         let candidates = (0..parts.len()).filter(|at| !state.is_excluded(parts[*at].0, id));
@@ -76,12 +76,13 @@ impl Transition<'_> {
     fn time_of_part(&self, id: TaskId, who: Identity) -> Option<Duration> {
         let is_simulated = self.state.tasks.get(&id)?.spec.call.service == Service::StandIn;
         let worker = self.state.workers.worker(who)?;
-        is_simulated.then(|| worker.takes(self.state.work_on(id, who)))
+        is_simulated.then(|| worker.compute_time(self.state.work_on(id, who)))
     }
 
     /// The work that keeps the computing worker busy until the slowest of the chosen parts is done.
     pub(super) fn work_at_slowest_part(&self, id: TaskId, lead: Identity) -> Duration {
-        if let Some(slowest) = self.parts.iter().filter_map(|(who, _)| self.time_of_part(id, *who)).max()
+        if let Some(slowest) =
+            self.spanned_cores.iter().filter_map(|(who, _)| self.time_of_part(id, *who)).max()
             && Some(slowest) > self.time_of_part(id, lead)
             && let Some(worker) = self.state.workers.worker(lead)
         {
@@ -98,8 +99,8 @@ impl Transition<'_> {
         for (who, cores) in parts {
             let needs = Needs { cores, ..assignment.needs.clone() };
             if state.workers.release(who, copy, &needs, assignment.work) {
-                self.workers_with_room.insert(who);
-                self.changed_lines.extend(self.rules.sends_ahead().then_some(who));
+                self.available_workers.insert(who);
+                self.changed_worker_queues.extend(self.rules.sends_ahead().then_some(who));
             }
         }
     }
@@ -108,9 +109,9 @@ impl Transition<'_> {
     pub(in crate::hub) fn revoke_spanning_copy(&mut self, copy: CopyId) {
         self.free_lent_cores(copy);
         let Some(assignment) = self.state.copies.get(&copy) else { return };
-        if matches!(assignment.slot, SlotState::Live | SlotState::Lapsed) {
+        if matches!(assignment.slot, CopyState::Live | CopyState::Lapsed) {
             self.outputs.push(Output::Revoke { worker: assignment.worker, copy });
-            self.expire_lease(copy, SlotState::Revoked);
+            self.expire_lease(copy, CopyState::Revoked);
         }
     }
 }

@@ -54,7 +54,7 @@ impl OverrideCounts {
 
 impl Transition<'_> {
     pub(in crate::hub) fn count_override(&mut self, kind: Override, count: usize) {
-        let overrides = match self.rules.has_supplement() {
+        let overrides = match self.rules.has_v6_state() {
             true => &mut self.state.supplement.overrides,
             false => &mut *self.early_overrides,
         };

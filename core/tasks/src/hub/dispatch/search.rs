@@ -24,7 +24,7 @@ use crate::hub::Transition;
 use crate::hub::builtin::node::{Candidate, NodePolicy};
 use crate::hub::entry::TaskId;
 use crate::hub::state::Task;
-use crate::hub::state::workers::{Walk, Worker};
+use crate::hub::state::workers::{SearchOrder, Worker};
 use crate::trust::Identity;
 
 /// After this many draws in a row without a suitable worker, the hub lists the suitable ones, and draws among these.
@@ -63,13 +63,13 @@ impl Transition<'_> {
         let Some(task) = self.state.tasks.get(&id) else { return SearchResult::Nobody };
         let uses_dynamic_list = self.uses_dynamic_list(task);
         let limit = self.rules.hub.candidates_max();
-        let is_large = self.rules.sees_all_workers() && self.state.workers.len() > limit;
+        let is_large = self.rules.considers_all_workers() && self.state.workers.len() > limit;
         let mut listed = if !is_large {
             let walk = self.search_order();
             self.list_candidates(id, among, walk, limit)
         } else if among.is_some() || uses_dynamic_list {
             self.all_candidates(id, among)
-        } else if self.has_custom_node() {
+        } else if self.has_custom_node_policy() {
             self.candidates_for_custom_policy(id, limit)
         } else if let Some(tagged) = self.workers_with_rare_tag(id, limit) {
             self.all_candidates(id, Some(&tagged))
@@ -78,16 +78,16 @@ impl Transition<'_> {
         } else {
             self.all_candidates(id, None)
         };
-        self.compared += listed.candidates.len();
+        self.compared_workers += listed.candidates.len();
         if self.binding != self.rules.hub.binding {
             // Late binding chooses among the workers with room, as long as there are any.
             let needs = &self.state.tasks[&id].spec.needs;
-            if listed.candidates.iter().any(|it| it.delay(needs).is_zero()) {
-                listed.candidates.retain(|it| it.delay(needs).is_zero());
+            if listed.candidates.iter().any(|it| it.wait_time(needs).is_zero()) {
+                listed.candidates.retain(|it| it.wait_time(needs).is_zero());
             }
         }
 
-        let chosen = if self.has_custom_node() && !uses_dynamic_list {
+        let chosen = if self.has_custom_node_policy() && !uses_dynamic_list {
             self.custom_choice(id, &mut listed.candidates)
         } else {
             self.built_in_choice(id, &listed.candidates, uses_dynamic_list)
@@ -102,15 +102,15 @@ impl Transition<'_> {
     fn built_in_choice(&mut self, id: TaskId, candidates: &[Candidate], by_finish: bool) -> Option<Identity> {
         let needs = &self.state.tasks.get(&id)?.spec.needs;
         if by_finish {
-            let end = |it: &Candidate| it.delay(needs) + it.transfer + it.takes;
+            let end = |it: &Candidate| it.wait_time(needs) + it.transfer + it.takes;
             return candidates.iter().min_by_key(|it| (end(it), it.who)).map(|it| it.who);
         }
         let hub = &self.rules.hub;
         match hub.node {
             NodePolicy::ShortestQueue | NodePolicy::LeastLoaded | NodePolicy::PowerOfD
-                if self.rules.draws_ties() =>
+                if self.rules.breaks_ties_randomly() =>
             {
-                hub.node.choose_among_ties(candidates, hub.choices, &mut self.dice)
+                hub.node.choose_with_random_ties(candidates, hub.choices, &mut self.dice)
             }
             policy => policy.choose(needs, candidates, hub.choices, self.state.workers.last, &mut self.dice),
         }
@@ -133,7 +133,7 @@ impl Transition<'_> {
                     (0..self.rules.hub.choices).map(|_| self.draw_worker(id, &[])).collect();
                 let load = |who: &Identity| self.state.workers.worker(*who).map(|it| LoadScore::Load.of(it));
                 // The first of equals is a random one.
-                let tie_breaker = |who: &Identity| (!self.rules.draws_ties()).then_some(*who);
+                let tie_breaker = |who: &Identity| (!self.rules.breaks_ties_randomly()).then_some(*who);
                 return drawn?.into_iter().min_by_key(|who| (load(who), tie_breaker(who)));
             }
             NodePolicy::RoundRobin => return self.round_robin_workers(id).next(),
@@ -143,7 +143,7 @@ impl Transition<'_> {
                 return None;
             }
         };
-        if self.rules.draws_ties() {
+        if self.rules.breaks_ties_randomly() {
             return (0..TIE_DRAWS_MAX).find_map(|_| {
                 self.state.workers.draw_best(score, &mut self.dice).filter(|who| self.can_take_task(id, *who))
             });
@@ -202,14 +202,18 @@ impl Transition<'_> {
     /// The workers that can take a task, beginning after the one that was chosen last.
     fn round_robin_workers(&self, id: TaskId) -> impl Iterator<Item = Identity> {
         let workers = &self.state.workers;
-        let all = workers.around(workers.after_last(), self.binding == Binding::Late);
+        let all = workers.ids_from(workers.round_robin_start(), self.binding == Binding::Late);
         all.filter(move |who| self.can_take_task(id, *who))
     }
 
     fn has_few_free_workers(&self, id: TaskId) -> bool {
         self.binding == Binding::Late
             && self.state.tasks.get(&id).is_none_or(|task| {
-                self.state.workers.with_room(&task.spec.needs, Walk::Loose).nth(FEW_WORKERS).is_none()
+                self.state
+                    .workers
+                    .with_capacity_for(&task.spec.needs, SearchOrder::Loose)
+                    .nth(FEW_WORKERS)
+                    .is_none()
             })
     }
 
@@ -226,12 +230,12 @@ impl Transition<'_> {
     fn is_available_for(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
         !self.state.is_excluded(who, id)
             && !task.is_promised_to(who)
-            && !self.refused.contains(&(id, who))
+            && !self.refused_pairs.contains(&(id, who))
             && self.is_unheld(id, task, who, worker)
     }
 
     fn all_candidates(&self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> CandidateList {
-        self.list_candidates(id, among, Walk::Loose, usize::MAX)
+        self.list_candidates(id, among, SearchOrder::Loose, usize::MAX)
     }
 
     /// The first `limit` workers of a walk that can take a task.
@@ -239,7 +243,7 @@ impl Transition<'_> {
         &self,
         id: TaskId,
         among: Option<&OrderedSet<Identity>>,
-        walk: Walk,
+        walk: SearchOrder,
         limit: usize,
     ) -> CandidateList {
         let Some(task) = self.state.tasks.get(&id) else {
@@ -250,9 +254,9 @@ impl Transition<'_> {
         let named = among.into_iter().flatten().filter_map(|who| Some((*who, workers.worker(*who)?)));
         let named = named.filter(|(_, worker)| self.worker_accepts(worker, needs));
         let is_push = self.binding == Binding::Push;
-        let workers_with_room = among.is_none().then(|| workers.with_room(needs, walk));
-        let others = (among.is_none() && is_push).then(|| workers.without_room(needs, walk));
-        let all = workers_with_room.into_iter().flatten().chain(others.into_iter().flatten());
+        let available_workers = among.is_none().then(|| workers.with_capacity_for(needs, walk));
+        let others = (among.is_none() && is_push).then(|| workers.without_capacity_for(needs, walk));
+        let all = available_workers.into_iter().flatten().chain(others.into_iter().flatten());
         let mut is_full = true;
         let found = named.chain(all).filter(|(who, worker)| {
             let is_trusted = self.state.is_trusted(*who, task.spec.trust);
@@ -265,31 +269,31 @@ impl Transition<'_> {
     }
 
     /// The order of the search for workers. It starts where the policy's choice is likely to be.
-    fn search_order(&mut self) -> Walk {
+    fn search_order(&mut self) -> SearchOrder {
         let workers = &self.state.workers;
         match self.node_policy {
-            NodePolicy::Districloud | NodePolicy::BestFit => Walk::Tight,
+            NodePolicy::Districloud | NodePolicy::BestFit => SearchOrder::Tight,
             NodePolicy::ShortestQueue
             | NodePolicy::LeastLoaded
             | NodePolicy::Spread
-            | NodePolicy::Locality => Walk::Loose,
+            | NodePolicy::Locality => SearchOrder::Loose,
             NodePolicy::Random | NodePolicy::PowerOfD => {
                 let last = match self.binding {
-                    Binding::Late => workers.highest(),
-                    Binding::Push => workers.last_name(),
+                    Binding::Late => workers.highest_available_id(),
+                    Binding::Push => workers.highest_id(),
                 };
                 let identities = last.map_or(0, |who| who.0.saturating_add(1));
-                Walk::From(Identity(self.dice.below(identities)))
+                SearchOrder::From(Identity(self.dice.below(identities)))
             }
-            NodePolicy::RoundRobin => Walk::From(workers.after_last()),
+            NodePolicy::RoundRobin => SearchOrder::From(workers.round_robin_start()),
         }
     }
 
     fn describe_candidate(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> Candidate {
         let transfer = match self.node_policy {
-            NodePolicy::Locality => worker.receives(self.state.missing_bytes(id, task, who, self.rules)),
-            _ if self.uses_dynamic_list(task) || self.has_custom_node() => {
-                worker.receives(self.state.missing_bytes(id, task, who, self.rules))
+            NodePolicy::Locality => worker.transfer_time(self.state.missing_bytes(id, task, who, self.rules)),
+            _ if self.uses_dynamic_list(task) || self.has_custom_node_policy() => {
+                worker.transfer_time(self.state.missing_bytes(id, task, who, self.rules))
             }
             _ => Duration::ZERO,
         };
@@ -302,9 +306,9 @@ impl Transition<'_> {
             free_ram: Bytes(worker.free_ram.saturating_sub(worker.line_ram)),
             copies: (worker.copies.len() + worker.line.len()) as u32,
             trust: self.state.book.standing(who).trust,
-            occupied: worker.occupied(),
+            occupied: worker.backlog_time(),
             transfer,
-            takes: worker.takes(self.state.work_on(id, who)),
+            takes: worker.compute_time(self.state.work_on(id, who)),
         }
     }
 }

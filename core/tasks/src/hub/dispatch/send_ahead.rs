@@ -19,7 +19,7 @@ use super::CoreClaim;
 use super::overrides::Override;
 use crate::cluster::in_flight::SHORT_MAX;
 use crate::hub::state::workers::Worker;
-use crate::hub::state::{Assignment, SlotState, State};
+use crate::hub::state::{Assignment, CopyState, State};
 use crate::hub::{CopyId, Event, Hub, Key, Output, TaskId, Transition};
 use crate::trust::Identity;
 
@@ -159,7 +159,7 @@ impl Hub {
 
     /// Whether this worker has the copy under a lease.
     pub(crate) fn is_leased(&self, copy: CopyId, who: Identity) -> bool {
-        self.state.copies.get(&copy).is_some_and(|it| it.worker == who && it.slot == SlotState::Live)
+        self.state.copies.get(&copy).is_some_and(|it| it.worker == who && it.slot == CopyState::Live)
     }
 
     pub(crate) fn worker_of(&self, copy: CopyId) -> Option<Identity> {
@@ -171,13 +171,13 @@ impl Transition<'_> {
     /// Notes that a worker may have further tasks to wait for.
     pub(in crate::hub) fn mark_for_send_ahead(&mut self, who: Identity) {
         if self.rules.sends_ahead() {
-            self.changed_lines.insert(who);
+            self.changed_worker_queues.insert(who);
         }
     }
 
     /// Sends ahead the tasks that still wait at the end of an entry.
     pub(in crate::hub) fn send_copies_ahead(&mut self) {
-        while let Some(who) = self.changed_lines.pop_first() {
+        while let Some(who) = self.changed_worker_queues.pop_first() {
             while self.send_next_copy_ahead(who).is_some() {}
         }
     }
@@ -189,8 +189,8 @@ impl Transition<'_> {
         if is_full && !self.rules.tracks_data() || state.lends_cores(who, worker) {
             return None;
         }
-        let id = state.next_unsent_task(who, worker, |id| self.uploads_first(id))?;
-        let is_offloaded = self.waits_at_server(id);
+        let id = state.next_unsent_task(who, worker, |id| self.binds_before_upload(id))?;
+        let is_offloaded = self.can_queue_offloaded(id);
         if is_offloaded && state.ahead.count_at(who) >= OFFLOADED_AHEAD_MAX {
             self.count_override(Override::CutShort, 1);
             return None;
@@ -216,14 +216,17 @@ impl Transition<'_> {
             work: state.work_on(id, who),
             call: Arc::clone(call),
             data: Bytes(self.bytes_to_send(id, task, who)),
-            slot: SlotState::Live,
+            slot: CopyState::Live,
             right: None,
         };
         // The input of an offloaded task travels at once, however much work is before it.
-        let time =
-            if is_offloaded { Duration::ZERO } else { worker.takes(assignment.work).min(SEND_AHEAD_HORIZON) };
-        let copy = self.state.new_copy();
-        self.outputs.push(assignment.output(copy, NO_LEASE));
+        let time = if is_offloaded {
+            Duration::ZERO
+        } else {
+            worker.compute_time(assignment.work).min(SEND_AHEAD_HORIZON)
+        };
+        let copy = self.state.allocate_copy_id();
+        self.outputs.push(assignment.assign_output(copy, NO_LEASE));
         self.state.ahead.insert(copy, assignment, time);
         Some(())
     }
@@ -266,7 +269,7 @@ impl Transition<'_> {
 
     /// Renews the lease of a copy that cannot compute yet, or whose output is on its way.
     pub(in crate::hub) fn renew_lease(&mut self, copy: CopyId) {
-        let leased = self.state.copies.get(&copy).filter(|it| it.slot == SlotState::Live);
+        let leased = self.state.copies.get(&copy).filter(|it| it.slot == CopyState::Live);
         let Some(&Assignment { task, worker: who, ref right, .. }) = leased.map(Box::as_ref) else { return };
         if right.is_none() && self.back_off_if_holders_absent(task) {
             return;
@@ -275,7 +278,9 @@ impl Transition<'_> {
         let Some(worker) = state.workers.worker(who) else { return };
         let lease_of = |copy: CopyId| {
             let assignment = state.assignment(copy)?;
-            Some(self.rules.lease(state.expected_time(assignment, assignment.data.0), &assignment.call))
+            Some(
+                self.rules.lease_length(state.expected_time(assignment, assignment.data.0), &assignment.call),
+            )
         };
         let length = if worker.capacity.is_networked() {
             // Its computation may begin just before the next report.
@@ -290,7 +295,7 @@ impl Transition<'_> {
         let is_time_shared = worker.capacity.is_time_shared();
         self.state.ahead.renewed.insert(copy, self.state.now + length);
         if is_time_shared {
-            self.state.restart_shared_copies(who);
+            self.state.restart_shared_timeouts(who);
         }
     }
 
@@ -299,15 +304,15 @@ impl Transition<'_> {
         self.start_if_sent_ahead(copy);
         self.renew_lease(copy);
         self.free_lent_cores(copy);
-        let Some(assignment) = self.state.copies.get_mut(&copy).filter(|it| it.slot != SlotState::Gone)
+        let Some(assignment) = self.state.copies.get_mut(&copy).filter(|it| it.slot != CopyState::Gone)
         else {
             return;
         };
         let nothing = CoreClaim::None.applied_to(&assignment.needs);
         let (needs, work) = (mem::replace(&mut assignment.needs, nothing), mem::take(&mut assignment.work));
         if needs.cores > 0 {
-            self.state.workers.free(assignment.worker, &needs, work);
-            self.workers_with_room.insert(assignment.worker);
+            self.state.workers.free_capacity(assignment.worker, &needs, work);
+            self.available_workers.insert(assignment.worker);
         }
     }
 }

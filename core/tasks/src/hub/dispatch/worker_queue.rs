@@ -9,7 +9,7 @@ use seedbed_contract::ordered::OrderedSet;
 use super::overrides::Override;
 use crate::hub::Transition;
 use crate::hub::builtin::queue::{Key, QueuePolicy};
-use crate::hub::builtin::window::{Member, weight};
+use crate::hub::builtin::window::{WindowTask, weight};
 use crate::hub::entry::TaskId;
 use crate::hub::state::Task;
 use crate::hub::state::workers::Worker;
@@ -66,17 +66,17 @@ impl Transition<'_> {
             return;
         }
         if !wants {
-            self.has_left = true;
+            self.needs_queue_pass = true;
             return state.queue.remove(task.lane, task.key, id);
         }
         let is_windowed = self.queue_policy == QueuePolicy::Districloud;
-        let member = || Member {
+        let member = || WindowTask {
             submitted: task.submitted,
             weight: weight(&task.spec.needs),
             stale: 0,
             in_progress: task.live > 0,
         };
-        if !is_windowed || state.queue.window.enter(id, member()) {
+        if !is_windowed || state.queue.window.insert(id, member()) {
             state.queue.push(task.lane, task.key, id);
             self.unassigned.insert((task.key, id));
         }
@@ -84,34 +84,35 @@ impl Transition<'_> {
 
     /// Adds a task to the line of a worker.
     pub(in crate::hub) fn bind_to_worker(&mut self, id: TaskId, who: Identity) -> bool {
-        let (has_batch, uploads_first) = (self.has_batch(), self.uploads_first(id));
+        let (has_batch_policy, binds_before_upload) = (self.has_batch_policy(), self.binds_before_upload(id));
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return false };
         // A batch policy has decided before a trial began the worker's next rest.
         let is_quarantined =
-            state.workers.worker(who).is_some_and(|worker| worker.rests_from(&task.spec.needs));
+            state.workers.worker(who).is_some_and(|worker| worker.is_quarantined_for(&task.spec.needs));
         if task.bound.len() >= task.wanted as usize || task.is_bound_to(who) || is_quarantined {
             return false;
         }
         let place = match self.rules.hub.binding {
-            Binding::Late if uploads_first => state.queue.next_place().while_uploading(),
-            Binding::Late if !has_batch => task.key,
-            Binding::Late | Binding::Push => state.queue.next_place(),
+            Binding::Late if binds_before_upload => state.queue.next_arrival_key().while_uploading(),
+            Binding::Late if !has_batch_policy => task.key,
+            Binding::Late | Binding::Push => state.queue.next_arrival_key(),
         };
-        if !state.workers.line_up(who, (place, id), &task.spec) {
+        if !state.workers.enqueue_at(who, (place, id), &task.spec) {
             return false;
         }
         task.bound.push((who, place));
         // Only a task that waits behind another one could have had another place.
-        let is_behind =
-            |worker: &Worker| worker.line.len() > 1 && worker.taken_cores() > worker.capacity.slots().into();
+        let is_behind = |worker: &Worker| {
+            worker.line.len() > 1 && worker.taken_cores() > worker.capacity.core_slots().into()
+        };
         let is_behind = task.place.is_none() && state.workers.worker(who).is_some_and(is_behind);
         // The worker of an offloaded task orders its line by the keys, unless they change.
-        let keeps_key = self.waits_at_server(id) && !self.has_dynamic_keys();
+        let keeps_key = self.can_queue_offloaded(id) && !self.has_dynamic_keys();
         if is_behind && self.binding == Binding::Push && self.reorders_queue() && !keeps_key {
             self.count_override(Override::LinedUp, 1);
         }
-        self.workers_with_room.insert(who);
+        self.available_workers.insert(who);
         self.mark_for_send_ahead(who);
         self.update_queue_entry(id);
         true
@@ -123,25 +124,25 @@ impl Transition<'_> {
         let Some(task) = state.tasks.get_mut(&id) else { return };
         let Some(at) = task.bound.iter().position(|(other, _)| *other == who) else { return };
         let (_, place) = task.bound.remove(at);
-        state.workers.step_out(who, (place, id), &task.spec);
+        state.workers.dequeue_at(who, (place, id), &task.spec);
         self.recall_copy(id, who);
         // The next task of the line may be first now.
-        self.workers_with_room.insert(who);
+        self.available_workers.insert(who);
     }
 
     /// Among the first tasks in the lines of these workers, the next one for which there is room.
     pub(in crate::hub) fn next_bound_task(
         &self,
-        workers_with_room: &OrderedSet<Identity>,
+        available_workers: &OrderedSet<Identity>,
     ) -> Option<((Key, TaskId), Identity)> {
-        workers_with_room.iter().filter_map(|who| Some((self.startable_queue_head(*who)?, *who))).min()
+        available_workers.iter().filter_map(|who| Some((self.startable_queue_head(*who)?, *who))).min()
     }
 
     /// The first task in the line of a worker, if there is room for it.
     pub(in crate::hub) fn startable_queue_head(&self, who: Identity) -> Option<(Key, TaskId)> {
         let worker = self.state.workers.worker(who)?;
         let first = worker.line.first().filter(|(place, _)| !place.is_uploading())?;
-        worker.has_room(&self.state.tasks.get(&first.1)?.spec.needs).then_some(*first)
+        worker.has_capacity_for(&self.state.tasks.get(&first.1)?.spec.needs).then_some(*first)
     }
 
     /// Whether the queue policy has another order than that of arrival.
@@ -167,8 +168,8 @@ impl Transition<'_> {
 
     /// A worker does not get a task that has waited for it.
     pub(super) fn refuse_bound_task(&mut self, id: TaskId, who: Identity) {
-        self.refused.insert((id, who));
-        if self.has_batch() {
+        self.refused_pairs.insert((id, who));
+        if self.has_batch_policy() {
             self.count_override(Override::Refused, 1);
         }
         self.unbind_and_requeue(id, who);

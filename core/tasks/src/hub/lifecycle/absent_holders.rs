@@ -23,7 +23,7 @@ impl Transition<'_> {
         let mut latest = None;
         // An origin must get the output, even if its disk was erased.
         let is_of_use = |home: &NodeId| {
-            state.jobs.origin_of(id).is_some() || state.homes_of(id).any(|other| other == *home)
+            state.jobs.origin_of(id).is_some() || state.intact_holders_of(id).any(|other| other == *home)
         };
         for home in state.jobs.workers_needed_by(id).filter(is_of_use) {
             latest = latest.max(Some(away_since(home)?));

@@ -3,10 +3,10 @@
 use seedbed_contract::{Duration, Time};
 
 use crate::call::TIME_MAX;
-use crate::hub::state::incidents::Absence;
-use crate::hub::state::strays::StrayState;
+use crate::hub::state::incidents::AbsentWorker;
+use crate::hub::state::orphaned_runs::OrphanState;
 use crate::hub::state::workers::Worker;
-use crate::hub::state::{Alarm, SlotState, State, Task};
+use crate::hub::state::{Alarm, CopyState, State, Task};
 use crate::hub::{Capacity, CopyId, Event, Hub, Output, TaskId, Transition};
 use crate::trust::{Identity, Validation};
 
@@ -53,14 +53,14 @@ impl State {
         &'a self,
         id: TaskId,
         task: &'a Task,
-    ) -> impl Iterator<Item = (Identity, &'a Absence)> {
+    ) -> impl Iterator<Item = (Identity, &'a AbsentWorker)> {
         let needs = &task.spec.needs;
         let may_span = self.extras.spans(id) && {
             let known = self.known_capacities().filter(|capacity| capacity.fits(needs, 1));
             known.map(|capacity| u64::from(capacity.cores)).sum::<u64>() >= needs.cores.into()
         };
         let cores = if may_span { 1 } else { needs.cores };
-        self.incidents.absent().filter(move |(who, absence)| {
+        self.incidents.absent_newest_first().filter(move |(who, absence)| {
             absence.capacity.fits(needs, cores)
                 && self.may_still_run(*who, id, task)
                 && self.is_trusted(*who, task.spec.trust)
@@ -69,7 +69,10 @@ impl State {
     }
 
     /// The workers that were only just lost, and may still run the present attempt of a task.
-    pub(in crate::hub) fn lost_runners(&self, task: &Task) -> impl Iterator<Item = (Identity, &Absence)> {
+    pub(in crate::hub) fn lost_runners(
+        &self,
+        task: &Task,
+    ) -> impl Iterator<Item = (Identity, &AbsentWorker)> {
         task.copies.iter().filter_map(|copy| {
             let assignment = self.copies.get(copy).filter(|it| it.attempt == task.attempt)?;
             let absence = self.incidents.absences.get(&assignment.worker)?;
@@ -112,7 +115,7 @@ impl Transition<'_> {
             self.state.alarms.insert((grace_until, Alarm::Grace));
         }
         let absence =
-            Absence { since: now, grace_until, capacity: worker.capacity.clone(), begun: None, copies };
+            AbsentWorker { since: now, grace_until, capacity: worker.capacity.clone(), begun: None, copies };
         let earlier = incidents.absences.insert(who, absence);
         debug_assert!(earlier.is_none(), "{who:?} was both registered and absent");
         incidents.losses.insert((now, who));
@@ -120,7 +123,7 @@ impl Transition<'_> {
 
     /// No task waits for this worker any more, except for the runs that it may still have.
     pub(in crate::hub) fn forget_absence(&mut self, who: Identity) {
-        if self.rules.tracks_strays() && self.state.incidents.end_absence(who).is_some() {
+        if self.rules.tracks_orphaned_runs() && self.state.incidents.end_absence(who).is_some() {
             self.state.incidents.failures.remove(&who);
             self.mark_queue_for_review();
         }
@@ -132,7 +135,7 @@ impl Transition<'_> {
             absence.copies.into_iter().for_each(|copy| self.restore_lost_copy(who, copy));
         }
         // Only now, because a worker has no room for a program from which it rests.
-        self.state.index_rests(who);
+        self.state.index_quarantines(who);
     }
 
     fn restore_lost_copy(&mut self, who: Identity, copy: CopyId) {
@@ -140,29 +143,29 @@ impl Transition<'_> {
         let Some(assignment) = state.copies.get_mut(&copy) else { return };
         let id = assignment.task;
         let Some(task) = state.tasks.get_mut(&id) else { return };
-        let is_lost = assignment.worker == who && assignment.slot == SlotState::Gone;
+        let is_lost = assignment.worker == who && assignment.slot == CopyState::Gone;
         if !is_lost || !state.workers.reserve(who, copy, &assignment.needs, assignment.work) {
             return;
         }
         // A copy that spanned workers has given up their cores.
         let has_all_cores = assignment.needs.cores == task.spec.needs.cores;
         if !(has_all_cores && task.stage.is_ready() && task.attempt == assignment.attempt) {
-            assignment.slot = SlotState::Revoked;
-            self.set_orphan_state(copy, StrayState::Connected);
-            if !self.state.strays.is_spared(copy) {
+            assignment.slot = CopyState::Revoked;
+            self.set_orphan_state(copy, OrphanState::Connected);
+            if !self.state.strays.must_run_to_end(copy) {
                 self.outputs.push(Output::Revoke { worker: who, copy });
             }
             return;
         }
         // Even if another copy has replaced it: this one is probably ahead.
-        assignment.slot = SlotState::Live;
+        assignment.slot = CopyState::Live;
         task.votes.resume(who);
         task.live += 1;
         let bytes = assignment.data.0.saturating_add(task.spec.output.0);
         let assignment = assignment.clone();
         self.state.strays.remove(|run| run.copy == copy);
         self.grant_lease(copy, &assignment, bytes);
-        self.tell_assigned(id, who);
+        self.notify_assigned(id, who);
         self.apply_verdict(id);
     }
 }

@@ -8,11 +8,11 @@ use super::stage::{TaskFailure, TaskStage};
 use crate::call::TIME_MAX;
 use crate::hub::Transition;
 use crate::hub::builtin::queue::{LaneId, QueuePolicy};
-use crate::hub::builtin::window::STALE_MAX;
-use crate::hub::entry::{CORES_MAX, Capacity, CopyId, CopyOutcome, Output, TaskId, are_tags};
-use crate::hub::state::incidents::Absence;
+use crate::hub::builtin::window::STALE_PASSES_MAX;
+use crate::hub::entry::{CORES_MAX, Capacity, CopyId, CopyOutcome, Output, TaskId, are_valid_tags};
+use crate::hub::state::incidents::AbsentWorker;
 use crate::hub::state::workers::Worker;
-use crate::hub::state::{Alarm, SlotState, State};
+use crate::hub::state::{Alarm, CopyState, State};
 use crate::trust::Identity;
 
 /// The maximum number of obsolete timeouts that one event removes, so that its step stays short.
@@ -36,7 +36,7 @@ impl State {
     fn is_obsolete(&self, alarm: Alarm) -> bool {
         match alarm {
             Alarm::Lease(copy) | Alarm::Straggler(copy) => {
-                self.copies.get(&copy).is_none_or(|assignment| assignment.slot != SlotState::Live)
+                self.copies.get(&copy).is_none_or(|assignment| assignment.slot != CopyState::Live)
             }
             Alarm::Patience(id, attempt) => {
                 self.tasks.get_open(&id).is_none_or(|task| task.attempt != attempt)
@@ -60,7 +60,7 @@ impl State {
             let assignment = self.copies.get(copy);
             // A copy that spans several workers is listed by the one that computes it.
             assignment.is_none_or(|assignment| {
-                assignment.worker == who && matches!(assignment.slot, SlotState::Lapsed | SlotState::Revoked)
+                assignment.worker == who && matches!(assignment.slot, CopyState::Lapsed | CopyState::Revoked)
             })
         };
         let copies = self.workers.worker(who).into_iter().flat_map(|worker| worker.copies.iter());
@@ -86,12 +86,12 @@ impl Transition<'_> {
     }
 
     /// Adds an idle worker. Returns the absence that this ends.
-    pub(super) fn insert_worker(&mut self, who: Identity, capacity: &Capacity) -> Option<Absence> {
+    pub(super) fn insert_worker(&mut self, who: Identity, capacity: &Capacity) -> Option<AbsentWorker> {
         self.remove_worker(who);
         let state = &mut *self.state;
         let is_valid = (1..=CORES_MAX).contains(&capacity.cores)
             && capacity.speed.0 > 0
-            && are_tags(&capacity.tags, self.rules.worker_tags_max());
+            && are_valid_tags(&capacity.tags, self.rules.worker_tags_max());
         if !is_valid || state.workers.len() >= self.rules.hub.workers as usize {
             self.outputs.push(Output::Unwelcome { worker: who });
             return None;
@@ -101,10 +101,10 @@ impl Transition<'_> {
         if state.workers.len() == 1 {
             self.restart_orphan_waits();
         }
-        self.workers_with_room.insert(who);
+        self.available_workers.insert(who);
         self.mark_tasks_for_review(who);
         self.outputs.push(Output::Joined { worker: who });
-        self.tell_joined(who);
+        self.notify_worker_joined(who);
         let absence = self.state.incidents.end_absence(who);
         self.recheck_tasks_needing(who);
         self.review_recomputations();
@@ -135,27 +135,27 @@ impl Transition<'_> {
             let Some(assignment) = self.state.copies.get_mut(&copy) else { continue };
             if assignment.worker != who {
                 self.revoke_spanning_copy(copy);
-            } else if assignment.slot == SlotState::Revoked && exclusive.contains(&copy) {
+            } else if assignment.slot == CopyState::Revoked && exclusive.contains(&copy) {
                 // Its end still matters.
-                assignment.slot = SlotState::Gone;
+                assignment.slot = CopyState::Gone;
                 self.free_lent_cores(copy);
-            } else if assignment.right.is_some() || assignment.slot == SlotState::Revoked {
+            } else if assignment.right.is_some() || assignment.slot == CopyState::Revoked {
                 self.remove_copy(copy);
             } else {
                 self.free_lent_cores(copy);
-                self.expire_lease(copy, SlotState::Gone);
+                self.expire_lease(copy, CopyState::Gone);
             }
         }
         self.recheck_tasks_needing(who);
         // A batch policy may have had plans for this worker.
-        self.has_left |= self.has_batch();
+        self.needs_queue_pass |= self.has_batch_policy();
         self.mark_queue_for_review();
-        self.tell_lost(who);
+        self.notify_worker_lost(who);
     }
 
     /// Handles a heartbeat: the worker is alive, and has the copies in `running`.
     pub(in crate::hub) fn on_heartbeat(&mut self, who: Identity, running: &[CopyId]) {
-        if !self.state.workers.hear(who, self.state.now) {
+        if !self.state.workers.record_contact(who, self.state.now) {
             return self.outputs.push(Output::Unknown { worker: who });
         }
         self.record_heartbeat(who);
@@ -249,24 +249,26 @@ impl Transition<'_> {
     fn on_alarm(&mut self, at: Time, alarm: Alarm, cache: &mut OrderedMap<LaneId, bool>) -> Option<Cascade> {
         let renewed =
             if let Alarm::Lease(copy) = alarm { self.state.ahead.renewed.get(&copy).copied() } else { None };
-        if let Some(later) = self.postponed(alarm).max(renewed).filter(|later| *later > self.state.now) {
+        if let Some(later) =
+            self.postponed_deadline(alarm).max(renewed).filter(|later| *later > self.state.now)
+        {
             self.state.alarms.insert((later, alarm));
             return None;
         }
         match alarm {
             Alarm::Lease(copy) => {
-                if self.state.copies.get(&copy)?.slot == SlotState::Live {
+                if self.state.copies.get(&copy)?.slot == CopyState::Live {
                     if self.is_exclusive_run(copy) {
                         // After an outage of the hub, its result may only be late.
                         self.await_orphaned_run(copy);
                     }
-                    self.expire_lease(copy, SlotState::Lapsed);
+                    self.expire_lease(copy, CopyState::Lapsed);
                 }
             }
             Alarm::Straggler(copy) => self.add_speculative_copy(copy),
             Alarm::Silence(who) => self.on_silence_timeout(who, at),
-            Alarm::Reconsider(id) => self.reconsider(id),
-            Alarm::Wake => self.wake(),
+            Alarm::Reconsider(id) => self.on_reconsider_alarm(id),
+            Alarm::Wake => self.on_wake_alarm(),
             Alarm::Review(id) => return self.on_review_timeout(id),
             Alarm::Grace => self.mark_queue_for_review(),
             Alarm::Strays => self.on_orphan_timeout(at),
@@ -286,7 +288,7 @@ impl Transition<'_> {
     /// Asks another worker, too, because a copy takes long.
     fn add_speculative_copy(&mut self, copy: CopyId) {
         let Some(assignment) =
-            self.state.copies.get(&copy).filter(|assignment| assignment.slot == SlotState::Live)
+            self.state.copies.get(&copy).filter(|assignment| assignment.slot == CopyState::Live)
         else {
             return;
         };
@@ -306,7 +308,7 @@ impl Transition<'_> {
     ) -> bool {
         let state = &*self.state;
         let Some(task) = state.tasks.get(&id) else { return false };
-        let is_new = task.votes.seats().next().is_none() && state.setbacks(id).is_empty();
+        let is_new = task.votes.seats().next().is_none() && state.failures_of(id).is_empty();
         if let Some(known) = cache.get(&task.lane).filter(|_| is_new) {
             return *known;
         }
@@ -315,7 +317,7 @@ impl Transition<'_> {
         let mut workers = state.workers.iter();
         let found = workers.any(|(who, worker)| {
             let shared = if spans { 1 } else { needs.cores };
-            if worker.could_share(needs, shared) && self.state.is_trusted(who, task.spec.trust) {
+            if worker.could_provide_cores(needs, shared) && self.state.is_trusted(who, task.spec.trust) {
                 cores += u64::from(worker.capacity.cores);
                 has_unexcluded |= !self.state.is_excluded(who, id);
             }
@@ -361,7 +363,7 @@ impl Transition<'_> {
         let Some(task) = self.state.tasks.get(&id) else { return };
         let place = (task.key, id);
         if self.state.queue.lane(task.lane).is_some_and(|lane| lane.queue.contains(&place)) {
-            self.state.queue.block(task.lane, false);
+            self.state.queue.set_blocked(task.lane, false);
             self.unassigned.insert(place);
         }
     }
@@ -370,7 +372,9 @@ impl Transition<'_> {
     fn fail_stale_tasks(&mut self, cache: &mut OrderedMap<LaneId, bool>) {
         let queued: Vec<TaskId> = self.state.queue.window.queued().map(|(id, _)| id).collect();
         for id in queued {
-            if !self.has_eligible_worker(id, cache) && self.state.queue.window.stale(id) >= STALE_MAX {
+            if !self.has_eligible_worker(id, cache)
+                && self.state.queue.window.count_stale_pass(id) >= STALE_PASSES_MAX
+            {
                 let cascade = self.fail_attempt(id, TaskFailure::Unclaimed);
                 self.run_cascade(cascade);
             }

@@ -66,7 +66,7 @@ impl Transition<'_> {
         let data = task.dependencies.iter().find(|(dependency, _)| *dependency == id);
         if let Some((worker, (_, data))) = state.workers.worker(place.worker).zip(data) {
             let arrival = state.now
-                + worker.receives(state.at_own_rate(
+                + worker.transfer_time(state.scale_by_rate(
                     data.0,
                     (node(from), node(place.worker)),
                     place.worker,
@@ -81,7 +81,7 @@ impl Transition<'_> {
         let Some(task) = self.state.tasks.get(&id).filter(|task| !task.stage.is_final()) else { return };
         let failed = TaskStage::Failed(TaskFailure::Dependency(id));
         ends.extend(task.dependents.iter().map(|dependent| (*dependent, failed)));
-        ends.extend(self.ends_for_lack_of_data(id));
+        ends.extend(self.ends_caused_by(id));
         self.finish_task(id, stage);
     }
 }

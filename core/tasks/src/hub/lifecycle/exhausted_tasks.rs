@@ -55,8 +55,9 @@ impl Transition<'_> {
     }
 
     pub(super) fn on_review_timeout(&mut self, id: TaskId) -> Option<Cascade> {
-        let was_held =
-            |task: &Task| self.rules.tracks_strays() && task.spec.call.is_program() && task.wanted == 0;
+        let was_held = |task: &Task| {
+            self.rules.tracks_orphaned_runs() && task.spec.call.is_program() && task.wanted == 0
+        };
         if self
             .state
             .tasks
@@ -107,7 +108,7 @@ impl Transition<'_> {
             return Some(Cascade::give_up(id, TaskStage::Failed(PROGRAM_FAILED)));
         }
         // A new attempt would discard the copy that an absent worker may still run.
-        let has_absent_copy = state.awaited_workers(id, task).any(|(who, _)| state.is_seated(who, id));
+        let has_absent_copy = state.awaited_workers(id, task).any(|(who, _)| state.is_voter(who, id));
         let pause = if has_absent_copy {
             START_PAUSE_MAX
         } else {

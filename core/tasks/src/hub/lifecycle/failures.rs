@@ -5,8 +5,8 @@ use seedbed_contract::Duration;
 
 use super::cascade::Cascade;
 use super::stage::TaskFailure;
-use crate::hub::state::trail::{Run, Setback};
-use crate::hub::state::{Assignment, SlotState, State, Task};
+use crate::hub::state::attempt_history::{FailureAtWorker, Run};
+use crate::hub::state::{Assignment, CopyState, State, Task};
 use crate::hub::{CopyId, CopyOutcome, TaskId, Transition};
 use crate::program::{Failure, FailureKind};
 use crate::trust::{Identity, Reason, Seat, Validation};
@@ -17,12 +17,12 @@ pub(super) const PROGRAM_FAILED: TaskFailure = TaskFailure::Invalid(Reason::Sile
 impl State {
     /// Whether the past of a task keeps it from a worker.
     pub(in crate::hub) fn is_excluded(&self, who: Identity, id: TaskId) -> bool {
-        self.is_seated(who, id) || !self.trails.is_empty() && self.task_avoids(who, id)
+        self.is_voter(who, id) || !self.trails.is_empty() && self.task_avoids(who, id)
     }
 
     /// Whether a suitable worker has failed the task less often than this one, and is registered or only just lost.
     pub(in crate::hub) fn task_avoids(&self, who: Identity, id: TaskId) -> bool {
-        let setbacks = self.setbacks(id);
+        let setbacks = self.failures_of(id);
         let count =
             |who| setbacks.iter().find(|setback| setback.worker == who).map_or(0, |setback| setback.count);
         let own = count(who);
@@ -57,8 +57,8 @@ impl State {
     }
 
     /// The failures in the present attempt of a task.
-    pub(super) fn current_failures(&self, id: TaskId, task: &Task) -> impl Iterator<Item = &Setback> {
-        self.setbacks(id).iter().filter(|setback| setback.attempt == Some(task.attempt))
+    pub(super) fn current_failures(&self, id: TaskId, task: &Task) -> impl Iterator<Item = &FailureAtWorker> {
+        self.failures_of(id).iter().filter(|setback| setback.attempt == Some(task.attempt))
     }
 }
 
@@ -75,7 +75,7 @@ impl Transition<'_> {
             && let Some(task) = self.state.tasks.get(&assignment.task)
         {
             let is_current = task.stage.is_ready() && task.attempt == assignment.attempt;
-            let last_run = &mut self.state.trail_mut(assignment.task).last_run;
+            let last_run = &mut self.state.attempt_history_mut(assignment.task).last_run;
             if is_current || last_run.is_none() {
                 *last_run = Some(Run { worker: assignment.worker, copy });
             }
@@ -87,20 +87,24 @@ impl Transition<'_> {
         let id = assignment.task;
         let state = &mut *self.state;
         let task = state.tasks.get_mut(&id).filter(|task| task.stage.is_ready())?;
-        self.rules.policy(task.spec.validation).lapse(&mut state.book, &mut task.votes, assignment.worker);
+        self.rules.trust_policy(task.spec.validation).lapse(
+            &mut state.book,
+            &mut task.votes,
+            assignment.worker,
+        );
         if *outcome == CopyOutcome::Stopped {
             return self.apply_own_verdict(id);
         }
         let is_program = task.spec.call.is_program();
         let mut kind = FailureKind::Ran;
         if let CopyOutcome::FailedWith(reason) = outcome {
-            task.history.fail(reason);
+            task.history.record_error(reason);
             if is_program && let Some(failure) = Failure::of(reason) {
                 kind = failure.kind;
             }
         }
         // Without a vote, a second copy runs only because one seemed lost. That one may still succeed.
-        let is_vote = task.spec.validation != Some(Validation::None) && assignment.slot == SlotState::Live;
+        let is_vote = task.spec.validation != Some(Validation::None) && assignment.slot == CopyState::Live;
         self.record_task_failure(assignment, kind);
         self.record_worker_failure(assignment.worker, assignment.needs.program());
         if is_program && kind == FailureKind::Ran && is_vote {
@@ -111,10 +115,11 @@ impl Transition<'_> {
 
     fn record_task_failure(&mut self, assignment: &Assignment, kind: FailureKind) {
         let worker = assignment.worker;
-        let first = Setback { worker, count: 1, kind, at: self.state.now, attempt: Some(assignment.attempt) };
-        let setbacks = &mut self.state.trail_mut(assignment.task).setbacks;
+        let first =
+            FailureAtWorker { worker, count: 1, kind, at: self.state.now, attempt: Some(assignment.attempt) };
+        let setbacks = &mut self.state.attempt_history_mut(assignment.task).setbacks;
         match setbacks.iter_mut().find(|setback| setback.worker == worker) {
-            Some(earlier) => *earlier = Setback { count: earlier.count.saturating_add(1), ..first },
+            Some(earlier) => *earlier = FailureAtWorker { count: earlier.count.saturating_add(1), ..first },
             None => setbacks.push(first),
         }
     }
@@ -122,7 +127,7 @@ impl Transition<'_> {
     /// Whether failed starts have used up the seats of an attempt, while a worker is left that has never failed the task.
     pub(super) fn should_retry_start(&self, id: TaskId, task: &Task) -> bool {
         let state = &*self.state;
-        let is_untried = |who| state.setbacks(id).iter().all(|setback| setback.worker != who);
+        let is_untried = |who| state.failures_of(id).iter().all(|setback| setback.worker != who);
         // Each such attempt adds a worker to the setbacks, so they end.
         state
             .current_failures(id, task)
@@ -133,14 +138,14 @@ impl Transition<'_> {
     /// Ends an attempt in which no worker could start the task.
     pub(super) fn retry_failed_start(&mut self, id: TaskId) {
         self.count_free_attempt(id);
-        self.state.trail_mut(id).unstarted_attempts += 1;
+        self.state.attempt_history_mut(id).unstarted_attempts += 1;
         self.back_off(id, Duration::ZERO);
     }
 
     /// The better workers of a task may have become fewer, so it may accept those that it has avoided.
     pub(super) fn offer_to_avoided_workers(&mut self, id: TaskId) {
         if !self.state.trails.is_empty() {
-            self.workers_with_room.extend(self.state.setbacks(id).iter().map(|setback| setback.worker));
+            self.available_workers.extend(self.state.failures_of(id).iter().map(|setback| setback.worker));
         }
     }
 }

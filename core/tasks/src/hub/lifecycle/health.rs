@@ -133,7 +133,7 @@ impl Transition<'_> {
         if hub.health == Health::Fixed {
             return;
         }
-        self.state.workers.beat(who, self.state.now, hub.window);
+        self.state.workers.record_heartbeat(who, self.state.now, hub.window);
         // If a worker sends heartbeats faster than before, its silence is detected earlier, too.
         let Some(worker) = self.state.workers.worker(who) else { return };
         if self.next_check_at(worker) < worker.listen_at {
@@ -151,7 +151,7 @@ impl Transition<'_> {
         let (before, at) = (worker.listen_at, self.next_check_at(worker));
         self.state.alarms.remove(&(before, Alarm::Silence(who)));
         self.state.alarms.insert((at, Alarm::Silence(who)));
-        self.state.workers.listen(who, at);
+        self.state.workers.set_silence_check(who, at);
     }
 
     /// Handles the timeout for a worker's silence.

@@ -10,9 +10,9 @@
 use seedbed_contract::{Duration, Time};
 
 use super::absent_workers::ABSENCE_GRACE;
-use crate::hub::state::strays::{Stray, StrayState};
-use crate::hub::state::trail::Run;
-use crate::hub::state::{Alarm, SlotState, Task};
+use crate::hub::state::attempt_history::Run;
+use crate::hub::state::orphaned_runs::{OrphanState, OrphanedRun};
+use crate::hub::state::{Alarm, CopyState, Task};
 use crate::hub::{CopyId, TaskId, Transition};
 use crate::trust::Identity;
 
@@ -22,21 +22,25 @@ const STALL_THRESHOLD: Duration = Duration::from_secs(2);
 
 impl Transition<'_> {
     pub(super) fn is_exclusive_run(&self, copy: CopyId) -> bool {
-        self.rules.tracks_strays() && self.state.has_effects(copy)
+        self.rules.tracks_orphaned_runs() && self.state.has_side_effects(copy)
     }
 
     /// Notes the state of an exclusive run that holds no lease.
-    fn record_orphan(&mut self, copy: CopyId, state: StrayState) {
+    fn record_orphan(&mut self, copy: CopyId, state: OrphanState) {
         let Some(assignment) = self.state.copies.get(&copy) else { return };
         let id = assignment.task;
         let run = Run { worker: assignment.worker, copy };
         if !self.set_orphan_state(copy, state) {
-            self.state.strays.by_task.entry(id).or_default().push(Stray { run, state, is_cancelled: false });
+            self.state.strays.by_task.entry(id).or_default().push(OrphanedRun {
+                run,
+                state,
+                is_cancelled: false,
+            });
         }
     }
 
     /// Returns false if the copy is not a stray.
-    pub(super) fn set_orphan_state(&mut self, copy: CopyId, state: StrayState) -> bool {
+    pub(super) fn set_orphan_state(&mut self, copy: CopyId, state: OrphanState) -> bool {
         self.state
             .strays
             .all_mut()
@@ -46,13 +50,15 @@ impl Transition<'_> {
     }
 
     pub(super) fn await_orphaned_run(&mut self, copy: CopyId) {
-        self.record_orphan(copy, StrayState::Awaited { since: self.state.now });
+        self.record_orphan(copy, OrphanState::Awaited { since: self.state.now });
         self.schedule_orphan_check();
     }
 
     /// Whether a task that has its answer must wait for another run.
     pub(super) fn awaits_other_run(&self, id: TaskId, task: &Task) -> bool {
-        self.rules.tracks_strays() && task.spec.call.is_program() && self.state.has_connected_run(id, task)
+        self.rules.tracks_orphaned_runs()
+            && task.spec.call.is_program()
+            && self.state.has_connected_run(id, task)
     }
 
     /// An attempt ends, and its exclusive runs become strays.
@@ -60,9 +66,9 @@ impl Transition<'_> {
         let Some(task) = self.state.tasks.get(&id).filter(|task| task.spec.call.is_program()) else { return };
         for copy in task.copies.clone() {
             if self.is_exclusive_run(copy)
-                && self.state.copies.get(&copy).is_some_and(|it| it.slot == SlotState::Live)
+                && self.state.copies.get(&copy).is_some_and(|it| it.slot == CopyState::Live)
             {
-                self.record_orphan(copy, StrayState::Connected);
+                self.record_orphan(copy, OrphanState::Connected);
             }
         }
         for stray in self.state.strays.by_task.get_mut(&id).into_iter().flatten() {
@@ -101,7 +107,7 @@ impl Transition<'_> {
     pub(super) fn restart_orphan_waits(&mut self) {
         let now = self.state.now;
         for stray in self.state.strays.all_mut() {
-            if let StrayState::Awaited { since } = &mut stray.state {
+            if let OrphanState::Awaited { since } = &mut stray.state {
                 *since = now;
             }
         }
@@ -119,8 +125,8 @@ impl Transition<'_> {
         let mut released = Vec::new();
         for (id, strays) in self.state.strays.by_task.iter_mut() {
             for stray in strays {
-                if matches!(stray.state, StrayState::Awaited { since } if since + wait <= now) {
-                    stray.state = StrayState::Unconfirmed;
+                if matches!(stray.state, OrphanState::Awaited { since } if since + wait <= now) {
+                    stray.state = OrphanState::Unconfirmed;
                     released.push(*id);
                 }
             }
@@ -138,8 +144,8 @@ impl Transition<'_> {
         let wait = self.orphan_wait_time();
         let state = &mut *self.state;
         let ends = state.strays.by_task.values().flatten().filter_map(|stray| match stray.state {
-            StrayState::Awaited { since } => Some(since + wait),
-            StrayState::Unconfirmed | StrayState::Connected => None,
+            OrphanState::Awaited { since } => Some(since + wait),
+            OrphanState::Unconfirmed | OrphanState::Connected => None,
         });
         // The first worker restarts all waits, so until then the log may stay idle.
         let next = ends

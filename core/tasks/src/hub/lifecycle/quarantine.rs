@@ -5,7 +5,7 @@
 
 use seedbed_contract::Duration;
 
-use crate::hub::state::incidents::Streak;
+use crate::hub::state::incidents::FailureStreak;
 use crate::hub::state::{Alarm, State, Task};
 use crate::hub::{TaskId, Transition};
 use crate::program::FailureKind;
@@ -27,8 +27,9 @@ impl State {
         let needs = &task.spec.needs;
         self.incidents.failures.keys().copied().filter(move |who| {
             let worker = self.workers.worker(*who);
-            worker.is_some_and(|worker| worker.rests_from(needs) && worker.capacity.fits(needs, needs.cores))
-                && !self.is_seated(*who, id)
+            worker.is_some_and(|worker| {
+                worker.is_quarantined_for(needs) && worker.capacity.fits(needs, needs.cores)
+            }) && !self.is_voter(*who, id)
         })
     }
 }
@@ -38,32 +39,35 @@ impl Transition<'_> {
         let since = self.state.now;
         if self.state.incidents.failures.is_empty() {
             // Without failures, no task waits out a grace period, so the losses have set no timeouts.
-            for (_, absence) in
-                self.state.incidents.absent().take_while(|(_, absence)| absence.grace_until > since)
+            for (_, absence) in self
+                .state
+                .incidents
+                .absent_newest_first()
+                .take_while(|(_, absence)| absence.grace_until > since)
             {
                 self.state.alarms.insert((absence.grace_until, Alarm::Grace));
             }
         }
         let failures = self.state.incidents.failures.entry(who).or_default();
         failures.count += 1;
-        failures.streaks.entry(program.into()).or_insert(Streak { since, ..Streak::default() });
+        failures.streaks.entry(program.into()).or_insert(FailureStreak { since, ..FailureStreak::default() });
     }
 
     pub(super) fn end_failure_streak(&mut self, who: Identity, program: &str) {
         let failures = self.state.incidents.failures.get_mut(&who);
         if failures.and_then(|failures| failures.streaks.remove(program)).is_some() {
-            self.state.index_rests(who);
-            self.workers_with_room.insert(who);
+            self.state.index_quarantines(who);
+            self.available_workers.insert(who);
         }
     }
 
     /// A task is validated, so its failures count against their workers.
     pub(super) fn blame_workers(&mut self, id: TaskId) {
-        if self.state.setbacks(id).is_empty() {
+        if self.state.failures_of(id).is_empty() {
             return;
         }
         let program = self.state.tasks[&id].spec.needs.program().to_owned();
-        let setbacks = std::mem::take(&mut self.state.trail_mut(id).setbacks);
+        let setbacks = std::mem::take(&mut self.state.attempt_history_mut(id).setbacks);
         // If it has failed even where it now succeeds, something else has changed.
         if setbacks.iter().any(|setback| self.state.tasks[&id].votes.answer(setback.worker).is_some()) {
             return;
@@ -101,7 +105,7 @@ impl Transition<'_> {
         streak.rests += 1;
         streak.until = Some(until);
         state.alarms.insert((until, Alarm::Trial(who)));
-        state.index_rests(who);
+        state.index_quarantines(who);
         let line = state.workers.worker(who).map(|worker| worker.line.clone());
         self.clear_worker_queue(who, &line.unwrap_or_default());
         self.mark_queue_for_review();
@@ -113,7 +117,7 @@ impl Transition<'_> {
         for streak in failures.streaks.values_mut() {
             streak.until.take_if(|until| *until <= now);
         }
-        self.state.index_rests(who);
-        self.workers_with_room.insert(who);
+        self.state.index_quarantines(who);
+        self.available_workers.insert(who);
     }
 }

@@ -10,7 +10,7 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use super::stage::TaskStage;
 use crate::dag::{Edge, NAME_MAX};
 use crate::hub::state::State;
-use crate::hub::state::trail::Setback;
+use crate::hub::state::attempt_history::FailureAtWorker;
 use crate::hub::{Hub, Reply, RequestError, Rules, Spec, TaskId, Transition, UserId};
 
 /// Each task follows after a space.
@@ -119,7 +119,7 @@ impl RerunCheck<'_> {
             TaskStage::Failed(_) => true,
             // Decisions 7 have also dropped earlier inputs, and left no trace of that.
             TaskStage::Cancelled => {
-                self.rules.tracks_strays()
+                self.rules.tracks_orphaned_runs()
                     && task.history.ended >= self.state.strays.since
                     && !self.state.has_dropped_input(id)
             }
@@ -169,10 +169,10 @@ impl Transition<'_> {
     pub(super) fn link_successors(&mut self, failed: &[TaskId], first: TaskId) {
         for (id, successor) in failed.iter().zip((first.0..).map(TaskId)) {
             // A cancelled successor has taken the setbacks along.
-            let latest = self.state.trail_mut(*id).rerun.replace(successor).unwrap_or(*id);
-            let setbacks = std::mem::take(&mut self.state.trail_mut(latest).setbacks).into_iter();
-            self.state.trail_mut(successor).setbacks =
-                setbacks.map(|setback| Setback { attempt: None, ..setback }).collect();
+            let latest = self.state.attempt_history_mut(*id).rerun.replace(successor).unwrap_or(*id);
+            let setbacks = std::mem::take(&mut self.state.attempt_history_mut(latest).setbacks).into_iter();
+            self.state.attempt_history_mut(successor).setbacks =
+                setbacks.map(|setback| FailureAtWorker { attempt: None, ..setback }).collect();
             // The successor must not begin beside a run that is cut off, or still ending.
             if let Some(strays) = self.state.strays.by_task.remove(&latest) {
                 self.state.strays.by_task.insert(successor, strays);

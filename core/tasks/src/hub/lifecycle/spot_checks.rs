@@ -12,7 +12,7 @@ use seedbed_contract::Duration;
 use crate::hub::Transition;
 use crate::hub::dispatch::CoreClaim;
 use crate::hub::entry::{CopyId, CopyOutcome, Output, TaskId};
-use crate::hub::state::{Alarm, Assignment, KnownAnswer, ReferenceRun, SlotState};
+use crate::hub::state::{Alarm, Assignment, CopyState, KnownAnswer, ReferenceRun};
 use crate::trust::{AcceptedAnswer, Fixed, Identity, Seat, TaskAnswer};
 
 /// The maximum number of known answers that the hub keeps: the latest ones.
@@ -92,7 +92,7 @@ impl Transition<'_> {
             self.run_cascade(cascade);
         }
         if self.state.known_answers.len() == 1 {
-            self.offer_first_checks();
+            self.offer_first_spot_checks();
         }
     }
 
@@ -103,7 +103,7 @@ impl Transition<'_> {
         let first = self.dice.below(state.known_answers.len() as u64) as usize;
         let mut known = state.known_answers.iter().skip(first).chain(state.known_answers.iter().take(first));
         let Some(known) = known.find(|known| {
-            worker.could_take(&known.needs) && worker.has_room(&claim.applied_to(&known.needs))
+            worker.could_take(&known.needs) && worker.has_capacity_for(&claim.applied_to(&known.needs))
         }) else {
             return false;
         };
@@ -115,7 +115,7 @@ impl Transition<'_> {
             work: known.work,
             call: Arc::clone(&known.call),
             data: known.data,
-            slot: SlotState::Live,
+            slot: CopyState::Live,
             right: Some(known.answer.clone()),
         };
         let data = known.data.0;
@@ -166,8 +166,8 @@ impl Transition<'_> {
     ) {
         let CopyOutcome::Answered(answer) = outcome else { return };
         let is_right = self.rules.comparator.agree(right, answer);
-        let is_blacklisted = self.custom_check(worker, is_right).unwrap_or_else(|| {
-            self.rules.policy(None).check(&mut self.state.book, worker, is_right);
+        let is_blacklisted = self.custom_settle_spot_check(worker, is_right).unwrap_or_else(|| {
+            self.rules.trust_policy(None).check(&mut self.state.book, worker, is_right);
             !is_right && self.state.book.standing(worker).blacklisted
         });
         if is_blacklisted {
@@ -187,7 +187,7 @@ impl Transition<'_> {
 
     /// Gives a blacklisted worker no more work.
     pub(in crate::hub) fn exclude_worker(&mut self, worker: Identity) {
-        self.state.workers.bar(worker);
+        self.state.workers.exclude(worker);
         self.outputs.push(Output::Blacklisted { worker });
         let line = self.state.workers.worker(worker).map(|worker| worker.line.clone());
         self.clear_worker_queue(worker, &line.unwrap_or_default());

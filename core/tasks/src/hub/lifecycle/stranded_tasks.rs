@@ -9,7 +9,7 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use crate::hub::Transition;
 use crate::hub::entry::{CopyId, TaskId};
-use crate::hub::state::{SlotState, State, Task};
+use crate::hub::state::{CopyState, State, Task};
 use crate::trust::Identity;
 
 /// A task whose workers were lost gets this many attempts beyond its `retries`. One that makes every worker crash must not get
@@ -23,7 +23,7 @@ impl Transition<'_> {
     /// Notes that a copy will yield no answer, although its computation has not failed.
     pub(in crate::hub) fn record_lost_copy(&mut self, copy: CopyId) {
         let Some(assignment) = self.state.copies.get(&copy) else { return };
-        let is_current = matches!(assignment.slot, SlotState::Live | SlotState::Lapsed);
+        let is_current = matches!(assignment.slot, CopyState::Live | CopyState::Lapsed);
         if self.rules.retries_stranded()
             && is_current
             && assignment.right.is_none()
@@ -51,7 +51,7 @@ impl Transition<'_> {
         }
         let state = &*self.state;
         let mut reviewed = OrderedSet::new();
-        for (_, id) in state.queue.busy().filter_map(|(_, lane)| lane.queue.first()) {
+        for (_, id) in state.queue.nonempty_lanes().filter_map(|(_, lane)| lane.queue.first()) {
             let Some(task) = state.tasks.get(id) else { continue };
             for who in
                 state.workers.iter().map(|(who, _)| who).filter(|who| state.is_suitable(*who, *id, task))
@@ -64,7 +64,7 @@ impl Transition<'_> {
             }
         }
         // With fewer workers, tasks may accept those that they have avoided.
-        self.workers_with_room.extend(state.incidents.failures.keys().copied());
+        self.available_workers.extend(state.incidents.failures.keys().copied());
         for who in reviewed {
             self.mark_tasks_for_review(who);
         }
@@ -108,7 +108,7 @@ impl Transition<'_> {
     pub(super) fn has_expired_copy(&self, task: &Task) -> bool {
         task.copies
             .iter()
-            .any(|copy| self.state.copies.get(copy).is_some_and(|it| it.slot == SlotState::Lapsed))
+            .any(|copy| self.state.copies.get(copy).is_some_and(|it| it.slot == CopyState::Lapsed))
     }
 
     /// Whether the attempt should continue because somebody still computes the task.
@@ -130,7 +130,7 @@ impl Transition<'_> {
         if self.has_custom_trust(task) {
             return self.custom_needs_further_worker(task);
         }
-        self.rules.policy(task.spec.validation).needs_further_worker(
+        self.rules.trust_policy(task.spec.validation).needs_further_worker(
             &self.state.book,
             &task.votes,
             &self.rules.comparator,
@@ -148,7 +148,7 @@ impl State {
     pub(in crate::hub) fn is_suitable(&self, who: Identity, id: TaskId, task: &Task) -> bool {
         let needs = &task.spec.needs;
         let cores = if self.extras.spans(id) { 1 } else { needs.cores };
-        self.workers.worker(who).is_some_and(|worker| worker.could_share(needs, cores))
+        self.workers.worker(who).is_some_and(|worker| worker.could_provide_cores(needs, cores))
             && self.is_trusted(who, task.spec.trust)
     }
 }

@@ -9,16 +9,16 @@ use super::cascade::Cascade;
 use super::stage::TaskStage;
 use crate::dag::{self, Edge, TaskGraph};
 use crate::hub::Transition;
-use crate::hub::builtin::queue::Shape;
+use crate::hub::builtin::queue::Requirements;
 use crate::hub::data::files::Files;
 use crate::hub::entry::{Event, Output, Reply, RequestError, Spec, TaskId, UserId};
 use crate::hub::planning::plan::PendingPlan;
 use crate::hub::planning::workers::SubmittedTasks;
 use crate::hub::state::Task;
-use crate::hub::state::jobs::{Homes, KEEPS_JOB};
+use crate::hub::state::jobs::{InputLocations, KEEP_JOB_MARKER};
 use crate::hub::state::profile::Profile;
 
-impl Shape {
+impl Requirements {
     pub(in crate::hub) fn of(spec: &Spec, profile: Option<&Profile>) -> Self {
         let spans = profile.is_some_and(|profile| profile.spans);
         Self { needs: spec.needs.clone(), trust: spec.trust, spans }
@@ -114,25 +114,28 @@ impl Transition<'_> {
             SubmitPhase::Accept(graph) => {
                 self.state.next_task += u64::from(count);
                 self.state.open += count;
-                if self.rules.sends_ahead() || command == KEEPS_JOB || self.rules.topology.keeps_unsaved_jobs
+                if self.rules.sends_ahead()
+                    || command == KEEP_JOB_MARKER
+                    || self.rules.topology.keeps_unsaved_jobs
                 {
-                    self.state.jobs.add(first, count, Homes::among(profiles, tasks.len()));
+                    self.state.jobs.add(first, count, InputLocations::from_profiles(profiles, tasks.len()));
                 }
                 let topology = &self.rules.topology;
                 let has_places = !edges.is_empty() || profiles.len() > tasks.len();
                 if topology.moves_data
-                    && (self.rules.tracks_data() || command == KEEPS_JOB)
+                    && (self.rules.tracks_data() || command == KEEP_JOB_MARKER)
                     && has_places
                     && count > 0
                 {
-                    let files = Files::among(profiles, tasks.len()).filter(|_| topology.names_files);
+                    let files =
+                        Files::from_profiles(profiles, tasks.len()).filter(|_| topology.has_named_files);
                     self.state.add_to_catalogue(first, count, files);
                 }
                 *self.state.users.entry(user).or_default() += count;
                 if let Some(failed) = self.rerun_predecessors(key, tasks.len()) {
                     self.link_successors(&failed, first);
                 } else if let Some(key) = key {
-                    self.state.submissions.note(user, key, first, (tasks, edges));
+                    self.state.submissions.remember(user, key, first, (tasks, edges));
                 }
                 self.outputs.push(Output::Reply { command, reply: Reply::Submitted { first, count } });
                 self.begin_plan(user, first, SubmittedTasks { tasks, profiles }, &graph)
@@ -173,24 +176,24 @@ impl Transition<'_> {
         }
         let named = tasks.iter().map(|spec| dag::Task { name: spec.name.clone(), work: spec.work });
         let graph = TaskGraph::new(named.collect(), edges.to_vec())?;
-        let shape = |(at, spec)| Shape::of(spec, profiles.get(at));
-        let shapes: OrderedSet<Shape> = tasks.iter().enumerate().map(shape).collect();
-        if self.state.queue.admits(&shapes) { Ok(graph) } else { Err(RequestError::Needs) }
+        let shape = |(at, spec)| Requirements::of(spec, profiles.get(at));
+        let shapes: OrderedSet<Requirements> = tasks.iter().enumerate().map(shape).collect();
+        if self.state.queue.has_lanes_for(&shapes) { Ok(graph) } else { Err(RequestError::Needs) }
     }
 
     /// Why the hub does not take a task.
     fn rejection_reason(&self, spec: &Spec) -> Option<&'static str> {
         if !spec.call.is_program() {
-            return spec.flaw();
+            return spec.validation_error();
         }
         if !self.rules.runs_programs() {
             return Some("programs can run once all nodes have started with this release");
         }
         // The hub would run the program itself, and hand it to workers again as a check.
-        if spec.validation.is_none_or(|own| self.rules.policy(Some(own)).learns_from_checks()) {
+        if spec.validation.is_none_or(|own| self.rules.trust_policy(Some(own)).learns_from_checks()) {
             return Some("a program needs a `validation` without spot-checks");
         }
-        let rest = || Spec { call: Arc::default(), ..spec.clone() }.flaw();
+        let rest = || Spec { call: Arc::default(), ..spec.clone() }.validation_error();
         spec.call.program_flaw(&spec.needs.tags, self.rules.tracks_incidents()).or_else(rest)
     }
 
@@ -205,12 +208,12 @@ impl Transition<'_> {
         for (at, spec) in tasks.iter().enumerate().skip(from).take(TASKS_PER_STEP) {
             let dependencies: Vec<_> =
                 graph.predecessors(at).map(|(dependency, data)| (id(dependency), data)).collect();
-            let lane = self.state.queue.open(Shape::of(spec, profiles.get(at)));
+            let lane = self.state.queue.add_open_task(Requirements::of(spec, profiles.get(at)));
             let mut task = Task::new(spec.clone(), user, self.state.now, lane);
             task.pending_dependencies = dependencies.len() as u32;
             task.dependencies = dependencies;
             task.dependents = graph.successors(at).map(|(dependent, _)| id(dependent)).collect();
-            task.history.submitted = self.state.wall();
+            task.history.submitted = self.state.wall_clock();
             self.state.tasks.insert(id(at), task);
             if let Some(profile) = profiles.get(at).filter(|profile| **profile != Profile::default()) {
                 self.state.extras.profiles.insert(id(at), profile.clone());

@@ -9,7 +9,7 @@ use crate::hub::Transition;
 use crate::hub::builtin::queue::{Key, QueuePolicy};
 use crate::hub::dispatch::overrides::Override;
 use crate::hub::entry::{CopyId, CopyOutcome, Output, TaskId};
-use crate::hub::state::{Alarm, Assignment, SlotState};
+use crate::hub::state::{Alarm, Assignment, CopyState};
 use crate::policy::Outcome;
 use crate::trust::{AcceptedAnswer, Identity, Reason, Seat, Validation, Verdict, Votes};
 
@@ -21,7 +21,7 @@ impl Transition<'_> {
             && let Some(key) = self.custom_key(id).or_else(|| self.built_in_key(id))
             && let Some(task) = self.state.tasks.get_mut(&id)
         {
-            task.key = Key(key.0.saturating_sub(self.state.catalogue.precedence(id).into()));
+            task.key = Key(key.0.saturating_sub(self.state.catalogue.recomputation_boost(id).into()));
         }
         self.start_attempt(id);
         self.follow_plan(id);
@@ -54,11 +54,11 @@ impl Transition<'_> {
     }
 
     pub(in crate::hub) fn set_stage(&mut self, id: TaskId, stage: TaskStage) {
-        let now = self.state.wall();
+        let now = self.state.wall_clock();
         let Some(task) = self.state.tasks.get_mut(&id) else { return };
         debug_assert!(task.stage.may_become(stage), "{id:?}: {:?} to {stage:?}", task.stage);
         task.stage = stage;
-        task.history.enter(stage, now);
+        task.history.record_stage(stage, now);
         self.outputs.push(Output::Notice { task: id, stage });
     }
 
@@ -81,11 +81,11 @@ impl Transition<'_> {
             && task.votes.seats().any(answered);
         let custom_verdict = self.custom_verdict(id);
         let task = self.state.tasks.get(&id)?;
-        let policy = self.rules.policy(task.spec.validation);
+        let policy = self.rules.trust_policy(task.spec.validation);
         match custom_verdict
             .unwrap_or_else(|| policy.verdict(&self.state.book, &task.votes, &self.rules.comparator))
         {
-            Verdict::Ask(_) | Verdict::Fail(_) if self.state.strays.blocking(id).next().is_some() => {
+            Verdict::Ask(_) | Verdict::Fail(_) if self.state.strays.blocking_runs(id).next().is_some() => {
                 self.set_wanted_copies(id, 0)
             }
             // The other run may still change the files that dependent tasks and the user will read.
@@ -121,7 +121,7 @@ impl Transition<'_> {
         if task.awaits_further_worker() {
             self.maybe_stranded.insert(id);
         }
-        self.state.queue.window.progress(id, task.live > 0);
+        self.state.queue.window.set_in_progress(id, task.live > 0);
         match (task.stage, task.live) {
             (TaskStage::Queued, 1..) => self.set_stage(id, TaskStage::Running),
             (TaskStage::Running, 0) => self.set_stage(id, TaskStage::Queued),
@@ -140,15 +140,15 @@ impl Transition<'_> {
             // Another run is one that seemed lost, and its output may rightly differ.
             task.votes.exempt_all_but(accepted.answer);
         }
-        let policy = self.rules.policy(task.spec.validation);
+        let policy = self.rules.trust_policy(task.spec.validation);
         let judged = custom_judged.unwrap_or_else(|| {
             policy.settle(&mut state.book, &mut task.votes, accepted, &self.rules.comparator)
         });
         for (worker, judgement) in judged {
             // A change of trust can allow the worker to take more tasks.
-            self.workers_with_room.insert(worker);
+            self.available_workers.insert(worker);
             self.outputs.push(Output::Judged { worker, task: id, judgement });
-            self.tell_judged(id, worker, judgement);
+            self.notify_judged(id, worker, judgement);
         }
     }
 
@@ -187,7 +187,7 @@ impl Transition<'_> {
 
     pub(in crate::hub) fn count_free_attempt(&mut self, id: TaskId) {
         if self.rules.tracks_incidents() {
-            self.state.trail_mut(id).free_attempts += 1;
+            self.state.attempt_history_mut(id).free_attempts += 1;
         }
     }
 
@@ -221,8 +221,8 @@ impl Transition<'_> {
     pub(in crate::hub) fn finish_task(&mut self, id: TaskId, stage: TaskStage) {
         self.revoke_and_dequeue(id, stage);
         self.set_stage(id, stage);
-        self.tell_finished(id, stage);
-        let may_run_again = stage == TaskStage::Cancelled && self.rules.tracks_strays();
+        self.notify_finished(id, stage);
+        let may_run_again = stage == TaskStage::Cancelled && self.rules.tracks_orphaned_runs();
         if self.rules.tracks_incidents() && !may_run_again {
             self.state.drop_input(id);
         }
@@ -233,7 +233,7 @@ impl Transition<'_> {
             state.reference_run.take_if(|reference_run| reference_run.task == id);
         }
         let Some(task) = state.tasks.get(&id) else { return };
-        state.queue.close(task.lane);
+        state.queue.remove_open_task(task.lane);
         debug_assert!(state.open > 0, "{id:?} ends, and was not counted as open");
         state.open = state.open.saturating_sub(1);
         if id.is_recomputation() {
@@ -263,17 +263,17 @@ impl Transition<'_> {
     pub(in crate::hub) fn revoke_and_dequeue(&mut self, id: TaskId, stage: TaskStage) {
         self.set_wanted_copies(id, 0);
         self.remove_from_plan(id);
-        self.tell_revoked(id);
+        self.notify_revoked(id);
         self.orphan_running_copies(id, stage == TaskStage::Cancelled);
         let state = &mut *self.state;
-        state.queue.window.leave(id);
+        state.queue.window.remove(id);
         let Some(task) = state.tasks.get_mut(&id) else { return };
         task.live = 0;
         for copy in &task.copies {
             let Some(assignment) = state.copies.get_mut(copy) else { continue };
-            if matches!(assignment.slot, SlotState::Live | SlotState::Lapsed) {
-                assignment.slot = SlotState::Revoked;
-                if !state.strays.is_spared(*copy) {
+            if matches!(assignment.slot, CopyState::Live | CopyState::Lapsed) {
+                assignment.slot = CopyState::Revoked;
+                if !state.strays.must_run_to_end(*copy) {
                     self.outputs.push(Output::Revoke { worker: assignment.worker, copy: *copy });
                 }
             }
@@ -301,7 +301,7 @@ impl Transition<'_> {
             state.jobs.forget(id);
             let Some(task) = state.tasks.remove(id) else { continue };
             for copy in task.copies {
-                if state.copies.get(&copy).is_some_and(|assignment| assignment.slot == SlotState::Gone) {
+                if state.copies.get(&copy).is_some_and(|assignment| assignment.slot == CopyState::Gone) {
                     state.copies.remove(&copy);
                     state.extras.ends.remove(&copy);
                     state.supplement.started.remove(&copy);
@@ -318,7 +318,7 @@ impl Transition<'_> {
         copy: CopyId,
         outcome: &CopyOutcome,
     ) -> Option<Cascade> {
-        if !self.state.workers.hear(worker, self.state.now) {
+        if !self.state.workers.record_contact(worker, self.state.now) {
             self.outputs.push(Output::Unknown { worker });
         }
         if self.state.assignment(copy).is_none_or(|assignment| assignment.worker != worker) {
@@ -326,7 +326,7 @@ impl Transition<'_> {
         }
         self.start_if_sent_ahead(copy);
         let is_answer = matches!(outcome, CopyOutcome::Answered(_));
-        self.tell_result(copy, if is_answer { Outcome::Answered } else { Outcome::Failed });
+        self.notify_result(copy, if is_answer { Outcome::Answered } else { Outcome::Failed });
         let assignment = self.remove_copy(copy)?;
         if let Some(right) = &assignment.right {
             self.on_spot_check_result(worker, right, outcome);
@@ -336,7 +336,7 @@ impl Transition<'_> {
         let state = &mut *self.state;
         let task = state.tasks.get_mut(&assignment.task);
         let task = task.filter(|task| task.attempt == assignment.attempt)?;
-        task.live -= u32::from(assignment.slot == SlotState::Live);
+        task.live -= u32::from(assignment.slot == CopyState::Live);
         match outcome {
             CopyOutcome::Answered(answer) => {
                 // A worker has one seat, and one copy for it, so it cannot answer twice.
@@ -344,16 +344,16 @@ impl Transition<'_> {
                 debug_assert!(recorded.is_ok() || self.rules.hub.seat_after_lease, "{recorded:?}");
             }
             // The worker stopped the copy as requested.
-            _ if assignment.slot == SlotState::Revoked => return None,
+            _ if assignment.slot == CopyState::Revoked => return None,
             _ if self.rules.tracks_incidents() => return self.on_failure(&assignment, outcome),
             CopyOutcome::Failed | CopyOutcome::Stopped | CopyOutcome::FailedWith(_) => {
                 if let CopyOutcome::FailedWith(reason) = outcome {
-                    task.history.fail(reason);
+                    task.history.record_error(reason);
                 }
-                self.rules.policy(task.spec.validation).lapse(&mut state.book, &mut task.votes, worker);
+                self.rules.trust_policy(task.spec.validation).lapse(&mut state.book, &mut task.votes, worker);
                 // Another worker would most likely fail alike, and repeat the program's effects.
                 // A copy that the hub has given up must not end the one that has replaced it.
-                let is_current = assignment.slot == SlotState::Live && *outcome != CopyOutcome::Stopped;
+                let is_current = assignment.slot == CopyState::Live && *outcome != CopyOutcome::Stopped;
                 if task.spec.call.is_program() && is_current {
                     return self.fail_attempt(assignment.task, TaskFailure::Invalid(Reason::Silent));
                 }
@@ -377,42 +377,42 @@ impl Transition<'_> {
         if let Some(task) = state.tasks.get_mut(&assignment.task) {
             task.copies.retain(|other| *other != copy);
         }
-        if assignment.slot != SlotState::Live && assignment.call.is_program() {
+        if assignment.slot != CopyState::Live && assignment.call.is_program() {
             self.remove_orphan(copy);
         }
         let state = &mut *self.state;
         let was_sharing = state.is_overcommitted(assignment.worker);
-        if assignment.slot != SlotState::Gone
+        if assignment.slot != CopyState::Gone
             && state.workers.release(assignment.worker, copy, &assignment.needs, assignment.work)
         {
-            self.workers_with_room.insert(assignment.worker);
+            self.available_workers.insert(assignment.worker);
             if was_sharing {
-                state.restart_shared_copies(assignment.worker);
+                state.restart_shared_timeouts(assignment.worker);
             }
         }
         Some(*assignment)
     }
 
     /// Ends the lease of a copy. The seat in the votes stays.
-    pub(in crate::hub) fn expire_lease(&mut self, copy: CopyId, slot: SlotState) {
-        self.tell_result(copy, if slot == SlotState::Lapsed { Outcome::Expired } else { Outcome::Lost });
+    pub(in crate::hub) fn expire_lease(&mut self, copy: CopyId, slot: CopyState) {
+        self.notify_result(copy, if slot == CopyState::Lapsed { Outcome::Expired } else { Outcome::Lost });
         let state = &mut *self.state;
         state.ahead.renewed.remove(&copy);
         let Some(assignment) = state.copies.get_mut(&copy) else { return };
         let before = std::mem::replace(&mut assignment.slot, slot);
-        if before != SlotState::Live || assignment.right.is_some() {
+        if before != CopyState::Live || assignment.right.is_some() {
             return;
         }
         let id = assignment.task;
         let Some(task) = state.tasks.get_mut(&id) else { return };
-        if slot == SlotState::Lapsed && self.rules.hub.seat_after_lease {
+        if slot == CopyState::Lapsed && self.rules.hub.seat_after_lease {
             task.votes.vacate(assignment.worker);
             state.seats.entry(assignment.worker).or_default().remove(&id);
         }
         debug_assert!(task.live > 0, "{copy:?} had a lease that its task did not count");
         task.live = task.live.saturating_sub(1);
-        task.has_lost |= slot == SlotState::Gone;
-        let policy = self.rules.policy(task.spec.validation);
+        task.has_lost |= slot == CopyState::Gone;
+        let policy = self.rules.trust_policy(task.spec.validation);
         policy.lapse(&mut state.book, &mut task.votes, assignment.worker);
         self.apply_verdict(id);
     }

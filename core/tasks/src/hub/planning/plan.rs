@@ -193,7 +193,7 @@ impl Transition<'_> {
             let key =
                 custom_key.unwrap_or_else(|| self.queue_policy.key(&self.rules.hub, &whole, state.now, tag));
             if let Some(task) = state.tasks.get_mut(&TaskId(first.0 + *at as u64)) {
-                task.key = key.then(nth as u32);
+                task.key = key.with_rank(nth as u32);
                 task.is_ranked = true;
             }
         }

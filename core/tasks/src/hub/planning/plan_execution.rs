@@ -108,14 +108,14 @@ impl Transition<'_> {
         worker_ids: &[Identity],
     ) {
         let now = self.state.now;
-        let grace = if self.rules.has_supplement() { PLAN_SLACK } else { Duration::ZERO };
+        let grace = if self.rules.has_v6_state() { PLAN_SLACK } else { Duration::ZERO };
         let mut last_on_core: OrderedMap<(usize, usize), TaskId> = OrderedMap::new();
         for (nth, at) in order.iter().enumerate() {
             let id = TaskId(first.0 + *at as u64);
             let booking = bookings[*at];
             let worker = worker_ids[booking.worker];
             let mut before = None;
-            if self.rules.has_supplement() {
+            if self.rules.has_v6_state() {
                 let length = booking.finish - booking.start;
                 let sequence = first.0 + nth as u64;
                 self.add_run(PlannedRun { start: now + booking.start, sequence, task: id, length, worker });
@@ -127,7 +127,7 @@ impl Transition<'_> {
                 before.after = Some(id);
             }
             let until = now + booking.finish * u64::from(self.rules.hub.plan_times) + grace;
-            if self.rules.has_supplement() {
+            if self.rules.has_v6_state() {
                 // Also a task that never becomes ready must give up its turn, because other workflows wait behind it.
                 self.state.alarms.insert((until, Alarm::Plan(id)));
             }
@@ -190,7 +190,7 @@ impl Transition<'_> {
             && self.state.tasks.get(&id).is_some_and(|task| task.needs_workers)
         {
             // The task may have been queued for further copies, which this worker could not take until now.
-            self.workers_with_room.insert(place.worker);
+            self.available_workers.insert(place.worker);
         }
         next
     }

@@ -16,7 +16,7 @@ use crate::dag::{
 use crate::hub::Transition;
 use crate::hub::dispatch::overrides::Override;
 use crate::hub::entry::{Needs, Spec};
-use crate::hub::state::jobs::Homes;
+use crate::hub::state::jobs::InputLocations;
 use crate::hub::state::profile::Profile;
 use crate::hub::state::workers::Worker;
 use crate::trust::{Fixed, Identity};
@@ -69,7 +69,7 @@ impl PlanWorkers<'_> {
         let is_equal = |one: &Worker, other: &Worker| {
             one.capacity.speed == other.capacity.speed && one.capacity.rate == other.capacity.rate
         };
-        let homes = Homes::among(submitted.profiles, submitted.tasks.len());
+        let homes = InputLocations::from_profiles(submitted.profiles, submitted.tasks.len());
         let row = |(at, spec): (usize, &Spec)| {
             let mut row = Vec::with_capacity(count);
             let profile = submitted.profiles.get(at).filter(|profile| !profile.times.is_empty());
@@ -77,12 +77,13 @@ impl PlanWorkers<'_> {
                 row.extend(workers.iter().map(|(who, worker)| {
                     let time = profile
                         .and_then(|profile| profile.time_on(*who))
-                        .unwrap_or_else(|| worker.takes(spec.work));
-                    let mut holders = homes.iter().flat_map(|homes| homes.of(at, submitted.tasks.len()));
+                        .unwrap_or_else(|| worker.compute_time(spec.work));
+                    let mut holders =
+                        homes.iter().flat_map(|homes| homes.holders_at(at, submitted.tasks.len()));
                     if holders.any(|holder| holder == node(*who)) {
                         time
                     } else {
-                        time + worker.receives(spec.input.0)
+                        time + worker.transfer_time(spec.input.0)
                     }
                 }));
                 return row;
@@ -90,7 +91,10 @@ impl PlanWorkers<'_> {
             // Neighbours are mostly equal, and the divisions are slow.
             for equals in workers.chunk_by(|one, other| is_equal(one.1, other.1)) {
                 let worker = equals[0].1;
-                row.resize(row.len() + equals.len(), worker.takes(spec.work) + worker.receives(spec.input.0));
+                row.resize(
+                    row.len() + equals.len(),
+                    worker.compute_time(spec.work) + worker.transfer_time(spec.input.0),
+                );
             }
             row
         };
@@ -112,13 +116,13 @@ impl Transition<'_> {
         kinds.cold_sort();
         kinds.dedup();
         let mut workers: Vec<(Identity, &Worker)>;
-        if self.rules.sees_all_workers() {
+        if self.rules.considers_all_workers() {
             workers =
                 all.iter().filter(|it| kinds.iter().any(|kind| self.worker_suits(*it, *kind))).collect();
         } else {
             let suits_all = |it: &(Identity, &Worker)| kinds.iter().all(|kind| self.worker_suits(*it, *kind));
             let limit = self.rules.hub.candidates_max();
-            workers = all.idlest().take(limit).filter(suits_all).collect();
+            workers = all.by_most_free_cores().take(limit).filter(suits_all).collect();
             if workers.is_empty() {
                 workers = all.iter().take(limit).filter(suits_all).collect();
             }
@@ -142,7 +146,7 @@ impl Transition<'_> {
             return Err(Override::WithoutWorkers);
         }
         let edges = graph.edges().count();
-        let (hosts, demands) = if self.rules.sees_all_workers() {
+        let (hosts, demands) = if self.rules.considers_all_workers() {
             if (graph.len() + edges).saturating_mul(workers.0.len()) > TABLE_MAX {
                 return Err(Override::TooLarge);
             }
@@ -196,7 +200,7 @@ impl Transition<'_> {
             let Some((assignment, cores)) = state.copies.get(copy).zip(state.cores_on(*copy, who)) else {
                 continue;
             };
-            let remaining = state.remaining(*copy, state.expected_time(assignment, assignment.data.0));
+            let remaining = state.remaining_time(*copy, state.expected_time(assignment, assignment.data.0));
             occupancy.occupy(Duration::ZERO, remaining, Resources::new(cores, assignment.needs.ram));
         }
         // Waiting tasks start in order, so one that is late delays those after it.
@@ -210,8 +214,8 @@ impl Transition<'_> {
         let turns = &state.supplement.turns;
         for (_, id) in worker.line.iter().filter(|(_, id)| !turns.is_planned_on(*id, who)) {
             let task = &state.tasks[id];
-            let length = worker.takes(state.work_on(*id, who))
-                + worker.receives(state.missing_bytes(*id, task, who, self.rules));
+            let length = worker.compute_time(state.work_on(*id, who))
+                + worker.transfer_time(state.missing_bytes(*id, task, who, self.rules));
             book(&task.spec.needs, Duration::ZERO, length);
         }
         for turn in turns.on_worker(who) {

@@ -3,7 +3,7 @@
 use seedbed_contract::ordered::OrderedSet;
 
 use super::workers::Worker;
-use super::{SlotState, Task};
+use super::{CopyState, Task};
 use crate::hub::builtin::queue::Key;
 use crate::hub::entry::{CopyId, TaskId};
 use crate::hub::lifecycle::stage::TaskStage;
@@ -80,7 +80,7 @@ impl Hub {
         for (who, worker) in self.state.workers.iter() {
             self.audit_worker(who, worker)?;
         }
-        if self.state.workers.is_sound() { Ok(()) } else { Err(Breach::Workers) }
+        if self.state.workers.are_indexes_consistent() { Ok(()) } else { Err(Breach::Workers) }
     }
 
     pub(in crate::hub) fn audit_worker(&self, who: Identity, worker: &Worker) -> Result<(), Breach> {
@@ -95,7 +95,7 @@ impl Hub {
         };
         let shares = worker.copies.iter().filter_map(share);
         let (cores, ram) = shares.fold((0, 0), |sum, share| (sum.0 + share.0, sum.1 + share.1));
-        let all = (u64::from(worker.capacity.slots()), worker.capacity.ram.0);
+        let all = (u64::from(worker.capacity.core_slots()), worker.capacity.ram.0);
         if (cores + u64::from(worker.free_cores), ram + worker.free_ram) != all {
             return Err(Breach::Reservation(who));
         }
@@ -107,7 +107,7 @@ impl Hub {
         for (copy, assignment) in &self.state.copies {
             let holds = |who| self.state.workers.worker(who).is_some_and(|it| it.copies.contains(copy));
             let mut further = self.state.extras.parts.get(copy).into_iter().flatten();
-            if holds(assignment.worker) == (assignment.slot == SlotState::Gone)
+            if holds(assignment.worker) == (assignment.slot == CopyState::Gone)
                 || !further.all(|(who, _)| holds(*who))
             {
                 return Err(Breach::Copy(*copy));
@@ -136,7 +136,7 @@ impl Hub {
             return Err(Breach::Dependency(id));
         }
         let live = |copy: &&CopyId| {
-            self.state.copies.get(copy).is_some_and(|assignment| assignment.slot == SlotState::Live)
+            self.state.copies.get(copy).is_some_and(|assignment| assignment.slot == CopyState::Live)
         };
         let live = task.copies.iter().filter(live).count();
         if live != task.live as usize || (live > 0) != (task.stage == TaskStage::Running) {

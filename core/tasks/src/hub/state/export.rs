@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use seedbed_contract::Time;
 
-use super::SlotState;
-use super::trail::Run;
-use super::waiting::{Wait, listed};
+use super::CopyState;
+use super::attempt_history::Run;
+use super::wait_reasons::{Wait, join_first_few};
 use crate::call::Call;
 use crate::cluster::hub_node::node;
 use crate::hub::Hub;
@@ -33,7 +33,7 @@ pub struct TaskRecord {
 
 /// Whether the hub takes programs. It does once all members have said that their release knows them.
 #[must_use]
-pub fn takes_programs(hub: &Hub) -> bool {
+pub fn accepts_programs(hub: &Hub) -> bool {
     hub.rules.runs_programs()
 }
 
@@ -58,7 +58,7 @@ pub fn task_record(hub: &Hub, id: TaskId) -> Option<TaskRecord> {
 
 /// Whether the hub takes declared values and reruns. It does once all members have said that their release knows them.
 #[must_use]
-pub fn manages_batches(hub: &Hub) -> bool {
+pub fn supports_reruns(hub: &Hub) -> bool {
     hub.rules.tracks_incidents()
 }
 
@@ -92,12 +92,12 @@ pub fn task_details(hub: &Hub, id: TaskId) -> Option<TaskDetails> {
     let task = state.tasks.get(&id)?;
     let copies = task.copies.iter().filter_map(|copy| state.copies.get(copy));
     Some(TaskDetails {
-        workers: copies.filter(|it| it.slot == SlotState::Live).map(|it| it.worker).collect(),
+        workers: copies.filter(|it| it.slot == CopyState::Live).map(|it| it.worker).collect(),
         warning: state.warning_of(id, task),
         call: Arc::clone(&task.spec.call),
         run: state.trails.get(&id).and_then(|trail| trail.last_run),
         rerun: state.rerun_chain(id).skip(1).last(),
-        wait: state.wait_of(id, task),
+        wait: state.wait_reason(id, task),
     })
 }
 
@@ -126,22 +126,23 @@ impl Hub {
     }
 
     /// The registered workers that rest, each in the form `n3 (encode)`.
-    pub(crate) fn rested_workers(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn describe_quarantined(&self) -> impl Iterator<Item = String> {
         let failing = self.state.incidents.failures.keys().filter(|who| self.has_worker(**who));
-        failing.filter_map(|who| with_programs(*who, &worker_details(self, *who).rested.join(", ")))
+        failing.filter_map(|who| worker_with_programs(*who, &worker_details(self, *who).rested.join(", ")))
     }
 
     /// The facts `trouble` and `warning`: sentences for the operator. A worker that awaits its trial may be sound, so it is no trouble.
-    pub(crate) fn concerns(&self) -> Vec<(&'static str, String)> {
+    pub(crate) fn operator_warnings(&self) -> Vec<(&'static str, String)> {
         let is_resting = self.state.workers.iter().any(|(_, worker)| !worker.rests.is_empty());
         let mut facts = Vec::new();
-        let mut warnings = Vec::from_iter(self.lacking_programs());
-        if !self.rules.tracks_strays() && self.state.known_capacities().any(Capacity::offers_programs) {
+        let mut warnings = Vec::from_iter(self.missing_programs_warning());
+        if !self.rules.tracks_orphaned_runs() && self.state.known_capacities().any(Capacity::offers_programs)
+        {
             warnings.push(
                 "a short cut can start a program twice until each member has been up with this release, or is revoked".into(),
             );
         }
-        match listed(self.rested_workers()) {
+        match join_first_few(self.describe_quarantined()) {
             Some(workers) if is_resting => facts.push((
                 "trouble",
                 format!("rested, because tasks fail there and succeed elsewhere: {workers}"),
@@ -155,17 +156,17 @@ impl Hub {
         facts
     }
 
-    fn lacking_programs(&self) -> Option<String> {
+    fn missing_programs_warning(&self) -> Option<String> {
         let lacking = self.state.workers.iter().filter_map(|(who, worker)| {
             let programs: Vec<&str> =
                 worker.capacity.tags.iter().filter_map(|tag| tag.strip_prefix(LACKS_PREFIX)).collect();
-            with_programs(who, &programs.join(", "))
+            worker_with_programs(who, &programs.join(", "))
         });
-        listed(lacking)
+        join_first_few(lacking)
             .map(|workers| format!("listed programs cannot start on {workers}: see the log of each node"))
     }
 }
 
-fn with_programs(who: Identity, programs: &str) -> Option<String> {
+fn worker_with_programs(who: Identity, programs: &str) -> Option<String> {
     (!programs.is_empty()).then(|| format!("{} ({programs})", node(who)))
 }

@@ -9,25 +9,25 @@ use serde::{Deserialize, Serialize, Serializer};
 use crate::hub::entry::TaskId;
 
 /// The number of tasks per page.
-const PAGE: usize = 1024;
+const TASKS_PER_PAGE: usize = 1024;
 
 /// A queue in pages that clones share, because each checkpoint clones it and it may hold millions. It is encoded as a list.
 #[derive(Clone, Debug, Default, Deserialize, Eq)]
 #[serde(from = "Vec<TaskId>")]
-pub(in crate::hub) struct Finished {
+pub(in crate::hub) struct FinishedTasks {
     /// All but the last one are full.
     pages: VecDeque<Arc<Vec<TaskId>>>,
     /// The number of tasks of the first page that have left the queue.
     popped: usize,
 }
 
-impl Finished {
+impl FinishedTasks {
     pub(in crate::hub) fn len(&self) -> usize {
-        self.pages.back().map_or(0, |last| (self.pages.len() - 1) * PAGE + last.len() - self.popped)
+        self.pages.back().map_or(0, |last| (self.pages.len() - 1) * TASKS_PER_PAGE + last.len() - self.popped)
     }
 
     pub(in crate::hub) fn push_back(&mut self, task: TaskId) {
-        match self.pages.back_mut().filter(|last| last.len() < PAGE) {
+        match self.pages.back_mut().filter(|last| last.len() < TASKS_PER_PAGE) {
             Some(last) => Arc::make_mut(last).push(task),
             None => self.pages.push_back(Arc::new(vec![task])),
         }
@@ -35,7 +35,7 @@ impl Finished {
 
     pub(in crate::hub) fn pop_front(&mut self) -> Option<TaskId> {
         let task = *self.pages.front()?.get(self.popped)?;
-        self.popped = (self.popped + 1) % PAGE;
+        self.popped = (self.popped + 1) % TASKS_PER_PAGE;
         if self.popped == 0 {
             self.pages.pop_front();
         }
@@ -43,28 +43,28 @@ impl Finished {
     }
 
     /// The tasks after the first `count`.
-    pub(in crate::hub) fn after(&self, count: usize) -> impl Iterator<Item = &TaskId> {
+    pub(in crate::hub) fn iter_from(&self, count: usize) -> impl Iterator<Item = &TaskId> {
         let at = self.popped.saturating_add(count);
-        self.pages.iter().skip(at / PAGE).flat_map(|page| page.iter()).skip(at % PAGE)
+        self.pages.iter().skip(at / TASKS_PER_PAGE).flat_map(|page| page.iter()).skip(at % TASKS_PER_PAGE)
     }
 }
 
-impl PartialEq for Finished {
+impl PartialEq for FinishedTasks {
     fn eq(&self, other: &Self) -> bool {
-        self.after(0).eq(other.after(0))
+        self.iter_from(0).eq(other.iter_from(0))
     }
 }
 
-impl From<Vec<TaskId>> for Finished {
+impl From<Vec<TaskId>> for FinishedTasks {
     fn from(tasks: Vec<TaskId>) -> Self {
-        Self { pages: tasks.chunks(PAGE).map(|page| Arc::new(page.to_vec())).collect(), popped: 0 }
+        Self { pages: tasks.chunks(TASKS_PER_PAGE).map(|page| Arc::new(page.to_vec())).collect(), popped: 0 }
     }
 }
 
-impl Serialize for Finished {
+impl Serialize for FinishedTasks {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut list = serializer.serialize_seq(Some(self.len()))?;
-        self.after(0).try_for_each(|task| list.serialize_element(task))?;
+        self.iter_from(0).try_for_each(|task| list.serialize_element(task))?;
         list.end()
     }
 }
@@ -75,17 +75,20 @@ mod tests {
 
     #[test]
     fn it_behaves_and_is_encoded_like_a_plain_queue() {
-        let (mut queue, mut model, mut tasks) = (Finished::default(), VecDeque::new(), (0..).map(TaskId));
-        for (pushes, pops) in [(3, 5), (PAGE - 3, PAGE), (3 * PAGE, 7), (9, PAGE)] {
+        let (mut queue, mut model, mut tasks) =
+            (FinishedTasks::default(), VecDeque::new(), (0..).map(TaskId));
+        for (pushes, pops) in
+            [(3, 5), (TASKS_PER_PAGE - 3, TASKS_PER_PAGE), (3 * TASKS_PER_PAGE, 7), (9, TASKS_PER_PAGE)]
+        {
             for task in tasks.by_ref().take(pushes) {
                 queue.push_back(task);
                 model.push_back(task);
             }
             (0..pops).for_each(|_| assert_eq!(queue.pop_front(), model.pop_front()));
-            assert!(queue.after(PAGE - 2).eq(model.iter().skip(PAGE - 2)));
+            assert!(queue.iter_from(TASKS_PER_PAGE - 2).eq(model.iter().skip(TASKS_PER_PAGE - 2)));
             let bytes = postcard::to_allocvec(&model).unwrap();
             assert_eq!(postcard::to_allocvec(&queue).unwrap(), bytes);
-            assert_eq!(postcard::from_bytes::<Finished>(&bytes).unwrap(), queue);
+            assert_eq!(postcard::from_bytes::<FinishedTasks>(&bytes).unwrap(), queue);
         }
     }
 }

@@ -10,9 +10,9 @@ use seedbed_contract::ordered::SharedMap;
 use serde::{Deserialize, Serialize};
 
 use super::State;
-use super::incidents::Incidents;
-use super::profile::Extras;
-use super::supplement::Supplement;
+use super::incidents::WorkerIncidents;
+use super::profile::ProfileState;
+use super::since_v6::StateSinceV6;
 use crate::dag::Edge;
 use crate::hub::entry::{RequestError, Spec, TaskId, UserId};
 use crate::hub::lifecycle::stage::TaskStage;
@@ -37,7 +37,7 @@ pub struct TaskHistory {
 
 impl TaskHistory {
     /// Records that the task enters a stage.
-    pub(in crate::hub) fn enter(&mut self, stage: TaskStage, now: Time) {
+    pub(in crate::hub) fn record_stage(&mut self, stage: TaskStage, now: Time) {
         match stage {
             TaskStage::Running if self.started == Time::ZERO => self.started = now,
             _ if stage.is_final() => self.ended = now,
@@ -46,7 +46,7 @@ impl TaskHistory {
     }
 
     /// Records why a computation failed.
-    pub(in crate::hub) fn fail(&mut self, reason: &str) {
+    pub(in crate::hub) fn record_error(&mut self, reason: &str) {
         self.error = Some(reason[..reason.floor_char_boundary(REASON_BYTES_MAX)].into());
     }
 }
@@ -61,7 +61,7 @@ pub(in crate::hub) struct Submissions {
 
 impl PartialEq for Submissions {
     fn eq(&self, other: &Self) -> bool {
-        self.from(0).eq(other.from(0))
+        self.iter_from(0).eq(other.iter_from(0))
     }
 }
 
@@ -76,7 +76,7 @@ pub(in crate::hub) struct Submission {
     content: [u8; 32],
 }
 
-fn hash(tasks: &[Spec], edges: &[Edge]) -> [u8; 32] {
+fn content_hash(tasks: &[Spec], edges: &[Edge]) -> [u8; 32] {
     // Writing to memory fails only if there is none left.
     *blake3::hash(&postcard::to_allocvec(&(tasks, edges)).unwrap_or_default()).as_bytes()
 }
@@ -91,47 +91,52 @@ impl Submissions {
     ) -> Result<Option<(TaskId, u32)>, RequestError> {
         match self.known.get(&(user, key.into())) {
             None => Ok(None),
-            Some(known) if known.content == hash(tasks, edges) => Ok(Some((known.first, known.count))),
+            Some(known) if known.content == content_hash(tasks, edges) => {
+                Ok(Some((known.first, known.count)))
+            }
             Some(_) => Err(RequestError::KeyReused),
         }
     }
 
     /// Remembers a submission, and forgets the oldest one if there are too many.
-    pub(in crate::hub) fn note(
+    pub(in crate::hub) fn remember(
         &mut self,
         user: UserId,
         key: &str,
         first: TaskId,
         (tasks, edges): (&[Spec], &[Edge]),
     ) {
-        let submission = Submission { first, count: tasks.len() as u32, content: hash(tasks, edges) };
+        let submission = Submission { first, count: tasks.len() as u32, content: content_hash(tasks, edges) };
         self.insert((user, key.into()), submission);
     }
 
     /// The submissions in their order, without the `place` oldest ones.
-    pub(in crate::hub) fn from(&self, place: usize) -> impl Iterator<Item = (&SubmissionKey, &Submission)> {
-        let rest = self.order.range(&self.oldest().saturating_add(place));
+    pub(in crate::hub) fn iter_from(
+        &self,
+        place: usize,
+    ) -> impl Iterator<Item = (&SubmissionKey, &Submission)> {
+        let rest = self.order.range(&self.oldest_index().saturating_add(place));
         rest.filter_map(|(_, key)| Some((key, self.known.get(key)?)))
     }
 
-    fn oldest(&self) -> usize {
+    fn oldest_index(&self) -> usize {
         self.order.first_key().copied().unwrap_or_default()
     }
 
     pub(in crate::hub) fn insert(&mut self, key: SubmissionKey, submission: Submission) {
         if self.order.len() == KEYS_MAX
-            && let Some(oldest) = self.order.remove(&self.oldest())
+            && let Some(oldest) = self.order.remove(&self.oldest_index())
         {
             self.known.remove(&oldest);
         }
-        self.order.insert(self.oldest() + self.order.len(), key.clone());
+        self.order.insert(self.oldest_index() + self.order.len(), key.clone());
         self.known.insert(key, submission);
     }
 }
 
 /// What a checkpoint holds after the state.
 #[derive(Default, Deserialize, Serialize)]
-struct Annex {
+struct CheckpointTrailer {
     epoch: Time,
     tasks: Vec<(TaskId, TaskHistory)>,
     submissions: Vec<(SubmissionKey, Submission)>,
@@ -143,17 +148,17 @@ impl State {
     /// # Errors
     /// If it cannot be encoded.
     pub fn encode(&self) -> Result<Vec<u8>, postcard::Error> {
-        let annex = Annex {
+        let annex = CheckpointTrailer {
             epoch: self.epoch,
             tasks: self.tasks.iter().map(|(id, task)| (id, task.load().history.clone())).collect(),
-            submissions: self.submissions.from(0).map(|(key, it)| (key.clone(), *it)).collect(),
+            submissions: self.submissions.iter_from(0).map(|(key, it)| (key.clone(), *it)).collect(),
         };
         let bytes =
             postcard::to_extend(&self.extras, postcard::to_extend(&annex, postcard::to_allocvec(self)?)?)?;
-        if self.incidents != Incidents::default() || !self.trails.is_empty() {
+        if self.incidents != WorkerIncidents::default() || !self.trails.is_empty() {
             let trails: Vec<_> = self.trails.iter().collect();
             postcard::to_extend(&(&self.supplement, &self.incidents, trails), bytes)
-        } else if self.supplement == Supplement::default() {
+        } else if self.supplement == StateSinceV6::default() {
             Ok(bytes)
         } else {
             postcard::to_extend(&self.supplement, bytes)
@@ -166,12 +171,12 @@ impl State {
     /// If it is none of this or an earlier version.
     pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
         let (mut state, rest): (Self, _) = postcard::take_from_bytes(bytes)?;
-        let (annex, rest): (Annex, _) =
+        let (annex, rest): (CheckpointTrailer, _) =
             if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
-        let (extras, rest): (Extras, _) =
+        let (extras, rest): (ProfileState, _) =
             if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
-        state.restore(extras);
-        let (supplement, rest): (Supplement, _) =
+        state.restore_profiles(extras);
+        let (supplement, rest): (StateSinceV6, _) =
             if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
         state.supplement = supplement;
         if !rest.is_empty() {
@@ -192,7 +197,7 @@ impl State {
     }
 
     /// The wall clock; zero if it is unknown.
-    pub(in crate::hub) fn wall(&self) -> Time {
+    pub(in crate::hub) fn wall_clock(&self) -> Time {
         if self.epoch == Time::ZERO { Time::ZERO } else { Time(self.epoch.0.saturating_add(self.now.0)) }
     }
 }

@@ -3,7 +3,7 @@
 //! They cover the totals, and the tasks and workers that the outputs of the event name. So their cost does not grow with the
 //! state. [`Hub::audit`] checks the whole state.
 
-use super::{SlotState, Task};
+use super::{CopyState, Task};
 use crate::hub::Hub;
 use crate::hub::entry::{Output, TaskId};
 use crate::hub::lifecycle::stage::TaskStage;
@@ -11,7 +11,7 @@ use crate::hub::lifecycle::stranded_tasks::LOSSES_MAX;
 use crate::trust::{Identity, Seat};
 
 /// The reservations of a worker are added up only if it has at most this many copies and waiting tasks.
-const SUMMED_MAX: usize = 16;
+const AUDITED_COPIES_MAX: usize = 16;
 
 impl Hub {
     /// Asserts the invariants at the end of an event with these outputs.
@@ -56,7 +56,10 @@ impl Hub {
         debug_assert_eq!(state.users.is_empty(), open == 0, "each open task counts for its user");
         debug_assert!(open > 0 || state.seats.is_empty(), "only open tasks have seats");
         debug_assert!(open == 0 || self.wake_at().is_some(), "open tasks have a timeout");
-        debug_assert!(state.workers.idle() <= state.workers.len(), "only registered workers have room");
+        debug_assert!(
+            state.workers.available_count() <= state.workers.len(),
+            "only registered workers have room"
+        );
     }
 
     fn assert_task(&self, id: TaskId) {
@@ -103,7 +106,7 @@ impl Hub {
             let occupies = self.state.workers.worker(who).is_some_and(|worker| worker.copies.contains(copy));
             debug_assert_eq!(
                 occupies,
-                assignment.slot != SlotState::Gone,
+                assignment.slot != CopyState::Gone,
                 "{copy:?} occupies its worker unless lost"
             );
             if assignment.attempt != task.attempt || !task.stage.is_ready() {
@@ -113,14 +116,17 @@ impl Hub {
             debug_assert!(!workers.contains(&who), "{who:?} has {id:?} twice in one attempt");
             workers.push(who);
             let seat = task.votes.seats().find(|(seated, _)| *seated == who).map(|(_, seat)| seat);
-            let expected = if assignment.slot == SlotState::Live { Seat::Asked } else { Seat::Lapsed };
+            let expected = if assignment.slot == CopyState::Live { Seat::Asked } else { Seat::Lapsed };
             debug_assert_eq!(seat, Some(&expected), "the seat of {copy:?} follows its lease");
         }
     }
 
     fn assert_worker(&self, who: Identity) {
         let Some(worker) = self.state.workers.worker(who) else { return };
-        debug_assert!(worker.free_cores <= worker.capacity.slots(), "{who:?} has more free cores than cores");
+        debug_assert!(
+            worker.free_cores <= worker.capacity.core_slots(),
+            "{who:?} has more free cores than cores"
+        );
         debug_assert!(worker.free_ram <= worker.capacity.ram.0, "{who:?} has more free memory than memory");
         debug_assert_eq!(
             worker.line.is_empty(),
@@ -128,7 +134,7 @@ impl Hub {
             "the load of {who:?} follows its line"
         );
         debug_assert!(!worker.is_barred || worker.line.is_empty(), "tasks wait for the blacklisted {who:?}");
-        if worker.copies.len() + worker.line.len() <= SUMMED_MAX {
+        if worker.copies.len() + worker.line.len() <= AUDITED_COPIES_MAX {
             debug_assert_eq!(self.audit_worker(who, worker), Ok(()));
         }
     }

@@ -1,7 +1,7 @@
 //! Jobs: the tasks of one submission, and the nodes at which their inputs lie.
 //!
 //! Releases before 0.2.4 cannot read a checkpoint with jobs, and a hub must keep nothing that its checkpoints lack. So decisions
-//! before 9 keep only the jobs of submissions with the mark [`KEEPS_JOB`].
+//! before 9 keep only the jobs of submissions with the mark [`KEEP_JOB_MARKER`].
 
 use std::sync::Arc;
 
@@ -15,11 +15,11 @@ use crate::hub::{Hub, TaskId};
 use crate::trust::Identity;
 
 /// The command of a submission that was made when all members could read jobs. It may precede the entry with the latest rules.
-pub(crate) const KEEPS_JOB: CommandId = CommandId(u64::MAX);
+pub(crate) const KEEP_JOB_MARKER: CommandId = CommandId(u64::MAX);
 
 /// Where the inputs of a submission lie from the start. Without any such node, they come from the hub.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct Homes {
+pub(crate) struct InputLocations {
     /// The node that has offloaded the tasks. It has their inputs, and gets their outputs.
     pub(crate) origin: Option<NodeId>,
     /// Whether that node is a hub.
@@ -28,7 +28,7 @@ pub(crate) struct Homes {
     pub(crate) holders: Arc<[NodeId]>,
 }
 
-impl Homes {
+impl InputLocations {
     /// The origin in a new command: whichever node gets it.
     pub(crate) const RECEIVER: NodeId = NodeId(u32::MAX);
 
@@ -45,7 +45,7 @@ impl Homes {
     }
 
     /// Undoes [`append_to`](Self::append_to).
-    pub(crate) fn among(profiles: &[Profile], tasks: usize) -> Option<Self> {
+    pub(crate) fn from_profiles(profiles: &[Profile], tasks: usize) -> Option<Self> {
         let decode = |time: &Duration| NodeId(time.as_nanos() as u32);
         let Profile { estimate, times, spans, .. } = profiles.get(tasks)?;
         Some(Self {
@@ -56,7 +56,7 @@ impl Homes {
     }
 
     /// The nodes that have the input of the task at this position.
-    pub(in crate::hub) fn of(&self, position: usize, tasks: usize) -> impl Iterator<Item = NodeId> {
+    pub(in crate::hub) fn holders_at(&self, position: usize, tasks: usize) -> impl Iterator<Item = NodeId> {
         let each = self.holders.len() / tasks;
         self.holders[position * each..][..each].iter().copied().chain(self.origin)
     }
@@ -71,11 +71,11 @@ pub(super) struct Job {
     first: TaskId,
     /// The number of its tasks that the hub has not forgotten.
     remembered: u32,
-    homes: Option<Homes>,
+    homes: Option<InputLocations>,
 }
 
 impl Jobs {
-    pub(in crate::hub) fn add(&mut self, first: TaskId, count: u32, homes: Option<Homes>) {
+    pub(in crate::hub) fn add(&mut self, first: TaskId, count: u32, homes: Option<InputLocations>) {
         if count > 1 || count == 1 && homes.is_some() {
             self.0.insert(TaskId(first.0 + u64::from(count) - 1), Job { first, remembered: count, homes });
         }
@@ -105,7 +105,7 @@ impl Jobs {
     }
 
     /// The origin of a task, if that is a hub and the only node with its input.
-    pub(in crate::hub) fn hub_as_origin(&self, id: TaskId) -> Option<NodeId> {
+    pub(in crate::hub) fn sole_hub_origin(&self, id: TaskId) -> Option<NodeId> {
         let homes = self.find(id.original())?.1.homes.as_ref()?;
         homes.origin.filter(|_| homes.is_from_hub && homes.holders.is_empty())
     }
@@ -114,7 +114,7 @@ impl Jobs {
     pub(in crate::hub) fn holders_of(&self, id: TaskId) -> impl Iterator<Item = NodeId> {
         let id = id.original();
         let holders = self.find(id).and_then(|(last, Job { first, homes, .. })| {
-            Some(homes.as_ref()?.of((id.0 - first.0) as usize, (last.0 - first.0) as usize + 1))
+            Some(homes.as_ref()?.holders_at((id.0 - first.0) as usize, (last.0 - first.0) as usize + 1))
         });
         holders.into_iter().flatten()
     }
@@ -131,7 +131,7 @@ impl Jobs {
     }
 
     pub(in crate::hub) fn tasks_needing(&self, who: Identity) -> Vec<TaskId> {
-        let has_worker = |homes: &Homes| {
+        let has_worker = |homes: &InputLocations| {
             homes.origin.map_or_else(|| homes.holders.contains(&node(who)), |it| it == node(who))
         };
         let jobs = self.0.iter().filter(|(_, job)| job.homes.as_ref().is_some_and(has_worker));

@@ -1,5 +1,6 @@
 //! The state of a hub.
 
+pub(crate) mod attempt_history;
 pub(super) mod audit;
 pub(crate) mod export;
 pub(super) mod finished;
@@ -7,15 +8,14 @@ pub(super) mod history;
 pub(super) mod incidents;
 pub(super) mod invariants;
 pub(crate) mod jobs;
+pub(super) mod orphaned_runs;
 mod packed_tasks;
 pub(super) mod pages;
 pub(super) mod profile;
-pub(super) mod strays;
-pub(super) mod supplement;
+pub(super) mod since_v6;
 pub(super) mod tasks;
-pub(crate) mod trail;
 pub(super) mod view;
-pub(crate) mod waiting;
+pub(crate) mod wait_reasons;
 pub(super) mod workers;
 
 use std::collections::VecDeque;
@@ -28,22 +28,22 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::builtin::queue::{Key, LaneId, Queue};
-use super::data::catalogue::Catalogue;
+use super::data::catalogue::DataCatalogue;
 use super::dispatch::send_ahead::SentAhead;
 use super::entry::{CopyId, Needs, Output, Spec, TaskId, UserId};
 use super::lifecycle::stage::TaskStage;
 use super::planning::plan_execution::Placement;
 use crate::call::Call;
 use crate::trust::{Fixed, Identity, TaskAnswer, TrustBook, Votes};
-use finished::Finished;
+use attempt_history::AttemptHistory;
+use finished::FinishedTasks;
 use history::{Submissions, TaskHistory};
-use incidents::Incidents;
+use incidents::WorkerIncidents;
 use jobs::Jobs;
-use profile::Extras;
-use strays::Strays;
-use supplement::Supplement;
+use orphaned_runs::OrphanedRuns;
+use profile::ProfileState;
+use since_v6::StateSinceV6;
 use tasks::Tasks;
-use trail::Trail;
 use workers::Workers;
 
 /// The whole state of a hub: a value that can be stored, and restored with
@@ -70,7 +70,7 @@ pub struct State {
     /// The number of spot-checks since the last reference run.
     pub(super) checks_since: u32,
     /// The finished tasks, in the order in which they ended.
-    pub(super) done: Finished,
+    pub(super) done: FinishedTasks,
     /// The number of unfinished tasks.
     pub(super) open: u32,
     /// The numbers of validated, failed and cancelled tasks, including forgotten ones.
@@ -85,15 +85,15 @@ pub struct State {
     #[serde(skip)]
     pub(super) submissions: Submissions,
     #[serde(skip)]
-    pub(super) extras: Extras,
+    pub(super) extras: ProfileState,
     #[serde(skip)]
-    pub(super) supplement: Supplement,
+    pub(super) supplement: StateSinceV6,
     #[serde(skip)]
-    pub(super) incidents: Incidents,
+    pub(super) incidents: WorkerIncidents,
     #[serde(skip)]
-    pub(super) trails: SharedMap<TaskId, Trail>,
+    pub(super) trails: SharedMap<TaskId, AttemptHistory>,
     #[serde(skip)]
-    pub(super) strays: Strays,
+    pub(super) strays: OrphanedRuns,
     #[serde(skip)]
     pub(super) jobs: Jobs,
     #[serde(skip)]
@@ -102,7 +102,7 @@ pub struct State {
     #[serde(skip)]
     pub(super) shutdowns: OrderedMap<TaskId, u32>,
     #[serde(skip)]
-    pub(super) catalogue: Catalogue,
+    pub(super) catalogue: DataCatalogue,
 }
 
 /// A task and its progress.
@@ -180,7 +180,7 @@ impl Task {
 
 /// The state of a copy at its worker. In all states but `Gone`, the copy occupies the worker.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) enum SlotState {
+pub(super) enum CopyState {
     /// Under a lease.
     Live,
     /// The lease has ended. The answer still counts.
@@ -202,13 +202,13 @@ pub(super) struct Assignment {
     pub(super) call: Arc<Call>,
     /// The data that the worker must receive first.
     pub(super) data: Bytes,
-    pub(super) slot: SlotState,
+    pub(super) slot: CopyState,
     /// For a spot-check, the right answer.
     pub(super) right: Option<TaskAnswer>,
 }
 
 impl Assignment {
-    pub(super) fn output(&self, copy: CopyId, lease: Time) -> Output {
+    pub(super) fn assign_output(&self, copy: CopyId, lease: Time) -> Output {
         let Self { worker, task, work, data, .. } = *self;
         let attempt = self.right.is_none().then_some(self.attempt);
         Output::Assign { worker, task, attempt, copy, call: Arc::clone(&self.call), work, data, lease }
@@ -289,7 +289,7 @@ impl State {
             known_answers: VecDeque::new(),
             reference_run: None,
             checks_since: 0,
-            done: Finished::default(),
+            done: FinishedTasks::default(),
             open: 0,
             ended: [0; 3],
             users: OrderedMap::new(),
@@ -297,19 +297,19 @@ impl State {
             next_copy: 0,
             epoch: Time::ZERO,
             submissions: Submissions::default(),
-            extras: Extras::default(),
-            supplement: Supplement::default(),
-            incidents: Incidents::default(),
+            extras: ProfileState::default(),
+            supplement: StateSinceV6::default(),
+            incidents: WorkerIncidents::default(),
             trails: SharedMap::default(),
-            strays: Strays::default(),
+            strays: OrphanedRuns::default(),
             jobs: Jobs::default(),
             ahead: SentAhead::default(),
             shutdowns: OrderedMap::new(),
-            catalogue: Catalogue::default(),
+            catalogue: DataCatalogue::default(),
         }
     }
 
-    pub(super) const fn new_copy(&mut self) -> CopyId {
+    pub(super) const fn allocate_copy_id(&mut self) -> CopyId {
         self.next_copy += 1;
         CopyId(self.next_copy - 1)
     }
@@ -319,7 +319,7 @@ impl State {
     }
 
     /// Whether a worker has or had an undecided task.
-    pub(super) fn is_seated(&self, who: Identity, id: TaskId) -> bool {
+    pub(super) fn is_voter(&self, who: Identity, id: TaskId) -> bool {
         self.seats.get(&who).is_some_and(|tasks| tasks.contains(&id))
     }
 
@@ -341,6 +341,6 @@ impl State {
     /// The time that a copy should take at its worker, with the transfer of `bytes` bytes.
     pub(super) fn expected_time(&self, assignment: &Assignment, bytes: u64) -> Duration {
         let worker = self.workers.worker(assignment.worker);
-        worker.map_or(Duration::ZERO, |it| it.takes(assignment.work) + it.receives(bytes))
+        worker.map_or(Duration::ZERO, |it| it.compute_time(assignment.work) + it.transfer_time(bytes))
     }
 }

@@ -19,52 +19,55 @@ use crate::hub::TaskHistory;
 pub(super) struct PackedTasks {
     /// The encoding of each task, followed by that of its history.
     bytes: Box<[u8]>,
-    ends: Box<[Ends]>,
+    ends: Box<[EndOffsets]>,
     /// The decoded tasks, once somebody has asked for a reference to one of them.
     decoded: OnceLock<Box<[Task]>>,
 }
 
 /// Where the two encodings of a task end.
 #[derive(Clone, Copy, Debug)]
-struct Ends {
+struct EndOffsets {
     task: u32,
     history: u32,
 }
 
 /// A task or its history, as a value or in encoded form. Both have the same encoding.
 #[derive(Debug)]
-pub(in crate::hub) enum Stored<'a, T> {
+pub(in crate::hub) enum MaybePacked<'a, T> {
     Value(&'a T),
     Packed { value: &'a [u8], history: &'a [u8] },
 }
 
-impl<T> Clone for Stored<'_, T> {
+impl<T> Clone for MaybePacked<'_, T> {
     fn clone(&self) -> Self {
         *self
     }
 }
 
-impl<T> Copy for Stored<'_, T> {}
+impl<T> Copy for MaybePacked<'_, T> {}
 
 impl PackedTasks {
     /// `None` if their encoding has 4 GiB or more.
-    pub(super) fn of<'a>(tasks: impl Iterator<Item = &'a Task>) -> Option<Self> {
+    pub(super) fn pack<'a>(tasks: impl Iterator<Item = &'a Task>) -> Option<Self> {
         let mut bytes = Vec::new();
         let mut ends = Vec::new();
         for task in tasks {
             bytes = postcard::to_extend(task, bytes).ok()?;
             let end_of_task = u32::try_from(bytes.len()).ok()?;
             bytes = postcard::to_extend(&task.history, bytes).ok()?;
-            ends.push(Ends { task: end_of_task, history: u32::try_from(bytes.len()).ok()? });
+            ends.push(EndOffsets { task: end_of_task, history: u32::try_from(bytes.len()).ok()? });
         }
         Some(Self { bytes: bytes.as_slice().into(), ends: ends.into(), decoded: OnceLock::new() })
     }
 
-    pub(super) fn stored(&self, at: usize) -> Stored<'_, Task> {
+    pub(super) fn stored(&self, at: usize) -> MaybePacked<'_, Task> {
         let start = at.checked_sub(1).map_or(0, |before| self.ends[before].history) as usize;
         let task_end = self.ends[at].task as usize;
         let history_end = self.ends[at].history as usize;
-        Stored::Packed { value: &self.bytes[start..task_end], history: &self.bytes[task_end..history_end] }
+        MaybePacked::Packed {
+            value: &self.bytes[start..task_end],
+            history: &self.bytes[task_end..history_end],
+        }
     }
 
     pub(super) fn decode(&self) -> impl Iterator<Item = Task> {
@@ -77,7 +80,7 @@ impl PackedTasks {
     }
 }
 
-impl<'a> Stored<'a, Task> {
+impl<'a> MaybePacked<'a, Task> {
     /// The task. A packed one is decoded only for the caller.
     pub(in crate::hub) fn load(self) -> Cow<'a, Task> {
         const OWN_ENCODING: &str = "a hub can read what it has encoded";
@@ -98,15 +101,15 @@ impl<'a> Stored<'a, Task> {
         }
     }
 
-    pub(in crate::hub) const fn history(self) -> Stored<'a, TaskHistory> {
+    pub(in crate::hub) const fn history(self) -> MaybePacked<'a, TaskHistory> {
         match self {
-            Self::Value(task) => Stored::Value(&task.history),
-            Self::Packed { history, .. } => Stored::Packed { value: history, history },
+            Self::Value(task) => MaybePacked::Value(&task.history),
+            Self::Packed { history, .. } => MaybePacked::Packed { value: history, history },
         }
     }
 }
 
-impl<T: Serialize> Serialize for Stored<'_, T> {
+impl<T: Serialize> Serialize for MaybePacked<'_, T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
             Self::Value(value) => value.serialize(serializer),

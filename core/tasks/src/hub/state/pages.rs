@@ -9,29 +9,29 @@ use seedbed_contract::ordered::{OrderedMap, SharedMap, SharedSet};
 use seedbed_contract::{Page, Time};
 use serde::{Deserialize, Serialize};
 
-use super::finished::Finished;
+use super::attempt_history::AttemptHistory;
+use super::finished::FinishedTasks;
 use super::history::{Submissions, TaskHistory};
-use super::incidents::Incidents;
+use super::incidents::WorkerIncidents;
 use super::jobs::Jobs;
-use super::strays::Strays;
-use super::supplement::Supplement;
+use super::orphaned_runs::OrphanedRuns;
+use super::since_v6::StateSinceV6;
 use super::tasks::Tasks;
-use super::trail::Trail;
 use super::{Alarm, Assignment, State, Task};
 use crate::hub::builtin::queue::{Key, LaneId};
-use crate::hub::custom::Factories;
-use crate::hub::data::catalogue::Catalogue;
+use crate::hub::custom::PolicyFactories;
+use crate::hub::data::catalogue::DataCatalogue;
 use crate::hub::dispatch::send_ahead::SentAhead;
 use crate::hub::entry::{CopyId, Event, TaskId};
 use crate::hub::rules::Topology;
 use crate::hub::{Hub, Rules};
 
 /// A page ends after this many bytes.
-const PAGE: usize = 64 << 10;
+const PAGE_BYTES: usize = 64 << 10;
 
 /// Where a page begins.
 #[derive(Clone, Copy, Deserialize, Serialize)]
-enum Place {
+enum Cursor {
     Tasks(TaskId),
     Copies(CopyId),
     Alarms(Time, Alarm),
@@ -54,13 +54,13 @@ pub struct HubLoader {
     copies: OrderedMap<CopyId, Box<Assignment>>,
     alarms: SharedSet<(Time, Alarm)>,
     queue: Vec<(LaneId, Key, TaskId)>,
-    done: Finished,
+    done: FinishedTasks,
     submissions: Submissions,
-    trails: SharedMap<TaskId, Trail>,
+    trails: SharedMap<TaskId, AttemptHistory>,
     jobs: Jobs,
-    catalogue: Catalogue,
+    catalogue: DataCatalogue,
     rest: Vec<u8>,
-    factories: Option<Arc<Factories>>,
+    factories: Option<Arc<PolicyFactories>>,
     topology: Topology,
 }
 
@@ -70,10 +70,10 @@ pub struct HubLoader {
 pub struct UnreadablePage;
 
 /// Encodes items until the page is full. Returns the page, and the place of the first item of the next one.
-fn fill<P, I: Serialize>(kind: u8, items: impl Iterator<Item = (P, I)>) -> (Vec<u8>, Option<P>) {
+fn fill_page<P, I: Serialize>(kind: u8, items: impl Iterator<Item = (P, I)>) -> (Vec<u8>, Option<P>) {
     let mut bytes = vec![kind];
     for (place, item) in items {
-        if bytes.len() >= PAGE {
+        if bytes.len() >= PAGE_BYTES {
             return (bytes, Some(place));
         }
         // Writing to memory fails only if there is none left.
@@ -83,7 +83,7 @@ fn fill<P, I: Serialize>(kind: u8, items: impl Iterator<Item = (P, I)>) -> (Vec<
 }
 
 /// Reads all items of a page.
-fn each<'a, I: Deserialize<'a>>(mut bytes: &'a [u8], mut take: impl FnMut(I)) -> Option<()> {
+fn decode_items<'a, I: Deserialize<'a>>(mut bytes: &'a [u8], mut take: impl FnMut(I)) -> Option<()> {
     while !bytes.is_empty() {
         let (item, rest) = postcard::take_from_bytes(bytes).ok()?;
         take(item);
@@ -98,63 +98,65 @@ impl Hub {
     #[must_use]
     pub fn page(&self, place: &[u8], rest: impl FnOnce() -> Bytes) -> Page {
         let state = &self.state;
-        let place = postcard::from_bytes(place).unwrap_or(Place::Tasks(TaskId(0)));
+        let place = postcard::from_bytes(place).unwrap_or(Cursor::Tasks(TaskId(0)));
         // Earlier releases cannot read a page of jobs, and there are none while such a member is left.
         let saves_jobs = self.rules.sends_ahead() || !self.rules.topology.keeps_unsaved_jobs;
-        let after_jobs = state.catalogue.jobs.first_key().copied().map_or(Place::Rest(0), Place::Catalogue);
+        let after_jobs = state.catalogue.jobs.first_key().copied().map_or(Cursor::Rest(0), Cursor::Catalogue);
         let after_trails =
-            state.jobs.0.first_key().copied().filter(|_| saves_jobs).map_or(after_jobs, Place::Jobs);
+            state.jobs.0.first_key().copied().filter(|_| saves_jobs).map_or(after_jobs, Cursor::Jobs);
         let (bytes, next) = match place {
-            Place::Tasks(from) => {
+            Cursor::Tasks(from) => {
                 let tasks = state.tasks.range(from..).map(|(id, task)| (id, (id, task, task.history())));
-                let (bytes, next) = fill(0, tasks);
-                (bytes, Some(next.map_or(Place::Copies(CopyId(0)), Place::Tasks)))
+                let (bytes, next) = fill_page(0, tasks);
+                (bytes, Some(next.map_or(Cursor::Copies(CopyId(0)), Cursor::Tasks)))
             }
-            Place::Copies(from) => {
-                let (bytes, next) = fill(7, state.copies.range(from..).map(|(id, copy)| (*id, (id, copy))));
-                (bytes, Some(next.map_or(Place::Alarms(Time::ZERO, Alarm::FIRST), Place::Copies)))
+            Cursor::Copies(from) => {
+                let (bytes, next) =
+                    fill_page(7, state.copies.range(from..).map(|(id, copy)| (*id, (id, copy))));
+                (bytes, Some(next.map_or(Cursor::Alarms(Time::ZERO, Alarm::FIRST), Cursor::Copies)))
             }
-            Place::Alarms(at, alarm) => {
-                let (bytes, next) = fill(1, state.alarms.range((at, alarm)..).map(|it| (*it, it)));
-                let next = next.map(|(at, alarm)| Place::Alarms(at, alarm));
-                (bytes, Some(next.unwrap_or(Place::Queue(LaneId::default(), Key(i128::MIN), TaskId(0)))))
+            Cursor::Alarms(at, alarm) => {
+                let (bytes, next) = fill_page(1, state.alarms.range((at, alarm)..).map(|it| (*it, it)));
+                let next = next.map(|(at, alarm)| Cursor::Alarms(at, alarm));
+                (bytes, Some(next.unwrap_or(Cursor::Queue(LaneId::default(), Key(i128::MIN), TaskId(0)))))
             }
-            Place::Queue(lane, key, id) => {
-                let items = state.queue.from(lane, key, id).map(|it| (it, it));
-                let (bytes, next) = fill(2, items);
-                (bytes, Some(next.map_or(Place::Done(0), |(lane, key, id)| Place::Queue(lane, key, id))))
+            Cursor::Queue(lane, key, id) => {
+                let items = state.queue.iter_from(lane, key, id).map(|it| (it, it));
+                let (bytes, next) = fill_page(2, items);
+                (bytes, Some(next.map_or(Cursor::Done(0), |(lane, key, id)| Cursor::Queue(lane, key, id))))
             }
-            Place::Done(from) => {
-                let done = state.done.after(from);
-                let (bytes, next) = fill(3, (from..).zip(done));
-                (bytes, Some(next.map_or(Place::Keys(0), Place::Done)))
+            Cursor::Done(from) => {
+                let done = state.done.iter_from(from);
+                let (bytes, next) = fill_page(3, (from..).zip(done));
+                (bytes, Some(next.map_or(Cursor::Keys(0), Cursor::Done)))
             }
-            Place::Keys(from) => {
-                let (bytes, next) = fill(4, (from..).zip(state.submissions.from(from)));
+            Cursor::Keys(from) => {
+                let (bytes, next) = fill_page(4, (from..).zip(state.submissions.iter_from(from)));
                 // Earlier releases cannot read a page of trails, and their decisions leave none.
-                let after = state.trails.first_key().copied().map_or(after_trails, Place::Trails);
-                (bytes, Some(next.map_or(after, Place::Keys)))
+                let after = state.trails.first_key().copied().map_or(after_trails, Cursor::Trails);
+                (bytes, Some(next.map_or(after, Cursor::Keys)))
             }
-            Place::Trails(from) => {
-                let (bytes, next) = fill(8, state.trails.range(&from).map(|(id, trail)| (*id, (id, trail))));
-                (bytes, Some(next.map_or(after_trails, Place::Trails)))
-            }
-            Place::Jobs(from) => {
+            Cursor::Trails(from) => {
                 let (bytes, next) =
-                    fill(9, state.jobs.0.range(&from).map(|(last, job)| (*last, (last, job))));
-                (bytes, Some(next.map_or(after_jobs, Place::Jobs)))
+                    fill_page(8, state.trails.range(&from).map(|(id, trail)| (*id, (id, trail))));
+                (bytes, Some(next.map_or(after_trails, Cursor::Trails)))
             }
-            Place::Catalogue(from) => {
+            Cursor::Jobs(from) => {
                 let (bytes, next) =
-                    fill(10, state.catalogue.jobs.range(&from).map(|(last, job)| (*last, (last, job))));
-                (bytes, Some(next.map_or(Place::Rest(0), Place::Catalogue)))
+                    fill_page(9, state.jobs.0.range(&from).map(|(last, job)| (*last, (last, job))));
+                (bytes, Some(next.map_or(after_jobs, Cursor::Jobs)))
             }
-            Place::Rest(from) => {
+            Cursor::Catalogue(from) => {
+                let (bytes, next) =
+                    fill_page(10, state.catalogue.jobs.range(&from).map(|(last, job)| (*last, (last, job))));
+                (bytes, Some(next.map_or(Cursor::Rest(0), Cursor::Catalogue)))
+            }
+            Cursor::Rest(from) => {
                 let rest = rest();
-                let to = rest.len().min(from.saturating_add(PAGE));
+                let to = rest.len().min(from.saturating_add(PAGE_BYTES));
                 let mut bytes = vec![if to == rest.len() { 6 } else { 5 }];
                 bytes.extend_from_slice(rest.get(from..to).unwrap_or_default());
-                (bytes, (to < rest.len()).then_some(Place::Rest(to)))
+                (bytes, (to < rest.len()).then_some(Cursor::Rest(to)))
             }
         };
         let next = next.and_then(|place| postcard::to_allocvec(&place).ok()).map(Bytes::from);
@@ -162,25 +164,25 @@ impl Hub {
     }
 
     /// Frees some tasks of a hub that nobody needs any more. Returns whether none is left.
-    pub(crate) fn shed(&mut self) -> bool {
-        self.state.tasks.shed() && self.state.trails.shed() && self.state.jobs.0.shed()
+    pub(crate) fn free_some_tasks(&mut self) -> bool {
+        self.state.tasks.free_some() && self.state.trails.shed() && self.state.jobs.0.shed()
     }
 
     /// The rules, something more, the part of the state that has no pages of its own, and the state of custom policies.
     #[must_use]
     pub fn rest(&self, more: &impl Serialize) -> Bytes {
         let encode = || {
-            let small = self.state.without_large();
+            let small = self.state.without_paged_parts();
             let bytes = postcard::to_allocvec(&(self.rules.event(), more))?;
             let mut bytes =
                 postcard::to_extend(&small.extras, postcard::to_extend(&(small.epoch, &small), bytes)?)?;
-            if self.rules.has_supplement() {
+            if self.rules.has_v6_state() {
                 bytes = postcard::to_extend(&self.state.supplement, bytes)?;
             }
             if self.rules.tracks_incidents() {
                 bytes = postcard::to_extend(&self.state.incidents, bytes)?;
             }
-            if self.rules.tracks_strays() {
+            if self.rules.tracks_orphaned_runs() {
                 bytes = postcard::to_extend(&self.state.strays, bytes)?;
             }
             if self.rules.sends_ahead() {
@@ -215,25 +217,25 @@ impl HubLoader {
     ) -> Result<Option<(Hub, T)>, UnreadablePage> {
         let (kind, items) = page.split_first().ok_or(UnreadablePage)?;
         let read = match kind {
-            0 => each(items, |(id, task, history): (TaskId, Task, TaskHistory)| {
+            0 => decode_items(items, |(id, task, history): (TaskId, Task, TaskHistory)| {
                 self.tasks.insert(id, Task { history, ..task });
             }),
-            1 => each(items, |alarm| {
+            1 => decode_items(items, |alarm| {
                 self.alarms.insert(alarm);
             }),
-            2 => each(items, |place| self.queue.push(place)),
-            3 => each(items, |id| self.done.push_back(id)),
-            4 => each(items, |(key, submission)| self.submissions.insert(key, submission)),
-            7 => each(items, |(id, copy)| {
+            2 => decode_items(items, |place| self.queue.push(place)),
+            3 => decode_items(items, |id| self.done.push_back(id)),
+            4 => decode_items(items, |(key, submission)| self.submissions.insert(key, submission)),
+            7 => decode_items(items, |(id, copy)| {
                 self.copies.insert(id, copy);
             }),
-            8 => each(items, |(id, trail)| {
+            8 => decode_items(items, |(id, trail)| {
                 self.trails.insert(id, trail);
             }),
-            9 => each(items, |(last, job)| {
+            9 => decode_items(items, |(last, job)| {
                 self.jobs.0.insert(last, job);
             }),
-            10 => each(items, |(last, job)| {
+            10 => decode_items(items, |(last, job)| {
                 self.catalogue.jobs.insert(last, job);
             }),
             5 | 6 => {
@@ -266,14 +268,14 @@ impl HubLoader {
         let ((rules, more), rest): ((Event, T), _) = postcard::take_from_bytes(&rest).ok()?;
         let ((epoch, mut state), rest): ((Time, State), _) = postcard::take_from_bytes(rest).ok()?;
         let Event::Rules { decisions, hub, trust } = &rules else { return None };
-        let rules = Rules::restore(*decisions, hub, trust, factories, topology)?;
+        let rules = Rules::from_log(*decisions, hub, trust, factories, topology)?;
         (state.tasks, state.alarms, state.done, state.jobs) = (tasks, alarms, done, jobs);
         (state.copies, state.submissions, state.epoch) = (copies, submissions, epoch);
         state.catalogue = catalogue;
         queue.into_iter().for_each(|(lane, key, id)| state.queue.push(lane, key, id));
         let (extras, mut policies) = postcard::take_from_bytes(rest).ok()?;
-        state.restore(extras);
-        if rules.has_supplement() {
+        state.restore_profiles(extras);
+        if rules.has_v6_state() {
             (state.supplement, policies) = postcard::take_from_bytes(policies).ok()?;
         }
         if rules.tracks_incidents() {
@@ -282,7 +284,7 @@ impl HubLoader {
             state.restore_incidents(incidents);
             state.trails = trails;
         }
-        if rules.tracks_strays() {
+        if rules.tracks_orphaned_runs() {
             (state.strays, policies) = postcard::take_from_bytes(policies).ok()?;
         }
         if rules.sends_ahead() {
@@ -300,7 +302,7 @@ impl HubLoader {
 
 impl State {
     /// A copy of everything that has no pages of its own.
-    fn without_large(&self) -> Self {
+    fn without_paged_parts(&self) -> Self {
         Self {
             now: self.now,
             book: self.book.clone(),
@@ -314,7 +316,7 @@ impl State {
             known_answers: self.known_answers.clone(),
             reference_run: self.reference_run.clone(),
             checks_since: self.checks_since,
-            done: Finished::default(),
+            done: FinishedTasks::default(),
             open: self.open,
             ended: self.ended,
             users: self.users.clone(),
@@ -323,14 +325,14 @@ impl State {
             epoch: self.epoch,
             submissions: Submissions::default(),
             extras: self.extras.clone(),
-            supplement: Supplement::default(),
-            incidents: Incidents::default(),
+            supplement: StateSinceV6::default(),
+            incidents: WorkerIncidents::default(),
             trails: SharedMap::default(),
-            strays: Strays::default(),
+            strays: OrphanedRuns::default(),
             jobs: Jobs::default(),
             ahead: SentAhead::default(),
             shutdowns: OrderedMap::new(),
-            catalogue: Catalogue::default(),
+            catalogue: DataCatalogue::default(),
         }
     }
 }

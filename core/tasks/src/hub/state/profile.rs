@@ -36,21 +36,21 @@ impl Profile {
 }
 
 /// The cores that a copy occupies on a worker.
-pub(in crate::hub) type Part = (Identity, u32);
+pub(in crate::hub) type WorkerCores = (Identity, u32);
 
 /// What the hub notes besides its tasks and copies.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Extras {
+pub(in crate::hub) struct ProfileState {
     pub(in crate::hub) profiles: OrderedMap<TaskId, Profile>,
     /// The cores that copies occupy on further workers than the one that computes them.
-    pub(in crate::hub) parts: OrderedMap<CopyId, Vec<Part>>,
+    pub(in crate::hub) parts: OrderedMap<CopyId, Vec<WorkerCores>>,
     /// When copies should end, by the estimates of their users. Only for `easy`.
     pub(in crate::hub) ends: OrderedMap<CopyId, Time>,
     /// When the data of planned tasks will have arrived at their workers.
     pub(in crate::hub) arrivals: OrderedMap<TaskId, Time>,
 }
 
-impl Extras {
+impl ProfileState {
     /// Whether a task may take its cores on several workers.
     pub(in crate::hub) fn spans(&self, id: TaskId) -> bool {
         self.profiles.get(&id).is_some_and(|profile| profile.spans)
@@ -59,10 +59,10 @@ impl Extras {
 
 impl State {
     /// Puts back what a checkpoint holds after the state.
-    pub(in crate::hub) fn restore(&mut self, extras: Extras) {
+    pub(in crate::hub) fn restore_profiles(&mut self, extras: ProfileState) {
         let spanning = extras.profiles.iter().filter(|(_, profile)| profile.spans);
         let lanes: Vec<_> = spanning.filter_map(|(id, _)| Some(self.tasks.get(id)?.lane)).collect();
-        self.queue.restore(&lanes);
+        self.queue.mark_spanning(&lanes);
         self.extras = extras;
     }
 }

@@ -12,11 +12,11 @@ use seedbed_contract::ordered::{OrderedMap, SharedMap};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::Task;
-use super::packed_tasks::{PackedTasks, Stored};
+use super::packed_tasks::{MaybePacked, PackedTasks};
 use crate::hub::entry::TaskId;
 
 /// The number of tasks per page.
-const PAGE: u64 = 128;
+const TASKS_PER_PAGE: u64 = 128;
 /// The number of finished pages that are not packed yet. The tasks that have just ended are still read.
 const UNPACKED_PAGES: usize = 2;
 
@@ -28,15 +28,15 @@ enum Page {
 }
 
 impl Page {
-    fn stored(&self, at: usize) -> Option<Stored<'_, Task>> {
+    fn stored(&self, at: usize) -> Option<MaybePacked<'_, Task>> {
         match self {
-            Self::Plain(tasks) => tasks[at].as_deref().map(Stored::Value),
+            Self::Plain(tasks) => tasks[at].as_deref().map(MaybePacked::Value),
             Self::Packed(tasks) => Some(tasks.stored(at)),
         }
     }
 
     /// The places of its tasks, for a change. A packed page becomes a plain one again.
-    fn places_mut(&mut self) -> &mut [Option<Box<Task>>] {
+    fn slots_mut(&mut self) -> &mut [Option<Box<Task>>] {
         if let Self::Packed(tasks) = self {
             *self = Self::Plain(tasks.decode().map(|task| Some(Box::new(task))).collect());
         }
@@ -57,8 +57,8 @@ pub(in crate::hub) struct Tasks {
     finished_pages: VecDeque<u64>,
 }
 
-const fn place(id: TaskId) -> (u64, usize) {
-    (id.0 / PAGE, (id.0 % PAGE) as usize)
+const fn page_and_offset(id: TaskId) -> (u64, usize) {
+    (id.0 / TASKS_PER_PAGE, (id.0 % TASKS_PER_PAGE) as usize)
 }
 
 impl Tasks {
@@ -67,7 +67,7 @@ impl Tasks {
     }
 
     pub(in crate::hub) fn get(&self, id: &TaskId) -> Option<&Task> {
-        let (page, at) = place(*id);
+        let (page, at) = page_and_offset(*id);
         match self.pages.get(&page)? {
             Page::Plain(tasks) => tasks[at].as_deref(),
             Page::Packed(tasks) => Some(tasks.get(at)),
@@ -76,29 +76,29 @@ impl Tasks {
 
     /// The task, unless it has finished. Unlike [`get`](Self::get), this never decodes a page, so it suits old timeouts.
     pub(in crate::hub) fn get_open(&self, id: &TaskId) -> Option<&Task> {
-        let (page, at) = place(*id);
+        let (page, at) = page_and_offset(*id);
         self.pages.get(&page)?.stored(at)?.if_open()
     }
 
     pub(in crate::hub) fn get_mut(&mut self, id: &TaskId) -> Option<&mut Task> {
-        let (page, at) = place(*id);
-        self.pages.get_mut(&page)?.places_mut()[at].as_deref_mut()
+        let (page, at) = page_and_offset(*id);
+        self.pages.get_mut(&page)?.slots_mut()[at].as_deref_mut()
     }
 
     /// Adds or replaces a task.
     pub(in crate::hub) fn insert(&mut self, id: TaskId, task: Task) {
-        let (page, at) = place(id);
+        let (page, at) = page_and_offset(id);
         if self.pages.get(&page).is_none() {
-            self.pages.insert(page, Page::Plain((0..PAGE).map(|_| None).collect()));
+            self.pages.insert(page, Page::Plain((0..TASKS_PER_PAGE).map(|_| None).collect()));
         }
-        let Some(page) = self.pages.get_mut(&page).map(Page::places_mut) else { return };
+        let Some(page) = self.pages.get_mut(&page).map(Page::slots_mut) else { return };
         self.len += usize::from(page[at].is_none());
         page[at] = Some(Box::new(task));
     }
 
     pub(in crate::hub) fn remove(&mut self, id: TaskId) -> Option<Task> {
-        let (number, at) = place(id);
-        let page = self.pages.get_mut(&number)?.places_mut();
+        let (number, at) = page_and_offset(id);
+        let page = self.pages.get_mut(&number)?.slots_mut();
         let task = page[at].take()?;
         self.len -= 1;
         if page.iter().all(Option::is_none) {
@@ -109,10 +109,10 @@ impl Tasks {
 
     /// Counts a task that has finished, and packs a page whose tasks have all finished a while ago.
     pub(in crate::hub) fn note_finished(&mut self, id: TaskId) {
-        let (number, _) = place(id);
+        let (number, _) = page_and_offset(id);
         let count = self.finished_counts.entry(number).or_default();
         *count += 1;
-        if *count < PAGE {
+        if *count < TASKS_PER_PAGE {
             return;
         }
         self.finished_counts.remove(&number);
@@ -122,24 +122,24 @@ impl Tasks {
             && let Page::Plain(tasks) = page
             // The hub may have forgotten some of them meanwhile.
             && tasks.iter().all(|task| task.as_ref().is_some_and(|task| task.stage.is_final()))
-            && let Some(packed) = PackedTasks::of(tasks.iter().filter_map(Option::as_deref))
+            && let Some(packed) = PackedTasks::pack(tasks.iter().filter_map(Option::as_deref))
         {
             *page = Page::Packed(Arc::new(packed));
         }
     }
 
     /// Removes the first thousand tasks or so. Returns whether none is left.
-    pub(in crate::hub) fn shed(&mut self) -> bool {
-        for _ in 0..1024 / PAGE {
+    pub(in crate::hub) fn free_some(&mut self) -> bool {
+        for _ in 0..1024 / TASKS_PER_PAGE {
             let Some(first) = self.pages.first_key().copied() else { break };
-            let count = |page: Page| (0..PAGE as usize).filter_map(|at| page.stored(at)).count();
+            let count = |page: Page| (0..TASKS_PER_PAGE as usize).filter_map(|at| page.stored(at)).count();
             self.len -= self.pages.remove(&first).map_or(0, count);
         }
         self.pages.is_empty()
     }
 
     /// All tasks, in ascending order.
-    pub(in crate::hub) fn iter(&self) -> impl Iterator<Item = (TaskId, Stored<'_, Task>)> {
+    pub(in crate::hub) fn iter(&self) -> impl Iterator<Item = (TaskId, MaybePacked<'_, Task>)> {
         self.range(TaskId(0)..)
     }
 
@@ -147,12 +147,12 @@ impl Tasks {
     pub(in crate::hub) fn range(
         &self,
         from: RangeFrom<TaskId>,
-    ) -> impl Iterator<Item = (TaskId, Stored<'_, Task>)> {
-        let (first, at) = place(from.start);
+    ) -> impl Iterator<Item = (TaskId, MaybePacked<'_, Task>)> {
+        let (first, at) = page_and_offset(from.start);
         self.pages.range(&first).flat_map(move |(number, page)| {
             let skipped = if *number == first { at } else { 0 };
-            (skipped..PAGE as usize)
-                .filter_map(move |at| Some((TaskId(number * PAGE + at as u64), page.stored(at)?)))
+            (skipped..TASKS_PER_PAGE as usize)
+                .filter_map(move |at| Some((TaskId(number * TASKS_PER_PAGE + at as u64), page.stored(at)?)))
         })
     }
 }

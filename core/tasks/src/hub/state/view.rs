@@ -8,7 +8,7 @@ use seedbed_contract::{Duration, Time};
 
 use super::history::TaskHistory;
 use super::profile::Profile;
-use super::{SlotState, State};
+use super::{CopyState, State};
 use crate::call::Call;
 use crate::hub::entry::{Capacity, CopyId, Needs, Spec, TaskId, UserId};
 use crate::hub::lifecycle::stage::TaskStage;
@@ -125,7 +125,8 @@ impl Hub {
         let awaits_run = |id, task: &super::Task| {
             let is_reviewed =
                 || self.state.alarms.iter().any(|(_, alarm)| *alarm == super::Alarm::Review(id));
-            self.state.strays.blocking(id).next().is_some() || task.spec.call.is_program() && is_reviewed()
+            self.state.strays.blocking_runs(id).next().is_some()
+                || task.spec.call.is_program() && is_reviewed()
         };
         let tasks = self.state.tasks.iter().filter_map(|(id, task)| Some((id, task.if_open()?)));
         tasks.filter(move |(id, task)| is_idle(task) && !awaits_run(*id, task)).map(|(id, _)| id)
@@ -161,7 +162,7 @@ impl Hub {
     }
 
     /// The number of tasks in a worker's line that the hub has not sent to it.
-    pub(crate) fn unsent_in_line(&self, who: Identity) -> usize {
+    pub(crate) fn unsent_queue_len(&self, who: Identity) -> usize {
         self.state
             .workers
             .worker(who)
@@ -200,7 +201,7 @@ impl Hub {
     /// Whether a worker is registered, and `running` lists in ascending order just the copies that it should have, all under a lease.
     pub(crate) fn is_up_to_date(&self, who: Identity, running: &[CopyId]) -> bool {
         let is_leased = |copy| {
-            self.state.copies.get(copy).is_some_and(|it| it.worker == who && it.slot == SlotState::Live)
+            self.state.copies.get(copy).is_some_and(|it| it.worker == who && it.slot == CopyState::Live)
         };
         self.state.workers.worker(who).is_some_and(|worker| worker.copies.iter().eq(running))
             && running.iter().all(is_leased)
@@ -228,11 +229,11 @@ impl Hub {
     /// Whether the result of a copy would still count.
     #[must_use]
     pub fn is_wanted(&self, copy: CopyId) -> bool {
-        self.state.assignment(copy).is_some_and(|assignment| assignment.slot != SlotState::Revoked)
+        self.state.assignment(copy).is_some_and(|assignment| assignment.slot != CopyState::Revoked)
     }
 
     /// Whether the numbers of copies have passed this one.
-    pub(crate) const fn has_numbered(&self, copy: CopyId) -> bool {
+    pub(crate) const fn is_copy_id_used(&self, copy: CopyId) -> bool {
         copy.0 < self.state.next_copy
     }
 
@@ -240,7 +241,7 @@ impl Hub {
     pub(crate) fn is_useless(&self, copy: CopyId) -> bool {
         let Some(assignment) = self.state.copies.get(&copy) else { return true };
         match self.stage(assignment.task) {
-            _ if self.is_spared(copy) => false,
+            _ if self.must_run_to_end(copy) => false,
             Some(TaskStage::Validated(_)) => assignment.call.is_program(),
             stage => stage.is_none_or(TaskStage::is_final),
         }
@@ -250,7 +251,7 @@ impl Hub {
     #[must_use]
     pub fn is_current(&self, copy: CopyId) -> bool {
         let assignment = self.state.assignment(copy);
-        assignment.is_some_and(|it| matches!(it.slot, SlotState::Live | SlotState::Lapsed))
+        assignment.is_some_and(|it| matches!(it.slot, CopyState::Live | CopyState::Lapsed))
     }
 
     /// The work of a copy.

@@ -16,7 +16,7 @@ use crate::trust::Identity;
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Worker {
     pub(in crate::hub) capacity: Capacity,
-    /// Its free [slots](Capacity::slots).
+    /// Its free [slots](Capacity::core_slots).
     pub(in crate::hub) free_cores: u32,
     pub(in crate::hub) free_ram: u64,
     pub(in crate::hub) heard: Time,
@@ -42,7 +42,7 @@ pub(in crate::hub) struct Worker {
 
 impl Worker {
     pub(in crate::hub) fn new(capacity: Capacity, heard: Time, is_barred: bool) -> Self {
-        let (free_cores, free_ram) = (capacity.slots(), capacity.ram.0);
+        let (free_cores, free_ram) = (capacity.core_slots(), capacity.ram.0);
         Self {
             capacity,
             free_cores,
@@ -63,52 +63,53 @@ impl Worker {
 
     /// Whether the worker could take a task with these needs if it were idle.
     pub(in crate::hub) fn could_take(&self, needs: &Needs) -> bool {
-        self.could_share(needs, needs.cores)
+        self.could_provide_cores(needs, needs.cores)
     }
 
     /// Whether the worker, if it were idle, could give `cores` cores to a task with these needs.
-    pub(in crate::hub) fn could_share(&self, needs: &Needs, cores: u32) -> bool {
-        !self.is_barred && self.capacity.fits(needs, cores) && !self.rests_from(needs)
+    pub(in crate::hub) fn could_provide_cores(&self, needs: &Needs, cores: u32) -> bool {
+        !self.is_barred && self.capacity.fits(needs, cores) && !self.is_quarantined_for(needs)
     }
 
-    pub(in crate::hub) fn rests_from(&self, needs: &Needs) -> bool {
+    pub(in crate::hub) fn is_quarantined_for(&self, needs: &Needs) -> bool {
         self.rests.iter().any(|program| program == needs.program())
     }
 
     /// Whether the worker can take a task with these needs now.
-    pub(in crate::hub) fn has_room(&self, needs: &Needs) -> bool {
+    pub(in crate::hub) fn has_capacity_for(&self, needs: &Needs) -> bool {
         self.free_cores >= needs.cores && self.free_ram >= needs.ram.0 && self.could_take(needs)
     }
 
     /// The cores that no copy needs.
     pub(in crate::hub) fn idle_cores(&self) -> u32 {
-        self.free_cores.saturating_sub(self.capacity.slots() - self.capacity.cores)
+        self.free_cores.saturating_sub(self.capacity.core_slots() - self.capacity.cores)
     }
 
     /// The cores that its copies and the tasks in its line need.
     pub(in crate::hub) fn taken_cores(&self) -> u64 {
-        u64::from(self.capacity.slots().saturating_sub(self.free_cores)) + self.line_cores
+        u64::from(self.capacity.core_slots().saturating_sub(self.free_cores)) + self.line_cores
     }
 
     /// Whether the last task of its line must wait for others.
     pub(in crate::hub) fn is_overloaded(&self) -> bool {
-        !self.line.is_empty() && self.taken_cores() > self.capacity.slots().into()
+        !self.line.is_empty() && self.taken_cores() > self.capacity.core_slots().into()
     }
 
     /// The time that one core of this worker needs for `work`.
-    pub(in crate::hub) fn takes(&self, work: Duration) -> Duration {
+    pub(in crate::hub) fn compute_time(&self, work: Duration) -> Duration {
         self.capacity.takes(work)
     }
 
     /// The time that this worker needs to receive the data.
-    pub(in crate::hub) fn receives(&self, bytes: u64) -> Duration {
+    pub(in crate::hub) fn transfer_time(&self, bytes: u64) -> Duration {
         self.capacity.receives(bytes)
     }
 
     /// The time until its current and waiting work is done, if spread evenly over its cores.
-    pub(in crate::hub) fn occupied(&self) -> Duration {
+    pub(in crate::hub) fn backlog_time(&self) -> Duration {
         Duration::from_nanos(
-            self.takes(self.backlog + self.line_work).as_nanos() / u64::from(self.capacity.cores.max(1)),
+            self.compute_time(self.backlog + self.line_work).as_nanos()
+                / u64::from(self.capacity.cores.max(1)),
         )
     }
 }
@@ -131,7 +132,7 @@ pub(in crate::hub) struct Workers {
 
 /// The order of a search for free capacity.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(in crate::hub) enum Walk {
+pub(in crate::hub) enum SearchOrder {
     /// In ascending order of free cores.
     Tight,
     /// In descending order of free cores.
@@ -146,7 +147,7 @@ impl Workers {
     }
 
     /// The number of workers with a free core.
-    pub(in crate::hub) fn idle(&self) -> usize {
+    pub(in crate::hub) fn available_count(&self) -> usize {
         self.with_room.len()
     }
 
@@ -159,19 +160,19 @@ impl Workers {
     }
 
     pub(in crate::hub) fn insert(&mut self, who: Identity, worker: Worker) {
-        self.index(who, worker.free_cores, !worker.is_barred);
+        self.update_indexes(who, worker.free_cores, !worker.is_barred);
         self.ranking.update_members(who, Some(&worker));
         self.all.insert(who, Box::new(worker));
     }
 
     pub(in crate::hub) fn remove(&mut self, who: Identity) -> Option<Worker> {
         let worker = *self.all.remove(&who)?;
-        self.index(who, worker.free_cores, false);
+        self.update_indexes(who, worker.free_cores, false);
         self.ranking.update_members(who, None);
         Some(worker)
     }
 
-    fn index(&mut self, who: Identity, free_cores: u32, is_in: bool) {
+    fn update_indexes(&mut self, who: Identity, free_cores: u32, is_in: bool) {
         if is_in && free_cores > 0 {
             self.by_room.insert((free_cores, who));
             self.with_room.insert(who);
@@ -182,7 +183,7 @@ impl Workers {
     }
 
     /// Updates the index when the number of free cores of a worker changes.
-    fn move_over(&mut self, who: Identity, before: u32) {
+    fn reindex_free_cores(&mut self, who: Identity, before: u32) {
         let Some(worker) = self.all.get(&who).filter(|worker| !worker.is_barred) else { return };
         let after = worker.free_cores;
         if before == after {
@@ -200,37 +201,37 @@ impl Workers {
     }
 
     /// Records a sign of life of a worker. Returns false if it is not registered.
-    pub(in crate::hub) fn hear(&mut self, who: Identity, at: Time) -> bool {
+    pub(in crate::hub) fn record_contact(&mut self, who: Identity, at: Time) -> bool {
         self.all.get_mut(&who).map(|worker| worker.heard = at).is_some()
     }
 
     /// Records a heartbeat of a worker.
-    pub(in crate::hub) fn beat(&mut self, who: Identity, at: Time, window: u32) {
+    pub(in crate::hub) fn record_heartbeat(&mut self, who: Identity, at: Time, window: u32) {
         if let Some(worker) = self.all.get_mut(&who) {
             worker.rhythm.record_heartbeat(at, window);
         }
     }
 
     /// Sets the time of the next check for a worker's silence.
-    pub(in crate::hub) fn listen(&mut self, who: Identity, at: Time) {
+    pub(in crate::hub) fn set_silence_check(&mut self, who: Identity, at: Time) {
         if let Some(worker) = self.all.get_mut(&who) {
             worker.listen_at = at;
         }
     }
 
-    pub(super) fn set_rests(&mut self, who: Identity, programs: Vec<String>) {
+    pub(super) fn set_quarantines(&mut self, who: Identity, programs: Vec<String>) {
         if let Some(worker) = self.all.get_mut(&who) {
             worker.rests = programs;
         }
     }
 
     /// Excludes a blacklisted worker from further work.
-    pub(in crate::hub) fn bar(&mut self, who: Identity) {
+    pub(in crate::hub) fn exclude(&mut self, who: Identity) {
         if let Some(worker) = self.all.get_mut(&who) {
             worker.is_barred = true;
             let free_cores = worker.free_cores;
             self.ranking.update_load(who, Some(worker));
-            self.index(who, free_cores, false);
+            self.update_indexes(who, free_cores, false);
         }
     }
 
@@ -242,7 +243,7 @@ impl Workers {
         needs: &Needs,
         work: Duration,
     ) -> bool {
-        let Some(worker) = self.all.get_mut(&who).filter(|worker| worker.has_room(needs)) else {
+        let Some(worker) = self.all.get_mut(&who).filter(|worker| worker.has_capacity_for(needs)) else {
             return false;
         };
         let before = worker.free_cores;
@@ -251,7 +252,7 @@ impl Workers {
         worker.backlog += work;
         worker.copies.insert(copy);
         self.ranking.update_load(who, Some(worker));
-        self.move_over(who, before);
+        self.reindex_free_cores(who, before);
         true
     }
 
@@ -265,25 +266,25 @@ impl Workers {
     ) -> bool {
         let had_it = self.all.get_mut(&who).is_some_and(|worker| worker.copies.remove(&copy));
         if had_it {
-            self.free(who, needs, work);
+            self.free_capacity(who, needs, work);
         }
         had_it
     }
 
     /// Frees the capacity of a copy that stays with its worker.
-    pub(in crate::hub) fn free(&mut self, who: Identity, needs: &Needs, work: Duration) {
+    pub(in crate::hub) fn free_capacity(&mut self, who: Identity, needs: &Needs, work: Duration) {
         let Some(worker) = self.all.get_mut(&who) else { return };
         let before = worker.free_cores;
-        worker.free_cores = worker.free_cores.saturating_add(needs.cores).min(worker.capacity.slots());
+        worker.free_cores = worker.free_cores.saturating_add(needs.cores).min(worker.capacity.core_slots());
         worker.free_ram = worker.free_ram.saturating_add(needs.ram.0).min(worker.capacity.ram.0);
         worker.backlog = worker.backlog.saturating_sub(work);
         self.ranking.update_load(who, Some(worker));
-        self.move_over(who, before);
+        self.reindex_free_cores(who, before);
     }
 
     /// Adds a task to the line of a worker. Returns false, and changes nothing, if the worker is not
     /// registered.
-    pub(in crate::hub) fn line_up(&mut self, who: Identity, place: (Key, TaskId), spec: &Spec) -> bool {
+    pub(in crate::hub) fn enqueue_at(&mut self, who: Identity, place: (Key, TaskId), spec: &Spec) -> bool {
         let Some(worker) = self.all.get_mut(&who) else { return false };
         worker.line.insert(place);
         worker.line_cores += u64::from(spec.needs.cores);
@@ -294,7 +295,7 @@ impl Workers {
     }
 
     /// Removes a task from the line of a worker.
-    pub(in crate::hub) fn step_out(&mut self, who: Identity, place: (Key, TaskId), spec: &Spec) {
+    pub(in crate::hub) fn dequeue_at(&mut self, who: Identity, place: (Key, TaskId), spec: &Spec) {
         let Some(worker) = self.all.get_mut(&who).filter(|worker| worker.line.contains(&place)) else {
             return;
         };
@@ -306,21 +307,21 @@ impl Workers {
     }
 
     /// The workers with a free core, in descending order of their free cores.
-    pub(in crate::hub) fn idlest(&self) -> impl Iterator<Item = (Identity, &Worker)> {
+    pub(in crate::hub) fn by_most_free_cores(&self) -> impl Iterator<Item = (Identity, &Worker)> {
         self.by_room.iter().rev().filter_map(|(_, who)| Some((*who, self.worker(*who)?)))
     }
 
     /// The workers with room for these needs.
-    pub(in crate::hub) fn with_room(
+    pub(in crate::hub) fn with_capacity_for(
         &self,
         needs: &Needs,
-        walk: Walk,
+        walk: SearchOrder,
     ) -> impl Iterator<Item = (Identity, &Worker)> {
         let enough = (needs.cores.max(1), Identity(0));
         let (tight, loose, around) = match walk {
-            Walk::Tight => (Some(self.by_room.range(enough..)), None, None),
-            Walk::Loose => (None, Some(self.by_room.range(enough..).rev()), None),
-            Walk::From(first) => {
+            SearchOrder::Tight => (Some(self.by_room.range(enough..)), None, None),
+            SearchOrder::Loose => (None, Some(self.by_room.range(enough..).rev()), None),
+            SearchOrder::From(first) => {
                 let after = self.with_room.range(first..);
                 let before = self.with_room.range((Bound::Unbounded, Bound::Excluded(first)));
                 (None, None, Some(after.chain(before)))
@@ -329,32 +330,32 @@ impl Workers {
         let by_room = tight.into_iter().flatten().chain(loose.into_iter().flatten()).map(|(_, who)| who);
         let all = by_room.chain(around.into_iter().flatten());
         let found = all.filter_map(|who| Some((*who, self.worker(*who)?)));
-        found.filter(|(_, worker)| worker.has_room(needs))
+        found.filter(|(_, worker)| worker.has_capacity_for(needs))
     }
 
     /// The workers that could take a task with these needs, but have no room for it, in the order of their
     /// identities, wrapping around.
-    pub(in crate::hub) fn without_room(
+    pub(in crate::hub) fn without_capacity_for(
         &self,
         needs: &Needs,
-        walk: Walk,
+        walk: SearchOrder,
     ) -> impl Iterator<Item = (Identity, &Worker)> {
         let first = match walk {
-            Walk::From(first) => first,
-            Walk::Tight | Walk::Loose => self.after_last(),
+            SearchOrder::From(first) => first,
+            SearchOrder::Tight | SearchOrder::Loose => self.round_robin_start(),
         };
         let all = self.all.range(first..).chain(self.all.range(..first));
-        let found = all.filter(|(_, worker)| worker.could_take(needs) && !worker.has_room(needs));
+        let found = all.filter(|(_, worker)| worker.could_take(needs) && !worker.has_capacity_for(needs));
         found.map(|(who, worker)| (*who, &**worker))
     }
 
     /// The first identity after the worker that was chosen last.
-    pub(in crate::hub) fn after_last(&self) -> Identity {
+    pub(in crate::hub) fn round_robin_start(&self) -> Identity {
         Identity(self.last.map_or(0, |last| last.0.saturating_add(1)))
     }
 
     /// All workers, or those with a free core, in the order of their identities from `first` on, wrapping around.
-    pub(in crate::hub) fn around(
+    pub(in crate::hub) fn ids_from(
         &self,
         first: Identity,
         needs_free_core: bool,
@@ -399,17 +400,17 @@ impl Workers {
     }
 
     /// The highest identity of a worker with room, as a bound for a random start.
-    pub(in crate::hub) fn highest(&self) -> Option<Identity> {
+    pub(in crate::hub) fn highest_available_id(&self) -> Option<Identity> {
         self.with_room.last().copied()
     }
 
     /// The highest identity of all workers.
-    pub(in crate::hub) fn last_name(&self) -> Option<Identity> {
+    pub(in crate::hub) fn highest_id(&self) -> Option<Identity> {
         self.all.keys().next_back().copied()
     }
 
     /// Whether the indexes match the workers.
-    pub(in crate::hub) fn is_sound(&self) -> bool {
+    pub(in crate::hub) fn are_indexes_consistent(&self) -> bool {
         let open = || self.all.iter().filter(|(_, worker)| !worker.is_barred && worker.free_cores > 0);
         open().map(|(who, worker)| (worker.free_cores, *who)).collect::<OrderedSet<_>>() == self.by_room
             && open().map(|(who, _)| who).eq(&self.with_room)

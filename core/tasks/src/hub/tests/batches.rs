@@ -44,14 +44,14 @@ impl Bench {
 
     /// The same with the decisions of 709f9ef, which replace a lost run at once.
     fn before_strays(parameters: &Parameters, workers: u64) -> Self {
-        let mut bench = Self::with(Arc::new(rules(parameters, Validation::None).of_version(6)));
+        let mut bench = Self::with(Arc::new(rules(parameters, Validation::None).for_protocol(6)));
         (1..=workers).for_each(|worker| bench.boot(worker));
         bench
     }
 
     fn of_version(version: u16, workers: u64) -> Self {
         let mut bench =
-            Self::with(Arc::new(rules(&Parameters::default(), Validation::None).of_version(version)));
+            Self::with(Arc::new(rules(&Parameters::default(), Validation::None).for_protocol(version)));
         (1..=workers).for_each(|worker| bench.boot(worker));
         bench
     }
@@ -124,7 +124,7 @@ impl Bench {
     }
 
     fn rested(&self) -> Vec<String> {
-        self.hub.rested_workers().collect()
+        self.hub.describe_quarantined().collect()
     }
 
     fn wait(&self, task: u64) -> String {
@@ -277,7 +277,7 @@ fn a_rerun_keeps_dependencies_avoids_the_failed_worker_and_happens_once() {
 #[test]
 fn validated_tasks_lose_their_input_from_the_upgrade_on() {
     let latest = rules(&deployed(), Validation::None);
-    let mut bench = Bench::with(Arc::new(latest.of_version(5)));
+    let mut bench = Bench::with(Arc::new(latest.for_protocol(5)));
     let call = |bench: &Bench, task| Arc::clone(&bench.hub.task(TaskId(task)).unwrap().spec.call);
     bench.boot(1);
     bench.submit(vec![program(0, 0), Spec { call: Call::stand_in(vec![1; 1_000]), ..spec(1) }], vec![]);

@@ -498,7 +498,7 @@ fn an_audit_finds_what_is_wrong() {
     };
     assert_eq!(broken(&|state| needs(state, 2)), reservation);
     let gone = |state: &mut State| {
-        state.copies.get_mut(&copy).expect("it is there").slot = state::SlotState::Gone;
+        state.copies.get_mut(&copy).expect("it is there").slot = state::CopyState::Gone;
     };
     assert_eq!(broken(&gone), Err(Breach::Copy(copy)));
     let twice = |state: &mut State| {

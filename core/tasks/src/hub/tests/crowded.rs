@@ -94,7 +94,7 @@ fn a_task_that_further_copies_decide_is_counted() {
 fn a_plan_of_earlier_decisions_ends_beside_a_new_one() {
     let mut bench = cluster(DagPolicy::Heft, &[1, 2]);
     let latest = Arc::clone(bench.hub.rules());
-    bench.apply(latest.compatible().event());
+    bench.apply(latest.as_compatible().event());
     fork_join(&mut bench, 5, 1);
     let mut ran = OrderedMap::new();
     bench.work_for(SECOND * 15, &mut ran);

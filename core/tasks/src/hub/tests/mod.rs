@@ -114,13 +114,13 @@ impl Bench {
                 && !task.is_promised_to(who)
                 && !state.task_avoids(who, *id)
                 && state.workers.worker(who).is_some_and(|worker| match self.hub.rules.hub.binding {
-                    Binding::Late => worker.has_room(&task.spec.needs),
+                    Binding::Late => worker.has_capacity_for(&task.spec.needs),
                     Binding::Push => worker.could_take(&task.spec.needs),
                 })
         };
         let first = |(who, worker): (Identity, &state::workers::Worker)| {
             let (_, id) = worker.line.first()?;
-            worker.has_room(&state.tasks[id].spec.needs).then_some((*id, who))
+            worker.has_capacity_for(&state.tasks[id].spec.needs).then_some((*id, who))
         };
         if let Some(found) = state.workers.iter().find_map(first) {
             return Some(found);
@@ -137,7 +137,7 @@ impl Bench {
             let waits = |other: &TaskId| {
                 let task = &state.tasks[other];
                 let cores = if state.extras.spans(*other) { 1 } else { task.spec.needs.cores };
-                (task.key, *other) < key && worker.could_share(&task.spec.needs, cores)
+                (task.key, *other) < key && worker.could_provide_cores(&task.spec.needs, cores)
             };
             is_strict && (!worker.line.is_empty() || state.queue.tasks().any(|other| waits(&other)))
         };

@@ -272,7 +272,7 @@ fn workflows_stand_in_the_queue_as_one() {
 #[test]
 fn a_workflow_too_large_for_a_plan_of_earlier_decisions_is_ranked() {
     let mut bench = planned(DagPolicy::Heft);
-    bench.apply(bench.hub.rules().compatible().event());
+    bench.apply(bench.hub.rules().as_compatible().event());
     bench.join_with_speed(1, 1);
     let count = PLANNED_TASKS_MAX as u64 + 1;
     // Each takes a little longer than the one before; the last one needs the one before it.

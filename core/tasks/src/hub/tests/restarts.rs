@@ -106,7 +106,7 @@ fn a_task_that_crashes_its_workers_fails_after_four_attempts() {
 #[test]
 fn under_the_previous_rules_the_task_waits_until_they_are_upgraded() {
     let latest = usual(Validation::None);
-    let mut bench = started(Arc::new(latest.compatible()), 1);
+    let mut bench = started(Arc::new(latest.as_compatible()), 1);
     bench.restart(1);
     assert_eq!(bench.stage(0), TaskStage::Queued);
     bench.apply(latest.event());

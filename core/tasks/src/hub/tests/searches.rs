@@ -72,8 +72,13 @@ fn logged_decisions_from_6_on_stay_when_a_term_opens_with_earlier_ones() {
         bench.apply(rules.event());
         bench.hub.rules().decisions()
     };
-    let logged =
-        [&latest.compatible(), &latest.of_version(4), &latest.compatible(), &latest, &latest.compatible()];
+    let logged = [
+        &latest.as_compatible(),
+        &latest.for_protocol(4),
+        &latest.as_compatible(),
+        &latest,
+        &latest.as_compatible(),
+    ];
     assert_eq!(logged.map(&mut decisions_after), [4, 5, 4, 8, 8]);
 }
 

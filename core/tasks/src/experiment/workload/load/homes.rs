@@ -4,7 +4,7 @@ use seedbed_contract::{Dice, NodeId};
 
 use super::Load;
 use crate::cluster::Command;
-use crate::hub::state::jobs::Homes;
+use crate::hub::state::jobs::InputLocations;
 
 impl Load {
     pub(crate) const fn offloads(&self) -> bool {
@@ -29,8 +29,12 @@ impl Load {
         };
         let worker = |nth| NodeId(self.first_worker + nth);
         let holders = tasks.iter().flat_map(|_| self.draw_holders(self.workers, worker, dice)).collect();
-        Homes { origin: self.offloads().then_some(Homes::RECEIVER), is_from_hub: false, holders }
-            .append_to(&mut profiles, tasks.len());
+        InputLocations {
+            origin: self.offloads().then_some(InputLocations::RECEIVER),
+            is_from_hub: false,
+            holders,
+        }
+        .append_to(&mut profiles, tasks.len());
         Command::SubmitProfiled { user, tasks, edges, profiles, wait }
     }
 
@@ -42,7 +46,7 @@ impl Load {
         dice: &mut Dice<'_>,
     ) {
         let Command::SubmitProfiled { tasks, profiles, .. } = command else { return };
-        let Some(mut homes) = Homes::among(profiles, tasks.len()) else { return };
+        let Some(mut homes) = InputLocations::from_profiles(profiles, tasks.len()) else { return };
         if homes.holders.iter().copied().all(is_member) {
             return;
         }

@@ -87,7 +87,7 @@ fn a_run_that_returns_after_the_end_of_its_task_is_not_stopped() {
     for _ in 0..2 {
         assert!(!bench.hub.is_useless(copy));
         bench.reconnect(1);
-        assert!(bench.hub.is_spared(copy) && bench.warning(0).ends_with("its run on n1 has not ended"));
+        assert!(bench.hub.must_run_to_end(copy) && bench.warning(0).ends_with("its run on n1 has not ended"));
         bench.cut_off(1);
     }
     bench.answer(1, 0, "done");
@@ -182,9 +182,9 @@ fn a_task_that_has_lost_its_input_does_not_run_again() {
 
 #[test]
 fn the_status_warns_until_the_upgrade_is_complete() {
-    let (_, warning) = Bench::before_strays(&deployed(), 1).hub.concerns().remove(0);
+    let (_, warning) = Bench::before_strays(&deployed(), 1).hub.operator_warnings().remove(0);
     assert!(warning.contains("start a program twice"));
-    assert_eq!(Bench::farm(&deployed(), 1).hub.concerns(), []);
+    assert_eq!(Bench::farm(&deployed(), 1).hub.operator_warnings(), []);
 }
 
 #[test]

@@ -197,7 +197,7 @@ fn a_large_workflow_takes_as_many_steps_as_under_the_built_in_policy() {
         let mut sliced = SlicedEvent::default();
         (1..100)
             .find(|_| {
-                sliced.advance(&mut bench.hub, (Time::ZERO, 0), &event, &mut Vec::new(), &mut { BUDGET })
+                sliced.advance(&mut bench.hub, (Time::ZERO, 0), &event, &mut Vec::new(), &mut { STEP_BUDGET })
             })
             .expect("it ends")
     };

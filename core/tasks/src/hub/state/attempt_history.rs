@@ -13,12 +13,12 @@ use crate::program::{FailureKind, ProgramCall};
 use crate::trust::Identity;
 
 /// Dropping an input of up to this many bytes would free about as much as the trail takes.
-const KEPT_INPUT_MAX: usize = 256;
+const KEPT_INPUT_BYTES_MAX: usize = 256;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Trail {
+pub(in crate::hub) struct AttemptHistory {
     /// At most one for each worker.
-    pub(in crate::hub) setbacks: Vec<Setback>,
+    pub(in crate::hub) setbacks: Vec<FailureAtWorker>,
     /// The attempts that have cost no retry.
     pub(in crate::hub) free_attempts: u32,
     /// Those among them that have ended by failed starts.
@@ -33,7 +33,7 @@ pub(in crate::hub) struct Trail {
 
 /// The failures of a task at one worker. All but `count` describe the latest.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Setback {
+pub(in crate::hub) struct FailureAtWorker {
     pub(in crate::hub) worker: Identity,
     pub(in crate::hub) count: u32,
     pub(in crate::hub) kind: FailureKind,
@@ -55,20 +55,20 @@ impl Task {
     /// No route returns an input. Before decisions 8, only a failed task can run again.
     fn has_needless_input(&self) -> bool {
         matches!(self.stage, TaskStage::Validated(_) | TaskStage::Cancelled)
-            && self.spec.call.argument.len() > KEPT_INPUT_MAX
+            && self.spec.call.argument.len() > KEPT_INPUT_BYTES_MAX
     }
 }
 
 impl State {
-    pub(in crate::hub) fn trail_mut(&mut self, id: TaskId) -> &mut Trail {
+    pub(in crate::hub) fn attempt_history_mut(&mut self, id: TaskId) -> &mut AttemptHistory {
         debug_assert!(self.tasks.get(&id).is_some(), "the trail of {id:?} would stay for ever");
         if self.trails.get(&id).is_none() {
-            self.trails.insert(id, Trail::default());
+            self.trails.insert(id, AttemptHistory::default());
         }
         self.trails.get_mut(&id).expect("it was just inserted")
     }
 
-    pub(in crate::hub) fn setbacks(&self, id: TaskId) -> &[Setback] {
+    pub(in crate::hub) fn failures_of(&self, id: TaskId) -> &[FailureAtWorker] {
         self.trails.get(&id).map_or(&[], |trail| &trail.setbacks)
     }
 
@@ -87,7 +87,7 @@ impl State {
     /// Frees the input of a task that has ended, unless it is short or still needed. The values of a program stay.
     pub(in crate::hub) fn drop_input(&mut self, id: TaskId) {
         if let Some(task) = self.tasks.get(&id).filter(|task| task.has_needless_input()) {
-            self.trail_mut(id).fingerprint = Some(stand_in(&task.spec.call.argument).into());
+            self.attempt_history_mut(id).fingerprint = Some(stand_in(&task.spec.call.argument).into());
             self.clear_input(id);
         }
     }

@@ -11,7 +11,7 @@ use crate::hub::planning::plan_execution::PlannedRuns;
 use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Supplement {
+pub(in crate::hub) struct StateSinceV6 {
     /// When copies were assigned. Only for plans and batch policies, which need their ends, and for time sharing, which moves it.
     pub(in crate::hub) started: OrderedMap<CopyId, Time>,
     pub(in crate::hub) turns: PlannedRuns,
@@ -20,7 +20,7 @@ pub(in crate::hub) struct Supplement {
 
 impl State {
     /// The time that is left of a copy that takes `length` in all. One with an unknown start has just begun.
-    pub(in crate::hub) fn remaining(&self, copy: CopyId, length: Duration) -> Duration {
+    pub(in crate::hub) fn remaining_time(&self, copy: CopyId, length: Duration) -> Duration {
         (self.supplement.started.get(&copy).copied().unwrap_or(self.now) + length).since(self.now)
     }
 

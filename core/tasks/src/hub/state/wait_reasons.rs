@@ -7,7 +7,7 @@ use crate::program::{Failure, TAG_PREFIX, values_tag};
 use crate::trust::Identity;
 
 /// A sentence names at most this many workers.
-const NAMED_MAX: usize = 5;
+const NAMED_WORKERS_MAX: usize = 5;
 
 /// What an open task waits for.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -20,49 +20,53 @@ pub struct Wait {
 
 impl State {
     /// None if the task runs, or has ended.
-    pub(super) fn wait_of(&self, id: TaskId, task: &Task) -> Option<Wait> {
-        let passing = |what: String| Some(Wait { what, is_blocked: false });
+    pub(super) fn wait_reason(&self, id: TaskId, task: &Task) -> Option<Wait> {
+        let unblocked = |what: String| Some(Wait { what, is_blocked: false });
         match task.stage {
             TaskStage::Waiting => {
                 let is_open = |id: &TaskId| self.tasks.get(id).is_some_and(|task| !task.stage.is_final());
                 let first = task.dependencies.iter().map(|(id, _)| *id).find(is_open)?;
-                passing(format!("task {}, which it depends on", first.0))
+                unblocked(format!("task {}, which it depends on", first.0))
             }
             TaskStage::Resting => {
-                passing(format!("the end of the pause before its next attempt{}", last_error(task)))
+                unblocked(format!("the end of the pause before its next attempt{}", error_suffix(task)))
             }
-            TaskStage::Queued if self.strays.blocking(id).next().is_some() => {
-                let workers = names(self.strays.blocking(id).map(|run| run.worker))?;
-                let is_away = self.strays.blocking(id).any(|run| self.workers.worker(run.worker).is_none());
+            TaskStage::Queued if self.strays.blocking_runs(id).next().is_some() => {
+                let workers = worker_names(self.strays.blocking_runs(id).map(|run| run.worker))?;
+                let is_away =
+                    self.strays.blocking_runs(id).any(|run| self.workers.worker(run.worker).is_none());
                 let what =
                     if is_away { "its run at a worker that is away:" } else { "the end of its run on" };
-                Some(Wait { what: format!("{what} {workers}{}", last_error(task)), is_blocked: is_away })
+                Some(Wait { what: format!("{what} {workers}{}", error_suffix(task)), is_blocked: is_away })
             }
             TaskStage::Queued if self.has_program_failed(id, task) => {
-                let workers = names(self.lost_runners(task).map(|(who, _)| who))?;
-                passing(format!("its run at a worker that is away: {workers}{}", last_error(task)))
+                let workers = worker_names(self.lost_runners(task).map(|(who, _)| who))?;
+                unblocked(format!("its run at a worker that is away: {workers}{}", error_suffix(task)))
             }
             TaskStage::Queued => {
                 let mut suitable =
                     self.workers.iter().map(|(who, _)| who).filter(|who| self.is_suitable(*who, id, task));
                 if suitable.all(|who| self.is_excluded(who, id)) {
-                    Some(Wait { what: self.missing_worker(id, task) + &last_error(task), is_blocked: true })
-                } else if self.setbacks(id).iter().any(|setback| self.task_avoids(setback.worker, id)) {
-                    passing(format!("room at a worker that has not failed it{}", last_error(task)))
+                    Some(Wait {
+                        what: self.describe_missing_worker(id, task) + &error_suffix(task),
+                        is_blocked: true,
+                    })
+                } else if self.failures_of(id).iter().any(|setback| self.task_avoids(setback.worker, id)) {
+                    unblocked(format!("room at a worker that has not failed it{}", error_suffix(task)))
                 } else {
-                    passing("its turn, and free cores and memory at a worker".into())
+                    unblocked("its turn, and free cores and memory at a worker".into())
                 }
             }
             _ => None,
         }
     }
 
-    fn missing_worker(&self, id: TaskId, task: &Task) -> String {
+    fn describe_missing_worker(&self, id: TaskId, task: &Task) -> String {
         let needs = &task.spec.needs;
-        if let Some(resting) = names(self.quarantined_workers(id, task)) {
+        if let Some(resting) = worker_names(self.quarantined_workers(id, task)) {
             return format!("a worker that is rested: {resting}");
         }
-        if let Some(absent) = names(self.awaited_workers(id, task).map(|(who, _)| who)) {
+        if let Some(absent) = worker_names(self.awaited_workers(id, task).map(|(who, _)| who)) {
             return format!("a worker that is away: {absent}");
         }
         if task.votes.seats().next().is_some() {
@@ -72,12 +76,12 @@ impl State {
         if known.is_empty() {
             return "a worker, because none has registered".into();
         }
-        lacking_capacity(needs, known).unwrap_or_else(|| "a worker that is trusted enough".into())
+        describe_unmet_need(needs, known).unwrap_or_else(|| "a worker that is trusted enough".into())
     }
 }
 
 /// The first need that none of these capacities meets, together with the needs before it.
-fn lacking_capacity(needs: &Needs, mut capacities: Vec<&Capacity>) -> Option<String> {
+fn describe_unmet_need(needs: &Needs, mut capacities: Vec<&Capacity>) -> Option<String> {
     for tag in &needs.tags {
         capacities.retain(|capacity| capacity.tags.contains(tag));
         if capacities.is_empty() {
@@ -103,7 +107,7 @@ fn lacking_capacity(needs: &Needs, mut capacities: Vec<&Capacity>) -> Option<Str
         .then(|| format!("a worker with {} of memory: the largest suitable one has {ram}", needs.ram))
 }
 
-fn last_error(task: &Task) -> String {
+fn error_suffix(task: &Task) -> String {
     let Some(error) = task.history.error.as_deref() else { return String::new() };
     match Failure::of(error) {
         Some(failure) => format!("; earlier, {failure}"),
@@ -111,13 +115,13 @@ fn last_error(task: &Task) -> String {
     }
 }
 
-pub(super) fn names(workers: impl Iterator<Item = Identity>) -> Option<String> {
-    listed(workers.map(|who| node(who).to_string()))
+pub(super) fn worker_names(workers: impl Iterator<Item = Identity>) -> Option<String> {
+    join_first_few(workers.map(|who| node(who).to_string()))
 }
 
 /// The first few of these, if there are any.
-pub(super) fn listed(mut items: impl Iterator<Item = String>) -> Option<String> {
-    let first: Vec<String> = items.by_ref().take(NAMED_MAX).collect();
+pub(super) fn join_first_few(mut items: impl Iterator<Item = String>) -> Option<String> {
+    let first: Vec<String> = items.by_ref().take(NAMED_WORKERS_MAX).collect();
     let more = if items.next().is_some() { " and more" } else { "" };
     (!first.is_empty()).then(|| first.join(", ") + more)
 }

@@ -4,16 +4,16 @@ use seedbed_contract::Time;
 use seedbed_contract::ordered::OrderedMap;
 use serde::{Deserialize, Serialize};
 
-use super::trail::Run;
-use super::waiting::names;
-use super::{SlotState, State, Task};
+use super::attempt_history::Run;
+use super::wait_reasons::worker_names;
+use super::{CopyState, State, Task};
 use crate::hub::{CopyId, Hub, TaskId};
 use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Strays {
+pub(in crate::hub) struct OrphanedRuns {
     /// By their task, or by the latest task that runs it again. No list is empty.
-    pub(in crate::hub) by_task: OrderedMap<TaskId, Vec<Stray>>,
+    pub(in crate::hub) by_task: OrderedMap<TaskId, Vec<OrphanedRun>>,
     /// The runs that were unconfirmed when their task was started again.
     pub(in crate::hub) overlapped: OrderedMap<TaskId, Vec<Run>>,
     /// The time of the one [`Alarm::Strays`](super::Alarm::Strays).
@@ -24,15 +24,15 @@ pub(in crate::hub) struct Strays {
 
 /// A run whose end the hub has not heard of.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) struct Stray {
+pub(in crate::hub) struct OrphanedRun {
     pub(in crate::hub) run: Run,
-    pub(in crate::hub) state: StrayState,
+    pub(in crate::hub) state: OrphanState,
     /// Only such a run is stopped. A program that is killed may remove or truncate what its twin has written.
     pub(in crate::hub) is_cancelled: bool,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(in crate::hub) enum StrayState {
+pub(in crate::hub) enum OrphanState {
     /// Its worker is lost, or its lease is over. The task waits for news.
     Awaited { since: Time },
     /// That wait is over.
@@ -41,18 +41,18 @@ pub(in crate::hub) enum StrayState {
     Connected,
 }
 
-impl Strays {
-    pub(in crate::hub) fn of(&self, id: TaskId) -> impl Iterator<Item = &Stray> {
+impl OrphanedRuns {
+    pub(in crate::hub) fn of_task(&self, id: TaskId) -> impl Iterator<Item = &OrphanedRun> {
         self.by_task.get(&id).into_iter().flatten()
     }
 
-    pub(in crate::hub) fn all_mut(&mut self) -> impl Iterator<Item = &mut Stray> {
+    pub(in crate::hub) fn all_mut(&mut self) -> impl Iterator<Item = &mut OrphanedRun> {
         self.by_task.values_mut().flatten()
     }
 
     /// The runs that keep a task from starting again.
-    pub(in crate::hub) fn blocking(&self, id: TaskId) -> impl Iterator<Item = Run> {
-        self.of(id).filter(|stray| stray.state != StrayState::Unconfirmed).map(|stray| stray.run)
+    pub(in crate::hub) fn blocking_runs(&self, id: TaskId) -> impl Iterator<Item = Run> {
+        self.of_task(id).filter(|stray| stray.state != OrphanState::Unconfirmed).map(|stray| stray.run)
     }
 
     /// Removes the runs that have ended, or hold a lease again. Returns their tasks.
@@ -67,7 +67,7 @@ impl Strays {
         tasks
     }
 
-    pub(in crate::hub) fn is_spared(&self, copy: CopyId) -> bool {
+    pub(in crate::hub) fn must_run_to_end(&self, copy: CopyId) -> bool {
         self.by_task.values().flatten().any(|stray| stray.run.copy == copy && !stray.is_cancelled)
     }
 
@@ -79,7 +79,7 @@ impl Strays {
 
 impl State {
     /// Whether a copy at a registered worker is the run of a program that must neither overlap with another nor be stopped.
-    pub(in crate::hub) fn has_effects(&self, copy: CopyId) -> bool {
+    pub(in crate::hub) fn has_side_effects(&self, copy: CopyId) -> bool {
         self.copies.get(&copy).filter(|it| it.call.is_program()).is_some_and(|assignment| {
             let worker = self.workers.worker(assignment.worker);
             worker.is_some_and(|worker| !worker.capacity.is_idempotent(assignment.needs.program()))
@@ -88,27 +88,27 @@ impl State {
 
     /// Whether a connected worker has a run of the task whose effects are not over.
     pub(in crate::hub) fn has_connected_run(&self, id: TaskId, task: &Task) -> bool {
-        let is_live = |copy: &CopyId| self.copies.get(copy).is_some_and(|it| it.slot == SlotState::Live);
-        task.copies.iter().any(|copy| is_live(copy) && self.has_effects(*copy))
-            || self.strays.of(id).any(|stray| stray.state == StrayState::Connected)
+        let is_live = |copy: &CopyId| self.copies.get(copy).is_some_and(|it| it.slot == CopyState::Live);
+        task.copies.iter().any(|copy| is_live(copy) && self.has_side_effects(*copy))
+            || self.strays.of_task(id).any(|stray| stray.state == OrphanState::Connected)
     }
 
     /// Why the files of a task may not be what its stage suggests, in words for its user.
     pub(super) fn warning_of(&self, id: TaskId, task: &Task) -> Option<String> {
         let overlapped = self.strays.overlapped.get(&id).into_iter().flatten().map(|run| run.worker);
-        let overlap = names(overlapped).map(|workers| {
+        let overlap = worker_names(overlapped).map(|workers| {
             format!("it was started again while {workers} was away, so its runs may overlap: check its files")
         });
         // An open task says that it waits for the others.
-        let (connected, silent): (Vec<&Stray>, Vec<&Stray>) = self
+        let (connected, silent): (Vec<&OrphanedRun>, Vec<&OrphanedRun>) = self
             .strays
-            .of(id)
-            .filter(|stray| task.stage.is_final() || stray.state == StrayState::Unconfirmed)
-            .partition(|stray| stray.state == StrayState::Connected);
-        let unconfirmed = names(silent.iter().map(|stray| stray.run.worker))
+            .of_task(id)
+            .filter(|stray| task.stage.is_final() || stray.state == OrphanState::Unconfirmed)
+            .partition(|stray| stray.state == OrphanState::Connected);
+        let unconfirmed = worker_names(silent.iter().map(|stray| stray.run.worker))
             .map(|workers| format!("its run on {workers} is unconfirmed, and may still have effects"));
         let running =
-            names(connected.iter().filter(|stray| !stray.is_cancelled).map(|stray| stray.run.worker))
+            worker_names(connected.iter().filter(|stray| !stray.is_cancelled).map(|stray| stray.run.worker))
                 .map(|workers| format!("its run on {workers} has not ended"));
         let sentences: Vec<String> = [overlap, unconfirmed, running].into_iter().flatten().collect();
         (!sentences.is_empty()).then(|| sentences.join("; "))
@@ -119,13 +119,13 @@ impl Hub {
     /// Whether a worker, registered or lost, may be running a program that must not overlap with another run.
     pub(crate) fn has_native_runs(&self, who: Identity) -> bool {
         let mut copies = self.state.workers.worker(who).into_iter().flat_map(|worker| worker.copies.iter());
-        self.rules.tracks_strays()
-            && (copies.any(|copy| self.state.has_effects(*copy))
+        self.rules.tracks_orphaned_runs()
+            && (copies.any(|copy| self.state.has_side_effects(*copy))
                 || self.state.strays.by_task.values().flatten().any(|stray| stray.run.worker == who))
     }
 
     /// Whether a worker must be left to finish a copy whose result the hub no longer needs.
-    pub(crate) fn is_spared(&self, copy: CopyId) -> bool {
-        self.state.strays.is_spared(copy)
+    pub(crate) fn must_run_to_end(&self, copy: CopyId) -> bool {
+        self.state.strays.must_run_to_end(copy)
     }
 }

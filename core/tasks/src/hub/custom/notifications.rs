@@ -3,13 +3,13 @@
 use seedbed_contract::policy::Call;
 use seedbed_contract::{Duration, Time};
 
-use super::Custom;
+use super::CustomPolicies;
 use crate::hub::{CopyId, TaskId, TaskStage, Transition};
 use crate::policy::{CopyResult, Ending, Outcome};
 use crate::trust::{Identity, Judgement};
 
 /// Calls a hook of each policy. Their traits have the same hooks, but no common supertrait.
-macro_rules! tell_all {
+macro_rules! notify_policies {
     ($step:ident, $custom:ident . $hook:ident($($argument:expr),+)) => {{
         let input = ($($argument,)+);
         let call = Call::of_hook(stringify!($hook), $step.state.now, &input);
@@ -31,7 +31,7 @@ macro_rules! tell_all {
     }};
 }
 
-impl Custom {
+impl CustomPolicies {
     /// Notes a copy whose lease has this end and length.
     pub(in crate::hub) fn note_lease(&mut self, copy: CopyId, end: Time, length: Duration) {
         self.assigned_at.insert(copy, Time(end.0.saturating_sub(length.as_nanos())));
@@ -39,41 +39,41 @@ impl Custom {
 }
 
 impl Transition<'_> {
-    pub(in crate::hub) fn tell_assigned(&mut self, id: TaskId, worker: Identity) {
+    pub(in crate::hub) fn notify_assigned(&mut self, id: TaskId, worker: Identity) {
         let Some(custom) = &mut self.custom else { return };
         let Some(task) = self.state.task_record(id) else { return };
-        tell_all!(self, custom.on_assigned(&task, worker));
-        self.outdate_keys();
+        notify_policies!(self, custom.on_assigned(&task, worker));
+        self.mark_keys_stale();
     }
 
     /// Reports the end of a copy that the hub still knows, unless its lease has ended before.
-    pub(in crate::hub) fn tell_result(&mut self, copy: CopyId, outcome: Outcome) {
+    pub(in crate::hub) fn notify_result(&mut self, copy: CopyId, outcome: Outcome) {
         let Some(custom) = &mut self.custom else { return };
         let Some(assigned_at) = custom.assigned_at.remove(&copy) else { return };
         let Some(assignment) = self.state.copies.get(&copy) else { return };
         let Some(task) = self.state.task_record(assignment.task) else { return };
         let result = CopyResult::new(assignment.worker, outcome, self.state.now.since(assigned_at));
-        tell_all!(self, custom.on_result(&task, &result));
+        notify_policies!(self, custom.on_result(&task, &result));
     }
 
     /// Reports the end of all copies of a task.
-    pub(in crate::hub) fn tell_revoked(&mut self, id: TaskId) {
+    pub(in crate::hub) fn notify_revoked(&mut self, id: TaskId) {
         if self.custom.is_some()
             && let Some(task) = self.state.tasks.get(&id)
         {
             for copy in task.copies.clone() {
-                self.tell_result(copy, Outcome::Revoked);
+                self.notify_result(copy, Outcome::Revoked);
             }
         }
     }
 
-    pub(in crate::hub) fn tell_judged(&mut self, id: TaskId, worker: Identity, judgement: Judgement) {
+    pub(in crate::hub) fn notify_judged(&mut self, id: TaskId, worker: Identity, judgement: Judgement) {
         let Some(custom) = &mut self.custom else { return };
         let Some(task) = self.state.task_record(id) else { return };
-        tell_all!(self, custom.on_judged(&task, worker, judgement));
+        notify_policies!(self, custom.on_judged(&task, worker, judgement));
     }
 
-    pub(in crate::hub) fn tell_finished(&mut self, id: TaskId, stage: TaskStage) {
+    pub(in crate::hub) fn notify_finished(&mut self, id: TaskId, stage: TaskStage) {
         let Some(custom) = &mut self.custom else { return };
         let Some(task) = self.state.task_record(id) else { return };
         custom.tuples.remove(id);
@@ -82,17 +82,17 @@ impl Transition<'_> {
             TaskStage::Cancelled => Ending::Cancelled,
             _ => Ending::Failed,
         };
-        tell_all!(self, custom.on_finished(&task, ending));
+        notify_policies!(self, custom.on_finished(&task, ending));
     }
 
-    pub(in crate::hub) fn tell_joined(&mut self, who: Identity) {
+    pub(in crate::hub) fn notify_worker_joined(&mut self, who: Identity) {
         let Some(custom) = &mut self.custom else { return };
         let worker = self.state.worker_record(who, self.rules);
-        tell_all!(self, custom.on_worker_joined(&worker));
+        notify_policies!(self, custom.on_worker_joined(&worker));
     }
 
-    pub(in crate::hub) fn tell_lost(&mut self, worker: Identity) {
+    pub(in crate::hub) fn notify_worker_lost(&mut self, worker: Identity) {
         let Some(custom) = &mut self.custom else { return };
-        tell_all!(self, custom.on_worker_lost(worker));
+        notify_policies!(self, custom.on_worker_lost(worker));
     }
 }

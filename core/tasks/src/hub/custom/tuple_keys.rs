@@ -12,25 +12,25 @@ use crate::policy::Tuple;
 /// Finite keys have positions of less than this magnitude.
 pub(super) const POSITION_MAX: i128 = 1 << 105;
 /// The distance between neighbours after a renumbering, and of a new first or last tuple.
-const SPACING: i128 = 1 << 72;
+const POSITION_SPACING: i128 = 1 << 72;
 /// A tuple between two others stays this close to the smaller one, because keys mostly grow with time.
-const STEP_MAX: i128 = 1 << 48;
+const INSERT_GAP_MAX: i128 = 1 << 48;
 
 /// The tuples of unfinished tasks.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
-pub(super) struct Tuples {
-    labels: OrderedMap<Tuple, Label>,
+pub(super) struct TupleKeys {
+    labels: OrderedMap<Tuple, TuplePosition>,
     by_task: OrderedMap<TaskId, Tuple>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
-struct Label {
+struct TuplePosition {
     position: i128,
     /// The number of tasks with this tuple.
     tasks: u32,
 }
 
-impl Tuples {
+impl TupleKeys {
     pub(super) const fn is_empty(&self) -> bool {
         self.labels.is_empty()
     }
@@ -44,9 +44,9 @@ impl Tuples {
         let previous = self.labels.range::<Tuple>(..tuple).next_back().map(|(_, label)| label.position);
         let position = match (previous, next) {
             (None, None) => 0,
-            (None, Some(next)) => next - SPACING,
-            (Some(previous), None) => previous + SPACING,
-            (Some(previous), Some(next)) => previous + ((next - previous) / 2).min(STEP_MAX),
+            (None, Some(next)) => next - POSITION_SPACING,
+            (Some(previous), None) => previous + POSITION_SPACING,
+            (Some(previous), Some(next)) => previous + ((next - previous) / 2).min(INSERT_GAP_MAX),
         };
         (Some(position) != previous && position.abs() < POSITION_MAX).then_some(position)
     }
@@ -55,7 +55,7 @@ impl Tuples {
     pub(super) fn insert(&mut self, id: TaskId, tuple: &Tuple, position: i128) {
         if self.by_task.get(&id) != Some(tuple) {
             self.remove(id);
-            self.labels.entry(tuple.clone()).or_insert(Label { position, tasks: 0 }).tasks += 1;
+            self.labels.entry(tuple.clone()).or_insert(TuplePosition { position, tasks: 0 }).tasks += 1;
             self.by_task.insert(id, tuple.clone());
         }
     }
@@ -71,7 +71,7 @@ impl Tuples {
     /// Makes room between all neighbours. Returns the new position of each task.
     pub(super) fn renumber(&mut self) -> Vec<(TaskId, i128)> {
         for (nth, label) in self.labels.values_mut().enumerate() {
-            label.position = nth as i128 * SPACING;
+            label.position = nth as i128 * POSITION_SPACING;
         }
         self.by_task.iter().map(|(id, tuple)| (*id, self.labels[tuple].position)).collect()
     }

@@ -1,11 +1,11 @@
-//! Dispatch in the order of the queue, for policies under which a waiting task keeps workers from later ones.
+//! Dispatch in the order of the queue, for policies under which a waiting task holds workers back from later tasks.
 //!
-//! `fifo` is first come, first served: no task starts on a worker for which an earlier one waits. `easy` is EASY
-//! backfilling (Lifka, JSSPP 1995): only the first task in line has a claim, see `easy.rs`. Tasks that may span several
-//! workers are dispatched here under every policy.
+//! `fifo` is first come, first served: no task starts on a worker for which an earlier one waits. `easy` is EASY backfilling (Lifka, JSSPP
+//! 1995): only the first waiting task has a reservation, see `easy.rs`. Tasks that may span several workers are dispatched here under every
+//! policy.
 //!
-//! If all unfinished tasks need the same number of cores and the same memory, a worker that has no room for one has none
-//! for the others. Then the order needs no care, and `dispatch` considers only what has changed.
+//! If all unfinished tasks need the same number of cores and the same memory, a worker that cannot fit one of them can fit none. Then no
+//! task can overtake another, and `dispatch` considers only what has changed.
 
 use std::mem;
 
@@ -21,36 +21,34 @@ use crate::hub::state::Task;
 use crate::hub::state::workers::Worker;
 use crate::trust::Identity;
 
-/// The maximum number of tasks that the hub passes over before it leaves the rest of the queue for later.
+/// The maximum number of tasks that one scan leaves waiting, before it defers the rest of the queue.
 const PASSED_OVER_MAX: usize = 10_000;
-/// The maximum number of tasks in a row that fit a worker with room and do not start there. The rest of their lane then
-/// waits. Under `easy`, a shorter task may follow any number of longer ones.
+/// The maximum number of consecutive tasks of a sub-queue that fit a free worker but do not start. The rest of that sub-queue then waits.
+/// The limit does not apply under `easy`, where a short task may follow any number of longer ones.
 const UNPLACED_TASKS_MAX: u32 = 256;
 
-/// What waiting tasks keep from later ones during a pass.
+/// The workers and the reservation that waiting tasks hold back from later tasks during one scan of the queue.
 #[derive(Clone, Debug, Default)]
 pub(in crate::hub) struct HeldWorkers {
     /// Workers with free cores for which an earlier task waits.
     workers: OrderedSet<Identity>,
-    /// The claim of the first task in line, under `easy`.
+    /// The reservation of the first waiting task, under `easy`.
     pub(in crate::hub) reservation: Option<Reservation>,
 }
 
 impl HeldWorkers {
-    /// Whether a worker is kept for an earlier task.
     pub(in crate::hub) fn contains(&self, who: Identity) -> bool {
         self.workers.contains(&who)
     }
 }
 
 impl Transition<'_> {
-    /// Whether the hub must go through the queue in order.
     pub(in crate::hub) fn must_dispatch_in_order(&self) -> bool {
         let hub = &self.rules.hub;
         hub.binding == Binding::Late && self.state.queue.has_mixed_needs(self.has_strict_order())
     }
 
-    /// Whether a waiting task keeps workers from later ones.
+    /// Whether the queue policy lets a waiting task hold workers back from later tasks.
     fn has_strict_order(&self) -> bool {
         match self.queue_policy {
             QueuePolicy::Fifo => self.rules.has_strict_fifo(),
@@ -75,7 +73,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Assigns the queued tasks in order, as far as earlier ones let them.
+    /// Assigns the queued tasks in order, as far as the holds of earlier tasks allow.
     fn scan_queue_in_order(&mut self) {
         if self.has_strict_order() {
             self.hold_workers_with_bound_tasks();
@@ -102,7 +100,7 @@ impl Transition<'_> {
             }
             let Some(lane) = self.state.queue.lane(id) else { continue };
             let Some(next) = lane.queue.after(place).next().copied() else { continue };
-            // The tasks of a lane have equal needs, so if there is no room for this one, there is none for the next.
+            // The tasks of a sub-queue have equal needs, so if there is no capacity for this one, there is none for the next.
             if *missed > 0 && !self.has_capacity_for(task) {
                 continue;
             }
@@ -124,7 +122,7 @@ impl Transition<'_> {
         self.state.tasks.get(&id).is_some_and(|task| task.needs_workers && task.stage.is_ready())
     }
 
-    /// Keeps the workers for whose room a planned task waits.
+    /// Holds the workers with free cores whose own queue begins with a task that is not waiting for its upload.
     fn hold_workers_with_bound_tasks(&mut self) {
         let lines = self
             .state
@@ -134,7 +132,7 @@ impl Transition<'_> {
         self.holds.workers = lines.map(|(who, _)| who).collect();
     }
 
-    /// Keeps from later tasks what a waiting one has a claim to.
+    /// Under a strict order, holds the free workers that a waiting task could use. Under `easy`, tries a reservation instead.
     fn hold_workers_for(&mut self, id: TaskId) {
         if !self.has_strict_order() || self.holds.reservation.is_some() {
             return;
@@ -162,7 +160,7 @@ impl Transition<'_> {
             && !self.refused_pairs.contains(&(id, who))
     }
 
-    /// Whether a worker is not kept for an earlier task.
+    /// Whether a task may start on this worker despite the holds and the reservation of earlier tasks.
     pub(in crate::hub) fn is_unheld(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
         !self.holds.contains(who)
             && self.holds.reservation.as_ref().is_none_or(|reservation| {
@@ -171,7 +169,7 @@ impl Transition<'_> {
             })
     }
 
-    /// Whether there is room for a task now, apart from claims of the first one in line.
+    /// Whether the workers that are not held have enough free capacity for a task. Ignores the reservation of `easy`.
     fn has_capacity_for(&self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
         let needs = &task.spec.needs;

@@ -1,4 +1,4 @@
-//! Assigns waiting tasks to workers that have room. This is the default path:
+//! Assigns waiting tasks to workers that have free capacity. This is the default path:
 //!
 //! ```text
 //! dispatch -> continue_dispatch -> place_task -> find_worker -> NodePolicy::choose -> assign_or_spot_check -> assign_copy
@@ -34,25 +34,24 @@ use overrides::Override;
 use search::SearchResult;
 use worker_queue::Binding;
 
-/// The maximum number of tasks in a row whose candidates have all had them. The rest of the lane then waits,
-/// so that many tasks that one worker cannot take again do not cost time at each of its answers.
+/// The maximum number of consecutive tasks of a sub-queue that find no worker, usually because all candidates have had them. The rest then
+/// waits, so that many tasks that one worker cannot take again do not cost time at each of its answers.
 const UNPLACED_TASKS_MAX: u32 = 256;
-/// The same from decisions 6 on, for tasks that are passed over without asking the node policy, which costs far less.
+/// The maximum number of consecutive tasks that are skipped without the costly node policy, since version 6 of the decisions.
 const SKIPPED_TASKS_MAX: u32 = 4_096;
 /// A step ends after the node policy has compared this many workers, which takes about ten milliseconds.
 const COMPARED_WORKERS_MAX: usize = 32_768;
-/// The maximum number of workers in a row that a task tries without success.
+/// The maximum number of refusals by workers after which the placement of a task stops.
 const REFUSALS_MAX: usize = 64;
-/// The maximum number of draws for a worker that draws spot-checks while the hub knows no answer.
+/// The maximum number of trust draws for one assignment. They repeat while they yield spot-checks that the hub cannot give.
 const SPOT_CHECK_DRAWS_MAX: u32 = 64;
-/// The length of a day, for daily quotas.
 const NANOS_PER_DAY: u64 = 86_400_000_000_000;
 
-/// What the hub reserves for a new copy.
+/// The cores and memory that the hub reserves for a new copy: all that it needs, or none.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub(super) enum CoreClaim {
     Needed,
-    /// The worker has computed the copy already, or will fit it in between the tasks of its line.
+    /// The worker has computed the copy already, or will fit it in between the tasks of its queue.
     None,
 }
 
@@ -65,7 +64,6 @@ impl CoreClaim {
     }
 }
 
-/// The progress of a search through a lane.
 #[derive(Default)]
 struct QueueCursor {
     after: Option<(Key, TaskId)>,
@@ -80,7 +78,7 @@ impl QueueCursor {
 }
 
 impl Transition<'_> {
-    /// Assigns tasks until no worker with room could take a queued task. Returns false if work may remain after `rounds` iterations.
+    /// Assigns tasks until no free worker could take a queued task. Returns false if work may remain after `rounds` iterations.
     pub(super) fn dispatch(&mut self, rounds: usize) -> bool {
         self.exclude_blacklisted();
         if self.rules.tracks_data() {
@@ -105,7 +103,7 @@ impl Transition<'_> {
     }
 
     pub(super) fn continue_dispatch(&mut self, rounds: usize) -> bool {
-        // With push binding, a worker with room would get all tasks if it were asked first.
+        // With push binding, a free worker would get all tasks if it were asked first.
         let is_push = self.rules.hub.binding == Binding::Push;
         for _ in 0..rounds {
             if self.compared_workers > COMPARED_WORKERS_MAX {
@@ -131,7 +129,7 @@ impl Transition<'_> {
         false
     }
 
-    /// The first and third step of DistriCloud's pass.
+    /// Moves tasks out of and into the window of active tasks: the first and third step of DistriCloud's pass.
     fn advance_active_window(&mut self) {
         let state = &mut *self.state;
         let pass = state.queue.window.rotate(state.now, self.rules.hub.active);
@@ -146,7 +144,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Assigns queued tasks, in order, to workers that may have room.
+    /// Assigns queued and bound tasks, in order, to workers that may have free capacity.
     fn assign_queued_tasks(&mut self, available_workers: &OrderedSet<Identity>) {
         let mut cursors: OrderedMap<LaneId, QueueCursor> = OrderedMap::new();
         let is_push = self.rules.hub.binding == Binding::Push;
@@ -175,7 +173,7 @@ impl Transition<'_> {
             }
             let Some((lane, next)) = queued else { break };
             let (_, task) = next;
-            // Other workers with room cannot take this task, unless its policy has let it wait although they could.
+            // Other free workers cannot take this task, unless its policy has let it wait although they could.
             let may_choose_all = self.rules.considers_all_workers() && self.is_delayed_by_policy(task);
             let among = if may_choose_all { None } else { Some(available_workers) };
             let placed = self.place_task(task, among);
@@ -188,7 +186,7 @@ impl Transition<'_> {
                 self.skip_tried(lane, available_workers, cursor);
             }
         }
-        // These lanes fit a worker with room, but only new tasks can use it.
+        // These sub-queues fit a free worker, but only new tasks can use it.
         let open = self
             .state
             .queue
@@ -204,8 +202,8 @@ impl Transition<'_> {
         }
     }
 
-    /// Offers the first task that no worker has been offered yet to all of them, if it comes no later than `next`. Returns false
-    /// if there is none.
+    /// Offers the first new task to all workers, if it comes no later than `next` or the binding is push. Returns false if there is no such
+    /// task, and always before version 6 of the decisions.
     fn place_new_task(&mut self, next: (Key, TaskId), available_workers: &OrderedSet<Identity>) -> bool {
         let is_push = self.rules.hub.binding == Binding::Push;
         if !self.rules.considers_all_workers()
@@ -221,7 +219,7 @@ impl Transition<'_> {
         true
     }
 
-    /// The next task after the cursors for which one of these workers has room.
+    /// The first queued task after the cursors that one of these workers fits, with its sub-queue.
     fn next_fitting_task(
         &self,
         available_workers: &OrderedSet<Identity>,
@@ -242,8 +240,8 @@ impl Transition<'_> {
         nexts.min().map(|(next, lane)| (lane, next))
     }
 
-    /// Skips tasks that each of these workers with room has had, because asking the node policy costs more
-    /// time. Before decisions 6, it does not apply to policies that draw random numbers.
+    /// Moves the cursor past tasks that all fitting workers among these have had, which is cheaper than asking the node policy. Before
+    /// version 6 of the decisions, it skips nothing under policies that draw random numbers.
     fn skip_tried(&self, id: LaneId, available_workers: &OrderedSet<Identity>, cursor: &mut QueueCursor) {
         let is_early = !self.rules.considers_all_workers();
         let is_drawn = is_early && matches!(self.node_policy, NodePolicy::Random | NodePolicy::PowerOfD);
@@ -270,14 +268,14 @@ impl Transition<'_> {
         available_workers.iter().any(|who| self.worker_fits(*who, lane))
     }
 
-    /// Whether a worker may be chosen for tasks of this lane.
+    /// Whether a worker has the capacity and the trust to be chosen for the tasks of this sub-queue.
     fn worker_fits(&self, who: Identity, lane: &Lane) -> bool {
         let worker = self.state.workers.worker(who);
         worker.is_some_and(|worker| self.worker_accepts(worker, &lane.shape.needs))
             && self.state.is_trusted(who, lane.shape.trust)
     }
 
-    /// Whether a worker may be chosen for a task with these needs.
+    /// Whether a worker may be chosen for these needs: under late binding it must fit them now, under push once it is idle.
     pub(super) fn worker_accepts(&self, worker: &Worker, needs: &Needs) -> bool {
         match self.binding {
             Binding::Late => worker.has_capacity_for(needs),
@@ -285,8 +283,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Assigns a task to workers until it needs no more or none is left. `among` restricts the choice.
-    /// Returns true if any worker got it.
+    /// Assigns a task to workers until it needs no more or none is left. `among` restricts the choice. Returns true if any worker got it.
     pub(super) fn place_task(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
         if self.binds_before_upload(id) {
             self.place_upload(id, None)
@@ -295,7 +292,7 @@ impl Transition<'_> {
         }
     }
 
-    /// The same for a task that joins a line at once, although the binding is late.
+    /// Places a task with push binding although the hub binds late, because its input must be uploaded to a known worker first.
     pub(super) fn place_upload(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
         self.binding = Binding::Push;
         let is_placed = self.place_by_binding(id, among);
@@ -368,7 +365,7 @@ impl Transition<'_> {
                 Draw::SpotCheck => {
                     self.start_reference_run(id);
                     if self.state.ahead.contains(id, who) {
-                        // The worker has begun the task, so the check comes after it.
+                        // The worker has already been sent the task, so the spot-check comes after it.
                         self.assign_spot_check(who, CoreClaim::None);
                     } else if self.assign_spot_check(who, CoreClaim::Needed) {
                         return true;
@@ -467,7 +464,7 @@ impl Transition<'_> {
         lease
     }
 
-    /// Starts a copy at a worker that has room for it. If it spans several, `parts` are the cores on all of them.
+    /// Starts a copy at a worker with free capacity. If the copy spans several workers, `parts` are its cores on all of them.
     pub(super) fn start_copy(
         &mut self,
         assignment: Assignment,

@@ -1,7 +1,7 @@
-//! Tasks on several workers at once, as parallel jobs of clusters run.
+//! Tasks that span several workers at once, like the parallel jobs of a compute cluster.
 //!
-//! One worker computes the copy. The others keep cores free for it until it ends. If one of them is lost, the copy ends,
-//! too, and the task needs another one.
+//! One worker computes the copy. The others keep cores free for it until it ends. If one of them is lost, the copy ends, too, and the task
+//! needs another one.
 
 use std::cmp::Reverse;
 
@@ -15,11 +15,11 @@ use crate::hub::state::CopyState;
 use crate::hub::state::profile::WorkerCores;
 use crate::trust::Identity;
 
-/// The maximum number of workers in a row that refuse a task.
+/// The maximum number of tries to place one task across workers.
 const REFUSALS_MAX: usize = 64;
 
 impl Transition<'_> {
-    /// Assigns a task to several workers at once, if it may span them and no single one has room.
+    /// Assigns a task that still needs workers to several at once, if it may span them.
     pub(in crate::hub) fn place_across_workers(&mut self, id: TaskId) {
         for _ in 0..REFUSALS_MAX {
             let task = self.state.tasks.get(&id);
@@ -32,7 +32,7 @@ impl Transition<'_> {
             if !self.assign_or_spot_check(id, lead) {
                 self.refused_pairs.insert((id, lead));
             } else if self.spanned_cores.is_empty() {
-                // A spot-check in the task's place would have left the parts.
+                // If a spot-check had replaced the task, `parts` would not have been consumed.
                 self.count_override(Override::Spanned, 1);
             }
             self.spanned_cores.clear();
@@ -40,7 +40,7 @@ impl Transition<'_> {
         self.count_override(Override::CutShort, 1);
     }
 
-    /// Free cores for a task, on as few workers as possible. The first one is the slowest that can compute it.
+    /// Finds free cores for a task on as few workers as possible. The first worker is the slowest of those that may compute the copy.
     fn find_cores_across_workers(&self, id: TaskId) -> Option<Vec<WorkerCores>> {
         let state = &*self.state;
         let task = state.tasks.get(&id).filter(|_| state.extras.spans(id))?;
@@ -91,7 +91,7 @@ impl Transition<'_> {
         self.state.work_on(id, lead)
     }
 
-    /// Frees the cores that a copy occupies on further workers.
+    /// Frees the cores that a copy occupies on workers other than the one that computes it.
     pub(in crate::hub) fn free_lent_cores(&mut self, copy: CopyId) {
         let state = &mut *self.state;
         let Some(parts) = state.extras.parts.remove(&copy) else { return };
@@ -105,7 +105,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Ends a copy that has lost one of its further workers.
+    /// Revokes a copy that has lost one of the workers that lent it cores.
     pub(in crate::hub) fn revoke_spanning_copy(&mut self, copy: CopyId) {
         self.free_lent_cores(copy);
         let Some(assignment) = self.state.copies.get(&copy) else { return };

@@ -1,10 +1,10 @@
-//! The decisions that something else has made in the place of the chosen policy. No decision depends on their counts.
+//! Counts of the decisions that the hub has made in place of the configured policy. No decision depends on these counts.
 
 use serde::{Deserialize, Serialize};
 
 use crate::hub::{Hub, Transition};
 
-/// A way in which a result can differ from that of the chosen policy.
+/// A way in which the hub's decision can differ from that of the configured policy.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Override {
     /// A task belongs to a workflow that has no plan, because no registered worker could take one of its tasks.
@@ -15,7 +15,7 @@ pub(crate) enum Override {
     LeftPlan,
     /// A copy spans several workers, which the hub has chosen itself.
     Spanned,
-    /// A task waits in the line of a worker, where the queue policy does not order it.
+    /// A task waits in a worker's queue, where the queue policy does not order it.
     LinedUp,
     /// The worker that a batch policy has chosen did not get the task.
     Refused,
@@ -63,7 +63,6 @@ impl Transition<'_> {
 }
 
 impl Hub {
-    /// How often this has happened since the log began.
     pub(crate) fn override_count(&self, kind: Override) -> u64 {
         self.state.supplement.overrides.get(kind) + self.early_overrides.get(kind)
     }

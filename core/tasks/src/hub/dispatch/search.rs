@@ -11,7 +11,7 @@
 //! | all others | compares all |
 //!
 //! If few workers have a tag that the task needs, a built-in policy compares only these.
-//! Before decisions 6, a policy compared the first `candidates` of a walk that began with the workers with room.
+//! Before version 6 of the decisions, a policy compared the first `candidates` workers of a search that began with the free ones.
 
 use seedbed_contract::Duration;
 use seedbed_contract::ordered::OrderedSet;
@@ -27,29 +27,26 @@ use crate::hub::state::Task;
 use crate::hub::state::workers::{SearchOrder, Worker};
 use crate::trust::Identity;
 
-/// After this many draws in a row without a suitable worker, the hub lists the suitable ones, and draws among these.
+/// The number of draws in a row without a suitable worker after which the hub lists the suitable ones, and draws among these.
 const FAILED_DRAWS_MAX: usize = 64;
-/// The same for the draws among the workers with the best score, which may all be unsuitable.
+/// The maximum number of draws among the workers with the best score, which may all be unsuitable. Then the hub lists the workers.
 const TIE_DRAWS_MAX: usize = 8;
-/// If no more workers have room for a task, comparing them is faster than any search.
+/// The number of free workers up to which comparing them all is faster than any search.
 const FEW_WORKERS: usize = 4;
 
-/// The workers that the node policy compares. Often there are few.
 type Candidates = SmallVec<[Candidate; 4]>;
 
-/// The result of a search.
 pub(in crate::hub) enum SearchResult {
     Worker(Identity),
     /// No worker gets the task now.
     Nobody,
-    /// No worker has room for any task of its lane.
+    /// No worker has capacity for any task of this task's sub-queue.
     NoCapacity,
 }
 
-/// The workers that can take a task.
 struct CandidateList {
     candidates: Candidates,
-    /// Whether no worker has room, including those that had the task.
+    /// Whether no trusted worker has capacity for the task, not even one that has already had it.
     is_full: bool,
 }
 
@@ -80,7 +77,7 @@ impl Transition<'_> {
         };
         self.compared_workers += listed.candidates.len();
         if self.binding != self.rules.hub.binding {
-            // Late binding chooses among the workers with room, as long as there are any.
+            // Late binding chooses among the workers with free capacity, as long as there are any.
             let needs = &self.state.tasks[&id].spec.needs;
             if listed.candidates.iter().any(|it| it.wait_time(needs).is_zero()) {
                 listed.candidates.retain(|it| it.wait_time(needs).is_zero());
@@ -121,7 +118,7 @@ impl Transition<'_> {
         self.state.workers.with_rare_tag(&task.spec.needs.tags, limit)
     }
 
-    /// The choice of a built-in policy without a list of all workers. Returns `None` if it needs that list.
+    /// Chooses a worker by a built-in policy without listing all workers. Returns `None` if that list is needed.
     fn choose_without_listing(&mut self, id: TaskId) -> Option<Identity> {
         if self.has_few_free_workers(id) {
             return None;
@@ -132,7 +129,7 @@ impl Transition<'_> {
                 let drawn: Option<SmallVec<[Identity; 4]>> =
                     (0..self.rules.hub.choices).map(|_| self.draw_worker(id, &[])).collect();
                 let load = |who: &Identity| self.state.workers.worker(*who).map(|it| LoadScore::Load.of(it));
-                // The first of equals is a random one.
+                // Among workers with equal load, the first one drawn is a random one.
                 let tie_breaker = |who: &Identity| (!self.rules.breaks_ties_randomly()).then_some(*who);
                 return drawn?.into_iter().min_by_key(|who| (load(who), tie_breaker(who)));
             }
@@ -152,14 +149,14 @@ impl Transition<'_> {
         self.state.workers.ranked().find(|who| self.can_take_task(id, *who))
     }
 
-    /// What a custom policy sees of a large cluster.
+    /// The candidates that a custom node policy sees in a large cluster: a sample, the next ones in turn, or all.
     fn candidates_for_custom_policy(&mut self, id: TaskId, limit: usize) -> CandidateList {
         let chosen = match self.node_policy {
             NodePolicy::Random | NodePolicy::PowerOfD => self.sample_workers(id, limit),
             NodePolicy::RoundRobin => self.round_robin_workers(id).take(limit).collect(),
             _ => Vec::new(),
         };
-        // Other searches see all workers. And if a search has found nobody, only the whole list tells whether any has room.
+        // Other searches see all workers. And if a search has found nobody, only the whole list tells whether any has capacity.
         if chosen.is_empty() {
             return self.all_candidates(id, None);
         }
@@ -226,7 +223,7 @@ impl Transition<'_> {
             && self.is_available_for(id, task, who, worker)
     }
 
-    /// Whether nothing in the history of the task, and no earlier task, keeps it from this worker.
+    /// Whether a worker is not ruled out by the task's history, bindings or refusals, nor held for an earlier task.
     fn is_available_for(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
         !self.state.is_excluded(who, id)
             && !task.is_promised_to(who)
@@ -238,7 +235,7 @@ impl Transition<'_> {
         self.list_candidates(id, among, SearchOrder::Loose, usize::MAX)
     }
 
-    /// The first `limit` workers of a walk that can take a task.
+    /// Lists the first `limit` workers that can take a task: those of `among` if given, or else all in this search order.
     fn list_candidates(
         &self,
         id: TaskId,

@@ -1,11 +1,11 @@
-//! Copies that wait at their worker, from decisions 9 on.
+//! Copies that are sent ahead to wait at their worker, since version 9 of the decisions.
 //!
-//! The hub sends the tasks of a line *ahead*, so that a worker starts the next one without a round trip. Such a copy has a number,
-//! but no seat, no room and no lease: for the hub, its task is still in the line. The hub starts it as ever, when the result
-//! before it arrives. If the task leaves the line instead, the hub recalls the copy.
+//! The hub sends the tasks of a worker's queue *ahead*, so that the worker starts the next one without a round trip. Such a copy has a
+//! number, but no vote, no reserved capacity and no lease: for the hub, its task is still in the worker's queue. The hub starts it as
+//! usual, when the result before it arrives. If the task leaves that queue instead, the hub recalls the copy.
 //!
-//! The two orders can differ, as after a lost message. So the hub also starts a copy whose result comes early, and workers report the
-//! copies that cannot compute yet, which renews their leases. Those reports also cover the wait for data.
+//! The orders at hub and worker can differ, as after a lost message. So the hub also starts a copy whose result comes early, and workers
+//! report the copies that cannot compute yet, which renews their leases. Those reports also cover the wait for data.
 
 use std::mem;
 use std::sync::Arc;
@@ -25,13 +25,12 @@ use crate::trust::Identity;
 
 /// The end of the lease in the [`Output::Assign`] of a copy that is sent ahead. A second such output follows when the hub starts it.
 pub(crate) const NO_LEASE: Time = Time(u64::MAX);
-/// A worker reports a delayed copy this often within the length of its lease.
 const REPORTS_PER_LEASE: u64 = 4;
 /// The maximum number of copies that wait at one worker. Each heartbeat lists them all.
 const SENT_AHEAD_MAX: usize = 10_000;
-/// The same for offloaded copies, whose uploads should not wait. It is below what a worker takes.
+/// The maximum number of waiting copies for offloaded tasks, whose uploads should not wait. It is below what a worker accepts.
 const OFFLOADED_AHEAD_MAX: usize = 50_000;
-/// A worker gets work for this time ahead.
+/// The amount of work, as time on each core, up to which the hub sends copies ahead to a worker.
 const SEND_AHEAD_HORIZON: Duration = Duration::from_secs(600);
 
 /// The time between two reports of a delayed copy with a lease of this length.
@@ -39,7 +38,7 @@ pub(crate) const fn report_period(lease: Duration) -> Duration {
     Duration::from_nanos(lease.as_nanos() / REPORTS_PER_LEASE)
 }
 
-/// What the hub notes of copies that do not compute yet.
+/// The copies that were sent ahead and have not started, and the leases that were renewed for delayed copies.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct SentAhead {
     copies: OrderedMap<CopyId, Assignment>,
@@ -48,11 +47,10 @@ pub(in crate::hub) struct SentAhead {
     pub(in crate::hub) renewed: OrderedMap<CopyId, Time>,
 }
 
-/// The copies that wait at one worker.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 struct SentToWorker {
     by_task: OrderedMap<TaskId, CopyId>,
-    /// In the order of sending, each with its time, which is at most [`SEND_AHEAD_HORIZON`].
+    /// The expected time of each copy, capped at [`SEND_AHEAD_HORIZON`], in the order of sending.
     times: OrderedMap<CopyId, Duration>,
     total_time: Duration,
 }
@@ -62,7 +60,6 @@ impl SentAhead {
         self.by_worker.get(&who).is_some_and(|sent| sent.by_task.contains_key(&id))
     }
 
-    /// The task that was sent last, of those that wait at a worker.
     fn last_task_at(&self, who: Identity) -> Option<TaskId> {
         let last = self.by_worker.get(&who)?.times.keys().next_back()?;
         Some(self.copies[last].task)
@@ -105,12 +102,12 @@ impl SentAhead {
 }
 
 impl State {
-    /// A copy that the hub has started, or sent ahead.
+    /// The assignment of a copy that the hub has started or sent ahead.
     pub(in crate::hub) fn assignment(&self, copy: CopyId) -> Option<&Assignment> {
         self.copies.get(&copy).map(Box::as_ref).or_else(|| self.ahead.copies.get(&copy))
     }
 
-    /// The next task that a worker will get, of those that were not sent ahead: from its line, or else from its plans.
+    /// The next task for a worker that has not been sent ahead: from its queue, or else from the plans for it.
     fn next_unsent_task(
         &self,
         who: Identity,
@@ -124,40 +121,38 @@ impl State {
         };
         let mut from = last.and_then(place_of).or(worker.line.first().copied());
         if last.is_some_and(is_upload) {
-            // Its place has changed if its input has arrived. Later uploads are still at the end.
+            // The last task's position has changed if its input has arrived. Later uploads are still at the end.
             from = from.max(Some((Key(0).while_uploading(), TaskId(0))));
         }
         let mut line = from.into_iter().flat_map(|from| worker.line.range(from..)).map(|(_, id)| *id);
         line.find(is_unsent).or_else(|| self.supplement.turns.tasks_from(last, who).find(is_unsent))
     }
 
-    /// A worker does not know of the cores that it keeps free for the copies of others.
+    /// Whether the hub keeps cores of this worker free for a copy that another one computes. The worker does not know of that.
     fn lends_cores(&self, who: Identity, worker: &Worker) -> bool {
         !self.extras.parts.is_empty()
             && worker.copies.iter().any(|copy| self.copies.get(copy).is_some_and(|it| it.worker != who))
     }
 }
 
-/// [`Event`] is frozen, so the reports of workers are events of a worker that does not exist.
+/// Reports of workers on their copies. [`Event`] is frozen, so they are encoded as events of a worker that does not exist.
 impl Event {
-    /// These copies wait for room or for data.
+    /// The report that these copies wait for capacity or for data.
     pub(crate) const fn copies_delayed(copies: Vec<CopyId>) -> Self {
         Self::Dropped { worker: Identity::HUB, copies }
     }
 
-    /// These copies are computed, and their outputs are on their way back.
+    /// The report that these copies are computed, and that their outputs are on their way back.
     pub(crate) const fn copies_computed(copies: Vec<CopyId>) -> Self {
         Self::Heartbeat { worker: Identity::HUB, running: copies }
     }
 }
 
 impl Hub {
-    /// Whether a copy waits at its worker, and the hub has not started it.
     pub(crate) fn is_sent_ahead(&self, copy: CopyId) -> bool {
         self.state.ahead.copies.contains_key(&copy)
     }
 
-    /// Whether this worker has the copy under a lease.
     pub(crate) fn is_leased(&self, copy: CopyId, who: Identity) -> bool {
         self.state.copies.get(&copy).is_some_and(|it| it.worker == who && it.slot == CopyState::Live)
     }
@@ -168,14 +163,14 @@ impl Hub {
 }
 
 impl Transition<'_> {
-    /// Notes that a worker may have further tasks to wait for.
+    /// Marks a worker as one that may have further tasks to be sent ahead.
     pub(in crate::hub) fn mark_for_send_ahead(&mut self, who: Identity) {
         if self.rules.sends_ahead() {
             self.changed_worker_queues.insert(who);
         }
     }
 
-    /// Sends ahead the tasks that still wait at the end of an entry.
+    /// Sends ahead the tasks that still wait for the marked workers at the end of an entry.
     pub(in crate::hub) fn send_copies_ahead(&mut self) {
         while let Some(who) = self.changed_worker_queues.pop_first() {
             while self.send_next_copy_ahead(who).is_some() {}
@@ -231,7 +226,7 @@ impl Transition<'_> {
         Some(())
     }
 
-    /// Whether a task still needs a worker, and this one neither rests nor is blacklisted.
+    /// Whether a task still needs a worker, and this one is large enough and neither quarantined nor blacklisted.
     fn could_still_take(&self, id: TaskId, who: Identity) -> bool {
         let both = self.state.tasks.get(&id).zip(self.state.workers.worker(who));
         both.is_some_and(|(task, worker)| {
@@ -239,7 +234,6 @@ impl Transition<'_> {
         })
     }
 
-    /// Takes back the copy of a task that was sent ahead to this worker, if there is one.
     pub(in crate::hub) fn recall_copy(&mut self, id: TaskId, who: Identity) {
         self.mark_for_send_ahead(who);
         if let Some(copy) = self.state.ahead.remove(id, who) {
@@ -247,14 +241,14 @@ impl Transition<'_> {
         }
     }
 
-    /// Takes back the last copies that wait at a worker, as long as their tasks meet a condition.
+    /// Recalls the copies that wait at a worker, the last one first, as long as their tasks match.
     pub(in crate::hub) fn recall_while(&mut self, who: Identity, matches: impl Fn(&State, TaskId) -> bool) {
         while let Some(last) = self.state.ahead.last_task_at(who).filter(|last| matches(self.state, *last)) {
             self.recall_copy(last, who);
         }
     }
 
-    /// A worker has computed a copy. Starts it if the hub has not got that far.
+    /// Starts a copy that its worker has already computed, if the hub has only sent it ahead so far.
     pub(in crate::hub) fn start_if_sent_ahead(&mut self, copy: CopyId) {
         let Some(&Assignment { task: id, worker: who, .. }) = self.state.ahead.copies.get(&copy) else {
             return;
@@ -283,12 +277,12 @@ impl Transition<'_> {
             )
         };
         let length = if worker.capacity.is_networked() {
-            // Its computation may begin just before the next report.
+            // The copy's computation may begin just before the next report.
             lease_of(copy).map_or(Duration::ZERO, |own| own + report_period(own))
         } else if state.ahead.renewed.contains_key(&copy) {
             return;
         } else {
-            // It waits at most for all other copies. A worker that never answers gains no more.
+            // The copy waits at most for all other copies. A worker that never answers gains no more.
             let all = worker.copies.iter().copied().chain(state.ahead.copies_at(who));
             all.filter_map(lease_of).fold(Duration::ZERO, |sum, lease| sum + lease)
         };
@@ -299,7 +293,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Frees the room of a copy whose output is on its way. It stays with its worker, so that it is lost with it.
+    /// Frees the capacity of a copy whose output is on its way. The copy stays with its worker, so that it is lost with the worker.
     pub(in crate::hub) fn on_copy_computed(&mut self, copy: CopyId) {
         self.start_if_sent_ahead(copy);
         self.renew_lease(copy);

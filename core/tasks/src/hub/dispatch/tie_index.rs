@@ -7,17 +7,17 @@ use std::cmp::Ordering;
 
 use crate::trust::Identity;
 
-/// The index of the root. No node has it as a child, so it also stands for a missing one.
+/// The index of the root node. No node has the root as a child, so this also stands for a missing child.
 const ROOT: usize = 0;
 
 #[derive(Clone, Debug)]
 pub(super) struct TieIndex {
     nodes: Vec<TrieNode>,
-    /// The number of bits that the identities have at most.
+    /// The height of the trie: the number of bits of the longest identity.
     height: u32,
 }
 
-/// The workers whose identities begin with the same bits.
+/// A node of the trie, which covers the workers whose identities begin with the same bits.
 #[derive(Clone, Copy, Debug, Default)]
 struct TrieNode {
     best: LowestScore,
@@ -42,7 +42,6 @@ impl TieIndex {
         Self { nodes: vec![TrieNode::default()], height: 0 }
     }
 
-    /// Sets the score of a worker, or removes the worker.
     pub(super) fn set_score(&mut self, who: Identity, score: Option<u128>) {
         while self.height < u64::BITS - who.0.leading_zeros() {
             let root = self.nodes[ROOT];
@@ -55,7 +54,7 @@ impl TieIndex {
         self.update_subtree(ROOT, self.height, who, best.unwrap_or_default());
     }
 
-    /// Returns whether the node has changed.
+    /// Sets a worker's leaf below `node`, and updates the path to it. Returns whether the lowest score of `node` or its count has changed.
     fn update_subtree(&mut self, node: usize, height: u32, who: Identity, mut best: LowestScore) -> bool {
         if let Some(lower) = height.checked_sub(1) {
             let side = (who.0 >> lower & 1) as usize;
@@ -86,7 +85,7 @@ impl TieIndex {
         self.nodes[ROOT].best.count
     }
 
-    /// The one of them with this rank by identity.
+    /// The worker with this rank, by identity, among those with the lowest score.
     pub(super) fn nth(&self, mut rank: u32) -> Identity {
         debug_assert!(rank < self.count(), "there are only {} ties", self.count());
         let (mut node, mut bits) = (ROOT, 0);

@@ -1,5 +1,5 @@
-//! Indexes for the search among many workers. They follow from the workers, so they are neither stored nor compared: the first
-//! search that needs one builds it.
+//! Indexes for the search among many workers. They are derived from the workers, so they are neither stored nor compared: the first search
+//! that needs one builds it.
 
 use seedbed_contract::Dice;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
@@ -9,15 +9,15 @@ use crate::hub::builtin::node::share_in_use;
 use crate::hub::state::workers::{Worker, WorkerMap};
 use crate::trust::Identity;
 
-/// Users choose the tags of their tasks, so the index of tags starts anew when it has this many.
+/// The number of tags at which the index of tags is cleared. Users choose the tags of their tasks, so it needs a limit.
 const INDEXED_TAGS_MAX: usize = 1_024;
 
 /// The number by which a node policy compares workers. The lowest is best.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(in crate::hub) enum LoadScore {
-    /// That of `least-loaded`.
+    /// The share of cores in use, for `least-loaded`.
     Load,
-    /// That of `shortest-queue`.
+    /// The number of running and waiting copies, for `shortest-queue`.
     Copies,
 }
 
@@ -43,9 +43,9 @@ pub(in crate::hub) struct WorkerIndexes {
     /// All workers in the order of their identities; empty until a draw needs them.
     identities: Vec<Identity>,
     scores: Option<ScoreIndex>,
-    /// The best of the workers that are not blacklisted.
+    /// The index of the workers with the lowest score, among those that are not blacklisted.
     ties: Option<(LoadScore, TieIndex)>,
-    /// The workers whose lines have more tasks than they have room for.
+    /// The workers whose queues hold more tasks than they have cores for.
     overloaded: Option<OrderedSet<Identity>>,
     /// The workers with each tag that a search has asked for.
     tagged: OrderedMap<String, OrderedSet<Identity>>,
@@ -67,7 +67,7 @@ impl PartialEq for WorkerIndexes {
 impl Eq for WorkerIndexes {}
 
 impl WorkerIndexes {
-    /// Notes that a worker has joined, has changed its load, or is gone.
+    /// Updates the indexes by load after a worker has joined, changed its load, or left.
     pub(in crate::hub) fn update_load(&mut self, who: Identity, worker: Option<&Worker>) {
         if let Some(overloaded) = &mut self.overloaded {
             _ = if worker.is_some_and(Worker::is_overloaded) {
@@ -91,7 +91,6 @@ impl WorkerIndexes {
         scores.ranked.extend(now.map(|score| (score, who)));
     }
 
-    /// Notes that a worker has joined or is gone.
     pub(in crate::hub) fn update_members(&mut self, who: Identity, worker: Option<&Worker>) {
         if !self.identities.is_empty() {
             match (self.identities.binary_search(&who), worker) {
@@ -125,7 +124,7 @@ impl WorkerIndexes {
         &self.tagged[tag]
     }
 
-    /// A uniformly random one of the workers with the lowest score.
+    /// Draws a uniformly random worker among those with the lowest score.
     pub(in crate::hub) fn draw_best_worker(
         &mut self,
         score: LoadScore,
@@ -155,7 +154,6 @@ impl WorkerIndexes {
         self.scores.iter().flat_map(|scores| scores.ranked.iter().map(|(_, who)| *who))
     }
 
-    /// Whether the indexes match the workers.
     pub(in crate::hub) fn is_consistent(&self, all: &WorkerMap) -> bool {
         (self.identities.is_empty() || self.identities.iter().eq(all.keys()))
             && self

@@ -1,7 +1,7 @@
-//! The line of a worker: the tasks that wait until this worker has room.
+//! The queue of a worker (its `line`): the tasks that are bound to it, and wait until it has free capacity.
 //!
-//! A waiting task has no seat in the votes and no lease yet. So if the worker is lost or blacklisted, the task returns to the queue as
-//! if nothing had happened. The tasks of a line start in order. The worker has them, too: see `send_ahead`.
+//! A bound task has no vote and no lease yet. So if the worker is lost or blacklisted, the task returns to the hub's queue as if nothing
+//! had happened. The tasks of a worker's queue start in order. The worker has them, too: see `send_ahead`.
 
 use seedbed_contract::choice;
 use seedbed_contract::ordered::OrderedSet;
@@ -28,25 +28,24 @@ choice! {
 }
 
 impl Task {
-    /// The number of workers that the task needs, and that are not found yet.
+    /// The number of workers that the task still needs, beyond those to which it is bound or for which it is planned.
     pub(in crate::hub) fn missing_workers(&self) -> u32 {
         let is_held = self.place.as_ref().is_some_and(|place| !self.is_bound_to(place.worker));
         self.wanted.saturating_sub(self.bound.len() as u32 + u32::from(is_held))
     }
 
-    /// Whether the task waits for this worker.
     pub(in crate::hub) fn is_bound_to(&self, who: Identity) -> bool {
         self.bound.iter().any(|(other, _)| *other == who)
     }
 
-    /// Whether the task waits for this worker, or is planned for it.
+    /// Whether the task is bound to this worker, or is planned for it.
     pub(in crate::hub) fn is_promised_to(&self, who: Identity) -> bool {
         self.is_bound_to(who) || self.place.as_ref().is_some_and(|place| place.worker == who)
     }
 }
 
 impl Transition<'_> {
-    /// Sets the number of further workers that a task needs.
+    /// Sets the number of further workers that a task needs, and unbinds it from any beyond that number.
     pub(in crate::hub) fn set_wanted_copies(&mut self, id: TaskId, wanted: u32) {
         let Some(task) = self.state.tasks.get_mut(&id) else { return };
         task.wanted = wanted;
@@ -57,7 +56,7 @@ impl Transition<'_> {
         self.update_queue_entry(id);
     }
 
-    /// Adds a task to the queue or removes it, depending on whether it needs workers.
+    /// Adds a task to the hub's queue or removes it, depending on whether it needs workers.
     pub(in crate::hub) fn update_queue_entry(&mut self, id: TaskId) {
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
@@ -82,12 +81,12 @@ impl Transition<'_> {
         }
     }
 
-    /// Adds a task to the line of a worker.
+    /// Adds a task to a worker's queue. Returns false if the task needs no further worker, or this one cannot be bound.
     pub(in crate::hub) fn bind_to_worker(&mut self, id: TaskId, who: Identity) -> bool {
         let (has_batch_policy, binds_before_upload) = (self.has_batch_policy(), self.binds_before_upload(id));
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return false };
-        // A batch policy has decided before a trial began the worker's next rest.
+        // A batch policy may have decided before a trial task began the worker's next quarantine.
         let is_quarantined =
             state.workers.worker(who).is_some_and(|worker| worker.is_quarantined_for(&task.spec.needs));
         if task.bound.len() >= task.wanted as usize || task.is_bound_to(who) || is_quarantined {
@@ -102,12 +101,12 @@ impl Transition<'_> {
             return false;
         }
         task.bound.push((who, place));
-        // Only a task that waits behind another one could have had another place.
+        // Only a task that waits behind another one could have had another position.
         let is_behind = |worker: &Worker| {
             worker.line.len() > 1 && worker.taken_cores() > worker.capacity.core_slots().into()
         };
         let is_behind = task.place.is_none() && state.workers.worker(who).is_some_and(is_behind);
-        // The worker of an offloaded task orders its line by the keys, unless they change.
+        // The worker of an offloaded task orders its queue by the keys, unless they change.
         let keeps_key = self.can_queue_offloaded(id) && !self.has_dynamic_keys();
         if is_behind && self.binding == Binding::Push && self.reorders_queue() && !keeps_key {
             self.count_override(Override::LinedUp, 1);
@@ -118,7 +117,7 @@ impl Transition<'_> {
         true
     }
 
-    /// Removes a task from the line of a worker. Does not return it to the queue.
+    /// Removes a task from a worker's queue, without returning it to the hub's queue.
     pub(in crate::hub) fn unbind_from_worker(&mut self, id: TaskId, who: Identity) {
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
@@ -126,11 +125,11 @@ impl Transition<'_> {
         let (_, place) = task.bound.remove(at);
         state.workers.dequeue_at(who, (place, id), &task.spec);
         self.recall_copy(id, who);
-        // The next task of the line may be first now.
+        // Another task may be at the head of the worker's queue.
         self.available_workers.insert(who);
     }
 
-    /// Among the first tasks in the lines of these workers, the next one for which there is room.
+    /// The earliest task that heads the queue of one of these workers and can start now, with that worker.
     pub(in crate::hub) fn next_bound_task(
         &self,
         available_workers: &OrderedSet<Identity>,
@@ -138,26 +137,25 @@ impl Transition<'_> {
         available_workers.iter().filter_map(|who| Some((self.startable_queue_head(*who)?, *who))).min()
     }
 
-    /// The first task in the line of a worker, if there is room for it.
+    /// The first task in a worker's queue, if it awaits no upload and the worker has capacity for it.
     pub(in crate::hub) fn startable_queue_head(&self, who: Identity) -> Option<(Key, TaskId)> {
         let worker = self.state.workers.worker(who)?;
         let first = worker.line.first().filter(|(place, _)| !place.is_uploading())?;
         worker.has_capacity_for(&self.state.tasks.get(&first.1)?.spec.needs).then_some(*first)
     }
 
-    /// Whether the queue policy has another order than that of arrival.
     fn reorders_queue(&self) -> bool {
         self.has_custom_queue() || !matches!(self.queue_policy, QueuePolicy::Fifo | QueuePolicy::FirstFit)
     }
 
-    /// Starts the first task in a worker's line, or removes it from the line if the worker may not take it.
+    /// Starts the first task of a worker's queue, or removes it from that queue if the worker may not take it.
     pub(in crate::hub) fn start_bound_task(&mut self, id: TaskId, who: Identity) {
         if !(self.may_start(id, who) && self.assign_or_spot_check(id, who)) {
             self.refuse_bound_task(id, who);
         }
     }
 
-    /// Whether a worker may take a task that waits for it.
+    /// Whether a worker is trusted enough for a task, and is not excluded by the task's history.
     pub(in crate::hub) fn may_start(&self, id: TaskId, who: Identity) -> bool {
         let state = &*self.state;
         state
@@ -166,7 +164,7 @@ impl Transition<'_> {
             .is_some_and(|task| state.is_trusted(who, task.spec.trust) && !state.is_excluded(who, id))
     }
 
-    /// A worker does not get a task that has waited for it.
+    /// Records that a worker is refused a task that has waited for it, and unbinds the task.
     pub(super) fn refuse_bound_task(&mut self, id: TaskId, who: Identity) {
         self.refused_pairs.insert((id, who));
         if self.has_batch_policy() {
@@ -175,7 +173,7 @@ impl Transition<'_> {
         self.unbind_and_requeue(id, who);
     }
 
-    /// Removes a task from the line of a worker, and its plan for that worker.
+    /// Removes a task from a worker's queue, abandons its plan for that worker, and returns it to the hub's queue.
     pub(in crate::hub) fn unbind_and_requeue(&mut self, id: TaskId, who: Identity) {
         self.unbind_from_worker(id, who);
         let task = self.state.tasks.get(&id);
@@ -185,7 +183,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Empties the line of a worker that is lost or blacklisted.
+    /// Requeues the tasks that are bound to a lost, blacklisted or quarantined worker, and abandons the plans for it.
     pub(in crate::hub) fn clear_worker_queue(&mut self, who: Identity, line: &OrderedSet<(Key, TaskId)>) {
         for (_, id) in line {
             let id = *id;

@@ -1,4 +1,4 @@
-//! Tasks whose input or origin is away with its workers. They rest until one returns, so that they keep no cores from others.
+//! Tasks whose origin, or all holders of whose input, are absent. They back off until one returns, so that they keep no cores from others.
 
 use seedbed_contract::{NodeId, Time};
 
@@ -9,7 +9,7 @@ use crate::hub::{Capacity, TaskId, Transition};
 use crate::trust::Identity;
 
 impl Transition<'_> {
-    /// If all workers are away of which a task needs one: the time at which it gives up.
+    /// The time at which a task gives up, if it needs one of certain workers (its origin, or a holder of its input) and all are absent.
     fn holder_wait_deadline(&self, id: TaskId) -> Option<Time> {
         let state = &*self.state;
         let away_since = |home: NodeId| match state.incidents.absences.get(&home.into()) {
@@ -31,7 +31,7 @@ impl Transition<'_> {
         Some(latest?.max(state.tasks.get(&id)?.submitted) + self.rules.hub.patience)
     }
 
-    /// Lets a task rest if its homes are away. Returns whether they are.
+    /// Ends a task's attempt, at no cost in retries, if the holders that it needs are absent. Returns whether it did.
     pub(in crate::hub) fn back_off_if_holders_absent(&mut self, id: TaskId) -> bool {
         let is_ready = self.state.tasks.get(&id).is_some_and(|task| task.stage.is_ready());
         if !is_ready || self.holder_wait_deadline(id).is_none() {
@@ -42,7 +42,7 @@ impl Transition<'_> {
         true
     }
 
-    /// The rest of a task is over, unless its homes are away.
+    /// Starts the next attempt after a backoff. While the task's holders are absent, it waits instead, and fails at its deadline.
     pub(super) fn on_backoff_timeout(&mut self, id: TaskId) -> Option<Cascade> {
         match self.holder_wait_deadline(id) {
             None => self.start_attempt(id),
@@ -52,9 +52,9 @@ impl Transition<'_> {
         None
     }
 
-    /// A worker has left or returned. A running task may have its data: if not, its worker will report a delay.
+    /// Rechecks the tasks that need a worker that has left or returned. Running ones may have their data, or their workers report a delay.
     pub(super) fn recheck_tasks_needing(&mut self, who: Identity) {
-        // Other clusters need no look at all their jobs.
+        // A cluster whose data do not cross a network needs no scan of all its jobs.
         if !self.state.known_capacities().next().is_some_and(Capacity::is_networked) {
             return;
         }

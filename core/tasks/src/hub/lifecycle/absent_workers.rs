@@ -1,4 +1,4 @@
-//! Workers that are lost, and may return. One that has not restarted brings its copies back.
+//! Workers that are lost and may return. A worker that returns without having restarted brings its copies back.
 
 use seedbed_contract::{Duration, Time};
 
@@ -10,26 +10,26 @@ use crate::hub::state::{Alarm, CopyState, State, Task};
 use crate::hub::{Capacity, CopyId, Event, Hub, Output, TaskId, Transition};
 use crate::trust::{Identity, Validation};
 
-/// A cut that is shorter than this must not repeat a native program, nor send all retries to the broken worker that stays connected.
-/// After it, the lost worker may be gone for good.
+/// The grace period for a lost worker. A shorter disconnection must not repeat a native program, nor send all retries to a broken worker
+/// that stays connected. After this time, the lost worker may be gone for good.
 pub(super) const ABSENCE_GRACE: Duration = Duration::from_secs(45);
 
 impl Event {
-    /// An absent worker has left the cluster for good. [`Event`] is frozen, so this is a report of no copies, which no release logs.
+    /// The event that an absent worker has left for good. [`Event`] is frozen, so this is a report of no copies, which no release logs.
     pub(crate) const fn worker_revoked(worker: Identity) -> Self {
         Self::Dropped { worker, copies: Vec::new() }
     }
 }
 
 impl Hub {
-    /// Notes the random number that a lost worker drew when it started.
+    /// Records the incarnation of a lost worker: the random number that it drew when it started.
     pub(crate) fn set_lost_incarnation(&mut self, who: Identity, incarnation: Option<u64>) {
         if let Some(absence) = self.state.incidents.absences.get_mut(&who) {
             absence.begun = incarnation;
         }
     }
 
-    /// Whether a later copy runs the same program in place of this one. If its worker has never got it, it must not begin now.
+    /// Whether a later copy runs the same program in place of this one. If so, a worker that has never received this one must not begin it.
     pub(crate) fn is_replaced(&self, copy: CopyId) -> bool {
         let Some(id) = self.state.copies.get(&copy).map(|assignment| assignment.task) else { return false };
         let Some(task) = self.state.tasks.get(&id) else { return false };
@@ -68,7 +68,7 @@ impl State {
         })
     }
 
-    /// The workers that were only just lost, and may still run the present attempt of a task.
+    /// The lost workers within their grace period that may still run the current attempt of a task.
     pub(in crate::hub) fn lost_runners(
         &self,
         task: &Task,
@@ -81,13 +81,12 @@ impl State {
         })
     }
 
-    /// Until when a task waits for absent workers, if it gives each one this time.
+    /// The time until which a task waits for absent workers, if it allows each this long from its loss. `None` if that has passed.
     pub(super) fn absence_deadline(&self, id: TaskId, task: &Task, time: Duration) -> Option<Time> {
         let (_, latest) = self.awaited_workers(id, task).next()?;
         Some(latest.since + time).filter(|until| *until > self.now)
     }
 
-    /// Those of the registered and of the absent workers.
     pub(in crate::hub) fn known_capacities(&self) -> impl Iterator<Item = &Capacity> {
         let registered = self.workers.iter().map(|(_, worker)| &worker.capacity);
         registered.chain(self.incidents.absences.values().map(|absence| &absence.capacity))
@@ -95,7 +94,7 @@ impl State {
 }
 
 impl Transition<'_> {
-    /// Remembers a lost worker, and forgets those for which nothing waits any more.
+    /// Records a lost worker as absent, and forgets absences that are too old or too many.
     pub(super) fn begin_absence(&mut self, who: Identity, worker: &Worker) {
         if !self.rules.tracks_incidents() {
             return;
@@ -121,7 +120,7 @@ impl Transition<'_> {
         incidents.losses.insert((now, who));
     }
 
-    /// No task waits for this worker any more, except for the runs that it may still have.
+    /// Forgets an absent worker, so that tasks wait only for the orphaned runs that it may still have.
     pub(in crate::hub) fn forget_absence(&mut self, who: Identity) {
         if self.rules.tracks_orphaned_runs() && self.state.incidents.end_absence(who).is_some() {
             self.state.incidents.failures.remove(&who);
@@ -134,7 +133,7 @@ impl Transition<'_> {
         if let Some(absence) = self.insert_worker(who, capacity) {
             absence.copies.into_iter().for_each(|copy| self.restore_lost_copy(who, copy));
         }
-        // Only now, because a worker has no room for a program from which it rests.
+        // This comes last, because a quarantined worker could not reserve capacity for the restored copies.
         self.state.index_quarantines(who);
     }
 
@@ -157,7 +156,7 @@ impl Transition<'_> {
             }
             return;
         }
-        // Even if another copy has replaced it: this one is probably ahead.
+        // The copy gets a lease again even if another one has replaced it, because it is probably further along.
         assignment.slot = CopyState::Live;
         task.votes.resume(who);
         task.live += 1;

@@ -15,19 +15,19 @@ use crate::hub::state::workers::Worker;
 use crate::hub::state::{Alarm, CopyState, State};
 use crate::trust::Identity;
 
-/// The maximum number of obsolete timeouts that one event removes, so that its step stays short.
+/// The maximum number of obsolete timeouts that one event prunes, so that its step stays short.
 const PRUNED_ALARMS_MAX: usize = 4_096;
-/// A task or a copy has at most about this many timeouts with a purpose.
+/// An estimate of how many timeouts that are not obsolete a task or a copy has at most.
 const ALARMS_PER_TASK_OR_COPY: usize = 4;
-/// The timeouts that one event examines if most are obsolete: more than it adds on average.
+/// The number of timeouts that one sweep examines: more than an event adds on average.
 const ALARMS_PER_SWEEP: usize = 32;
 
-/// How far the hub has come with the timeouts that are due.
+/// The progress of a tick, which handles the due timeouts in several steps.
 #[derive(Clone, Debug, Default)]
 pub(in crate::hub) struct TickProgress {
-    /// See [`Transition::is_claimable`].
+    /// The cache of [`Transition::has_eligible_worker`].
     cache: OrderedMap<LaneId, bool>,
-    /// What is left of the last one.
+    /// The unfinished cascade of the last timeout.
     cascade: Option<Cascade>,
 }
 
@@ -54,7 +54,7 @@ impl State {
         }
     }
 
-    /// The copies that the hub gave up, and that their worker no longer has if it has only those in `running`.
+    /// The copies that the hub has given up, and that are missing from `running`, the worker's own list.
     pub(in crate::hub) fn dropped_copies(&self, who: Identity, running: &OrderedSet<CopyId>) -> Vec<CopyId> {
         let given_up = |copy: &&CopyId| {
             let assignment = self.copies.get(copy);
@@ -69,23 +69,22 @@ impl State {
 }
 
 impl Transition<'_> {
-    /// Registers a worker, and sets the timeout for its silence.
     pub(in crate::hub) fn on_worker_joined(&mut self, who: Identity, capacity: &Capacity) {
         self.register_worker(who, capacity);
         self.set_silence_timeout(who);
     }
 
-    /// Registers a worker, without any copies.
+    /// Registers a worker that has just started, and so has no copies.
     pub(in crate::hub) fn register_worker(&mut self, who: Identity, capacity: &Capacity) {
         self.insert_worker(who, capacity);
         self.remove_orphans_of(who);
-        // Its operator may have repaired it.
+        // The worker's operator may have repaired it.
         if let Some(failures) = self.state.incidents.failures.get_mut(&who) {
             failures.streaks.clear();
         }
     }
 
-    /// Adds an idle worker. Returns the absence that this ends.
+    /// Adds an idle worker in place of any with its identity, unless it is invalid or one too many. Returns the absence that this ends.
     pub(super) fn insert_worker(&mut self, who: Identity, capacity: &Capacity) -> Option<AbsentWorker> {
         self.remove_worker(who);
         let state = &mut *self.state;
@@ -115,7 +114,6 @@ impl Transition<'_> {
         absence
     }
 
-    /// Removes a worker and its copies.
     pub(in crate::hub) fn remove_worker(&mut self, who: Identity) {
         let copies =
             self.state.workers.worker(who).into_iter().flat_map(|worker| worker.copies.iter().copied());
@@ -136,7 +134,7 @@ impl Transition<'_> {
             if assignment.worker != who {
                 self.revoke_spanning_copy(copy);
             } else if assignment.slot == CopyState::Revoked && exclusive.contains(&copy) {
-                // Its end still matters.
+                // The hub must still learn when this run ends.
                 assignment.slot = CopyState::Gone;
                 self.free_lent_cores(copy);
             } else if assignment.right.is_some() || assignment.slot == CopyState::Revoked {
@@ -153,7 +151,6 @@ impl Transition<'_> {
         self.notify_worker_lost(who);
     }
 
-    /// Handles a heartbeat: the worker is alive, and has the copies in `running`.
     pub(in crate::hub) fn on_heartbeat(&mut self, who: Identity, running: &[CopyId]) {
         if !self.state.workers.record_contact(who, self.state.now) {
             return self.outputs.push(Output::Unknown { worker: who });
@@ -166,7 +163,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Frees what copies occupied that a worker no longer has.
+    /// Removes those of the reported copies that the hub has given up, and frees their capacity.
     pub(in crate::hub) fn on_copies_dropped(&mut self, who: Identity, copies: &[CopyId]) {
         let dropped = self.state.dropped_copies(who, &OrderedSet::new());
         for copy in dropped.into_iter().filter(|copy| copies.contains(copy)) {
@@ -175,7 +172,7 @@ impl Transition<'_> {
         }
     }
 
-    /// From now on, the node around the hub watches the workers. Nobody computes the reference run any more.
+    /// Handles a new leader, whose node watches the workers: drops silence timeouts, fails the reference run, and restarts orphan waits.
     pub(in crate::hub) fn on_new_leader(&mut self) {
         let state = &mut *self.state;
         for (who, worker) in state.workers.iter() {
@@ -187,7 +184,7 @@ impl Transition<'_> {
         self.restart_orphan_waits();
     }
 
-    /// Handles the timeouts that are due by now, one for each unit of the budget. Returns whether all are done.
+    /// Handles the timeouts that are due, one for each unit of the budget. Returns whether all are done.
     pub(in crate::hub) fn fire_due_alarms(&mut self, tick: &mut TickProgress, budget: &mut usize) -> bool {
         loop {
             if tick.cascade.as_mut().is_some_and(|cascade| !self.continue_cascade(cascade, budget)) {
@@ -207,8 +204,8 @@ impl Transition<'_> {
         true
     }
 
-    /// Removes the earliest timeouts that have lost their purpose, because each would cost an entry of the log. Later ones stay
-    /// until they are first, so nothing has to remember their times.
+    /// Removes obsolete timeouts from the front, because each would cost an entry of the log. Later ones stay until they are first, so
+    /// nothing has to remember their times.
     pub(in crate::hub) fn prune_earliest_alarms(&mut self) {
         // DistriCloud makes a pass at each timeout.
         if !self.rules.prunes_alarms() || self.queue_policy == QueuePolicy::Districloud {
@@ -224,7 +221,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Removes obsolete timeouts from behind one with a purpose. With a long `patience`, they would pile up for weeks.
+    /// Removes obsolete timeouts from behind one that is still needed. With a long `patience`, they would pile up for weeks.
     pub(in crate::hub) fn sweep_obsolete_alarms(&mut self) {
         let state = &mut *self.state;
         let expected_max = ALARMS_PER_TASK_OR_COPY * (state.open as usize + state.copies.len())
@@ -259,7 +256,7 @@ impl Transition<'_> {
             Alarm::Lease(copy) => {
                 if self.state.copies.get(&copy)?.slot == CopyState::Live {
                     if self.is_exclusive_run(copy) {
-                        // After an outage of the hub, its result may only be late.
+                        // After an outage of the hub, the copy's result may only be late.
                         self.await_orphaned_run(copy);
                     }
                     self.expire_lease(copy, CopyState::Lapsed);
@@ -285,7 +282,6 @@ impl Transition<'_> {
         None
     }
 
-    /// Asks another worker, too, because a copy takes long.
     fn add_speculative_copy(&mut self, copy: CopyId) {
         let Some(assignment) =
             self.state.copies.get(&copy).filter(|assignment| assignment.slot == CopyState::Live)
@@ -299,8 +295,8 @@ impl Transition<'_> {
         }
     }
 
-    /// Whether a registered worker could take a task if it were idle. For tasks that no worker has had, the
-    /// result is the same for all tasks of a lane, and `cache` remembers it.
+    /// Whether a registered worker could take a task if it were idle. For tasks that no worker has had, the result is the same throughout a
+    /// sub-queue, and `cache` remembers it.
     pub(in crate::hub) fn has_eligible_worker(
         &self,
         id: TaskId,
@@ -337,7 +333,7 @@ impl Transition<'_> {
     ) -> Option<Cascade> {
         let task = self.state.tasks.get_open(&id);
         let task = task.filter(|task| task.stage.is_ready() && task.attempt == attempt)?;
-        // All workers that could take it have had it. If some were lost, they may have started again since.
+        // If all workers that could take the task have had it, those that were lost may have restarted since.
         let is_lost = task.has_lost && self.rules.retries_lost();
         if task.wanted == 0
             || task.live > 0
@@ -358,7 +354,6 @@ impl Transition<'_> {
         }
     }
 
-    /// Offers a task to all workers with room again, if it is in the queue.
     pub(in crate::hub) fn offer_task_again(&mut self, id: TaskId) {
         let Some(task) = self.state.tasks.get(&id) else { return };
         let place = (task.key, id);
@@ -368,7 +363,7 @@ impl Transition<'_> {
         }
     }
 
-    /// The second step of DistriCloud's pass: a task fails after too many passes without a worker.
+    /// Fails the attempts of tasks that have had no eligible worker for too many passes: the second step of DistriCloud's pass.
     fn fail_stale_tasks(&mut self, cache: &mut OrderedMap<LaneId, bool>) {
         let queued: Vec<TaskId> = self.state.queue.window.queued().map(|(id, _)| id).collect();
         for id in queued {

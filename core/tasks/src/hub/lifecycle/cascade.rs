@@ -1,4 +1,4 @@
-//! What the end of a task means for the tasks that depend on it. There may be thousands, so this can pause.
+//! The effects of a task's end on the tasks that depend on it. There may be thousands, so this work can pause.
 
 use super::stage::{TaskFailure, TaskStage};
 use crate::cluster::hub_node::node;
@@ -6,32 +6,31 @@ use crate::hub::Transition;
 use crate::hub::entry::TaskId;
 use crate::trust::Identity;
 
-/// The work that is left after a task has ended.
+/// The work on dependent tasks that is left after a task has ended.
 #[derive(Clone, Debug)]
 #[must_use = "the dependent tasks would wait for ever"]
 pub(in crate::hub) enum Cascade {
-    /// The task has the answer of this worker, and these tasks do not know it yet.
+    /// The task was validated with this worker's answer, and these dependent tasks have not been told yet.
     Release(TaskId, Identity, std::vec::IntoIter<TaskId>),
     /// These tasks end without an answer, the last one first, and so do all that depend on them.
     GiveUp(Vec<(TaskId, TaskStage)>),
 }
 
 impl Cascade {
-    /// Ends a task without an answer, and all tasks that depend on it.
+    /// A cascade that ends a task without an answer, and fails all tasks that depend on it.
     pub(in crate::hub) fn give_up(id: TaskId, stage: TaskStage) -> Self {
         Self::GiveUp(vec![(id, stage)])
     }
 }
 
 impl Transition<'_> {
-    /// Does all the work at once.
     pub(in crate::hub) fn run_cascade(&mut self, cascade: Option<Cascade>) {
         if let Some(mut cascade) = cascade {
             self.continue_cascade(&mut cascade, &mut { usize::MAX });
         }
     }
 
-    /// Handles a task for each unit of the budget. Returns whether all are done.
+    /// Handles one task of a cascade for each unit of the budget. Returns whether the cascade is done.
     pub(in crate::hub) fn continue_cascade(&mut self, cascade: &mut Cascade, budget: &mut usize) -> bool {
         while let Some(rest) = budget.checked_sub(1) {
             match cascade {
@@ -58,7 +57,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Estimates when the data of a task reach the worker for which a dependent one is planned, unless that has computed them.
+    /// Estimates when a task's output reaches the planned worker of a dependent task, unless that worker has computed it.
     fn estimate_data_arrival(&mut self, id: TaskId, from: Identity, to: TaskId) {
         let state = &mut *self.state;
         let Some(task) = state.tasks.get(&to) else { return };

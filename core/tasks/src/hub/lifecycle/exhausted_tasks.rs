@@ -1,7 +1,7 @@
-//! Tasks that all suitable workers have had.
+//! The review of *exhausted* tasks: those that all suitable workers have already had.
 //!
-//! A deployed hub has a `patience` of weeks, so that tasks outlast any outage. One that has failed everywhere must not wait as
-//! long, and neither must one that spot-checks could decide. So the hub reviews these earlier.
+//! A deployed hub has a `patience` of weeks, so that tasks outlast any outage. A task that has failed everywhere must not wait as long, and
+//! neither must one that spot-checks could decide. So the hub reviews these tasks earlier.
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Time};
@@ -15,15 +15,14 @@ use crate::hub::{TaskId, Transition};
 use crate::program::FailureKind;
 use crate::trust::Identity;
 
-/// A review waits this many times `silence` for new workers. With the default parameters, that is `patience`.
+/// The time that a review waits for new workers, in multiples of `silence`. With the default parameters, it equals `patience`.
 const SILENCES_PER_REVIEW: u64 = 5;
-/// A task that no worker can start gets this many further attempts, because the cause may pass, as a lack of memory does.
+/// The further attempts for a task that no worker can start. The cause may pass, as a lack of memory does.
 const START_RETRIES: u32 = 3;
-/// While such a task waits for an absent worker, it tries the others again after pauses that double up to this.
+/// The longest pause between attempts to start a task. The pauses double up to this while the task waits for an absent worker.
 const START_PAUSE_MAX: Duration = Duration::from_secs(3_600);
 
 impl Transition<'_> {
-    /// Plans a review if all suitable workers have had the task.
     pub(super) fn schedule_review_if_exhausted(&mut self, id: TaskId) {
         let Some(task) = self.task_if_exhausted(id) else { return };
         if task.spec.call.is_program() {
@@ -37,14 +36,14 @@ impl Transition<'_> {
         let period = self.rules.hub.silence * SILENCES_PER_REVIEW;
         if self.rules.tracks_incidents()
             && period < self.rules.hub.patience
-            // At a multiple of the period, so that repeated calls share one timeout.
+            // The time is a multiple of the period, so that repeated calls share one timeout.
             && let Some(at) = (self.state.now + period).0.checked_next_multiple_of(period.as_nanos())
         {
             self.state.alarms.insert((Time(at), Alarm::Review(id)));
         }
     }
 
-    /// The task, if nobody computes it, and no registered worker may.
+    /// The task, if it needs a further worker, no worker computes it, and no registered worker is eligible.
     fn task_if_exhausted(&self, id: TaskId) -> Option<&Task> {
         let task = self.state.tasks.get(&id)?;
         let is_exhausted = self.rules.tracks_incidents()
@@ -64,7 +63,7 @@ impl Transition<'_> {
             .get(&id)
             .is_some_and(|task| was_held(task) || self.state.has_program_failed(id, task))
         {
-            // It has waited for a run that was cut off.
+            // The task has waited for a run on a disconnected worker.
             return self.apply_own_verdict(id);
         }
         if self.task_if_exhausted(id).is_none() {
@@ -90,12 +89,12 @@ impl Transition<'_> {
             return None;
         }
         match failure {
-            // This is its last attempt, or the next one would have begun.
+            // This is the task's last attempt, or the next one would have begun.
             _ if is_stranded => self.end_lost_attempt(id, TaskFailure::Unclaimed),
             Some(FailureKind::Refused) => Some(Cascade::give_up(id, TaskStage::Failed(PROGRAM_FAILED))),
             Some(_) => self.fail_attempt(id, TaskFailure::Unclaimed),
             None if self.has_conflicting_answers(task) => self.fail_attempt(id, TaskFailure::Unclaimed),
-            // It only lacks votes, which a new worker could give.
+            // The task only lacks votes, which a new worker could give.
             None => None,
         }
     }
@@ -132,7 +131,7 @@ impl Transition<'_> {
         answers.next().is_some_and(|first| answers.any(|other| !self.rules.comparator.agree(first, other)))
     }
 
-    /// The later end of `patience` for a task that no registered worker can take, if there is a reason to wait.
+    /// A later deadline for a task that no registered worker can take, if there is a reason to wait beyond `patience`.
     pub(super) fn extended_patience_deadline(&self, id: TaskId) -> Option<Time> {
         if !self.rules.tracks_incidents() {
             return None;
@@ -150,7 +149,7 @@ impl Transition<'_> {
 }
 
 impl Task {
-    /// Whether workers have had it in this attempt, none has it now, and it needs another one.
+    /// Whether workers have had this task in its current attempt, none holds a lease on it, and it needs another worker.
     pub(super) fn awaits_further_worker(&self) -> bool {
         self.stage.is_ready() && self.live == 0 && self.wanted > 0 && self.votes.seats().next().is_some()
     }

@@ -1,5 +1,5 @@
-//! Copies that fail. A broken worker fails at once, so it is always the free one. A task therefore avoids the workers that have
-//! failed it, even if it must wait for a busy one.
+//! Failed copies, and the avoidance of the workers that failed them. A broken worker fails at once, so it is always the free one. A task
+//! therefore avoids the workers that have failed it, even if it must wait for a busy one.
 
 use seedbed_contract::Duration;
 
@@ -11,16 +11,16 @@ use crate::hub::{CopyId, CopyOutcome, TaskId, Transition};
 use crate::program::{Failure, FailureKind};
 use crate::trust::{Identity, Reason, Seat, Validation};
 
-/// How the task of a program fails if the worker's reason says it all.
+/// The failure of a task whose program has failed. The worker's own reason gives the details.
 pub(super) const PROGRAM_FAILED: TaskFailure = TaskFailure::Invalid(Reason::Silent);
 
 impl State {
-    /// Whether the past of a task keeps it from a worker.
+    /// Whether a worker may not get a task, because it is a voter in this attempt or the task avoids it.
     pub(in crate::hub) fn is_excluded(&self, who: Identity, id: TaskId) -> bool {
         self.is_voter(who, id) || !self.trails.is_empty() && self.task_avoids(who, id)
     }
 
-    /// Whether a suitable worker has failed the task less often than this one, and is registered or only just lost.
+    /// Whether a task avoids this worker because another suitable one, registered or only just lost, has failed it less often.
     pub(in crate::hub) fn task_avoids(&self, who: Identity, id: TaskId) -> bool {
         let setbacks = self.failures_of(id);
         let count =
@@ -49,21 +49,20 @@ impl State {
         }
     }
 
-    /// Whether a program has failed by itself, and no copy is left. Another run would repeat its effects, so it takes a retry.
+    /// Whether a task's program has run and failed, and no leased copy is left. Another run would repeat its effects, so it costs a retry.
     pub(in crate::hub) fn has_program_failed(&self, id: TaskId, task: &Task) -> bool {
         task.live == 0
             && task.spec.call.is_program()
             && self.current_failures(id, task).any(|setback| setback.kind == FailureKind::Ran)
     }
 
-    /// The failures in the present attempt of a task.
     pub(super) fn current_failures(&self, id: TaskId, task: &Task) -> impl Iterator<Item = &FailureAtWorker> {
         self.failures_of(id).iter().filter(|setback| setback.attempt == Some(task.attempt))
     }
 }
 
 impl Transition<'_> {
-    /// Notes what the result of a copy tells of its worker, and where its log is.
+    /// Records a copy's result: an answer ends its worker's failure streak, and a program's run is remembered for its log.
     pub(super) fn record_result(&mut self, copy: CopyId, assignment: &Assignment, outcome: &CopyOutcome) {
         if !self.rules.tracks_incidents() {
             return;
@@ -82,7 +81,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Handles a copy of the present attempt that has ended without an answer, and was not revoked.
+    /// Handles a copy of the current attempt that has ended without an answer, and was not revoked.
     pub(super) fn on_failure(&mut self, assignment: &Assignment, outcome: &CopyOutcome) -> Option<Cascade> {
         let id = assignment.task;
         let state = &mut *self.state;
@@ -124,25 +123,25 @@ impl Transition<'_> {
         }
     }
 
-    /// Whether failed starts have used up the seats of an attempt, while a worker is left that has never failed the task.
+    /// Whether a worker has failed for the first time to start the task in this attempt, and a suitable one has never failed it.
     pub(super) fn should_retry_start(&self, id: TaskId, task: &Task) -> bool {
         let state = &*self.state;
         let is_untried = |who| state.failures_of(id).iter().all(|setback| setback.worker != who);
-        // Each such attempt adds a worker to the setbacks, so they end.
+        // Each such attempt adds a worker to those that have failed the task, so the attempts are finite.
         state
             .current_failures(id, task)
             .any(|setback| setback.kind == FailureKind::NotStarted && setback.count == 1)
             && state.workers.iter().any(|(who, _)| is_untried(who) && state.is_suitable(who, id, task))
     }
 
-    /// Ends an attempt in which no worker could start the task.
+    /// Ends an attempt in which workers failed to start the task. The next one begins at once, and costs no retry.
     pub(super) fn retry_failed_start(&mut self, id: TaskId) {
         self.count_free_attempt(id);
         self.state.attempt_history_mut(id).unstarted_attempts += 1;
         self.back_off(id, Duration::ZERO);
     }
 
-    /// The better workers of a task may have become fewer, so it may accept those that it has avoided.
+    /// Reconsiders the workers that have failed a task. Better workers may have become fewer, so the task may accept them again.
     pub(super) fn offer_to_avoided_workers(&mut self, id: TaskId) {
         if !self.state.trails.is_empty() {
             self.available_workers.extend(self.state.failures_of(id).iter().map(|setback| setback.worker));

@@ -1,19 +1,16 @@
 //! Failure detection of workers.
 //!
-//! Workers send heartbeats, and any other message also counts as a sign of life. `fixed` uses the same
-//! timeout for all workers. `phi-accrual` is the detector of Hayashibara, Défago, Yared and Katayama, "The
-//! phi accrual failure detector" (SRDS 2004). It assumes that the intervals between a worker's heartbeats
-//! have a normal distribution; after a silence of t, phi is -log10(1 - F(t)). Mean and deviation are those of
-//! the latest intervals, with exponentially decreasing weights, so that no interval has to be stored. As in
-//! Akka, the deviation has a minimum, and a pause is added to the mean.
+//! Workers send heartbeats, and any other message also counts as a sign of life. `fixed` uses the same timeout for all workers.
+//! `phi-accrual` is the detector of Hayashibara, Défago, Yared and Katayama, "The phi accrual failure detector" (SRDS 2004). It assumes
+//! that the intervals between a worker's heartbeats have a normal distribution; after a silence of t, phi is -log10(1 - F(t)). Mean and
+//! deviation are those of the latest intervals, with exponentially decreasing weights, so that no interval has to be stored. As in Akka,
+//! the deviation has a minimum, and a pause is added to the mean.
 //!
-//! Phi grows with the silence. So it reaches its threshold when the silence is mean + z deviations, where z
-//! is the normal quantile of 1 - 10^-phi. The quantiles are in a table of integers, so that no decision
-//! depends on floating-point numbers.
+//! Phi grows with the silence. So it reaches its threshold when the silence is mean + z deviations, where z is the normal quantile of 1 -
+//! 10^-phi. The quantiles are in a table of integers, so that no decision depends on floating-point numbers.
 //!
-//! Known settings of `fixed`: DistriCloud sends heartbeats every 30 s, allows 120 s of silence and checks
-//! every 60 s (`silence` 120 s, `check` 60 s). Distributed Cloud Storage sends them every 30 s, allows 60 s
-//! and checks every 30 s (60 s, 30 s).
+//! Known settings of `fixed`: DistriCloud sends heartbeats every 30 s, allows 120 s of silence and checks every 60 s (`silence` 120 s,
+//! `check` 60 s). Distributed Cloud Storage sends them every 30 s, allows 60 s and checks every 30 s (60 s, 30 s).
 
 use seedbed_contract::choice;
 use seedbed_contract::{Duration, Time};
@@ -43,24 +40,22 @@ const NORMAL_QUANTILES: [u64; 16] = [
     6_361_341, 6_706_023, 7_034_484, 7_348_796, 7_650_628, 7_941_345, 8_222_082,
 ];
 const MILLION: u64 = 1_000_000;
-/// The maximum interval that counts, so that the sum of squares fits: a day, in nanoseconds.
+/// The cap on a heartbeat interval, so that the sum of squares cannot overflow: a day, in nanoseconds.
 const INTERVAL_NANOS_MAX: u64 = 86_400_000_000_000;
-/// The number of intervals from which on mean and deviation are used.
+/// The minimum number of intervals that mean and deviation need.
 const INTERVALS_MIN: u32 = 3;
 
-/// The heartbeat intervals of a worker.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct HeartbeatStats {
     last: Time,
     gaps: u32,
     /// The sum of the intervals, in nanoseconds.
     sum: u128,
-    /// The sum of their squares.
+    /// The sum of the squared intervals.
     squares: u128,
 }
 
 impl HeartbeatStats {
-    /// Starts with the first heartbeat.
     pub(in crate::hub) const fn new(at: Time) -> Self {
         Self { last: at, gaps: 0, sum: 0, squares: 0 }
     }
@@ -79,7 +74,6 @@ impl HeartbeatStats {
         self.squares += gap * gap;
     }
 
-    /// Mean and deviation of the intervals, if there are enough.
     fn mean_and_deviation(&self) -> Option<(Duration, Duration)> {
         if self.gaps < INTERVALS_MIN {
             return None;
@@ -93,7 +87,7 @@ impl HeartbeatStats {
     }
 }
 
-/// The silence after which phi reaches the threshold.
+/// The length of silence after which phi reaches the threshold.
 fn suspicion_timeout(mean: Duration, deviation: Duration, parameters: &Parameters) -> Duration {
     let deviation = u128::from(deviation.max(parameters.deviation).as_nanos());
     let at = (parameters.phi as usize).clamp(1, NORMAL_QUANTILES.len()) - 1;
@@ -101,7 +95,7 @@ fn suspicion_timeout(mean: Duration, deviation: Duration, parameters: &Parameter
     mean + parameters.pause + Duration::from_nanos(u64::try_from(above).unwrap_or(u64::MAX))
 }
 
-/// When a worker counts as failed, if it is silent from now on.
+/// The time at which a worker counts as failed, if it stays silent after `heard`.
 pub(in crate::hub) fn failure_deadline(
     heard: Time,
     rhythm: &HeartbeatStats,
@@ -116,7 +110,7 @@ pub(in crate::hub) fn failure_deadline(
         }
 }
 
-/// When to check for a worker's silence, if no further message arrives.
+/// The time of the next check for a worker's silence: its failure deadline, rounded up to a multiple of `check`.
 pub(in crate::hub) fn next_check_at(heard: Time, rhythm: &HeartbeatStats, parameters: &Parameters) -> Time {
     let (until, check) = (failure_deadline(heard, rhythm, parameters), parameters.check.as_nanos());
     match check {
@@ -125,9 +119,8 @@ pub(in crate::hub) fn next_check_at(heard: Time, rhythm: &HeartbeatStats, parame
     }
 }
 
-/// Logs of earlier versions hold every heartbeat. The hub applies them as it did then.
+/// Failure detection from logged heartbeats. Logs of earlier versions hold every heartbeat, and the hub applies them as it did then.
 impl Transition<'_> {
-    /// Handles a heartbeat.
     pub(in crate::hub) fn record_heartbeat(&mut self, who: Identity) {
         let hub = &self.rules.hub;
         if hub.health == Health::Fixed {
@@ -145,7 +138,6 @@ impl Transition<'_> {
         next_check_at(worker.heard, &worker.rhythm, &self.rules.hub)
     }
 
-    /// Sets the timeout for a worker's silence.
     pub(in crate::hub) fn set_silence_timeout(&mut self, who: Identity) {
         let Some(worker) = self.state.workers.worker(who) else { return };
         let (before, at) = (worker.listen_at, self.next_check_at(worker));
@@ -154,7 +146,6 @@ impl Transition<'_> {
         self.state.workers.set_silence_check(who, at);
     }
 
-    /// Handles the timeout for a worker's silence.
     pub(in crate::hub) fn on_silence_timeout(&mut self, who: Identity, due: Time) {
         let Some(worker) = self.state.workers.worker(who).filter(|it| it.listen_at == due) else { return };
         if failure_deadline(worker.heard, &worker.rhythm, &self.rules.hub) > self.state.now {
@@ -175,8 +166,7 @@ mod tests {
         -libm::log10(tail)
     }
 
-    /// Phi of Normal(1000, 100) after 1000, 1100, ..., 1600 ms, by the formula of the paper, in
-    /// ten-thousandths.
+    /// Phi of Normal(1000, 100) after 1000, 1100, ..., 1600 ms, by the formula of the paper, in ten-thousandths.
     const LISTED: [u32; 7] = [3_010, 7_995, 16_430, 28_697, 44_993, 65_426, 90_059];
 
     #[test]
@@ -213,7 +203,7 @@ mod tests {
             suspicion_timeout(Duration::from_millis(1_000), Duration::from_millis(200), &parameters)
         };
         assert_eq!([1, 8].map(of), [1_256_310_400, 2_122_400_200].map(Duration::from_nanos));
-        // No spread is less than the minimum that is reckoned with.
+        // A deviation below the configured minimum counts as that minimum.
         let parameters = Parameters { pause: Duration::from_secs(3), ..Parameters::default() };
         let steady = suspicion_timeout(Duration::from_millis(1_000), Duration::ZERO, &parameters);
         assert_eq!(steady, Duration::from_nanos(4_561_200_100));
@@ -236,7 +226,7 @@ mod tests {
             rhythm.mean_and_deviation(),
             Some((Duration::from_millis(1_000), Duration::from_millis(100)))
         );
-        // What was before has lost its weight: (1 - 1/50)^1000 is about 2e-9 of it.
+        // The earlier intervals have lost their weight: (1 - 1/50)^1000 is about 2e-9.
         beats(&mut rhythm, &[400; 1_000]);
         let (mean, deviation) = rhythm.mean_and_deviation().expect("it is known");
         assert!((mean - Duration::from_millis(400)).as_nanos() < 1_000 && deviation.as_nanos() < 50_000_000);

@@ -1,6 +1,6 @@
-//! Which workers are alive, as the leading hub sees it.
+//! The leading hub's failure detector for workers.
 //!
-//! Heartbeats are not in the log: they would fill it, and only the leader hears them. The log only says that a worker is lost.
+//! Heartbeats are not in the log: they would fill it, and only the leader receives them. The log only says that a worker is lost.
 
 use seedbed_contract::Time;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
@@ -10,15 +10,14 @@ use super::health::{Health, HeartbeatStats, failure_deadline, next_check_at};
 use crate::hub::rules::Rules;
 use crate::trust::Identity;
 
-/// The workers that a leading hub watches. All times are by the steady clock of its node.
+/// The failure detector with which a leading hub watches its workers. All times are by the steady clock of its node.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Watch {
     workers: OrderedMap<Identity, WatchedWorker>,
-    /// When to look at each worker next.
+    /// The time of the next check for each worker's silence.
     looks: OrderedSet<(Time, Identity)>,
 }
 
-/// The signs of life of a worker.
 #[derive(Clone, Debug, Serialize)]
 struct WatchedWorker {
     heard: Time,
@@ -27,7 +26,7 @@ struct WatchedWorker {
 }
 
 impl Watch {
-    /// Begins to watch a worker, which counts as heard now.
+    /// Begins to watch a worker, as if a message from it had arrived at `now`.
     pub fn begin(&mut self, who: Identity, now: Time, rules: &Rules) {
         self.end(who);
         let rhythm = HeartbeatStats::new(now);
@@ -43,7 +42,7 @@ impl Watch {
         }
     }
 
-    /// Any message is a sign of life, and heartbeats also show how regularly they come.
+    /// Records a message from a worker as a sign of life. Under `phi-accrual`, a heartbeat also updates the worker's statistics.
     pub fn hear(&mut self, who: Identity, now: Time, is_heartbeat: bool, rules: &Rules) {
         let Some(watched) = self.workers.get_mut(&who) else { return };
         watched.heard = now;
@@ -59,7 +58,7 @@ impl Watch {
         }
     }
 
-    /// When to look for silent workers next.
+    /// The time of the next check for silent workers.
     #[must_use]
     pub fn next(&self) -> Option<Time> {
         self.looks.first().map(|(at, _)| *at)

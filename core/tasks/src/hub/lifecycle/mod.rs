@@ -1,4 +1,4 @@
-//! The lives of tasks and workers, from submission or registration to their end.
+//! The lifecycles of tasks and workers, from submission or registration to their end.
 
 mod absent_holders;
 mod absent_workers;

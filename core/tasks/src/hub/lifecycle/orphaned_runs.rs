@@ -1,11 +1,11 @@
-//! One run of a native program at a time.
+//! Orphaned runs: native programs that may still run without a lease. The hub tries to keep to one run of a program at a time.
 //!
-//! A worker that the hub has lost may only be cut off, and its programs go on. So their tasks wait until that worker reports or
-//! restarts, or until [`ABSENCE_GRACE`] is over. Only then does a second run begin. If the first one returns after that, neither is
-//! stopped, and the task ends when both have ended.
+//! A lost worker may only be disconnected, while its programs go on. So their tasks wait until that worker reports or restarts, or until
+//! [`ABSENCE_GRACE`] is over. Only then does a second run begin. If the first one returns after that, neither is stopped, and the task ends
+//! when both have ended.
 //!
-//! The wait is for a hub that could hear the worker. It begins anew after each outage of the hub: a new term, a stall, or a time
-//! without any registered worker.
+//! The wait counts only time in which the hub could hear the worker. It begins anew after each outage of the hub: a new term, a stall, or a
+//! time without any registered worker.
 
 use seedbed_contract::{Duration, Time};
 
@@ -16,7 +16,7 @@ use crate::hub::state::{Alarm, CopyState, Task};
 use crate::hub::{CopyId, TaskId, Transition};
 use crate::trust::Identity;
 
-/// While a run is awaited, the hub sets a timeout this often. One that comes late shows that the hub has stalled.
+/// The period of the timeout that the hub sets while it awaits an orphaned run. A late timeout shows that the hub has stalled.
 const ORPHAN_CHECK_PERIOD: Duration = Duration::from_secs(1);
 const STALL_THRESHOLD: Duration = Duration::from_secs(2);
 
@@ -25,7 +25,7 @@ impl Transition<'_> {
         self.rules.tracks_orphaned_runs() && self.state.has_side_effects(copy)
     }
 
-    /// Notes the state of an exclusive run that holds no lease.
+    /// Records an exclusive run that holds no lease as orphaned, or updates its state.
     fn record_orphan(&mut self, copy: CopyId, state: OrphanState) {
         let Some(assignment) = self.state.copies.get(&copy) else { return };
         let id = assignment.task;
@@ -39,7 +39,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Returns false if the copy is not a stray.
+    /// Sets the state of an orphaned run. Returns false if the copy is not orphaned.
     pub(super) fn set_orphan_state(&mut self, copy: CopyId, state: OrphanState) -> bool {
         self.state
             .strays
@@ -54,14 +54,14 @@ impl Transition<'_> {
         self.schedule_orphan_check();
     }
 
-    /// Whether a task that has its answer must wait for another run.
+    /// Whether a task that has its answer must wait for another run of its program on a connected worker.
     pub(super) fn awaits_other_run(&self, id: TaskId, task: &Task) -> bool {
         self.rules.tracks_orphaned_runs()
             && task.spec.call.is_program()
             && self.state.has_connected_run(id, task)
     }
 
-    /// An attempt ends, and its exclusive runs become strays.
+    /// Records the leased exclusive runs of an ending attempt as orphaned. If the task is cancelled, marks all its orphans so.
     pub(super) fn orphan_running_copies(&mut self, id: TaskId, is_cancelled: bool) {
         let Some(task) = self.state.tasks.get(&id).filter(|task| task.spec.call.is_program()) else { return };
         for copy in task.copies.clone() {
@@ -76,25 +76,25 @@ impl Transition<'_> {
         }
     }
 
-    /// The run has ended. The callers are in the middle of other changes, so its task is reviewed afterwards.
+    /// Forgets an orphaned run that has ended. The callers are in the middle of other changes, so its task is reviewed afterwards.
     pub(super) fn remove_orphan(&mut self, copy: CopyId) {
         for id in self.state.strays.remove(|run| run.copy == copy) {
             self.state.alarms.insert((self.state.now, Alarm::Review(id)));
         }
     }
 
-    /// A worker has restarted. Its node waits for the runs of its last life before it starts.
+    /// Forgets the orphaned runs of a worker that has restarted or shut down. A node waits for its earlier runs before it starts.
     pub(super) fn remove_orphans_of(&mut self, who: Identity) {
         for id in self.state.strays.remove(|run| run.worker == who) {
             self.apply_verdict(id);
         }
     }
 
-    /// A task gets another run.
+    /// Records that a task's orphaned runs may overlap with the run that it has just been given.
     pub(in crate::hub) fn record_overlapping_runs(&mut self, id: TaskId) {
         let strays = &mut self.state.strays;
         for stray in strays.by_task.get_mut(&id).into_iter().flatten() {
-            // If it were stopped on its return, it could remove what the new run has written.
+            // If this run were stopped on its return, it could remove what the new run has written.
             stray.is_cancelled = false;
             let runs = strays.overlapped.entry(id).or_default();
             if !runs.contains(&stray.run) {
@@ -103,7 +103,7 @@ impl Transition<'_> {
         }
     }
 
-    /// The hub can hear workers again.
+    /// Restarts all waits for orphaned runs, because the hub can hear workers again after an outage.
     pub(super) fn restart_orphan_waits(&mut self) {
         let now = self.state.now;
         for stray in self.state.strays.all_mut() {
@@ -114,7 +114,7 @@ impl Transition<'_> {
         self.schedule_orphan_check();
     }
 
-    /// Ends the waits that are over. The timeout was due at this time.
+    /// Ends the waits for orphaned runs that are over. If the timeout fires long after `due`, restarts all waits instead.
     pub(super) fn on_orphan_timeout(&mut self, due: Time) {
         self.state.strays.looks_at = None;
         let now = self.state.now;
@@ -135,7 +135,8 @@ impl Transition<'_> {
         self.schedule_orphan_check();
     }
 
-    /// Without workers, the hub itself may be cut off, and the first one to return must not get the tasks of all others.
+    /// How long the hub awaits an orphaned run. Without workers, it waits at least `patience`: the hub itself may be cut off, and the first
+    /// worker to return must not get the tasks of all others.
     fn orphan_wait_time(&self) -> Duration {
         if self.state.workers.len() == 0 { ABSENCE_GRACE.max(self.rules.hub.patience) } else { ABSENCE_GRACE }
     }

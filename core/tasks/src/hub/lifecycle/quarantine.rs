@@ -1,6 +1,6 @@
-//! A worker rests from a program whose tasks fail there, and then succeed elsewhere.
+//! Quarantine: a worker gets no tasks of a program whose tasks fail there, and then succeed elsewhere.
 //!
-//! Only that success shows that the worker is to blame. After its rest, the worker gets one task as a trial, and a longer rest
+//! Only that success shows that the worker is to blame. After its quarantine, the worker gets one task as a trial, and a longer quarantine
 //! begins at once. Any success of the program at the worker ends all this, and so does a restart.
 
 use seedbed_contract::Duration;
@@ -11,14 +11,14 @@ use crate::hub::{TaskId, Transition};
 use crate::program::FailureKind;
 use crate::trust::Identity;
 
-/// Fewer strikes in a row may be chance.
+/// The number of blamed failures in a row that begins a quarantine. Fewer may be chance.
 const STRIKES_MAX: u32 = 3;
-/// Each further rest is twice as long, because a trial can cost a task its only attempt.
+/// The length of the first quarantine. Each further one is twice as long, because a trial can cost a task its only attempt.
 const FIRST_QUARANTINE: Duration = Duration::from_secs(60);
 const QUARANTINE_MAX: Duration = Duration::from_secs(3_600);
 
 impl State {
-    /// The registered workers that could take a task after their rest.
+    /// The registered workers that could take a task once their quarantine ends.
     pub(in crate::hub) fn quarantined_workers<'a>(
         &'a self,
         id: TaskId,
@@ -38,7 +38,7 @@ impl Transition<'_> {
     pub(super) fn record_worker_failure(&mut self, who: Identity, program: &str) {
         let since = self.state.now;
         if self.state.incidents.failures.is_empty() {
-            // Without failures, no task waits out a grace period, so the losses have set no timeouts.
+            // Without failures, no task waits out a grace period, so no timeouts were set when these workers were lost.
             for (_, absence) in self
                 .state
                 .incidents
@@ -61,14 +61,14 @@ impl Transition<'_> {
         }
     }
 
-    /// A task is validated, so its failures count against their workers.
+    /// Counts the earlier failures of a validated task as strikes against their workers, which may quarantine them.
     pub(super) fn blame_workers(&mut self, id: TaskId) {
         if self.state.failures_of(id).is_empty() {
             return;
         }
         let program = self.state.tasks[&id].spec.needs.program().to_owned();
         let setbacks = std::mem::take(&mut self.state.attempt_history_mut(id).setbacks);
-        // If it has failed even where it now succeeds, something else has changed.
+        // If the task has failed even where it has succeeded later, something else has changed.
         if setbacks.iter().any(|setback| self.state.tasks[&id].votes.answer(setback.worker).is_some()) {
             return;
         }
@@ -87,7 +87,7 @@ impl Transition<'_> {
         }
     }
 
-    /// A worker has got a task. If that is its trial, it gets no second one.
+    /// Begins a worker's next quarantine if the task that it has just got is its trial, so that it gets no second one.
     pub(in crate::hub) fn quarantine_if_on_trial(&mut self, who: Identity, id: TaskId) {
         let Some(failures) = self.state.incidents.failures.get(&who) else { return };
         let Some(program) = self.state.tasks.get(&id).map(|task| task.spec.needs.program().to_owned()) else {

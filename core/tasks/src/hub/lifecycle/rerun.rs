@@ -13,19 +13,20 @@ use crate::hub::state::State;
 use crate::hub::state::attempt_history::FailureAtWorker;
 use crate::hub::{Hub, Reply, RequestError, Rules, Spec, TaskId, Transition, UserId};
 
-/// Each task follows after a space.
+/// The start of a rerun's submission key. The numbers of the tasks follow, each after a space.
 const RERUN_KEY_PREFIX: &str = "\0rerun";
-/// After a task, this introduces a cancelled successor that has lost its input. Without that, the key would be that of the earlier rerun.
+/// The separator in a key between a task and its cancelled successor that has lost its input. Without that successor, the key would equal
+/// that of the earlier rerun.
 const REPLACES: char = '/';
 
 /// A submission that runs failed tasks again.
 #[derive(Clone, Debug)]
 pub struct Rerun {
-    /// Its key.
+    /// The submission's key, which names the failed tasks.
     pub key: String,
     /// The successors, in the order of the failed tasks.
     pub tasks: Vec<Spec>,
-    /// Their dependencies.
+    /// The dependencies among the successors.
     pub edges: Vec<Edge>,
 }
 
@@ -38,15 +39,15 @@ pub enum RerunError {
     /// The task is open or validated.
     #[error("task {} has not failed", .0.0)]
     NotFailed(TaskId),
-    /// Earlier decisions may have dropped its input.
+    /// The task was cancelled, and earlier versions of the decisions may have dropped its input.
     #[error("task {} was cancelled before all nodes had this release, so the hub may lack its input: submit it again", .0.0)]
     NoInput(TaskId),
-    /// The first task would run without the second.
+    /// The first task depends on the second, which is neither validated nor part of the rerun.
     #[error("task {} depends on task {}, which is neither validated nor run again with it", .0.0, .1.0)]
     Dependency(TaskId, TaskId),
 }
 
-/// The submission that runs these failed tasks of a user again.
+/// Builds the submission that runs these failed tasks of a user again.
 ///
 /// # Errors
 /// The first task that cannot run again.
@@ -92,13 +93,13 @@ pub fn rerun(hub: &Hub, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rer
 }
 
 impl State {
-    /// A task and its successors.
+    /// A task, followed by the chain of tasks that ran it again.
     pub(in crate::hub) fn rerun_chain(&self, id: TaskId) -> impl Iterator<Item = TaskId> {
         std::iter::successors(Some(id), |id| self.trails.get(id)?.rerun)
     }
 }
 
-/// The tasks of a hub, as far as they can run again.
+/// A view of a hub that tells which of its tasks can run again.
 #[derive(Clone, Copy)]
 struct RerunCheck<'a> {
     state: &'a State,
@@ -106,7 +107,7 @@ struct RerunCheck<'a> {
 }
 
 impl RerunCheck<'_> {
-    /// The run that a rerun of this task repeats: the last one of those that can.
+    /// The task in a chain of reruns that a rerun of `id` repeats: usually the last one that can be repeated.
     fn run_to_repeat(self, id: TaskId) -> TaskId {
         let runs = || self.state.rerun_chain(id);
         let last = runs().take_while(|run| self.is_repeatable(*run)).last().unwrap_or(id);
@@ -117,7 +118,7 @@ impl RerunCheck<'_> {
     fn is_repeatable(self, id: TaskId) -> bool {
         self.state.tasks.get(&id).is_some_and(|task| match task.stage {
             TaskStage::Failed(_) => true,
-            // Decisions 7 have also dropped earlier inputs, and left no trace of that.
+            // Version 7 of the decisions has also dropped earlier inputs, and left no trace of that.
             TaskStage::Cancelled => {
                 self.rules.tracks_orphaned_runs()
                     && task.history.ended >= self.state.strays.since
@@ -137,7 +138,7 @@ impl RerunCheck<'_> {
 }
 
 impl Transition<'_> {
-    /// The failed tasks that a submission of `count` tasks runs again, if it does.
+    /// The failed tasks that a submission of `count` tasks runs again. `None` if the submission is no rerun.
     pub(super) fn rerun_predecessors(&self, key: Option<&str>, count: usize) -> Option<Vec<TaskId>> {
         let numbers = key?.strip_prefix(RERUN_KEY_PREFIX)?.split_whitespace();
         let failed: Vec<TaskId> = numbers
@@ -146,7 +147,7 @@ impl Transition<'_> {
         (self.rules.tracks_incidents() && failed.len() == count).then_some(failed)
     }
 
-    /// The reply to a rerun that must create no tasks. A repeated one gets its earlier reply.
+    /// The reply to a rerun that must create no tasks: a refusal, or the earlier reply if the request is repeated.
     pub(super) fn reply_without_rerun(&self, user: UserId, failed: &[TaskId]) -> Option<Reply> {
         let runs = RerunCheck { state: self.state, rules: self.rules };
         let successor =
@@ -168,12 +169,12 @@ impl Transition<'_> {
 
     pub(super) fn link_successors(&mut self, failed: &[TaskId], first: TaskId) {
         for (id, successor) in failed.iter().zip((first.0..).map(TaskId)) {
-            // A cancelled successor has taken the setbacks along.
+            // If there is a cancelled successor, it holds the record of failures.
             let latest = self.state.attempt_history_mut(*id).rerun.replace(successor).unwrap_or(*id);
             let setbacks = std::mem::take(&mut self.state.attempt_history_mut(latest).setbacks).into_iter();
             self.state.attempt_history_mut(successor).setbacks =
                 setbacks.map(|setback| FailureAtWorker { attempt: None, ..setback }).collect();
-            // The successor must not begin beside a run that is cut off, or still ending.
+            // The successor must not begin beside a run that is disconnected, or still ending.
             if let Some(strays) = self.state.strays.by_task.remove(&latest) {
                 self.state.strays.by_task.insert(successor, strays);
             }

@@ -1,21 +1,21 @@
-//! Workers that stop in order. Their runs have ended for certain, and their tasks have not made them crash.
+//! Graceful shutdowns of workers. Their runs have ended for certain, and their tasks have not made them crash.
 
 use crate::hub::state::State;
 use crate::hub::{CopyId, Event, Output, TaskId, Transition};
 use crate::trust::Identity;
 
-/// A task gets a further attempt for each of this many orderly stops. One that restarts its own worker must end, too.
+/// The maximum number of further attempts that a task gains by shutdowns. A task that restarts its own worker must end, too.
 pub(in crate::hub) const SHUTDOWNS_MAX: u32 = 100;
-/// No copy has this number.
+/// The copy number that marks an event as a shutdown. No real copy has it.
 const MARKER: CopyId = CopyId(u64::MAX);
 
 impl Event {
-    /// The life of a worker that has drawn `nonce` ends in order. [`Event`] is frozen, so this is a report of no real copies.
+    /// The event that a worker's incarnation `nonce` shuts down gracefully. [`Event`] is frozen, so this is a report of no real copies.
     pub(crate) fn shutdown(worker: Identity, nonce: u64) -> Self {
         Self::Dropped { worker, copies: vec![MARKER, CopyId(nonce)] }
     }
 
-    /// Undoes [`shutdown`](Self::shutdown).
+    /// The worker and its incarnation, if this event was made by [`shutdown`](Self::shutdown).
     pub(crate) fn as_shutdown(&self) -> Option<(Identity, u64)> {
         let Self::Dropped { worker, copies } = self else { return None };
         if let [MARKER, CopyId(nonce)] = copies[..] { Some((*worker, nonce)) } else { None }
@@ -23,14 +23,13 @@ impl Event {
 }
 
 impl State {
-    /// The attempts that a task has gained by orderly stops.
     pub(super) fn attempts_for_shutdowns(&self, id: TaskId) -> u32 {
         self.shutdowns.get(&id).map_or(0, |count| SHUTDOWNS_MAX.min(*count))
     }
 }
 
 impl Transition<'_> {
-    /// Removes a registered or absent worker for which no run has to be awaited.
+    /// Removes a registered or absent worker that has shut down gracefully, so that none of its runs is awaited.
     pub(in crate::hub) fn on_worker_shutdown(&mut self, who: Identity) {
         let state = &mut *self.state;
         let registered = state.workers.worker(who).into_iter().flat_map(|worker| worker.copies.iter());
@@ -49,7 +48,7 @@ impl Transition<'_> {
         self.outputs.push(Output::Unwelcome { worker: who });
     }
 
-    /// Says why a task fails whose workers have lost it too often.
+    /// Writes into a task's history that it fails because its workers were lost or restarted too often.
     pub(super) fn record_loss_reason(&mut self, id: TaskId) {
         let state = &mut *self.state;
         let losses = state.free_attempts(id) - state.unstarted_attempts(id) + 1;

@@ -1,9 +1,8 @@
 //! Spot-checks: tasks whose answers the hub knows, because it has computed them itself (Sarmenta 2001).
 //!
-//! The accepted answers of workers are not a substitute. An accepted answer may be wrong, and an honest worker
-//! would then fail the check. Also, no answer could be accepted before any worker is credible, and no worker
-//! could become credible. So the hub computes an undecided task now and then, one at a time, as a *reference
-//! run*. Its answer decides the task, and then serves as a spot-check.
+//! The accepted answers of workers are not a substitute. An accepted answer may be wrong, and an honest worker would then fail the check.
+//! Also, no answer could be accepted before any worker is credible, and no worker could become credible. So the hub computes an undecided
+//! task now and then, one at a time, as a *reference run*. Its answer decides the task, and then serves as a spot-check.
 
 use std::sync::Arc;
 
@@ -15,11 +14,9 @@ use crate::hub::entry::{CopyId, CopyOutcome, Output, TaskId};
 use crate::hub::state::{Alarm, Assignment, CopyState, KnownAnswer, ReferenceRun};
 use crate::trust::{AcceptedAnswer, Fixed, Identity, Seat, TaskAnswer};
 
-/// The maximum number of known answers that the hub keeps: the latest ones.
 const KNOWN_ANSWERS_MAX: usize = 32;
-/// Once the hub has this maximum, it computes a new answer after this many spot-checks.
+/// The number of spot-checks after which the hub computes a new answer, once it knows [`KNOWN_ANSWERS_MAX`] answers.
 const CHECKS_PER_REFERENCE: u32 = 32;
-/// The hub computes no task that takes longer than this.
 const REFERENCE_WORK_MAX: Duration = Duration::from_secs(3600);
 /// The maximum number of spot-checks for the voters of a task that no other worker can take.
 const SPOT_CHECKS_MAX: u32 = 256;
@@ -51,8 +48,7 @@ impl Transition<'_> {
         self.outputs.push(Output::Compute { copy, call, work });
     }
 
-    /// Handles the result of a reference run. It decides the task, if that is open, and then serves as a
-    /// spot-check.
+    /// Handles the result of a reference run. It decides the task, if that is open, and then serves as a spot-check.
     pub(in crate::hub) fn on_reference_result(&mut self, copy: CopyId, outcome: &CopyOutcome) {
         let Some(reference_run) =
             self.state.reference_run.take_if(|reference_run| reference_run.copy == copy)
@@ -96,7 +92,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Gives a worker a spot-check. Returns false if it has no room for any of them.
+    /// Gives a worker a spot-check. Returns false if the hub knows none for which the worker has capacity.
     pub(in crate::hub) fn assign_spot_check(&mut self, who: Identity, claim: CoreClaim) -> bool {
         let state = &*self.state;
         let Some(worker) = state.workers.worker(who) else { return false };
@@ -124,8 +120,7 @@ impl Transition<'_> {
         true
     }
 
-    /// Gives spot-checks to the voters of a task, if that may decide it or expose a wrong answer. Returns
-    /// false if it cannot help: then no worker is left to ask.
+    /// Gives spot-checks to the voters of a task, to decide it or expose a wrong answer. Returns false if that cannot help: nobody is left to ask.
     pub(in crate::hub) fn spot_check_voters(&mut self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
         if !self.learns_from_checks(task) || task.checks >= SPOT_CHECKS_MAX {
@@ -147,7 +142,7 @@ impl Transition<'_> {
         may_come || self.state.reference_run.is_some()
     }
 
-    /// Gives a voter of a task a spot-check, within the maximum.
+    /// Gives a voter of a task a spot-check, unless the task has reached [`SPOT_CHECKS_MAX`]. Returns whether it did.
     pub(in crate::hub) fn spot_check_voter(&mut self, id: TaskId, who: Identity) -> bool {
         let may = self.state.tasks.get(&id).is_some_and(|task| task.checks < SPOT_CHECKS_MAX);
         let given = may && self.assign_spot_check(who, CoreClaim::Needed);
@@ -157,7 +152,6 @@ impl Transition<'_> {
         given
     }
 
-    /// Handles the result of a spot-check.
     pub(in crate::hub) fn on_spot_check_result(
         &mut self,
         worker: Identity,
@@ -185,7 +179,6 @@ impl Transition<'_> {
         }
     }
 
-    /// Gives a blacklisted worker no more work.
     pub(in crate::hub) fn exclude_worker(&mut self, worker: Identity) {
         self.state.workers.exclude(worker);
         self.outputs.push(Output::Blacklisted { worker });

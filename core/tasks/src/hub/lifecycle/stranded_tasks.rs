@@ -1,8 +1,8 @@
 //! Tasks that have lost copies, and have no worker left in their attempt.
 //!
-//! A worker gets a task once in each attempt, also if it restarts and loses its copy. When only such workers are left, the task is
-//! *stranded*, and the hub begins its next attempt without waiting for `patience`. Events note the tasks that they may have
-//! stranded, and the hub examines these after it has dispatched.
+//! A worker gets a task once in each attempt, even if it restarts and loses its copy. When only such workers are left, the task is
+//! *stranded*, and the hub begins its next attempt without waiting for `patience`. Events mark the tasks that they may have stranded, and
+//! the hub examines these after it has dispatched.
 
 use seedbed_contract::Duration;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
@@ -12,15 +12,14 @@ use crate::hub::entry::{CopyId, TaskId};
 use crate::hub::state::{CopyState, State, Task};
 use crate::trust::Identity;
 
-/// A task whose workers were lost gets this many attempts beyond its `retries`. One that makes every worker crash must not get
-/// more and more.
+/// The number of attempts beyond `retries` for a task whose workers were lost. It is limited, since a task may crash every worker.
 pub(crate) const LOSSES_MAX: u32 = 3;
-/// The longest pause before the next attempt. Workers that have restarted together register within it, so that the attempt is not
-/// spent on their earlier lives.
+/// The longest pause before the next attempt of a stranded task. Workers that have restarted together register within it, so that the
+/// attempt is not spent on their earlier incarnations.
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 impl Transition<'_> {
-    /// Notes that a copy will yield no answer, although its computation has not failed.
+    /// Records that a copy will yield no answer, although its computation has not failed.
     pub(in crate::hub) fn record_lost_copy(&mut self, copy: CopyId) {
         let Some(assignment) = self.state.copies.get(&copy) else { return };
         let is_current = matches!(assignment.slot, CopyState::Live | CopyState::Lapsed);
@@ -34,7 +33,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Notes the tasks that a worker has had.
+    /// Marks the tasks that a worker has had as possibly stranded, if they have lost a copy or have no leased one.
     pub(in crate::hub) fn mark_tasks_for_review(&mut self, who: Identity) {
         let state = &*self.state;
         let seats = state.seats.get(&who).into_iter().flatten().copied();
@@ -43,8 +42,8 @@ impl Transition<'_> {
         );
     }
 
-    /// Notes the queued tasks that may be stranded. Each suitable worker has had such a task, so one worker for each lane is
-    /// enough to find them all.
+    /// Marks the queued tasks that may be stranded. Each suitable worker has had such a task, so one worker for each sub-queue is enough to
+    /// find them all.
     pub(in crate::hub) fn mark_queue_for_review(&mut self) {
         if !self.rules.retries_stranded() {
             return;
@@ -70,7 +69,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Ends the attempts of the noted tasks that are stranded. Returns whether there was one.
+    /// Ends the attempts of the marked tasks that are stranded, and returns whether there was one. Exhausted tasks get a review.
     pub(in crate::hub) fn retry_stranded_tasks(&mut self) -> bool {
         let mut has_retried = false;
         while let Some(id) = self.maybe_stranded.pop_first() {
@@ -111,7 +110,7 @@ impl Transition<'_> {
             .any(|copy| self.state.copies.get(copy).is_some_and(|it| it.slot == CopyState::Lapsed))
     }
 
-    /// Whether the attempt should continue because somebody still computes the task.
+    /// Whether the attempt should continue because a worker or the hub itself still computes the task.
     fn awaits_running_copy(&self, id: TaskId, task: &Task) -> bool {
         let state = &*self.state;
         let has_reference_run =
@@ -125,7 +124,6 @@ impl Transition<'_> {
         task.live > 0 && !may_revoke
     }
 
-    /// Whether the workers that have the task cannot decide it.
     fn needs_further_worker(&self, task: &Task) -> bool {
         if self.has_custom_trust(task) {
             return self.custom_needs_further_worker(task);
@@ -139,7 +137,7 @@ impl Transition<'_> {
 }
 
 impl State {
-    /// The attempts that a task may have beyond its `retries`, if it is lost.
+    /// The number of attempts that a task may have beyond its `retries`, if its copies are lost.
     pub(super) fn attempts_for_losses(&self, id: TaskId) -> u32 {
         LOSSES_MAX + self.unstarted_attempts(id) + self.attempts_for_shutdowns(id)
     }

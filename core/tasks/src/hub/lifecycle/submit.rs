@@ -25,15 +25,14 @@ impl Requirements {
     }
 }
 
-/// The tasks that one step creates or queues. A task takes about a microsecond for each.
+/// The number of tasks that one step creates or queues. Either takes about a microsecond for each task.
 pub(in crate::hub) const TASKS_PER_STEP: usize = 256;
 
-/// Tasks that a user submits.
 #[derive(Clone, Copy)]
 pub(in crate::hub) struct Submission<'a> {
     command: CommandId,
     user: UserId,
-    /// If the user has submitted them under this key before, the answer is the earlier one.
+    /// The idempotency key: if the user has submitted these tasks under it before, the reply is the earlier one.
     key: Option<&'a str>,
     pub(in crate::hub) tasks: &'a [Spec],
     edges: &'a [Edge],
@@ -55,17 +54,17 @@ impl<'a> Submission<'a> {
         Some(Self { command, user, key, tasks, edges, profiles })
     }
 
-    /// Whether each phase takes a step of its own.
+    /// Whether the submission is so large that each phase takes a step of its own.
     pub(in crate::hub) const fn is_large(self) -> bool {
         self.tasks.len() > TASKS_PER_STEP || self.edges.len() > 4 * TASKS_PER_STEP
     }
 }
 
-/// What a submission does next.
+/// The next phase of a submission, which the hub may apply in several steps.
 #[derive(Clone, Debug)]
 pub(in crate::hub) enum SubmitPhase {
     Admit,
-    /// Creates the tasks from this place on.
+    /// Creates the tasks from this index on.
     Create(TaskGraph, usize),
     Accept(TaskGraph),
     Plan(Box<PendingPlan>),
@@ -75,7 +74,7 @@ pub(in crate::hub) enum SubmitPhase {
 }
 
 impl Transition<'_> {
-    /// Does the next part of a submission, which accepts all of its tasks, or none.
+    /// Runs one phase of a submission, and returns the next. A submission accepts all of its tasks, or none.
     pub(in crate::hub) fn continue_submission(
         &mut self,
         submission: Submission<'_>,
@@ -181,7 +180,6 @@ impl Transition<'_> {
         if self.state.queue.has_lanes_for(&shapes) { Ok(graph) } else { Err(RequestError::Needs) }
     }
 
-    /// Why the hub does not take a task.
     fn rejection_reason(&self, spec: &Spec) -> Option<&'static str> {
         if !spec.call.is_program() {
             return spec.validation_error();
@@ -189,7 +187,7 @@ impl Transition<'_> {
         if !self.rules.runs_programs() {
             return Some("programs can run once all nodes have started with this release");
         }
-        // The hub would run the program itself, and hand it to workers again as a check.
+        // With spot-checks, the hub would run the program itself, and hand it to workers again.
         if spec.validation.is_none_or(|own| self.rules.trust_policy(Some(own)).learns_from_checks()) {
             return Some("a program needs a `validation` without spot-checks");
         }
@@ -221,7 +219,7 @@ impl Transition<'_> {
         }
     }
 
-    /// The task that a user wants to cancel, with all tasks that depend on it; none if the user has no such open task.
+    /// The cascade that cancels a task and fails those that depend on it. `None` if the user has no such open task.
     pub(in crate::hub) fn cancellation_cascade(&self, user: UserId, id: TaskId) -> Option<Cascade> {
         let task = self.state.tasks.get(&id)?;
         (task.user == user && !task.stage.is_final()).then(|| Cascade::give_up(id, TaskStage::Cancelled))

@@ -1,4 +1,4 @@
-//! The life of a task: from its first attempt to its end.
+//! The lifecycle of a task, from its first attempt to its end.
 
 use seedbed_contract::Duration;
 
@@ -14,7 +14,6 @@ use crate::policy::Outcome;
 use crate::trust::{AcceptedAnswer, Identity, Reason, Seat, Validation, Verdict, Votes};
 
 impl Transition<'_> {
-    /// Queues a task whose dependencies are all validated.
     pub(in crate::hub) fn on_dependencies_done(&mut self, id: TaskId) {
         let Some(task) = self.state.tasks.get(&id) else { return };
         if !task.is_ranked
@@ -36,7 +35,6 @@ impl Transition<'_> {
         Some(self.queue_policy.key(&self.rules.hub, &task.spec, task.submitted, tag))
     }
 
-    /// Starts an attempt.
     pub(in crate::hub) fn start_attempt(&mut self, id: TaskId) {
         self.set_stage(id, TaskStage::Queued);
         if !self.await_data(id) && !self.back_off_if_holders_absent(id) {
@@ -45,7 +43,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Sets the time of the next check whether any worker could take the task.
+    /// Sets the timeout for the next check whether any worker could take a task.
     pub(in crate::hub) fn set_patience_timeout(&mut self, id: TaskId) {
         if let Some(task) = self.state.tasks.get(&id) {
             let at = self.state.now + self.rules.hub.patience;
@@ -62,13 +60,13 @@ impl Transition<'_> {
         self.outputs.push(Output::Notice { task: id, stage });
     }
 
-    /// Applies the policy's verdict on a task, and updates its stage.
+    /// Applies the validation policy's verdict on a task, and updates its stage. If the task ends, also updates its dependents.
     pub(in crate::hub) fn apply_verdict(&mut self, id: TaskId) {
         let cascade = self.apply_own_verdict(id);
         self.run_cascade(cascade);
     }
 
-    /// The same, without what follows for other tasks if this one ends.
+    /// Applies the validation policy's verdict to this task alone. If the task ends, returns the cascade for its dependents.
     pub(super) fn apply_own_verdict(&mut self, id: TaskId) -> Option<Cascade> {
         let task = self.state.tasks.get(&id).filter(|task| task.stage.is_ready())?;
         if task.has_lost {
@@ -111,7 +109,7 @@ impl Transition<'_> {
                 self.retry_failed_start(id);
                 return None;
             }
-            // Lost copies have used up seats.
+            // Lost copies have used up the voters that an attempt may have.
             Verdict::Fail(Reason::Exhausted) if task.has_lost && self.rules.retries_stranded() => {
                 return self.end_lost_attempt(id, TaskFailure::Invalid(Reason::Exhausted));
             }
@@ -130,7 +128,7 @@ impl Transition<'_> {
         None
     }
 
-    /// Judges all workers that have answered and were not judged before.
+    /// Judges all workers that have answered a task and were not judged before, which updates their trust.
     fn update_trust(&mut self, id: TaskId, accepted: AcceptedAnswer) {
         let custom_judged = self.custom_settle(id, accepted);
         let state = &mut *self.state;
@@ -168,12 +166,12 @@ impl Transition<'_> {
         Some(Cascade::Release(id, accepted.answer, dependents.into_iter()))
     }
 
-    /// Ends an attempt without an answer: the task rests, or fails.
+    /// Ends an attempt without an answer: the task backs off, or fails if it has no retry left.
     pub(in crate::hub) fn fail_attempt(&mut self, id: TaskId, failure: TaskFailure) -> Option<Cascade> {
         self.retry_or_fail(id, failure, self.state.free_attempts(id))
     }
 
-    /// The same if workers have lost the task. That costs no retry.
+    /// Ends an attempt whose copies were lost with their workers. That costs no retry, up to a limit of its own.
     pub(super) fn end_lost_attempt(&mut self, id: TaskId, failure: TaskFailure) -> Option<Cascade> {
         let failure = if self.state.shutdowns.contains_key(&id) { TaskFailure::Unclaimed } else { failure };
         let cascade = self.retry_or_fail(id, failure, self.state.attempts_for_losses(id));
@@ -191,7 +189,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Ends an attempt of a task that may have `more` attempts beyond those that its `retries` allow.
+    /// Backs off for the next attempt, or fails the task if it has used its `retries` and `more` further attempts.
     fn retry_or_fail(&mut self, id: TaskId, failure: TaskFailure, more: u32) -> Option<Cascade> {
         let task = self.state.tasks.get(&id)?;
         if task.attempt >= task.spec.retries.saturating_add(more) {
@@ -203,7 +201,7 @@ impl Transition<'_> {
         None
     }
 
-    /// Ends an attempt. The next one begins after a pause.
+    /// Ends a task's attempt. The next one begins after this pause, capped at `backoff_max`.
     pub(in crate::hub) fn back_off(&mut self, id: TaskId, pause: Duration) {
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
@@ -229,7 +227,7 @@ impl Transition<'_> {
         let state = &mut *self.state;
         state.shutdowns.remove(&id);
         if !matches!(stage, TaskStage::Validated(_)) {
-            // The answer is no longer needed.
+            // The answer of a reference run is not needed any more.
             state.reference_run.take_if(|reference_run| reference_run.task == id);
         }
         let Some(task) = state.tasks.get(&id) else { return };
@@ -339,7 +337,7 @@ impl Transition<'_> {
         task.live -= u32::from(assignment.slot == CopyState::Live);
         match outcome {
             CopyOutcome::Answered(answer) => {
-                // A worker has one seat, and one copy for it, so it cannot answer twice.
+                // A worker has one vote, and one copy for it, so it cannot answer twice.
                 let recorded = task.votes.record(worker, answer.clone());
                 debug_assert!(recorded.is_ok() || self.rules.hub.seat_after_lease, "{recorded:?}");
             }
@@ -366,7 +364,6 @@ impl Transition<'_> {
         None
     }
 
-    /// Removes a copy, and frees its capacity at the worker.
     pub(in crate::hub) fn remove_copy(&mut self, copy: CopyId) -> Option<Assignment> {
         self.free_lent_cores(copy);
         let state = &mut *self.state;
@@ -393,7 +390,7 @@ impl Transition<'_> {
         Some(*assignment)
     }
 
-    /// Ends the lease of a copy. The seat in the votes stays.
+    /// Ends the lease of a copy, and puts the copy into this state. Its worker stays a voter of the task.
     pub(in crate::hub) fn expire_lease(&mut self, copy: CopyId, slot: CopyState) {
         self.notify_result(copy, if slot == CopyState::Lapsed { Outcome::Expired } else { Outcome::Lost });
         let state = &mut *self.state;

@@ -2,12 +2,11 @@
 //!
 //! The hub plans a submission with dependencies once, when it accepts it, for the workers that are registered then and around
 //! the work that they have (see `workers.rs`). In a plan, a processor is a core. Data between workers takes its size divided by the
-//! receiving worker's rate, and data between cores of one worker takes no time. They are on their way to the planned worker as
+//! receiving worker's rate, and data between cores of one worker takes no time. Data are on their way to the planned worker as
 //! soon as the task that makes them has ended.
 //!
-//! `heft`, `cpop` and `peft` choose a worker for each task, and the task waits for its turn there (see `plan_execution.rs`).
-//! `dynamic-list` ranks the tasks, and each goes to the worker with room where it ends first. Workflows that are too large for a
-//! plan are only ranked.
+//! `heft`, `cpop` and `peft` choose a worker for each task, and the task waits for its turn there (see `plan_execution.rs`). `dynamic-list`
+//! ranks the tasks, and each goes to the free worker where it ends first. Workflows that are too large for a plan are only ranked.
 
 use std::sync::Arc;
 
@@ -23,15 +22,15 @@ use crate::hub::entry::{Spec, TaskId, UserId};
 use crate::hub::state::Task;
 use crate::trust::Identity;
 
-/// The maximum number of tasks in a planned workflow, in logs before decisions 6. From then on, the tasks and edges times the
-/// workers may be [`TABLE_MAX`](crate::dag::TABLE_MAX).
+/// The maximum number of tasks in a planned workflow, before version 6 of the decisions. Since then, the tasks and edges times the workers
+/// may be up to [`TABLE_MAX`](crate::dag::TABLE_MAX).
 pub const PLANNED_TASKS_MAX: usize = 2_000;
-/// The maximum number of edges in a planned workflow, in logs before decisions 6.
+/// The maximum number of edges in a planned workflow, before version 6 of the decisions.
 pub const PLANNED_EDGES_MAX: usize = 20_000;
-/// The maximum number of cores in a plan, in logs before decisions 6: those of the fastest workers.
+/// The maximum number of cores in a plan, before version 6 of the decisions. The plan takes those of the fastest workers.
 pub const PLANNED_CORES_MAX: usize = 64;
 
-/// The tasks and edges that one step plans for up to [`WORKERS_PER_STEP`] workers. Each takes about a microsecond for all of them.
+/// The number of tasks and edges that one step plans for up to [`WORKERS_PER_STEP`] workers. Each takes about a microsecond.
 const PLANNED_PER_STEP: usize = 1024;
 const WORKERS_PER_STEP: usize = 64;
 
@@ -51,24 +50,21 @@ choice! {
     }
 }
 
-/// A workflow whose plan is not finished.
 #[derive(Clone, Debug)]
 pub(in crate::hub) struct PendingPlan {
     pub(in crate::hub) first: TaskId,
     pub(in crate::hub) platform: Arc<Platform>,
-    /// The identity of each worker of the platform.
     pub(in crate::hub) worker_ids: Vec<Identity>,
     progress: PlanProgress,
 }
 
 impl PendingPlan {
-    /// The tasks and edges that one step plans.
+    /// The number of tasks and edges that one step plans.
     pub(in crate::hub) fn step_budget(&self) -> usize {
         (PLANNED_PER_STEP * WORKERS_PER_STEP).div_ceil(self.worker_ids.len().max(WORKERS_PER_STEP))
     }
 }
 
-/// How far the plan of a workflow has come.
 #[derive(Clone, Debug)]
 enum PlanProgress {
     NotBegun,
@@ -134,7 +130,7 @@ impl Transition<'_> {
         None
     }
 
-    /// Plans some more tasks. Returns whether all have their places.
+    /// Plans some more tasks of a workflow. Returns whether the planning is over.
     pub(in crate::hub) fn continue_plan(
         &mut self,
         user: UserId,
@@ -166,14 +162,12 @@ impl Transition<'_> {
         true
     }
 
-    /// Whether `dynamic-list` chooses the worker for this task.
     pub(in crate::hub) fn uses_dynamic_list(&self, task: &Task) -> bool {
         task.is_ranked && self.rules.hub.dag == DagPolicy::DynamicList && !self.has_custom_workflow()
     }
 
-    /// Sets the keys of a workflow's tasks. The queue policy ranks the workflow like a single task, with its
-    /// highest priority, its earliest deadline and all its work. Within the workflow, `order` decides. With
-    /// `fair`, each task has its own tag, in this order.
+    /// Sets the keys of a workflow's tasks. The queue policy ranks the workflow like a single task, with its highest priority, its earliest
+    /// deadline and all its work. Within the workflow, `order` decides. With `fair`, each task has its own tag, in this order.
     fn set_workflow_keys(&mut self, user: UserId, first: TaskId, tasks: &[Spec], order: &[usize]) {
         let Some(any) = tasks.first() else { return };
         let whole = Spec {

@@ -1,8 +1,8 @@
-//! How the hub follows a plan.
+//! The execution of a workflow's plan.
 //!
-//! The planned tasks of a worker start in the order of their planned starts, across all workflows. Only the first of them has its
-//! turn, and waits in the worker's line once it is ready. That order agrees with all dependencies, so no tasks wait for each other.
-//! Before decisions 6, each workflow had its own order for each core.
+//! The planned tasks of a worker start in the order of their planned starts, across all workflows. Only the first of them has its turn, and
+//! waits in the worker's queue once it is ready. That order agrees with all dependencies, so no tasks wait for each other. Before version 6
+//! of the decisions, each workflow had its own order for each core.
 //!
 //! A plan is not updated. It applies to a task until its worker is lost, blacklisted or not trusted enough, or until a second after
 //! `plan_times` its planned end. Then the node policy chooses a worker.
@@ -18,33 +18,32 @@ use crate::hub::entry::TaskId;
 use crate::hub::state::Alarm;
 use crate::trust::Identity;
 
-/// A plan leaves out the time of messages and of the log. Short tasks must not count as late because of that.
+/// The time that is added to each plan's deadline. Plans ignore messages and the log, which must not make short tasks count as late.
 const PLAN_SLACK: Duration = Duration::from_secs(1);
 
-/// The place of a task in the plan of its workflow.
+/// The worker for which a task is planned, and how long that plan applies.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Placement {
     pub(in crate::hub) worker: Identity,
-    /// When the plan no longer applies to the task.
+    /// The time from which the plan does not apply to the task any more.
     pub(in crate::hub) until: Time,
-    /// The task that is planned before this one on the same core. Only in plans before decisions 6.
+    /// The task that is planned before this one on the same core. Only plans before version 6 of the decisions set it.
     pub(in crate::hub) before: Option<TaskId>,
-    /// The task that is planned after this one on the same core, likewise.
+    /// The task that is planned after this one on the same core. Only plans before version 6 of the decisions set it.
     pub(in crate::hub) after: Option<TaskId>,
 }
 
-/// When a task is planned to run. The order of the fields is that of the tasks.
+/// The planned start, length and worker of a task. Runs sort by their fields, in the order in which they must start.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub(in crate::hub) struct PlannedRun {
     pub(in crate::hub) start: Time,
-    /// Of tasks with the same start, a dependent one has the higher number.
+    /// A tie-breaker among tasks with the same start: a dependent task has the higher number.
     sequence: u64,
     pub(in crate::hub) task: TaskId,
     pub(in crate::hub) length: Duration,
     worker: Identity,
 }
 
-/// The turns of all planned tasks.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct PlannedRuns {
     by_task: OrderedMap<TaskId, PlannedRun>,
@@ -52,7 +51,6 @@ pub(in crate::hub) struct PlannedRuns {
 }
 
 impl PlannedRuns {
-    /// Whether a task has a turn at this worker.
     pub(in crate::hub) fn is_planned_on(&self, task: TaskId, who: Identity) -> bool {
         self.by_task.get(&task).is_some_and(|turn| turn.worker == who)
     }
@@ -85,7 +83,7 @@ impl PlannedRuns {
         self.by_worker.entry(turn.worker).or_default().insert(turn);
     }
 
-    /// Removes the turn of a task. Returns the task that has become the first of its worker.
+    /// Removes the planned run of a task. Returns the task that has become the first of its worker, if any.
     fn remove(&mut self, task: TaskId) -> Option<TaskId> {
         let turn = self.by_task.remove(&task)?;
         let turns = self.by_worker.get_mut(&turn.worker)?;
@@ -99,7 +97,7 @@ impl PlannedRuns {
 }
 
 impl Transition<'_> {
-    /// Gives the tasks from `first` on their places. `order` has their positions by their starts, and `worker_ids` the workers.
+    /// Stores the plan for the tasks from `first` on. `order` has their indices by planned start, and `worker_ids` the plan's workers.
     pub(in crate::hub) fn install_plan(
         &mut self,
         first: TaskId,
@@ -128,7 +126,7 @@ impl Transition<'_> {
             }
             let until = now + booking.finish * u64::from(self.rules.hub.plan_times) + grace;
             if self.rules.has_v6_state() {
-                // Also a task that never becomes ready must give up its turn, because other workflows wait behind it.
+                // Even a task that never becomes ready must give up its turn, because other workflows wait behind it.
                 self.state.alarms.insert((until, Alarm::Plan(id)));
             }
             if let Some(task) = self.state.tasks.get_mut(&id) {
@@ -143,11 +141,11 @@ impl Transition<'_> {
         let displaced =
             turns.on_worker(turn.worker).next().filter(|first| turn < **first).map(|first| first.task);
         turns.insert(turn);
-        // The worker would start these before the new task.
+        // The worker would start these copies before the new task.
         self.recall_while(turn.worker, |state, id| {
             state.supplement.turns.by_task.get(&id).is_some_and(|other| *other > turn)
         });
-        // The new task fits into the time for which the other one waits, so that must not block the line.
+        // The new task fits into the time for which the displaced one waits, so that one must not block the worker's queue.
         if let Some(displaced) = displaced {
             self.unbind_from_worker(displaced, turn.worker);
             self.update_queue_entry(displaced);
@@ -163,7 +161,7 @@ impl Transition<'_> {
         }
     }
 
-    /// The same for a task that still needs a worker.
+    /// Removes a task that still needs a worker from its plan, and counts that as an override.
     pub(in crate::hub) fn abandon_plan(&mut self, id: TaskId) {
         if self.state.tasks.get(&id).is_some_and(|task| task.place.is_some()) {
             self.count_override(Override::LeftPlan, 1);
@@ -171,7 +169,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Returns the task whose turn has come.
+    /// Removes a task's placement, and unbinds the task from its planned worker. Returns the task whose turn has come.
     fn remove_placement(&mut self, id: TaskId) -> Option<TaskId> {
         let state = &mut *self.state;
         let place = state.tasks.get_mut(&id)?.place.take()?;
@@ -195,8 +193,7 @@ impl Transition<'_> {
         next
     }
 
-    /// Adds a ready task to the line of its planned worker, if the tasks before it have gone there. Returns false if its plan no
-    /// longer applies.
+    /// Binds a ready task to its planned worker, if the tasks before it have gone there. Returns false if its plan has ceased to apply.
     fn try_bind_planned_task(&mut self, id: TaskId) -> bool {
         let state = &*self.state;
         let Some(task) = state.tasks.get(&id).filter(|task| task.stage.is_ready()) else { return true };
@@ -229,7 +226,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Removes all tasks from the plan of a worker that is lost or blacklisted.
+    /// Abandons the plans of all tasks that are planned for a lost, blacklisted or quarantined worker.
     pub(in crate::hub) fn abandon_plans_for(&mut self, who: Identity) {
         for id in self.state.planned.get(&who).cloned().unwrap_or_default() {
             self.abandon_plan(id);

@@ -21,17 +21,16 @@ use crate::hub::state::profile::Profile;
 use crate::hub::state::workers::Worker;
 use crate::trust::{Fixed, Identity};
 
-/// The tasks of a submission, with what is told of them.
 #[derive(Clone, Copy)]
 pub(in crate::hub) struct SubmittedTasks<'a> {
     pub(in crate::hub) tasks: &'a [Spec],
     pub(in crate::hub) profiles: &'a [Profile],
 }
 
-/// Workers, the fastest first.
+/// The workers for which a workflow is planned, the fastest first.
 pub(in crate::hub) struct PlanWorkers<'a>(Vec<(Identity, &'a Worker)>);
 
-/// What decides which workers can take a task.
+/// A task's needs and minimum trust, which decide which workers can take it.
 type Requirements<'a> = (&'a Needs, Fixed);
 
 impl PlanWorkers<'_> {
@@ -39,7 +38,7 @@ impl PlanWorkers<'_> {
         self.0.iter().map(|(who, _)| *who).collect()
     }
 
-    /// The tasks, in descending order of urgency. If their costs cannot be compared, each task follows those that it depends on.
+    /// The tasks, in descending order of their upward rank. If the ranks cannot be computed, the order is topological.
     pub(in crate::hub) fn tasks_by_upward_rank(&self, graph: &TaskGraph) -> Vec<usize> {
         let costs = self.mean_costs();
         let mut order: Vec<usize> = graph.order().collect();
@@ -50,7 +49,7 @@ impl PlanWorkers<'_> {
         order
     }
 
-    /// Two processors of average speed, with a link of average bandwidth: enough for ranks.
+    /// The costs on two processors of average speed, with a link of average bandwidth. That is enough to compute ranks.
     fn mean_costs(&self) -> Costs {
         let mean = |of: &dyn Fn(&Worker) -> u64, otherwise: u64| {
             let sum: u128 = self.0.iter().map(|(_, worker)| u128::from(of(worker))).sum();
@@ -88,7 +87,7 @@ impl PlanWorkers<'_> {
                 }));
                 return row;
             }
-            // Neighbours are mostly equal, and the divisions are slow.
+            // Neighbouring workers are mostly equal, and the divisions are slow.
             for equals in workers.chunk_by(|one, other| is_equal(one.1, other.1)) {
                 let worker = equals[0].1;
                 row.resize(
@@ -109,7 +108,7 @@ fn link_to(worker: &Worker) -> Link {
 impl Transition<'_> {
     /// The workers that could take one of these tasks.
     ///
-    /// Before decisions 6: those that could take all of them, among the `candidates` with most free cores.
+    /// Before version 6 of the decisions, a worker had to suit all tasks, and to be among the `candidates` with most free cores.
     pub(in crate::hub) fn planning_workers(&self, tasks: &[Spec]) -> PlanWorkers<'_> {
         let all = &self.state.workers;
         let mut kinds: Vec<Requirements<'_>> = tasks.iter().map(|spec| (&spec.needs, spec.trust)).collect();
@@ -135,7 +134,7 @@ impl Transition<'_> {
         worker.could_take(needs) && self.state.is_trusted(who, trust)
     }
 
-    /// The workflow on the first workers of the crowd, or why it cannot be planned.
+    /// Builds the planner's model of a workflow on these workers, or returns why it cannot be planned.
     pub(in crate::hub) fn build_platform(
         &self,
         workers: &PlanWorkers<'_>,
@@ -163,7 +162,7 @@ impl Transition<'_> {
 
     fn platform_hosts(&self, workers: &PlanWorkers<'_>, tasks: usize) -> Vec<Host> {
         let cores: u64 = workers.0.iter().map(|(_, worker)| u64::from(worker.capacity.cores)).sum();
-        // A worker offers the same places with one core for each task. Only the means differ then.
+        // A worker offers the same placements if it has only one core for each task. Only the means differ then.
         let limit = if cores > PROCESSORS_MAX as u64 { tasks } else { usize::MAX };
         let host = |&(who, worker): &(Identity, &Worker)| Host {
             agenda: Agenda::new(
@@ -192,7 +191,7 @@ impl Transition<'_> {
         Ok(demands)
     }
 
-    /// What a worker's running copies, its line and earlier plans will occupy, from now on.
+    /// The cores and memory that a worker's running copies, its queue and earlier plans will occupy, from now on.
     fn expected_occupancy(&self, who: Identity, worker: &Worker) -> Occupancy {
         let state = &*self.state;
         let mut occupancy = Occupancy::new(Resources::new(worker.capacity.cores, worker.capacity.ram));
@@ -225,7 +224,7 @@ impl Transition<'_> {
     }
 }
 
-/// The platform before decisions 6: the first cores of the crowd, all idle, and one of them for each task.
+/// The hosts and demands before version 6 of the decisions: the first cores of these workers, all idle, and one core for each task.
 fn idle_platform(workers: &PlanWorkers<'_>, tasks: usize) -> (Vec<Host>, Demands) {
     let mut left = PLANNED_CORES_MAX;
     let hosts = workers.0.iter().map_while(|(_, worker)| {

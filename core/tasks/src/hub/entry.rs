@@ -15,7 +15,7 @@ use crate::trust::{Fixed, Identity, Judgement, TaskAnswer, Validation};
 
 /// The maximum number of tags of a task or a worker.
 pub const TAGS_MAX: usize = 16;
-/// The same for a worker. A program with declared values has a second tag, and an idempotent one a third.
+/// The maximum number of tags of a worker. A program with declared values has a second tag, and an idempotent one a third.
 pub const WORKER_TAGS_MAX: usize = 3 * TAGS_MAX;
 /// The maximum length of a tag, in bytes.
 pub const TAG_BYTES_MAX: usize = 64;
@@ -90,8 +90,7 @@ pub struct Spec {
     pub overlap: Option<u32>,
     /// The priority: higher values are more urgent.
     pub priority: u32,
-    /// The time after the submission at which the task should be done. The queue policy `edf` uses it. A late
-    /// task does not fail.
+    /// The time after the submission at which the task should be done. The queue policy `edf` uses it. A late task does not fail.
     pub deadline: Option<Duration>,
     /// The number of further attempts after a failed one.
     pub retries: u32,
@@ -115,8 +114,7 @@ pub struct Capacity {
 /// An entry of the log.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Entry {
-    /// A random number that the writer of the entry drew. All random draws that follow from the entry are
-    /// functions of it.
+    /// A random number that the writer of the entry drew. All random draws that follow from the entry are functions of it.
     pub draw: u64,
     /// The event.
     pub event: Event,
@@ -149,7 +147,7 @@ pub enum Event {
     WorkerJoined {
         /// The worker.
         worker: Identity,
-        /// Its capacity.
+        /// The capacity of the worker.
         capacity: Capacity,
     },
     /// A worker leaves.
@@ -161,8 +159,7 @@ pub enum Event {
     Heartbeat {
         /// The worker.
         worker: Identity,
-        /// The copies that the worker has. A copy that the hub gave up, and that is not listed, no longer
-        /// occupies the worker.
+        /// The copies that the worker has. A copy that the hub gave up, and that is not listed, no longer occupies the worker.
         running: Vec<CopyId>,
     },
     /// A worker has ended a copy.
@@ -177,8 +174,7 @@ pub enum Event {
     /// Time has passed: see [`Hub::wake_at`](super::Hub::wake_at). Only this event ends leases and detects
     /// silent workers, so an answer that was logged before it is in time.
     Tick,
-    /// The hub's own node has finished a computation that the hub asked for with
-    /// [`Compute`](Output::Compute).
+    /// The hub's own node has finished a computation that the hub asked for with [`Compute`](Output::Compute).
     ReferenceComputed {
         /// The number of the reference run.
         copy: CopyId,
@@ -194,13 +190,12 @@ pub enum Event {
         /// The parameters of the validation.
         trust: StoredValue,
     },
-    /// The hub has started with an earlier log, which may be an old copy. Workers may know later copies, so their
-    /// numbers are not used again.
+    /// The hub has restarted from its log, which may be an old backup. Workers may know later copies, so those numbers are skipped.
     Resumed {
-        /// The number of the next copy, at least.
+        /// A lower bound for the number of the next copy.
         next_copy: CopyId,
     },
-    /// The difference between the wall clock and the hub's clock has changed. Users get times of day.
+    /// The offset of the wall clock from the hub's clock has changed. The hub needs it to give users times of day.
     Clock {
         /// The wall clock when the hub's clock showed zero.
         epoch: Time,
@@ -228,15 +223,14 @@ pub enum Event {
         tasks: Vec<Spec>,
         /// The dependencies between the tasks, as in [`Submit`](Self::Submit).
         edges: Vec<Edge>,
-        /// What is told of each task.
+        /// The profile of each task, from the workflow or the job log.
         profiles: Vec<Profile>,
     },
-    /// A worker registers. Any copies that it had are lost. Nothing in the log says whether it is alive: see
-    /// [`Watch`](super::Watch).
+    /// A worker registers, and any copies that it had are lost. Its heartbeats are not in the log: see [`Watch`](super::Watch).
     Registered {
         /// The worker.
         worker: Identity,
-        /// Its capacity.
+        /// The capacity of the worker.
         capacity: Capacity,
     },
     /// A worker no longer has these copies, which the hub gave up before. So they no longer occupy it.
@@ -246,7 +240,7 @@ pub enum Event {
         /// The copies.
         copies: Vec<CopyId>,
     },
-    /// A node begins to lead the hub. It watches the workers, and the computation of the one before it is lost.
+    /// A node becomes the leading hub. It takes over the failure detection of workers, and the previous leader's reference run is lost.
     Led,
 }
 
@@ -280,8 +274,7 @@ pub enum Output {
         call: Arc<Call>,
         /// The CPU time that it takes on one core of speed 1.
         work: Duration,
-        /// The data that the worker must receive first: the input, and the outputs of dependencies that other
-        /// workers computed.
+        /// The data that the worker must receive first: the input, and the outputs of dependencies that other workers computed.
         data: Bytes,
         /// The end of the lease, when the hub asks another worker.
         lease: Time,
@@ -333,8 +326,7 @@ pub enum Output {
         /// The worker.
         worker: Identity,
     },
-    /// Tell a worker that the hub does not register it: there are too many workers, or its capacity is
-    /// invalid.
+    /// Tell a worker that the hub does not register it: there are too many workers, its capacity is invalid, or it is shutting down.
     Unwelcome {
         /// The worker.
         worker: Identity,
@@ -407,7 +399,7 @@ pub enum RequestError {
 }
 
 impl Needs {
-    /// The name of the native program that they ask for. It is empty for all built-in ones.
+    /// The name of the native program that these needs ask for. It is empty for all built-in programs.
     pub(crate) fn program(&self) -> &str {
         self.tags.iter().find_map(|tag| tag.strip_prefix(TAG_PREFIX)).unwrap_or_default()
     }
@@ -419,7 +411,7 @@ impl Spec {
         u128::from(self.work.as_nanos()) * u128::from(self.needs.cores)
     }
 
-    /// Checks the task. Returns the reason if it is invalid.
+    /// The reason why the task is invalid, if it is.
     pub(super) fn validation_error(&self) -> Option<&'static str> {
         if self.needs.cores == 0 || self.needs.cores > CORES_MAX {
             return Some("it must need between 1 and 1,000,000 cores");
@@ -435,14 +427,14 @@ impl Spec {
 }
 
 impl Capacity {
-    /// Whether it is enough for `cores` cores of a task with these needs.
+    /// Whether this capacity has `cores` cores, and the memory and tags of these needs.
     pub(crate) fn fits(&self, needs: &Needs, cores: u32) -> bool {
         self.cores >= cores
             && self.ram >= needs.ram
             && needs.tags.iter().all(|tag| self.tags.binary_search(tag).is_ok())
     }
 
-    /// Whether its list says that runs of this program may overlap, or be stopped at any moment.
+    /// Whether the worker's tags declare that runs of this program may overlap, or be stopped at any moment.
     pub(crate) fn is_idempotent(&self, program: &str) -> bool {
         self.tags.iter().any(|tag| tag.strip_prefix(IDEMPOTENT_PREFIX) == Some(program))
     }
@@ -479,14 +471,14 @@ impl Capacity {
     }
 }
 
-/// Whether this is a valid list of tags.
+/// Whether there are at most `count_max` tags, none too long, in strictly ascending order.
 pub(super) fn are_valid_tags(tags: &[String], count_max: usize) -> bool {
     tags.len() <= count_max
         && tags.iter().all(|tag| tag.len() <= TAG_BYTES_MAX)
         && tags.windows(2).all(|pair| pair[0] < pair[1])
 }
 
-/// Encodes a policy as its name.
+/// Serialises a validation policy as its name.
 mod validation_name {
     use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 

@@ -99,7 +99,7 @@ pub use state::view::{EndedTasks, TaskView, WorkView, WorkerView};
 use crate::trust::{Identity, TaskAnswer, TrustBook};
 use seedbed_contract::{Dice, Life, NodeId, Time};
 
-/// The initial capacity for the outputs of an entry: most entries have no more.
+/// The initial capacity for the outputs of an entry, which is enough for most entries.
 const OUTPUTS_CAPACITY: usize = 8;
 
 /// A hub: its state, and the rules by which it changes.
@@ -107,13 +107,13 @@ const OUTPUTS_CAPACITY: usize = 8;
 pub struct Hub {
     rules: Arc<Rules>,
     state: State,
-    /// The custom policies of the rules, from the first event on.
+    /// The instances of the custom policies in the rules, created at the first event.
     custom: Option<Box<CustomPolicies>>,
-    /// The overrides before decisions 6. Snapshots do not hold them, so they are no part of the state.
+    /// The counts of overridden policy decisions before version 6 of the decisions. Snapshots omit them, so they are not in the state.
     early_overrides: OverrideCounts,
 }
 
-/// The changes that one entry makes to the hub.
+/// The context in which one entry is applied: the hub's state, the outputs so far, and the work that the entry has left to do.
 struct Transition<'a> {
     rules: &'a Rules,
     state: &'a mut State,
@@ -123,29 +123,29 @@ struct Transition<'a> {
     node_policy: NodePolicy,
     /// The built-in queue policy, or the one whose rule for overtaking a custom policy shares.
     queue_policy: QueuePolicy,
-    /// The binding of the task that is being placed. Otherwise, that of the rules.
+    /// The binding of the task that is being placed, or else the binding in the rules.
     binding: Binding,
     dice: Dice<'a>,
     outputs: Vec<Output>,
-    /// Workers that may have new room, or may get more tasks, since this entry.
+    /// Workers that may have gained free capacity, or may be allowed more tasks, during this entry.
     available_workers: OrderedSet<Identity>,
-    /// Tasks that need a worker since this entry.
+    /// Tasks that have begun to need a worker during this entry.
     unassigned: OrderedSet<(Key, TaskId)>,
     /// The pairs of tasks and workers that were refused in this entry.
     refused_pairs: OrderedSet<(TaskId, Identity)>,
-    /// Tasks that may have no worker left since this entry.
+    /// Tasks that may have lost their last eligible worker during this entry.
     maybe_stranded: OrderedSet<TaskId>,
-    /// Workers that may have further tasks to wait for since this entry.
+    /// Workers whose queues may have further tasks to send ahead after this entry.
     changed_worker_queues: OrderedSet<Identity>,
     /// Whether the hub goes through the queue in order in this entry.
     dispatches_in_order: bool,
-    /// Whether a task has left the queue, so that later ones may have their turn, or a batch policy needs a call.
+    /// Whether the queue needs another pass, because a task has left it and later ones may start, or because a batch policy needs a call.
     needs_queue_pass: bool,
-    /// What waiting tasks keep from later ones.
+    /// The workers and the capacity that waiting tasks reserve against later tasks.
     holds: HeldWorkers,
-    /// The workers for the next copy of a task, if it spans several.
+    /// The workers and cores for the next copy of a task, if that copy spans several workers.
     spanned_cores: Vec<WorkerCores>,
-    /// The workers that the node policy has compared in this step.
+    /// The number of workers that the node policy has compared in this step.
     compared_workers: usize,
 }
 
@@ -176,7 +176,7 @@ impl Hub {
         &self.state
     }
 
-    /// When the node around the hub must log a [`Tick`](Event::Tick), if nothing else happens before.
+    /// The time at which the hub's node must log a [`Tick`](Event::Tick), if nothing else happens before.
     #[must_use]
     pub fn wake_at(&self) -> Option<Time> {
         self.state.alarms.first().map(|(at, _)| *at)
@@ -201,21 +201,20 @@ impl Hub {
         self.state.open
     }
 
-    /// The records of all workers.
+    /// The trust records of all workers.
     #[must_use]
     pub const fn book(&self) -> &TrustBook {
         &self.state.book
     }
 
-    /// Applies one entry, and returns what must be done. `at` is the time at which the entry was written, by the hub's
-    /// clock.
+    /// Applies one entry, and returns the actions to carry out. `at` is the time at which the entry was written, by the hub's clock.
     pub fn apply(&mut self, at: Time, entry: &Entry) -> Vec<Output> {
         let mut outputs = Vec::with_capacity(OUTPUTS_CAPACITY);
         self.decide(at, entry.draw, &entry.event, &mut outputs);
         outputs
     }
 
-    /// Like [`apply`](Self::apply), for an event and its random number. Appends the outputs to `outputs`.
+    /// Applies an event with its random number, like [`apply`](Self::apply), and appends the outputs to `outputs`.
     pub fn decide(&mut self, at: Time, draw: u64, event: &Event, outputs: &mut Vec<Output>) {
         let mut sliced = SlicedEvent::default();
         while !sliced.advance(self, (at, draw), event, outputs, &mut { usize::MAX }) {}

@@ -1,7 +1,7 @@
 //! The rules of a hub: its parameters, and the version of its decisions.
 //!
-//! The log holds events, not decisions. So it holds the rules, too, whenever they change: a hub that applies an old
-//! log decides as it did then.
+//! The log holds events, not decisions. So it also holds each change of the rules, and a hub that replays an old log decides as it did
+//! then.
 
 use std::sync::Arc;
 
@@ -108,7 +108,7 @@ settings! {
     }
 }
 
-/// The bit of `candidates`, far above its maximum, that stands for `ties = "lowest"`.
+/// The flag in `candidates`, far above its maximum, that encodes `ties = "lowest"`.
 const LOWEST_TIE_FLAG: u32 = 1 << 31;
 
 impl LaterKeys {
@@ -119,7 +119,7 @@ impl LaterKeys {
         parameters
     }
 
-    /// The default is left out, so that the rules in a log keep the bytes of earlier releases.
+    /// Extracts `ties` from the parameters. The default is left out, so that the rules in a log keep the bytes of earlier releases.
     fn split(parameters: &Parameters) -> (Self, Parameters) {
         let ties = parameters.breaks_ties_by_lowest_id().then_some(Ties::Lowest);
         (
@@ -134,14 +134,13 @@ impl Parameters {
         self.candidates & LOWEST_TIE_FLAG != 0
     }
 
-    /// The parameter `candidates`.
+    /// The parameter `candidates`, without the flag for `ties`.
     pub(super) const fn candidates_max(&self) -> usize {
         (self.candidates & !LOWEST_TIE_FLAG) as usize
     }
 }
 
-/// The version of the decisions. A change of the program that makes the hub decide anything otherwise raises it, and
-/// keeps the earlier decision for rules of an earlier version.
+/// The latest version of the decisions. Any change in what the hub decides raises it, and older rules keep the earlier behaviour.
 ///
 /// - 0: logs without rules.
 /// - 1: the lease of a copy is longer than the time that its computation may take.
@@ -152,16 +151,16 @@ impl Parameters {
 /// - 6: policies choose among all workers. Plans use all cores, and know wide tasks and other work. Tasks may be programs.
 ///   Obsolete timeouts cause no entries.
 /// - 7: a worker returns with its copies, and `patience` counts from its loss. Tasks avoid workers that have failed them, and such
-///   workers rest. Failed tasks can be run again. Other finished tasks lose their input.
+///   workers are quarantined. Failed tasks can be run again. Other finished tasks lose their input.
 /// - 8: a native program has one run at a time. Cancelled tasks can be run again. No task waits for a revoked worker.
-/// - 9: the tasks of a line wait at their worker, whose reports renew leases.
-/// - 10: the jobs of decisions 9 are dropped. Orderly stops of workers have a limit of their own. Only compared programs are judged.
-///   Policies that balance load draw among ties. In a simulation, lost results are computed again, and uploads take no room.
+/// - 9: the tasks of a worker's queue are sent ahead to that worker, whose reports renew leases.
+/// - 10: the jobs of version 9 are dropped. Orderly stops of workers have a limit of their own. Only compared programs are judged.
+///   Policies that balance load draw among ties. In a simulation, lost results are computed again, and uploads occupy no capacity.
 pub(super) const DECISIONS: u32 = 10;
 /// The decisions of hubs that speak version 8 of the protocol.
 const SEND_AHEAD_DECISIONS: u32 = 9;
-/// The decisions of hubs that speak version 7 of the protocol. A program that drives a [`Hub`](super::Hub) by itself has them, too,
-/// because its workers expect only copies for which they have room.
+/// The decisions of hubs that speak version 7 of the protocol. A program that drives a [`Hub`](super::Hub) directly uses them too, because
+/// its workers expect only copies for which they have free capacity.
 const ORPHANED_RUN_DECISIONS: u32 = 8;
 /// The decisions of hubs that speak version 6 of the protocol.
 const INCIDENT_DECISIONS: u32 = 7;
@@ -169,10 +168,10 @@ const INCIDENT_DECISIONS: u32 = 7;
 const PROGRAM_DECISIONS: u32 = 6;
 /// The decisions of hubs that speak version 4 of the protocol.
 const STRANDED_DECISIONS: u32 = 5;
-/// The latest decisions that all supported releases know. They would apply later ones like these, and diverge.
+/// The latest version of the decisions that all supported releases know. They would treat a later version like this one, and diverge.
 const COMPATIBLE_DECISIONS: u32 = 4;
 
-/// The parameters in the form that the hub uses.
+/// The rules by which a hub decides: its parameters, its policies and the version of its decisions.
 #[derive(Clone, Debug)]
 pub struct Rules {
     pub(super) hub: Parameters,
@@ -180,22 +179,21 @@ pub struct Rules {
     pub(super) decisions: u32,
     /// Whether these rules come from a log or a snapshot.
     is_logged: bool,
-    /// The policies, one for each of [`Validation::ALL`].
+    /// The validation policies, one for each of [`Validation::ALL`].
     policies: Vec<Policy>,
     validation: Validation,
     pub(super) comparator: Comparator,
     /// The lowest and the highest trust.
     pub(super) trust: (Fixed, Fixed),
-    /// Keys that are not secret: the unpredictable part of a draw is in the entries.
+    /// The keys for random draws. They are not secret, because the unpredictable part of a draw is in the entries.
     pub(super) keys: Keys,
     /// The custom policies, which take the place of those that the parameters name.
     pub(super) factories: Option<Arc<PolicyFactories>>,
-    /// What custom policies will see of each node's power and price.
     pub(super) tariffs: Arc<[Tariff]>,
     pub(crate) topology: Topology,
 }
 
-/// What a worker consumes and costs in a simulation.
+/// A worker's power draw and price in a simulation.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Tariff {
     pub(crate) idle_watts: f64,
@@ -203,18 +201,18 @@ pub(crate) struct Tariff {
     pub(crate) price: f64,
 }
 
-/// What all hubs of a fixed cluster know of it without the log.
+/// The static facts about a fixed cluster, which all its hubs know without the log.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Topology {
     /// The rates between nodes, if one rate for each worker cannot describe them.
     pub(crate) paths: Option<Bandwidths>,
-    /// What custom node policies see of the network.
+    /// The latencies between nodes, for custom node policies.
     pub(crate) latencies: Option<Latencies>,
     /// Whether the data of tasks cross a simulated network.
     pub(crate) moves_data: bool,
-    /// Whether they share its links. Otherwise, files count by their edges, as in HEFT's model.
+    /// Whether transfers share the network's links, and files are tracked by name. Otherwise, data belong to edges, as in HEFT's model.
     pub(crate) has_named_files: bool,
-    /// How many workers there should be.
+    /// The expected number of workers.
     pub(crate) workers: usize,
     /// Whether the hubs keep jobs that their checkpoints lack. Only for the replay of a recording of release 0.2.4, which did.
     pub(crate) keeps_unsaved_jobs: bool,
@@ -245,18 +243,18 @@ impl Rules {
         }
     }
 
-    /// These parameters, with the decisions of logs that hold no rules.
+    /// Clones the rules with version 0 of the decisions, which applies to logs that hold no rules.
     #[must_use]
     pub fn of_early_logs(&self) -> Self {
         Self { decisions: 0, ..self.clone() }
     }
 
-    /// These parameters, with decisions that hubs of all supported releases make alike.
+    /// Clones the rules with the version of the decisions that all supported releases know.
     pub(crate) fn as_compatible(&self) -> Self {
         Self { decisions: COMPATIBLE_DECISIONS, ..self.clone() }
     }
 
-    /// These parameters, with the decisions of a version of the protocol.
+    /// Clones the rules with the version of the decisions that belongs to a version of the protocol.
     pub(crate) fn for_protocol(&self, version: u16) -> Self {
         let decisions = match version {
             ..=3 => COMPATIBLE_DECISIONS,
@@ -270,17 +268,14 @@ impl Rules {
         Self { decisions, ..self.clone() }
     }
 
-    /// The version of the decisions.
     pub(crate) const fn decisions(&self) -> u32 {
         self.decisions
     }
 
-    /// Whether policies and plans choose among all workers.
     pub(super) const fn considers_all_workers(&self) -> bool {
         self.decisions >= 6
     }
 
-    /// Whether the state has a [`StateSinceV6`](super::state::since_v6::StateSinceV6).
     pub(super) const fn has_v6_state(&self) -> bool {
         self.decisions >= 6
     }
@@ -293,22 +288,21 @@ impl Rules {
         self.decisions >= 6
     }
 
-    /// Whether the state has [`WorkerIncidents`](super::state::incidents::WorkerIncidents), and the trails of tasks.
+    /// Whether the state has [`WorkerIncidents`](super::state::incidents::WorkerIncidents), and the attempt histories of tasks.
     pub(crate) const fn tracks_incidents(&self) -> bool {
         self.decisions >= 7
     }
 
-    /// Whether the state has [`OrphanedRuns`](super::state::orphaned_runs::OrphanedRuns).
     pub(crate) const fn tracks_orphaned_runs(&self) -> bool {
         self.decisions >= 8
     }
 
-    /// Whether the state has the copies that are sent [`SentAhead`](super::dispatch::send_ahead::SentAhead).
+    /// Whether the hub sends the tasks of a worker's queue to that worker in advance.
     pub(crate) const fn sends_ahead(&self) -> bool {
         self.decisions >= 9
     }
 
-    /// Whether hubs may differ in their [jobs](super::state::jobs). Release 0.2.4 has kept some that its earlier checkpoints lack.
+    /// Whether hubs may differ in their [jobs](super::state::jobs). Release 0.2.4 kept some that its earlier checkpoints lack.
     pub(crate) const fn may_differ_in_jobs(&self) -> bool {
         self.decisions == SEND_AHEAD_DECISIONS
     }
@@ -318,12 +312,12 @@ impl Rules {
         self.decisions >= 10
     }
 
-    /// Whether the hub follows the [data](super::data) of tasks.
+    /// Whether the hub tracks which nodes hold the [data](super::data) of tasks.
     pub(crate) const fn tracks_data(&self) -> bool {
         self.decisions >= 10 && self.topology.moves_data
     }
 
-    /// Whether the policies that balance load draw among equally good workers.
+    /// Whether the policies that balance load choose randomly among equally good workers.
     pub(super) const fn breaks_ties_randomly(&self) -> bool {
         self.decisions >= 10 && !self.hub.breaks_ties_by_lowest_id()
     }
@@ -347,7 +341,7 @@ impl Rules {
         self.decisions >= 10
     }
 
-    /// Whether a waiting task keeps workers from later ones under `fifo`. Before, that was what `first-fit` is now.
+    /// Whether a waiting task keeps workers from later tasks under `fifo`. Before version 2 of the decisions, `fifo` acts like `first-fit`.
     pub(super) const fn has_strict_fifo(&self) -> bool {
         self.decisions >= 2
     }
@@ -367,7 +361,6 @@ impl Rules {
         self.decisions >= 4
     }
 
-    /// The maximum number of tags with which a worker can register.
     pub(super) const fn worker_tags_max(&self) -> usize {
         match self.decisions {
             8.. => WORKER_TAGS_MAX,
@@ -376,13 +369,13 @@ impl Rules {
         }
     }
 
-    /// The decisions that follow when the log names these. Each term opens with compatible ones, but a state that has a supplement
-    /// cannot go back to them.
+    /// The version of the decisions that applies once the log names version `logged`. Each term opens with the compatible version, but a
+    /// state that has reached version 6 never goes back.
     pub(super) fn decisions_after(&self, logged: u32) -> u32 {
         if self.is_logged && self.has_v6_state() { logged.max(self.decisions) } else { logged }
     }
 
-    /// Whether stranded tasks get their next attempt at once. That would hide DistriCloud's flaw.
+    /// Whether a task that has lost copies, and has no worker left, is retried at once. That would hide DistriCloud's flaw.
     pub(super) const fn retries_stranded(&self) -> bool {
         self.decisions >= 5 && !self.hub.forgets_lost_copies
     }
@@ -391,7 +384,7 @@ impl Rules {
     pub(super) fn lease_length(&self, expected: Duration, call: &Call) -> Duration {
         let lease = self.hub.lease.max(expected * u64::from(self.hub.lease_times));
         if self.decisions >= 1 && call.service != Service::StandIn {
-            // The worker ends the computation by then, and its heartbeats tell if it has lost it.
+            // The worker stops the computation within its time limit, and its heartbeats show whether it has lost the copy.
             return lease.max(expected + call.limits.time + self.hub.lease);
         }
         lease
@@ -419,7 +412,7 @@ impl Rules {
         Some(Self { decisions, is_logged: true, factories, topology, ..Self::new(&hub, &trust, comparator) })
     }
 
-    /// The policy with this name; without a name, the hub's own.
+    /// The validation policy with this name, or the hub's default one for `None`.
     pub(super) fn trust_policy(&self, validation: Option<Validation>) -> &Policy {
         &self.policies[validation.unwrap_or(self.validation) as usize]
     }

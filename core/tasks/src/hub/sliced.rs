@@ -1,4 +1,4 @@
-//! An event in several steps, so that the hub's node can send heartbeats in between. The result does not depend on the pauses.
+//! Applies an event in several steps, so that the hub's node can send heartbeats in between. The result does not depend on the pauses.
 //!
 //! The hub slices large submissions, the planning of workflows, and the release or cancellation of dependent tasks. It still
 //! takes a single step, however long, for each of these:
@@ -21,13 +21,13 @@ use super::lifecycle::submit::{Submission, SubmitPhase, TASKS_PER_STEP};
 use super::{Event, Hub, Key, Output, Reply, RequestError, Rules, TaskId, Transition};
 use crate::trust::Identity;
 
-/// The events, timeouts and dependent tasks that one step handles.
+/// The number of events, timeouts and dependent tasks that one step handles.
 pub(crate) const STEP_BUDGET: usize = 2 * TASKS_PER_STEP;
 
-/// How far an event has come, and what its [`Transition`] has noted.
+/// The progress of a partly applied event, with the pending work of its [`Transition`].
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SlicedEvent {
-    /// Whether it is the registration of a lost worker that has not restarted. The frozen [`Event`] cannot say so.
+    /// Whether the event registers a lost worker that has not restarted. The frozen [`Event`] has no field for that.
     pub(crate) is_return: bool,
     next: NextPart,
     available_workers: OrderedSet<Identity>,
@@ -46,7 +46,7 @@ enum NextPart {
     Begin,
     Submit(Box<SubmitPhase>),
     Tick(TickProgress),
-    /// With the cancellation that waits for its end.
+    /// Updates the dependants of a finished task. A cancel command, if given, is answered afterwards.
     Cascade(Cascade, Option<CommandId>),
     Dispatch,
     ContinueDispatch,
@@ -58,7 +58,7 @@ impl SlicedEvent {
         !matches!(self.next, NextPart::Begin)
     }
 
-    /// Continues with [`Hub::decide`] until the budget is used up. Returns whether the event is done.
+    /// Applies further parts of the event until the budget is used up. Returns whether the event is done.
     pub(crate) fn advance(
         &mut self,
         hub: &mut Hub,
@@ -68,7 +68,7 @@ impl SlicedEvent {
         budget: &mut usize,
     ) -> bool {
         if let (NextPart::Begin, Event::Rules { decisions, hub: parameters, trust }) = (&self.next, event) {
-            // Rules that this program cannot read were never valid: the writer had read them, too.
+            // Unreadable rules are ignored. They never took effect, because the node that logged them had to read them too.
             let decisions = hub.rules.decisions_after(*decisions);
             if let Some(rules) = Rules::from_log(
                 decisions,
@@ -127,14 +127,14 @@ impl SlicedEvent {
 }
 
 impl Transition<'_> {
-    /// Does the next part of an event. A part that is enough for a step uses up the budget.
+    /// Applies the next part of an event, and returns the part after it. A part that fills a whole step uses up the budget.
     fn run_part(&mut self, next: NextPart, event: &Event, is_return: bool, budget: &mut usize) -> NextPart {
         match next {
             NextPart::Begin => {
                 // Under new rules, tasks may start that waited under the old ones.
                 self.needs_queue_pass = matches!(event, Event::Rules { .. });
                 self.dispatches_in_order = self.needs_queue_pass || self.must_dispatch_in_order();
-                // This step has decoded the entry, which is work enough if it is large.
+                // This step has already decoded the entry, which fills a step if the entry is large.
                 let is_large = Submission::from_event(event).is_some_and(Submission::is_large);
                 *budget = if is_large { 0 } else { budget.saturating_sub(1) };
                 self.mark_keys_stale();
@@ -170,7 +170,8 @@ impl Transition<'_> {
         }
     }
 
-    /// A stranded task leaves the queue, so those behind it may have their turn. The tasks of a barred worker need others.
+    /// Sends copies ahead and prunes timeouts. First requests another dispatch if a worker was just blacklisted, whose tasks need others,
+    /// or if a stranded task has left the queue, so that later ones may start.
     fn finish_dispatch(&mut self) -> NextPart {
         if self.exclude_blacklisted() || self.retry_stranded_tasks() {
             return NextPart::Dispatch;

@@ -1,4 +1,4 @@
-//! Workers that hold more tasks than they have cores.
+//! Time-shared workers, which run more tasks at once than they have cores.
 //!
 //! [`Capacity`] is part of the stored log, so a tag marks such a worker. Policies still see its true cores.
 
@@ -17,7 +17,7 @@ pub(crate) const OVERCOMMITMENT_MAX: u32 = 10_000;
 /// The longest wait for the other workers of a cluster that is starting.
 const REGISTRATION_GRACE: Duration = Duration::from_millis(500);
 
-/// The cores that the copies of a worker with these cores and tags may need together.
+/// The number of cores that copies may reserve in total at a worker with these cores and tags, including overcommitment.
 pub(crate) fn core_slots(cores: u32, tags: &[String]) -> u32 {
     if tags.iter().any(|tag| tag == TIME_SHARED_TAG) {
         cores.saturating_add(OVERCOMMITMENT_MAX)
@@ -27,7 +27,6 @@ pub(crate) fn core_slots(cores: u32, tags: &[String]) -> u32 {
 }
 
 impl Capacity {
-    /// See [`core_slots`].
     pub(crate) fn core_slots(&self) -> u32 {
         core_slots(self.cores, &self.tags)
     }
@@ -36,14 +35,14 @@ impl Capacity {
         self.core_slots() > self.cores
     }
 
-    /// How many times as long a copy may take, because later ones share its cores.
+    /// The maximum factor by which a copy slows down when later copies share its cores.
     pub(super) fn slowdown_max(&self) -> u64 {
         self.core_slots().div_ceil(self.cores.max(1)).into()
     }
 }
 
 impl Worker {
-    /// How many times as long its copies take at present, rounded up.
+    /// The factor by which the worker's copies are slowed down at present, rounded up.
     fn slowdown(&self) -> u64 {
         let needed = self.capacity.core_slots().saturating_sub(self.free_cores);
         needed.div_ceil(self.capacity.cores.max(1)).max(1).into()
@@ -51,15 +50,14 @@ impl Worker {
 }
 
 impl State {
-    /// Whether the copies of a worker need more cores than it has.
     pub(super) fn is_overcommitted(&self, who: Identity) -> bool {
         self.workers.worker(who).is_some_and(|worker| worker.slowdown() > 1)
     }
 
-    /// A copy has left an overcommitted worker. The progress of the others is unknown, so their timeouts count from now.
+    /// Restarts the timeouts of a time-shared worker's copies from now, because their progress is unknown after a change of the load.
     pub(super) fn restart_shared_timeouts(&mut self, who: Identity) {
         let Some(worker) = self.workers.worker(who) else { return };
-        // While they still share, the newest one holds the time for all.
+        // While the copies still share cores, the start time of the newest one counts for all.
         let count = if worker.slowdown() > 1 { 1 } else { worker.copies.len() };
         for copy in worker.copies.iter().rev().take(count) {
             self.supplement.started.insert(*copy, self.now);
@@ -68,7 +66,7 @@ impl State {
 }
 
 impl Transition<'_> {
-    /// The later time of a timeout that is due only because its copy has shared cores.
+    /// The new deadline for a lease or straggler timeout that is due only because its copy has shared cores.
     pub(super) fn postponed_deadline(&self, alarm: Alarm) -> Option<Time> {
         let (Alarm::Lease(copy) | Alarm::Straggler(copy)) = alarm else { return None };
         let state = &*self.state;
@@ -84,7 +82,7 @@ impl Transition<'_> {
         (end > state.now).then_some(end)
     }
 
-    /// Holds the queue while workers are registering, because the first one would take all of it. Returns whether it is held.
+    /// Pauses dispatch while time-shared workers register, because the first would take the whole queue. Returns whether it is paused.
     pub(super) fn pause_for_registrations(&mut self) -> bool {
         let state = &mut *self.state;
         if !state.copies.is_empty() {
@@ -97,7 +95,7 @@ impl Transition<'_> {
         let end = first.heard + REGISTRATION_GRACE;
         let is_held = state.workers.len() < self.rules.topology.workers && state.now < end;
         if is_held {
-            // Only wakes the hub, since the worker's silence is due at another time.
+            // This timeout only wakes the hub, since the worker's real silence check is due at another time.
             state.alarms.insert((end, Alarm::Silence(who)));
         } else {
             self.available_workers.extend(state.workers.iter().map(|(who, _)| who));

@@ -1,8 +1,7 @@
-//! EASY backfilling: later tasks may overtake the first one in line, as long as they do not delay it.
+//! EASY backfilling: later tasks may overtake the task at the head of the queue, as long as they do not delay it.
 //!
-//! The hub knows when the running copies should end, by the estimates of their users. So it knows when there will be room
-//! for the first task in line: its reservation. A later task may start now if it should end by then, or if the first task
-//! then has enough room beside it.
+//! The hub knows when the running copies should end, by the estimates of their users. So it knows when there will be capacity for the head
+//! task: its reservation. A later task may start now if it should end by then, or if it leaves enough capacity for the head task.
 //!
 //! Source: Lifka, "The ANL/IBM SP scheduling system" (JSSPP 1995); Mu'alem and Feitelson, IEEE TPDS 12(6), 2001.
 
@@ -16,23 +15,22 @@ use crate::hub::state::workers::Worker;
 use crate::hub::state::{Assignment, CopyState, Task};
 use crate::trust::Identity;
 
-/// The claim of the first task in line.
+/// The start time and the capacity that are reserved for the task at the head of the queue.
 #[derive(Clone, Debug)]
 pub(in crate::hub) struct Reservation {
-    /// When the task can start, at the latest.
+    /// The latest time at which the head task will start.
     start: Time,
     cores: u32,
     ram: u64,
     spans: bool,
-    /// The cores and the memory that will be free then, at the workers that the task could use.
+    /// The cores and the memory that will be free at `start`, at the workers that the task could use.
     free: OrderedMap<Identity, (u32, u64)>,
-    /// What they are worth to the task.
+    /// The sum of [`usable_units`](Self::usable_units) over `free`.
     worth: u64,
 }
 
 impl Reservation {
-    /// What free cores and memory of one worker are worth: the cores, if the task may span workers, otherwise one if the
-    /// task fits.
+    /// The amount of one worker's free capacity that the task can use: the cores if the task may span workers, or else 1 if the task fits.
     fn usable_units(&self, (cores, ram): (u32, u64)) -> u64 {
         match (ram >= self.ram, self.spans) {
             (true, true) => cores.into(),
@@ -44,7 +42,7 @@ impl Reservation {
         if self.spans { self.cores as u64 } else { 1 }
     }
 
-    /// Changes what is free at a worker.
+    /// Changes the free capacity of a worker, and updates the sum of usable units.
     fn update_free(&mut self, who: Identity, change: impl FnOnce((u32, u64)) -> (u32, u64)) {
         let Some(before) = self.free.get(&who).copied() else { return };
         let after = change(before);
@@ -52,7 +50,7 @@ impl Reservation {
         self.free.insert(who, after);
     }
 
-    /// Whether a task that occupies these cores until `end` does not delay the first one in line.
+    /// Whether a task that occupies these cores until `end` does not delay the head task.
     pub(in crate::hub) fn allows_backfill(&self, parts: &[WorkerCores], ram: u64, end: Time) -> bool {
         let loss = |(who, cores): &WorkerCores| {
             let before = self.free.get(who).copied().unwrap_or_default();
@@ -62,7 +60,7 @@ impl Reservation {
         end <= self.start || self.worth - parts.iter().map(loss).sum::<u64>() >= self.needed_units()
     }
 
-    /// Records that a task occupies these cores until `end`.
+    /// Records that a backfilled task occupies these cores until `end`.
     pub(in crate::hub) fn record_backfill(&mut self, parts: &[WorkerCores], ram: u64, end: Time) {
         if end > self.start {
             for (who, cores) in parts {
@@ -72,15 +70,14 @@ impl Reservation {
     }
 }
 
-/// The time without fractions of a second. Users estimate in seconds, and the milliseconds that messages take must not
-/// decide whether a job ends in time.
+/// Rounds down to a whole second. Users estimate in seconds, and the latency of messages must not decide whether a job ends in time.
 const fn truncate_to_second(time: Time) -> Time {
     const SECOND: u64 = 1_000_000_000;
     Time(time.0 / SECOND * SECOND)
 }
 
 impl Transition<'_> {
-    /// When a task should end if it starts now on this worker, by the estimate of its user.
+    /// The time at which a task should end if it starts now on this worker, by the estimate of its user.
     pub(in crate::hub) fn expected_end(
         &self,
         id: TaskId,
@@ -98,7 +95,7 @@ impl Transition<'_> {
         )
     }
 
-    /// Notes when the next copy should end.
+    /// Records the expected end of the copy that is about to start, and charges it to the current reservation.
     pub(in crate::hub) fn record_expected_end(&mut self, assignment: &Assignment, parts: &[WorkerCores]) {
         let (id, who) = (assignment.task, assignment.worker);
         let state = &*self.state;
@@ -117,8 +114,8 @@ impl Transition<'_> {
         self.state.extras.ends.insert(CopyId(self.state.next_copy), end);
     }
 
-    /// The claim of a task: the earliest time at which there is room for it, if all copies end when they should. None if
-    /// no worker could take the task, or all of them together are too small.
+    /// Reserves the earliest time at which there is capacity for a task, if all copies end when they should. `None` if no worker could take
+    /// the task, or all of them together are too small.
     pub(in crate::hub) fn make_reservation(&self, id: TaskId) -> Option<Reservation> {
         let state = &*self.state;
         let task = state.tasks.get(&id)?;

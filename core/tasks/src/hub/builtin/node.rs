@@ -47,15 +47,15 @@ pub struct Candidate {
     pub who: Identity,
     /// The number of the worker's cores; at least one.
     pub cores: u32,
-    /// The number of cores that no copy and no task in its line needs.
+    /// The number of cores that neither a copy nor a task in the worker's queue needs.
     pub free_cores: u32,
     /// The number of cores that copies and waiting tasks need. Can exceed the worker's cores.
     pub taken_cores: u64,
     /// The amount of the worker's memory.
     pub ram: Bytes,
-    /// The memory that no copy and no task in its line needs.
+    /// The memory that neither a copy nor a task in the worker's queue needs.
     pub free_ram: Bytes,
-    /// The number of the worker's copies and of the tasks in its line.
+    /// The number of the worker's copies and queued tasks.
     pub copies: u32,
     /// The trust in the worker, by DistriCloud's rule.
     pub trust: Fixed,
@@ -68,7 +68,7 @@ pub struct Candidate {
 }
 
 impl Candidate {
-    /// The approximate time that a task waits at this worker: zero if there is room.
+    /// The approximate time that a task waits at this worker: zero if it has enough free capacity.
     pub(in crate::hub) fn wait_time(&self, needs: &Needs) -> Duration {
         let has_room = self.free_cores >= needs.cores && self.free_ram >= needs.ram;
         if has_room { Duration::ZERO } else { self.occupied + Duration::from_nanos(1) }
@@ -90,7 +90,7 @@ impl NodePolicy {
         let best = |score: &dyn Fn(&Candidate) -> (u128, u64)| {
             candidates.iter().min_by_key(|candidate| (score(candidate), candidate.who)).map(|best| best.who)
         };
-        // If no worker has room, fit does not matter: the task goes to the one with the shortest wait.
+        // If no worker has free capacity, fit does not matter: the task goes to the one with the shortest wait.
         let fitting = |score: &dyn Fn(&Candidate) -> (u128, u64)| {
             let rated = candidates.iter().min_by_key(|it| (it.wait_time(needs), score(it), it.who));
             rated.map(|best| best.who)
@@ -114,7 +114,7 @@ impl NodePolicy {
         }
     }
 
-    /// The same for a policy that balances load, with a uniformly random one of equally good workers.
+    /// Chooses a worker under a policy that balances load, like [`choose`](Self::choose), but breaks ties uniformly at random.
     pub(in crate::hub) fn choose_with_random_ties(
         self,
         candidates: &[Candidate],
@@ -147,9 +147,8 @@ fn draw_candidate<'a>(candidates: &'a [Candidate], dice: &mut Dice<'_>) -> Optio
 const BILLION: u128 = 1_000_000_000;
 const GIB: u128 = 1 << 30;
 
-/// DistriCloud's measure of fit in billionths, 0 for a perfect fit: |free - needed| / max(needed, 1) for the
-/// cores, plus the same for the memory in GiB. Memory is compared in bytes, so that rounding errors are
-/// billionths.
+/// DistriCloud's measure of fit in billionths, 0 for a perfect fit: |free - needed| / max(needed, 1) for the cores, plus the same for the
+/// memory in GiB. Memory is compared in bytes, so that rounding errors are billionths.
 fn fit_distance(needs: &Needs, it: &Candidate) -> u128 {
     let part = |free: u128, needed: u128, one: u128| free.abs_diff(needed) * BILLION / needed.max(one);
     part(it.free_cores.into(), needs.cores.into(), 1) + part(it.free_ram.0.into(), needs.ram.0.into(), GIB)
@@ -164,8 +163,8 @@ pub(in crate::hub) fn share_in_use(taken_cores: u64, cores: u32) -> u128 {
     u128::from(taken_cores) * BILLION / u128::from(cores.max(1))
 }
 
-/// 10^(free cores) + 10^(free memory) in billionths, where both are the shares that stay free with the task:
-/// between 2 and 20. Nomad's bin-packing score is 20 minus this, and its spreading score this minus 2.
+/// A worker's emptiness in billionths, between 2 and 20: 10^(free cores) + 10^(free memory), where both are the shares that stay free with
+/// the task. Nomad's bin-packing score is 20 minus this, and its spreading score this minus 2.
 fn emptiness_score(needs: &Needs, it: &Candidate) -> u64 {
     let left = |free: u64, needed: u64, all: u64| {
         let share =
@@ -192,8 +191,7 @@ const ROOTS_OF_TEN: [u128; SHARE_BITS] = {
     roots
 };
 
-/// 10 to the power of a share, in billionths. Computed with integers, because the result decides and must be
-/// the same on every machine.
+/// 10 to the power of a share, in billionths. It uses integers, because decisions must be the same on every machine.
 fn pow10_of_share(share: u64) -> u64 {
     if share >= WHOLE_SHARE {
         return (10 * BILLION) as u64;

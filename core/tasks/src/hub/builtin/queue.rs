@@ -1,13 +1,11 @@
 //! Queue policies: the order of waiting tasks.
 //!
-//! A policy gives a key to each task that becomes ready, and the task with the smallest key is next. Keys do
-//! not change with time, so the queue is a set of ordered *lanes*, one for each kind of needs: if one task of
-//! a lane fits nowhere, none does. Only the order of `districloud` changes with time; it has a
-//! [`Window`](super::window::Window) before the lanes.
+//! A policy gives a key to each task that becomes ready, and the task with the smallest key is next. Keys do not change with time, so the
+//! queue is a set of ordered *lanes*: sub-queues of tasks with equal needs. If one task of a lane fits nowhere, none does. Only the order
+//! of `districloud` changes with time; it has a [`Window`](super::window::Window) before the lanes.
 //!
-//! Sources: linear ageing is Kleinrock's time-dependent priority with a single slope (1964), whose order is
-//! fixed on arrival. `edf` is by Liu and Layland (1973). `fair` is start-time fair queueing (Goyal, Vin,
-//! Cheng 1996) with equal weights.
+//! Sources: linear ageing is Kleinrock's time-dependent priority with a single slope (1964), whose order is fixed on arrival. `edf` is by
+//! Liu and Layland (1973). `fair` is start-time fair queueing (Goyal, Vin, Cheng 1996) with equal weights.
 
 use seedbed_contract::Time;
 use seedbed_contract::choice;
@@ -43,14 +41,12 @@ choice! {
     }
 }
 
-/// The position of a task in the queue: the smallest key is next. Tasks with equal keys follow in the order
-/// of their numbers.
+/// The position of a task in the queue: the smallest key is next. Tasks with equal keys follow in the order of their numbers.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(transparent)]
 pub struct Key(pub i128);
 
-/// The number of low bits of a key, which order the tasks of one workflow. A workflow has fewer than 2^20
-/// tasks.
+/// The number of low bits of a key, which order the tasks of one workflow. A workflow has fewer than 2^20 tasks.
 const RANK_BITS: u32 = 20;
 
 impl Key {
@@ -58,25 +54,22 @@ impl Key {
         Self(policy.clamp(i128::MIN >> RANK_BITS, i128::MAX >> RANK_BITS) << RANK_BITS)
     }
 
-    /// The key of one of several tasks to which the policy gives the same key.
+    /// Adds a rank, which orders the tasks to which the policy gives the same key.
     pub(in crate::hub) fn with_rank(self, rank: u32) -> Self {
         Self(self.0.saturating_add(rank.into()))
     }
 
-    /// The part of the key that [`with_rank`](Self::with_rank) has added.
     pub(in crate::hub) const fn rank(self) -> u32 {
         (self.0 & ((1 << RANK_BITS) - 1)) as u32
     }
 
-    /// The part of the key that the policy set.
     pub(in crate::hub) const fn policy_part(self) -> i128 {
         self.0 >> RANK_BITS
     }
 }
 
 impl QueuePolicy {
-    /// The key of a task that was submitted at `submitted`. `tag` is the [start tag](Shares::start) of its
-    /// user.
+    /// The key of a task that was submitted at `submitted`. `tag` is the [start tag](Shares::start) of its user.
     #[must_use]
     pub fn key(self, parameters: &Parameters, spec: &Spec, submitted: Time, tag: u128) -> Key {
         let since = i128::from(submitted.0);
@@ -90,12 +83,11 @@ impl QueuePolicy {
     }
 }
 
-/// The shares that users have got, by start-time fair queueing. In virtual time, a user's next task starts
-/// when the last one ended, or now.
+/// The shares that users have got, by start-time fair queueing. In virtual time, a user's next task starts when the last one ended, or now.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Shares {
     now: u128,
-    /// When the last task of each user ends, in virtual time.
+    /// The virtual time at which the last task of each user ends.
     ends: OrderedMap<UserId, u128>,
 }
 
@@ -126,13 +118,12 @@ pub(in crate::hub) struct Queue {
     lanes: OrderedMap<LaneId, Lane>,
     by_shape: OrderedMap<Requirements, LaneId>,
     next_lane: u32,
-    /// A counter for the places in the lines of workers: first come, first served.
+    /// A counter for the positions in the queues of workers: first come, first served.
     next_place: u64,
     pub(in crate::hub) shares: Shares,
     pub(in crate::hub) window: Window,
 }
 
-/// The number of a lane.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(transparent)]
 pub(in crate::hub) struct LaneId(u32);
@@ -142,30 +133,29 @@ pub(in crate::hub) struct LaneId(u32);
 pub(in crate::hub) struct Requirements {
     pub(in crate::hub) needs: Needs,
     pub(in crate::hub) trust: Fixed,
-    /// Whether the tasks may span several workers.
     #[serde(skip)]
     pub(in crate::hub) spans: bool,
 }
 
-/// The tasks of one shape.
+/// A sub-queue of tasks with equal requirements.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Lane {
     pub(in crate::hub) shape: Requirements,
     /// The number of unfinished tasks in the lane, queued or not.
     open: u32,
     pub(in crate::hub) queue: SharedSet<(Key, TaskId)>,
-    /// Whether no worker has room for tasks of this lane, so that a new one need not search.
+    /// Whether no worker has free capacity for the tasks of this lane, so that a new one need not search.
     pub(in crate::hub) is_blocked: bool,
 }
 
 impl Queue {
-    /// Whether there is room for tasks of these shapes: the number of lanes is limited.
+    /// Whether tasks with these requirements can be added without exceeding the maximum number of lanes.
     pub(in crate::hub) fn has_lanes_for(&self, shapes: &OrderedSet<Requirements>) -> bool {
         let new = shapes.iter().filter(|shape| !self.by_shape.contains_key(shape)).count();
         self.by_shape.len() + new <= NEEDS_MAX
     }
 
-    /// Whether some unfinished task may span several workers or, if `by_room`, needs more or less room than another.
+    /// Whether some unfinished task may span several workers or, if `by_room`, needs other cores or memory than another.
     pub(in crate::hub) fn has_mixed_needs(&self, by_room: bool) -> bool {
         let room = |shape: &Requirements| (shape.needs.cores, shape.needs.ram);
         let first = self.lanes.values().next().map(|lane| room(&lane.shape));
@@ -183,7 +173,7 @@ impl Queue {
         self.by_shape = self.lanes.iter().map(|(id, lane)| (lane.shape.clone(), *id)).collect();
     }
 
-    /// Adds a task to the lane for its shape.
+    /// Counts a new unfinished task in the lane for its requirements, and creates that lane if necessary. Does not queue the task.
     pub(in crate::hub) fn add_open_task(&mut self, shape: Requirements) -> LaneId {
         let id = *self.by_shape.entry(shape.clone()).or_insert_with(|| {
             self.next_lane = self.next_lane.wrapping_add(1);
@@ -194,13 +184,13 @@ impl Queue {
         id
     }
 
-    /// The last place in any line.
+    /// Allocates a key that sorts after all that this counter has given to tasks in the queues of workers.
     pub(in crate::hub) fn next_arrival_key(&mut self) -> Key {
         self.next_place += 1;
         Key(self.next_place.into())
     }
 
-    /// Removes a finished task from its lane.
+    /// Uncounts a finished task, and removes its lane if that was the last one.
     pub(in crate::hub) fn remove_open_task(&mut self, id: LaneId) {
         let Some(lane) = self.lanes.get_mut(&id) else { return };
         lane.open = lane.open.saturating_sub(1);
@@ -234,12 +224,11 @@ impl Queue {
         }
     }
 
-    /// The lanes with waiting tasks.
     pub(in crate::hub) fn nonempty_lanes(&self) -> impl Iterator<Item = (LaneId, &Lane)> {
         self.lanes.iter().filter(|(_, lane)| !lane.queue.is_empty()).map(|(id, lane)| (*id, lane))
     }
 
-    /// The queued tasks from a place on, in the order of lanes.
+    /// The queued tasks from a position on, in the order of lanes.
     pub(in crate::hub) fn iter_from(
         &self,
         first: LaneId,
@@ -252,7 +241,6 @@ impl Queue {
         })
     }
 
-    /// A copy without the queued tasks.
     pub(in crate::hub) fn without_tasks(&self) -> Self {
         let empty = |lane: &Lane| Lane { queue: SharedSet::default(), shape: lane.shape.clone(), ..*lane };
         Self {
@@ -265,7 +253,6 @@ impl Queue {
         }
     }
 
-    /// All tasks that need a worker.
     pub(in crate::hub) fn tasks(&self) -> impl Iterator<Item = TaskId> {
         self.lanes.values().flat_map(|lane| lane.queue.iter().map(|(_, task)| *task))
     }

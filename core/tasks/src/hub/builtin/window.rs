@@ -1,14 +1,12 @@
 //! DistriCloud's queue: it considers only a few tasks at a time, and chooses them by their age.
 //!
-//! Source: the thesis "Components for a Decentralized Cloud" (Dragos), the orchestration pass, steps 1 to 3.
-//! The priority of a task is `P = (age / (cpu + ram / 2) - 10 stale) * (1.2 if in progress)`, with the age in
-//! seconds and the memory in GiB. A need that is missing counts as one half. In each pass, the waiting task
-//! with the highest P replaces the queued one with the lowest, if its P is more than 1.3 times as high. Then
-//! waiting tasks fill free places in the order of P.
+//! Source: the thesis "Components for a Decentralized Cloud" (Dragos), the orchestration pass, steps 1 to 3. The priority of a task is `P =
+//! (age / (cpu + ram / 2) - 10 stale) * (1.2 if in progress)`, with the age in seconds and the memory in GiB. A need that is missing counts
+//! as one half. In each pass, the waiting task with the highest P replaces the queued one with the lowest, if its P is more than 1.3 times
+//! as high. Then waiting tasks fill free places in the order of P.
 //!
-//! Tasks with the same weight, `cpu + ram / 2`, keep their order as time passes: P is `(now - birth) /
-//! weight`, where each stale pass moves `birth` by `10 weight`. So a pass compares only the first task of
-//! each weight.
+//! Tasks with the same weight, `cpu + ram / 2`, keep their order as time passes: P is `(now - birth) / weight`, where each stale pass moves
+//! `birth` by `10 weight`. So a pass compares only the first task of each weight.
 
 use seedbed_contract::Time;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
@@ -16,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::hub::entry::{Needs, TaskId};
 
-/// A task fails after this many stale passes.
+/// A task fails after this many passes in which no worker could take it.
 pub(in crate::hub) const STALE_PASSES_MAX: u32 = 50;
 const BILLION: i128 = 1_000_000_000;
 const STALE_PENALTY: i128 = 10;
@@ -28,7 +26,6 @@ const RUNNING_BOOST_TENTHS: i128 = 12;
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct WindowTask {
     pub(in crate::hub) submitted: Time,
-    /// The weight of the task: see [`weight`].
     pub(in crate::hub) weight: u64,
     /// The number of passes in which no worker could take the task.
     pub(in crate::hub) stale: u32,
@@ -36,7 +33,7 @@ pub(in crate::hub) struct WindowTask {
     pub(in crate::hub) in_progress: bool,
 }
 
-/// `cpu + ram / 2` in billionths.
+/// The weight of a task with these needs: `cpu + ram / 2`, in billionths.
 pub(in crate::hub) fn weight(needs: &Needs) -> u64 {
     let or_half = |amount: u128| if amount == 0 { BILLION as u128 / 2 } else { amount };
     let (cores, ram) =
@@ -45,7 +42,7 @@ pub(in crate::hub) fn weight(needs: &Needs) -> u64 {
 }
 
 impl WindowTask {
-    /// The priority P in billionths.
+    /// The task's priority P, in billionths.
     pub(in crate::hub) fn priority(&self, now: Time) -> i128 {
         let age = i128::from(now.since(self.submitted).as_nanos());
         let calm =
@@ -53,7 +50,7 @@ impl WindowTask {
         if self.in_progress { calm * RUNNING_BOOST_TENTHS / 10 } else { calm }
     }
 
-    /// Its position among the tasks of the same weight.
+    /// The submission time plus the penalty for stale passes: the `birth` that orders tasks of the same weight.
     fn effective_submit_time(&self) -> i128 {
         i128::from(self.submitted.0) + STALE_PENALTY * i128::from(self.stale) * i128::from(self.weight)
     }
@@ -72,7 +69,6 @@ pub(in crate::hub) struct Window {
     waiting: OrderedMap<TaskId, WindowTask>,
 }
 
-/// The changes of a pass.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(in crate::hub) struct WindowChanges {
     /// The task that is no longer active.
@@ -92,7 +88,7 @@ impl Window {
         is_active
     }
 
-    /// Removes a task that has ended or rests.
+    /// Removes a task that has ended, or is in the backoff before its next attempt.
     pub(in crate::hub) fn remove(&mut self, task: TaskId) {
         self.active.remove(&task);
         self.remove_waiting(task);
@@ -109,7 +105,6 @@ impl Window {
         Some(member)
     }
 
-    /// Records whether a worker has the task.
     pub(in crate::hub) fn set_in_progress(&mut self, task: TaskId, in_progress: bool) {
         if let Some(member) = self.active.get_mut(&task) {
             member.in_progress = in_progress;
@@ -129,7 +124,7 @@ impl Window {
         })
     }
 
-    /// Makes a pass, with at most `places` active tasks.
+    /// Makes one pass: swaps at most one active task for a waiting one, and then activates waiting tasks until `places` are active.
     pub(in crate::hub) fn rotate(&mut self, now: Time, places: u32) -> WindowChanges {
         let mut pass = WindowChanges::default();
         let lowest = self.queued().map(|(task, member)| (member.priority(now), task)).min();

@@ -1,4 +1,4 @@
-//! Asks a batch policy, in place of the search for each task.
+//! Calls a batch policy, which places the whole queue instead of a search for each task.
 
 use std::mem;
 
@@ -15,14 +15,14 @@ use crate::hub::{Key, Rules, State, TaskId, Transition};
 use crate::policy::{self, Batch, Queued, Running, Source};
 use crate::trust::{Fixed, Identity};
 
-/// A [`Placement`](policy::Placement) with identities.
+/// A [`Placement`](policy::Placement) with the ids of its task and workers instead of their positions.
 struct BatchDecision {
     task: TaskId,
     parts: Vec<WorkerCores>,
     starts: bool,
 }
 
-/// What a failed call shows of its input.
+/// The size of the policy's input, for the message of a failed call.
 #[derive(Debug)]
 #[expect(dead_code, reason = "only messages read the fields")]
 struct Summary {
@@ -35,7 +35,7 @@ impl Transition<'_> {
         self.custom.as_ref().is_some_and(|custom| custom.batch.is_some())
     }
 
-    /// Asks the policy if the event has changed the queue or the room of workers.
+    /// Calls the batch policy and applies its decisions, if the event has changed the queue or the free capacity of workers.
     pub(in crate::hub) fn dispatch_batch(&mut self) {
         let mut has_changed =
             self.needs_queue_pass || !self.unassigned.is_empty() || !self.available_workers.is_empty();
@@ -47,7 +47,7 @@ impl Transition<'_> {
                 self.apply_batch_decision(decided);
             }
             self.start_worker_queue_heads();
-            // Each round uses up room, or a pair of a task and a worker, so they end.
+            // Each round uses up capacity, or a pair of a task and a worker, so the loop ends.
             has_changed =
                 !self.unassigned.is_empty() || decisions.iter().any(|it| self.awaits_worker(it.task));
         }
@@ -55,7 +55,7 @@ impl Transition<'_> {
         self.needs_queue_pass = false;
     }
 
-    /// Starts the tasks at the heads of lines for which there is room.
+    /// Starts the tasks at the heads of the workers' queues, as far as there is free capacity.
     fn start_worker_queue_heads(&mut self) {
         while !self.available_workers.is_empty() {
             for who in mem::take(&mut self.available_workers) {
@@ -124,11 +124,11 @@ impl Transition<'_> {
             self.refused_pairs.insert((id, lead));
             self.count_override(Override::Refused, 1);
         }
-        // The policy has counted on that for its later decisions.
+        // The policy's later decisions assume that queued tasks start as soon as they fit.
         self.start_worker_queue_heads();
     }
 
-    /// The policy has one alarm, however often it asks.
+    /// Schedules a call of the policy within `time`. There is only one such alarm, at the earliest time that was requested.
     fn set_wake_alarm(&mut self, time: Duration) {
         let Some(custom) = &mut self.custom else { return };
         let at = self.state.now + time;
@@ -141,7 +141,7 @@ impl Transition<'_> {
         self.state.alarms.insert((at, Alarm::Wake));
     }
 
-    /// The time has come that the policy has asked for.
+    /// Requests the call for which the batch policy has set its alarm.
     pub(in crate::hub) fn on_wake_alarm(&mut self) {
         if let Some(custom) = &mut self.custom {
             custom.wakes_at = None;
@@ -150,7 +150,7 @@ impl Transition<'_> {
     }
 }
 
-/// The queue and the workers of a hub, by their positions.
+/// The hub's queue and workers as a batch policy sees them, indexed by position.
 struct BatchView<'a> {
     state: &'a State,
     rules: &'a Rules,

@@ -5,7 +5,7 @@ use seedbed_contract::policy::{EndHooks, Instance};
 use crate::hub::Hub;
 
 impl Hub {
-    /// Calls the end hook of each custom policy, on a copy.
+    /// Calls the end hook of each custom policy, on a clone of the policy.
     pub(crate) fn end_policies(&self, hooks: &mut EndHooks<'_>) {
         fn end<K: ?Sized>(instance: &Option<Instance<K>>, hub: &Hub, hooks: &mut EndHooks<'_>) {
             instance.iter().for_each(|instance| hooks.call(instance, hub.now()));

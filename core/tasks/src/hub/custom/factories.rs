@@ -16,15 +16,14 @@ pub(in crate::hub) struct PolicyFactories {
     pub(super) workflow: Option<Factory<dyn WorkflowPolicy>>,
     pub(super) trust: Option<Factory<dyn TrustPolicy>>,
     pub(super) batch: Option<Factory<dyn BatchPolicy>>,
-    /// By the number of the node.
+    /// The tariff of each node, indexed by its number.
     pub(super) tariffs: Arc<[Tariff]>,
-    /// Whether the log records them. That of an experiment does not: no other program reads it, and the bytes would move its
-    /// checkpoints, so that the name of a policy would change results.
+    /// Whether the log records the policies. The log of an experiment does not: no other program reads it, and the extra bytes would move
+    /// its checkpoints, so that the name of a policy would change results.
     are_recorded: bool,
 }
 
 impl Rules {
-    /// The same rules with custom policies.
     pub(crate) fn with_policies(&self, policies: &Policies) -> Self {
         let mut rules = self.clone();
         rules.factories = Some(Arc::new(PolicyFactories {
@@ -39,7 +38,7 @@ impl Rules {
         rules
     }
 
-    /// The same rules with the tariff of each node. Only custom policies see them, so they last as long as those.
+    /// Clones the rules with the tariff of each node. Only custom policies read tariffs, so their factories keep them.
     pub(crate) fn with_tariffs(&self, tariffs: Arc<[Tariff]>) -> Self {
         let mut rules = self.clone();
         if let Some(factories) = &mut rules.factories {
@@ -53,7 +52,7 @@ impl Rules {
         self.factories.iter().flat_map(|factories| factories.identities())
     }
 
-    /// Whether this event was written by a hub with other custom policies.
+    /// Whether this event holds the rules of a hub with other custom policies.
     pub(crate) fn has_other_policies(&self, event: &Event) -> bool {
         matches!(event, Event::Rules { hub, .. } if PolicyFactories::parameters_in(self.factories.as_deref(), hub).is_none())
     }
@@ -83,8 +82,8 @@ impl PolicyFactories {
         factories.into_iter().filter(|it| it.are_recorded).flat_map(Self::identities).map(record).collect()
     }
 
-    /// The hub's parameters as the log has them. With policies, they are the last item of a list: earlier releases would ignore
-    /// a new key, but cannot read a list.
+    /// The hub's parameters in their form for the log. With custom policies, they are the last item of a list: earlier releases would
+    /// ignore a new key, but cannot read a list.
     pub(in crate::hub) fn stored_parameters(
         factories: Option<&Self>,
         parameters: StoredValue,
@@ -97,7 +96,7 @@ impl PolicyFactories {
         StoredValue::List(items)
     }
 
-    /// The inverse of [`stored_parameters`](Self::stored_parameters). Returns `None` if the value records other policies.
+    /// Extracts the hub's parameters from their [stored form](Self::stored_parameters). Returns `None` if that records other policies.
     pub(in crate::hub) fn parameters_in<'v>(
         factories: Option<&Self>,
         stored: &'v StoredValue,

@@ -1,7 +1,7 @@
 //! Custom [policies](crate::policy) inside the hub.
 //!
-//! A custom policy replaces a decision, and nothing around it: it draws from the hub's dice, and takes as many steps as a
-//! built-in one. Without state, it adds no byte to a snapshot. So a copy of a built-in policy gives the same run.
+//! A custom policy replaces a decision, and nothing around it: it uses the hub's random numbers, and takes as many steps as a built-in one.
+//! Without state, it adds no byte to a snapshot. So a copy of a built-in policy gives the same run.
 
 mod batch;
 mod end_hooks;
@@ -27,7 +27,7 @@ use super::{CopyId, Hub, NodePolicy, QueuePolicy, Rules, TaskId};
 use crate::policy::{self, Overtaking, Search};
 use crate::trust::Identity;
 
-/// The custom policies of a hub, and what the hub notes for them.
+/// The instances of a hub's custom policies, and the hub's bookkeeping for them.
 #[derive(Clone, Debug)]
 pub(super) struct CustomPolicies {
     node: Option<Instance<dyn policy::NodePolicy>>,
@@ -44,30 +44,28 @@ pub(super) struct CustomPolicies {
     checks_voters: bool,
     accepts_majority: bool,
     tuples: TupleKeys,
-    /// Whether rounding has spoilt the latest key. Only a warning depends on it.
+    /// Whether the latest key lost precision by rounding. Only a warning depends on it.
     was_key_coarse: bool,
-    /// When each copy under a lease was assigned. It follows from the alarms, so snapshots leave it out.
+    /// The assignment time of each copy under a lease. It is derived from the alarms, so snapshots leave it out.
     assigned_at: OrderedMap<CopyId, Time>,
-    /// The time of each [`Alarm::Reconsider`].
     reconsider_at: OrderedMap<TaskId, Time>,
-    /// The time of the [`Alarm::Wake`].
     wakes_at: Option<Time>,
     /// Whether keys have changed, or must be renewed, since the hub began to go through the queue.
     has_stale_keys: bool,
-    /// Workers that are blacklisted in the book, and not yet barred. Empty between events.
+    /// Workers that are blacklisted in the trust book, but not yet excluded from work. Empty between events.
     newly_blacklisted: OrderedSet<Identity>,
     usage: PolicyUsage,
 }
 
-/// What has happened to the custom policies since a replica started or loaded a snapshot. No decision depends on it.
+/// The warnings about custom policies since a replica started or loaded a snapshot. No decision depends on them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PolicyUsage {
-    /// Why a decision was made without its policy, or otherwise than its author may think.
+    /// The reasons why a decision was made without its policy, or differently from what its author may expect.
     pub(crate) warnings: OrderedSet<&'static str>,
 }
 
 impl CustomPolicies {
-    /// The policies before their first decision, if the rules have any.
+    /// Creates the custom policies of the rules in their initial state. `None` if the rules have none.
     fn new(rules: &Rules) -> Option<Box<Self>> {
         let factories = rules.factories.as_ref()?;
         let node = factories.node.as_ref().map(Factory::instance);
@@ -111,8 +109,8 @@ impl CustomPolicies {
         }))
     }
 
-    /// Derives the times of assignments and waits from the alarms. After a change of `lease`, those of running copies are off
-    /// by that change, but equal on all replicas.
+    /// Derives the times of assignments and delays from the alarms. After a change of `lease`, the times of running copies are off by that
+    /// change, but equal on all replicas.
     pub(super) fn index_alarms(&mut self, rules: &Rules, state: &State) {
         let lease_of = |copy: CopyId| {
             let assignment =
@@ -135,7 +133,7 @@ impl CustomPolicies {
     }
 }
 
-/// What a policy declares through a method without input.
+/// Reads an option that a policy declares through a method without input. `None` if there is no such policy.
 fn read_option<K: Kind + ?Sized, T>(
     instance: &Option<Instance<K>>,
     rules: &Rules,
@@ -170,12 +168,12 @@ impl Hub {
         }
         // Writing to memory fails only if there is none left.
         let mut bytes = postcard::to_allocvec(&(states, &custom.tuples)).unwrap_or_default();
-        // It comes last, so that the other kinds have the bytes of earlier releases.
+        // The batch policy comes last, so that the other kinds keep the bytes of earlier releases.
         bytes.extend(batch);
         bytes
     }
 
-    /// Restores what [`save_policies`](Self::save_policies) has encoded. Returns `None` if the policies cannot read it.
+    /// Restores the states that [`save_policies`](Self::save_policies) has encoded. Returns `None` if the policies cannot read them.
     pub(super) fn load_policies(&mut self, bytes: &[u8]) -> Option<()> {
         fn load<K: ?Sized>(instance: &mut Option<Instance<K>>, bytes: &[u8]) -> Option<()> {
             match instance {
@@ -198,7 +196,6 @@ impl Hub {
         load(&mut custom.batch, batch)
     }
 
-    /// The meters of the custom policies.
     pub(crate) fn meters(&self) -> impl Iterator<Item = &Meter> {
         let meters = self.custom.iter().flat_map(|custom| {
             [

@@ -1,4 +1,4 @@
-//! Asks a custom node policy.
+//! Calls a custom node policy.
 
 use seedbed_contract::Duration;
 use seedbed_contract::policy::Call;
@@ -14,7 +14,6 @@ impl Transition<'_> {
         self.custom.as_ref().is_some_and(|custom| custom.node.is_some())
     }
 
-    /// Whether the policy has let a task wait.
     pub(in crate::hub) fn is_delayed_by_policy(&self, id: TaskId) -> bool {
         self.custom.as_ref().is_some_and(|custom| custom.reconsider_at.contains_key(&id))
     }
@@ -31,13 +30,13 @@ impl Transition<'_> {
             _ => 0,
         };
         if candidates.is_empty() {
-            // Built-in policies draw even then, which moves the later draws of this event. Their copies must get the same ones.
+            // Built-in policies draw even without candidates, which shifts later draws. A custom imitation must get the same numbers.
             for _ in 0..draws {
                 self.dice.below(0);
             }
             return None;
         }
-        // The first of equals is then the one that a built-in policy takes. Random draws need the order of the search.
+        // After sorting, the first of equal workers is the one that a built-in policy takes. Random draws need the order of the search.
         if draws == 0 {
             let last =
                 if self.node_policy == NodePolicy::RoundRobin { self.state.workers.last } else { None };
@@ -69,7 +68,7 @@ impl Transition<'_> {
                 instance.illegal(call, "the time to wait must be positive")
             }
             Choice::Wait(time) => {
-                // So the task keeps none of them from later tasks.
+                // The delayed task must not reserve any of these workers against later tasks.
                 self.refused_pairs.extend(workers.iter().map(|worker| (id, worker.id)));
                 self.set_reconsider_alarm(id, time);
                 None
@@ -77,7 +76,7 @@ impl Transition<'_> {
         }
     }
 
-    /// A task has one such alarm, however often its policy lets it wait.
+    /// Schedules a new offer of a delayed task within `time`. A task has only one such alarm, at the earliest time that was requested.
     fn set_reconsider_alarm(&mut self, id: TaskId, time: Duration) {
         let Some(custom) = &mut self.custom else { return };
         let at = self.state.now + time;
@@ -87,7 +86,7 @@ impl Transition<'_> {
         self.state.alarms.insert((*known, Alarm::Reconsider(id)));
     }
 
-    /// The wait that the policy has asked for is over.
+    /// Offers a task again after the delay that the node policy has chosen.
     pub(in crate::hub) fn on_reconsider_alarm(&mut self, id: TaskId) {
         if let Some(custom) = &mut self.custom {
             custom.reconsider_at.remove(&id);

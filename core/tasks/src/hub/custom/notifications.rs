@@ -1,4 +1,4 @@
-//! Tells the custom policies what has happened.
+//! Notifies the custom policies of events, through their `on_*` hooks.
 
 use seedbed_contract::policy::Call;
 use seedbed_contract::{Duration, Time};
@@ -32,7 +32,7 @@ macro_rules! notify_policies {
 }
 
 impl CustomPolicies {
-    /// Notes a copy whose lease has this end and length.
+    /// Records when a copy was assigned, from the end and the length of its lease.
     pub(in crate::hub) fn note_lease(&mut self, copy: CopyId, end: Time, length: Duration) {
         self.assigned_at.insert(copy, Time(end.0.saturating_sub(length.as_nanos())));
     }
@@ -56,7 +56,7 @@ impl Transition<'_> {
         notify_policies!(self, custom.on_result(&task, &result));
     }
 
-    /// Reports the end of all copies of a task.
+    /// Reports all leased copies of a task as revoked.
     pub(in crate::hub) fn notify_revoked(&mut self, id: TaskId) {
         if self.custom.is_some()
             && let Some(task) = self.state.tasks.get(&id)

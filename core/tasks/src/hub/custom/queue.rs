@@ -1,4 +1,4 @@
-//! Asks a custom queue policy.
+//! Calls a custom queue policy.
 
 use seedbed_contract::Duration;
 use seedbed_contract::policy::Call;
@@ -20,14 +20,14 @@ impl Transition<'_> {
         self.custom.as_ref().is_some_and(|custom| custom.has_dynamic_keys)
     }
 
-    /// The key of a task. Returns `None` if a built-in policy decides.
+    /// The key that the custom queue policy gives a task. Returns `None` if a built-in policy decides.
     pub(in crate::hub) fn custom_key(&mut self, id: TaskId) -> Option<Key> {
         self.custom.as_ref()?.queue.as_ref()?;
         let task = self.state.task_record(id)?;
         self.ask_for_key(&task, 1)
     }
 
-    /// The same for a workflow of `count` tasks from `first` on, which `whole` sums up.
+    /// The key that the custom queue policy gives a workflow of `count` tasks from `first` on, which `whole` sums up.
     pub(in crate::hub) fn custom_workflow_key(
         &mut self,
         first: TaskId,
@@ -46,7 +46,7 @@ impl Transition<'_> {
         self.ask_for_key(&task, count)
     }
 
-    /// The key for `count` tasks from this one on.
+    /// Calls the policy for the common key of `count` tasks from `task` on.
     fn ask_for_key(&mut self, task: &Task, count: usize) -> Option<Key> {
         let custom = self.custom.as_deref_mut()?;
         let instance = custom.queue.as_mut()?;
@@ -83,7 +83,7 @@ impl Transition<'_> {
         Some(Key::of(position))
     }
 
-    /// Notes the tuple of `count` tasks from `first` on, and returns their key.
+    /// Records the tuple of `count` tasks from `first` on, and returns their key.
     fn key_of_tuple(&mut self, tuple: &Tuple, first: TaskId, count: usize) -> Option<Key> {
         loop {
             let custom = self.custom.as_deref_mut()?;
@@ -101,14 +101,14 @@ impl Transition<'_> {
         }
     }
 
-    /// Notes that time has passed, or that the policy has heard of an assignment.
+    /// Marks the keys of a dynamic policy as stale, because time has passed or the policy was notified of an assignment.
     pub(in crate::hub) fn mark_keys_stale(&mut self) {
         if let Some(custom) = &mut self.custom {
             custom.has_stale_keys |= custom.has_dynamic_keys;
         }
     }
 
-    /// Whether the order of the queue is outdated, and matters because a worker has room.
+    /// Whether the order of the queue is outdated, and matters because a worker has a free core.
     pub(in crate::hub) fn needs_new_keys(&self) -> bool {
         self.custom.as_ref().is_some_and(|custom| custom.has_stale_keys)
             && self.state.workers.available_count() > 0
@@ -129,7 +129,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Moves a task wherever it waits. It keeps its rank within its workflow.
+    /// Changes a task's key, and reorders the queues in which it waits. The task keeps its rank within its workflow.
     fn change_key(&mut self, id: TaskId, key: Key) {
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
@@ -146,7 +146,7 @@ impl Transition<'_> {
         if self.unassigned.remove(&(old, id)) {
             self.unassigned.insert((task.key, id));
         }
-        // With push binding, lines have the order of arrival.
+        // With push binding, the queues of workers have the order of arrival.
         if self.rules.hub.binding == Binding::Late {
             for (who, place) in task.bound.iter_mut().filter(|(_, place)| !place.is_uploading()) {
                 state.workers.dequeue_at(*who, (*place, id), &task.spec);

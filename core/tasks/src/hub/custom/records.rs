@@ -1,4 +1,4 @@
-//! Makes the records that policies see from the hub's state.
+//! Builds the records that custom policies see from the hub's state.
 
 use seedbed_contract::settings::Bytes;
 
@@ -74,7 +74,7 @@ impl State {
         }
     }
 
-    /// The hub's own answer is left out: it decides a task without a verdict.
+    /// The votes of a task as a custom policy sees them. The hub's own answer is left out, because it decides a task without a verdict.
     pub(super) fn votes_record(&self, votes: &trust::Votes, rules: &Rules) -> Votes {
         let mut record = Votes { replicas: votes.need, ..Votes::default() };
         let mut answers = Vec::new();

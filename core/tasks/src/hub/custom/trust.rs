@@ -1,6 +1,6 @@
-//! Asks a custom trust policy.
+//! Calls a custom trust policy.
 //!
-//! The built-in policy `none` does the bookkeeping around it: seats, limits, judgements and the history of workers. The methods
+//! The built-in policy `none` does the bookkeeping around it: voter slots, limits, judgements and the history of workers. The methods
 //! `custom_*` return `None` if a built-in policy decides.
 
 use seedbed_contract::ordered::OrderedMap;
@@ -18,7 +18,6 @@ const OWN_VALIDATION_WARNING: &str =
     "the trust policy was not asked for tasks that name their own `validation`";
 
 impl Transition<'_> {
-    /// Whether a custom policy validates this task.
     pub(in crate::hub) fn has_custom_trust(&self, task: &Task) -> bool {
         task.spec.validation.is_none() && self.custom.as_ref().is_some_and(|custom| custom.trust.is_some())
     }
@@ -43,7 +42,7 @@ impl Transition<'_> {
         best_support <= sizes.sum::<usize>() + unassigned
     }
 
-    /// What the policy sees of a task that it validates.
+    /// The records of a task and its votes for the custom trust policy. `None` if a built-in policy validates the task.
     fn task_and_votes(&mut self, id: TaskId) -> Option<(policy::Task, Votes)> {
         let custom = self.custom.as_deref_mut().filter(|custom| custom.trust.is_some())?;
         let task = self.state.tasks.get(&id)?;
@@ -79,7 +78,7 @@ impl Transition<'_> {
 
     pub(in crate::hub) fn custom_draw(&mut self, id: TaskId, who: Identity, day: u64) -> Option<Draw> {
         let (task, votes) = self.task_and_votes(id)?;
-        // The policy is asked only if the worker may have a seat, and the seat counts only if the policy agrees.
+        // The policy is asked only if the worker may become a voter, and the worker becomes one only if the policy agrees.
         let mut seated = self.state.tasks.get(&id)?.votes.clone();
         let permitted =
             bookkeeping_policy(self.rules).draw(&mut self.state.book, &mut seated, who, day, &mut self.dice);
@@ -129,7 +128,7 @@ impl Transition<'_> {
                 .call(call, &mut self.dice, |policy, cx| policy.settle(&task, &votes, worker, judgement, cx));
             apply_trust_change(change, standing, self.rules, instance, call);
             if standing.blacklisted {
-                // Barring a worker weighs its tasks again, and this one is in the middle of its end.
+                // Excluding a worker re-evaluates its tasks, and this task is still being finished. So the exclusion is deferred.
                 custom.newly_blacklisted.insert(who);
             }
         }
@@ -153,7 +152,7 @@ impl Transition<'_> {
         Some(standing.blacklisted)
     }
 
-    /// Bars the workers that the policy has blacklisted for their answers. Returns whether there was one.
+    /// Excludes the workers that the policy has blacklisted for their answers from further work. Returns whether there was one.
     pub(in crate::hub) fn exclude_blacklisted(&mut self) -> bool {
         let mut has_barred = false;
         while let Some(who) = self.custom.as_mut().and_then(|custom| custom.newly_blacklisted.pop_first()) {
@@ -166,7 +165,7 @@ impl Transition<'_> {
         has_barred
     }
 
-    /// The hub knows its first answer. Workers may be idle because the policy insists on a spot-check for them.
+    /// Offers work to idle workers again, once the hub knows its first answer. The policy may have insisted on a spot-check for them.
     pub(in crate::hub) fn offer_first_spot_checks(&mut self) {
         if self.custom.as_ref().is_some_and(|custom| custom.trust.is_some()) {
             let idle = self.state.workers.by_most_free_cores().filter(|(who, worker)| {
@@ -187,7 +186,7 @@ fn bookkeeping_policy(rules: &Rules) -> &Policy {
     rules.trust_policy(Some(Validation::None))
 }
 
-/// The answer of this worker, or why it cannot be accepted.
+/// The answer of this worker with its confidence, or the reason why it cannot be accepted.
 fn accepted_answer(votes: &Votes, who: Identity, confidence: Option<f64>) -> Result<AcceptedAnswer, String> {
     let answer = votes.answers.iter().find(|answer| answer.workers.iter().any(|worker| worker.id == who));
     let answer = answer.ok_or_else(|| format!("the votes have no answer of worker {}", who.0))?;
@@ -202,7 +201,7 @@ fn accepted_answer(votes: &Votes, who: Identity, confidence: Option<f64>) -> Res
     Ok(AcceptedAnswer { answer: answer.id, confidence })
 }
 
-/// Overrides the default change of a worker that was not blacklisted before it.
+/// Applies the policy's change of trust on top of the default one, for a worker that was not blacklisted before.
 fn apply_trust_change(
     change: TrustChange,
     standing: &mut Standing,

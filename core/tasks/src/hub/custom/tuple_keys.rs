@@ -11,12 +11,12 @@ use crate::policy::Tuple;
 
 /// Finite keys have positions of less than this magnitude.
 pub(super) const POSITION_MAX: i128 = 1 << 105;
-/// The distance between neighbours after a renumbering, and of a new first or last tuple.
+/// The distance between neighbouring tuples after a renumbering, and between a new first or last tuple and its neighbour.
 const POSITION_SPACING: i128 = 1 << 72;
 /// A tuple between two others stays this close to the smaller one, because keys mostly grow with time.
 const INSERT_GAP_MAX: i128 = 1 << 48;
 
-/// The tuples of unfinished tasks.
+/// The tuple keys of unfinished tasks, and their integer positions in the queue.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub(super) struct TupleKeys {
     labels: OrderedMap<Tuple, TuplePosition>,
@@ -26,7 +26,6 @@ pub(super) struct TupleKeys {
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 struct TuplePosition {
     position: i128,
-    /// The number of tasks with this tuple.
     tasks: u32,
 }
 
@@ -35,7 +34,7 @@ impl TupleKeys {
         self.labels.is_empty()
     }
 
-    /// The position that a tuple has or can get. Returns `None` if there is no room between its neighbours.
+    /// The position that a tuple has or can get. Returns `None` if no integer is left between its neighbours.
     pub(super) fn position_for(&self, tuple: &Tuple) -> Option<i128> {
         let next = match self.labels.range::<Tuple>(tuple..).next() {
             Some((known, label)) if known == tuple => return Some(label.position),
@@ -68,7 +67,7 @@ impl TupleKeys {
         }
     }
 
-    /// Makes room between all neighbours. Returns the new position of each task.
+    /// Spaces all tuples evenly again. Returns the new position of each task.
     pub(super) fn renumber(&mut self) -> Vec<(TaskId, i128)> {
         for (nth, label) in self.labels.values_mut().enumerate() {
             label.position = nth as i128 * POSITION_SPACING;

@@ -1,4 +1,4 @@
-//! Asks a custom workflow policy.
+//! Calls a custom workflow policy.
 
 use std::sync::Arc;
 
@@ -9,8 +9,8 @@ use crate::hub::planning::plan::PendingPlan;
 use crate::hub::{TaskId, Transition};
 use crate::policy::{Worker, Workflow};
 
-/// The answer of a policy. The hub adopts it after as many steps as a built-in planner takes, because the number of a step
-/// decides its random draws.
+/// The plan that a custom policy has returned. The hub adopts it after as many steps as a built-in planner takes, because the number of a
+/// step decides its random draws.
 #[derive(Clone, Debug)]
 pub(in crate::hub) struct FinishedPlan {
     bookings: Vec<Booking>,
@@ -18,7 +18,7 @@ pub(in crate::hub) struct FinishedPlan {
 }
 
 impl FinishedPlan {
-    /// Returns the places in the last step.
+    /// Counts one step. Returns the bookings in the last one.
     pub(in crate::hub) fn advance(&mut self) -> Option<Vec<Booking>> {
         self.steps_left = self.steps_left.saturating_sub(1);
         (self.steps_left == 0).then(|| std::mem::take(&mut self.bookings))
@@ -34,7 +34,7 @@ impl Transition<'_> {
         self.custom.as_ref().is_some_and(|custom| custom.plans_bags)
     }
 
-    /// The plan of the policy, if there is one.
+    /// Calls the custom workflow policy for a plan. `None` if there is no such policy.
     pub(in crate::hub) fn custom_plan(&mut self, planning: &PendingPlan) -> Option<FinishedPlan> {
         let instance = self.custom.as_deref_mut()?.workflow.as_mut()?;
         let state = &*self.state;

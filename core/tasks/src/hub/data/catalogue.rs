@@ -17,46 +17,45 @@ use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(in crate::hub) struct DataCatalogue {
-    /// The open submissions that have dependencies, homes or files, by their last tasks.
+    /// The open submissions that have dependencies, input locations or files, keyed by their last task.
     pub(in crate::hub) jobs: SharedMap<TaskId, JobData>,
     pub(in crate::hub) losses: DataLosses,
 }
 
-/// The data of one submission.
+/// The holders of the results and files of one submission.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct JobData {
     pub(super) first: TaskId,
-    /// The number of its tasks that have not ended.
+    /// The number of the submission's tasks that have not ended.
     open: u32,
-    /// Without them, data belong to the edges of the graph.
+    /// The named files. Without them, data belong to the edges of the graph.
     pub(super) files: Option<Arc<Files>>,
     /// For each validated task with dependents, the workers that have computed it, the latest first. A task that the hub has
     /// computed itself has no entry.
     pub(super) producers: OrderedMap<TaskId, SmallVec<[Identity; 1]>>,
-    /// For each file, the workers that have had it from the start or have received it. Those of a written file are sorted, because
-    /// several may get it at the same moment.
+    /// For each file, the workers that have had it from the start or have received it. The receivers of a file that a task writes are
+    /// sorted, because several may get it at the same moment.
     pub(super) receivers: OrderedMap<u32, Vec<Identity>>,
 }
 
 /// The data that are lost, and the tasks that wait for them.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct DataLosses {
-    /// Whether the cluster has ever lost a worker. Until then, no task needs a look at its data.
+    /// Whether the cluster has ever lost a worker. Until then, no task's data need to be checked.
     pub(super) has_any: bool,
-    /// Whether the present event has lost one.
+    /// Whether the current event has lost a worker.
     pub(super) has_new: bool,
     erased: OrderedMap<NodeId, DiskReplacement>,
     /// The open recomputation of each lost task.
     pub(in crate::hub) recomputations: OrderedMap<TaskId, TaskId>,
     /// The number of recomputations so far.
     pub(super) count: u64,
-    /// Each lost task with each task that waits for its data.
+    /// Pairs of a task whose result is lost, and a task that waits for that result.
     pub(super) readers: OrderedSet<(TaskId, TaskId)>,
-    /// The same pairs, the other way round.
+    /// The pairs of `readers` reversed, for lookups by the waiting task.
     pub(super) awaited: OrderedSet<(TaskId, TaskId)>,
 }
 
-/// The latest replacement of a node's disk.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 struct DiskReplacement {
     /// The number of replacements so far.
@@ -66,7 +65,7 @@ struct DiskReplacement {
 }
 
 impl DataCatalogue {
-    /// The job of a task or of its recomputation, with its last task.
+    /// The job of a task or of its recomputation, with the job's last task.
     fn find(&self, id: TaskId) -> Option<(TaskId, &JobData)> {
         let id = id.original();
         self.jobs.range(&id).next().filter(|(_, job)| job.first <= id).map(|(last, job)| (*last, job))
@@ -78,8 +77,8 @@ impl DataCatalogue {
         Some(self.find(id)?.1)
     }
 
-    /// By how much the key of a task is lowered. Recomputations go before the other tasks of their submission, because some of these
-    /// wait for them. Among themselves, they keep the order of their tasks.
+    /// The amount by which a task's queue key is lowered. Recomputations go before the other tasks of their submission, because some of
+    /// these wait for them. Among themselves, they keep the order of their tasks.
     pub(in crate::hub) fn recomputation_boost(&self, id: TaskId) -> u64 {
         let last = id.is_recomputation().then(|| self.find(id)).flatten();
         last.map_or(0, |(last, _)| 1 + last.0 - id.original().0)
@@ -90,7 +89,7 @@ impl DataCatalogue {
         self.jobs.get_mut(&last)
     }
 
-    /// The names of a submission go with its last task.
+    /// Counts a task as ended, and removes its submission from the catalogue after the last one.
     pub(in crate::hub) fn end_task(&mut self, id: TaskId) {
         let Some((last, _)) = self.find(id) else { return };
         let Some(job) = self.jobs.get_mut(&last) else { return };
@@ -100,7 +99,7 @@ impl DataCatalogue {
         }
     }
 
-    /// Notes that a worker has a file of the job that begins with this task.
+    /// Records that a worker has a file of the job that begins with the task `job`.
     pub(super) fn add_receiver(&mut self, job: TaskId, file: u32, who: Identity) {
         let Some(data) = self.job_mut(job) else { return };
         let is_written = data.writer_of(DataId::File { job, file }).is_some();
@@ -120,10 +119,10 @@ impl DataLosses {
 }
 
 impl State {
-    /// Adds a new job to the catalogue, once its homes are known.
+    /// Adds a new job to the catalogue. Its input locations must already be in `jobs`.
     pub(in crate::hub) fn add_to_catalogue(&mut self, first: TaskId, count: u32, files: Option<Files>) {
         let mut receivers: OrderedMap<u32, Vec<Identity>> = OrderedMap::new();
-        // The homes of one reader have a file from outside for all its readers.
+        // The nodes that store one reader's input can serve an external file to all its readers.
         for (position, id) in (first.0..).map(TaskId).take(count as usize).enumerate() {
             let read = files.iter().flat_map(|files| files.read_by(position));
             for (file, _) in read.filter(|(_, file)| file.writer.is_none()) {
@@ -151,14 +150,14 @@ impl State {
             .filter(move |home| erased.get(home).is_none_or(|erasure| id.original() >= erasure.first_task))
     }
 
-    /// Whether the input of a task lay on nodes whose disks have all been erased.
+    /// Whether a task's input was stored on nodes whose disks have all been erased since.
     pub(in crate::hub) fn is_input_erased(&self, id: TaskId) -> bool {
         self.jobs.holders_of(id).next().is_some() && self.intact_holders_of(id).next().is_none()
     }
 }
 
 impl Transition<'_> {
-    /// Notes the workers that have the result of a task that is being validated, and the files that it has read.
+    /// Records the workers that have the result of a task that is being validated, and the files that it has read.
     pub(in crate::hub) fn note_result_holders(&mut self, id: TaskId, accepted: Identity) {
         let state = &*self.state;
         let Some(job) = state.catalogue.job_of(id) else { return };
@@ -184,12 +183,12 @@ impl Transition<'_> {
         }
     }
 
-    /// A worker is about to register, whose disk was replaced `count` times.
+    /// Forgets the data of a worker that is about to register, if `count` shows a new replacement of its disk.
     pub(super) fn replace_disk(&mut self, who: Identity, count: u64) {
         if self.state.catalogue.losses.erased.get(&node(who)).is_some_and(|known| known.count >= count) {
             return;
         }
-        // Its earlier life must not get the tasks that are now computed again.
+        // The worker's previous incarnation must not get the tasks that are about to be computed again.
         self.remove_worker(who);
         let catalogue = &mut self.state.catalogue;
         catalogue.losses.note_lost_worker();

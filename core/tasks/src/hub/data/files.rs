@@ -1,11 +1,10 @@
-//! The named files of a submission. Two tasks that write a file of one name make two files.
+//! The named files of a submission. If two tasks write the same name, those are two different files.
 
 use seedbed_contract::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::hub::Profile;
 
-/// The files that the tasks of one submission read.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) struct Files {
     pub(crate) all: Vec<File>,
@@ -15,14 +14,14 @@ pub(crate) struct Files {
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) struct File {
-    /// The position of the task that writes it. None if it comes from outside, as part of its readers' input.
+    /// The position of the task that writes the file. `None` for an external file, which is part of its readers' input.
     pub(crate) writer: Option<u32>,
     pub(crate) bytes: u64,
 }
 
 impl Files {
-    /// Commands and events are frozen, so a submission carries its files as a profile after that of its
-    /// [homes](crate::hub::state::jobs::InputLocations). Each time in it stands for one byte of their encoding.
+    /// Encodes the files as an extra profile after that of the [input locations](crate::hub::state::jobs::InputLocations), because commands
+    /// and events are frozen. Each time in that profile holds one byte of the encoding.
     pub(crate) fn append_to(&self, profiles: &mut Vec<Profile>) {
         let bytes = postcard::to_allocvec(self).expect("files have an encoding");
         let times = bytes.into_iter().map(|byte| Duration::from_nanos(byte.into())).collect();
@@ -30,7 +29,7 @@ impl Files {
         profiles.push(Profile { times, ..Profile::default() });
     }
 
-    /// Undoes [`append_to`](Self::append_to). A script can submit any profiles, so this checks them.
+    /// Decodes the files that [`append_to`](Self::append_to) has encoded, and validates them, because a script can submit any profiles.
     pub(in crate::hub) fn from_profiles(profiles: &[Profile], tasks: usize) -> Option<Self> {
         let bytes: Vec<u8> =
             profiles.get(tasks + 1)?.times.iter().map(|time| time.as_nanos() as u8).collect();

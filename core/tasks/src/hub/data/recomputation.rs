@@ -1,8 +1,8 @@
-//! Computes the lost results again that open tasks still need.
+//! Recomputes lost results that open tasks still need.
 //!
-//! The end of a task is final. So a *recomputation* is a further task with the same spec and dependencies, which waits in the queue
-//! like any other. No user sees it. The tasks that need its data rest meanwhile. It is cancelled when none of them is left, or when
-//! the data return with their worker.
+//! The end of a task is final. So a *recomputation* is a further task with the same spec and dependencies, which waits in the queue like
+//! any other. No user sees it. The tasks that need its data are suspended meanwhile. It is cancelled when none of them is left, or when the
+//! data return with their worker.
 //!
 //! The hub knows who has which file. It does not know whether the data of an edge have reached the worker of a task in time, so
 //! it leaves such a task alone until that worker reports that it lacks them.
@@ -16,7 +16,7 @@ use crate::hub::lifecycle::cascade::Cascade;
 use crate::hub::state::Task;
 use crate::hub::{CopyId, Hub, State, TaskFailure, TaskId, TaskStage, Transition};
 
-/// The number of a recomputation has that of its task in this many low bits. The others count the recomputations of the hub.
+/// The number of low bits in a recomputation's id that hold the id of its original task. The high bits count the hub's recomputations.
 const TASK_BITS: u32 = 40;
 const LOST_INPUT_REASON: &str = "its input was lost with the disks that held it";
 
@@ -31,13 +31,13 @@ impl TaskId {
     }
 }
 
-/// The second tasks of the pairs that begin with this one.
+/// The second elements of the pairs whose first element is `first`.
 fn paired_with(pairs: &OrderedSet<(TaskId, TaskId)>, first: TaskId) -> impl Iterator<Item = TaskId> {
     pairs.range((first, TaskId(0))..=(first, TaskId(u64::MAX))).map(|(_, second)| *second)
 }
 
 impl State {
-    /// The writers of the lost data that a task needs. `None` stands for an input, which nobody can compute.
+    /// The tasks that wrote the lost data that a task needs. `None` stands for an input, which cannot be recomputed.
     fn lost_writers(&self, id: TaskId, are_only_files_certain: bool) -> OrderedSet<Option<TaskId>> {
         let Some(job) = self.catalogue.job_of(id) else { return OrderedSet::new() };
         let pieces = self.pieces_of(id, Some(job));
@@ -58,15 +58,14 @@ impl State {
 }
 
 impl Hub {
-    /// Whether a task needs an input that lay only on erased disks.
     pub(crate) fn has_lost_input(&self, id: TaskId) -> bool {
         self.state.is_input_erased(id)
     }
 }
 
 impl Transition<'_> {
-    /// Looks at all open tasks, if the present event has lost a worker. That waits for the end of the event, because a worker that
-    /// restarts is lost only for a moment.
+    /// Checks all open tasks for lost data, if the current event has lost a worker. This runs at the end of the event, because a worker
+    /// that restarts is lost only for a moment.
     pub(in crate::hub) fn review_lost_data(&mut self) {
         if !std::mem::take(&mut self.state.catalogue.losses.has_new) {
             return;
@@ -79,7 +78,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Lets a task wait if it needs lost data, or fail if they cannot be computed. Returns whether it does either.
+    /// Suspends a task if it needs lost data, or fails it if they cannot be recomputed. Returns whether it does either.
     #[inline]
     pub(in crate::hub) fn await_data(&mut self, id: TaskId) -> bool {
         let state = &*self.state;
@@ -108,7 +107,7 @@ impl Transition<'_> {
         }
         if self.state.tasks[&id].stage.is_ready() {
             self.suspend_for_data(id);
-            // Its next worker may be another one, which has nothing.
+            // The task may go to another worker next, which has none of its data.
             lost = self.state.lost_writers(id, false);
         }
         // A chain of lost tasks may be too long for recursion. So all recomputations exist before the first one is queued.
@@ -145,7 +144,7 @@ impl Transition<'_> {
         true
     }
 
-    /// Takes a task from the queue and from its workers. That costs it no retry.
+    /// Removes a task from the queue and from its workers until its data are back. That costs it no retry.
     fn suspend_for_data(&mut self, id: TaskId) {
         self.abandon_plan(id);
         if self.state.tasks[&id].votes.seats().next().is_some() {
@@ -181,7 +180,7 @@ impl Transition<'_> {
         id
     }
 
-    /// A recomputation is validated.
+    /// Resumes the tasks that waited only for this recomputation, which has been validated.
     pub(in crate::hub) fn end_recomputation(&mut self, id: TaskId) {
         let writer = id.original();
         for reader in paired_with(&self.state.catalogue.losses.readers, writer).collect::<Vec<_>>() {
@@ -191,7 +190,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Data may have returned. Resumes the tasks that have waited for them, and cancels their recomputations.
+    /// Resumes the tasks whose lost data have returned, and cancels the recomputations that are no longer needed.
     pub(in crate::hub) fn review_recomputations(&mut self) {
         let readers: OrderedSet<TaskId> =
             self.state.catalogue.losses.awaited.iter().map(|(reader, _)| *reader).collect();
@@ -211,7 +210,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Ends the waits of a task for some writers. Returns the ends of the recomputations that nobody needs any more.
+    /// Ends a task's wait for the matching writers. Returns the cancellations of the recomputations that nobody needs any more.
     fn stop_awaiting(
         &mut self,
         reader: TaskId,
@@ -231,7 +230,7 @@ impl Transition<'_> {
         needless
     }
 
-    /// The further tasks that end because this one ends without an answer.
+    /// The tasks that end because this one ends without an answer: recomputations that only it needed, and readers that await it.
     pub(in crate::hub) fn ends_caused_by(&mut self, id: TaskId) -> Vec<(TaskId, TaskStage)> {
         let mut ends = self.stop_awaiting(id, |_| true);
         if id.is_recomputation() {

@@ -1,4 +1,4 @@
-//! What workers tell the hub about their data, and its form in the log.
+//! The reports of workers about their data, and their encoding in the log.
 
 use seedbed_contract::Time;
 use serde::{Deserialize, Serialize};
@@ -6,25 +6,25 @@ use serde::{Deserialize, Serialize};
 use crate::hub::{CopyId, Event, TaskId, Transition};
 use crate::trust::Identity;
 
-/// The beginning of the tag that says how often the disk of a worker was replaced. The hub removes it.
+/// The prefix of the tag that says how often the disk of a worker was replaced. The hub removes the tag.
 pub(crate) const DISK_TAG: &str = "seedbed:replaced-disks:";
-/// No copy has this number.
+/// The copy id that marks an [`Event::Dropped`] as a data report. No real copy has it.
 const REPORT_MARKER: CopyId = CopyId(u64::MAX - 1);
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) enum DataReport {
     /// The worker has received a file of the job that begins with this task.
     Received { job: TaskId, file: u32 },
-    /// The input of this offloaded copy has arrived. The times of one worker differ, and give the order of its line.
+    /// The input of this offloaded copy has arrived. A worker reports distinct times, which give the order of its queue.
     Uploaded(CopyId, Time),
     /// This copy lacks data that no registered worker has.
     Starved(CopyId),
-    /// Its disk was replaced so often. If that is news, the worker has lost all that it had.
+    /// The worker's disk has been replaced this many times. If the count has grown, the worker has lost all its data.
     ReplacedDisks(u64),
 }
 
 impl DataReport {
-    /// Numbers that tell it from all other reports of its worker.
+    /// Encodes the report as three numbers, which distinguish it from all other reports of its worker.
     pub(crate) fn encode(self) -> [u64; 3] {
         match self {
             Self::Received { job, file } => [0, job.0, file.into()],
@@ -34,7 +34,7 @@ impl DataReport {
         }
     }
 
-    /// [`Event`] is frozen, so this is a report of no real copies.
+    /// Encodes the report as an [`Event::Dropped`] with pseudo copy ids, because [`Event`] is frozen.
     pub(crate) fn into_event(self, worker: Identity) -> Event {
         Event::Dropped {
             worker,
@@ -42,7 +42,7 @@ impl DataReport {
         }
     }
 
-    /// Undoes [`into_event`](Self::into_event) for the copies of an [`Event::Dropped`].
+    /// Decodes a report from the copy ids that [`into_event`](Self::into_event) has put into an event.
     pub(in crate::hub) fn from_copies(copies: &[CopyId]) -> Option<Self> {
         match *copies {
             [REPORT_MARKER, CopyId(0), CopyId(job), CopyId(file)] => {

@@ -10,10 +10,10 @@ use crate::hub::state::Task;
 use crate::hub::{Capacity, CopyId, Hub, Rules, State, TaskId};
 use crate::trust::Identity;
 
-/// The tag of a worker whose data cross a simulated network. [`Capacity`] is part of the stored log, so it cannot get a field.
-/// Without this tag or the next one, a worker only waits for the estimated time.
+/// The tag of a worker whose data cross the shared links of a simulated network. [`Capacity`] is part of the stored log, so it cannot get a
+/// field. Without this tag or the next one, a worker only waits for the estimated time.
 pub(crate) const SHARED_LINKS_TAG: &str = "seedbed:shared-links";
-/// The same for a worker whose data have its `rate` on every path.
+/// The tag of a worker whose data cross a simulated network at its own `rate` on every path.
 pub(crate) const OWN_RATE_TAG: &str = "seedbed:own-rate";
 
 pub(crate) fn is_network_tag(tag: &str) -> bool {
@@ -21,17 +21,16 @@ pub(crate) fn is_network_tag(tag: &str) -> bool {
 }
 
 impl Capacity {
-    /// Whether the data of its copies cross a simulated network.
+    /// Whether the data of this worker's copies cross a simulated network.
     pub(crate) fn is_networked(&self) -> bool {
         self.tags.iter().any(|tag| is_network_tag(tag))
     }
 }
 
-/// The name of some data.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub(crate) enum DataId {
     Input(TaskId),
-    /// What a task passes on to one that depends on it.
+    /// The data that a task passes on to one that depends on it.
     Edge {
         to: TaskId,
         from: TaskId,
@@ -57,15 +56,13 @@ pub(crate) struct Piece {
     pub(crate) bytes: u64,
 }
 
-/// What a worker needs before it can compute a copy.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) struct MissingData {
     pub(crate) pieces: Vec<Piece>,
-    /// The lost tasks that it must compute again itself, each with its work. Only the logs of release 0.2.4 lead to any.
+    /// The lost tasks that the worker must compute again itself, each with its work. Only the logs of release 0.2.4 lead to any.
     pub(crate) repeats: OrderedMap<TaskId, Duration>,
 }
 
-/// Where a worker can get a piece.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum DataSource {
     /// The leading hub.
@@ -75,12 +72,12 @@ pub(crate) enum DataSource {
 
 pub(super) enum DataLocation {
     AtHand,
-    /// With the first of the nodes that have it.
+    /// The piece must be fetched. This is the first of the nodes that have it.
     Remote(DataSource),
     Lost,
 }
 
-/// What a worker needs of a [`MissingData`].
+/// The part of some [`MissingData`] that a worker really lacks, with the sources that were found.
 #[derive(Default)]
 pub(crate) struct ResolvedSources {
     pub(crate) shortage: MissingData,
@@ -95,7 +92,7 @@ impl ResolvedSources {
 }
 
 impl JobData {
-    /// The task that writes some data. None for an input.
+    /// The task that writes the data with this id. `None` if no task writes them for another, as with an input.
     pub(super) fn writer_of(&self, id: DataId) -> Option<TaskId> {
         match id {
             DataId::Edge { from, .. } => Some(from),
@@ -153,7 +150,7 @@ impl Hub {
         sourced
     }
 
-    /// The place of the input of a plain task, and of all data in the logs of release 0.2.4.
+    /// Locates a piece whose job is not in the catalogue: the input of a plain task, or any data in the logs of release 0.2.4.
     fn locate_without_catalogue(&self, piece: Piece, who: Identity) -> DataLocation {
         match piece.id {
             _ if piece.bytes == 0 => DataLocation::AtHand,
@@ -190,7 +187,7 @@ impl Hub {
         Some(others.filter(|who| self.has_worker(*who)).map(node).collect())
     }
 
-    /// What a validated task passes on to planned tasks, each with the planned task and its worker.
+    /// The pieces that a validated task passes on to planned tasks, each with the planned task and its worker.
     pub(crate) fn planned_data_of(&self, from: TaskId) -> impl Iterator<Item = (TaskId, Identity, Piece)> {
         let state = &self.state;
         let job = state.catalogue.job_of(from);
@@ -239,18 +236,18 @@ impl State {
         input.into_iter().chain(edges).chain(read().map(|(id, file)| Piece { id, bytes: file.bytes }))
     }
 
-    /// The workers that have some data of a task: first those that made them or had them from the start.
+    /// The workers that hold the data with this id, beginning with those that produced them or had them from the start.
     fn holders<'a>(&'a self, job: &'a JobData, reader: TaskId, id: DataId) -> impl Iterator<Item = Identity> {
         let writer = job.writer_of(id);
         let producers = writer.and_then(|writer| job.producers.get(&writer)).into_iter().flatten().copied();
-        // The homes of a file are its first receivers. All its readers see one order, or a worker would get it from two of them.
+        // A file's initial holders are its first receivers. All its readers see one order, or a worker would fetch it from two of them.
         let homes = matches!(id, DataId::Input(_)).then(|| self.intact_holders_of(reader));
         let homes = homes.into_iter().flatten().map(Identity::from);
         let receivers = if let DataId::File { file, .. } = id { job.receivers.get(&file) } else { None };
         producers.chain(homes).chain(receivers.into_iter().flatten().copied())
     }
 
-    /// Where a piece of a task is, as seen from a worker.
+    /// Finds a piece that the task `reader` needs: at the worker `who`, at another node, or nowhere.
     pub(super) fn locate(
         &self,
         job: &JobData,
@@ -278,7 +275,7 @@ impl State {
                 .map(DataSource::Node)
                 .or_else(|| self.tasks.get(&writer).is_none().then_some(DataSource::Hub)),
             None if self.jobs.holders_of(reader).next().is_none() => Some(DataSource::Hub),
-            // A home that is not registered is a hub, or may return.
+            // An initial holder that is not registered is a hub, or may return.
             None => {
                 let origin = self
                     .intact_holders_of(reader)
@@ -289,18 +286,19 @@ impl State {
         source.map_or(DataLocation::Lost, DataLocation::Remote)
     }
 
-    /// The worker whose answer to a task was accepted.
+    /// The worker whose answer to a task was accepted, unless the hub computed it.
     fn producer_of(&self, id: TaskId) -> Option<Identity> {
         Some(self.tasks.get(&id)?.votes.accepted()?.answer).filter(|who| *who != Identity::HUB)
     }
 
-    /// The worker itself if it has the input. If all holders are away, it waits for the first one.
+    /// The source of a task's input: the worker itself, else a registered holder, else the first absent one, else the hub.
     fn source_of_input(&self, id: TaskId, who: Identity) -> DataSource {
         let rank = |holder: &NodeId| (*holder != node(who), self.workers.worker((*holder).into()).is_none());
         self.jobs.holders_of(id).min_by_key(rank).map_or(DataSource::Hub, DataSource::Node)
     }
 
-    /// In a workflow, the outputs of the last tasks return. In one from a file, so do the files that no task reads.
+    /// The origin to which a task's output returns, if it does. In a workflow, the outputs of the last tasks return. In an imported one, so
+    /// do the files that no task reads.
     fn destination_of(&self, id: TaskId, task: &Task, rules: &Rules) -> Option<NodeId> {
         let origin = self.jobs.origin_of(id).filter(|_| !id.is_recomputation())?;
         let is_from_file = || self.extras.profiles.get(&id).is_some_and(|profile| profile.in_workflow);
@@ -327,7 +325,7 @@ impl State {
         of_dependencies.fold(self.own_io_bytes(id, task, who, rules), u64::saturating_add)
     }
 
-    /// The part of that which does not come from dependencies: the input, and an output that returns.
+    /// The part of [`missing_bytes`](Self::missing_bytes) that does not come from dependencies: the input, and an output that returns.
     pub(in crate::hub) fn own_io_bytes(&self, id: TaskId, task: &Task, who: Identity, rules: &Rules) -> u64 {
         let here = node(who);
         let input = match (self.catalogue.job_of(id), self.source_of_input(id, who)) {
@@ -371,7 +369,7 @@ impl State {
         origin.map_or(0, |origin| self.scale_by_rate(task.spec.output.0, (node(who), origin), who, rules))
     }
 
-    /// The bytes that take as long at a worker's rate as these do from one node to another. [`Identity::HUB`] is the slowest hub.
+    /// Scales `bytes` to take as long at the worker's rate as on the path between two nodes. [`Identity::HUB`] is the slowest hub.
     pub(in crate::hub) fn scale_by_rate(
         &self,
         bytes: u64,

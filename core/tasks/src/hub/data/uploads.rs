@@ -1,11 +1,11 @@
-//! Offloaded tasks, whose inputs travel before they get a core.
+//! Offloaded tasks, whose inputs are uploaded before they get a core.
 //!
-//! An input can only travel to a known worker. So even under late binding, such a task joins a line at once, and the hub sends it
-//! [ahead](crate::hub::dispatch::send_ahead). Its place there is behind all others until the worker reports that the input has arrived.
-//! Then the queue policy gives it its place, both at the hub and at the worker.
+//! An input can only be uploaded to a known worker. So even under late binding, such a task joins a worker's queue at once, and the hub
+//! sends it ahead. It stays behind all other tasks there until the worker reports that the input has arrived. Then the queue policy gives
+//! it its position, both at the hub and at the worker.
 //!
-//! Late binding promises that no core is idle while a task waits. So a worker with room takes the last task of another line, if
-//! the input reaches it sooner than that task would start.
+//! Late binding promises that no core is idle while a task waits. So a worker with free capacity steals the last task of another worker's
+//! queue, if the input reaches it sooner than that task would start.
 
 use seedbed_contract::Time;
 use seedbed_contract::ordered::OrderedSet;
@@ -15,11 +15,11 @@ use crate::hub::builtin::queue::{Key, QueuePolicy};
 use crate::hub::{Binding, CopyId, Hub, Rules, TaskId, Transition};
 use crate::trust::Identity;
 
-/// The places of the tasks whose inputs are on their way begin here. Only the keys that mean "last" are higher.
+/// The lowest key of the tasks whose inputs are still uploading. Only the keys that mean "last" are higher than theirs.
 const UPLOADING_KEY_MIN: i128 = i128::MAX / 2;
 
 impl Key {
-    /// The place of a task that waits for its input, from its place by the order of arrival.
+    /// Moves this key of arrival into the range for tasks whose inputs are still uploading.
     pub(in crate::hub) const fn while_uploading(self) -> Self {
         Self(UPLOADING_KEY_MIN + self.0)
     }
@@ -30,7 +30,7 @@ impl Key {
 }
 
 impl Rules {
-    /// Whether offloaded tasks wait at their worker in the order of their keys. Otherwise, they do in that of their arrival there.
+    /// Whether offloaded tasks wait at their worker in the order of their keys, rather than in the order of their arrival there.
     fn orders_offloaded_by_key(&self) -> bool {
         let is_first_come = matches!(self.hub.queue, QueuePolicy::Fifo | QueuePolicy::FirstFit);
         let has_custom = |kind| self.custom_policies().any(|policy| policy.kind == kind);
@@ -47,7 +47,7 @@ impl Hub {
         })
     }
 
-    /// The place of an offloaded task in its worker's line, as at the hub. Without one, the task joins the end.
+    /// The position of an offloaded task in its worker's queue, the same as at the hub. With `None`, the task joins the end.
     pub(crate) fn key_at_worker(&self, id: TaskId) -> Option<(Key, TaskId)> {
         let is_ordered = self.rules.orders_offloaded_by_key();
         self.state.tasks.get(&id).filter(|task| is_ordered && !task.is_ranked).map(|task| (task.key, id))
@@ -66,13 +66,13 @@ impl Transition<'_> {
             })
     }
 
-    /// Whether a task gets its worker at once, although others get theirs late.
+    /// Whether a task is bound to a worker at once, despite late binding, so that its upload can begin.
     pub(in crate::hub) fn binds_before_upload(&self, id: TaskId) -> bool {
         self.can_queue_offloaded(id)
             && self.rules.hub.binding == Binding::Late
             && !self.has_batch_policy()
             && self.state.tasks.get(&id).is_some_and(|task| {
-                // A job that may need several workers gets them when they have room.
+                // A job that may need several workers gets them when they have free capacity.
                 task.spec.input.0 > 0 && (task.spec.needs.cores == 1 || !self.state.extras.spans(id))
             })
     }
@@ -96,7 +96,7 @@ impl Transition<'_> {
         }
     }
 
-    /// The task that gains most by moving to this worker, with the worker for which it waits.
+    /// The queued task that gains most by moving to the worker `to`, with the worker for which it waits.
     fn task_to_steal(&mut self, to: Identity) -> Option<(TaskId, Identity)> {
         let worker = self.state.workers.worker(to)?;
         let free_cores = u64::from(worker.capacity.core_slots()).saturating_sub(worker.taken_cores());

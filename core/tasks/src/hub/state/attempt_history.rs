@@ -1,4 +1,4 @@
-//! What a hub notes of a task beyond its stored record, from decisions 7 on. Most simulated tasks have no trail.
+//! The failures, free attempts and reruns of a task, since version 7 of the decisions. Most simulated tasks have no such record.
 
 use std::sync::Arc;
 
@@ -12,47 +12,48 @@ use crate::hub::{CopyId, Hub, TaskId, TaskStage};
 use crate::program::{FailureKind, ProgramCall};
 use crate::trust::Identity;
 
-/// Dropping an input of up to this many bytes would free about as much as the trail takes.
+/// Inputs up to this size are kept, because dropping one would free about as much memory as its [`AttemptHistory`] takes.
 const KEPT_INPUT_BYTES_MAX: usize = 256;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct AttemptHistory {
-    /// At most one for each worker.
+    /// The task's failures, with at most one record for each worker.
     pub(in crate::hub) setbacks: Vec<FailureAtWorker>,
-    /// The attempts that have cost no retry.
+    /// The number of attempts that have cost no retry.
     pub(in crate::hub) free_attempts: u32,
-    /// Those among them that have ended by failed starts.
+    /// The number of free attempts that ended because the task could not start.
     pub(in crate::hub) unstarted_attempts: u32,
-    /// The run of a program whose log tells most.
+    /// The program run whose log is most useful: the latest to end in its own attempt, or else the first to end.
     pub(in crate::hub) last_run: Option<Run>,
     /// The task that runs this one again.
     pub(in crate::hub) rerun: Option<TaskId>,
-    /// Takes the place of a dropped input: the answer of a stand-in to it.
+    /// A fingerprint of the dropped input: the answer that a stand-in service gives for it.
     fingerprint: Option<Box<[u8]>>,
 }
 
-/// The failures of a task at one worker. All but `count` describe the latest.
+/// The failures of a task at one worker. All fields but `count` describe the latest failure.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct FailureAtWorker {
     pub(in crate::hub) worker: Identity,
     pub(in crate::hub) count: u32,
     pub(in crate::hub) kind: FailureKind,
     pub(in crate::hub) at: Time,
-    /// None if it belongs to the task that this one runs again.
+    /// The attempt that failed. `None` if the failure is inherited from the task that this one runs again.
     pub(in crate::hub) attempt: Option<u32>,
 }
 
 /// A run of a program.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Run {
-    /// The worker that has its log.
+    /// The worker that has the run's log.
     pub worker: Identity,
-    /// The number in the name of the log.
+    /// The run's copy, whose number is in the name of the log.
     pub copy: CopyId,
 }
 
 impl Task {
-    /// No route returns an input. Before decisions 8, only a failed task can run again.
+    /// Whether the task is validated or cancelled, and its input is long enough to drop. No HTTP route returns an input, and before version
+    /// 8 of the decisions only a failed task can run again.
     fn has_needless_input(&self) -> bool {
         matches!(self.stage, TaskStage::Validated(_) | TaskStage::Cancelled)
             && self.spec.call.argument.len() > KEPT_INPUT_BYTES_MAX
@@ -99,7 +100,7 @@ impl State {
             Some(program) => ProgramCall { input: Bytes::new(), ..program }.into_call(call.limits),
             None => Call { argument: Bytes::new(), ..*call },
         });
-        // These are lost or revoked, so they are never sent again.
+        // The remaining copies are lost or revoked, so they are never sent again.
         for copy in &task.copies {
             if let Some(assignment) = self.copies.get_mut(copy) {
                 assignment.call = Arc::clone(&task.spec.call);
@@ -107,7 +108,7 @@ impl State {
         }
     }
 
-    /// Frees the inputs of the tasks that have ended under earlier decisions. Fingerprints would make this step too long.
+    /// Frees the inputs of tasks that ended before version 7 of the decisions. It keeps no fingerprints, which would take too long.
     pub(in crate::hub) fn drop_earlier_inputs(&mut self) {
         let ended = self.tasks.iter().filter(|(_, task)| task.load().has_needless_input()).map(|(id, _)| id);
         for id in ended.collect::<Vec<_>>() {

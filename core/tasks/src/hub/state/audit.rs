@@ -34,8 +34,7 @@ pub enum Breach {
     /// A task needs workers but is not in the queue, or the other way round.
     #[error("task {} is missing in the queue, or should not be in it", .0.0)]
     Queue(TaskId),
-    /// A task waits for a worker that does not list it, or the other way round, or it waits for more workers
-    /// than it needs.
+    /// A task waits for a worker that does not list it, or the other way round, or it waits for more workers than it needs.
     #[error("task {} waits for the wrong workers", .0.0)]
     Line(TaskId),
     /// A task is planned for a worker that does not list it, or is still planned after its end.

@@ -1,4 +1,4 @@
-//! What the HTTP API reads from a hub beyond its replies.
+//! Read access to a hub for the HTTP API and for the operator's status.
 
 use std::sync::Arc;
 
@@ -14,24 +14,24 @@ use crate::hub::entry::{Capacity, Needs, TaskId};
 use crate::program::{LACKS_PREFIX, ProgramCall};
 use crate::trust::{Identity, Seat};
 
-/// What a job table needs beyond the status of a task.
+/// The columns of a job table that the status of a task lacks.
 #[derive(Clone, Debug)]
 pub struct TaskRecord {
-    /// The name of its program or service.
+    /// The name of the task's program or service.
     pub program: String,
-    /// The capacity that it occupies.
+    /// The capacity that the task occupies.
     pub needs: Needs,
-    /// Its priority.
+    /// The task's priority.
     pub priority: u32,
-    /// The wall clock at its submission, or at the end of the last task that it depends on.
+    /// The wall clock at the task's submission, or at the end of its last dependency.
     pub ready: Time,
     /// Whether a copy has failed or was lost before the last one began.
     pub is_retried: bool,
-    /// Whether several workers have computed it side by side.
+    /// Whether several workers have computed the task side by side.
     pub is_replicated: bool,
 }
 
-/// Whether the hub takes programs. It does once all members have said that their release knows them.
+/// Whether the hub accepts native programs as tasks. It does once all members have reported a release that supports them.
 #[must_use]
 pub fn accepts_programs(hub: &Hub) -> bool {
     hub.rules.runs_programs()
@@ -56,7 +56,7 @@ pub fn task_record(hub: &Hub, id: TaskId) -> Option<TaskRecord> {
     })
 }
 
-/// Whether the hub takes declared values and reruns. It does once all members have said that their release knows them.
+/// Whether the hub accepts reruns and declared values. It does once all members have reported a release that supports them.
 #[must_use]
 pub fn supports_reruns(hub: &Hub) -> bool {
     hub.rules.tracks_incidents()
@@ -68,20 +68,20 @@ pub fn knows_tag(hub: &Hub, tag: &str) -> bool {
     hub.state.known_capacities().any(|capacity| capacity.tags.iter().any(|own| own == tag))
 }
 
-/// What the frozen status of a task lacks.
+/// The details of a task for which its frozen status type has no fields.
 #[derive(Clone, Debug)]
 pub struct TaskDetails {
-    /// Its call, perhaps without the input.
+    /// The task's call, whose input may have been dropped.
     pub call: Arc<Call>,
-    /// The run of its program that has decided it, or else the latest one that has ended.
+    /// The program run that decided the task, or else the latest one that has ended.
     pub run: Option<Run>,
-    /// The workers that have it under a lease.
+    /// The workers that hold a lease on the task.
     pub workers: Vec<Identity>,
-    /// Names runs that may overlap, or whose ends are unconfirmed.
+    /// A warning about runs that may overlap, or whose ends are unconfirmed.
     pub warning: Option<String>,
-    /// Its latest successor, if it was run again.
+    /// The latest task that runs this one again, if any.
     pub rerun: Option<TaskId>,
-    /// Why it does not run.
+    /// The reason why the task is waiting.
     pub wait: Option<Wait>,
 }
 
@@ -101,16 +101,16 @@ pub fn task_details(hub: &Hub, id: TaskId) -> Option<TaskDetails> {
     })
 }
 
-/// What the frozen status of a worker lacks.
+/// The details of a worker for which its frozen status type has no fields.
 #[derive(Clone, Debug, Default)]
 pub struct WorkerDetails {
-    /// The number of its copies that have failed.
+    /// The number of copies that have failed at the worker.
     pub failures: u64,
-    /// The programs from which it rests, or for which it is on trial.
+    /// The programs for which the worker is quarantined or on trial.
     pub rested: Vec<String>,
 }
 
-/// The details of a worker.
+/// The failure count and the quarantines of a worker.
 #[must_use]
 pub fn worker_details(hub: &Hub, who: Identity) -> WorkerDetails {
     let Some(failures) = hub.state.incidents.failures.get(&who) else { return WorkerDetails::default() };
@@ -125,13 +125,13 @@ impl Hub {
         self.state.incidents.absences.keys().copied()
     }
 
-    /// The registered workers that rest, each in the form `n3 (encode)`.
+    /// The registered workers that are quarantined or on trial, each with its programs, in the form `n3 (encode)`.
     pub(crate) fn describe_quarantined(&self) -> impl Iterator<Item = String> {
         let failing = self.state.incidents.failures.keys().filter(|who| self.has_worker(**who));
         failing.filter_map(|who| worker_with_programs(*who, &worker_details(self, *who).rested.join(", ")))
     }
 
-    /// The facts `trouble` and `warning`: sentences for the operator. A worker that awaits its trial may be sound, so it is no trouble.
+    /// The status facts `trouble` and `warning`, as sentences for the operator. A worker on trial may be healthy, so it is only a warning.
     pub(crate) fn operator_warnings(&self) -> Vec<(&'static str, String)> {
         let is_resting = self.state.workers.iter().any(|(_, worker)| !worker.rests.is_empty());
         let mut facts = Vec::new();

@@ -8,14 +8,13 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use crate::hub::entry::TaskId;
 
-/// The number of tasks per page.
 const TASKS_PER_PAGE: usize = 1024;
 
-/// A queue in pages that clones share, because each checkpoint clones it and it may hold millions. It is encoded as a list.
+/// The ids of finished tasks, oldest first, encoded as a list. Clones share its pages, because each checkpoint clones millions of ids.
 #[derive(Clone, Debug, Default, Deserialize, Eq)]
 #[serde(from = "Vec<TaskId>")]
 pub(in crate::hub) struct FinishedTasks {
-    /// All but the last one are full.
+    /// The pages of ids. All but the last one are full.
     pages: VecDeque<Arc<Vec<TaskId>>>,
     /// The number of tasks of the first page that have left the queue.
     popped: usize,
@@ -42,7 +41,6 @@ impl FinishedTasks {
         Some(task)
     }
 
-    /// The tasks after the first `count`.
     pub(in crate::hub) fn iter_from(&self, count: usize) -> impl Iterator<Item = &TaskId> {
         let at = self.popped.saturating_add(count);
         self.pages.iter().skip(at / TASKS_PER_PAGE).flat_map(|page| page.iter()).skip(at % TASKS_PER_PAGE)

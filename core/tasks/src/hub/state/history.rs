@@ -1,7 +1,6 @@
-//! Information about tasks and submissions that no decision about workers rests on: times of day, reasons of failures, and
-//! the keys of submissions.
+//! Times of day, reasons of failures, and the idempotency keys of submissions. No choice of a worker depends on them.
 //!
-//! Checkpoints hold it after the rest of the state, because those of earlier versions end there.
+//! Checkpoints store them after the main state, because checkpoints of earlier versions end there.
 
 use std::sync::Arc;
 
@@ -19,24 +18,24 @@ use crate::hub::lifecycle::stage::TaskStage;
 
 /// The maximum number of submissions whose keys the hub remembers.
 pub const KEYS_MAX: usize = 100_000;
-/// The maximum length of a reason, in bytes.
+/// The maximum length of a failure's reason, in bytes.
 pub const REASON_BYTES_MAX: usize = 300;
 
 /// The history of a task. Times are those of the wall clock, and zero if they are unknown.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct TaskHistory {
-    /// When the hub accepted the task.
+    /// The time at which the hub accepted the task.
     pub submitted: Time,
-    /// When a worker got the task for the first time.
+    /// The time at which a worker first got the task.
     pub started: Time,
-    /// When the task ended.
+    /// The time at which the task ended.
     pub ended: Time,
     /// Why the last computation failed, in the words of the service.
     pub error: Option<Box<str>>,
 }
 
 impl TaskHistory {
-    /// Records that the task enters a stage.
+    /// Records the time of the task's first start or of its end, if the new stage is one of these.
     pub(in crate::hub) fn record_stage(&mut self, stage: TaskStage, now: Time) {
         match stage {
             TaskStage::Running if self.started == Time::ZERO => self.started = now,
@@ -45,13 +44,12 @@ impl TaskHistory {
         }
     }
 
-    /// Records why a computation failed.
     pub(in crate::hub) fn record_error(&mut self, reason: &str) {
         self.error = Some(reason[..reason.floor_char_boundary(REASON_BYTES_MAX)].into());
     }
 }
 
-/// The submissions that users may repeat, by their keys.
+/// The recent submissions by their idempotency keys, so that a repeated one gets its earlier reply.
 #[derive(Clone, Debug, Default, Eq)]
 pub(in crate::hub) struct Submissions {
     known: SharedMap<SubmissionKey, Submission>,
@@ -65,14 +63,12 @@ impl PartialEq for Submissions {
     }
 }
 
-/// A user, and the key of the submission.
 type SubmissionKey = (UserId, Arc<str>);
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Submission {
     first: TaskId,
     count: u32,
-    /// A hash of the tasks and their dependencies.
     content: [u8; 32],
 }
 
@@ -82,7 +78,7 @@ fn content_hash(tasks: &[Spec], edges: &[Edge]) -> [u8; 32] {
 }
 
 impl Submissions {
-    /// The tasks that the user has submitted under this key: the first one, and their number.
+    /// The first task and the task count of the user's earlier submission under this key. Fails if that submission had other content.
     pub(in crate::hub) fn find(
         &self,
         user: UserId,
@@ -110,7 +106,7 @@ impl Submissions {
         self.insert((user, key.into()), submission);
     }
 
-    /// The submissions in their order, without the `place` oldest ones.
+    /// Iterates over the submissions, oldest first, skipping `place` of them.
     pub(in crate::hub) fn iter_from(
         &self,
         place: usize,
@@ -134,7 +130,7 @@ impl Submissions {
     }
 }
 
-/// What a checkpoint holds after the state.
+/// The clock offset, task histories and submission keys, which a checkpoint stores after the main state.
 #[derive(Default, Deserialize, Serialize)]
 struct CheckpointTrailer {
     epoch: Time,
@@ -168,7 +164,7 @@ impl State {
     /// Reads a checkpoint.
     ///
     /// # Errors
-    /// If it is none of this or an earlier version.
+    /// If the bytes are not a checkpoint of this or an earlier version.
     pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
         let (mut state, rest): (Self, _) = postcard::take_from_bytes(bytes)?;
         let (annex, rest): (CheckpointTrailer, _) =

@@ -1,4 +1,4 @@
-//! What a hub notes of lost and failing workers, from decisions 7 on. Snapshots hold it only then.
+//! The hub's records of lost and failing workers, since version 7 of the decisions. Earlier snapshots omit them.
 
 use seedbed_contract::Time;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
@@ -12,22 +12,22 @@ use crate::trust::Identity;
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct WorkerIncidents {
     pub(in crate::hub) absences: OrderedMap<Identity, AbsentWorker>,
-    /// The same workers, in the order of their losses.
+    /// The absent workers, in the order in which they were lost.
     pub(in crate::hub) losses: OrderedSet<(Time, Identity)>,
     /// The registered and absent workers at which a copy has failed.
     pub(in crate::hub) failures: OrderedMap<Identity, WorkerFailures>,
-    /// Where the search for obsolete timeouts continues.
+    /// The position at which the sweep for obsolete timeouts continues.
     pub(in crate::hub) swept_to: Option<(Time, Alarm)>,
 }
 
-/// A worker that is lost, and may return.
+/// A lost worker that may return.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct AbsentWorker {
     pub(in crate::hub) since: Time,
-    /// Until then, even tasks that other workers have failed wait for it.
+    /// The end of the grace period, during which even tasks that have failed at other workers wait for this one.
     pub(in crate::hub) grace_until: Time,
     pub(in crate::hub) capacity: Capacity,
-    /// The random number that it drew when it started.
+    /// The random number that the worker drew when it started, which identifies its incarnation.
     pub(in crate::hub) begun: Option<u64>,
     pub(in crate::hub) copies: Vec<CopyId>,
 }
@@ -35,7 +35,7 @@ pub(in crate::hub) struct AbsentWorker {
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct WorkerFailures {
     pub(in crate::hub) count: u64,
-    /// By [program](crate::hub::Needs::program).
+    /// The failure streak of each [program](crate::hub::Needs::program).
     pub(in crate::hub) streaks: OrderedMap<String, FailureStreak>,
 }
 
@@ -43,11 +43,11 @@ pub(in crate::hub) struct WorkerFailures {
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct FailureStreak {
     pub(in crate::hub) since: Time,
-    /// How many of the tasks have succeeded elsewhere.
+    /// The number of the failed tasks that then succeeded at another worker.
     pub(in crate::hub) strikes: u32,
-    /// How many rests have begun.
+    /// The number of quarantines so far.
     pub(in crate::hub) rests: u32,
-    /// The end of the present one.
+    /// The end of the current quarantine.
     pub(in crate::hub) until: Option<Time>,
 }
 
@@ -58,7 +58,6 @@ impl WorkerIncidents {
         Some(absence)
     }
 
-    /// The absent workers, the latest loss first.
     pub(in crate::hub) fn absent_newest_first(&self) -> impl Iterator<Item = (Identity, &AbsentWorker)> {
         self.losses.iter().rev().filter_map(|(_, who)| Some((*who, self.absences.get(who)?)))
     }
@@ -75,7 +74,7 @@ impl State {
         failing.into_iter().for_each(|who| self.index_quarantines(who));
     }
 
-    /// Copies the rests of a worker to where each search sees them.
+    /// Copies a worker's current quarantines into its `Worker` record, where searches read them.
     pub(in crate::hub) fn index_quarantines(&mut self, who: Identity) {
         let Some(failures) = self.incidents.failures.get(&who) else { return };
         let resting = failures.streaks.iter().filter(|(_, streak)| streak.until.is_some());
@@ -84,7 +83,7 @@ impl State {
 }
 
 impl Hub {
-    /// The encoded size of the incidents, trails and strays, which the serialised state leaves out.
+    /// The encoded size of the incidents, attempt histories and orphaned runs, which the serialised state leaves out.
     pub(crate) fn incident_bytes(&self) -> u64 {
         let trails: Vec<_> = self.state.trails.iter().collect();
         postcard::to_allocvec(&(&self.state.incidents, trails, &self.state.strays))

@@ -16,7 +16,7 @@ const AUDITED_COPIES_MAX: usize = 16;
 impl Hub {
     /// Asserts the invariants at the end of an event with these outputs.
     pub(in crate::hub) fn assert_invariants(&self, outputs: &[Output]) {
-        // The checks of the probe must find this planted bug.
+        // This planted bug is left for the probe's checks to find.
         if !cfg!(debug_assertions) || self.rules.hub.seat_after_lease {
             return;
         }

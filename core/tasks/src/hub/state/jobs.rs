@@ -1,7 +1,7 @@
-//! Jobs: the tasks of one submission, and the nodes at which their inputs lie.
+//! Jobs: the tasks of one submission, and the nodes that store their inputs.
 //!
-//! Releases before 0.2.4 cannot read a checkpoint with jobs, and a hub must keep nothing that its checkpoints lack. So decisions
-//! before 9 keep only the jobs of submissions with the mark [`KEEP_JOB_MARKER`].
+//! Releases before 0.2.4 cannot read a checkpoint with jobs, and a hub must keep nothing that its checkpoints lack. So before version 9 of
+//! the decisions, the hub keeps only the jobs of submissions with [`KEEP_JOB_MARKER`].
 
 use std::sync::Arc;
 
@@ -14,25 +14,24 @@ use crate::cluster::hub_node::node;
 use crate::hub::{Hub, TaskId};
 use crate::trust::Identity;
 
-/// The command of a submission that was made when all members could read jobs. It may precede the entry with the latest rules.
+/// The command id that marks a submission made when all members could read jobs. It may precede the entry with the latest rules.
 pub(crate) const KEEP_JOB_MARKER: CommandId = CommandId(u64::MAX);
 
-/// Where the inputs of a submission lie from the start. Without any such node, they come from the hub.
+/// The nodes that store the inputs of a submission from the start, also called its homes. Without any, the inputs come from the hub.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) struct InputLocations {
     /// The node that has offloaded the tasks. It has their inputs, and gets their outputs.
     pub(crate) origin: Option<NodeId>,
-    /// Whether that node is a hub.
     pub(crate) is_from_hub: bool,
-    /// Equally many workers for each task, in the order of the tasks.
+    /// The workers that store the inputs: the same number for each task, in the order of the tasks.
     pub(crate) holders: Arc<[NodeId]>,
 }
 
 impl InputLocations {
-    /// The origin in a new command: whichever node gets it.
+    /// A placeholder for the origin in a new command. The node that receives the command replaces it with itself.
     pub(crate) const RECEIVER: NodeId = NodeId(u32::MAX);
 
-    /// Commands and events are frozen, so a submission carries its homes as one more profile than it has tasks.
+    /// Encodes the locations as an extra profile after those of the tasks, because commands and events are frozen.
     pub(crate) fn append_to(&self, profiles: &mut Vec<Profile>, tasks: usize) {
         let encode = |node: &NodeId| Duration::from_nanos(node.0.into());
         profiles.resize(profiles.len().max(tasks + 1), Profile::default());
@@ -44,7 +43,7 @@ impl InputLocations {
         };
     }
 
-    /// Undoes [`append_to`](Self::append_to).
+    /// Decodes the locations that [`append_to`](Self::append_to) has encoded.
     pub(crate) fn from_profiles(profiles: &[Profile], tasks: usize) -> Option<Self> {
         let decode = |time: &Duration| NodeId(time.as_nanos() as u32);
         let Profile { estimate, times, spans, .. } = profiles.get(tasks)?;
@@ -55,21 +54,21 @@ impl InputLocations {
         })
     }
 
-    /// The nodes that have the input of the task at this position.
+    /// The nodes that have the input of the task at this position in the submission.
     pub(in crate::hub) fn holders_at(&self, position: usize, tasks: usize) -> impl Iterator<Item = NodeId> {
         let each = self.holders.len() / tasks;
         self.holders[position * each..][..each].iter().copied().chain(self.origin)
     }
 }
 
-/// The jobs with several tasks or with homes, by their last tasks.
+/// The jobs that have several tasks or input locations, keyed by their last task.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(in crate::hub) struct Jobs(pub(super) SharedMap<TaskId, Job>);
 
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct Job {
     first: TaskId,
-    /// The number of its tasks that the hub has not forgotten.
+    /// The number of the job's tasks that the hub has not forgotten.
     remembered: u32,
     homes: Option<InputLocations>,
 }
@@ -95,7 +94,7 @@ impl Jobs {
         }
     }
 
-    /// A job has the number of its first task.
+    /// The number of a task's job, which is the id of the job's first task.
     pub(in crate::hub) fn number_of(&self, id: TaskId) -> TaskId {
         self.find(id.original()).map_or(id, |(_, job)| job.first)
     }
@@ -110,7 +109,6 @@ impl Jobs {
         homes.origin.filter(|_| homes.is_from_hub && homes.holders.is_empty())
     }
 
-    /// The nodes that have the input of a task.
     pub(in crate::hub) fn holders_of(&self, id: TaskId) -> impl Iterator<Item = NodeId> {
         let id = id.original();
         let holders = self.find(id).and_then(|(last, Job { first, homes, .. })| {
@@ -119,7 +117,7 @@ impl Jobs {
         holders.into_iter().flatten()
     }
 
-    /// A task needs one of these workers: its origin, or else a holder of its input.
+    /// The workers of which a task needs at least one: its origin, or else the holders of its input. Empty if the origin is a hub.
     pub(in crate::hub) fn workers_needed_by(&self, id: TaskId) -> impl Iterator<Item = NodeId> {
         let homes = self
             .find(id.original())

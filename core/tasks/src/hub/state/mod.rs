@@ -46,26 +46,24 @@ use since_v6::StateSinceV6;
 use tasks::Tasks;
 use workers::Workers;
 
-/// The whole state of a hub: a value that can be stored, and restored with
-/// [`Hub::resume`](super::Hub::resume).
+/// The whole state of a hub: a value that can be stored, and restored with [`Hub::resume`](super::Hub::resume).
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct State {
     /// The time of the latest entry.
     pub(super) now: Time,
     pub(super) book: TrustBook,
     pub(super) tasks: Tasks,
-    /// Boxed like the [workers](workers::WorkerMap).
+    /// The started copies and spot-checks, boxed for the same reason as the [workers](workers::WorkerMap).
     pub(super) copies: OrderedMap<CopyId, Box<Assignment>>,
     pub(super) workers: Workers,
     pub(super) queue: Queue,
     pub(super) alarms: SharedSet<(Time, Alarm)>,
-    /// For each worker, the undecided tasks in whose votes it has a seat.
+    /// For each worker, the undecided tasks for which it is a voter in the current attempt.
     pub(super) seats: OrderedMap<Identity, OrderedSet<TaskId>>,
     /// For each worker, the tasks that are planned for it and that it has not got yet.
     pub(super) planned: OrderedMap<Identity, OrderedSet<TaskId>>,
     /// Tasks with their right answers, for spot-checks.
     pub(super) known_answers: VecDeque<KnownAnswer>,
-    /// The task that the hub's own node computes.
     pub(super) reference_run: Option<ReferenceRun>,
     /// The number of spot-checks since the last reference run.
     pub(super) checks_since: u32,
@@ -90,6 +88,7 @@ pub struct State {
     pub(super) supplement: StateSinceV6,
     #[serde(skip)]
     pub(super) incidents: WorkerIncidents,
+    /// The failures, free attempts and reruns of those tasks that have any.
     #[serde(skip)]
     pub(super) trails: SharedMap<TaskId, AttemptHistory>,
     #[serde(skip)]
@@ -98,14 +97,13 @@ pub struct State {
     pub(super) jobs: Jobs,
     #[serde(skip)]
     pub(super) ahead: SentAhead,
-    /// For open tasks, how many of their copies have ended by the orderly stop of a worker.
+    /// For each open task, the number of its copies that the orderly stop of a worker has ended.
     #[serde(skip)]
     pub(super) shutdowns: OrderedMap<TaskId, u32>,
     #[serde(skip)]
     pub(super) catalogue: DataCatalogue,
 }
 
-/// A task and its progress.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct Task {
     pub(super) spec: Spec,
@@ -113,24 +111,22 @@ pub(super) struct Task {
     pub(super) submitted: Time,
     pub(super) stage: TaskStage,
     pub(super) lane: LaneId,
-    /// The position in the queue. Set when the task becomes ready, or when its workflow is planned.
+    /// The task's position in the queue, set when it becomes ready or when its workflow is planned.
     pub(super) key: Key,
     /// Whether a policy for workflows set the key.
     pub(super) is_ranked: bool,
     /// The place in the plan, until the worker gets the task or the plan no longer applies.
     pub(super) place: Option<Box<Placement>>,
-    /// The number of dependencies that are not validated.
     pub(super) pending_dependencies: u32,
     /// The tasks that this one depends on, with the amount of data that each passes on.
     pub(super) dependencies: Vec<(TaskId, Bytes)>,
-    /// The tasks that depend on this one.
     pub(super) dependents: Vec<TaskId>,
     /// The number of failed attempts.
     pub(super) attempt: u32,
     pub(super) votes: Votes,
     /// The number of further workers that the task needs.
     pub(super) wanted: u32,
-    /// The workers in whose lines the task waits, with its place there.
+    /// The workers in whose queues the task waits, each with the task's position there.
     pub(super) bound: Vec<(Identity, Key)>,
     /// Whether the task is in the queue, because it needs more workers than are found.
     pub(super) needs_workers: bool,
@@ -149,7 +145,6 @@ pub(super) struct Task {
 }
 
 impl Task {
-    /// A task without dependencies that has not been queued yet.
     pub(super) fn new(spec: Spec, user: UserId, submitted: Time, lane: LaneId) -> Self {
         Self {
             votes: Votes::new(spec.overlap),
@@ -181,13 +176,12 @@ impl Task {
 /// The state of a copy at its worker. In all states but `Gone`, the copy occupies the worker.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) enum CopyState {
-    /// Under a lease.
+    /// The copy runs under a lease.
     Live,
-    /// The lease has ended. The answer still counts.
+    /// The lease has expired. The answer still counts.
     Lapsed,
-    /// The hub has revoked the copy.
     Revoked,
-    /// Lost with its worker. The answer still counts.
+    /// The copy was lost with its worker. The answer still counts.
     Gone,
 }
 
@@ -215,7 +209,6 @@ impl Assignment {
     }
 }
 
-/// A task with its right answer.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct KnownAnswer {
     pub(super) task: TaskId,
@@ -255,22 +248,22 @@ pub(super) enum Alarm {
     Patience(TaskId, u32),
     /// The reference run takes too long.
     ReferenceRun(CopyId),
-    /// The wait is over that a custom node policy has chosen for a task.
+    /// The delay that a custom node policy chose for a task is over.
     Reconsider(TaskId),
-    /// The batch policy has asked for a call.
+    /// The time has come at which the batch policy asked to be called.
     Wake,
-    /// Look at a task that is unlikely to get a worker, long before `patience` is over.
+    /// Re-examine a task that is unlikely to get a worker, long before `patience` is over.
     Review(TaskId),
-    /// A rest of a worker ends.
+    /// A worker's quarantine ends, and its trial may begin.
     Trial(Identity),
     /// The grace period of a lost worker ends.
     Grace,
-    /// Look whether the wait for a native run is over.
+    /// Check whether the wait for an orphaned run is over.
     Strays,
 }
 
 impl Alarm {
-    /// The first of all that are due at the same time.
+    /// The smallest alarm, which sorts before all others with the same time.
     pub(super) const FIRST: Self = Self::Lease(CopyId(0));
 }
 
@@ -318,12 +311,12 @@ impl State {
         least == Fixed::ZERO || self.book.standing(who).trust >= least
     }
 
-    /// Whether a worker has or had an undecided task.
+    /// Whether a worker has or had an undecided task in its current attempt.
     pub(super) fn is_voter(&self, who: Identity, id: TaskId) -> bool {
         self.seats.get(&who).is_some_and(|tasks| tasks.contains(&id))
     }
 
-    /// The work of a task on this worker. If the run times on workers are known, it is what takes that time there.
+    /// The work of a task on this worker, at speed 1. If a profile gives the run time there, the work is derived from that time.
     pub(super) fn work_on(&self, id: TaskId, who: Identity) -> Duration {
         let work = self.tasks.get(&id).map_or(Duration::ZERO, |task| task.spec.work);
         let time = self.extras.profiles.get(&id).and_then(|profile| profile.time_on(who));
@@ -333,7 +326,7 @@ impl State {
         }
     }
 
-    /// A lease must allow for this factor.
+    /// The maximum factor by which time sharing slows a copy at this worker. A lease must allow for it.
     pub(super) fn slowdown_max(&self, who: Identity) -> u64 {
         self.workers.worker(who).map_or(1, |worker| worker.capacity.slowdown_max())
     }

@@ -1,4 +1,4 @@
-//! What a hub notes of native runs that hold no lease, but may still have effects, from decisions 8 on. Snapshots hold it only then.
+//! Orphaned runs: runs of native programs that hold no lease, but may still have side effects. Stored since version 8 of the decisions.
 
 use seedbed_contract::Time;
 use seedbed_contract::ordered::OrderedMap;
@@ -12,32 +12,32 @@ use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct OrphanedRuns {
-    /// By their task, or by the latest task that runs it again. No list is empty.
+    /// The orphaned runs by their task, or by the latest task that runs it again. No list is empty.
     pub(in crate::hub) by_task: OrderedMap<TaskId, Vec<OrphanedRun>>,
     /// The runs that were unconfirmed when their task was started again.
     pub(in crate::hub) overlapped: OrderedMap<TaskId, Vec<Run>>,
     /// The time of the one [`Alarm::Strays`](super::Alarm::Strays).
     pub(in crate::hub) looks_at: Option<Time>,
-    /// The wall clock when these decisions began. Earlier ones have dropped the inputs of cancelled tasks.
+    /// The wall clock when version 8 of the decisions took effect. Earlier versions dropped the inputs of cancelled tasks.
     pub(in crate::hub) since: Time,
 }
 
-/// A run whose end the hub has not heard of.
+/// A program run that holds no lease, and whose end has not been reported.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct OrphanedRun {
     pub(in crate::hub) run: Run,
     pub(in crate::hub) state: OrphanState,
-    /// Only such a run is stopped. A program that is killed may remove or truncate what its twin has written.
+    /// Whether the run was cancelled. Only then is it stopped, because a killed program may remove or truncate the files of another run.
     pub(in crate::hub) is_cancelled: bool,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) enum OrphanState {
-    /// Its worker is lost, or its lease is over. The task waits for news.
+    /// The run's worker is lost, or its lease has expired. The task waits for a report.
     Awaited { since: Time },
-    /// That wait is over.
+    /// The wait for a report has timed out, so the task may start again.
     Unconfirmed,
-    /// Its worker is registered, and will report its end. The task waits for that.
+    /// The run's worker is registered, and will report its end. The task waits for that.
     Connected,
 }
 
@@ -50,12 +50,11 @@ impl OrphanedRuns {
         self.by_task.values_mut().flatten()
     }
 
-    /// The runs that keep a task from starting again.
     pub(in crate::hub) fn blocking_runs(&self, id: TaskId) -> impl Iterator<Item = Run> {
         self.of_task(id).filter(|stray| stray.state != OrphanState::Unconfirmed).map(|stray| stray.run)
     }
 
-    /// Removes the runs that have ended, or hold a lease again. Returns their tasks.
+    /// Removes the matching runs, which have ended or hold a lease again. Returns their tasks.
     pub(in crate::hub) fn remove(&mut self, is_meant: impl Fn(Run) -> bool) -> Vec<TaskId> {
         let mut tasks = Vec::new();
         self.by_task.retain(|id, strays| {
@@ -86,20 +85,20 @@ impl State {
         })
     }
 
-    /// Whether a connected worker has a run of the task whose effects are not over.
+    /// Whether a connected worker has a run of the task that may still have side effects.
     pub(in crate::hub) fn has_connected_run(&self, id: TaskId, task: &Task) -> bool {
         let is_live = |copy: &CopyId| self.copies.get(copy).is_some_and(|it| it.slot == CopyState::Live);
         task.copies.iter().any(|copy| is_live(copy) && self.has_side_effects(*copy))
             || self.strays.of_task(id).any(|stray| stray.state == OrphanState::Connected)
     }
 
-    /// Why the files of a task may not be what its stage suggests, in words for its user.
+    /// A warning for the user if overlapping or unfinished runs may have changed the files of a task.
     pub(super) fn warning_of(&self, id: TaskId, task: &Task) -> Option<String> {
         let overlapped = self.strays.overlapped.get(&id).into_iter().flatten().map(|run| run.worker);
         let overlap = worker_names(overlapped).map(|workers| {
             format!("it was started again while {workers} was away, so its runs may overlap: check its files")
         });
-        // An open task says that it waits for the others.
+        // For an open task, the reason of its wait already names the other runs.
         let (connected, silent): (Vec<&OrphanedRun>, Vec<&OrphanedRun>) = self
             .strays
             .of_task(id)

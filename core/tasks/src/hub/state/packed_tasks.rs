@@ -1,4 +1,4 @@
-//! Finished tasks in encoded form, which takes a quarter of their memory. Nothing is lost: whoever reads one gets it decoded.
+//! Finished tasks in encoded form, which takes a quarter of their memory. They are decoded when they are read.
 
 #![expect(
     clippy::disallowed_types,
@@ -20,11 +20,11 @@ pub(super) struct PackedTasks {
     /// The encoding of each task, followed by that of its history.
     bytes: Box<[u8]>,
     ends: Box<[EndOffsets]>,
-    /// The decoded tasks, once somebody has asked for a reference to one of them.
+    /// The decoded tasks, cached by the first request for a reference to one of them.
     decoded: OnceLock<Box<[Task]>>,
 }
 
-/// Where the two encodings of a task end.
+/// The offsets at which the encodings of a task and of its history end.
 #[derive(Clone, Copy, Debug)]
 struct EndOffsets {
     task: u32,
@@ -47,7 +47,7 @@ impl<T> Clone for MaybePacked<'_, T> {
 impl<T> Copy for MaybePacked<'_, T> {}
 
 impl PackedTasks {
-    /// `None` if their encoding has 4 GiB or more.
+    /// Encodes the tasks. Returns `None` if the encoding has 4 GiB or more.
     pub(super) fn pack<'a>(tasks: impl Iterator<Item = &'a Task>) -> Option<Self> {
         let mut bytes = Vec::new();
         let mut ends = Vec::new();
@@ -74,14 +74,14 @@ impl PackedTasks {
         (0..self.ends.len()).map(|at| self.stored(at).load().into_owned())
     }
 
-    /// The page takes its whole memory from now on.
+    /// The task at this offset. The first call decodes the whole page, which then stays in memory.
     pub(super) fn get(&self, at: usize) -> &Task {
         &self.decoded.get_or_init(|| self.decode().collect())[at]
     }
 }
 
 impl<'a> MaybePacked<'a, Task> {
-    /// The task. A packed one is decoded only for the caller.
+    /// The task as a value. A packed one is decoded for the caller, and not cached.
     pub(in crate::hub) fn load(self) -> Cow<'a, Task> {
         const OWN_ENCODING: &str = "a hub can read what it has encoded";
         match self {
@@ -93,7 +93,6 @@ impl<'a> MaybePacked<'a, Task> {
         }
     }
 
-    /// The task, unless it has finished.
     pub(in crate::hub) fn if_open(self) -> Option<&'a Task> {
         match self {
             Self::Value(task) if !task.stage.is_final() => Some(task),

@@ -1,6 +1,6 @@
 //! The state of a hub as pages of some 64 KiB, so that no step encodes all of it.
 //!
-//! Whatever grows with the number of tasks has pages of its own. The rest comes last, in one piece that is cut up.
+//! Each collection that grows with the number of tasks has pages of its own. The remainder is encoded last, as one value split into pages.
 
 use std::sync::Arc;
 
@@ -26,28 +26,28 @@ use crate::hub::entry::{CopyId, Event, TaskId};
 use crate::hub::rules::Topology;
 use crate::hub::{Hub, Rules};
 
-/// A page ends after this many bytes.
+/// A page ends with the first item that brings it to this size.
 const PAGE_BYTES: usize = 64 << 10;
 
-/// Where a page begins.
+/// The position in the state at which a page begins.
 #[derive(Clone, Copy, Deserialize, Serialize)]
 enum Cursor {
     Tasks(TaskId),
     Copies(CopyId),
     Alarms(Time, Alarm),
     Queue(LaneId, Key, TaskId),
-    /// The number of earlier finished tasks.
+    /// The finished tasks, from this index on.
     Done(usize),
-    /// The number of earlier submissions with keys.
+    /// The submissions with keys, from this index on.
     Keys(usize),
-    /// The number of earlier bytes.
+    /// The remainder of the state, from this byte offset on.
     Rest(usize),
     Trails(TaskId),
     Jobs(TaskId),
     Catalogue(TaskId),
 }
 
-/// What has been loaded of a hub.
+/// Rebuilds a hub from the pages of its snapshot.
 #[derive(Clone, Debug, Default)]
 pub struct HubLoader {
     tasks: Tasks,
@@ -69,7 +69,7 @@ pub struct HubLoader {
 #[error("the page is from another version, or damaged")]
 pub struct UnreadablePage;
 
-/// Encodes items until the page is full. Returns the page, and the place of the first item of the next one.
+/// Encodes items until the page is full. Returns the page, and the position of the first item of the next one.
 fn fill_page<P, I: Serialize>(kind: u8, items: impl Iterator<Item = (P, I)>) -> (Vec<u8>, Option<P>) {
     let mut bytes = vec![kind];
     for (place, item) in items {
@@ -82,7 +82,6 @@ fn fill_page<P, I: Serialize>(kind: u8, items: impl Iterator<Item = (P, I)>) -> 
     (bytes, None)
 }
 
-/// Reads all items of a page.
 fn decode_items<'a, I: Deserialize<'a>>(mut bytes: &'a [u8], mut take: impl FnMut(I)) -> Option<()> {
     while !bytes.is_empty() {
         let (item, rest) = postcard::take_from_bytes(bytes).ok()?;
@@ -93,8 +92,7 @@ fn decode_items<'a, I: Deserialize<'a>>(mut bytes: &'a [u8], mut take: impl FnMu
 }
 
 impl Hub {
-    /// Encodes a part of the state: see [`Machine::page`](seedbed_contract::Machine::page). `rest` is the [rest](Self::rest)
-    /// of this state.
+    /// Encodes one page of the state: see [`Machine::page`](seedbed_contract::Machine::page). `rest` returns [`Self::rest`].
     #[must_use]
     pub fn page(&self, place: &[u8], rest: impl FnOnce() -> Bytes) -> Page {
         let state = &self.state;
@@ -132,7 +130,7 @@ impl Hub {
             }
             Cursor::Keys(from) => {
                 let (bytes, next) = fill_page(4, (from..).zip(state.submissions.iter_from(from)));
-                // Earlier releases cannot read a page of trails, and their decisions leave none.
+                // Earlier releases cannot read a page of attempt histories, and their decisions leave none.
                 let after = state.trails.first_key().copied().map_or(after_trails, Cursor::Trails);
                 (bytes, Some(next.map_or(after, Cursor::Keys)))
             }
@@ -163,12 +161,12 @@ impl Hub {
         Page { bytes: bytes.into(), next }
     }
 
-    /// Frees some tasks of a hub that nobody needs any more. Returns whether none is left.
+    /// Frees some tasks of a discarded hub, so that no step drops all of them. Returns whether none is left.
     pub(crate) fn free_some_tasks(&mut self) -> bool {
         self.state.tasks.free_some() && self.state.trails.shed() && self.state.jobs.0.shed()
     }
 
-    /// The rules, something more, the part of the state that has no pages of its own, and the state of custom policies.
+    /// Encodes the rules, the caller's value `more`, the part of the state that has no pages of its own, and the state of custom policies.
     #[must_use]
     pub fn rest(&self, more: &impl Serialize) -> Bytes {
         let encode = || {
@@ -207,7 +205,7 @@ impl HubLoader {
         Self { factories: rules.factories.clone(), topology: rules.topology.clone(), ..Self::default() }
     }
 
-    /// Reads the next page. After the last one, returns the hub and what came with it.
+    /// Reads the next page. After the last one, returns the hub and the value `more` that was passed to [`Hub::rest`].
     ///
     /// # Errors
     /// If the page is from another version, or damaged.
@@ -301,7 +299,7 @@ impl HubLoader {
 }
 
 impl State {
-    /// A copy of everything that has no pages of its own.
+    /// A clone of the state without the parts that are paged or encoded separately.
     fn without_paged_parts(&self) -> Self {
         Self {
             now: self.now,

@@ -1,7 +1,6 @@
-//! What published workflows and job logs tell of tasks beyond their [`Spec`](crate::hub::Spec), and what the hub notes for
-//! it.
+//! Profiles: the facts about tasks that published workflows and job logs add to their [`Spec`](crate::hub::Spec), and the state for them.
 //!
-//! Checkpoints hold it after the rest of the state, because those of earlier versions end there.
+//! Checkpoints store this after the main state, because checkpoints of earlier versions end there.
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Time};
@@ -11,13 +10,13 @@ use super::State;
 use crate::hub::entry::{CopyId, TaskId};
 use crate::trust::Identity;
 
-/// What a published workflow or a job log tells of a task.
+/// A task's run times and other facts, from a published workflow or a job log.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Profile {
     /// The run time that the user expects, on cores of speed 1. The queue policy `easy` relies on it.
     pub estimate: Option<Duration>,
-    /// The run time on each worker: the first time is that of the first worker, and so on in turns. If there are none,
-    /// the work of the task and the speed of the worker decide.
+    /// The run time on each worker: the first time is that of the first worker, and so on, wrapping around. If there are none, the work of
+    /// the task and the speed of the worker decide.
     pub times: Vec<Duration>,
     /// Whether the task may take its cores on several workers at once. The first of them computes it.
     pub spans: bool,
@@ -38,15 +37,15 @@ impl Profile {
 /// The cores that a copy occupies on a worker.
 pub(in crate::hub) type WorkerCores = (Identity, u32);
 
-/// What the hub notes besides its tasks and copies.
+/// The profiles of tasks, and the state for spanning copies, backfilling and prefetching.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct ProfileState {
     pub(in crate::hub) profiles: OrderedMap<TaskId, Profile>,
-    /// The cores that copies occupy on further workers than the one that computes them.
+    /// The cores that each spanning copy occupies on workers other than the one that computes it.
     pub(in crate::hub) parts: OrderedMap<CopyId, Vec<WorkerCores>>,
-    /// When copies should end, by the estimates of their users. Only for `easy`.
+    /// The end time of each copy, by its user's estimate. Only for `easy`.
     pub(in crate::hub) ends: OrderedMap<CopyId, Time>,
-    /// When the data of planned tasks will have arrived at their workers.
+    /// The time at which the data of each planned task will have arrived at its worker.
     pub(in crate::hub) arrivals: OrderedMap<TaskId, Time>,
 }
 
@@ -58,7 +57,7 @@ impl ProfileState {
 }
 
 impl State {
-    /// Puts back what a checkpoint holds after the state.
+    /// Restores the profiles from a checkpoint, and marks the lanes of the tasks that may span workers.
     pub(in crate::hub) fn restore_profiles(&mut self, extras: ProfileState) {
         let spanning = extras.profiles.iter().filter(|(_, profile)| profile.spans);
         let lanes: Vec<_> = spanning.filter_map(|(id, _)| Some(self.tasks.get(id)?.lane)).collect();

@@ -1,4 +1,4 @@
-//! What a hub notes from decisions 6 on. Snapshots hold it only then, so those of earlier decisions keep their bytes.
+//! The state that exists since version 6 of the decisions. Snapshots of earlier versions omit it, and so keep their bytes.
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Time};
@@ -12,19 +12,18 @@ use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct StateSinceV6 {
-    /// When copies were assigned. Only for plans and batch policies, which need their ends, and for time sharing, which moves it.
+    /// The start times of copies. Only for plans and batch policies, which estimate their ends, and for time sharing, which resets them.
     pub(in crate::hub) started: OrderedMap<CopyId, Time>,
     pub(in crate::hub) turns: PlannedRuns,
     pub(in crate::hub) overrides: OverrideCounts,
 }
 
 impl State {
-    /// The time that is left of a copy that takes `length` in all. One with an unknown start has just begun.
+    /// The time left for a copy that takes `length` in all. A copy with an unknown start counts as just started.
     pub(in crate::hub) fn remaining_time(&self, copy: CopyId, length: Duration) -> Duration {
         (self.supplement.started.get(&copy).copied().unwrap_or(self.now) + length).since(self.now)
     }
 
-    /// The cores that a copy occupies on a worker.
     pub(in crate::hub) fn cores_on(&self, copy: CopyId, who: Identity) -> Option<u32> {
         let assignment = self.copies.get(&copy)?;
         let further = self.extras.parts.get(&copy).into_iter().flatten().copied();

@@ -1,8 +1,7 @@
 //! The tasks that a hub remembers, by their numbers.
 //!
-//! The hub assigns numbers in sequence, and forgets tasks in about the same order. So tasks are stored in
-//! pages of consecutive numbers. The time to find a task depends only on the number of pages. A page is
-//! removed with its last task.
+//! The hub assigns numbers in sequence, and forgets tasks in about the same order. So tasks are stored in pages of consecutive numbers. The
+//! time to find a task depends only on the number of pages. A page is removed with its last task.
 
 use std::collections::VecDeque;
 use std::ops::{Index, RangeFrom};
@@ -15,12 +14,11 @@ use super::Task;
 use super::packed_tasks::{MaybePacked, PackedTasks};
 use crate::hub::entry::TaskId;
 
-/// The number of tasks per page.
 const TASKS_PER_PAGE: u64 = 128;
-/// The number of finished pages that are not packed yet. The tasks that have just ended are still read.
+/// The number of finished pages that stay unpacked, because tasks that have just ended are still read.
 const UNPACKED_PAGES: usize = 2;
 
-/// Clones of a hub share the pages that have not changed.
+/// A page of tasks with consecutive numbers. Clones of a hub share the pages that have not changed.
 #[derive(Clone, Debug)]
 enum Page {
     Plain(Arc<[Option<Box<Task>>]>),
@@ -35,7 +33,7 @@ impl Page {
         }
     }
 
-    /// The places of its tasks, for a change. A packed page becomes a plain one again.
+    /// The page's task slots, for writing. A packed page is unpacked first.
     fn slots_mut(&mut self) -> &mut [Option<Box<Task>>] {
         if let Self::Packed(tasks) = self {
             *self = Self::Plain(tasks.decode().map(|task| Some(Box::new(task))).collect());
@@ -45,7 +43,7 @@ impl Page {
     }
 }
 
-/// A map from numbers to tasks. It is encoded as a map, too.
+/// A paged map from numbers to tasks, which is encoded as a plain map.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(from = "OrderedMap<TaskId, Task>")]
 pub(in crate::hub) struct Tasks {
@@ -85,7 +83,6 @@ impl Tasks {
         self.pages.get_mut(&page)?.slots_mut()[at].as_deref_mut()
     }
 
-    /// Adds or replaces a task.
     pub(in crate::hub) fn insert(&mut self, id: TaskId, task: Task) {
         let (page, at) = page_and_offset(id);
         if self.pages.get(&page).is_none() {
@@ -138,12 +135,10 @@ impl Tasks {
         self.pages.is_empty()
     }
 
-    /// All tasks, in ascending order.
     pub(in crate::hub) fn iter(&self) -> impl Iterator<Item = (TaskId, MaybePacked<'_, Task>)> {
         self.range(TaskId(0)..)
     }
 
-    /// The tasks from a number on, in ascending order.
     pub(in crate::hub) fn range(
         &self,
         from: RangeFrom<TaskId>,

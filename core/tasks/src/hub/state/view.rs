@@ -26,7 +26,7 @@ pub struct TaskView<'a> {
     pub stage: TaskStage,
     /// The number of failed attempts.
     pub attempts: u32,
-    /// When the task was submitted, by the hub's clock.
+    /// The time of the task's submission, by the hub's clock.
     pub submitted: Time,
     /// The times of day of the task, and the reason if a computation failed.
     pub history: &'a TaskHistory,
@@ -68,7 +68,7 @@ pub struct EndedTasks {
 }
 
 impl State {
-    /// See [`Hub::supporters`].
+    /// The workers whose answers agree with the accepted one; none if the task has no accepted answer.
     pub(in crate::hub) fn supporters<'a>(
         &'a self,
         id: TaskId,
@@ -151,17 +151,15 @@ impl Hub {
         self.state.workers.worker(who).is_some()
     }
 
-    /// The workers whose answers agree with the accepted one; none if the hub knows of no accepted answer.
     pub(crate) fn supporters(&self, id: TaskId) -> Option<impl Iterator<Item = Identity>> {
         self.state.supporters(id, &self.rules)
     }
 
-    /// Whether the first answer to a task decides it.
     pub(crate) fn accepts_first_answer(&self, id: TaskId) -> bool {
         self.state.tasks.get(&id).is_some_and(|task| self.rules.is_unvalidated(task.spec.validation))
     }
 
-    /// The number of tasks in a worker's line that the hub has not sent to it.
+    /// The number of tasks in a worker's queue that the hub has not sent ahead to it.
     pub(crate) fn unsent_queue_len(&self, who: Identity) -> usize {
         self.state
             .workers
@@ -169,7 +167,6 @@ impl Hub {
             .map_or(0, |worker| worker.line.len().saturating_sub(self.state.ahead.count_at(who)))
     }
 
-    /// The capacity of a worker, if it is registered.
     pub(crate) fn capacity(&self, who: Identity) -> Option<&Capacity> {
         self.state.workers.worker(who).map(|worker| &worker.capacity)
     }
@@ -193,7 +190,7 @@ impl Hub {
     pub fn assignments(&self, who: Identity) -> impl Iterator<Item = CopyId> {
         let copies =
             self.state.workers.worker(who).into_iter().flat_map(|worker| worker.copies.iter().copied());
-        // Other workers may keep cores free for a copy.
+        // A worker also lists the spanning copies to which it only lends cores.
         let is_mine = move |copy: &CopyId| self.state.copies.get(copy).is_some_and(|it| it.worker == who);
         copies.filter(is_mine).filter(|copy| self.is_wanted(*copy)).chain(self.state.ahead.copies_at(who))
     }
@@ -208,19 +205,19 @@ impl Hub {
             && self.state.ahead.copies_at(who).next().is_none()
     }
 
-    /// The copies that the hub gave up, and that their worker no longer has if it has only those in `running`.
+    /// The copies that the hub gave up at this worker, and that are missing from its list `running`.
     #[must_use]
     pub fn dropped(&self, who: Identity, running: &OrderedSet<CopyId>) -> Vec<CopyId> {
         self.state.dropped_copies(who, running)
     }
 
-    /// What a published workflow or a job log tells of a task.
+    /// The profile of a task from a published workflow or a job log.
     #[must_use]
     pub fn profile(&self, id: TaskId) -> Option<&Profile> {
         self.state.extras.profiles.get(&id)
     }
 
-    /// The cores that a copy occupies on further workers than the one that computes it.
+    /// The cores that a copy occupies on workers other than the one that computes it.
     #[must_use]
     pub fn further_cores(&self, copy: CopyId) -> &[(Identity, u32)] {
         self.state.extras.parts.get(&copy).map_or(&[], Vec::as_slice)
@@ -232,12 +229,11 @@ impl Hub {
         self.state.assignment(copy).is_some_and(|assignment| assignment.slot != CopyState::Revoked)
     }
 
-    /// Whether the numbers of copies have passed this one.
     pub(crate) const fn is_copy_id_used(&self, copy: CopyId) -> bool {
         copy.0 < self.state.next_copy
     }
 
-    /// Whether a copy of a lost worker is of no use. Otherwise, its answer may still decide its task, or change the trust in workers.
+    /// Whether a copy of a lost worker is of no use: its answer can neither decide its task nor change the trust in workers.
     pub(crate) fn is_useless(&self, copy: CopyId) -> bool {
         let Some(assignment) = self.state.copies.get(&copy) else { return true };
         match self.stage(assignment.task) {
@@ -258,7 +254,7 @@ impl Hub {
     #[must_use]
     pub fn work(&self, copy: CopyId) -> Option<WorkView<'_>> {
         let assignment = self.state.assignment(copy)?;
-        // The hub may have reserved nothing for it.
+        // A copy without a reservation has zero cores in its assignment, so the task's own needs apply.
         let own_needs = || Some(&self.state.tasks.get(&assignment.task)?.spec.needs);
         let needs = if assignment.needs.cores == 0 {
             own_needs().unwrap_or(&assignment.needs)
@@ -268,8 +264,7 @@ impl Hub {
         Some(WorkView { call: &assignment.call, time: assignment.work, data: assignment.data, needs })
     }
 
-    /// The reference run of the hub's own node, if there is one. After a restart, the node must start it
-    /// again.
+    /// The reference run of the hub's own node, if there is one. After a restart, the node must start it again.
     #[must_use]
     pub fn reference_run(&self) -> Option<(CopyId, &Arc<Call>, Duration)> {
         self.state
@@ -302,8 +297,7 @@ impl Hub {
         self.state.now
     }
 
-    /// An answer in the form that users get: its bytes, or its hash in hexadecimal digits if it was too long
-    /// to be stored.
+    /// An answer in the form that users get: its bytes, or its hash in hexadecimal digits if it was too long to be stored.
     #[must_use]
     pub fn text(answer: &TaskAnswer) -> bytes::Bytes {
         match answer {

@@ -1,4 +1,4 @@
-//! Why a task waits, in words for its user.
+//! Explains to a user why a task waits.
 
 use super::{State, Task};
 use crate::cluster::hub_node::node;
@@ -6,20 +6,19 @@ use crate::hub::{Capacity, Needs, TaskId, TaskStage};
 use crate::program::{Failure, TAG_PREFIX, values_tag};
 use crate::trust::Identity;
 
-/// A sentence names at most this many workers.
 const NAMED_WORKERS_MAX: usize = 5;
 
-/// What an open task waits for.
+/// The reason why an open task is not running.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Wait {
-    /// Follows the words "it waits for".
+    /// The text that completes the phrase "it waits for".
     pub what: String,
-    /// Whether no registered worker will take it as things are.
+    /// Whether the task cannot proceed with the workers that are registered at present.
     pub is_blocked: bool,
 }
 
 impl State {
-    /// None if the task runs, or has ended.
+    /// The reason why a task waits. `None` if it runs or has ended.
     pub(super) fn wait_reason(&self, id: TaskId, task: &Task) -> Option<Wait> {
         let unblocked = |what: String| Some(Wait { what, is_blocked: false });
         match task.stage {
@@ -80,7 +79,7 @@ impl State {
     }
 }
 
-/// The first need that none of these capacities meets, together with the needs before it.
+/// Describes the first need that none of these capacities meets together with the needs before it.
 fn describe_unmet_need(needs: &Needs, mut capacities: Vec<&Capacity>) -> Option<String> {
     for tag in &needs.tags {
         capacities.retain(|capacity| capacity.tags.contains(tag));
@@ -119,7 +118,7 @@ pub(super) fn worker_names(workers: impl Iterator<Item = Identity>) -> Option<St
     join_first_few(workers.map(|who| node(who).to_string()))
 }
 
-/// The first few of these, if there are any.
+/// Joins the first few items with commas, and adds "and more" if there are others. `None` if there are no items.
 pub(super) fn join_first_few(mut items: impl Iterator<Item = String>) -> Option<String> {
     let first: Vec<String> = items.by_ref().take(NAMED_WORKERS_MAX).collect();
     let more = if items.next().is_some() { " and more" } else { "" };

@@ -12,30 +12,29 @@ use crate::hub::entry::{Capacity, CopyId, Needs, Spec, TaskId};
 use crate::hub::lifecycle::health::HeartbeatStats;
 use crate::trust::Identity;
 
-/// A registered worker.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Worker {
     pub(in crate::hub) capacity: Capacity,
-    /// Its free [slots](Capacity::core_slots).
+    /// The number of unreserved [core slots](Capacity::core_slots).
     pub(in crate::hub) free_cores: u32,
     pub(in crate::hub) free_ram: u64,
+    /// The time of the worker's latest message.
     pub(in crate::hub) heard: Time,
     pub(in crate::hub) rhythm: HeartbeatStats,
-    /// When the hub checks for its silence next.
+    /// The time of the next check for the worker's silence.
     pub(in crate::hub) listen_at: Time,
-    /// The copies that occupy the worker.
     pub(in crate::hub) copies: OrderedSet<CopyId>,
-    /// The work of these copies, at speed 1.
+    /// The total work of the worker's copies, at speed 1.
     pub(in crate::hub) backlog: Duration,
     /// Whether the worker is blacklisted, so that it gets no work.
     pub(in crate::hub) is_barred: bool,
-    /// The line of the worker: tasks that wait for room.
+    /// The worker's queue: the tasks that are bound to it and wait for free capacity.
     pub(in crate::hub) line: OrderedSet<(Key, TaskId)>,
-    /// The capacity that the waiting tasks will occupy.
+    /// The cores that the tasks in the worker's queue need in total. The next two fields sum their memory and work.
     pub(in crate::hub) line_cores: u64,
     pub(in crate::hub) line_ram: u64,
     pub(in crate::hub) line_work: Duration,
-    /// The [programs](Needs::program) from which it rests. They follow from the hub's incidents.
+    /// The [programs](Needs::program) for which the worker is quarantined, derived from the hub's incidents.
     #[serde(skip)]
     pub(in crate::hub) rests: Vec<String>,
 }
@@ -75,37 +74,33 @@ impl Worker {
         self.rests.iter().any(|program| program == needs.program())
     }
 
-    /// Whether the worker can take a task with these needs now.
     pub(in crate::hub) fn has_capacity_for(&self, needs: &Needs) -> bool {
         self.free_cores >= needs.cores && self.free_ram >= needs.ram.0 && self.could_take(needs)
     }
 
-    /// The cores that no copy needs.
     pub(in crate::hub) fn idle_cores(&self) -> u32 {
         self.free_cores.saturating_sub(self.capacity.core_slots() - self.capacity.cores)
     }
 
-    /// The cores that its copies and the tasks in its line need.
+    /// The number of cores that the worker's copies and queued tasks need.
     pub(in crate::hub) fn taken_cores(&self) -> u64 {
         u64::from(self.capacity.core_slots().saturating_sub(self.free_cores)) + self.line_cores
     }
 
-    /// Whether the last task of its line must wait for others.
+    /// Whether the worker's copies and queued tasks need more cores than it offers, so that the last queued task must wait.
     pub(in crate::hub) fn is_overloaded(&self) -> bool {
         !self.line.is_empty() && self.taken_cores() > self.capacity.core_slots().into()
     }
 
-    /// The time that one core of this worker needs for `work`.
     pub(in crate::hub) fn compute_time(&self, work: Duration) -> Duration {
         self.capacity.takes(work)
     }
 
-    /// The time that this worker needs to receive the data.
     pub(in crate::hub) fn transfer_time(&self, bytes: u64) -> Duration {
         self.capacity.receives(bytes)
     }
 
-    /// The time until its current and waiting work is done, if spread evenly over its cores.
+    /// The time until the worker's running and queued work is done, if spread evenly over its cores.
     pub(in crate::hub) fn backlog_time(&self) -> Duration {
         Duration::from_nanos(
             self.compute_time(self.backlog + self.line_work).as_nanos()
@@ -114,7 +109,7 @@ impl Worker {
     }
 }
 
-/// With boxes, the keys lie close together, so that a search among many workers rarely waits for memory.
+/// The workers by identity. They are boxed, so that the keys lie close together and a search among many has few cache misses.
 pub(in crate::hub) type WorkerMap = OrderedMap<Identity, Box<Worker>>;
 
 /// All registered workers, by their identities and by their free capacity.
@@ -130,7 +125,6 @@ pub(in crate::hub) struct Workers {
     ranking: WorkerIndexes,
 }
 
-/// The order of a search for free capacity.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(in crate::hub) enum SearchOrder {
     /// In ascending order of free cores.
@@ -146,7 +140,7 @@ impl Workers {
         self.all.len()
     }
 
-    /// The number of workers with a free core.
+    /// The number of workers that have a free core and are not blacklisted.
     pub(in crate::hub) fn available_count(&self) -> usize {
         self.with_room.len()
     }
@@ -182,7 +176,7 @@ impl Workers {
         }
     }
 
-    /// Updates the index when the number of free cores of a worker changes.
+    /// Updates the indexes after a worker's number of free cores has changed from `before`.
     fn reindex_free_cores(&mut self, who: Identity, before: u32) {
         let Some(worker) = self.all.get(&who).filter(|worker| !worker.is_barred) else { return };
         let after = worker.free_cores;
@@ -205,14 +199,12 @@ impl Workers {
         self.all.get_mut(&who).map(|worker| worker.heard = at).is_some()
     }
 
-    /// Records a heartbeat of a worker.
     pub(in crate::hub) fn record_heartbeat(&mut self, who: Identity, at: Time, window: u32) {
         if let Some(worker) = self.all.get_mut(&who) {
             worker.rhythm.record_heartbeat(at, window);
         }
     }
 
-    /// Sets the time of the next check for a worker's silence.
     pub(in crate::hub) fn set_silence_check(&mut self, who: Identity, at: Time) {
         if let Some(worker) = self.all.get_mut(&who) {
             worker.listen_at = at;
@@ -282,8 +274,7 @@ impl Workers {
         self.reindex_free_cores(who, before);
     }
 
-    /// Adds a task to the line of a worker. Returns false, and changes nothing, if the worker is not
-    /// registered.
+    /// Adds a task to a worker's queue. Returns false, and changes nothing, if the worker is not registered.
     pub(in crate::hub) fn enqueue_at(&mut self, who: Identity, place: (Key, TaskId), spec: &Spec) -> bool {
         let Some(worker) = self.all.get_mut(&who) else { return false };
         worker.line.insert(place);
@@ -294,7 +285,6 @@ impl Workers {
         true
     }
 
-    /// Removes a task from the line of a worker.
     pub(in crate::hub) fn dequeue_at(&mut self, who: Identity, place: (Key, TaskId), spec: &Spec) {
         let Some(worker) = self.all.get_mut(&who).filter(|worker| worker.line.contains(&place)) else {
             return;
@@ -311,7 +301,7 @@ impl Workers {
         self.by_room.iter().rev().filter_map(|(_, who)| Some((*who, self.worker(*who)?)))
     }
 
-    /// The workers with room for these needs.
+    /// The workers with enough free capacity for these needs, in the given order.
     pub(in crate::hub) fn with_capacity_for(
         &self,
         needs: &Needs,
@@ -333,8 +323,7 @@ impl Workers {
         found.filter(|(_, worker)| worker.has_capacity_for(needs))
     }
 
-    /// The workers that could take a task with these needs, but have no room for it, in the order of their
-    /// identities, wrapping around.
+    /// The workers that could take a task with these needs, but lack the free capacity, in the order of their identities, wrapping around.
     pub(in crate::hub) fn without_capacity_for(
         &self,
         needs: &Needs,
@@ -371,7 +360,7 @@ impl Workers {
         self.ranking.nth_worker(rank, &self.all)
     }
 
-    /// Chooses the order of [`ranked`](Self::ranked).
+    /// Sets the score by which [`ranked`](Self::ranked) orders the workers.
     pub(in crate::hub) fn rank_by(&mut self, score: LoadScore) {
         self.ranking.rank_by(score, &self.all);
     }
@@ -384,7 +373,7 @@ impl Workers {
         self.ranking.draw_best_worker(score, &self.all, dice)
     }
 
-    /// The workers with one of these tags, if it is so rare that at most `limit` have it.
+    /// The workers that have the first of these tags that at most `limit` workers have. `None` if no tag is that rare.
     pub(in crate::hub) fn with_rare_tag(
         &mut self,
         tags: &[String],
@@ -399,17 +388,15 @@ impl Workers {
         self.ranking.ranked_workers()
     }
 
-    /// The highest identity of a worker with room, as a bound for a random start.
+    /// The highest identity of a worker with a free core, as a bound for a random start.
     pub(in crate::hub) fn highest_available_id(&self) -> Option<Identity> {
         self.with_room.last().copied()
     }
 
-    /// The highest identity of all workers.
     pub(in crate::hub) fn highest_id(&self) -> Option<Identity> {
         self.all.keys().next_back().copied()
     }
 
-    /// Whether the indexes match the workers.
     pub(in crate::hub) fn are_indexes_consistent(&self) -> bool {
         let open = || self.all.iter().filter(|(_, worker)| !worker.is_barred && worker.free_cores > 0);
         open().map(|(who, worker)| (worker.free_cores, *who)).collect::<OrderedSet<_>>() == self.by_room

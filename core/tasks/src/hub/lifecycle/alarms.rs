@@ -26,7 +26,7 @@ const ALARMS_PER_SWEEP: usize = 32;
 #[derive(Clone, Debug, Default)]
 pub(in crate::hub) struct TickProgress {
     /// The cache of [`Transition::has_eligible_worker`].
-    cache: OrderedMap<LaneId, bool>,
+    eligible_lanes: OrderedMap<LaneId, bool>,
     /// The unfinished cascade of the last timeout.
     cascade: Option<Cascade>,
 }
@@ -196,10 +196,10 @@ impl Transition<'_> {
             let Some(rest) = budget.checked_sub(1) else { return false };
             *budget = rest;
             self.state.alarms.remove(&(at, alarm));
-            tick.cascade = self.on_alarm(at, alarm, &mut tick.cache);
+            tick.cascade = self.on_alarm(at, alarm, &mut tick.eligible_lanes);
         }
         if self.queue_policy == QueuePolicy::Districloud {
-            self.fail_stale_tasks(&mut tick.cache);
+            self.fail_stale_tasks(&mut tick.eligible_lanes);
         }
         true
     }

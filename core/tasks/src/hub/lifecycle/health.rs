@@ -96,13 +96,9 @@ fn suspicion_timeout(mean: Duration, deviation: Duration, parameters: &Parameter
 }
 
 /// The time at which a worker counts as failed, if it stays silent after `heard`.
-pub(in crate::hub) fn failure_deadline(
-    heard: Time,
-    rhythm: &HeartbeatStats,
-    parameters: &Parameters,
-) -> Time {
+pub(in crate::hub) fn failure_deadline(heard: Time, stats: &HeartbeatStats, parameters: &Parameters) -> Time {
     heard
-        + match (parameters.health, rhythm.mean_and_deviation()) {
+        + match (parameters.health, stats.mean_and_deviation()) {
             (Health::Fixed, _) | (_, None) => parameters.silence,
             (Health::PhiAccrual, Some((mean, deviation))) => {
                 suspicion_timeout(mean, deviation, parameters).min(parameters.silence)

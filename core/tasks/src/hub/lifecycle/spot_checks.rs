@@ -19,20 +19,16 @@ const KNOWN_ANSWERS_MAX: usize = 32;
 const CHECKS_PER_REFERENCE: u32 = 32;
 const REFERENCE_WORK_MAX: Duration = Duration::from_secs(3600);
 /// The maximum number of spot-checks for the voters of a task that no other worker can take.
-const SPOT_CHECKS_MAX: u32 = 256;
+const CHECKS_MAX: u32 = 256;
 
 impl Transition<'_> {
     /// Starts a reference run of a task on the hub's own node, unless enough answers are known.
     pub(in crate::hub) fn start_reference_run(&mut self, id: TaskId) {
         let (hub, state) = (&self.rules.hub, &mut *self.state);
-        let has_enough =
+        let enough =
             state.known_answers.len() >= KNOWN_ANSWERS_MAX && state.checks_since < CHECKS_PER_REFERENCE;
         let Some(task) = state.tasks.get(&id) else { return };
-        if has_enough
-            || state.reference_run.is_some()
-            || task.checks >= SPOT_CHECKS_MAX
-            || !task.stage.is_ready()
-        {
+        if enough || state.reference_run.is_some() || task.checks >= CHECKS_MAX || !task.stage.is_ready() {
             return;
         }
         if task.spec.work > REFERENCE_WORK_MAX || task.spec.call.is_program() {
@@ -63,7 +59,7 @@ impl Transition<'_> {
             _ => {
                 // A task that the hub cannot compute is not tried again in this attempt.
                 if let Some(task) = task {
-                    task.checks = SPOT_CHECKS_MAX;
+                    task.checks = CHECKS_MAX;
                     self.maybe_stranded.insert(id);
                 }
                 return;
@@ -123,7 +119,7 @@ impl Transition<'_> {
     /// Gives spot-checks to the voters of a task, to decide it or expose a wrong answer. Returns false if that cannot help: nobody is left to ask.
     pub(in crate::hub) fn spot_check_voters(&mut self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
-        if !self.learns_from_checks(task) || task.checks >= SPOT_CHECKS_MAX {
+        if !self.learns_from_checks(task) || task.checks >= CHECKS_MAX {
             return false;
         }
         let voters: Vec<Identity> = task.votes.seats().map(|(who, _)| who).collect();
@@ -142,9 +138,9 @@ impl Transition<'_> {
         may_come || self.state.reference_run.is_some()
     }
 
-    /// Gives a voter of a task a spot-check, unless the task has reached [`SPOT_CHECKS_MAX`]. Returns whether it did.
+    /// Gives a voter of a task a spot-check, unless the task has reached [`CHECKS_MAX`]. Returns whether it did.
     pub(in crate::hub) fn spot_check_voter(&mut self, id: TaskId, who: Identity) -> bool {
-        let may = self.state.tasks.get(&id).is_some_and(|task| task.checks < SPOT_CHECKS_MAX);
+        let may = self.state.tasks.get(&id).is_some_and(|task| task.checks < CHECKS_MAX);
         let given = may && self.assign_spot_check(who, CoreClaim::Needed);
         if let Some(task) = self.state.tasks.get_mut(&id) {
             task.checks += u32::from(given);

@@ -91,7 +91,6 @@ impl Transition<'_> {
         self.state.work_on(id, lead)
     }
 
-    /// Frees the cores that a copy occupies on workers other than the one that computes it.
     pub(in crate::hub) fn free_lent_cores(&mut self, copy: CopyId) {
         let state = &mut *self.state;
         let Some(parts) = state.extras.parts.remove(&copy) else { return };

@@ -163,7 +163,6 @@ impl Hub {
 }
 
 impl Transition<'_> {
-    /// Marks a worker as one that may have further tasks to be sent ahead.
     pub(in crate::hub) fn mark_for_send_ahead(&mut self, who: Identity) {
         if self.rules.sends_ahead() {
             self.changed_worker_queues.insert(who);

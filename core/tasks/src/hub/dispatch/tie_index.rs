@@ -24,7 +24,6 @@ struct TrieNode {
     children: [u32; 2],
 }
 
-/// The lowest score among some workers, and the number of them that have it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 struct LowestScore {
     score: u64,

@@ -67,7 +67,6 @@ impl PartialEq for WorkerIndexes {
 impl Eq for WorkerIndexes {}
 
 impl WorkerIndexes {
-    /// Updates the indexes by load after a worker has joined, changed its load, or left.
     pub(in crate::hub) fn update_load(&mut self, who: Identity, worker: Option<&Worker>) {
         if let Some(overloaded) = &mut self.overloaded {
             _ = if worker.is_some_and(Worker::is_overloaded) {
@@ -124,7 +123,6 @@ impl WorkerIndexes {
         &self.tagged[tag]
     }
 
-    /// Draws a uniformly random worker among those with the lowest score.
     pub(in crate::hub) fn draw_best_worker(
         &mut self,
         score: LoadScore,

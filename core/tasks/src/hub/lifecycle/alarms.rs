@@ -22,7 +22,6 @@ const ALARMS_PER_TASK_OR_COPY: usize = 4;
 /// The number of timeouts that one sweep examines: more than an event adds on average.
 const ALARMS_PER_SWEEP: usize = 32;
 
-/// The progress of a tick, which handles the due timeouts in several steps.
 #[derive(Clone, Debug, Default)]
 pub(in crate::hub) struct TickProgress {
     /// The cache of [`Transition::has_eligible_worker`].

@@ -93,7 +93,6 @@ pub fn rerun(hub: &Hub, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rer
 }
 
 impl State {
-    /// A task, followed by the chain of tasks that ran it again.
     pub(in crate::hub) fn rerun_chain(&self, id: TaskId) -> impl Iterator<Item = TaskId> {
         std::iter::successors(Some(id), |id| self.trails.get(id)?.rerun)
     }

@@ -116,7 +116,7 @@ impl Transition<'_> {
         true
     }
 
-    /// Gives spot-checks to the voters of a task, to decide it or expose a wrong answer. Returns false if that cannot help: nobody is left to ask.
+    /// Spot-checks the voters of a task, to decide it or expose a wrong answer. Returns false if that cannot help: nobody is left to ask.
     pub(in crate::hub) fn spot_check_voters(&mut self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
         if !self.learns_from_checks(task) || task.checks >= CHECKS_MAX {

@@ -60,7 +60,6 @@ impl<'a> Submission<'a> {
     }
 }
 
-/// The next phase of a submission, which the hub may apply in several steps.
 #[derive(Clone, Debug)]
 pub(in crate::hub) enum SubmitPhase {
     Admit,

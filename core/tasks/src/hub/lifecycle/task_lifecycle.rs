@@ -43,7 +43,6 @@ impl Transition<'_> {
         }
     }
 
-    /// Sets the timeout for the next check whether any worker could take a task.
     pub(in crate::hub) fn set_patience_timeout(&mut self, id: TaskId) {
         if let Some(task) = self.state.tasks.get(&id) {
             let at = self.state.now + self.rules.hub.patience;

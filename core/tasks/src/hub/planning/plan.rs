@@ -59,7 +59,6 @@ pub(in crate::hub) struct PendingPlan {
 }
 
 impl PendingPlan {
-    /// The number of tasks and edges that one step plans.
     pub(in crate::hub) fn step_budget(&self) -> usize {
         (PLANNED_PER_STEP * WORKERS_PER_STEP).div_ceil(self.worker_ids.len().max(WORKERS_PER_STEP))
     }

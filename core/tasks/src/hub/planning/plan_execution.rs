@@ -214,7 +214,6 @@ impl Transition<'_> {
         still_applies
     }
 
-    /// Starts to follow the plan of a task that has become ready.
     pub(in crate::hub) fn follow_plan(&mut self, id: TaskId) {
         let Some(place) = self.state.tasks.get(&id).and_then(|task| task.place.as_ref()) else { return };
         let until = place.until;

@@ -393,7 +393,7 @@ impl Rules {
     /// The rules as an event for the log.
     #[must_use]
     pub fn event(&self) -> Event {
-        let hub = PolicyFactories::stored_parameters(self.factories.as_deref(), StoredValue::of(&self.hub));
+        let hub = PolicyFactories::to_stored(self.factories.as_deref(), StoredValue::of(&self.hub));
         let trust = StoredValue::of(&self.trust_parameters);
         Event::Rules { decisions: self.decisions, hub, trust }
     }

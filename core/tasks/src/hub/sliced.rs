@@ -79,7 +79,7 @@ impl SlicedEvent {
             ) {
                 rules.trust_policy(None).take_over(&mut hub.state.book);
                 if rules.tracks_incidents() && !hub.rules.tracks_incidents() {
-                    hub.state.drop_earlier_inputs();
+                    hub.state.drop_old_inputs();
                 }
                 if rules.tracks_orphaned_runs() && !hub.rules.tracks_orphaned_runs() {
                     hub.state.now = hub.state.now.max(at);

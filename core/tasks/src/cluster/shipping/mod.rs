@@ -17,7 +17,7 @@ use super::signal::{Cargo, Progress, Shipment, Signal, Terms, UploadTerms};
 use super::{Cluster, Config, Cx};
 use crate::hub::data::reports::DataReport;
 use crate::hub::data::sources::{DataId, DataSource, MissingData, OWN_RATE_TAG, Piece, ResolvedSources};
-use crate::hub::state::jobs::InputLocations;
+use crate::hub::state::jobs::InputHolders;
 use crate::hub::{Capacity, CopyId, Event, Hub, TaskId};
 use crate::trust::Identity;
 use origin::{Origin, Submission};
@@ -170,13 +170,13 @@ pub(super) fn assignment(hub: &Hub, copy: CopyId, me: NodeId, orders: &mut Order
 /// Makes this node the origin of a command that offloads tasks, unless it has one. Returns whether it does offload.
 pub(super) fn claim_origin(command: &mut Command, me: NodeId, is_from_hub: bool) -> bool {
     let Command::SubmitProfiled { tasks, profiles, .. } = command else { return false };
-    let Some(homes @ InputLocations { origin: Some(origin), .. }) =
-        InputLocations::from_profiles(profiles, tasks.len())
+    let Some(homes @ InputHolders { origin: Some(origin), .. }) =
+        InputHolders::from_profiles(profiles, tasks.len())
     else {
         return false;
     };
-    if origin == InputLocations::RECEIVER {
-        InputLocations { origin: Some(me), is_from_hub, ..homes }.append_to(profiles, tasks.len());
+    if origin == InputHolders::RECEIVER {
+        InputHolders { origin: Some(me), is_from_hub, ..homes }.append_to(profiles, tasks.len());
     }
     true
 }

@@ -117,7 +117,7 @@ impl Window {
     }
 
     /// Counts a pass in which no worker could take the task. Returns the number of such passes.
-    pub(in crate::hub) fn count_stale_pass(&mut self, task: TaskId) -> u32 {
+    pub(in crate::hub) fn mark_stale(&mut self, task: TaskId) -> u32 {
         self.active.get_mut(&task).map_or(0, |member| {
             member.stale = member.stale.saturating_add(1);
             member.stale

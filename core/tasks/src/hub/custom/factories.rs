@@ -84,10 +84,7 @@ impl PolicyFactories {
 
     /// The hub's parameters in their form for the log. With custom policies, they are the last item of a list: earlier releases would
     /// ignore a new key, but cannot read a list.
-    pub(in crate::hub) fn stored_parameters(
-        factories: Option<&Self>,
-        parameters: StoredValue,
-    ) -> StoredValue {
+    pub(in crate::hub) fn to_stored(factories: Option<&Self>, parameters: StoredValue) -> StoredValue {
         let mut items = Self::records(factories);
         if items.is_empty() {
             return parameters;
@@ -96,7 +93,7 @@ impl PolicyFactories {
         StoredValue::List(items)
     }
 
-    /// Extracts the hub's parameters from their [stored form](Self::stored_parameters). Returns `None` if that records other policies.
+    /// Extracts the hub's parameters from their [stored form](Self::to_stored). Returns `None` if that records other policies.
     pub(in crate::hub) fn parameters_in<'v>(
         factories: Option<&Self>,
         stored: &'v StoredValue,

@@ -24,7 +24,7 @@ impl Transition<'_> {
     pub(in crate::hub) fn custom_key(&mut self, id: TaskId) -> Option<Key> {
         self.custom.as_ref()?.queue.as_ref()?;
         let task = self.state.task_record(id)?;
-        self.ask_for_key(&task, 1)
+        self.call_key_policy(&task, 1)
     }
 
     /// The key that the custom queue policy gives a workflow of `count` tasks from `first` on, which `whole` sums up.
@@ -43,11 +43,11 @@ impl Transition<'_> {
             estimate: tasks.fold(Duration::ZERO, |sum, task| sum + task.estimate),
             ..self.state.task_record(first)?
         };
-        self.ask_for_key(&task, count)
+        self.call_key_policy(&task, count)
     }
 
     /// Calls the policy for the common key of `count` tasks from `task` on.
-    fn ask_for_key(&mut self, task: &Task, count: usize) -> Option<Key> {
+    fn call_key_policy(&mut self, task: &Task, count: usize) -> Option<Key> {
         let custom = self.custom.as_deref_mut()?;
         let instance = custom.queue.as_mut()?;
         let call = Call::new("key", self.state.now, task);
@@ -70,7 +70,7 @@ impl Transition<'_> {
                     && self
                         .state
                         .queue
-                        .nonempty_lanes()
+                        .busy_lanes()
                         .any(|(_, lane)| lane.queue.first().is_some_and(is_finite))
                 {
                     instance.illegal(call, MIXED_KEYS_ERROR);

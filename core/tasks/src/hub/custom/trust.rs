@@ -63,11 +63,9 @@ impl Transition<'_> {
                 call,
                 "the verdict needs 0 answers while none is pending, so the task would never end",
             ),
-            policy::Verdict::Need(missing) => bookkeeping_policy(self.rules).ask_beside(
-                &self.state.tasks.get(&id)?.votes,
-                votes.pending,
-                missing,
-            ),
+            policy::Verdict::Need(missing) => {
+                base_policy(self.rules).ask_beside(&self.state.tasks.get(&id)?.votes, votes.pending, missing)
+            }
             policy::Verdict::Accept { answer, confidence } => Verdict::Accept(
                 accepted_answer(&votes, answer, confidence).unwrap_or_else(|why| instance.illegal(call, why)),
             ),
@@ -81,7 +79,7 @@ impl Transition<'_> {
         // The policy is asked only if the worker may become a voter, and the worker becomes one only if the policy agrees.
         let mut seated = self.state.tasks.get(&id)?.votes.clone();
         let permitted =
-            bookkeeping_policy(self.rules).draw(&mut self.state.book, &mut seated, who, day, &mut self.dice);
+            base_policy(self.rules).draw(&mut self.state.book, &mut seated, who, day, &mut self.dice);
         if permitted != Draw::Work {
             return Some(permitted);
         }
@@ -112,8 +110,7 @@ impl Transition<'_> {
         let before: OrderedMap<Identity, Worker> =
             seats.map(|(who, _)| (who, state.worker_record(who, self.rules))).collect();
         let seats = &mut state.tasks.get_mut(&id)?.votes;
-        let judged =
-            bookkeeping_policy(self.rules).settle(&mut state.book, seats, accepted, &self.rules.comparator);
+        let judged = base_policy(self.rules).settle(&mut state.book, seats, accepted, &self.rules.comparator);
 
         let custom = self.custom.as_deref_mut()?;
         let instance = custom.trust.as_mut()?;
@@ -146,7 +143,7 @@ impl Transition<'_> {
         let call = Call::new("settle_check", self.state.now, &input);
         let change =
             instance.call(call, &mut self.dice, |policy, cx| policy.settle_check(&worker, is_right, cx));
-        bookkeeping_policy(self.rules).check(&mut self.state.book, who, is_right);
+        base_policy(self.rules).check(&mut self.state.book, who, is_right);
         let standing = self.state.book.change(who)?;
         apply_trust_change(change, standing, self.rules, instance, call);
         Some(standing.blacklisted)
@@ -172,7 +169,7 @@ impl Transition<'_> {
                 let lanes = self
                     .state
                     .queue
-                    .nonempty_lanes()
+                    .busy_lanes()
                     .filter(|(_, lane)| worker.has_capacity_for(&lane.shape.needs));
                 lanes.flat_map(|(_, lane)| lane.queue.iter()).any(|(_, id)| !self.state.is_voter(*who, *id))
             });
@@ -182,7 +179,7 @@ impl Transition<'_> {
     }
 }
 
-fn bookkeeping_policy(rules: &Rules) -> &Policy {
+fn base_policy(rules: &Rules) -> &Policy {
     rules.trust_policy(Some(Validation::None))
 }
 

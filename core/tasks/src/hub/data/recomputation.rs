@@ -10,7 +10,7 @@
 use seedbed_contract::Duration;
 use seedbed_contract::ordered::OrderedSet;
 
-use super::sources::{DataId, DataLocation};
+use super::sources::{DataId, Location};
 use crate::hub::builtin::queue::Requirements;
 use crate::hub::lifecycle::cascade::Cascade;
 use crate::hub::state::Task;
@@ -43,7 +43,7 @@ impl State {
         let pieces = self.pieces_of(id, Some(job));
         let certain =
             pieces.filter(|piece| !are_only_files_certain || matches!(piece.id, DataId::File { .. }));
-        let lost = certain.filter(|piece| matches!(self.locate(job, id, *piece, None), DataLocation::Lost));
+        let lost = certain.filter(|piece| matches!(self.locate(job, id, *piece, None), Location::Lost));
         lost.map(|piece| job.writer_of(piece.id)).collect()
     }
 
@@ -66,7 +66,7 @@ impl Hub {
 impl Transition<'_> {
     /// Checks all open tasks for lost data, if the current event has lost a worker. This runs at the end of the event, because a worker
     /// that restarts is lost only for a moment.
-    pub(in crate::hub) fn review_lost_data(&mut self) {
+    pub(in crate::hub) fn check_for_lost_data(&mut self) {
         if !std::mem::take(&mut self.state.catalogue.losses.has_new) {
             return;
         }
@@ -74,13 +74,13 @@ impl Transition<'_> {
         let of_jobs = catalogue.jobs.iter().flat_map(|(last, job)| (job.first.0..=last.0).map(TaskId));
         let tasks: Vec<TaskId> = catalogue.losses.recomputations.values().copied().chain(of_jobs).collect();
         for id in tasks {
-            self.await_data(id);
+            self.suspend_if_data_lost(id);
         }
     }
 
     /// Suspends a task if it needs lost data, or fails it if they cannot be recomputed. Returns whether it does either.
     #[inline]
-    pub(in crate::hub) fn await_data(&mut self, id: TaskId) -> bool {
+    pub(in crate::hub) fn suspend_if_data_lost(&mut self, id: TaskId) -> bool {
         let state = &*self.state;
         state.catalogue.losses.has_any
             && state.tasks.get(&id).is_some_and(|task| !task.stage.is_final())
@@ -133,7 +133,7 @@ impl Transition<'_> {
                 .tasks
                 .get_mut(&id)
                 .into_iter()
-                .for_each(|task| task.history.record_error(LOST_INPUT_REASON));
+                .for_each(|task| task.history.set_error(LOST_INPUT_REASON));
             self.run_cascade(Some(Cascade::give_up(id, TaskStage::Failed(TaskFailure::Unclaimed))));
         }
         for id in created {
@@ -191,7 +191,7 @@ impl Transition<'_> {
     }
 
     /// Resumes the tasks whose lost data have returned, and cancels the recomputations that are no longer needed.
-    pub(in crate::hub) fn review_recomputations(&mut self) {
+    pub(in crate::hub) fn resume_supplied_tasks(&mut self) {
         let readers: OrderedSet<TaskId> =
             self.state.catalogue.losses.awaited.iter().map(|(reader, _)| *reader).collect();
         for reader in readers {

@@ -9,7 +9,7 @@ use crate::trust::Identity;
 /// The prefix of the tag that says how often the disk of a worker was replaced. The hub removes the tag.
 pub(crate) const DISK_TAG: &str = "seedbed:replaced-disks:";
 /// The copy id that marks an [`Event::Dropped`] as a data report. No real copy has it.
-const REPORT_MARKER: CopyId = CopyId(u64::MAX - 1);
+const MARKER: CopyId = CopyId(u64::MAX - 1);
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) enum DataReport {
@@ -36,21 +36,18 @@ impl DataReport {
 
     /// Encodes the report as an [`Event::Dropped`] with pseudo copy ids, because [`Event`] is frozen.
     pub(crate) fn into_event(self, worker: Identity) -> Event {
-        Event::Dropped {
-            worker,
-            copies: [REPORT_MARKER].into_iter().chain(self.encode().map(CopyId)).collect(),
-        }
+        Event::Dropped { worker, copies: [MARKER].into_iter().chain(self.encode().map(CopyId)).collect() }
     }
 
     /// Decodes a report from the copy ids that [`into_event`](Self::into_event) has put into an event.
     pub(in crate::hub) fn from_copies(copies: &[CopyId]) -> Option<Self> {
         match *copies {
-            [REPORT_MARKER, CopyId(0), CopyId(job), CopyId(file)] => {
+            [MARKER, CopyId(0), CopyId(job), CopyId(file)] => {
                 Some(Self::Received { job: TaskId(job), file: file as u32 })
             }
-            [REPORT_MARKER, CopyId(1), copy, CopyId(at)] => Some(Self::Uploaded(copy, Time(at))),
-            [REPORT_MARKER, CopyId(2), copy, _] => Some(Self::Starved(copy)),
-            [REPORT_MARKER, CopyId(3), CopyId(count), _] => Some(Self::ReplacedDisks(count)),
+            [MARKER, CopyId(1), copy, CopyId(at)] => Some(Self::Uploaded(copy, Time(at))),
+            [MARKER, CopyId(2), copy, _] => Some(Self::Starved(copy)),
+            [MARKER, CopyId(3), CopyId(count), _] => Some(Self::ReplacedDisks(count)),
             _ => None,
         }
     }
@@ -61,7 +58,7 @@ impl Transition<'_> {
         match report {
             DataReport::Received { job, file } => {
                 self.state.catalogue.add_receiver(job, file, who);
-                self.review_recomputations();
+                self.resume_supplied_tasks();
             }
             DataReport::Uploaded(copy, at) => self.on_upload_done(copy, at),
             DataReport::Starved(copy) => self.on_missing_data(copy),

@@ -70,7 +70,7 @@ pub(crate) enum DataSource {
     Node(NodeId),
 }
 
-pub(super) enum DataLocation {
+pub(super) enum Location {
     AtHand,
     /// The piece must be fetched. This is the first of the nodes that have it.
     Remote(DataSource),
@@ -134,44 +134,44 @@ impl Hub {
                 None => self.locate_without_catalogue(piece, who),
             };
             match (location, piece.id) {
-                (DataLocation::AtHand, _) => {}
-                (DataLocation::Remote(source), _) => {
+                (Location::AtHand, _) => {}
+                (Location::Remote(source), _) => {
                     sourced.found.push((source, piece));
                     sourced.shortage.pieces.push(piece);
                 }
-                (DataLocation::Lost, DataId::Edge { from, .. }) if job.is_none() => {
+                (Location::Lost, DataId::Edge { from, .. }) if job.is_none() => {
                     if sourced.shortage.repeats.insert(from, state.work_on(from, who)).is_none() {
                         open.extend(state.pieces_of(from, None));
                     }
                 }
-                (DataLocation::Lost, _) => sourced.shortage.pieces.push(piece),
+                (Location::Lost, _) => sourced.shortage.pieces.push(piece),
             }
         }
         sourced
     }
 
     /// Locates a piece whose job is not in the catalogue: the input of a plain task, or any data in the logs of release 0.2.4.
-    fn locate_without_catalogue(&self, piece: Piece, who: Identity) -> DataLocation {
+    fn locate_without_catalogue(&self, piece: Piece, who: Identity) -> Location {
         match piece.id {
-            _ if piece.bytes == 0 => DataLocation::AtHand,
+            _ if piece.bytes == 0 => Location::AtHand,
             DataId::Input(task) => match self.state.source_of_input(task, who) {
-                DataSource::Node(holder) if holder == node(who) => DataLocation::AtHand,
-                source => DataLocation::Remote(source),
+                DataSource::Node(holder) if holder == node(who) => Location::AtHand,
+                source => Location::Remote(source),
             },
             DataId::Edge { from, .. } => {
                 // The hub stands in for a task that it has computed itself, or has forgotten.
                 let Some(first) = self.state.producer_of(from) else {
-                    return DataLocation::Remote(DataSource::Hub);
+                    return Location::Remote(DataSource::Hub);
                 };
                 let mut producers = [first].into_iter().chain(self.supporters(from).into_iter().flatten());
                 match producers.find(|producer| self.has_worker(*producer)) {
-                    Some(producer) if node(producer) == node(who) => DataLocation::AtHand,
-                    Some(producer) => DataLocation::Remote(DataSource::Node(node(producer))),
-                    None => DataLocation::Lost,
+                    Some(producer) if node(producer) == node(who) => Location::AtHand,
+                    Some(producer) => Location::Remote(DataSource::Node(node(producer))),
+                    None => Location::Lost,
                 }
             }
             DataId::Check(_) | DataId::Output { .. } | DataId::File { .. } => {
-                DataLocation::Remote(DataSource::Hub)
+                Location::Remote(DataSource::Hub)
             }
         }
     }
@@ -254,17 +254,17 @@ impl State {
         reader: TaskId,
         piece: Piece,
         who: Option<Identity>,
-    ) -> DataLocation {
+    ) -> Location {
         if piece.bytes == 0 {
-            return DataLocation::AtHand;
+            return Location::AtHand;
         }
         if matches!(piece.id, DataId::Check(_)) {
-            return DataLocation::Remote(DataSource::Hub);
+            return Location::Remote(DataSource::Hub);
         }
         let mut first = None;
         for holder in self.holders(job, reader, piece.id) {
             if who.is_some_and(|who| holder == who || holder == node(who).into()) {
-                return DataLocation::AtHand;
+                return Location::AtHand;
             }
             first = first.or_else(|| self.workers.worker(holder).map(|_| node(holder)));
         }
@@ -283,7 +283,7 @@ impl State {
                 origin.or(first).or_else(|| self.intact_holders_of(reader).next()).map(DataSource::Node)
             }
         };
-        source.map_or(DataLocation::Lost, DataLocation::Remote)
+        source.map_or(Location::Lost, Location::Remote)
     }
 
     /// The worker whose answer to a task was accepted, unless the hub computed it.
@@ -355,9 +355,9 @@ impl State {
     ) -> u64 {
         let bytes = pieces.map(|piece| {
             let from = match self.locate(job, id, piece, Some(who)) {
-                DataLocation::AtHand => return 0,
-                DataLocation::Remote(DataSource::Node(holder)) => holder,
-                DataLocation::Remote(DataSource::Hub) | DataLocation::Lost => node(Identity::HUB),
+                Location::AtHand => return 0,
+                Location::Remote(DataSource::Node(holder)) => holder,
+                Location::Remote(DataSource::Hub) | Location::Lost => node(Identity::HUB),
             };
             self.scale_by_rate(piece.bytes, (from, node(who)), who, rules)
         });

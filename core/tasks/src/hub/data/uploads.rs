@@ -67,7 +67,7 @@ impl Transition<'_> {
     }
 
     /// Whether a task is bound to a worker at once, despite late binding, so that its upload can begin.
-    pub(in crate::hub) fn binds_before_upload(&self, id: TaskId) -> bool {
+    pub(in crate::hub) fn binds_early(&self, id: TaskId) -> bool {
         self.can_queue_offloaded(id)
             && self.rules.hub.binding == Binding::Late
             && !self.has_batch_policy()
@@ -77,12 +77,12 @@ impl Transition<'_> {
             })
     }
 
-    pub(in crate::hub) fn bind_uploads(&mut self) {
+    pub(in crate::hub) fn bind_offloaded_tasks(&mut self) {
         if self.rules.hub.binding != Binding::Late {
             return;
         }
         let new = self.unassigned.iter().map(|(_, id)| *id);
-        for id in new.filter(|id| self.binds_before_upload(*id)).collect::<Vec<_>>() {
+        for id in new.filter(|id| self.binds_early(*id)).collect::<Vec<_>>() {
             self.place_task(id, None);
         }
         for who in self.available_workers.clone() {
@@ -101,7 +101,7 @@ impl Transition<'_> {
         let worker = self.state.workers.worker(to)?;
         let free_cores = u64::from(worker.capacity.core_slots()).saturating_sub(worker.taken_cores());
         let is_awaited =
-            || self.state.queue.nonempty_lanes().any(|(_, lane)| worker.could_take(&lane.shape.needs));
+            || self.state.queue.busy_lanes().any(|(_, lane)| worker.could_take(&lane.shape.needs));
         if free_cores == 0 || is_awaited() {
             return None;
         }
@@ -119,7 +119,7 @@ impl Transition<'_> {
                 && worker.could_take(needs)
                 && self.may_start(id, to)
                 && !task.is_promised_to(to)
-                && self.binds_before_upload(id))
+                && self.binds_early(id))
             {
                 return None;
             }

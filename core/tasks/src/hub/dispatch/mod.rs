@@ -82,8 +82,8 @@ impl Transition<'_> {
     pub(super) fn dispatch(&mut self, rounds: usize) -> bool {
         self.exclude_blacklisted();
         if self.rules.tracks_data() {
-            self.review_lost_data();
-            self.bind_uploads();
+            self.check_for_lost_data();
+            self.bind_offloaded_tasks();
         }
         if self.has_batch_policy() {
             self.dispatch_batch();
@@ -187,11 +187,8 @@ impl Transition<'_> {
             }
         }
         // These sub-queues fit a free worker, but only new tasks can use it.
-        let open = self
-            .state
-            .queue
-            .nonempty_lanes()
-            .filter(|(_, lane)| self.any_worker_fits(available_workers, lane));
+        let open =
+            self.state.queue.busy_lanes().filter(|(_, lane)| self.any_worker_fits(available_workers, lane));
         for id in open.map(|(id, _)| id).collect::<Vec<_>>() {
             self.state.queue.set_blocked(id, false);
             let given_up_at = cursors.get(&id).filter(|cursor| cursor.has_given_up()).and_then(|it| it.after);
@@ -229,7 +226,7 @@ impl Transition<'_> {
         if self.rules.hub.binding == Binding::Late && !available_workers.iter().any(idle) {
             return None;
         }
-        let nexts = self.state.queue.nonempty_lanes().filter_map(|(id, lane)| {
+        let nexts = self.state.queue.busy_lanes().filter_map(|(id, lane)| {
             let next = match cursors.get(&id) {
                 Some(cursor) if cursor.has_given_up() => None,
                 Some(QueueCursor { after: Some(after), .. }) => lane.queue.after(*after).next(),
@@ -285,11 +282,7 @@ impl Transition<'_> {
 
     /// Assigns a task to workers until it needs no more or none is left. `among` restricts the choice. Returns true if any worker got it.
     pub(super) fn place_task(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
-        if self.binds_before_upload(id) {
-            self.place_upload(id, None)
-        } else {
-            self.place_by_binding(id, among)
-        }
+        if self.binds_early(id) { self.place_upload(id, None) } else { self.place_by_binding(id, among) }
     }
 
     /// Places a task with push binding although the hub binds late, because its input must be uploaded to a known worker first.

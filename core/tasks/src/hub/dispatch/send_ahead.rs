@@ -183,7 +183,7 @@ impl Transition<'_> {
         if is_full && !self.rules.tracks_data() || state.lends_cores(who, worker) {
             return None;
         }
-        let id = state.next_unsent_task(who, worker, |id| self.binds_before_upload(id))?;
+        let id = state.next_unsent_task(who, worker, |id| self.binds_early(id))?;
         let is_offloaded = self.can_queue_offloaded(id);
         if is_offloaded && state.ahead.count_at(who) >= OFFLOADED_AHEAD_MAX {
             self.count_override(Override::CutShort, 1);
@@ -304,7 +304,7 @@ impl Transition<'_> {
         let nothing = CoreClaim::None.applied_to(&assignment.needs);
         let (needs, work) = (mem::replace(&mut assignment.needs, nothing), mem::take(&mut assignment.work));
         if needs.cores > 0 {
-            self.state.workers.free_capacity(assignment.worker, &needs, work);
+            self.state.workers.release_capacity(assignment.worker, &needs, work);
             self.available_workers.insert(assignment.worker);
         }
     }

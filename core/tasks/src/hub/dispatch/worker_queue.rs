@@ -83,7 +83,7 @@ impl Transition<'_> {
 
     /// Adds a task to a worker's queue. Returns false if the task needs no further worker, or this one cannot be bound.
     pub(in crate::hub) fn bind_to_worker(&mut self, id: TaskId, who: Identity) -> bool {
-        let (has_batch_policy, binds_before_upload) = (self.has_batch_policy(), self.binds_before_upload(id));
+        let (has_batch_policy, binds_early) = (self.has_batch_policy(), self.binds_early(id));
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return false };
         // A batch policy may have decided before a trial task began the worker's next quarantine.
@@ -93,7 +93,7 @@ impl Transition<'_> {
             return false;
         }
         let place = match self.rules.hub.binding {
-            Binding::Late if binds_before_upload => state.queue.next_arrival_key().while_uploading(),
+            Binding::Late if binds_early => state.queue.next_arrival_key().while_uploading(),
             Binding::Late if !has_batch_policy => task.key,
             Binding::Late | Binding::Push => state.queue.next_arrival_key(),
         };

@@ -105,7 +105,7 @@ impl Transition<'_> {
         self.notify_worker_joined(who);
         let absence = self.state.incidents.end_absence(who);
         self.recheck_tasks_needing(who);
-        self.review_recomputations();
+        self.resume_supplied_tasks();
         if absence.as_ref().is_some_and(|absence| absence.capacity.tags != capacity.tags) {
             // Tasks may have waited for a program that it no longer offers.
             self.mark_queue_for_review();
@@ -245,9 +245,7 @@ impl Transition<'_> {
     fn on_alarm(&mut self, at: Time, alarm: Alarm, cache: &mut OrderedMap<LaneId, bool>) -> Option<Cascade> {
         let renewed =
             if let Alarm::Lease(copy) = alarm { self.state.ahead.renewed.get(&copy).copied() } else { None };
-        if let Some(later) =
-            self.postponed_deadline(alarm).max(renewed).filter(|later| *later > self.state.now)
-        {
+        if let Some(later) = self.later_deadline(alarm).max(renewed).filter(|later| *later > self.state.now) {
             self.state.alarms.insert((later, alarm));
             return None;
         }
@@ -367,7 +365,7 @@ impl Transition<'_> {
         let queued: Vec<TaskId> = self.state.queue.window.queued().map(|(id, _)| id).collect();
         for id in queued {
             if !self.has_eligible_worker(id, cache)
-                && self.state.queue.window.count_stale_pass(id) >= STALE_PASSES_MAX
+                && self.state.queue.window.mark_stale(id) >= STALE_PASSES_MAX
             {
                 let cascade = self.fail_attempt(id, TaskFailure::Unclaimed);
                 self.run_cascade(cascade);

@@ -97,7 +97,7 @@ impl Transition<'_> {
         let is_program = task.spec.call.is_program();
         let mut kind = FailureKind::Ran;
         if let CopyOutcome::FailedWith(reason) = outcome {
-            task.history.record_error(reason);
+            task.history.set_error(reason);
             if is_program && let Some(failure) = Failure::of(reason) {
                 kind = failure.kind;
             }

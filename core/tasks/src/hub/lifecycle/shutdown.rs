@@ -59,7 +59,7 @@ impl Transition<'_> {
             None => format!("its workers have crashed or were lost in {losses} attempts"),
         };
         if let Some(task) = state.tasks.get_mut(&id) {
-            task.history.record_error(&reason);
+            task.history.set_error(&reason);
         }
     }
 }

@@ -15,7 +15,7 @@ use crate::hub::entry::{Event, Output, Reply, RequestError, Spec, TaskId, UserId
 use crate::hub::planning::plan::PendingPlan;
 use crate::hub::planning::workers::SubmittedTasks;
 use crate::hub::state::Task;
-use crate::hub::state::jobs::{InputLocations, KEEP_JOB_MARKER};
+use crate::hub::state::jobs::{InputHolders, KEEP_JOB_MARKER};
 use crate::hub::state::profile::Profile;
 
 impl Requirements {
@@ -116,7 +116,7 @@ impl Transition<'_> {
                     || command == KEEP_JOB_MARKER
                     || self.rules.topology.keeps_unsaved_jobs
                 {
-                    self.state.jobs.add(first, count, InputLocations::from_profiles(profiles, tasks.len()));
+                    self.state.jobs.add(first, count, InputHolders::from_profiles(profiles, tasks.len()));
                 }
                 let topology = &self.rules.topology;
                 let has_places = !edges.is_empty() || profiles.len() > tasks.len();

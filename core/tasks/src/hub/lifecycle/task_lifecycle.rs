@@ -37,7 +37,7 @@ impl Transition<'_> {
 
     pub(in crate::hub) fn start_attempt(&mut self, id: TaskId) {
         self.set_stage(id, TaskStage::Queued);
-        if !self.await_data(id) && !self.back_off_if_holders_absent(id) {
+        if !self.suspend_if_data_lost(id) && !self.back_off_if_holders_absent(id) {
             self.apply_verdict(id);
             self.set_patience_timeout(id);
         }
@@ -345,7 +345,7 @@ impl Transition<'_> {
             _ if self.rules.tracks_incidents() => return self.on_failure(&assignment, outcome),
             CopyOutcome::Failed | CopyOutcome::Stopped | CopyOutcome::FailedWith(_) => {
                 if let CopyOutcome::FailedWith(reason) = outcome {
-                    task.history.record_error(reason);
+                    task.history.set_error(reason);
                 }
                 self.rules.trust_policy(task.spec.validation).lapse(&mut state.book, &mut task.votes, worker);
                 // Another worker would most likely fail alike, and repeat the program's effects.

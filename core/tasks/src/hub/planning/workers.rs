@@ -16,7 +16,7 @@ use crate::dag::{
 use crate::hub::Transition;
 use crate::hub::dispatch::overrides::Override;
 use crate::hub::entry::{Needs, Spec};
-use crate::hub::state::jobs::InputLocations;
+use crate::hub::state::jobs::InputHolders;
 use crate::hub::state::profile::Profile;
 use crate::hub::state::workers::Worker;
 use crate::trust::{Fixed, Identity};
@@ -68,7 +68,7 @@ impl PlanWorkers<'_> {
         let is_equal = |one: &Worker, other: &Worker| {
             one.capacity.speed == other.capacity.speed && one.capacity.rate == other.capacity.rate
         };
-        let homes = InputLocations::from_profiles(submitted.profiles, submitted.tasks.len());
+        let homes = InputHolders::from_profiles(submitted.profiles, submitted.tasks.len());
         let row = |(at, spec): (usize, &Spec)| {
             let mut row = Vec::with_capacity(count);
             let profile = submitted.profiles.get(at).filter(|profile| !profile.times.is_empty());

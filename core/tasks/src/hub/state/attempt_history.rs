@@ -54,7 +54,7 @@ pub struct Run {
 impl Task {
     /// Whether the task is validated or cancelled, and its input is long enough to drop. No HTTP route returns an input, and before version
     /// 8 of the decisions only a failed task can run again.
-    fn has_needless_input(&self) -> bool {
+    fn has_droppable_input(&self) -> bool {
         matches!(self.stage, TaskStage::Validated(_) | TaskStage::Cancelled)
             && self.spec.call.argument.len() > KEPT_INPUT_BYTES_MAX
     }
@@ -87,7 +87,7 @@ impl State {
 
     /// Frees the input of a task that has ended, unless it is short or still needed. The values of a program stay.
     pub(in crate::hub) fn drop_input(&mut self, id: TaskId) {
-        if let Some(task) = self.tasks.get(&id).filter(|task| task.has_needless_input()) {
+        if let Some(task) = self.tasks.get(&id).filter(|task| task.has_droppable_input()) {
             self.attempt_history_mut(id).fingerprint = Some(stand_in(&task.spec.call.argument).into());
             self.clear_input(id);
         }
@@ -109,8 +109,8 @@ impl State {
     }
 
     /// Frees the inputs of tasks that ended before version 7 of the decisions. It keeps no fingerprints, which would take too long.
-    pub(in crate::hub) fn drop_earlier_inputs(&mut self) {
-        let ended = self.tasks.iter().filter(|(_, task)| task.load().has_needless_input()).map(|(id, _)| id);
+    pub(in crate::hub) fn drop_old_inputs(&mut self) {
+        let ended = self.tasks.iter().filter(|(_, task)| task.load().has_droppable_input()).map(|(id, _)| id);
         for id in ended.collect::<Vec<_>>() {
             self.clear_input(id);
         }

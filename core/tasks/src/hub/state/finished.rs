@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use crate::hub::entry::TaskId;
 
-const TASKS_PER_PAGE: usize = 1024;
+const PAGE_LEN: usize = 1024;
 
 /// The ids of finished tasks, oldest first, encoded as a list. Clones share its pages, because each checkpoint clones millions of ids.
 #[derive(Clone, Debug, Default, Deserialize, Eq)]
@@ -22,11 +22,11 @@ pub(in crate::hub) struct FinishedTasks {
 
 impl FinishedTasks {
     pub(in crate::hub) fn len(&self) -> usize {
-        self.pages.back().map_or(0, |last| (self.pages.len() - 1) * TASKS_PER_PAGE + last.len() - self.popped)
+        self.pages.back().map_or(0, |last| (self.pages.len() - 1) * PAGE_LEN + last.len() - self.popped)
     }
 
     pub(in crate::hub) fn push_back(&mut self, task: TaskId) {
-        match self.pages.back_mut().filter(|last| last.len() < TASKS_PER_PAGE) {
+        match self.pages.back_mut().filter(|last| last.len() < PAGE_LEN) {
             Some(last) => Arc::make_mut(last).push(task),
             None => self.pages.push_back(Arc::new(vec![task])),
         }
@@ -34,7 +34,7 @@ impl FinishedTasks {
 
     pub(in crate::hub) fn pop_front(&mut self) -> Option<TaskId> {
         let task = *self.pages.front()?.get(self.popped)?;
-        self.popped = (self.popped + 1) % TASKS_PER_PAGE;
+        self.popped = (self.popped + 1) % PAGE_LEN;
         if self.popped == 0 {
             self.pages.pop_front();
         }
@@ -43,7 +43,7 @@ impl FinishedTasks {
 
     pub(in crate::hub) fn iter_from(&self, count: usize) -> impl Iterator<Item = &TaskId> {
         let at = self.popped.saturating_add(count);
-        self.pages.iter().skip(at / TASKS_PER_PAGE).flat_map(|page| page.iter()).skip(at % TASKS_PER_PAGE)
+        self.pages.iter().skip(at / PAGE_LEN).flat_map(|page| page.iter()).skip(at % PAGE_LEN)
     }
 }
 
@@ -55,7 +55,7 @@ impl PartialEq for FinishedTasks {
 
 impl From<Vec<TaskId>> for FinishedTasks {
     fn from(tasks: Vec<TaskId>) -> Self {
-        Self { pages: tasks.chunks(TASKS_PER_PAGE).map(|page| Arc::new(page.to_vec())).collect(), popped: 0 }
+        Self { pages: tasks.chunks(PAGE_LEN).map(|page| Arc::new(page.to_vec())).collect(), popped: 0 }
     }
 }
 
@@ -75,15 +75,13 @@ mod tests {
     fn it_behaves_and_is_encoded_like_a_plain_queue() {
         let (mut queue, mut model, mut tasks) =
             (FinishedTasks::default(), VecDeque::new(), (0..).map(TaskId));
-        for (pushes, pops) in
-            [(3, 5), (TASKS_PER_PAGE - 3, TASKS_PER_PAGE), (3 * TASKS_PER_PAGE, 7), (9, TASKS_PER_PAGE)]
-        {
+        for (pushes, pops) in [(3, 5), (PAGE_LEN - 3, PAGE_LEN), (3 * PAGE_LEN, 7), (9, PAGE_LEN)] {
             for task in tasks.by_ref().take(pushes) {
                 queue.push_back(task);
                 model.push_back(task);
             }
             (0..pops).for_each(|_| assert_eq!(queue.pop_front(), model.pop_front()));
-            assert!(queue.iter_from(TASKS_PER_PAGE - 2).eq(model.iter().skip(TASKS_PER_PAGE - 2)));
+            assert!(queue.iter_from(PAGE_LEN - 2).eq(model.iter().skip(PAGE_LEN - 2)));
             let bytes = postcard::to_allocvec(&model).unwrap();
             assert_eq!(postcard::to_allocvec(&queue).unwrap(), bytes);
             assert_eq!(postcard::from_bytes::<FinishedTasks>(&bytes).unwrap(), queue);

@@ -44,7 +44,7 @@ impl TaskHistory {
         }
     }
 
-    pub(in crate::hub) fn record_error(&mut self, reason: &str) {
+    pub(in crate::hub) fn set_error(&mut self, reason: &str) {
         self.error = Some(reason[..reason.floor_char_boundary(REASON_BYTES_MAX)].into());
     }
 }

@@ -19,7 +19,7 @@ pub(crate) const KEEP_JOB_MARKER: CommandId = CommandId(u64::MAX);
 
 /// The nodes that store the inputs of a submission from the start, also called its homes. Without any, the inputs come from the hub.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct InputLocations {
+pub(crate) struct InputHolders {
     /// The node that has offloaded the tasks. It has their inputs, and gets their outputs.
     pub(crate) origin: Option<NodeId>,
     pub(crate) is_from_hub: bool,
@@ -27,7 +27,7 @@ pub(crate) struct InputLocations {
     pub(crate) holders: Arc<[NodeId]>,
 }
 
-impl InputLocations {
+impl InputHolders {
     /// A placeholder for the origin in a new command. The node that receives the command replaces it with itself.
     pub(crate) const RECEIVER: NodeId = NodeId(u32::MAX);
 
@@ -70,11 +70,11 @@ pub(super) struct Job {
     first: TaskId,
     /// The number of the job's tasks that the hub has not forgotten.
     remembered: u32,
-    homes: Option<InputLocations>,
+    homes: Option<InputHolders>,
 }
 
 impl Jobs {
-    pub(in crate::hub) fn add(&mut self, first: TaskId, count: u32, homes: Option<InputLocations>) {
+    pub(in crate::hub) fn add(&mut self, first: TaskId, count: u32, homes: Option<InputHolders>) {
         if count > 1 || count == 1 && homes.is_some() {
             self.0.insert(TaskId(first.0 + u64::from(count) - 1), Job { first, remembered: count, homes });
         }
@@ -129,7 +129,7 @@ impl Jobs {
     }
 
     pub(in crate::hub) fn tasks_needing(&self, who: Identity) -> Vec<TaskId> {
-        let has_worker = |homes: &InputLocations| {
+        let has_worker = |homes: &InputHolders| {
             homes.origin.map_or_else(|| homes.holders.contains(&node(who)), |it| it == node(who))
         };
         let jobs = self.0.iter().filter(|(_, job)| job.homes.as_ref().is_some_and(has_worker));

@@ -14,7 +14,7 @@ use super::Task;
 use super::packed_tasks::{MaybePacked, PackedTasks};
 use crate::hub::entry::TaskId;
 
-const TASKS_PER_PAGE: u64 = 128;
+const PAGE_LEN: u64 = 128;
 /// The number of finished pages that stay unpacked, because tasks that have just ended are still read.
 const UNPACKED_PAGES: usize = 2;
 
@@ -56,7 +56,7 @@ pub(in crate::hub) struct Tasks {
 }
 
 const fn page_and_offset(id: TaskId) -> (u64, usize) {
-    (id.0 / TASKS_PER_PAGE, (id.0 % TASKS_PER_PAGE) as usize)
+    (id.0 / PAGE_LEN, (id.0 % PAGE_LEN) as usize)
 }
 
 impl Tasks {
@@ -86,7 +86,7 @@ impl Tasks {
     pub(in crate::hub) fn insert(&mut self, id: TaskId, task: Task) {
         let (page, at) = page_and_offset(id);
         if self.pages.get(&page).is_none() {
-            self.pages.insert(page, Page::Plain((0..TASKS_PER_PAGE).map(|_| None).collect()));
+            self.pages.insert(page, Page::Plain((0..PAGE_LEN).map(|_| None).collect()));
         }
         let Some(page) = self.pages.get_mut(&page).map(Page::slots_mut) else { return };
         self.len += usize::from(page[at].is_none());
@@ -109,7 +109,7 @@ impl Tasks {
         let (number, _) = page_and_offset(id);
         let count = self.finished_counts.entry(number).or_default();
         *count += 1;
-        if *count < TASKS_PER_PAGE {
+        if *count < PAGE_LEN {
             return;
         }
         self.finished_counts.remove(&number);
@@ -127,9 +127,9 @@ impl Tasks {
 
     /// Removes the first thousand tasks or so. Returns whether none is left.
     pub(in crate::hub) fn free_some(&mut self) -> bool {
-        for _ in 0..1024 / TASKS_PER_PAGE {
+        for _ in 0..1024 / PAGE_LEN {
             let Some(first) = self.pages.first_key().copied() else { break };
-            let count = |page: Page| (0..TASKS_PER_PAGE as usize).filter_map(|at| page.stored(at)).count();
+            let count = |page: Page| (0..PAGE_LEN as usize).filter_map(|at| page.stored(at)).count();
             self.len -= self.pages.remove(&first).map_or(0, count);
         }
         self.pages.is_empty()
@@ -146,8 +146,8 @@ impl Tasks {
         let (first, at) = page_and_offset(from.start);
         self.pages.range(&first).flat_map(move |(number, page)| {
             let skipped = if *number == first { at } else { 0 };
-            (skipped..TASKS_PER_PAGE as usize)
-                .filter_map(move |at| Some((TaskId(number * TASKS_PER_PAGE + at as u64), page.stored(at)?)))
+            (skipped..PAGE_LEN as usize)
+                .filter_map(move |at| Some((TaskId(number * PAGE_LEN + at as u64), page.stored(at)?)))
         })
     }
 }

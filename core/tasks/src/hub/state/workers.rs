@@ -258,13 +258,13 @@ impl Workers {
     ) -> bool {
         let had_it = self.all.get_mut(&who).is_some_and(|worker| worker.copies.remove(&copy));
         if had_it {
-            self.free_capacity(who, needs, work);
+            self.release_capacity(who, needs, work);
         }
         had_it
     }
 
     /// Frees the capacity of a copy that stays with its worker.
-    pub(in crate::hub) fn free_capacity(&mut self, who: Identity, needs: &Needs, work: Duration) {
+    pub(in crate::hub) fn release_capacity(&mut self, who: Identity, needs: &Needs, work: Duration) {
         let Some(worker) = self.all.get_mut(&who) else { return };
         let before = worker.free_cores;
         worker.free_cores = worker.free_cores.saturating_add(needs.cores).min(worker.capacity.core_slots());

@@ -4,7 +4,7 @@ use seedbed_contract::{Dice, NodeId};
 
 use super::Load;
 use crate::cluster::Command;
-use crate::hub::state::jobs::InputLocations;
+use crate::hub::state::jobs::InputHolders;
 
 impl Load {
     pub(crate) const fn offloads(&self) -> bool {
@@ -29,8 +29,8 @@ impl Load {
         };
         let worker = |nth| NodeId(self.first_worker + nth);
         let holders = tasks.iter().flat_map(|_| self.draw_holders(self.workers, worker, dice)).collect();
-        InputLocations {
-            origin: self.offloads().then_some(InputLocations::RECEIVER),
+        InputHolders {
+            origin: self.offloads().then_some(InputHolders::RECEIVER),
             is_from_hub: false,
             holders,
         }
@@ -46,7 +46,7 @@ impl Load {
         dice: &mut Dice<'_>,
     ) {
         let Command::SubmitProfiled { tasks, profiles, .. } = command else { return };
-        let Some(mut homes) = InputLocations::from_profiles(profiles, tasks.len()) else { return };
+        let Some(mut homes) = InputHolders::from_profiles(profiles, tasks.len()) else { return };
         if homes.holders.iter().copied().all(is_member) {
             return;
         }

@@ -212,7 +212,6 @@ pub(crate) struct Topology {
     pub(crate) moves_data: bool,
     /// Whether transfers share the network's links, and files are tracked by name. Otherwise, data belong to edges, as in HEFT's model.
     pub(crate) has_named_files: bool,
-    /// The expected number of workers.
     pub(crate) workers: usize,
     /// Whether the hubs keep jobs that their checkpoints lack. Only for the replay of a recording of release 0.2.4, which did.
     pub(crate) keeps_unsaved_jobs: bool,

@@ -144,7 +144,7 @@ pub(in crate::hub) struct Lane {
     /// The number of unfinished tasks in the lane, queued or not.
     open: u32,
     pub(in crate::hub) queue: SharedSet<(Key, TaskId)>,
-    /// Whether no worker has free capacity for the tasks of this lane, so that a new one need not search.
+    /// Whether no worker has free capacity for the tasks of this sub-queue, so that a new one need not search.
     pub(in crate::hub) is_blocked: bool,
 }
 

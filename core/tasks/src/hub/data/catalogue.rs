@@ -58,7 +58,6 @@ pub(in crate::hub) struct DataLosses {
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 struct DiskReplacement {
-    /// The number of replacements so far.
     count: u64,
     /// The first task whose input the new disk can hold.
     first_task: TaskId,

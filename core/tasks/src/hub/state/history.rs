@@ -192,7 +192,7 @@ impl State {
         Ok(state)
     }
 
-    /// The wall clock; zero if it is unknown.
+    /// The current time by the wall clock; zero if it is unknown.
     pub(in crate::hub) fn wall_clock(&self) -> Time {
         if self.epoch == Time::ZERO { Time::ZERO } else { Time(self.epoch.0.saturating_add(self.now.0)) }
     }

@@ -20,7 +20,6 @@ pub(in crate::hub) struct WorkerIncidents {
     pub(in crate::hub) swept_to: Option<(Time, Alarm)>,
 }
 
-/// A lost worker that may return.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct AbsentWorker {
     pub(in crate::hub) since: Time,

@@ -144,7 +144,6 @@ impl Hub {
         TaskId(self.state.jobs.find(first).map_or(first, |(last, _)| last).0 + 1)
     }
 
-    /// The node that has offloaded a task.
     pub(crate) fn origin_of(&self, id: TaskId) -> Option<NodeId> {
         self.state.jobs.origin_of(id)
     }

@@ -69,7 +69,6 @@ pub struct State {
     pub(super) checks_since: u32,
     /// The finished tasks, in the order in which they ended.
     pub(super) done: FinishedTasks,
-    /// The number of unfinished tasks.
     pub(super) open: u32,
     /// The numbers of validated, failed and cancelled tasks, including forgotten ones.
     pub(super) ended: [u64; 3],
@@ -176,7 +175,6 @@ impl Task {
 /// The state of a copy at its worker. In all states but `Gone`, the copy occupies the worker.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) enum CopyState {
-    /// The copy runs under a lease.
     Live,
     /// The lease has expired. The answer still counts.
     Lapsed,
@@ -234,9 +232,7 @@ pub(super) struct ReferenceRun {
 /// A timeout of the hub.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub(super) enum Alarm {
-    /// The lease of a copy ends.
     Lease(CopyId),
-    /// A copy takes so long that it counts as a straggler.
     Straggler(CopyId),
     /// A worker was silent for too long, unless a message arrived in the meantime.
     Silence(Identity),
@@ -246,7 +242,6 @@ pub(super) enum Alarm {
     Plan(TaskId),
     /// Check whether any worker could take the task, if it is still in this attempt.
     Patience(TaskId, u32),
-    /// The reference run takes too long.
     ReferenceRun(CopyId),
     /// The delay that a custom node policy chose for a task is over.
     Reconsider(TaskId),

@@ -50,7 +50,6 @@ pub(in crate::hub) struct ProfileState {
 }
 
 impl ProfileState {
-    /// Whether a task may take its cores on several workers.
     pub(in crate::hub) fn spans(&self, id: TaskId) -> bool {
         self.profiles.get(&id).is_some_and(|profile| profile.spans)
     }

@@ -301,7 +301,6 @@ impl Workers {
         self.by_room.iter().rev().filter_map(|(_, who)| Some((*who, self.worker(*who)?)))
     }
 
-    /// The workers with enough free capacity for these needs, in the given order.
     pub(in crate::hub) fn with_capacity_for(
         &self,
         needs: &Needs,

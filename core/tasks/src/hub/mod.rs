@@ -1,50 +1,61 @@
 //! The hub: accepts tasks, assigns them to workers, and decides which of their answers to accept.
 //!
-//! It is a state machine that applies a log of [`Entry`]s. Two hubs that apply the same log are equal and have
-//! the same outputs. An entry holds the time at which it was written and one random number, so applying it
-//! needs nothing from the node. If the time goes backwards, the hub's clock stands still. All random draws of
-//! an entry are derived from its random number, with keys that are not secret. So the log stays small, no
-//! state of a random generator has to be stored, and nobody can predict a draw before the entry is written.
+//! | word | usual term |
+//! |:--|:--|
+//! | copy | an attempt of a task on one worker, under a lease |
+//! | seat | a worker's slot as a voter on a task's answer |
+//! | line | a worker's own queue of the tasks that are bound to it |
+//! | lane | a sub-queue of the hub's queue, for tasks with equal requirements |
+//! | room | free capacity: cores and memory |
+//! | rest | of a worker, its quarantine; of a task, the backoff before its next attempt |
+//! | stray | an orphaned run: a native program that may still run without a lease |
+//! | alarm | a timeout |
+//! | barred | blacklisted |
+//! | homes | the nodes that store a task's input from the start |
+//! | trail, setback | a task's attempt history, and its failures at one worker |
+//! | decisions | the version of the hub's behaviour, which the log records |
+//!
+//! The hub is a state machine that applies a log of [`Entry`]s. Two hubs that apply the same log are equal and have the same outputs. An
+//! entry holds the time at which it was written and one random number, so applying it needs nothing from the node. If the time goes
+//! backwards, the hub's clock stands still. All random draws of an entry are derived from its random number, with keys that are not secret.
+//! So the log stays small, no state of a random generator is stored, and nobody can predict a draw before the entry is written.
 //!
 //! # The life of a task
 //!
-//! The current state of a task is its [`TaskStage`], and every change of it is a notice. While the task can
-//! run, its validation policy says how many more workers it needs. The task waits for them in the queue.
-//! After each entry, the queue holds no task that a worker with room could take. So the hub only considers
-//! the changes of an entry: workers with new room, and new tasks. There are two exceptions, which last until
-//! the next check after `patience`: a worker whose daily quota is used up, and many tasks in a row that one
-//! worker has had, which delay the tasks behind them.
+//! The current state of a task is its [`TaskStage`], and every change of it is a notice. While the task can run, its validation policy says
+//! how many more workers it needs. The task waits for them in the queue. After each entry, the queue holds no task that a worker with free
+//! capacity could take. So the hub only considers the changes of an entry: newly freed capacity, and new tasks. There are two exceptions,
+//! which last until the next check after `patience`: a worker whose daily quota is used up, and many tasks in a row that one worker has
+//! had, which delay the tasks behind them.
 //!
-//! A copy is one worker's attempt at a task, under a lease. When the lease expires or the worker falls
-//! silent, only the lease ends. The seat in the votes stays, so the worker does not get the task again in
-//! this attempt, and its late answer is still compared. A copy occupies its worker until it is known to have
-//! stopped: by its result, by a heartbeat, or because the worker is lost. When an attempt fails, the task
-//! rests and starts again with new votes. Answers to the old attempt do not count in the new one.
-//! In `lifecycle`, `absent_workers` handles workers that return, `failures` and `quarantine` those that fail, and `exhausted_tasks` the tasks that all
-//! workers have had. `orphaned_runs` keeps the runs of a native program apart.
+//! When a copy's lease expires or its worker falls silent, only the lease ends. The worker remains a voter, so it does not get the task
+//! again in this attempt, and its late answer is still compared. A copy occupies its worker until it is known to have stopped: by its
+//! result, by a heartbeat, or because the worker is lost. When an attempt fails, the task backs off and starts again with new votes.
+//! Answers to the old attempt do not count in the new one.
 //!
 //! # The choice of a worker
 //!
-//! - *Late binding*: the hub binds a task when a worker has room, never before.
-//! - *Push*: the hub binds a task at once, and the task waits in that worker's `line`. It has no seat and no
-//!   lease there, so the loss of the worker does not use up an attempt. Node policies count the waiting tasks
-//!   as load. If no worker has room, the policies that compare fit choose the shortest wait. The tasks of a line are sent ahead.
-//! - *In order*: under `fifo` and `easy`, a waiting task keeps workers from later ones: see `in_order`. So the
-//!   queue may hold tasks that a worker with room could take.
-//! - *Planned*: `heft`, `cpop` and `peft` choose a worker for each task of a workflow: see `plan`.
+//! - *Late binding*: the hub binds a task when a worker has free capacity, never before.
+//! - *Push*: the hub binds a task at once, and the task waits in that `worker_queue`. It has no voter slot and no lease there, so the loss
+//!   of the worker does not use up an attempt. Node policies count the waiting tasks as load. If no worker has free capacity, the policies
+//!   that compare fit choose the shortest wait. `send_ahead` sends the waiting tasks to their worker in advance.
+//! - *In order*: under `fifo` and `easy`, a waiting task keeps workers from later ones: see `in_order`. So the queue may hold tasks that a
+//!   worker with free capacity could take.
+//! - *Planned*: `heft`, `cpop` and `peft` choose a worker for each task of a workflow: see `planning`.
 //! - *Batch*: a batch policy sees the whole queue, and replaces all of the above.
 //!
-//! Tasks with equal needs wait in one ordered lane of the `queue`, so the time of a decision grows with the
-//! number of different needs, not of tasks. `search` finds the worker for a task.
-//! A worker with room takes the first task of its line or of the lanes, whichever has the smaller key.
+//! Tasks with equal needs wait in one ordered sub-queue, so the time of a decision grows with the number of different needs, not of tasks.
+//! A worker with free capacity takes the first task of its own queue or of the sub-queues, whichever has the smaller key.
 //!
-//! ```text
-//! entry --> task_lifecycle (submit, cancel, answers, attempts) --> dispatch (rooms and tasks) --> outputs
-//!           alarms (leases, silence, rest, timeouts)         spot_checks (answers that the hub knows)
-//! ```
+//! # Map
 //!
-//! `audit` checks the invariants that must hold after each entry, and `invariants` asserts them in debug builds.
-//! `custom` calls the policies that users write. `data` follows the data of tasks in a simulation.
+//! An event passes from `on_event` in `sliced` through its handler in `lifecycle` to `dispatch`, where `search` finds a task's worker.
+//!
+//! - `lifecycle`: `submit` accepts and cancels tasks, `task_lifecycle` handles their attempts and answers, `alarms` the timeouts, and
+//!   `spot_checks` the answers that the hub knows. `absent_workers` handles workers that return, `failures` and `quarantine` those that
+//!   fail, and `exhausted_tasks` the tasks that all workers have had. `orphaned_runs` keeps the runs of a native program apart.
+//! - `builtin` has the node and queue policies, and `custom` calls those that users write. `data` tracks the data of simulated tasks.
+//! - `state`: `audit` checks the invariants that must hold after each entry, and `invariants` asserts them in debug builds.
 
 mod builtin;
 mod custom;

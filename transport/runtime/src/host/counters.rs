@@ -31,7 +31,7 @@ pub struct Counters {
     pub written: u64,
     /// Records and checkpoints that the disk had no room for.
     pub refused: u64,
-    /// Completed syncs of the log. Each made all writes durable that came before it.
+    /// Completed syncs of the log. Each made all writes durable that were applied before it began.
     pub syncs: u64,
     /// The durations of the completed syncs.
     pub sync_durations: Durations,
@@ -46,7 +46,7 @@ pub struct Counters {
 }
 
 impl Counters {
-    /// Returns the name and value of each count, for status pages and metrics.
+    /// Returns the name and value of each counter except the durations, for status pages and metrics.
     #[must_use]
     pub fn each(&self) -> [(&'static str, u64); 17] {
         [

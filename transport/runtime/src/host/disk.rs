@@ -223,7 +223,7 @@ impl LogWrite {
     }
 }
 
-/// The bytes that each queued write or blob task adds to the backlog, beyond its payload.
+/// The bytes that the backlog counts beyond the payload: for each write, record of a checkpoint, and blob task of the protocol.
 const WRITE_OVERHEAD: usize = 64;
 
 impl BlobTask {

@@ -258,7 +258,7 @@ impl<P: Protocol> Handle<P> {
         tokio::time::timeout(limit, answered).await.unwrap_or(Err(late))
     }
 
-    /// Sends a transfer command to the node, and waits for the reply unless the node itself stalls for `limit`.
+    /// Sends a transfer command to the node, and waits for the reply until the node stalls for `limit` or the overall timeout expires.
     pub(crate) async fn send_transfer(
         &self,
         limit: Duration,

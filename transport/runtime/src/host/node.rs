@@ -380,7 +380,7 @@ impl<P: Protocol> Node<P> {
     }
 
     /// Handles writes that the disk had no room for, and takes back all later ones. For each step among them, the protocol gets an
-    /// `Input::Full` with the step's first record.
+    /// `Input::Full` with the step's first refused record. Lazy records cause none.
     fn on_disk_full(&mut self, mut writes: Vec<LogWrite>) -> Result<(), ExitReason> {
         writes.append(&mut self.disk.resume_after_refusal());
         let unanswered = self.barrier.abort_pending();
@@ -459,7 +459,7 @@ impl<P: Protocol> Node<P> {
         self.apply_effects(number, moment.origin.is_some());
     }
 
-    /// Waits until all writes are durable, and sends the outputs that were held for them. The protocol gets no more inputs.
+    /// Waits until all writes are durable or have failed, and sends the outputs held for the durable ones. The protocol gets no inputs.
     async fn drain_writes(&mut self) {
         self.write_lazy_records(self.steps - 1);
         self.barrier.request_sync();

@@ -299,7 +299,7 @@ async fn dial_once<C: Carrier>(
     Ok(NewConnection { session, peer: Arc::clone(peer), hello, leftover, precedence })
 }
 
-/// Replaces the older connections of the lane, then carries frames until this one ends. Returns early if another takes precedence.
+/// Replaces the lane's older connections, then carries frames. Returns early if another connection or process has precedence.
 async fn run_connection<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Send + Unpin>(
     shared: &LinkState,
     opened: NewConnection<S>,

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 /// The first frame of a connection, in both directions.
 pub(super) const HELLO: u8 = KIND_LINK_MIN;
-/// A refusal with its reason, sent in answer to a hello. It is the last frame of its connection.
+/// A refusal with its reason, sent if the other end's first frame is unacceptable. It is the last frame of its connection.
 pub(super) const REFUSE: u8 = KIND_LINK_MIN + 1;
 /// A keepalive without a body.
 pub(super) const PING: u8 = KIND_LINK_MIN + 2;

@@ -46,7 +46,7 @@ pub enum Count {
     Overdrawn,
     /// Connections ended because a newer one replaced them.
     Replaced,
-    /// Connections ended because the peer's key was revoked or has expired.
+    /// Connections ended because the peer's key became invalid, for example by a revocation.
     Revoked,
     /// Connections ended because the node could not decode a message from the peer.
     HungUp,

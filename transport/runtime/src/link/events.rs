@@ -128,13 +128,13 @@ pub enum DisconnectReason {
     /// The peer accepted no data for too long.
     #[error("the other node accepted no data for too long")]
     Stalled,
-    /// The peer violated flow control: it exceeded its window or credits, or granted back more than was in use.
+    /// The peer violated flow control, for example by exceeding its window or credits, or by granting back more than was in use.
     #[error("the other node violated flow control")]
     Overdrawn,
     /// A newer connection with the peer replaced this one.
     #[error("replaced by a newer connection")]
     Replaced,
-    /// The key with which the peer authenticated was revoked or has expired.
+    /// The key with which the peer authenticated is not valid any more, for example because it was revoked.
     #[error("the key of the other node is no longer valid")]
     Revoked,
     /// The peer was removed.

@@ -23,7 +23,7 @@ pub(super) struct Outbox {
     queues: Mutex<Queues>,
     queued_bytes: AtomicUsize,
     is_open: AtomicBool,
-    /// Wakes the writer when there are frames, credits or other link frames to send.
+    /// Wakes the writer when it may have something to send: queued frames, credits or other link frames.
     pub(super) wake_writer: Notify,
 }
 

@@ -84,7 +84,7 @@ impl<S: Store> FaultyStore<S> {
 }
 
 impl<S: Store> Faults<S> {
-    /// Stalls the disk, so that no sync and no read or write of a blob finishes before `until`.
+    /// Stalls the disk, so that no sync and no read or write of a blob succeeds before `until`.
     pub fn stall(&self, until: Instant) {
         self.0.lock().stalled_until = Some(until);
     }

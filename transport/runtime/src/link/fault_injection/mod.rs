@@ -119,7 +119,7 @@ impl<L: Link, S: FaultPolicy> FaultyLink<L, S> {
         &self.link
     }
 
-    /// Waits until all of these peers are reachable. Inputs that arrive meanwhile are queued, and received afterwards.
+    /// Waits until all of these peers are reachable, the link closes or the delay queue is full. Inputs are queued meanwhile.
     pub async fn meet(&mut self, mut peers: BTreeSet<NodeId>) {
         while !peers.is_empty() && !self.is_closed && self.delayed.has_room() {
             match self.link.receive().await {

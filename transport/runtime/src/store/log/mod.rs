@@ -182,7 +182,7 @@ impl Log {
         Ok(OpenedStore { store, log, life })
     }
 
-    /// Reads all of a store that nobody has open, and returns the problems that it finds. It changes nothing.
+    /// Reads all of a store that nobody has open, and returns the problems that it finds. It only creates the lock file, if missing.
     ///
     /// # Errors
     /// If the store is in use or there is none.
@@ -198,7 +198,7 @@ impl Log {
         Ok(problems)
     }
 
-    /// Reads the records of a store that nobody has open, oldest first. It changes nothing, and begins no life.
+    /// Reads the records of a store that nobody has open, oldest first. It changes no data, and begins no life.
     ///
     /// # Errors
     /// If the store is damaged or in use, or there is none.

@@ -45,7 +45,7 @@ pub(super) fn open_direct(dir: &Path, number: u32) -> io::Result<File> {
     Ok(rustix::fs::open(path(dir, number), flags, Mode::empty())?.into())
 }
 
-/// Always fails, because on other systems than Linux all writes go through the page cache.
+/// Always fails, because on systems other than Linux, all writes go through the page cache.
 #[cfg(not(target_os = "linux"))]
 pub(super) fn open_direct(_: &Path, _: u32) -> io::Result<File> {
     Err(io::ErrorKind::Unsupported.into())
@@ -111,7 +111,7 @@ impl Extent {
         }
     }
 
-    /// Does nothing, because other systems than Linux free the blocks only with the segment.
+    /// Does nothing, because systems other than Linux free the blocks only with the segment.
     #[cfg(not(target_os = "linux"))]
     pub(super) fn punch_hole(self, _: &File) -> io::Result<()> {
         Ok(())

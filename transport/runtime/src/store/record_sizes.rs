@@ -8,21 +8,21 @@ use seedbed_contract::Tag;
 #[derive(Clone, Debug, Default)]
 pub(super) struct RecordSizes {
     pub(super) total: u64,
-    of: BTreeMap<Tag, u64>,
+    by_tag: BTreeMap<Tag, u64>,
 }
 
 impl RecordSizes {
     pub(super) fn add(&mut self, tag: Tag, size: u64) {
         self.total += size;
-        *self.of.entry(tag).or_default() += size;
+        *self.by_tag.entry(tag).or_default() += size;
     }
 
     pub(super) fn tag_size(&self, tag: Tag) -> u64 {
-        self.of.get(&tag).copied().unwrap_or_default()
+        self.by_tag.get(&tag).copied().unwrap_or_default()
     }
 
     pub(super) fn clear(&mut self, tag: Tag) {
-        self.total -= self.of.remove(&tag).unwrap_or_default();
+        self.total -= self.by_tag.remove(&tag).unwrap_or_default();
     }
 }
 

@@ -285,7 +285,7 @@ impl Log {
     /// Compacts the synced log, unless it is enough to remove old segments.
     fn trim_or_compact(&mut self) -> Result<(), StoreError> {
         // If entries were rolled back, the records that they replaced are still live.
-        while self.is_mostly_garbage() && !self.writer.is_short && self.prefix.next_cut().is_some() {
+        while self.is_mostly_garbage() && !self.writer.has_rolled_back && self.prefix.next_cut().is_some() {
             self.trim_dead_prefix()?;
         }
         if self.is_mostly_garbage() { self.compact() } else { Ok(()) }

@@ -21,7 +21,7 @@ pub(super) struct Writer {
     segment: Segment,
     /// The offset in the segment at which the buffered entries will be written.
     end: u64,
-    waiting: Vec<u8>,
+    buffer: Vec<u8>,
     /// The sequence number of the next entry.
     next: u64,
     /// The sequence number up to which entries are durable.
@@ -31,9 +31,9 @@ pub(super) struct Writer {
     /// The values of `end` and `used` at the last sync.
     durable: (u64, u64),
     /// The offset up to which the segment may hold entries that were rolled back because the disk was full, or 0.
-    given_up: u64,
+    rolled_back_end: u64,
     /// Whether a full disk has caused a rollback since the last call of `take_rolled_back`.
-    pub(super) is_short: bool,
+    pub(super) has_rolled_back: bool,
 }
 
 impl Writer {
@@ -77,13 +77,13 @@ impl Writer {
             length,
             segment,
             end,
-            waiting: Vec::new(),
+            buffer: Vec::new(),
             next,
             synced,
             used: 0,
             durable: (end, 0),
-            given_up: 0,
-            is_short: false,
+            rolled_back_end: 0,
+            has_rolled_back: false,
         }
     }
 
@@ -97,7 +97,7 @@ impl Writer {
 
     /// Whether an entry with a payload of this length, and a sync mark after it, fit into the open segment.
     pub(super) fn fits(&self, payload: usize) -> bool {
-        let needed = self.waiting.len() as u64 + entry::padded_size(payload) + entry::padded_size(0);
+        let needed = self.buffer.len() as u64 + entry::padded_size(payload) + entry::padded_size(0);
         self.end + needed <= self.segment.length
     }
 
@@ -105,15 +105,15 @@ impl Writer {
     pub(super) fn push(&mut self, tag: Tag, kind: EntryKind, payload: &[u8]) -> Result<(), StoreError> {
         debug_assert!(self.fits(payload.len()));
         let entry = Entry { sequence: self.next, synced: self.synced, tag, kind, payload };
-        entry.encode(self.segment.salt, &mut self.waiting);
+        entry.encode(self.segment.salt, &mut self.buffer);
         self.next += 1;
         self.used += entry.size();
-        if self.waiting.len() > WRITE_MAX { self.flush() } else { Ok(()) }
+        if self.buffer.len() > WRITE_MAX { self.flush() } else { Ok(()) }
     }
 
     /// Returns once all entries are durable.
     pub(super) fn sync(&mut self) -> Result<(), StoreError> {
-        if self.synced + 1 == self.next && self.given_up == 0 {
+        if self.synced + 1 == self.next && self.rolled_back_end == 0 {
             return Ok(());
         }
         self.flush()?;
@@ -131,11 +131,11 @@ impl Writer {
     /// be read after a crash, as after any crash before their sync.
     fn roll_back_if_full(&mut self, error: &StoreError) {
         if matches!(error, StoreError::Full) {
-            self.given_up = self.given_up.max(self.end + self.waiting.len() as u64);
-            self.waiting.clear();
+            self.rolled_back_end = self.rolled_back_end.max(self.end + self.buffer.len() as u64);
+            self.buffer.clear();
             (self.end, self.used) = self.durable;
             self.next = self.synced + 1;
-            self.is_short = true;
+            self.has_rolled_back = true;
         }
     }
 
@@ -146,7 +146,7 @@ impl Writer {
     }
 
     pub(super) fn take_rolled_back(&mut self) -> bool {
-        std::mem::take(&mut self.is_short)
+        std::mem::take(&mut self.has_rolled_back)
     }
 
     /// Writes a mark after the last entry which says that it is durable, so that damage to it is not mistaken for a torn end. The mark is
@@ -171,30 +171,30 @@ impl Writer {
 
     /// Continues in a new segment. All entries of the current one must be durable.
     pub(super) fn switch_segment(&mut self, segment: Segment) {
-        debug_assert!(self.waiting.is_empty() && self.synced + 1 == self.next);
+        debug_assert!(self.buffer.is_empty() && self.synced + 1 == self.next);
         self.segment = segment;
         self.end = ENTRIES_OFFSET;
         self.durable = (self.end, self.used);
-        self.given_up = 0;
+        self.rolled_back_end = 0;
     }
 
     /// Hands the buffered entries to the operating system, which may write them to the disk in any order.
     pub(super) fn flush(&mut self) -> Result<(), StoreError> {
-        let written = self.erase_rolled_back().and_then(|()| self.segment.write(&self.waiting, self.end));
+        let written = self.erase_rolled_back().and_then(|()| self.segment.write(&self.buffer, self.end));
         written.inspect_err(|error| self.roll_back_if_full(error))?;
-        self.end += self.waiting.len() as u64;
-        self.waiting.clear();
+        self.end += self.buffer.len() as u64;
+        self.buffer.clear();
         Ok(())
     }
 
     /// Writes zeros over the entries that were rolled back, so that no crash leaves some of them behind new ones.
     fn erase_rolled_back(&mut self) -> Result<(), StoreError> {
-        let end = self.given_up.min(self.segment.length);
+        let end = self.rolled_back_end.min(self.segment.length);
         if let Some(length) = end.checked_sub(self.end).filter(|length| *length > 0) {
             self.segment.write(&vec![0; length as usize], self.end)?;
             self.segment.sync()?;
         }
-        self.given_up = 0;
+        self.rolled_back_end = 0;
         Ok(())
     }
 }

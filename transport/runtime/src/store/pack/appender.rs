@@ -23,7 +23,7 @@ pub(super) struct Appender {
     file: File,
     /// The same file for direct I/O, if it is preallocated and its file system allows that.
     direct: Option<File>,
-    run: DirectBuffer,
+    pending: DirectBuffer,
     /// The slot and offset at which the next blob goes.
     pub(super) next: Extent,
 }
@@ -62,7 +62,7 @@ impl Appender {
         // Without preallocation, each write must tell at once whether there is room.
         let direct = is_preallocated.then(|| segment::open_direct(dir, number).ok()).flatten();
         let next = Extent { segment: number, slot: 0, offset: TABLE_SIZE, length: 0 };
-        Ok(Self { file, direct, run: DirectBuffer::new(), next })
+        Ok(Self { file, direct, pending: DirectBuffer::new(), next })
     }
 
     pub(super) const fn has_room(&self, length: u32) -> bool {
@@ -74,12 +74,12 @@ impl Appender {
         let bytes = blob.bytes().unwrap_or_default();
         let extent = Extent { length: bytes.len() as u32, ..self.next };
         if caching == CacheMode::Bypass && self.direct.is_some() && bytes.len() <= DIRECT_IO_MAX {
-            if !self.run.is_continued_by(extent) {
+            if !self.pending.is_continued_by(extent) {
                 self.flush()?;
-                self.run.offset = extent.offset;
+                self.pending.offset = extent.offset;
             }
             extent.write_slot(&self.file, blob.id())?;
-            let DirectBuffer { buffer, start, offset } = &mut self.run;
+            let DirectBuffer { buffer, start, offset } = &mut self.pending;
             buffer.extend_from_slice(bytes);
             buffer.resize(*start + (extent.end() - *offset) as usize, 0);
         } else {
@@ -91,14 +91,14 @@ impl Appender {
 
     /// Writes the buffered blobs. After an error, they stay in the buffer, so the next sync writes them or fails.
     fn flush(&mut self) -> io::Result<()> {
-        let write = |file: &File| file.write_all_at(self.run.bytes(), self.run.offset.into());
+        let write = |file: &File| file.write_all_at(self.pending.bytes(), self.pending.offset.into());
         // Some file systems open a file for direct I/O, and then refuse the writes.
         self.direct.take_if(|direct| write(direct).is_err());
         if self.direct.is_none() {
             write(&self.file)?;
         }
-        self.run.offset += self.run.bytes().len() as u32;
-        self.run.buffer.truncate(self.run.start);
+        self.pending.offset += self.pending.bytes().len() as u32;
+        self.pending.buffer.truncate(self.pending.start);
         note_progress();
         Ok(())
     }

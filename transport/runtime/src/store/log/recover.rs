@@ -118,7 +118,7 @@ fn unsynced_entries(bytes: &[u8], end: usize, salt: u64, synced: u64) -> (u64, V
     (first as u64, bytes[first..end].to_vec())
 }
 
-/// Returns the offsets of intact entries beyond the log's end, except sync marks. Fails if any entry there shows that entry `next` was durable.
+/// Returns the offsets of intact entries beyond the log's end, except sync marks. Fails if any shows that entry `next` was durable.
 fn stale_entries(
     path: &Path,
     bytes: &[u8],

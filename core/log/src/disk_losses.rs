@@ -20,7 +20,7 @@ pub(super) struct DiskLosses {
     /// The initial members, the only ones that a node with an empty disk knows.
     founders: Membership,
     /// The nodes that have lost data, and have not stored as much again.
-    lagging: OrderedMap<NodeId, DataLoss>,
+    unrepaired: OrderedMap<NodeId, DataLoss>,
     /// Whether an old copy of a disk or a second log has forked the history. Raft guarantees nothing across a fork.
     is_forked: bool,
     /// The checks whose violations the fork has excused.
@@ -48,14 +48,13 @@ struct DataLoss {
     is_total: bool,
     /// Whether the node has taken part without having heard of a log.
     is_founder: bool,
-    /// When the node rejoined the group.
-    back_at: Option<Time>,
+    rejoined_at: Option<Time>,
 }
 
 impl DataLoss {
     /// Whether the node may contradict its earlier votes or acknowledgements without a fault of the protocol.
     fn is_excused(&self, now: Time) -> bool {
-        let has_waited = self.back_at.is_some_and(|back_at| now.since(back_at) >= VOTE_FLOOR_DURATION);
+        let has_waited = self.rejoined_at.is_some_and(|at| now.since(at) >= VOTE_FLOOR_DURATION);
         self.is_old_copy && (self.is_disturbed || has_waited) || self.is_founder && self.is_among_empty
     }
 }
@@ -67,7 +66,7 @@ impl DiskLosses {
             disks,
             founders: members.clone(),
             members,
-            lagging: OrderedMap::new(),
+            unrepaired: OrderedMap::new(),
             is_forked: false,
             excused: OrderedSet::new(),
             has_founded_second_log: false,
@@ -78,7 +77,7 @@ impl DiskLosses {
     pub(super) fn excuse_if_forked(&mut self, check: &'static str, now: Time) -> bool {
         // A holder of the first log may return at any time.
         self.is_forked |= self.has_founded_second_log;
-        self.is_forked |= self.lagging.values().any(|loss| loss.is_excused(now));
+        self.is_forked |= self.unrepaired.values().any(|loss| loss.is_excused(now));
         if self.is_forked {
             self.excused.insert(check);
         }
@@ -100,7 +99,7 @@ impl DiskLosses {
 
     /// Whether a leader may still count on entries that this node has lost.
     pub(super) fn has_unrepaired_loss(&self, node: NodeId) -> bool {
-        self.lagging.contains_key(&node)
+        self.unrepaired.contains_key(&node)
     }
 
     pub(super) fn set_members(&mut self, members: &Membership) {
@@ -117,8 +116,8 @@ impl DiskLosses {
         let safe_term =
             |loss: &DataLoss| loss.before.term + u64::from(loss.is_founder && loss.is_among_empty);
         let has_all = |loss: &DataLoss| disk.last >= loss.before.last && disk.term >= safe_term(loss);
-        if self.lagging.get(&node).is_some_and(has_all) {
-            self.lagging.remove(&node);
+        if self.unrepaired.get(&node).is_some_and(has_all) {
+            self.unrepaired.remove(&node);
         }
     }
 
@@ -129,7 +128,7 @@ impl DiskLosses {
             let Some(disk) = self.disks.get_mut(other.0 as usize) else { continue };
             let mut before = std::mem::take(disk);
             let mut is_total = self.members.electorate().ids().iter().all(|voter| view.lost_data(*voter));
-            if let Some(earlier) = self.lagging.get(&other) {
+            if let Some(earlier) = self.unrepaired.get(&other) {
                 is_total |= earlier.is_total;
                 before = DurableState {
                     last: before.last.max(earlier.before.last),
@@ -144,9 +143,9 @@ impl DiskLosses {
                 is_among_empty: false,
                 is_total,
                 is_founder: false,
-                back_at: None,
+                rejoined_at: None,
             };
-            self.lagging.insert(other, loss);
+            self.unrepaired.insert(other, loss);
         }
         let is_well = |other: NodeId| {
             let takes_part =
@@ -159,31 +158,31 @@ impl DiskLosses {
         let is_empty =
             |voter: NodeId| self.disks.get(voter.0 as usize).is_none_or(|disk| disk.last.index == 0);
         if [&self.members, &self.founders].iter().any(|members| members.electorate().is_quorum(is_empty)) {
-            self.lagging.values_mut().for_each(|loss| loss.is_among_empty = true);
+            self.unrepaired.values_mut().for_each(|loss| loss.is_among_empty = true);
         }
     }
 
     /// Records that the node `stopped` has stopped or, with `None`, that links have changed. Either may disturb a rejoin.
     pub(super) fn on_node_or_link_fault(&mut self, stopped: Option<NodeId>) {
         let is_voter = stopped.is_none_or(|stopped| self.members.is_voter(stopped));
-        for (node, loss) in self.lagging.iter_mut() {
+        for (node, loss) in self.unrepaired.iter_mut() {
             // A node that stops itself forgets what the others have told it, and asks them again.
             if Some(*node) == stopped {
-                loss.is_disturbed |= loss.back_at.is_some();
+                loss.is_disturbed |= loss.rejoined_at.is_some();
             } else {
-                loss.is_disturbed |= is_voter && loss.back_at.is_none();
+                loss.is_disturbed |= is_voter && loss.rejoined_at.is_none();
             }
         }
     }
 
     pub(super) fn on_rejoined(&mut self, node: NodeId, has_seen_log: bool, now: Time) {
-        if let Some(loss) = self.lagging.get_mut(&node) {
+        if let Some(loss) = self.unrepaired.get_mut(&node) {
             loss.is_founder |= !has_seen_log;
             // The probe may not know yet of the entries that a leader has stored.
             let had_log = self.disks.iter().chain([&loss.before]).any(|disk| disk.term > 0);
             self.has_founded_second_log |=
                 had_log && loss.is_founder && loss.is_among_empty && !loss.is_old_copy && !loss.is_total;
-            loss.back_at.get_or_insert(now);
+            loss.rejoined_at.get_or_insert(now);
         }
     }
 

@@ -93,15 +93,15 @@ pub struct GroupProbe<M: Machine> {
     /// The terms of committed entries, by index, each with the term of the node that was the first to commit it.
     committed: OrderedMap<u64, (u64, u64)>,
     /// The hash of the state at each checkpoint, by its index, with the node that was the first to save it.
-    states: OrderedMap<u64, (NodeId, [u8; 32])>,
+    state_hashes: OrderedMap<u64, (NodeId, [u8; 32])>,
     /// The highest index that an answer to a client has named.
     acknowledged: u64,
     /// The highest index that was ever committed. Its entry may have been lost with all its disks.
     ever_committed: u64,
     /// The largest offset that any node adds to an index to get the version in an answer.
-    offset: u64,
+    version_offset: u64,
     pub(super) losses: DiskLosses,
-    /// For each node, the last entry that it knows as committed since its start.
+    /// For each node, the last entry that it knows to be committed, and so must keep.
     known_commits: Vec<Option<KnownCommit<M::Entry>>>,
     /// For each node, the commit that it must still know after a restart.
     commit_notes: Vec<CommitNotes<M::Entry>>,
@@ -258,10 +258,10 @@ impl<M: Machine> GroupProbe<M> {
             votes: OrderedMap::new(),
             entries: OrderedMap::new(),
             committed: OrderedMap::new(),
-            states: OrderedMap::new(),
+            state_hashes: OrderedMap::new(),
             acknowledged: 0,
             ever_committed: 0,
-            offset: 0,
+            version_offset: 0,
             losses: DiskLosses::new(nodes, Membership::of(config.voters.iter().copied())),
             known_commits: vec![None; nodes as usize],
             commit_notes: vec![CommitNotes { durable: None, in_flight: None }; nodes as usize],
@@ -538,7 +538,8 @@ impl<M: Machine> GroupProbe<M> {
             self.unjudged.insert("nothing-lost", "faults have destroyed all copies of a committed entry");
             self.acknowledged = self.acknowledged.min(index - 1);
         }
-        self.states.retain(|index, _| self.committed.last_key_value().is_some_and(|(last, _)| index <= last));
+        self.state_hashes
+            .retain(|index, _| self.committed.last_key_value().is_some_and(|(last, _)| index <= last));
         let latest = self.losses.latest_term();
         self.leaders.retain(|term, _| *term <= latest);
         self.votes.retain(|(term, _), _| *term <= latest);
@@ -578,7 +579,7 @@ impl<M: Machine> GroupProbe<M> {
     fn check_log(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
         let Some(state) = view.state(node) else { return };
         let Some(&seen) = self.nodes.get(node.0 as usize) else { return };
-        self.offset = self.offset.max(state.state.version_of(0));
+        self.version_offset = self.version_offset.max(state.state.version_of(0));
         self.check_commit_is_kept(node, state, view.now(), findings);
         let now = LastObserved {
             last: state.log.last(),
@@ -719,20 +720,20 @@ impl<M: Machine> GroupProbe<M> {
         else {
             return;
         };
-        let (first, known) = *self.states.entry(index).or_insert((node, hash));
+        let (first, known) = *self.state_hashes.entry(index).or_insert((node, hash));
         if known != hash && !self.losses.excuse_if_forked("state-machine-safety", view.now()) {
             findings.violation("state-machine-safety", view.now(), || {
                 format!("{node} has diverged from {first}: their states differ after entry {index}")
             });
         }
-        if self.states.len() > TRACKED_ENTRIES_MAX {
-            self.states.pop_first();
+        if self.state_hashes.len() > TRACKED_ENTRIES_MAX {
+            self.state_hashes.pop_first();
         }
     }
 
     /// Checks that the entry which an answer to a client names is committed.
     fn check_answered_entry(&mut self, version: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
-        let index = version.saturating_sub(self.offset);
+        let index = version.saturating_sub(self.version_offset);
         // An answer may still be on its way when the last disk with its entry is lost.
         self.acknowledged =
             self.acknowledged.max(index.min(self.committed.last_key_value().map_or(0, |(index, _)| *index)));

@@ -46,7 +46,7 @@ impl<M: Machine> Group<M> {
         self.bootstrap(machine, now, cx);
     }
 
-    /// Adds or removes one voter to get closer to `voters`, if this node leads and no other change is under way.
+    /// Begins to add or remove one voter to get closer to `voters`, if this node leads and no other change is under way.
     pub fn aim_for(&mut self, voters: &[NodeId], cx: &mut Cx<'_, M>) {
         let members = self.members();
         if !self.may_change_members() || members.is_joint() {

@@ -44,7 +44,6 @@ pub struct Group<M: Machine> {
     /// The nodes of the cluster, if the driver has named them. Only these can become members.
     pub(super) nodes: OrderedSet<NodeId>,
     /// The paper's `commitIndex`: the last entry that this node has, and has learnt since its start to be committed.
-    ///
     /// The node applies entries up to here. At a start, it is the index of the last checkpoint.
     pub(super) commit_index: u64,
     /// The last committed entry that the node had noted on disk before its start.
@@ -57,10 +56,8 @@ pub struct Group<M: Machine> {
     /// The paper's election restriction (5.4.1) compares a candidate's log with that of the voter. This node compares it with
     /// this position, too, because a voter that has lost entries would otherwise elect a leader without them.
     pub(super) cluster_commit: Position,
-    /// A committed entry that no voter holds any more.
-    ///
-    /// No candidate can ever reach it. So neither `cluster_commit` nor `vote_floor` keeps anybody from leading as long as it
-    /// is at or before this entry.
+    /// A committed entry that no voter holds any more. No candidate can ever reach it, so neither `cluster_commit` nor
+    /// `vote_floor` keeps anybody from leading as long as it is at or before this entry.
     pub(super) lost_commit: Position,
     /// The state after the last entry that this node has applied. Its position is the paper's `lastApplied`.
     pub(super) state: State<M>,
@@ -82,7 +79,9 @@ pub struct Group<M: Machine> {
     pub(super) foreigner: Option<NodeId>,
     #[serde(skip)]
     pub(super) last_stamp: Option<CachedStamp>,
+    /// The leader's state, while this node leads.
     pub(super) leading: Option<Box<LeaderState<M>>>,
+    /// The snapshot that this node is receiving or storing.
     pub(super) installing: Option<Box<IncomingSnapshot<M>>>,
     pub(super) requests: ClientRequests<M>,
     #[serde(skip)]
@@ -93,6 +92,7 @@ pub struct Group<M: Machine> {
     /// Tells whether the replicas compare the hashes of their checkpoints of a given state.
     #[serde(skip)]
     pub(super) is_compared: fn(&M) -> bool,
+    /// The discarded states and log, which later steps free piece by piece.
     #[serde(skip)]
     pub(super) retired: DeferredDrops<M>,
     /// The machine's outputs that the embedding protocol has not taken yet, each with the origin of its entry.

@@ -175,7 +175,7 @@ impl MembershipLog {
         &self.latest().members
     }
 
-    /// The index of the entry that names the current members, or 0 if the log names none.
+    /// The index of the entry, or of the loaded snapshot, that names the current members, or 0 if the log names none.
     pub(super) fn current_index(&self) -> u64 {
         self.latest().since
     }
@@ -185,7 +185,7 @@ impl MembershipLog {
         &self.configuration_at(index).members
     }
 
-    /// The index of the configuration entry that is in effect at this index.
+    /// The index of the entry, or of the loaded snapshot, that names the members in effect at this index.
     pub(super) fn entry_index_at(&self, index: u64) -> u64 {
         self.configuration_at(index).since
     }

@@ -145,14 +145,14 @@ pub enum Message<E, Q, A> {
     Stored {
         /// The term in which the node wrote the entries.
         term: u64,
-        /// The index of the last durable entry.
+        /// The index of the last durable entry, or 0 if a follower only tests whether its full disk has room again.
         last: u64,
     },
     /// From a node to itself: its term and vote are durable.
     Kept(raft::Record),
     /// From a node to itself: there are more entries to apply.
     Apply,
-    /// From a node to itself: the latest page of a checkpoint is durable, so the next one may be written.
+    /// From a node to itself: the pages of a checkpoint so far are durable, so it may write the next one or finish.
     Save,
     /// From a node to itself: the leader's snapshot up to this entry is durable, and can be installed.
     Install(Position),
@@ -304,7 +304,7 @@ impl<E: Data, Q: Data, A: Data> Wire for Message<E, Q, A> {
 pub enum Timer {
     /// A timer of the election.
     Election(raft::Timer),
-    /// The timer for resending requests that have no answer.
+    /// The timer for resending requests, for timing out requests and local reads, and for repeating the questions of a recovery.
     Retry,
     /// The timer for the machine's next deadline.
     Wake,

@@ -92,7 +92,7 @@ impl Parameters {
         seedbed_core_elections::check_timing(self.heartbeat, self.timeout_min, self.timeout_max)
     }
 
-    /// The parameters of the election, with pre-vote, check-quorum and leader stickiness switched on.
+    /// The parameters of the election, with check-quorum, and with pre-vote and leader stickiness unless they would hide a flaw.
     fn election_parameters(&self) -> raft::Parameters {
         // The other precautions would hide these bugs.
         let is_careful = !matches!(self.flaw, Flaw::VoteBeforeDisk | Flaw::Unfenced | Flaw::SingleChanges);

@@ -27,7 +27,7 @@ use super::notes::{DiskHistory, RecordedTrust};
 /// start at the same moment, and one with a large log takes longest.
 const FOUNDING_WAIT_TIMEOUTS: u64 = 10;
 
-/// The state of a node's recovery from an empty or restored disk. It lasts only until the node stops.
+/// The state of a node's recovery from an empty or restored disk. It is kept only in memory.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Recovery {
     pub(super) since: Time,
@@ -123,7 +123,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The nodes whose answer a recovering node lacks, or holds for stale.
+    /// The nodes whose answer a recovering node lacks, or considers stale.
     pub(super) fn nodes_to_ask(&self, recovery: &Recovery) -> Vec<NodeId> {
         let members = self.latest_members(recovery);
         let mut nodes: OrderedSet<NodeId> = self.recovery_peers_of(members).others(self.me).collect();
@@ -330,7 +330,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Records that the disk is intact from `target` on, and rejoins the group.
+    /// Records that the disk is intact as long as its log reaches `target`, and rejoins the group.
     fn end_recovery(&mut self, target: Position, cx: &mut Cx<'_, M>) {
         self.history.trust = RecordedTrust::Whole { from: target };
         self.persist_disk_history(cx);

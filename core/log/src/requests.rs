@@ -345,7 +345,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Ends a pending request, and gives its outcome to the client.
+    /// Ends a pending request, and gives its outcome to the client. Ignores `Busy` for a change that was sent more than once.
     pub(super) fn reply_to_client(&mut self, number: u64, outcome: Outcome<M::Answer>, cx: &mut Cx<'_, M>) {
         // `Busy` is no final answer if an earlier try may still be carried out.
         let is_unsure =

@@ -12,7 +12,7 @@ const CLIENTS_MAX: usize = 100_000;
 /// The idle time after which a client's session may be evicted, if there is no room for another.
 const SESSION_TTL: Duration = Duration::from_secs(600);
 
-/// The number of sessions that each request examines, to free the expired ones.
+/// The number of sessions that each new answer examines, as long as expired ones are left to free.
 const SWEEP_BATCH: usize = 16;
 
 /// The sessions of a group's clients, with the answers that they may not have received.

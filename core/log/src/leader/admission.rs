@@ -19,7 +19,7 @@ use crate::messages::{Outcome, bulk_bytes};
 const UNCOMMITTED_BYTES_MAX: usize = 4 << 20;
 /// With fewer uncommitted bytes than this, the log has room for long changes.
 const UNCOMMITTED_BYTES_MIN: usize = 64 << 10;
-/// The period for measuring throughput. As many bytes may be uncommitted as were committed in this period and the last one.
+/// The period for measuring throughput. Within limits, long changes have room for the bytes committed in this period and the last.
 const THROUGHPUT_PERIOD: Duration = Duration::from_millis(500);
 /// With more bytes than this in the backlog, the leader refuses long changes.
 const BACKLOG_BYTES_MAX: u64 = 4 << 20;

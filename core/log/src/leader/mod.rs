@@ -168,7 +168,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Writes new entries to the leader's disk, and sends them to all followers whose window has room.
+    /// Writes new entries to disk, and sends them to the followers whose window has room. Spare ones may wait for [`Timer::Linger`].
     pub(super) fn replicate(&mut self, cx: &mut Cx<'_, M>) {
         self.persist_as_leader(cx);
         let Some(leading) = &self.leading else { return };

@@ -58,7 +58,7 @@ pub(super) struct Progress {
     pub(super) next_index: u64,
     /// The number of messages with entries that have no answer yet.
     pub(super) in_flight: u32,
-    /// When the leader last sent the follower entries, a loss probe, an offer or a page.
+    /// When the leader last sent the follower an `Append` or an offer, or got a `Fetch` from it.
     pub(super) sent_at: Time,
     /// Whether the leader is still searching for the index up to which the logs agree, with one message at a time.
     pub(super) is_probing: bool,

@@ -17,7 +17,7 @@ const PROMOTION_BYTES_MAX: usize = 256 << 10;
 const PENDING_CHANGES_MAX: usize = 64;
 
 impl<M: Machine> Group<M> {
-    /// Begins a change of members, or answers at once if it is already made or impossible.
+    /// Begins a change of members, or answers at once if it is already made or impossible. Ignores it while another is under way.
     pub(crate) fn change_members(&mut self, asker: Asker, change: MemberChange, cx: &mut Cx<'_, M>) {
         let may_change_members = self.may_change_members();
         let members = self.members.current();

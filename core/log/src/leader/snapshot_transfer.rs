@@ -16,7 +16,7 @@ use crate::messages::{Message, SHORT_BATCH_MAX};
 
 /// No further page is sent to a follower while this many bytes are in flight to it.
 const WINDOW_BYTES: usize = 2 << 20;
-/// The number of pages sent for each acknowledged one. So the window doubles in each round trip, and no step takes long.
+/// The number of pages sent for each `Fetch` while the window grows. So it doubles in each round trip, and no step takes long.
 const PAGES_PER_FETCH: usize = 2;
 /// The window does not grow while pages take longer than this. So on a narrow link, a retransmission repeats few pages.
 const PAGE_DELAY_MAX: Duration = Duration::from_secs(1);

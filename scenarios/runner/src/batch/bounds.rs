@@ -6,7 +6,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_reports as reports;
 use seedbed_reports::{Extent, Formula, Place, Quantity, Relation, Unit};
 
-use super::judgement::{CheckOutcome, not_judged_reason};
+use super::judgement::{CheckOutcome, failed_run_reason};
 use super::runs::{FinishedRun, value_columns};
 use crate::common::run_outcome::{RuleViolation, RunOutcome};
 use crate::experiment::charts::parameter_at;
@@ -117,7 +117,7 @@ pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedR
                 }
                 outcome => runs[at]
                     .failed
-                    .map(not_judged_reason)
+                    .map(failed_run_reason)
                     .or(outcome.not_judged_reason())
                     .map_or(CheckOutcome::Held, CheckOutcome::NotJudged),
             };

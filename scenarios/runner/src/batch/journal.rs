@@ -25,7 +25,7 @@ const HEADER_BYTES: usize = 8;
 /// An append-only file of finished runs. A thread writes and syncs them, so no run waits for the disk.
 #[derive(Debug)]
 pub struct Journal {
-    give: Sender<Vec<u8>>,
+    sender: Sender<Vec<u8>>,
     /// The notes that go to the disk together with the next run.
     notes: Mutex<Vec<u8>>,
     writer: JoinHandle<io::Result<()>>,
@@ -84,7 +84,7 @@ impl Journal {
         let mut file = File::create(&new)?;
         lock_file(&file)?;
         writeln!(file, "{MAGIC}{experiment}")?;
-        let mut notes: Vec<u8> = notes.iter().flat_map(|note| note_record(note)).collect();
+        let mut notes: Vec<u8> = notes.iter().flat_map(|note| frame_note(note)).collect();
         let mut kept = 0;
         for run in runs {
             file.write_all(&std::mem::take(&mut notes))?;
@@ -127,7 +127,7 @@ impl Journal {
     }
 
     fn spawn_writer(mut file: File, kept: usize) -> io::Result<Self> {
-        let (give, records) = channel();
+        let (sender, records) = channel();
         let kept = Arc::new(AtomicUsize::new(kept));
         let count = Arc::clone(&kept);
         let write = move || {
@@ -136,7 +136,7 @@ impl Journal {
             written
         };
         let writer = std::thread::Builder::new().name("journal".into()).spawn(write)?;
-        Ok(Self { give, notes: Mutex::default(), writer, kept })
+        Ok(Self { sender, notes: Mutex::default(), writer, kept })
     }
 
     /// A shared counter of the runs that have been synced to disk.
@@ -157,12 +157,12 @@ impl Journal {
             // The lock keeps the run of another thread from overtaking these notes.
             let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
             // `finish` reports the error of a failed writer.
-            let _ = self.give.send([std::mem::take(&mut *notes), record].concat());
+            let _ = self.sender.send([std::mem::take(&mut *notes), record].concat());
         }
     }
 
     pub(super) fn queue_note(&self, note: &[u8]) {
-        self.notes.lock().unwrap_or_else(PoisonError::into_inner).extend(note_record(note));
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner).extend(frame_note(note));
     }
 
     /// Waits until all runs are on the disk.
@@ -170,7 +170,7 @@ impl Journal {
     /// # Errors
     /// If one could not be written.
     pub fn finish(self) -> io::Result<()> {
-        drop(self.give);
+        drop(self.sender);
         // No further run comes that the writer could wait for.
         self.writer.thread().unpark();
         self.writer.join().unwrap_or_else(|_| Err(io::Error::other("the journal's thread has ended")))
@@ -216,7 +216,7 @@ pub(super) fn encode_run(run: &FinishedRun) -> io::Result<Vec<u8>> {
     frame_record(&run, crc32c::crc32c(&run))
 }
 
-fn note_record(note: &[u8]) -> Vec<u8> {
+fn frame_note(note: &[u8]) -> Vec<u8> {
     frame_record(note, !crc32c::crc32c(note)).expect("the numbers of points and of dependencies are limited")
 }
 

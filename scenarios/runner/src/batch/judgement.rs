@@ -261,7 +261,7 @@ pub(super) fn check_outcomes(
         if !seen.is_empty() {
             return CheckOutcome::Violated(seen);
         }
-        let failure = run.failure.as_ref().map(|failure| not_judged_reason(failure.owed));
+        let failure = run.failure.as_ref().map(|failure| failed_run_reason(failure.owed));
         if failure.is_none() && rule.is_among(&unexercised) && !point.checks[index].is_written() {
             return CheckOutcome::NotExercised;
         }
@@ -271,7 +271,7 @@ pub(super) fn check_outcomes(
     rules.map(|(index, (rule, check))| check.role.is_some().then(|| outcome(index, rule))).collect()
 }
 
-pub(super) fn not_judged_reason(owed: RunGuarantee) -> String {
+pub(super) fn failed_run_reason(owed: RunGuarantee) -> String {
     match owed {
         RunGuarantee::Machine => "Seedbed could not finish the run".into(),
         owed => format!("the run violates `{}`", owed.name()),

@@ -238,7 +238,7 @@ impl CachedRuns {
             .or(named)
     }
 
-    fn old_positions(&self, new: &ScenarioSummary) -> Vec<Option<usize>> {
+    fn column_mapping(&self, new: &ScenarioSummary) -> Vec<Option<usize>> {
         new.cells.iter().map(|cell| self.summary.cells.iter().position(|old| old == cell)).collect()
     }
 
@@ -250,7 +250,7 @@ impl CachedRuns {
         // A later round of `--until` keeps fewer values of each run than this one, and may then take it.
         run.recorded.as_mut()?.demand.limits.values = usize::MAX;
         let new = ScenarioSummary::of(experiment);
-        RunConversion { experiment, job, old: &self.summary, new: &new, sources: &self.old_positions(&new) }
+        RunConversion { experiment, job, old: &self.summary, new: &new, sources: &self.column_mapping(&new) }
             .convert(run)
             .ok()
     }
@@ -258,7 +258,7 @@ impl CachedRuns {
     /// Removes and returns the reusable runs for these jobs. [`check_scenario`](Self::check_scenario) must have passed.
     pub fn take_runs(&mut self, experiment: &Experiment, jobs: &[Job]) -> ReusedRuns {
         let new = ScenarioSummary::of(experiment);
-        let sources = self.old_positions(&new);
+        let sources = self.column_mapping(&new);
         let mut reused = ReusedRuns::default();
         for &job in jobs {
             let point = &new.points[job.point];

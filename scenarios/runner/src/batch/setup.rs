@@ -164,7 +164,7 @@ fn describe_section<T: Setting>(
     points
         .iter()
         .filter_map(|point| section(&point.scenario))
-        .for_each(|section| by_key.add_table(&changed_keys(section)));
+        .for_each(|section| by_key.add_table(&non_defaults(section)));
     if by_key.keys.is_empty() { String::new() } else { by_key.describe(except, &T::shape()) }
 }
 
@@ -189,7 +189,7 @@ fn describe_faults(points: &[Point]) -> Vec<(String, String)> {
     }
     let mut by_key: Vec<(&str, ValuesByKey)> = Vec::new();
     for fault in all() {
-        let keys = changed_keys(fault);
+        let keys = non_defaults(fault);
         match by_key.iter_mut().find(|(label, _)| *label == fault.label()) {
             Some((_, by_key)) => by_key.add_table(&keys),
             None => {
@@ -205,7 +205,7 @@ fn describe_faults(points: &[Point]) -> Vec<(String, String)> {
         .collect()
 }
 
-fn changed_keys<T: Setting>(section: &T) -> Vec<(String, String)> {
+fn non_defaults<T: Setting>(section: &T) -> Vec<(String, String)> {
     let Some(Value::Table(table)) = section.write().map(|value| without_defaults(&value, &T::shape())) else {
         return Vec::new();
     };
@@ -215,7 +215,7 @@ fn changed_keys<T: Setting>(section: &T) -> Vec<(String, String)> {
 
 /// Formats a section's non-default keys with their values, in one line.
 pub(crate) fn settings_text<T: Setting>(section: &T) -> String {
-    changed_keys(section).iter().map(|(key, value)| format!("{key} = {value}")).collect::<Vec<_>>().join(", ")
+    non_defaults(section).iter().map(|(key, value)| format!("{key} = {value}")).collect::<Vec<_>>().join(", ")
 }
 
 fn truncated(value: &Value) -> String {

@@ -147,8 +147,8 @@ impl<P: Subject> Probes<P> {
         }
     }
 
-    pub(super) fn on_effects_lost(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, lost_at: usize) {
-        self.rules.iter_mut().for_each(|rules| rules.on_effects_lost(node, effects, lost_at));
+    pub(super) fn on_effects_lost(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, applied: usize) {
+        self.rules.iter_mut().for_each(|rules| rules.on_effects_lost(node, effects, applied));
     }
 
     pub(super) fn on_step_interrupted(&mut self) {

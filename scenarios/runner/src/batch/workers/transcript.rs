@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::execution::trial::{Happening, Listener};
 
-const STEPS_MAX: usize = 200_000;
+const RECORDED_STEPS_MAX: usize = 200_000;
 const VALUE_CHARS_MAX: usize = 150;
 
 const ADVICE: &str = "Look for `id()`, for `hash()` of objects, for a set that holds None or objects without a `__hash__` of \
@@ -51,7 +51,7 @@ pub(super) struct StepRecorder {
 impl Listener for StepRecorder {
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
         match what {
-            _ if self.steps.len() >= STEPS_MAX => {}
+            _ if self.steps.len() >= RECORDED_STEPS_MAX => {}
             Happening::Step(sort, _, input) => self.input = format!("the {sort} {input:?}"),
             Happening::Stepped(after) => {
                 let (new, old) = (after.leaves(), self.states.remove(&node).unwrap_or_default());

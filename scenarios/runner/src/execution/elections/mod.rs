@@ -90,7 +90,7 @@ impl<P: Subject> ElectionProbe<P> {
                     Some(ElectionTracker::new(view.nodes(), self.following.is_some(), measured_from).into());
             }
             (RunEvent::Paused { node } | RunEvent::Resumed { node }, Some(tracker)) => {
-                tracker.on_pause(node, &ErasedView { view, quorums: self.quorums })
+                tracker.on_pause_change(node, &ErasedView { view, quorums: self.quorums })
             }
             _ => {}
         }

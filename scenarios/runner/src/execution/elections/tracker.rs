@@ -33,7 +33,7 @@ pub(super) struct NodeStatus {
 }
 
 #[derive(Clone, Copy)]
-struct Member {
+struct TrackedNode {
     status: Option<NodeStatus>,
     role_since: Time,
     /// When the node started, or last changed its term. No campaign for a later victory begins before this.
@@ -45,7 +45,7 @@ struct Member {
     is_voter: bool,
 }
 
-impl Member {
+impl TrackedNode {
     fn belief(&self) -> Option<Belief> {
         self.status.map(|status| status.belief)
     }
@@ -61,7 +61,7 @@ impl Member {
 
 #[derive(Clone)]
 pub(super) struct ElectionTracker {
-    members: Vec<Member>,
+    members: Vec<TrackedNode>,
     voters: usize,
     up: usize,
     /// The nodes that believe that they lead, in the order of their victories.
@@ -91,7 +91,7 @@ pub(super) struct ElectionTracker {
 impl ElectionTracker {
     pub(super) fn new(nodes: u32, knows_followers: bool, measured_from: Time) -> Self {
         let nodes = nodes as usize;
-        let unstarted = Member {
+        let unstarted = TrackedNode {
             status: None,
             role_since: Time::ZERO,
             term_since: Time::ZERO,
@@ -166,7 +166,7 @@ impl ElectionTracker {
         }
     }
 
-    fn on_belief_change(&mut self, node: NodeId, before: &Member, belief: Belief, view: LinksView<'_>) {
+    fn on_belief_change(&mut self, node: NodeId, before: &TrackedNode, belief: Belief, view: LinksView<'_>) {
         let now = view.now();
         self.has_seen_follower |= !belief.leads && belief.leader.is_some();
         self.has_seen_candidate |= belief.role == CANDIDATE;
@@ -204,13 +204,13 @@ impl ElectionTracker {
 
     /// Whether a winner certainly could not reach a majority during its campaign. Voters may come and go, so each one counts that was
     /// reachable at any time of the campaign.
-    fn lacked_majority(&self, winner: NodeId, before: &Member, view: LinksView<'_>) -> bool {
+    fn lacked_majority(&self, winner: NodeId, before: &TrackedNode, view: LinksView<'_>) -> bool {
         // A node that states its number of voters changes its members, and counts its own majority.
         let Some(NodeStatus { voters: None, .. }) = before.status.filter(|_| !view.has_quorums()) else {
             return false;
         };
         let is_in_campaign = |time: Time| time >= before.term_since;
-        let was_in_reach = |(node, member): &(NodeId, &Member)| match member.absent_since {
+        let was_in_reach = |(node, member): &(NodeId, &TrackedNode)| match member.absent_since {
             _ if *node == winner || view.is_byzantine(*node) => true,
             Some(since) => is_in_campaign(since),
             None => self.links_changed_at.is_some_and(is_in_campaign) || is_linked(view, winner, *node),
@@ -218,7 +218,7 @@ impl ElectionTracker {
         (0..).map(NodeId).zip(&self.members).filter(was_in_reach).count() <= self.voters / 2
     }
 
-    fn on_down(&mut self, node: NodeId, before: &Member, view: LinksView<'_>) {
+    fn on_down(&mut self, node: NodeId, before: &TrackedNode, view: LinksView<'_>) {
         self.successors = Successors::default();
         if before.leads() {
             self.set_leading(node, false, view.now());
@@ -238,7 +238,7 @@ impl ElectionTracker {
         self.measured.series(Leadership::LEADERS.name, now, self.leaders.len() as f64);
     }
 
-    pub(super) fn on_pause(&mut self, node: NodeId, view: LinksView<'_>) {
+    pub(super) fn on_pause_change(&mut self, node: NodeId, view: LinksView<'_>) {
         let member = &mut self.members[node.0 as usize];
         if member.status.is_some() {
             member.absent_since = view.is_frozen(node).then(|| view.now());
@@ -280,7 +280,7 @@ impl ElectionTracker {
 
     fn update_reachability(&mut self, view: LinksView<'_>) {
         let is_in_reach = |&leader: &NodeId| {
-            let hears = |(node, member): (NodeId, &Member)| {
+            let hears = |(node, member): (NodeId, &TrackedNode)| {
                 node != leader && member.status.is_some() && is_linked(view, leader, node)
             };
             !has_degraded_link(leader, view) && (0..).map(NodeId).zip(&self.members).any(hears)
@@ -448,7 +448,7 @@ impl ElectionTracker {
     }
 }
 
-fn add_role_span(node: NodeId, member: &Member, end: Time, measured: &mut Findings) {
+fn add_role_span(node: NodeId, member: &TrackedNode, end: Time, measured: &mut Findings) {
     if !member.role().is_empty() {
         measured.span(node, member.role(), member.role_since, end);
     }

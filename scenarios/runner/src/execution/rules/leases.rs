@@ -22,7 +22,7 @@ impl LeaseChecker {
         now: Time,
         findings: &mut Findings,
     ) {
-        let Some(end) = end.filter(|end| *end > clock(node)) else { return self.on_down(node) };
+        let Some(end) = end.filter(|end| *end > clock(node)) else { return self.remove_lease(node) };
         if self.expiries.insert(node, end) == Some(end) {
             return;
         }
@@ -38,7 +38,7 @@ impl LeaseChecker {
         }
     }
 
-    pub(super) fn on_down(&mut self, node: NodeId) {
+    pub(super) fn remove_lease(&mut self, node: NodeId) {
         self.expiries.remove(&node);
     }
 }

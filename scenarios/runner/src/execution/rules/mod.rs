@@ -92,20 +92,20 @@ impl<P: Subject> RuleCheckers<P> {
             (Observation::Down { node }, storage) => {
                 storage.iter_mut().for_each(|storage| storage.on_down(*node));
                 self.terms.iter_mut().for_each(|terms| terms.on_down(*node));
-                self.leases.on_down(*node);
+                self.leases.remove_lease(*node);
             }
             _ => {}
         }
     }
 
     /// Counts entries whose `Stored` claims a crash has dropped as possibly stored. A crash within a step may still keep the record.
-    pub(super) fn on_effects_lost(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, lost_at: usize) {
+    pub(super) fn on_effects_lost(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, applied: usize) {
         let writes =
             |effect: &EffectOf<P>| matches!(effect, Effect::Persist { .. } | Effect::Checkpoint { .. });
-        let Some(storage) = self.storage.as_mut().filter(|_| effects.iter().take(lost_at).any(writes)) else {
+        let Some(storage) = self.storage.as_mut().filter(|_| effects.iter().take(applied).any(writes)) else {
             return;
         };
-        for effect in effects.iter().skip(lost_at) {
+        for effect in effects.iter().skip(applied) {
             if let Effect::Notify { notice } = effect
                 && let Some(EntryClaim { position, value, is_commit: false }) =
                     P::claim(notice).as_ref().and_then(EntryClaim::of)
@@ -146,7 +146,7 @@ impl<P: Subject> RuleCheckers<P> {
 
     /// Forgets the lease of a node that has become Byzantine, because such a node may believe in any lease.
     pub(super) fn forget_lease(&mut self, node: NodeId) {
-        self.leases.on_down(node);
+        self.leases.remove_lease(node);
     }
 
     /// How often a check could have failed. Returns `None` for a check that these checkers do not judge.

@@ -98,7 +98,7 @@ fn audit_before_run(experiment: &Experiment, workers: &WorkerPool, job: Job) -> 
     workers.audit_determinism(&AuditedRun::Point { point: job.point, seed: job.seed })
 }
 
-/// Adds warnings to a guest's run. A first run not yet audited is repeated in two processes, whose objects have different addresses.
+/// Adds warnings to a guest's run. An unaudited first run that has not failed is repeated in two processes, whose addresses differ.
 fn audit_after_run(
     experiment: &Experiment,
     workers: &WorkerPool,

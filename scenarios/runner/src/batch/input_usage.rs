@@ -16,7 +16,7 @@ use crate::scenario::{Arrivals, Scenario, Workload};
 /// The maximum number of usages, and of warnings, that are reported for one file.
 const USAGES_MAX: usize = 4;
 
-/// One report line for each input file, and a warning for each trace that is cut short.
+/// One report line for each input file that is not code, and a warning for each trace that is cut short.
 pub(crate) fn input_notes(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
     let mut lines = streamed_input_notes(experiment);
     for (name, text) in experiment.files.iter().filter(|(name, text)| Summary::of(name, text).is_none()) {

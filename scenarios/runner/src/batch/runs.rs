@@ -27,7 +27,7 @@ pub struct FinishedRun {
     pub(super) violations: Vec<reports::Violation>,
     /// For each rule of the point, whether it held. `None` if it was not judged, or does not apply to the point.
     pub(super) held: Vec<Option<bool>>,
-    /// The guarantee whose violation ended the run, if any.
+    /// The guarantee that the run has not kept, such as not to panic, if any.
     pub(crate) failed: Option<RunGuarantee>,
     pub(super) verdicts: Vec<reports::RunVerdict>,
     pub(crate) warnings: Vec<String>,

@@ -70,8 +70,8 @@ impl FinishedRun {
     }
 }
 
-/// Merges neighbouring changes of a series into their time-weighted mean, until at most `rows_max` are left. The last change stays.
-/// Dropping every second change would show only one state of an oscillating value.
+/// Merges neighbouring changes of a series into their time-weighted mean, until at most `max(rows_max, 2)` are left. The last change
+/// stays. Dropping every second change would show only one state of an oscillating value.
 pub(super) fn downsample_series(mut changes: Vec<(f64, f64)>, rows_max: usize) -> Vec<(f64, f64)> {
     while changes.len() > rows_max.max(2) {
         let last = changes.len() - 1;

@@ -63,7 +63,7 @@ impl<'a, P: Subject> CoarseRelay<'a, P> {
         state.steps_at_instant
     }
 
-    /// Reports each crash point in a step at which some of its messages, replies and notices are out, and others are not.
+    /// Reports the crash point before each message, reply or notice that follows another in its step, unless all so far are notices.
     fn report_partial_sends(&mut self, now: Time, node: NodeId, step: u64, effects: &VecDeque<EffectOf<P>>) {
         let mut has_sent = false;
         let mut has_notified = false;

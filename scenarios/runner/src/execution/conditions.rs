@@ -190,7 +190,7 @@ impl<'a> Conditions<'a> {
         }
     }
 
-    /// Ends the run's conditions: evaluates the `stays` conditions once more, and asks why the remaining ones have not become true.
+    /// Evaluates the `stays` conditions a last time at the end of the run, and asks why the pending `eventually` ones are false.
     pub fn end<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
         self.evaluate_stays(view.now(), |name| probe.holds(name, view));
         self.explain_stays_violations(probe, view);
@@ -204,8 +204,8 @@ impl<'a> Conditions<'a> {
         self.warn_if_reverted(probe, view, findings);
     }
 
-    /// Warns of `eventually` conditions that held once but are false at the end. Holding once may be an accident: at the healing, say,
-    /// before a second leader is back.
+    /// Warns of `checked_at_end` conditions that held once but are false at the end. Holding once may be an accident: at the healing,
+    /// say, before a second leader is back.
     fn warn_if_reverted<P: Subject>(&self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
         for &(rule, name) in &self.checked_at_end {
             let has_held = self.eventually.iter().all(|(open, ..)| *open != rule);

@@ -6,7 +6,8 @@ use super::run::Run;
 use crate::common::remarks::warn_of_omission;
 
 impl<P: Subject> Run<'_, P> {
-    /// Records an early end once the clients are done and `run.end_when` holds. Returns whether one is recorded, or false after healing.
+    /// Returns whether the time before healing ends early, and records when. That needs the warm-up over, the clients done and
+    /// `run.end_when` true. After the healing, it returns false.
     #[inline]
     pub(super) fn check_early_end(&mut self) -> bool {
         let Some(condition) = &self.prepared.plan.additions.end_when else { return false };

@@ -37,6 +37,7 @@ pub(crate) enum Part {
     Cpu,
 }
 
+/// The reason why a part of a scenario had no effect.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum Reason {
     /// The part's time never came.

@@ -77,7 +77,7 @@ struct SizeSample {
 }
 
 impl<P: Subject> Run<'_, P> {
-    /// Like [`until`](Self::until), but stops on the way to sample the nodes' sizes. The run must have healed, and lasts `heal` more.
+    /// Like [`until`](Self::until), but stops to sample the nodes' sizes. The run must have healed; `heal` is its time from then on.
     pub(super) fn until_with_samples(
         &mut self,
         limit: Time,

@@ -51,12 +51,10 @@ impl Trial {
 /// The points at which a trial is cloned into branches.
 #[derive(Debug)]
 pub(crate) enum Branches {
+    /// The trial is a single run, without clones.
     None,
     /// One branch for each of these crashes, in the order of their times. A branch heals at most `length` after its crash.
-    Crashes {
-        crashes: Vec<CrashSpec>,
-        length: Duration,
-    },
+    Crashes { crashes: Vec<CrashSpec>, length: Duration },
     /// One unchanged clone at each of these times.
     Copies(Vec<Duration>),
 }
@@ -79,9 +77,8 @@ pub struct Examined {
 pub(crate) enum BranchEnd {
     /// The branch may violate a check, so it must be repeated as a whole run.
     Suspect,
-    Passed {
-        gaps: Gaps,
-    },
+    /// The branch violates no check.
+    Passed { gaps: Gaps },
 }
 
 impl From<RunOutcome> for Examined {
@@ -101,7 +98,7 @@ impl From<RunOutcome> for Examined {
 #[derive(Clone, Copy)]
 #[expect(missing_debug_implementations, reason = "it borrows closures")]
 pub enum Happening<'a> {
-    /// A step begins: the sort of its input, the sender if any, and the content. The sort is `message`, `timer` or
+    /// A step begins: the kind of its input, the sender if any, and the content. The kind is `message`, `timer` or
     /// `command`, or `input` for all others.
     Step(&'static str, Option<NodeId>, &'a dyn Debug),
     /// A step has ended.

@@ -123,6 +123,7 @@ struct WorkerAnswer<T> {
 pub(crate) enum WorkerError {
     /// No process could be started, or made ready. The order is not the cause.
     NotStarted(String),
+    /// The process has failed while it executed the order.
     Failed(String),
 }
 

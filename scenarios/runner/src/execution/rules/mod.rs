@@ -98,7 +98,7 @@ impl<P: Subject> RuleCheckers<P> {
         }
     }
 
-    /// Counts entries whose `Stored` claims a crash has dropped as possibly stored. A crash within a step may still keep the record.
+    /// Counts the entries of `Stored` claims that a crash drops as possibly stored, if the first `applied` effects include a write.
     pub(super) fn on_effects_lost(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, applied: usize) {
         let writes =
             |effect: &EffectOf<P>| matches!(effect, Effect::Persist { .. } | Effect::Checkpoint { .. });

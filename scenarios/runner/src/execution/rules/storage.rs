@@ -52,7 +52,7 @@ struct Commit {
 }
 
 impl LogSlot {
-    /// Describes which disks have the committed entry, if they are no quorum. Also returns `None` if the quorum test has no answer.
+    /// Describes the too few disks that have a committed entry. `None` if they form a quorum, or the quorum test has no answer.
     fn quorum_shortfall(
         &self,
         Commit { value, voters, committer }: Commit,

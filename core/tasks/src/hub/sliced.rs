@@ -173,7 +173,7 @@ impl Transition<'_> {
     /// Sends copies ahead and prunes timeouts. First requests another dispatch if a worker was just blacklisted, whose tasks need others,
     /// or if a stranded task has left the queue, so that later ones may start.
     fn finish_dispatch(&mut self) -> NextPart {
-        if self.exclude_blacklisted() || self.retry_stranded_tasks() {
+        if self.apply_blacklistings() || self.retry_stranded_tasks() {
             return NextPart::Dispatch;
         }
         self.send_copies_ahead();

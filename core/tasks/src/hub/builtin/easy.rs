@@ -26,7 +26,7 @@ pub(in crate::hub) struct Reservation {
     /// The cores and the memory that will be free at `start`, at the workers that the task could use.
     free: OrderedMap<Identity, (u32, u64)>,
     /// The sum of [`usable_units`](Self::usable_units) over `free`.
-    worth: u64,
+    usable: u64,
 }
 
 impl Reservation {
@@ -46,7 +46,7 @@ impl Reservation {
     fn update_free(&mut self, who: Identity, change: impl FnOnce((u32, u64)) -> (u32, u64)) {
         let Some(before) = self.free.get(&who).copied() else { return };
         let after = change(before);
-        self.worth = self.worth - self.usable_units(before) + self.usable_units(after);
+        self.usable = self.usable - self.usable_units(before) + self.usable_units(after);
         self.free.insert(who, after);
     }
 
@@ -57,7 +57,7 @@ impl Reservation {
             self.usable_units(before)
                 - self.usable_units((before.0.saturating_sub(*cores), before.1.saturating_sub(ram)))
         };
-        end <= self.start || self.worth - parts.iter().map(loss).sum::<u64>() >= self.needed_units()
+        end <= self.start || self.usable - parts.iter().map(loss).sum::<u64>() >= self.needed_units()
     }
 
     /// Records that a backfilled task occupies these cores until `end`.
@@ -123,15 +123,15 @@ impl Transition<'_> {
         let free = usable.map(|(who, worker)| (who, (worker.free_cores, worker.free_ram))).collect();
         let (cores, ram) = (task.spec.needs.cores, task.spec.needs.ram.0);
         let spans = state.extras.spans(id);
-        let mut claim = Reservation { start: state.now, cores, ram, spans, free, worth: 0 };
-        claim.worth = claim.free.values().map(|free| claim.usable_units(*free)).sum();
+        let mut claim = Reservation { start: state.now, cores, ram, spans, free, usable: 0 };
+        claim.usable = claim.free.values().map(|free| claim.usable_units(*free)).sum();
 
         let occupying = state.copies.iter().filter(|(_, assignment)| assignment.slot != CopyState::Gone);
         let end = |copy: &CopyId| state.extras.ends.get(copy).copied().unwrap_or_default().max(state.now);
         let mut ends: Vec<(Time, CopyId)> = occupying.map(|(copy, _)| (end(copy), *copy)).collect();
         ends.sort_unstable();
         for (end, copy) in ends {
-            if claim.worth >= claim.needed_units() && end > claim.start {
+            if claim.usable >= claim.needed_units() && end > claim.start {
                 break;
             }
             claim.start = end;
@@ -142,6 +142,6 @@ impl Transition<'_> {
                 claim.update_free(*who, |free| (free.0.saturating_add(*cores), free.1.saturating_add(ram)));
             }
         }
-        (claim.worth >= claim.needed_units()).then_some(claim)
+        (claim.usable >= claim.needed_units()).then_some(claim)
     }
 }

@@ -127,7 +127,7 @@ impl CustomPolicies {
             } else if let Alarm::Lease(copy) = alarm
                 && let Some(lease) = lease_of(copy)
             {
-                self.note_lease(copy, at, lease);
+                self.record_lease(copy, at, lease);
             }
         }
     }

@@ -33,7 +33,7 @@ macro_rules! notify_policies {
 
 impl CustomPolicies {
     /// Records when a copy was assigned, from the end and the length of its lease.
-    pub(in crate::hub) fn note_lease(&mut self, copy: CopyId, end: Time, length: Duration) {
+    pub(in crate::hub) fn record_lease(&mut self, copy: CopyId, end: Time, length: Duration) {
         self.assigned_at.insert(copy, Time(end.0.saturating_sub(length.as_nanos())));
     }
 }

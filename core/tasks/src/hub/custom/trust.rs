@@ -150,10 +150,10 @@ impl Transition<'_> {
     }
 
     /// Excludes the workers that the policy has blacklisted for their answers from further work. Returns whether there was one.
-    pub(in crate::hub) fn exclude_blacklisted(&mut self) -> bool {
+    pub(in crate::hub) fn apply_blacklistings(&mut self) -> bool {
         let mut has_barred = false;
         while let Some(who) = self.custom.as_mut().and_then(|custom| custom.newly_blacklisted.pop_first()) {
-            self.exclude_worker(who);
+            self.blacklist_worker(who);
             for id in self.state.seats.get(&who).cloned().unwrap_or_default() {
                 self.apply_verdict(id);
             }

@@ -112,7 +112,7 @@ impl DataCatalogue {
 }
 
 impl DataLosses {
-    pub(in crate::hub) const fn note_lost_worker(&mut self) {
+    pub(in crate::hub) const fn record_lost_worker(&mut self) {
         (self.has_any, self.has_new) = (true, true);
     }
 }
@@ -157,7 +157,7 @@ impl State {
 
 impl Transition<'_> {
     /// Records the workers that have the result of a task that is being validated, and the files that it has read.
-    pub(in crate::hub) fn note_result_holders(&mut self, id: TaskId, accepted: Identity) {
+    pub(in crate::hub) fn record_result_holders(&mut self, id: TaskId, accepted: Identity) {
         let state = &*self.state;
         let Some(job) = state.catalogue.job_of(id) else { return };
         let original = id.original();
@@ -190,7 +190,7 @@ impl Transition<'_> {
         // The worker's previous incarnation must not get the tasks that are about to be computed again.
         self.remove_worker(who);
         let catalogue = &mut self.state.catalogue;
-        catalogue.losses.note_lost_worker();
+        catalogue.losses.record_lost_worker();
         catalogue
             .losses
             .erased

@@ -71,7 +71,7 @@ pub(crate) enum DataSource {
 }
 
 pub(super) enum Location {
-    AtHand,
+    Local,
     /// The piece must be fetched. This is the first of the nodes that have it.
     Remote(DataSource),
     Lost,
@@ -134,7 +134,7 @@ impl Hub {
                 None => self.locate_without_catalogue(piece, who),
             };
             match (location, piece.id) {
-                (Location::AtHand, _) => {}
+                (Location::Local, _) => {}
                 (Location::Remote(source), _) => {
                     sourced.found.push((source, piece));
                     sourced.shortage.pieces.push(piece);
@@ -153,9 +153,9 @@ impl Hub {
     /// Locates a piece whose job is not in the catalogue: the input of a plain task, or any data in the logs of release 0.2.4.
     fn locate_without_catalogue(&self, piece: Piece, who: Identity) -> Location {
         match piece.id {
-            _ if piece.bytes == 0 => Location::AtHand,
+            _ if piece.bytes == 0 => Location::Local,
             DataId::Input(task) => match self.state.source_of_input(task, who) {
-                DataSource::Node(holder) if holder == node(who) => Location::AtHand,
+                DataSource::Node(holder) if holder == node(who) => Location::Local,
                 source => Location::Remote(source),
             },
             DataId::Edge { from, .. } => {
@@ -165,7 +165,7 @@ impl Hub {
                 };
                 let mut producers = [first].into_iter().chain(self.supporters(from).into_iter().flatten());
                 match producers.find(|producer| self.has_worker(*producer)) {
-                    Some(producer) if node(producer) == node(who) => Location::AtHand,
+                    Some(producer) if node(producer) == node(who) => Location::Local,
                     Some(producer) => Location::Remote(DataSource::Node(node(producer))),
                     None => Location::Lost,
                 }
@@ -256,7 +256,7 @@ impl State {
         who: Option<Identity>,
     ) -> Location {
         if piece.bytes == 0 {
-            return Location::AtHand;
+            return Location::Local;
         }
         if matches!(piece.id, DataId::Check(_)) {
             return Location::Remote(DataSource::Hub);
@@ -264,7 +264,7 @@ impl State {
         let mut first = None;
         for holder in self.holders(job, reader, piece.id) {
             if who.is_some_and(|who| holder == who || holder == node(who).into()) {
-                return Location::AtHand;
+                return Location::Local;
             }
             first = first.or_else(|| self.workers.worker(holder).map(|_| node(holder)));
         }
@@ -355,7 +355,7 @@ impl State {
     ) -> u64 {
         let bytes = pieces.map(|piece| {
             let from = match self.locate(job, id, piece, Some(who)) {
-                Location::AtHand => return 0,
+                Location::Local => return 0,
                 Location::Remote(DataSource::Node(holder)) => holder,
                 Location::Remote(DataSource::Hub) | Location::Lost => node(Identity::HUB),
             };

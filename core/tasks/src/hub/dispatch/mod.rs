@@ -80,7 +80,7 @@ impl QueueCursor {
 impl Transition<'_> {
     /// Assigns tasks until no free worker could take a queued task. Returns false if work may remain after `rounds` iterations.
     pub(super) fn dispatch(&mut self, rounds: usize) -> bool {
-        self.exclude_blacklisted();
+        self.apply_blacklistings();
         if self.rules.tracks_data() {
             self.check_for_lost_data();
             self.bind_offloaded_tasks();
@@ -441,7 +441,7 @@ impl Transition<'_> {
         if let Some(custom) = &mut self.custom
             && assignment.right.is_none()
         {
-            custom.note_lease(copy, lease, length);
+            custom.record_lease(copy, lease, length);
         }
         state.alarms.insert((lease, Alarm::Lease(copy)));
         if state.slowdown_max(worker) > 1 {

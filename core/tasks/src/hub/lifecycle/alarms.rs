@@ -124,7 +124,7 @@ impl Transition<'_> {
         self.outputs.push(Output::Lost { worker: who });
         self.begin_absence(who, &worker);
         if self.rules.tracks_data() {
-            self.state.catalogue.losses.note_lost_worker();
+            self.state.catalogue.losses.record_lost_worker();
         }
         self.clear_worker_queue(who, &worker.line);
         for copy in worker.copies {

@@ -44,8 +44,8 @@ impl Transition<'_> {
         self.state
             .strays
             .all_mut()
-            .find(|stray| stray.run.copy == copy)
-            .map(|stray| stray.state = state)
+            .find(|orphan| orphan.run.copy == copy)
+            .map(|orphan| orphan.state = state)
             .is_some()
     }
 
@@ -71,8 +71,8 @@ impl Transition<'_> {
                 self.record_orphan(copy, OrphanState::Connected);
             }
         }
-        for stray in self.state.strays.by_task.get_mut(&id).into_iter().flatten() {
-            stray.is_cancelled |= is_cancelled;
+        for orphan in self.state.strays.by_task.get_mut(&id).into_iter().flatten() {
+            orphan.is_cancelled |= is_cancelled;
         }
     }
 
@@ -93,12 +93,12 @@ impl Transition<'_> {
     /// Records that a task's orphaned runs may overlap with the run that it has just been given.
     pub(in crate::hub) fn record_overlapping_runs(&mut self, id: TaskId) {
         let strays = &mut self.state.strays;
-        for stray in strays.by_task.get_mut(&id).into_iter().flatten() {
+        for orphan in strays.by_task.get_mut(&id).into_iter().flatten() {
             // If this run were stopped on its return, it could remove what the new run has written.
-            stray.is_cancelled = false;
+            orphan.is_cancelled = false;
             let runs = strays.overlapped.entry(id).or_default();
-            if !runs.contains(&stray.run) {
-                runs.push(stray.run);
+            if !runs.contains(&orphan.run) {
+                runs.push(orphan.run);
             }
         }
     }
@@ -106,8 +106,8 @@ impl Transition<'_> {
     /// Restarts all waits for orphaned runs, because the hub can hear workers again after an outage.
     pub(super) fn restart_orphan_waits(&mut self) {
         let now = self.state.now;
-        for stray in self.state.strays.all_mut() {
-            if let OrphanState::Awaited { since } = &mut stray.state {
+        for orphan in self.state.strays.all_mut() {
+            if let OrphanState::Awaited { since } = &mut orphan.state {
                 *since = now;
             }
         }
@@ -124,9 +124,9 @@ impl Transition<'_> {
         }
         let mut released = Vec::new();
         for (id, strays) in self.state.strays.by_task.iter_mut() {
-            for stray in strays {
-                if matches!(stray.state, OrphanState::Awaited { since } if since + wait <= now) {
-                    stray.state = OrphanState::Unconfirmed;
+            for orphan in strays {
+                if matches!(orphan.state, OrphanState::Awaited { since } if since + wait <= now) {
+                    orphan.state = OrphanState::Unconfirmed;
                     released.push(*id);
                 }
             }
@@ -144,7 +144,7 @@ impl Transition<'_> {
     fn schedule_orphan_check(&mut self) {
         let wait = self.orphan_wait_time();
         let state = &mut *self.state;
-        let ends = state.strays.by_task.values().flatten().filter_map(|stray| match stray.state {
+        let ends = state.strays.by_task.values().flatten().filter_map(|orphan| match orphan.state {
             OrphanState::Awaited { since } => Some(since + wait),
             OrphanState::Unconfirmed | OrphanState::Connected => None,
         });

@@ -17,7 +17,7 @@ use crate::hub::{Hub, Reply, RequestError, Rules, Spec, TaskId, Transition, User
 const RERUN_KEY_PREFIX: &str = "\0rerun";
 /// The separator in a key between a task and its cancelled successor that has lost its input. Without that successor, the key would equal
 /// that of the earlier rerun.
-const REPLACES: char = '/';
+const SUCCESSOR_SEPARATOR: char = '/';
 
 /// A submission that runs failed tasks again.
 #[derive(Clone, Debug)]
@@ -86,7 +86,7 @@ pub fn rerun(hub: &Hub, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rer
         rerun.tasks.push(spec);
         let _ = write!(rerun.key, " {}", id.0);
         if let Some(cancelled) = state.rerun_chain(id).nth(1).filter(|run| runs.has_lost_input(*run)) {
-            let _ = write!(rerun.key, "{REPLACES}{}", cancelled.0);
+            let _ = write!(rerun.key, "{SUCCESSOR_SEPARATOR}{}", cancelled.0);
         }
     }
     Ok(rerun)
@@ -141,7 +141,7 @@ impl Transition<'_> {
     pub(super) fn rerun_predecessors(&self, key: Option<&str>, count: usize) -> Option<Vec<TaskId>> {
         let numbers = key?.strip_prefix(RERUN_KEY_PREFIX)?.split_whitespace();
         let failed: Vec<TaskId> = numbers
-            .map(|word| word.split(REPLACES).next()?.parse().ok().map(TaskId))
+            .map(|word| word.split(SUCCESSOR_SEPARATOR).next()?.parse().ok().map(TaskId))
             .collect::<Option<_>>()?;
         (self.rules.tracks_incidents() && failed.len() == count).then_some(failed)
     }

@@ -7,18 +7,18 @@ use crate::trust::Identity;
 /// The maximum number of further attempts that a task gains by shutdowns. A task that restarts its own worker must end, too.
 pub(in crate::hub) const SHUTDOWNS_MAX: u32 = 100;
 /// The copy number that marks an event as a shutdown. No real copy has it.
-const SHUTDOWN_MARK: CopyId = CopyId(u64::MAX);
+const SHUTDOWN_MARKER: CopyId = CopyId(u64::MAX);
 
 impl Event {
     /// The event that a worker's incarnation `nonce` shuts down gracefully. [`Event`] is frozen, so this is a report of no real copies.
     pub(crate) fn shutdown(worker: Identity, nonce: u64) -> Self {
-        Self::Dropped { worker, copies: vec![SHUTDOWN_MARK, CopyId(nonce)] }
+        Self::Dropped { worker, copies: vec![SHUTDOWN_MARKER, CopyId(nonce)] }
     }
 
     /// The worker and its incarnation, if this event was made by [`shutdown`](Self::shutdown).
     pub(crate) fn as_shutdown(&self) -> Option<(Identity, u64)> {
         let Self::Dropped { worker, copies } = self else { return None };
-        if let [SHUTDOWN_MARK, CopyId(nonce)] = copies[..] { Some((*worker, nonce)) } else { None }
+        if let [SHUTDOWN_MARKER, CopyId(nonce)] = copies[..] { Some((*worker, nonce)) } else { None }
     }
 }
 

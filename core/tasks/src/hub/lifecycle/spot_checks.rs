@@ -161,7 +161,7 @@ impl Transition<'_> {
             !is_right && self.state.book.standing(worker).blacklisted
         });
         if is_blacklisted {
-            self.exclude_worker(worker);
+            self.blacklist_worker(worker);
         }
         // The earlier answers of this worker now count more, or no longer count.
         let tasks = self.state.seats.get(&worker).into_iter().flatten().copied();
@@ -175,8 +175,8 @@ impl Transition<'_> {
         }
     }
 
-    pub(in crate::hub) fn exclude_worker(&mut self, worker: Identity) {
-        self.state.workers.exclude(worker);
+    pub(in crate::hub) fn blacklist_worker(&mut self, worker: Identity) {
+        self.state.workers.blacklist(worker);
         self.outputs.push(Output::Blacklisted { worker });
         let line = self.state.workers.worker(worker).map(|worker| worker.line.clone());
         self.clear_worker_queue(worker, &line.unwrap_or_default());

@@ -155,7 +155,7 @@ impl Transition<'_> {
             self.count_override(Override::LeftPlan, 1);
         }
         self.update_trust(id, accepted);
-        self.note_result_holders(id, accepted.answer);
+        self.record_result_holders(id, accepted.answer);
         self.finish_task(id, TaskStage::Validated(accepted));
         self.blame_workers(id);
         if id.is_recomputation() {
@@ -252,7 +252,7 @@ impl Transition<'_> {
             }
         }
         if self.rules.topology.packs_finished_tasks {
-            state.tasks.note_finished(id);
+            state.tasks.record_finished(id);
         }
     }
 

@@ -144,13 +144,13 @@ impl State {
     /// # Errors
     /// If it cannot be encoded.
     pub fn encode(&self) -> Result<Vec<u8>, postcard::Error> {
-        let annex = CheckpointTrailer {
+        let trailer = CheckpointTrailer {
             epoch: self.epoch,
             tasks: self.tasks.iter().map(|(id, task)| (id, task.load().history.clone())).collect(),
             submissions: self.submissions.iter_from(0).map(|(key, it)| (key.clone(), *it)).collect(),
         };
         let bytes =
-            postcard::to_extend(&self.extras, postcard::to_extend(&annex, postcard::to_allocvec(self)?)?)?;
+            postcard::to_extend(&self.extras, postcard::to_extend(&trailer, postcard::to_allocvec(self)?)?)?;
         if self.incidents != WorkerIncidents::default() || !self.trails.is_empty() {
             let trails: Vec<_> = self.trails.iter().collect();
             postcard::to_extend(&(&self.supplement, &self.incidents, trails), bytes)
@@ -167,7 +167,7 @@ impl State {
     /// If the bytes are not a checkpoint of this or an earlier version.
     pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
         let (mut state, rest): (Self, _) = postcard::take_from_bytes(bytes)?;
-        let (annex, rest): (CheckpointTrailer, _) =
+        let (trailer, rest): (CheckpointTrailer, _) =
             if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
         let (extras, rest): (ProfileState, _) =
             if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
@@ -182,13 +182,13 @@ impl State {
                 state.trails.insert(id, trail);
             }
         }
-        state.epoch = annex.epoch;
-        for (id, history) in annex.tasks {
+        state.epoch = trailer.epoch;
+        for (id, history) in trailer.tasks {
             if let Some(task) = state.tasks.get_mut(&id) {
                 task.history = history;
             }
         }
-        annex.submissions.into_iter().for_each(|(key, it)| state.submissions.insert(key, it));
+        trailer.submissions.into_iter().for_each(|(key, it)| state.submissions.insert(key, it));
         Ok(state)
     }
 

@@ -49,7 +49,7 @@ impl Page {
 pub(in crate::hub) struct Tasks {
     pages: SharedMap<u64, Page>,
     len: usize,
-    /// The number of [finished](Self::note_finished) tasks in each page that has open ones, too.
+    /// The number of [finished](Self::record_finished) tasks in each page that has open ones, too.
     finished_counts: OrderedMap<u64, u64>,
     /// The pages that wait to be packed, the oldest first.
     finished_pages: VecDeque<u64>,
@@ -105,7 +105,7 @@ impl Tasks {
     }
 
     /// Counts a task that has finished, and packs a page whose tasks have all finished a while ago.
-    pub(in crate::hub) fn note_finished(&mut self, id: TaskId) {
+    pub(in crate::hub) fn record_finished(&mut self, id: TaskId) {
         let (number, _) = page_and_offset(id);
         let count = self.finished_counts.entry(number).or_default();
         *count += 1;

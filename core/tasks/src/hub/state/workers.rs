@@ -218,7 +218,7 @@ impl Workers {
     }
 
     /// Excludes a blacklisted worker from further work.
-    pub(in crate::hub) fn exclude(&mut self, who: Identity) {
+    pub(in crate::hub) fn blacklist(&mut self, who: Identity) {
         if let Some(worker) = self.all.get_mut(&who) {
             worker.is_barred = true;
             let free_cores = worker.free_cores;

@@ -1,9 +1,9 @@
 //! The hub: accepts tasks, assigns them to workers, and decides which of their answers to accept.
 //!
-//! | word | usual term |
+//! | word in names | usual term |
 //! |:--|:--|
-//! | copy | an attempt of a task on one worker, under a lease |
-//! | seat | a worker's slot as a voter on a task's answer |
+//! | copy | one worker's execution of a task, under a lease; an attempt may need several |
+//! | seat | a worker's role as a voter on a task's answer, in one attempt |
 //! | line | a worker's own queue of the tasks that are bound to it |
 //! | lane | a sub-queue of the hub's queue, for tasks with equal requirements |
 //! | room | free capacity: cores and memory |
@@ -11,9 +11,9 @@
 //! | stray | an orphaned run: a native program that may still run without a lease |
 //! | alarm | a timeout |
 //! | barred | blacklisted |
-//! | homes | the nodes that store a task's input from the start |
+//! | homes | input holders: the nodes that store a task's input from the start |
 //! | trail, setback | a task's attempt history, and its failures at one worker |
-//! | decisions | the version of the hub's behaviour, which the log records |
+//! | decisions | the hub's behaviour, whose version the log records |
 //!
 //! The hub is a state machine that applies a log of [`Entry`]s. Two hubs that apply the same log are equal and have the same outputs. An
 //! entry holds the time at which it was written and one random number, so applying it needs nothing from the node. If the time goes
@@ -36,7 +36,7 @@
 //! # The choice of a worker
 //!
 //! - *Late binding*: the hub binds a task when a worker has free capacity, never before.
-//! - *Push*: the hub binds a task at once, and the task waits in that `worker_queue`. It has no voter slot and no lease there, so the loss
+//! - *Push*: the hub binds a task at once, and the task waits in its `worker_queue`. It has no vote and no lease there, so the loss
 //!   of the worker does not use up an attempt. Node policies count the waiting tasks as load. If no worker has free capacity, the policies
 //!   that compare fit choose the shortest wait. `send_ahead` sends the waiting tasks to their worker in advance.
 //! - *In order*: under `fifo` and `easy`, a waiting task keeps workers from later ones: see `in_order`. So the queue may hold tasks that a

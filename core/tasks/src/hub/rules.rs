@@ -1,7 +1,6 @@
 //! The rules of a hub: its parameters, and the version of its decisions.
 //!
-//! The log holds events, not decisions. So it also holds each change of the rules, and a hub that replays an old log decides as it did
-//! then.
+//! The log holds events, not decisions. So it also holds each change of the rules, and an old log replays as it ran.
 
 use std::sync::Arc;
 
@@ -154,7 +153,7 @@ impl Parameters {
 ///   workers are quarantined. Failed tasks can be run again. Other finished tasks lose their input.
 /// - 8: a native program has one run at a time. Cancelled tasks can be run again. No task waits for a revoked worker.
 /// - 9: the tasks of a worker's queue are sent ahead to that worker, whose reports renew leases.
-/// - 10: the jobs of version 9 are dropped. Orderly stops of workers have a limit of their own. Only compared programs are judged.
+/// - 10: the jobs of version 9 are dropped. Graceful shutdowns of workers have a limit of their own. Only compared programs are judged.
 ///   Policies that balance load draw among ties. In a simulation, lost results are computed again, and uploads occupy no capacity.
 pub(super) const DECISIONS: u32 = 10;
 /// The decisions of hubs that speak version 8 of the protocol.
@@ -212,6 +211,7 @@ pub(crate) struct Topology {
     pub(crate) moves_data: bool,
     /// Whether transfers share the network's links, and files are tracked by name. Otherwise, data belong to edges, as in HEFT's model.
     pub(crate) has_named_files: bool,
+    /// The number of workers that the cluster should have.
     pub(crate) workers: usize,
     /// Whether the hubs keep jobs that their checkpoints lack. Only for the replay of a recording of release 0.2.4, which did.
     pub(crate) keeps_unsaved_jobs: bool,
@@ -306,7 +306,7 @@ impl Rules {
         self.decisions == SEND_AHEAD_DECISIONS
     }
 
-    /// Whether the state counts the [orderly stops](super::lifecycle::shutdown) of workers.
+    /// Whether the state counts the [graceful shutdowns](super::lifecycle::shutdown) of workers.
     pub(crate) const fn counts_shutdowns(&self) -> bool {
         self.decisions >= 10
     }

@@ -46,7 +46,7 @@ enum NextPart {
     Begin,
     Submit(Box<SubmitPhase>),
     Tick(TickProgress),
-    /// Updates the dependants of a finished task. A cancel command, if given, is answered afterwards.
+    /// Updates the dependents of a finished task. A cancel command, if given, is answered afterwards.
     Cascade(Cascade, Option<CommandId>),
     Dispatch,
     ContinueDispatch,

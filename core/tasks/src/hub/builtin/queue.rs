@@ -1,7 +1,7 @@
 //! Queue policies: the order of waiting tasks.
 //!
 //! A policy gives a key to each task that becomes ready, and the task with the smallest key is next. Keys do not change with time, so the
-//! queue is a set of ordered *lanes*: sub-queues of tasks with equal needs. If one task of a lane fits nowhere, none does. Only the order
+//! queue is a set of ordered *lanes*: sub-queues of tasks with equal requirements. If one of them fits nowhere, none does. Only the order
 //! of `districloud` changes with time; it has a [`Window`](super::window::Window) before the lanes.
 //!
 //! Sources: linear ageing is Kleinrock's time-dependent priority with a single slope (1964), whose order is fixed on arrival. `edf` is by
@@ -141,7 +141,7 @@ pub(in crate::hub) struct Requirements {
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Lane {
     pub(in crate::hub) shape: Requirements,
-    /// The number of unfinished tasks in the lane, queued or not.
+    /// The number of unfinished tasks with these requirements, queued or not.
     open: u32,
     pub(in crate::hub) queue: SharedSet<(Key, TaskId)>,
     /// Whether no worker has free capacity for the tasks of this sub-queue, so that a new one need not search.
@@ -149,7 +149,7 @@ pub(in crate::hub) struct Lane {
 }
 
 impl Queue {
-    /// Whether tasks with these requirements can be added without exceeding the maximum number of lanes.
+    /// Whether tasks with these requirements can be added without exceeding the maximum number of sub-queues.
     pub(in crate::hub) fn has_lanes_for(&self, shapes: &OrderedSet<Requirements>) -> bool {
         let new = shapes.iter().filter(|shape| !self.by_shape.contains_key(shape)).count();
         self.by_shape.len() + new <= NEEDS_MAX
@@ -163,7 +163,7 @@ impl Queue {
         shapes.any(|shape| shape.spans || by_room && Some(room(shape)) != first)
     }
 
-    /// Marks the lanes whose tasks may span several workers, which the encoding leaves out.
+    /// Marks the sub-queues whose tasks may span several workers, which the encoding leaves out.
     pub(in crate::hub) fn mark_spanning(&mut self, spanning: &[LaneId]) {
         for id in spanning {
             if let Some(lane) = self.lanes.get_mut(id) {
@@ -173,7 +173,7 @@ impl Queue {
         self.by_shape = self.lanes.iter().map(|(id, lane)| (lane.shape.clone(), *id)).collect();
     }
 
-    /// Counts a new unfinished task in the lane for its requirements, and creates that lane if necessary. Does not queue the task.
+    /// Counts a new unfinished task in the sub-queue for its requirements, and creates that if necessary. Does not queue the task.
     pub(in crate::hub) fn add_open_task(&mut self, shape: Requirements) -> LaneId {
         let id = *self.by_shape.entry(shape.clone()).or_insert_with(|| {
             self.next_lane = self.next_lane.wrapping_add(1);
@@ -190,7 +190,7 @@ impl Queue {
         Key(self.next_place.into())
     }
 
-    /// Uncounts a finished task, and removes its lane if that was the last one.
+    /// Uncounts a finished task, and removes its sub-queue if that was the last one.
     pub(in crate::hub) fn remove_open_task(&mut self, id: LaneId) {
         let Some(lane) = self.lanes.get_mut(&id) else { return };
         lane.open = lane.open.saturating_sub(1);
@@ -228,7 +228,7 @@ impl Queue {
         self.lanes.iter().filter(|(_, lane)| !lane.queue.is_empty()).map(|(id, lane)| (*id, lane))
     }
 
-    /// The queued tasks from a position on, in the order of lanes.
+    /// The queued tasks from a position on, one sub-queue after another.
     pub(in crate::hub) fn iter_from(
         &self,
         first: LaneId,

@@ -14,11 +14,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::hub::entry::{Needs, TaskId};
 
-/// A task fails after this many passes in which no worker could take it.
+/// The number of passes without an eligible worker after which a task's attempt fails.
 pub(in crate::hub) const STALE_PASSES_MAX: u32 = 50;
 const BILLION: i128 = 1_000_000_000;
 const STALE_PENALTY: i128 = 10;
-/// A swap needs a priority of more than this many tenths of the other.
+/// The ratio of priorities, in tenths, above which a waiting task replaces an active one.
 const SWAP_RATIO_TENTHS: i128 = 13;
 const RUNNING_BOOST_TENTHS: i128 = 12;
 

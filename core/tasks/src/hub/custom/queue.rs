@@ -139,7 +139,7 @@ impl Transition<'_> {
             return;
         }
         if task.needs_workers {
-            // In this order the lane is never empty, so it stays blocked if it was.
+            // In this order the sub-queue is never empty, so it stays blocked if it was.
             state.queue.push(task.lane, task.key, id);
             state.queue.remove(task.lane, old, id);
         }

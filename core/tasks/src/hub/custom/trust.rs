@@ -1,6 +1,6 @@
 //! Calls a custom trust policy.
 //!
-//! The built-in policy `none` does the bookkeeping around it: voter slots, limits, judgements and the history of workers. The methods
+//! The built-in policy `none` does the bookkeeping around it: voters, limits, judgements and the history of workers. The methods
 //! `custom_*` return `None` if a built-in policy decides.
 
 use seedbed_contract::ordered::OrderedMap;
@@ -149,7 +149,7 @@ impl Transition<'_> {
         Some(standing.blacklisted)
     }
 
-    /// Excludes the workers that the policy has blacklisted for their answers from further work. Returns whether there was one.
+    /// Gives no more work to the workers that the policy has blacklisted for their answers. Returns whether there was one.
     pub(in crate::hub) fn apply_blacklistings(&mut self) -> bool {
         let mut has_barred = false;
         while let Some(who) = self.custom.as_mut().and_then(|custom| custom.newly_blacklisted.pop_first()) {

@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 use crate::hub::TaskId;
 use crate::policy::Tuple;
 
-/// Finite keys have positions of less than this magnitude.
+/// The exclusive bound on the magnitude of the positions of finite keys.
 pub(super) const POSITION_MAX: i128 = 1 << 105;
 /// The distance between neighbouring tuples after a renumbering, and between a new first or last tuple and its neighbour.
 const POSITION_SPACING: i128 = 1 << 72;
-/// A tuple between two others stays this close to the smaller one, because keys mostly grow with time.
+/// The maximum distance of a tuple between two others from the smaller one. It is small, because keys mostly grow with time.
 const INSERT_GAP_MAX: i128 = 1 << 48;
 
 /// The tuple keys of unfinished tasks, and their integer positions in the queue.

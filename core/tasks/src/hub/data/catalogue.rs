@@ -17,7 +17,7 @@ use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(in crate::hub) struct DataCatalogue {
-    /// The open submissions that have dependencies, input locations or files, keyed by their last task.
+    /// The open submissions that have dependencies, input holders or files, keyed by their last task.
     pub(in crate::hub) jobs: SharedMap<TaskId, JobData>,
     pub(in crate::hub) losses: DataLosses,
 }
@@ -56,6 +56,7 @@ pub(in crate::hub) struct DataLosses {
     pub(super) awaited: OrderedSet<(TaskId, TaskId)>,
 }
 
+/// The latest replacement of a node's disk, with the number of replacements so far.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 struct DiskReplacement {
     count: u64,
@@ -118,7 +119,7 @@ impl DataLosses {
 }
 
 impl State {
-    /// Adds a new job to the catalogue. Its input locations must already be in `jobs`.
+    /// Adds a new job to the catalogue. Its input holders must already be in `jobs`.
     pub(in crate::hub) fn add_to_catalogue(&mut self, first: TaskId, count: u32, files: Option<Files>) {
         let mut receivers: OrderedMap<u32, Vec<Identity>> = OrderedMap::new();
         // The nodes that store one reader's input can serve an external file to all its readers.

@@ -20,7 +20,7 @@ pub(crate) struct File {
 }
 
 impl Files {
-    /// Encodes the files as an extra profile after that of the [input locations](crate::hub::state::jobs::InputHolders), because commands
+    /// Encodes the files as an extra profile after that of the [input holders](crate::hub::state::jobs::InputHolders), because commands
     /// and events are frozen. Each time in that profile holds one byte of the encoding.
     pub(crate) fn append_to(&self, profiles: &mut Vec<Profile>) {
         let bytes = postcard::to_allocvec(self).expect("files have an encoding");

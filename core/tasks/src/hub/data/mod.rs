@@ -4,7 +4,7 @@
 //! - `catalogue` knows the holders of the results and files of each open submission.
 //! - `sources` finds the holders from which a worker can get the data of a copy, and estimates the transfers.
 //! - `recomputation` computes lost results again.
-//! - `uploads` uploads the inputs of offloaded tasks before these get a core.
+//! - `uploads` transfers the inputs of offloaded tasks before these get a core.
 //! - `reports` has the reports of workers about their data.
 //!
 //! The data of deployed tasks cross no simulated network. There, the catalogue stays empty, and no task is computed again.

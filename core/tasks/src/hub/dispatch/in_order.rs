@@ -131,7 +131,7 @@ impl Transition<'_> {
         self.holds.workers = lines.map(|(who, _)| who).collect();
     }
 
-    /// Under a strict order, holds the free workers that a waiting task could use. Under `easy`, tries a reservation instead.
+    /// Under a strict order, holds the free workers that a waiting task could use, unless `easy` has or can make a reservation.
     fn hold_workers_for(&mut self, id: TaskId) {
         if !self.has_strict_order() || self.holds.reservation.is_some() {
             return;

@@ -39,7 +39,7 @@ use worker_queue::Binding;
 const UNPLACED_TASKS_MAX: u32 = 256;
 /// The maximum number of consecutive tasks that are skipped without the costly node policy, since version 6 of the decisions.
 const SKIPPED_TASKS_MAX: u32 = 4_096;
-/// A step ends after the node policy has compared this many workers, which takes about ten milliseconds.
+/// The number of comparisons of workers by the node policy after which a step ends. They take about ten milliseconds.
 const COMPARED_WORKERS_MAX: usize = 32_768;
 /// The maximum number of refusals by workers after which the placement of a task stops.
 const REFUSALS_MAX: usize = 64;
@@ -272,7 +272,7 @@ impl Transition<'_> {
             && self.state.is_trusted(who, lane.shape.trust)
     }
 
-    /// Whether a worker may be chosen for these needs: under late binding it must fit them now, under push once it is idle.
+    /// Whether a worker may be chosen for these needs: under late binding it must fit them now, under push if it were idle.
     pub(super) fn worker_accepts(&self, worker: &Worker, needs: &Needs) -> bool {
         match self.binding {
             Binding::Late => worker.has_capacity_for(needs),

@@ -32,7 +32,7 @@ impl Transition<'_> {
             if !self.assign_or_spot_check(id, lead) {
                 self.refused_pairs.insert((id, lead));
             } else if self.spanned_cores.is_empty() {
-                // If a spot-check had replaced the task, `parts` would not have been consumed.
+                // If a spot-check had replaced the task, `spanned_cores` would not have been consumed.
                 self.count_override(Override::Spanned, 1);
             }
             self.spanned_cores.clear();

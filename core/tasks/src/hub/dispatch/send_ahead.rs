@@ -50,7 +50,7 @@ pub(in crate::hub) struct SentAhead {
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 struct SentToWorker {
     by_task: OrderedMap<TaskId, CopyId>,
-    /// The expected time of each copy, capped at [`SEND_AHEAD_HORIZON`], in the order of sending.
+    /// The expected time of each copy, in the order of sending: at most [`SEND_AHEAD_HORIZON`], and zero if it is offloaded.
     times: OrderedMap<CopyId, Duration>,
     total_time: Duration,
 }

@@ -41,6 +41,7 @@ impl TieIndex {
         Self { nodes: vec![TrieNode::default()], height: 0 }
     }
 
+    /// Sets the score of a worker, or removes the worker for `None`.
     pub(super) fn set_score(&mut self, who: Identity, score: Option<u128>) {
         while self.height < u64::BITS - who.0.leading_zeros() {
             let root = self.nodes[ROOT];

@@ -15,7 +15,7 @@ const INDEXED_TAGS_MAX: usize = 1_024;
 /// The number by which a node policy compares workers. The lowest is best.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(in crate::hub) enum LoadScore {
-    /// The share of cores in use, for `least-loaded`.
+    /// The share of cores that running and queued tasks need, for `least-loaded`.
     Load,
     /// The number of running and waiting copies, for `shortest-queue`.
     Copies,

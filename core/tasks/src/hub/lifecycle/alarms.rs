@@ -83,7 +83,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Adds an idle worker in place of any with its identity, unless it is invalid or one too many. Returns the absence that this ends.
+    /// Removes any worker with this identity, then adds an idle one unless it is invalid or one too many. Returns the absence that ends.
     pub(super) fn insert_worker(&mut self, who: Identity, capacity: &Capacity) -> Option<AbsentWorker> {
         self.remove_worker(who);
         let state = &mut *self.state;
@@ -292,8 +292,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Whether a registered worker could take a task if it were idle. For tasks that no worker has had, the result is the same throughout a
-    /// sub-queue, and `cache` remembers it.
+    /// Whether a registered worker could take a task if it were idle. `cache` has the result per sub-queue, for tasks that none has had.
     pub(in crate::hub) fn has_eligible_worker(
         &self,
         id: TaskId,

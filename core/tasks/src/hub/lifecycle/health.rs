@@ -106,7 +106,7 @@ pub(in crate::hub) fn failure_deadline(heard: Time, stats: &HeartbeatStats, para
         }
 }
 
-/// The time of the next check for a worker's silence: its failure deadline, rounded up to a multiple of `check`.
+/// The time of the next check for a worker's silence: its failure deadline, rounded up to a multiple of `check` unless that is 0.
 pub(in crate::hub) fn next_check_at(heard: Time, rhythm: &HeartbeatStats, parameters: &Parameters) -> Time {
     let (until, check) = (failure_deadline(heard, rhythm, parameters), parameters.check.as_nanos());
     match check {

@@ -1,4 +1,4 @@
-//! Orphaned runs: native programs that may still run without a lease. The hub tries to keep to one run of a program at a time.
+//! Orphaned runs: native programs that may still run without a lease. The hub tries to keep each task to one run at a time.
 //!
 //! A lost worker may only be disconnected, while its programs go on. So their tasks wait until that worker reports or restarts, or until
 //! [`ABSENCE_GRACE`] is over. Only then does a second run begin. If the first one returns after that, neither is stopped, and the task ends

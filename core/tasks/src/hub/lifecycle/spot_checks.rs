@@ -116,7 +116,7 @@ impl Transition<'_> {
         true
     }
 
-    /// Spot-checks the voters of a task, to decide it or expose a wrong answer. Returns false if that cannot help: nobody is left to ask.
+    /// Spot-checks the voters of a task, to decide it or expose a wrong answer. Returns whether waiting for checks may still help.
     pub(in crate::hub) fn spot_check_voters(&mut self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
         if !self.learns_from_checks(task) || task.checks >= CHECKS_MAX {
@@ -138,7 +138,7 @@ impl Transition<'_> {
         may_come || self.state.reference_run.is_some()
     }
 
-    /// Gives a voter of a task a spot-check, unless the task has reached [`CHECKS_MAX`]. Returns whether it did.
+    /// Gives a voter of a task a spot-check, if one fits and the task has not reached [`CHECKS_MAX`]. Returns whether it did.
     pub(in crate::hub) fn spot_check_voter(&mut self, id: TaskId, who: Identity) -> bool {
         let may = self.state.tasks.get(&id).is_some_and(|task| task.checks < CHECKS_MAX);
         let given = may && self.assign_spot_check(who, CoreClaim::Needed);

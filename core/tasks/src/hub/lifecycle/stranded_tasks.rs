@@ -42,8 +42,7 @@ impl Transition<'_> {
         );
     }
 
-    /// Marks the queued tasks that may be stranded. Each suitable worker has had such a task, so one worker for each sub-queue is enough to
-    /// find them all.
+    /// Marks the queued tasks that may be stranded. Every suitable worker has had such a task, so one per sub-queue reveals them all.
     pub(in crate::hub) fn mark_queue_for_review(&mut self) {
         if !self.rules.retries_stranded() {
             return;

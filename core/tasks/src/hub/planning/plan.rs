@@ -30,7 +30,7 @@ pub const PLANNED_EDGES_MAX: usize = 20_000;
 /// The maximum number of cores in a plan, before version 6 of the decisions. The plan takes those of the fastest workers.
 pub const PLANNED_CORES_MAX: usize = 64;
 
-/// The number of tasks and edges that one step plans for up to [`WORKERS_PER_STEP`] workers. Each takes about a microsecond.
+/// The number of tasks and edges that one step plans for up to [`WORKERS_PER_STEP`] workers. Each takes about a microsecond in all.
 const PLANNED_PER_STEP: usize = 1024;
 const WORKERS_PER_STEP: usize = 64;
 

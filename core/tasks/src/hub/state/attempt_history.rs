@@ -21,7 +21,7 @@ pub(in crate::hub) struct AttemptHistory {
     pub(in crate::hub) setbacks: Vec<FailureAtWorker>,
     /// The number of attempts that have cost no retry.
     pub(in crate::hub) free_attempts: u32,
-    /// The number of free attempts that ended because the task could not start.
+    /// The number of free attempts that ended because the task could not start, or had lost its data.
     pub(in crate::hub) unstarted_attempts: u32,
     /// The program run whose log is most useful: the latest to end in its own attempt, or else the first to end.
     pub(in crate::hub) last_run: Option<Run>,

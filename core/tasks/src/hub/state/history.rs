@@ -69,6 +69,7 @@ type SubmissionKey = (UserId, Arc<str>);
 pub(in crate::hub) struct Submission {
     first: TaskId,
     count: u32,
+    /// A hash of the tasks and their dependencies.
     content: [u8; 32],
 }
 

@@ -10,7 +10,7 @@ use crate::hub::lifecycle::stage::TaskStage;
 use crate::hub::lifecycle::stranded_tasks::LOSSES_MAX;
 use crate::trust::{Identity, Seat};
 
-/// The reservations of a worker are added up only if it has at most this many copies and waiting tasks.
+/// The maximum number of copies and waiting tasks of a worker for which the assertions add up its reservations.
 const AUDITED_COPIES_MAX: usize = 16;
 
 impl Hub {

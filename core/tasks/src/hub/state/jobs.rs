@@ -31,7 +31,7 @@ impl InputHolders {
     /// A placeholder for the origin in a new command. The node that receives the command replaces it with itself.
     pub(crate) const RECEIVER: NodeId = NodeId(u32::MAX);
 
-    /// Encodes the locations as an extra profile after those of the tasks, because commands and events are frozen.
+    /// Encodes the input holders as an extra profile after those of the tasks, because commands and events are frozen.
     pub(crate) fn append_to(&self, profiles: &mut Vec<Profile>, tasks: usize) {
         let encode = |node: &NodeId| Duration::from_nanos(node.0.into());
         profiles.resize(profiles.len().max(tasks + 1), Profile::default());
@@ -43,7 +43,7 @@ impl InputHolders {
         };
     }
 
-    /// Decodes the locations that [`append_to`](Self::append_to) has encoded.
+    /// Decodes the input holders that [`append_to`](Self::append_to) has encoded.
     pub(crate) fn from_profiles(profiles: &[Profile], tasks: usize) -> Option<Self> {
         let decode = |time: &Duration| NodeId(time.as_nanos() as u32);
         let Profile { estimate, times, spans, .. } = profiles.get(tasks)?;
@@ -61,7 +61,7 @@ impl InputHolders {
     }
 }
 
-/// The jobs that have several tasks or input locations, keyed by their last task.
+/// The jobs that have several tasks or input holders, keyed by their last task.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(in crate::hub) struct Jobs(pub(super) SharedMap<TaskId, Job>);
 

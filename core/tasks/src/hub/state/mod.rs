@@ -67,8 +67,8 @@ pub struct State {
     pub(super) reference_run: Option<ReferenceRun>,
     /// The number of spot-checks since the last reference run.
     pub(super) checks_since: u32,
-    /// The finished tasks, in the order in which they ended.
     pub(super) done: FinishedTasks,
+    /// The number of unfinished tasks.
     pub(super) open: u32,
     /// The numbers of validated, failed and cancelled tasks, including forgotten ones.
     pub(super) ended: [u64; 3],
@@ -96,7 +96,7 @@ pub struct State {
     pub(super) jobs: Jobs,
     #[serde(skip)]
     pub(super) ahead: SentAhead,
-    /// For each open task, the number of its copies that the orderly stop of a worker has ended.
+    /// For each open task, the number of its copies that the graceful shutdown of a worker has ended.
     #[serde(skip)]
     pub(super) shutdowns: OrderedMap<TaskId, u32>,
     #[serde(skip)]
@@ -175,6 +175,7 @@ impl Task {
 /// The state of a copy at its worker. In all states but `Gone`, the copy occupies the worker.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) enum CopyState {
+    /// The copy is under a lease.
     Live,
     /// The lease has expired. The answer still counts.
     Lapsed,

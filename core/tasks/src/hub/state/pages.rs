@@ -299,7 +299,7 @@ impl HubLoader {
 }
 
 impl State {
-    /// A clone of the state without the parts that are paged or encoded separately.
+    /// A clone of the state without its paged collections, and without the parts that were added since version 6 of the decisions.
     fn without_paged_parts(&self) -> Self {
         Self {
             now: self.now,

@@ -56,7 +56,7 @@ impl ProfileState {
 }
 
 impl State {
-    /// Restores the profiles from a checkpoint, and marks the lanes of the tasks that may span workers.
+    /// Restores the profiles from a checkpoint, and marks the sub-queues of the tasks that may span workers.
     pub(in crate::hub) fn restore_profiles(&mut self, extras: ProfileState) {
         let spanning = extras.profiles.iter().filter(|(_, profile)| profile.spans);
         let lanes: Vec<_> = spanning.filter_map(|(id, _)| Some(self.tasks.get(id)?.lane)).collect();

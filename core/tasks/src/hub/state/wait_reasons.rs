@@ -18,7 +18,6 @@ pub struct Wait {
 }
 
 impl State {
-    /// The reason why a task waits. `None` if it runs or has ended.
     pub(super) fn wait_reason(&self, id: TaskId, task: &Task) -> Option<Wait> {
         let unblocked = |what: String| Some(Wait { what, is_blocked: false });
         match task.stage {

@@ -116,7 +116,7 @@ pub(in crate::hub) type WorkerMap = OrderedMap<Identity, Box<Worker>>;
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Workers {
     all: WorkerMap,
-    /// The workers with a free core, by the number of free cores.
+    /// The workers that have a free core and are not blacklisted, by their free cores. `with_room` has them by identity.
     by_room: OrderedSet<(u32, Identity)>,
     with_room: OrderedSet<Identity>,
     /// The worker that the node policy chose last.
@@ -217,7 +217,6 @@ impl Workers {
         }
     }
 
-    /// Excludes a blacklisted worker from further work.
     pub(in crate::hub) fn blacklist(&mut self, who: Identity) {
         if let Some(worker) = self.all.get_mut(&who) {
             worker.is_barred = true;
@@ -296,7 +295,7 @@ impl Workers {
         self.ranking.update_load(who, Some(worker));
     }
 
-    /// The workers with a free core, in descending order of their free cores.
+    /// The workers that have a free core and are not blacklisted, in descending order of their free cores.
     pub(in crate::hub) fn by_most_free_cores(&self) -> impl Iterator<Item = (Identity, &Worker)> {
         self.by_room.iter().rev().filter_map(|(_, who)| Some((*who, self.worker(*who)?)))
     }

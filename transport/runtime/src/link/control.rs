@@ -56,7 +56,7 @@ pub(super) struct Ack {
     pub(super) micros: u64,
 }
 
-/// Serialises `body`, and appends it to `out` as a link frame of this kind.
+/// Serialises a `body` of at most three numbers without allocating, and appends it to `out` as a link frame of this kind.
 pub(super) fn encode(kind: u8, body: &impl Serialize, out: &mut Vec<u8>) {
     push_frame(kind, postcard::to_slice(body, &mut [0; 32]).expect("three numbers fit"), out);
 }

@@ -76,7 +76,7 @@ impl PeerSignals {
 
     pub(super) fn drain_into(&self, out: &mut Vec<u8>) {
         for signal in self.queue().drain(..) {
-            control::encode(SIGNAL, &signal, out);
+            control::push_frame(SIGNAL, &postcard::to_allocvec(&signal).expect("a signal serialises"), out);
         }
     }
 
@@ -195,5 +195,21 @@ impl Peers {
         let receiver = self.signal_receiver();
         let duplicate = receiver.as_ref()?.duplicates.get(&node)?;
         (duplicate.seen_at.elapsed() < DUPLICATE_REPORT_TTL).then(|| duplicate.address.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A full IPv6 address once exceeded the encoder's buffer, and the connection's writer panicked.
+    #[test]
+    fn a_duplicate_is_reported_with_the_longest_address() {
+        let (signals, long) = (PeerSignals::default(), "a".repeat(ADDRESS_MAX));
+        signals.queue().push(Signal::Duplicate { node: NodeId(u32::MAX), address: long.clone() });
+        let mut bytes = Vec::new();
+        signals.drain_into(&mut bytes);
+        let signal = control::decode(control::open_frame(&bytes).unwrap().body);
+        assert!(matches!(signal, Some(Signal::Duplicate { address, .. }) if address == long));
     }
 }

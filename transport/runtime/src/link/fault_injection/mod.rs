@@ -179,6 +179,10 @@ impl<L: Link, S: FaultPolicy> Link for FaultyLink<L, S> {
         }
     }
 
+    fn protocol(&self) -> u16 {
+        self.link.protocol()
+    }
+
     fn flush(&mut self) {
         self.link.flush();
     }

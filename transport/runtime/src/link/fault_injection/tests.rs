@@ -18,6 +18,9 @@ impl Link for Pipe {
         write(&mut Vec::new());
         Ok(())
     }
+    fn protocol(&self) -> u16 {
+        7
+    }
     fn flush(&mut self) {}
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Option<Incoming>> {
         self.0.poll_recv(cx)
@@ -168,4 +171,11 @@ async fn bytes_that_are_no_frames_are_left_to_the_node() {
         let Some(Incoming::Frames(came)) = link.receive().await else { panic!("they come") };
         assert_eq!(came.bytes, bytes);
     }
+}
+
+/// A host writes this number into its frames, by which a multiplexer finds their service.
+#[test]
+fn the_protocol_number_is_that_of_the_inner_link() {
+    let link = FaultyLink::with_cuts(Pipe(mpsc::unbounded_channel().1), Cuts::default());
+    assert_eq!(link.protocol(), 7);
 }

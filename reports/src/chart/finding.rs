@@ -190,6 +190,9 @@ fn doubt<'e>(
         places.iter().step_by(places.len().div_ceil(PERMUTED_PLACES_MAX)).map(figures_of).collect();
     let overlap = lowest.interval.zip(highest.interval).is_some_and(|(a, b)| a.high >= b.low);
     match Evidence::new(&figures_of(lowest), &figures_of(highest)).standing_among(places.len(), &candidates) {
+        Standing::Higher if candidates.len() < places.len() => {
+            " The permutation test has compared only a sample of the places."
+        }
         Standing::Higher => "",
         Standing::Open => " Censored values leave their order open.",
         Standing::SeenLower | Standing::SeenHigher | Standing::Untested => {

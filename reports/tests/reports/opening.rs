@@ -69,6 +69,28 @@ fn a_scenario_without_question_and_chart_gets_both() {
 }
 
 #[test]
+fn an_answer_says_if_its_test_has_left_out_places() {
+    let says_so = |places: u32| {
+        let dir = rendered(&format!("places-{places}"), |experiment| {
+            let first: Vec<Run> = experiment.runs.drain(..).filter(|run| run.point == 0).collect();
+            for (point, mut run) in
+                (0..places).flat_map(|point| first.iter().map(move |run| (point, run.clone())))
+            {
+                run.point = point;
+                run.keys[1] = format!("{}ms", point + 1);
+                run.values[0] = Value::Number(f64::from(1000 * point + (run.seed as u32 * (point + 1)) % 17));
+                experiment.runs.push(run);
+            }
+            experiment.violations.clear();
+            experiment.samples.clear();
+            experiment.series.clear();
+        });
+        read(&dir, "report.md").contains("only a sample of the places")
+    };
+    assert_eq!((says_so(12), says_so(13)), (false, true));
+}
+
+#[test]
 fn an_answer_says_only_what_the_runs_bear_out() {
     let answer = |when: &str, text: &str| Answer { text: text.into(), when: when.into() };
     let dir = rendered("answer", |experiment| {

@@ -38,6 +38,8 @@ class _Surroundings(NamedTuple):
     inode: int
     variables: dict[str, str]
     path: list[str]
+    # When each folder of installed packages has last changed. A warm process would keep the old code of a reinstalled package.
+    installation_times: list[int]
 
 
 class Session:
@@ -114,7 +116,8 @@ _idle: list[Session] = []
 
 def take(is_warm: bool) -> Session:
     """The caller must `close` it, or give it to `keep_warm`."""
-    surroundings = _Surroundings(os.getcwd(), os.stat(os.curdir).st_ino, os.environ.copy(), list(sys.path))
+    times = [os.stat(folder).st_mtime_ns for folder in sys.path if str(folder).endswith("-packages") and os.path.isdir(folder)]
+    surroundings = _Surroundings(os.getcwd(), os.stat(os.curdir).st_ino, os.environ.copy(), list(sys.path), times)
     while is_warm:
         try:
             session = _idle.pop()

@@ -362,6 +362,15 @@ def test_a_warm_call_sees_an_edit_that_keeps_the_size_and_the_second(folder, mon
         assert value_of_one_run() == value
 
 
+def test_a_warm_call_sees_a_package_that_was_installed_again(folder, monkeypatch):
+    monkeypatch.syspath_prepend(folder.path / "site-packages")
+    write_step(folder, "self.value.set(installed.VALUE)", top="import installed")
+    for version in (1, 20):
+        folder.write("site-packages/installed/__init__.py", f"VALUE = {version}")
+        folder.write(f"site-packages/installed-{version}.dist-info/METADATA", f"Name: installed\nVersion: {version}")
+        assert value_of_one_run() == version
+
+
 def test_a_warm_call_does_not_inherit_a_changed_environment(folder):
     write_step(folder, "self.value.set(FOUND)", top="FOUND = int('MARK' in os.environ)")
     source = (folder.path / "mine.py").read_text()

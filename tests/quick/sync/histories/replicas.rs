@@ -77,11 +77,12 @@ impl History {
         let schema = self.spec.schema(&known);
         for node in ALL {
             let (found, document) = shown(self.cluster.store(node));
-            // The documents of a deleted collection are not synced.
             let expected = schema.map(|kind| (kind, self.spec.document(&known)));
             assert_eq!(found.map(|kind| (kind, document)), expected, "n{node} after {:?}", self.steps);
             self.cluster.isolate(node);
-            self.known[node as usize].clone_from(&known);
+            // The documents of a deleted collection are not synced.
+            let is_synced = |write: &&usize| schema.is_some() || self.spec.is_of_collection(**write);
+            self.known[node as usize].extend(known.iter().filter(is_synced));
         }
     }
 
@@ -151,5 +152,19 @@ fn if_updates_win() {
 fn after_conflicting_schemas() {
     for kinds in [[Kind::Yielding, Kind::Counting], [Kind::Counting, Kind::Yielding]] {
         explore(&kinds, &[Op::Put, Op::Patch, Op::Add, Op::Delete], &[Event::Settling]);
+    }
+}
+
+/// `PROPTEST_RNG_SEED=441645412` drew the history with the empty disk, when the test took the put as known to all replicas.
+#[test]
+fn a_put_after_the_deletion_of_its_collection_stays_on_one_disk_until_the_next_creation() {
+    for event in [Event::Settling, Event::EmptyDisk] {
+        let mut history = History::new(&[Kind::Yielding]);
+        history.write(1, Op::Drop);
+        history.write(0, Op::Put);
+        history.suffer(0, event);
+        history.write(0, Op::Create(Kind::Yielding));
+        history.sync(ms(800));
+        assert_eq!(shown(history.cluster.store(2)).1.is_some(), event == Event::Settling);
     }
 }

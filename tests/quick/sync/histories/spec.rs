@@ -63,6 +63,10 @@ impl Spec {
         known.iter().copied().rfind(|write| is_wanted(&self.0[*write]))
     }
 
+    pub(super) fn is_of_collection(&self, write: usize) -> bool {
+        matches!(self.0[write].op, Op::Create(_) | Op::Drop)
+    }
+
     /// The latest creation counts, unless a deletion is later.
     pub(super) fn schema(&self, known: &Known) -> Option<Kind> {
         match self.0[self.latest(known, |write| matches!(write.op, Op::Create(_) | Op::Drop))?].op {

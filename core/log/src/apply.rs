@@ -16,7 +16,7 @@ use super::parameters::Flaw;
 /// The maximum number of entries that one step applies, so that no step takes long.
 const APPLY_ENTRIES_MAX: u32 = 64;
 /// The number of applied entries that stay unpacked, because the probe reads those of the last steps.
-const UNPACKED_ENTRIES: u64 = 4 * APPLY_ENTRIES_MAX as u64;
+const ENTRIES_KEPT_UNPACKED: u64 = 4 * APPLY_ENTRIES_MAX as u64;
 /// A step stops applying entries after this many bytes.
 const APPLY_BYTES_MAX: usize = 4 << 10;
 /// A step stops applying entries after this many outputs of the machine.
@@ -142,7 +142,7 @@ impl<M: Machine> Group<M> {
             self.compact_log(self.log.bytes_between(before, self.state.at.index), cx.now);
             self.propose_checkpoint_if_due(cx);
             if self.config.packs_entries {
-                self.log.pack_upto(before.saturating_sub(UNPACKED_ENTRIES));
+                self.log.pack_upto(before.saturating_sub(ENTRIES_KEPT_UNPACKED));
             }
         }
     }

@@ -98,9 +98,9 @@ impl<M: Machine> Group<M> {
         }
         let mark = stamp.and_then(|stamp| stamp.marks.iter().find(|mark| mark.term == committed.term));
         let is_of_second_leader = mark.is_some_and(|mark| {
-            self.lineage.has_other_leader(*mark) && self.known_commit().term >= mark.term
+            self.lineage.has_rival_leader(*mark) && self.known_commit().term >= mark.term
         });
-        self.check_conflict(is_of_second_leader, from, cx)
+        self.halt_if_contradicted(is_of_second_leader, from, cx)
             && self.check_snapshot(from, committed, stamp.and_then(LogStamp::lineage), cx)
     }
 
@@ -117,7 +117,7 @@ impl<M: Machine> Group<M> {
         let mut positions = positions.map(|(index, entry)| Position { term: entry.term, index });
         let is_contradicted =
             self.contradicts_commit(after) || positions.any(|entry| self.contradicts_commit(entry));
-        self.check_conflict(is_contradicted, leader, cx)
+        self.halt_if_contradicted(is_contradicted, leader, cx)
     }
 
     /// Checks a leader's snapshot, which ends with the entry `at`. Halts and returns false if it contradicts this node's commits.
@@ -129,11 +129,12 @@ impl<M: Machine> Group<M> {
         cx: &mut Cx<'_, M>,
     ) -> bool {
         let known = self.known_commit();
-        let is_lacking = lineage
-            .is_some_and(|lineage| lineage.has_other_entry(known, self.lineage.mark_of_term(known.term)));
+        let is_lacking = lineage.is_some_and(|lineage| {
+            lineage.has_conflicting_entry(known, self.lineage.mark_of_term(known.term))
+        });
         // In one log, the terms never fall.
         let has_earlier_term = at.index >= known.index && at.term < known.term;
-        self.check_conflict(is_lacking || has_earlier_term || self.contradicts_commit(at), leader, cx)
+        self.halt_if_contradicted(is_lacking || has_earlier_term || self.contradicts_commit(at), leader, cx)
     }
 
     /// Checks a leader's stamp. Halts and returns false if it contradicts this node's commits. Otherwise, truncates the log before the
@@ -146,10 +147,10 @@ impl<M: Machine> Group<M> {
     ) -> bool {
         let Some(stamp) = stamp.filter(|_| self.handles_disk_loss()) else { return true };
         let known = self.known_commit();
-        let other_leaders = stamp.marks.iter().filter(|mark| self.lineage.has_other_leader(**mark));
+        let other_leaders = stamp.marks.iter().filter(|mark| self.lineage.has_rival_leader(**mark));
         if let Some(term) = other_leaders.map(|mark| mark.term).min() {
             // This node's entries from that term on are not those of the leader, although their positions may be the same.
-            if !self.check_conflict(known.index > 0 && known.term >= term, leader, cx) {
+            if !self.halt_if_contradicted(known.index > 0 && known.term >= term, leader, cx) {
                 return false;
             }
             let shared =
@@ -192,7 +193,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Halts if `is_contradicted` and the node handles disk loss. Returns whether the node continues.
-    fn check_conflict(&mut self, is_contradicted: bool, leader: NodeId, cx: &mut Cx<'_, M>) -> bool {
+    fn halt_if_contradicted(&mut self, is_contradicted: bool, leader: NodeId, cx: &mut Cx<'_, M>) -> bool {
         let halts = is_contradicted && self.handles_disk_loss();
         if halts {
             self.halt_on_conflict(leader, Refusal::Contradicted, cx);

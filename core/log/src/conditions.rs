@@ -42,7 +42,7 @@ impl CachedConditions {
 }
 
 /// Evaluates a condition as [`is_met`] does. If it fails, names nodes that keep it failing, such as a member that is behind.
-pub(super) fn scan<M: Machine>(condition: &str, view: &dyn View<Group<M>>) -> Scan {
+pub(super) fn evaluate_with_blockers<M: Machine>(condition: &str, view: &dyn View<Group<M>>) -> Scan {
     if is_met(condition, view) {
         return Scan::Holds;
     }

@@ -241,7 +241,7 @@ impl<M: Machine> Group<M> {
 
     /// Asks for a confirmation of the leader's entries that a checkpoint has written, since nothing else reports when they are
     /// durable. If no further write follows, and the quorum needs the leader's copy, they would never be committed.
-    pub(super) fn await_unreported_entries(&mut self, cx: &mut Cx<'_, M>) {
+    pub(super) fn await_checkpoint_fsync(&mut self, cx: &mut Cx<'_, M>) {
         if self.config.is_volatile {
             return;
         }

@@ -43,7 +43,7 @@ struct DataLoss {
     /// Whether another node or a link has failed before the node has heard from the others.
     is_disturbed: bool,
     /// Whether a majority of the disks has been empty since the loss.
-    is_among_empty: bool,
+    was_majority_empty: bool,
     /// Whether all voters have lost their data at once. Then no first log is left, and clients have lost their writes.
     is_total: bool,
     /// Whether the node has taken part without having heard of a log.
@@ -55,7 +55,7 @@ impl DataLoss {
     /// Whether the node may contradict its earlier votes or acknowledgements without a fault of the protocol.
     fn is_excused(&self, now: Time) -> bool {
         let has_waited = self.rejoined_at.is_some_and(|at| now.since(at) >= VOTE_FLOOR_DURATION);
-        self.is_old_copy && (self.is_disturbed || has_waited) || self.is_founder && self.is_among_empty
+        self.is_old_copy && (self.is_disturbed || has_waited) || self.is_founder && self.was_majority_empty
     }
 }
 
@@ -114,7 +114,7 @@ impl DiskLosses {
         *disk = DurableState { last: disk.last.max(last), term: disk.term.max(term) };
         // The founders of a new log may hold the election of a forgotten term once more.
         let safe_term =
-            |loss: &DataLoss| loss.before.term + u64::from(loss.is_founder && loss.is_among_empty);
+            |loss: &DataLoss| loss.before.term + u64::from(loss.is_founder && loss.was_majority_empty);
         let has_all = |loss: &DataLoss| disk.last >= loss.before.last && disk.term >= safe_term(loss);
         if self.unrepaired.get(&node).is_some_and(has_all) {
             self.unrepaired.remove(&node);
@@ -140,7 +140,7 @@ impl DiskLosses {
                 before,
                 is_old_copy,
                 is_disturbed: false,
-                is_among_empty: false,
+                was_majority_empty: false,
                 is_total,
                 is_founder: false,
                 rejoined_at: None,
@@ -158,7 +158,7 @@ impl DiskLosses {
         let is_empty =
             |voter: NodeId| self.disks.get(voter.0 as usize).is_none_or(|disk| disk.last.index == 0);
         if [&self.members, &self.founders].iter().any(|members| members.electorate().is_quorum(is_empty)) {
-            self.unrepaired.values_mut().for_each(|loss| loss.is_among_empty = true);
+            self.unrepaired.values_mut().for_each(|loss| loss.was_majority_empty = true);
         }
     }
 
@@ -181,7 +181,7 @@ impl DiskLosses {
             // The probe may not know yet of the entries that a leader has stored.
             let had_log = self.disks.iter().chain([&loss.before]).any(|disk| disk.term > 0);
             self.has_founded_second_log |=
-                had_log && loss.is_founder && loss.is_among_empty && !loss.is_old_copy && !loss.is_total;
+                had_log && loss.is_founder && loss.was_majority_empty && !loss.is_old_copy && !loss.is_total;
             loss.rejoined_at.get_or_insert(now);
         }
     }

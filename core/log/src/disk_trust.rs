@@ -191,7 +191,7 @@ impl<M: Machine> Group<M> {
         let had = match self.leading {
             // This node has no vote, so its copies of entries have counted towards no commit.
             _ if members.is_none() => None,
-            Some(_) => self.promised_position(from),
+            Some(_) => self.highest_acknowledged_by(from),
             // An earlier leader may have counted any of these entries as stored by the receiver.
             None if self.leader().is_none() && !is_hiding => Some(self.log.last()),
             // A leader may have counted its own copy of whatever it has sent.

@@ -556,7 +556,9 @@ impl<M: Machine> Group<M> {
         }
         self.record_liveness(from, &message, cx);
         match message {
-            Message::Election { message, tip } => self.on_election(from, message, tip, stamp.as_ref(), cx),
+            Message::Election { message, tip } => {
+                self.on_election_message(from, message, tip, stamp.as_ref(), cx)
+            }
             Message::Append { term, after, entries, committed } => {
                 self.on_append(from, AppendArgs { term, after, entries, committed }, stamp.as_ref(), cx);
             }
@@ -613,7 +615,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    fn on_election(
+    fn on_election_message(
         &mut self,
         from: NodeId,
         message: raft::Message,

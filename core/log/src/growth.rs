@@ -42,12 +42,12 @@ impl<M: Machine> Group<M> {
             return false;
         }
         let voters = self.members().voters.len();
-        let intended = (voters + self.future_voters().count()).min(self.config.hosts.ids().len());
+        let intended = (voters + self.voters_awaiting_promotion().count()).min(self.config.hosts.ids().len());
         voters / 2 < intended / 2
     }
 
     /// The configured voters that have yet to get their votes. Those that an operator has demoted or retired do not count.
-    fn future_voters(&self) -> impl Iterator<Item = NodeId> {
+    fn voters_awaiting_promotion(&self) -> impl Iterator<Item = NodeId> {
         let members = self.members();
         let hosts = self.config.hosts.ids().iter().copied().filter(|host| self.is_cluster_node(*host));
         hosts.filter(move |host| !members.contains(*host) || members.joining.contains(host))
@@ -63,7 +63,7 @@ impl<M: Machine> Group<M> {
             });
         }
         self.has_too_few_voters().then(|| {
-            let nodes: Vec<String> = self.future_voters().map(|node| node.to_string()).collect();
+            let nodes: Vec<String> = self.voters_awaiting_promotion().map(|node| node.to_string()).collect();
             format!("the log has too few voters to accept writes, and waits for {}", nodes.join(", "))
         })
     }

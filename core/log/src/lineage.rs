@@ -7,7 +7,7 @@ use seedbed_core_elections::raft::Position;
 use serde::{Deserialize, Serialize};
 
 /// The maximum number of terms that a lineage remembers. It can say nothing of earlier ones.
-const TERMS_MAX: usize = 256;
+const LINEAGE_TERMS_MAX: usize = 256;
 
 /// A log's identity, term marks, and terms of committed entries. A part is unknown if a program without lineages wrote or sent it.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -41,7 +41,7 @@ impl Lineage {
     }
 
     /// Whether this lineage has a different mark for the same term, and so knows of another leader in it.
-    pub(super) fn has_other_leader(&self, mark: TermMark) -> bool {
+    pub(super) fn has_rival_leader(&self, mark: TermMark) -> bool {
         self.mark_of_term(mark.term).is_some_and(|own| own != mark)
     }
 
@@ -51,7 +51,7 @@ impl Lineage {
             Ok(place) => std::mem::replace(&mut self.marks[place], mark) != mark,
             Err(place) => {
                 self.marks.insert(place, mark);
-                self.marks.drain(..self.marks.len().saturating_sub(TERMS_MAX));
+                self.marks.drain(..self.marks.len().saturating_sub(LINEAGE_TERMS_MAX));
                 true
             }
         }
@@ -64,7 +64,7 @@ impl Lineage {
             Some(span) if entry.term == span.term => span.last = entry.index,
             _ => {
                 self.spans.push(TermSpan { term: entry.term, first: entry.index, last: entry.index });
-                self.spans.drain(..self.spans.len().saturating_sub(TERMS_MAX));
+                self.spans.drain(..self.spans.len().saturating_sub(LINEAGE_TERMS_MAX));
             }
         }
     }
@@ -83,9 +83,9 @@ impl Lineage {
     }
 
     /// Whether this history is known to have another committed entry at this index. `mark` is that of the entry's term.
-    pub(super) fn has_other_entry(&self, entry: Position, mark: Option<TermMark>) -> bool {
+    pub(super) fn has_conflicting_entry(&self, entry: Position, mark: Option<TermMark>) -> bool {
         self.term_at(entry.index)
-            .is_some_and(|term| term != entry.term || mark.is_some_and(|mark| self.has_other_leader(mark)))
+            .is_some_and(|term| term != entry.term || mark.is_some_and(|mark| self.has_rival_leader(mark)))
     }
 }
 
@@ -113,7 +113,7 @@ impl Ancestry {
 
     /// Whether this history has another entry in the place of the other's last commit. If they share that, they share all before it.
     fn lacks_commit_of(&self, other: &Self) -> bool {
-        self.lineage.has_other_entry(other.committed, other.lineage.mark_of_term(other.committed.term))
+        self.lineage.has_conflicting_entry(other.committed, other.lineage.mark_of_term(other.committed.term))
     }
 }
 

@@ -76,7 +76,7 @@ impl<M: Machine> LogProbe<M> {
     #[must_use]
     pub fn cases(&self, check: &str) -> Option<u64> {
         match &self.watched {
-            Some(watched) => watched.probe.cases_of_log(check),
+            Some(watched) => watched.probe.log_case_count(check),
             None => CaseCounts::default().count_of(check),
         }
     }
@@ -95,7 +95,7 @@ impl<M: Machine> LogProbe<M> {
         stepped: Option<&[NodeId]>,
         view: &dyn View<P>,
     ) -> bool {
-        let scan = |hosts| conditions::scan(condition, &LogView { view, hosts });
+        let scan = |hosts| conditions::evaluate_with_blockers(condition, &LogView { view, hosts });
         self.conditions.holds(condition, stepped, &LogView { view, hosts: view.nodes() }, scan)
             || self.watched.as_ref().is_some_and(|watched| watched.probe.is_waived(condition))
     }

@@ -144,13 +144,13 @@ struct CommitNotes<E> {
 }
 
 /// In a larger group, the probe sees a change of a node's [`WaiverInputs`] only at that node's next event.
-const SCANNED_NODES_MAX: u32 = 16;
+const FULL_SCAN_NODES_MAX: u32 = 16;
 
 /// The parts of a node's state that decide whether the group's conditions are waived.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 struct WaiverInputs {
     is_awaiting_recovery: bool,
-    has_met_other_history: bool,
+    has_detected_fork: bool,
     members_since: u64,
 }
 
@@ -200,7 +200,7 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
     }
 
     fn not_judged(&self, check: &str, _: &dyn View<Group<M>>) -> Option<String> {
-        match self.cases_of_machine(check) {
+        match self.machine_case_count(check) {
             Some(0) if self.ever_committed == 0 => Some("no entry was committed".into()),
             Some(0) => Some("no query that it judges was answered".into()),
             _ => self.why_not_judged(check),
@@ -208,7 +208,7 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
     }
 
     fn cases(&self, check: &str) -> Option<u64> {
-        self.cases_of_machine(check).or_else(|| self.cases_of_log(check))
+        self.machine_case_count(check).or_else(|| self.log_case_count(check))
     }
 
     fn holds(&self, condition: &str, view: &dyn View<Group<M>>) -> bool {
@@ -221,7 +221,9 @@ impl<M: MachineSubject> Probe<Group<M>> for GroupProbe<M> {
         stepped: Option<&[NodeId]>,
         view: &dyn View<Group<M>>,
     ) -> Option<bool> {
-        let is_met = self.conditions.holds(condition, stepped, view, |_| conditions::scan(condition, view));
+        let is_met = self
+            .conditions
+            .holds(condition, stepped, view, |_| conditions::evaluate_with_blockers(condition, view));
         Some(is_met || self.is_waived(condition))
     }
 }
@@ -243,7 +245,7 @@ impl<M: MachineSubject> GroupProbe<M> {
         }
     }
 
-    fn cases_of_machine(&self, check: &str) -> Option<u64> {
+    fn machine_case_count(&self, check: &str) -> Option<u64> {
         let answers = if self.ever_committed == 0 { None } else { self.judged_answers.get(check) };
         M::PROMISES.iter().any(|own| own.name == check).then(|| answers.copied().unwrap_or(0))
     }
@@ -324,7 +326,7 @@ impl<M: Machine> GroupProbe<M> {
         }
         if self.is_minority_down || self.losses.has_founded_second_log() {
             let is_news = had_second_log != self.losses.has_founded_second_log();
-            let is_small = view.nodes() <= SCANNED_NODES_MAX;
+            let is_small = view.nodes() <= FULL_SCAN_NODES_MAX;
             self.update_waivers(if is_news || is_small { None } else { actor }, view);
         }
     }
@@ -349,7 +351,7 @@ impl<M: Machine> GroupProbe<M> {
         }
         // No node can prevent that fork. It is right that the holders of different logs refuse each other.
         if self.losses.has_founded_second_log()
-            && live_replicas(view).any(|(_, state)| has_met_other_history(state))
+            && live_replicas(view).any(|(_, state)| has_detected_fork(state))
         {
             self.waive_conditions(SECOND_LOG_REASON);
         }
@@ -387,7 +389,7 @@ impl<M: Machine> GroupProbe<M> {
     }
 
     /// How often a check or a condition of the log could have failed.
-    pub(super) fn cases_of_log(&self, check: &str) -> Option<u64> {
+    pub(super) fn log_case_count(&self, check: &str) -> Option<u64> {
         self.cases.count_of(check)
     }
 }
@@ -402,7 +404,7 @@ impl<M: Machine> GroupProbe<M> {
     ) {
         match notice {
             Notice::Election(election::Notice::Leading { term }) => {
-                self.on_leading(node, *term, view, findings)
+                self.on_leader_elected(node, *term, view, findings)
             }
             Notice::Election(election::Notice::SteppedDown { .. }) if self.leader == Some(node) => {
                 self.leader = None
@@ -427,7 +429,13 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    fn on_leading(&mut self, node: NodeId, term: u64, view: &dyn View<Group<M>>, findings: &mut Findings) {
+    fn on_leader_elected(
+        &mut self,
+        node: NodeId,
+        term: u64,
+        view: &dyn View<Group<M>>,
+        findings: &mut Findings,
+    ) {
         let now = view.now();
         if let Some(other) = self.leaders.insert(term, node)
             && !self.losses.excuse_if_forked("election-safety", now)
@@ -525,12 +533,12 @@ impl<M: Machine> GroupProbe<M> {
         }
         if view.lost_data(node) {
             self.losses.on_data_lost(node, view);
-            self.forget_what_no_disk_holds();
+            self.forget_lost_entries_and_votes();
         }
     }
 
     /// Forgets the entries and votes whose disks are all lost, which no protocol can keep. All else is promised as before.
-    fn forget_what_no_disk_holds(&mut self) {
+    fn forget_lost_entries_and_votes(&mut self) {
         while let Some((&index, &(term, _))) = self.committed.last_key_value()
             && !self.losses.any_voter_holds(Position { term, index })
         {
@@ -629,7 +637,7 @@ impl<M: Machine> GroupProbe<M> {
                 Some(held) => entry.as_ref().is_none_or(|entry| Arc::ptr_eq(entry, held) || entry == held),
                 None => {
                     position.index <= state.log.base().index
-                        && !state.lineage.has_other_entry(*position, *mark)
+                        && !state.lineage.has_conflicting_entry(*position, *mark)
                 }
             };
             if !is_kept {
@@ -766,7 +774,7 @@ impl<M: Machine> GroupProbe<M> {
             (0..view.nodes()).map(NodeId).find(|node| view.lost_data(*node) && !view.has_old_copy(*node))
         {
             self.losses.on_data_lost(erased, view);
-            self.forget_what_no_disk_holds();
+            self.forget_lost_entries_and_votes();
         }
         if !self.losses.any_voter_reaches(self.acknowledged)
             && live_replicas(view).all(|(_, state)| state.log.last().index < self.acknowledged)
@@ -800,7 +808,7 @@ fn waiver_inputs_of<M: Machine>(node: NodeId, view: &dyn View<Group<M>>) -> Opti
     let state = view.state(node)?;
     Some(WaiverInputs {
         is_awaiting_recovery: is_awaiting_recovery(state),
-        has_met_other_history: has_met_other_history(state),
+        has_detected_fork: has_detected_fork(state),
         members_since: state.members.current_index(),
     })
 }
@@ -809,7 +817,7 @@ fn is_awaiting_recovery<M: Machine>(state: &Group<M>) -> bool {
     state.is_recovering() || state.has_missed_founding()
 }
 
-fn has_met_other_history<M: Machine>(state: &Group<M>) -> bool {
+fn has_detected_fork<M: Machine>(state: &Group<M>) -> bool {
     state.foreigner.is_some() || state.halted == Some(super::Refusal::Contradicted)
 }
 

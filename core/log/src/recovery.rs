@@ -25,7 +25,7 @@ use super::notes::{DiskHistory, RecordedTrust};
 
 /// The nodes of a real cluster wait this many election timeouts for each other before they found a log. Their processes do not
 /// start at the same moment, and one with a large log takes longest.
-const FOUNDING_WAIT_TIMEOUTS: u64 = 10;
+const FOUNDING_WAIT_ELECTION_TIMEOUTS: u64 = 10;
 
 /// The state of a node's recovery from an empty or restored disk. It is kept only in memory.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -73,7 +73,7 @@ struct RecoveryTally {
     /// Whether a majority has answered, and the others have had time to do so.
     has_majority: bool,
     /// Whether the whole voters that have answered intersect every majority.
-    covers_majorities: bool,
+    intersects_all_quorums: bool,
     /// Whether the whole voters that have answered are a majority, and so can elect a leader without this node.
     has_whole_majority: bool,
 }
@@ -128,7 +128,7 @@ impl<M: Machine> Group<M> {
         let members = self.latest_members(recovery);
         let mut nodes: OrderedSet<NodeId> = self.recovery_peers_of(members).others(self.me).collect();
         nodes.extend(self.other_cluster_nodes());
-        nodes.extend(self.possible_later_voters(recovery, members));
+        nodes.extend(self.silent_potential_voters(recovery, members));
         let is_waiting = self.is_recovering();
         if is_waiting {
             nodes.extend(self.leader().into_iter().chain(recovery.contact).filter(|node| *node != self.me));
@@ -154,13 +154,13 @@ impl<M: Machine> Group<M> {
         }
         let (is_member, is_voter) = (members.contains(self.me), members.is_voter(self.me));
         let tally = self.tally_answers(recovery, members, cx.now);
-        let may_have_later_voters = !self.possible_later_voters(recovery, members).is_empty();
+        let may_have_later_voters = !self.silent_potential_voters(recovery, members).is_empty();
         let of_voters = recovery.answers.iter().filter(|(node, _)| members.is_voter(**node));
         let target = of_voters.map(|(_, report)| report.last).max().unwrap_or_default();
         let leader_has_answered =
             self.leader().map(|leader| leader == self.me || recovery.answers.contains_key(&leader));
 
-        if !self.is_log_known(recovery) {
+        if !self.is_log_known_to_exist(recovery) {
             let is_founder = |node: NodeId| {
                 node == self.me || recovery.answers.contains_key(&node) && !recovery.is_earlier_founder(node)
             };
@@ -194,10 +194,10 @@ impl<M: Machine> Group<M> {
             return;
         }
         let goes_alone = self.occasion.is_alone && tally.has_majority && !tally.is_complete;
-        let has_enough_answers = tally.is_complete || tally.covers_majorities || goes_alone;
+        let has_enough_answers = tally.is_complete || tally.intersects_all_quorums || goes_alone;
         let must_vote = has_enough_answers && !tally.has_whole_majority;
-        let skips_voters = goes_alone && !tally.covers_majorities;
-        if has_enough_answers && !tally.covers_majorities {
+        let skips_voters = goes_alone && !tally.intersects_all_quorums;
+        if has_enough_answers && !tally.intersects_all_quorums {
             // Somebody has heard that an entry is committed, and nobody has it. To wait for it would stop the group for ever.
             if self.leader().is_none()
                 && self.cluster_commit > target.max(self.log.last()).max(self.lost_commit)
@@ -225,7 +225,7 @@ impl<M: Machine> Group<M> {
             return None;
         }
         if self.is_unconfirmed_sole_voter(recovery, members, Time::MAX)
-            || !self.possible_later_voters(recovery, members).is_empty()
+            || !self.silent_potential_voters(recovery, members).is_empty()
         {
             return Some(super::sole_voter::SOLE_VOTER_REASON.into());
         }
@@ -238,7 +238,7 @@ impl<M: Machine> Group<M> {
         }
         let tally = self.tally_answers(recovery, members, Time::MAX);
         Some(match self.leader() {
-            _ if !tally.is_complete && !tally.covers_majorities && members.is_voter(self.me) => format!(
+            _ if !tally.is_complete && !tally.intersects_all_quorums && members.is_voter(self.me) => format!(
                 "the node is recovering from an empty or restored disk, and waits for {silent}. If they are permanently gone, \
                  start it with `seedbed node --alone`: writes that only they hold are then lost"
             ),
@@ -251,7 +251,7 @@ impl<M: Machine> Group<M> {
         })
     }
 
-    pub(super) fn is_log_known(&self, recovery: &Recovery) -> bool {
+    pub(super) fn is_log_known_to_exist(&self, recovery: &Recovery) -> bool {
         self.has_seen_log() || recovery.answers.values().any(|report| report.has_seen_log)
     }
 
@@ -271,11 +271,11 @@ impl<M: Machine> Group<M> {
     fn tally_answers(&self, recovery: &Recovery, members: &Membership, now: Time) -> RecoveryTally {
         let voters = self.recovery_peers_of(members);
         // An answer from before the log was founded does not tell whether that voter has lost anything. It is asked again.
-        let is_log_known = self.is_log_known(recovery);
+        let is_log_known_to_exist = self.is_log_known_to_exist(recovery);
         let is_outdated = |report: &RecoveryReport| {
             let is_of_first_start =
                 report.is_recovering && !report.has_seen_log && report.restore_floor.is_some();
-            is_of_first_start && is_log_known && members.is_voter(self.me)
+            is_of_first_start && is_log_known_to_exist && members.is_voter(self.me)
         };
         let has_answered = |node: NodeId| {
             node == self.me || recovery.answers.get(&node).is_some_and(|report| !is_outdated(report))
@@ -284,12 +284,12 @@ impl<M: Machine> Group<M> {
         let is_covered = |voters: &Voters| !voters.is_quorum(|node| !is_whole(node));
         // During a change of members, a majority of the old voters or one of the new voters may have decided alone.
         let half = |ids: &OrderedSet<NodeId>| Voters::of(ids.iter().copied().collect());
-        let covers_majorities = match members.is_joint() {
+        let intersects_all_quorums = match members.is_joint() {
             true => is_covered(&half(&members.voters)) && is_covered(&half(&members.outgoing)),
             false => is_covered(&voters),
         };
-        let is_real_founding = !is_log_known && !self.nodes.is_empty();
-        let timeouts = if is_real_founding { FOUNDING_WAIT_TIMEOUTS } else { 1 };
+        let is_real_founding = !is_log_known_to_exist && !self.nodes.is_empty();
+        let timeouts = if is_real_founding { FOUNDING_WAIT_ELECTION_TIMEOUTS } else { 1 };
         let patience = self.config.parameters.timeout_max.as_nanos().saturating_mul(timeouts);
         let is_late = now.since(recovery.since).as_nanos() >= patience;
         let has_heard_other_nodes =
@@ -297,7 +297,7 @@ impl<M: Machine> Group<M> {
         RecoveryTally {
             is_complete: has_heard_other_nodes && voters.ids().iter().all(|voter| has_answered(*voter)),
             has_majority: is_late && voters.is_quorum(has_answered),
-            covers_majorities,
+            intersects_all_quorums,
             has_whole_majority: voters.is_quorum(is_whole),
         }
     }

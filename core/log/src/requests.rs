@@ -21,16 +21,16 @@ use super::signals::RequestSignal;
 /// The interval at which a node checks its pending requests.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Each incarnation numbers its requests from a random number below this.
-const FIRST_NUMBER_MAX: u64 = 1 << 40;
+const FIRST_REQUEST_NUMBER_MAX: u64 = 1 << 40;
 /// The request number with which a node asks who leads. No request of a client has it.
-const LEADER_SEARCH: u64 = 0;
+const LEADER_SEARCH_NUMBER: u64 = 0;
 const PENDING_REQUESTS_MAX: usize = 65_536;
 /// The maximum number of bytes of a change in one entry, if it takes several.
 const PART_BYTES_MAX: usize = 60 << 10;
 /// With more bytes of long requests pending, the node refuses further long ones. Its link would drop them.
 const BULK_BYTES_MAX: u64 = 4 << 20;
 /// The smaller limit that replaces [`BULK_BYTES_MAX`] while a long request has waited for [`OVERLOAD_DELAY`].
-const OVERLOAD_BYTES: u64 = 256 << 10;
+const OVERLOADED_BULK_BYTES_MAX: u64 = 256 << 10;
 const OVERLOAD_DELAY: Duration = Duration::from_secs(2);
 /// An answer that took at least this long has waited in a queue.
 const QUEUEING_DELAY: Duration = Duration::from_millis(500);
@@ -84,7 +84,7 @@ impl<M: Machine> ClientRequests<M> {
         // The default request has no client.
         self.client = client.max(1);
         // An answer to an earlier incarnation must not pass for one to this incarnation.
-        self.last = client % FIRST_NUMBER_MAX;
+        self.last = client % FIRST_REQUEST_NUMBER_MAX;
     }
 
     /// A random number, which differs from one start of the node to the next.
@@ -147,7 +147,7 @@ impl<M: Machine> ClientRequests<M> {
     }
 
     const fn has_room_for_long_requests(&self) -> bool {
-        self.bulk_bytes <= if self.is_overloaded { OVERLOAD_BYTES } else { BULK_BYTES_MAX }
+        self.bulk_bytes <= if self.is_overloaded { OVERLOADED_BULK_BYTES_MAX } else { BULK_BYTES_MAX }
     }
 
     /// Turns a client's command into a request for the leader. A change gets the identity by which it counts once.
@@ -328,7 +328,7 @@ impl<M: Machine> Group<M> {
     /// Asks the cluster's other nodes who leads. A node outside the log knows only the initial voters, which may all have gone.
     fn search_leader(&self, cx: &mut Cx<'_, M>) {
         for node in self.other_cluster_nodes().filter(|node| !self.members().contains(*node)) {
-            cx.send_now(node, Message::Request { number: LEADER_SEARCH, ask: Ask::Status });
+            cx.send_now(node, Message::Request { number: LEADER_SEARCH_NUMBER, ask: Ask::Status });
         }
     }
 
@@ -340,7 +340,7 @@ impl<M: Machine> Group<M> {
         cx: &mut Cx<'_, M>,
     ) {
         match number {
-            LEADER_SEARCH => self.suggest_leader(from, cx),
+            LEADER_SEARCH_NUMBER => self.suggest_leader(from, cx),
             _ => self.reply_to_client(number, outcome, cx),
         }
     }
@@ -401,7 +401,7 @@ impl<M: Machine> Group<M> {
         leader: Option<NodeId>,
         cx: &mut Cx<'_, M>,
     ) {
-        if number == LEADER_SEARCH {
+        if number == LEADER_SEARCH_NUMBER {
             return leader.into_iter().for_each(|leader| self.suggest_leader(leader, cx));
         }
         // A deposed leader may be named by a node that still follows it. Without a leader of its own, it would ask that node again at

@@ -13,7 +13,7 @@ const CLIENTS_MAX: usize = 100_000;
 const SESSION_TTL: Duration = Duration::from_secs(600);
 
 /// The number of sessions that each new answer examines, as long as expired ones are left to free.
-const SWEEP_BATCH: usize = 16;
+const SESSIONS_PER_SWEEP: usize = 16;
 
 /// The sessions of a group's clients, with the answers that they may not have received.
 #[derive(Clone, Debug, Serialize)]
@@ -125,7 +125,7 @@ impl<A: Clone> Sessions<A> {
 
     fn free_expired(&mut self) {
         let mut next = self.clients.range(&self.swept);
-        let some = next.by_ref().take(SWEEP_BATCH).filter(|(_, session)| session.used < self.horizon);
+        let some = next.by_ref().take(SESSIONS_PER_SWEEP).filter(|(_, session)| session.used < self.horizon);
         let old: Vec<u64> = some.map(|(client, _)| *client).collect();
         self.swept = next.map(|(client, _)| *client).next().unwrap_or_default();
         self.forgotten -= old.len();
@@ -187,8 +187,8 @@ mod tests {
         sessions.record_answer(request(900), later, 2, ());
         assert_eq!(sessions.iter_from(0).map(|(client, _)| *client).collect::<Vec<_>>(), [7, 900]);
         assert!(matches!(sessions.status_of(request(901), later), RequestStatus::New));
-        assert!(sessions.clients.len() >= CLIENTS_MAX - SWEEP_BATCH);
-        (0..CLIENTS_MAX / SWEEP_BATCH).for_each(|_| sessions.record_answer(request(7), later, 3, ()));
+        assert!(sessions.clients.len() >= CLIENTS_MAX - SESSIONS_PER_SWEEP);
+        (0..CLIENTS_MAX / SESSIONS_PER_SWEEP).for_each(|_| sessions.record_answer(request(7), later, 3, ()));
         assert_eq!((sessions.clients.len(), sessions.forgotten), (2, 0));
     }
 }

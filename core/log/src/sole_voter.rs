@@ -22,9 +22,9 @@ impl<M: Machine> Group<M> {
 
     /// The nodes that have not answered, if `members` make this node the only voter. It may then have given any of them a vote,
     /// without the knowledge of the outgoing voters.
-    pub(super) fn possible_later_voters(&self, recovery: &Recovery, members: &Membership) -> Vec<NodeId> {
+    pub(super) fn silent_potential_voters(&self, recovery: &Recovery, members: &Membership) -> Vec<NodeId> {
         let is_sole_voter = members.voters.len() == 1 && members.voters.contains(&self.me);
-        if !is_sole_voter || !self.is_log_known(recovery) || self.occasion.is_alone {
+        if !is_sole_voter || !self.is_log_known_to_exist(recovery) || self.occasion.is_alone {
             return Vec::new();
         }
         let mut nodes: Vec<NodeId> = self.nodes.iter().copied().collect();

@@ -29,7 +29,7 @@ use progress::{BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, Progress};
 /// The shortest time for [`Timer::Linger`]. A timer may fire a moment early, and must not be set again for no time at all.
 const LINGER_MIN: Duration = Duration::from_micros(10);
 /// The number of election timeouts after which a silent disk counts as hung. Now and then, a store takes long to tidy up.
-const DISK_HANG_TIMEOUTS: u64 = 10;
+const DISK_HANG_ELECTION_TIMEOUTS: u64 = 10;
 const COMPARED_CHECKPOINTS_MAX: usize = 4;
 /// The maximum number of bytes of entries that a leader keeps in memory for a follower that is catching up.
 const RETAINED_BYTES_MAX: usize = 256 << 20;
@@ -228,7 +228,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// The last entry that a follower has acknowledged to this leader, even if it has lost the entry since.
-    pub(super) fn promised_position(&self, node: NodeId) -> Option<Position> {
+    pub(super) fn highest_acknowledged_by(&self, node: NodeId) -> Option<Position> {
         let index = self.leading.as_ref()?.followers.get(&node)?.promised;
         Some(Position { term: self.log.term(index)?, index })
     }
@@ -441,7 +441,7 @@ impl<M: Machine> Group<M> {
         if self.leading.is_some()
             && self.disk.is_hanging(
                 cx.now,
-                Duration::from_nanos(patience.as_nanos().saturating_mul(DISK_HANG_TIMEOUTS)),
+                Duration::from_nanos(patience.as_nanos().saturating_mul(DISK_HANG_ELECTION_TIMEOUTS)),
             )
         {
             // This leader's heartbeats would keep the others from electing one that can write.
@@ -454,7 +454,7 @@ impl<M: Machine> Group<M> {
         {
             leading.transfer = None;
         }
-        self.await_unreported_entries(cx);
+        self.await_checkpoint_fsync(cx);
         self.resend_unanswered(cx);
         self.admit_backlog(cx);
         self.advance_member_change(cx);

@@ -42,7 +42,7 @@ impl<M: Machine> Group<M> {
                 Ok(next)
             }
             MemberChange::Remove(node) | MemberChange::AddLearner(node)
-                if self.quorum_needs(node, cx.now) =>
+                if self.is_needed_for_quorum(node, cx.now) =>
             {
                 if self.raft.is_new_leader(cx.now) {
                     // Not all voters have had the time to answer. The node of the client asks again.
@@ -84,7 +84,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Whether the other voters would be without a quorum if this one lost its vote. They could not even undo the change.
-    fn quorum_needs(&self, voter: NodeId, now: Time) -> bool {
+    fn is_needed_for_quorum(&self, voter: NodeId, now: Time) -> bool {
         let voters = &self.members.current().voters;
         let is_up = |node: &&NodeId| **node == self.me || self.raft.hears(**node, now);
         let up = voters.iter().filter(|node| **node != voter).filter(is_up).count();

@@ -17,12 +17,9 @@ use super::parameters::Flaw;
 const APPLY_ENTRIES_MAX: u32 = 64;
 /// The number of applied entries that stay unpacked, because the probe reads those of the last steps.
 const ENTRIES_KEPT_UNPACKED: u64 = 4 * APPLY_ENTRIES_MAX as u64;
-/// A step stops applying entries after this many bytes.
 const APPLY_BYTES_MAX: usize = 4 << 10;
-/// A step stops applying entries after this many outputs of the machine.
 const APPLY_OUTPUTS_MAX: usize = 128;
 const LOCAL_READS_MAX: usize = 10_000;
-/// A waiting local read is answered in any case after this time.
 const LOCAL_READ_TIMEOUT: Duration = Duration::from_secs(5);
 const TICK_INTERVAL_MIN: Duration = Duration::from_millis(10);
 
@@ -36,7 +33,6 @@ pub(super) struct PendingRead<Q> {
     pub(super) index: u64,
 }
 
-/// The result of looking for the next entry to apply.
 enum NextEntry<E> {
     /// An entry to apply. A change in several parts is one entry again, and has the index of its last part.
     Committed { index: u64, entry: SharedEntry<E> },

@@ -24,14 +24,14 @@ use super::parameters::Flaw;
 use super::replay::{EntryEq, Replay};
 use super::state::State;
 
-/// The maximum number of a leader's writes of entries that wait for an fsync.
+/// The maximum number of a leader's log writes that may wait for an fsync at the same time.
 const WRITES_IN_FLIGHT_MAX: usize = 2;
 const RECORD_BYTES_MAX: usize = 1 << 20;
-/// After a checkpoint, this many bytes of the entries that it covers stay in memory for followers that lack them.
+/// The bytes of checkpointed entries that stay in memory for followers that lag.
 const TRAILING_LOG_BYTES: usize = 1 << 20;
 /// The upper limit of the checkpoint threshold that follows from the size of the state.
 const LOG_BYTES_MAX: usize = 64 << 20;
-/// With their headers and notes, the records of a generation are at most this many times as long as its entries and pages.
+/// The maximum ratio of a generation's bytes on disk, with headers and notes, to the bytes of its entries and pages.
 const DISK_OVERHEAD_FACTOR: usize = 4;
 
 /// Subtracts from a node's footprint the entries and idempotency keys that its replica is meant to retain.
@@ -343,7 +343,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Discards some of the entries that the last checkpoint covers. The limit exceeds the bytes that the step has `applied`.
+    /// Discards checkpointed entries: about [`FREED_BYTES_PER_STEP`] plus the `applied` bytes of this step, so that compaction keeps up.
     pub(super) fn compact_log(&mut self, applied: usize, now: Time) {
         let keep = if self.config.is_volatile { 0 } else { TRAILING_LOG_BYTES };
         let upto = self.disk.checkpoint.index.min(self.compaction_limit(now));

@@ -35,14 +35,13 @@ struct DurableState {
     term: u64,
 }
 
-/// The circumstances in which one node has lost data.
 #[derive(Clone, Copy, Debug)]
 struct DataLoss {
     before: DurableState,
     is_old_copy: bool,
     /// Whether another node or a link has failed before the node has heard from the others.
     is_disturbed: bool,
-    /// Whether a majority of the disks has been empty since the loss.
+    /// Whether a majority of the disks was empty at some time since the loss.
     was_majority_empty: bool,
     /// Whether all voters have lost their data at once. Then no first log is left, and clients have lost their writes.
     is_total: bool,

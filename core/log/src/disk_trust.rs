@@ -74,7 +74,8 @@ impl RecoveryReply {
 }
 
 impl<M: Machine> Group<M> {
-    /// Asks the other voters which entries this node must have had. A non-voter asks too: it may have lost a log that gave it a vote.
+    /// Begins to rejoin after a start: suspends voting, and asks the voters which entries this node had. A sole voter resumes at once.
+    /// A non-voter also asks, because it may have lost the entry that made it a voter.
     pub(super) fn begin_rejoin(&mut self, cx: &mut Cx<'_, M>) {
         let may_have_grown = matches!(self.history.trust, RecordedTrust::Recovering { .. })
             && self.other_cluster_nodes().next().is_some();
@@ -119,7 +120,6 @@ impl<M: Machine> Group<M> {
         if self.knows_only_first_voter() { &self.config.hosts } else { self.raft.voters() }
     }
 
-    /// The [recovery peers](Self::recovery_peers) in a log with these members.
     pub(super) fn recovery_peers_of(&self, members: &Membership) -> Voters {
         let voters = members.electorate();
         let is_first_voter_alone = voters.ids().len() == 1 && self.config.hosts.contains(self.me);

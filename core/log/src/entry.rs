@@ -79,7 +79,7 @@ pub struct Asker {
 }
 
 impl<E> Entry<E> {
-    /// Compares two entries whose changes cannot be compared. The time, the request and the random draw identify a change.
+    /// Whether two entries are equal apart from the machine's change, which the time, the request and the random draw identify.
     pub(super) fn has_same_header(&self, other: &Self) -> bool {
         self.header() == other.header()
     }

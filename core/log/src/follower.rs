@@ -38,7 +38,6 @@ pub(super) struct LeaderMatch {
     pub(super) leader: NodeId,
 }
 
-/// A snapshot that a follower receives page by page.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct IncomingSnapshot<M: Machine> {

@@ -92,7 +92,7 @@ pub struct Group<M: Machine> {
     /// Tells whether the replicas compare the hashes of their checkpoints of a given state.
     #[serde(skip)]
     pub(super) is_compared: fn(&M) -> bool,
-    /// The discarded states and log, which later steps free piece by piece.
+    /// The discarded states and log, which later steps free incrementally so that no step takes long.
     #[serde(skip)]
     pub(super) retired: DeferredDrops<M>,
     /// The machine's outputs that the embedding protocol has not taken yet, each with the origin of its entry.
@@ -276,10 +276,8 @@ pub fn followed_leader<M: Machine>(group: &Group<M>) -> Option<Following> {
 /// The roles of a node in every group.
 pub const ROLES: &[&str] = &["leader", "candidate", "follower", "observer", "halted"];
 
-/// The reason why a node is not ready, if it lacks nothing but a leader.
 pub(super) const NO_MAJORITY_REASON: &str = "there is no leader: no majority of the voters can be reached";
 
-/// The tag under which the disk keeps the records of term and vote.
 pub(super) const VOTE_TAG: Tag = Tag(1);
 
 impl<M: Machine> Embeds<Raft> for Group<M> {
@@ -527,7 +525,6 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Passes the log's current members to the election.
     pub(super) fn update_electorate(&mut self, cx: &mut Cx<'_, M>) {
         let members = match self.has_flaw(Flaw::LateMembers) {
             true => self.members.at(self.state.at.index),

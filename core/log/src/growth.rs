@@ -10,7 +10,7 @@ use super::group::Group;
 use super::members::Membership;
 use super::recovery::Recovery;
 
-/// The node that belongs to a group of any size.
+/// Node 0, the only node that is configured as a voter whatever the size of the group.
 const FIRST_HOST: NodeId = NodeId(0);
 
 impl<M: Machine> Group<M> {

@@ -6,7 +6,6 @@
 use seedbed_core_elections::raft::Position;
 use serde::{Deserialize, Serialize};
 
-/// The maximum number of terms that a lineage remembers. It can say nothing of earlier ones.
 const LINEAGE_TERMS_MAX: usize = 256;
 
 /// A log's identity, term marks, and terms of committed entries. A part is unknown if a program without lineages wrote or sent it.
@@ -111,7 +110,7 @@ impl Ancestry {
             || other.lacks_commit_of(self)
     }
 
-    /// Whether this history has another entry in the place of the other's last commit. If they share that, they share all before it.
+    /// Whether this history conflicts with the last commit of `other`. Histories that share an entry share all earlier ones.
     fn lacks_commit_of(&self, other: &Self) -> bool {
         self.lineage.has_conflicting_entry(other.committed, other.lineage.mark_of_term(other.committed.term))
     }

@@ -203,7 +203,6 @@ impl<E: Serialize> Log<E> {
         }
     }
 
-    /// The number of entries in a [`batch`](Self::batch).
     pub(super) fn batch_len(&self, from: u64, count: usize, bytes: usize) -> usize {
         let Some(place) = self.offset_of(from) else { return 0 };
         let limit = self.end_offset(from - 1).saturating_add(bytes);
@@ -223,7 +222,7 @@ impl<E: Serialize> Log<E> {
         batch
     }
 
-    /// The last position that this log may share with one that has the entry `other`: not after it, and not of a later term.
+    /// The last position at which this log can match a log that contains `other`: neither its index nor its term exceeds `other`'s.
     pub(super) fn last_possible_match(&self, other: Position) -> Position {
         let mut index = other.index.min(self.last().index);
         while let Some(term) = self.term(index) {

@@ -122,7 +122,7 @@ impl Membership {
     /// The configuration that follows this joint one: the paper's `C_new`.
     ///
     /// # Errors
-    /// If there is none.
+    /// If this configuration is not joint.
     pub fn leave(&self) -> Result<Self, MemberError> {
         if !self.is_joint() {
             return Err(MemberError::NotChanging);

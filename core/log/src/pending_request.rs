@@ -8,11 +8,11 @@ use serde::Serialize;
 
 use super::messages::{Ask, SHORT_BATCH_MAX, SHORT_REQUEST_MAX, encoded_bytes};
 
-/// A short request that got no answer for this long is sent again, although the leader is the same.
+/// The time after which an unanswered short request is sent again to the same leader.
 pub(super) const RESEND_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum extra time that a long request gets before its first retransmission. It may have been lost with a connection.
 const TRANSFER_ALLOWANCE_MAX: Duration = Duration::from_secs(30);
-/// The transfer allowance doubles with each try, at most this many times.
+/// The maximum number of times that a long request's extra time doubles, once with each retransmission.
 const BACKOFF_DOUBLINGS_MAX: u32 = 6;
 
 #[derive(Clone, Debug, Serialize)]

@@ -111,7 +111,7 @@ pub struct GroupProbe<M: Machine> {
     cases: CaseCounts,
     /// The number of answers that each safety property of the machine has judged.
     judged_answers: OrderedMap<&'static str, u64>,
-    /// Whether the run has healed without a minority of its nodes.
+    /// Whether a minority of the nodes was left down when the faults of the run ended.
     is_minority_down: bool,
     waiver_inputs: Vec<Option<WaiverInputs>>,
     conditions: CachedConditions,
@@ -126,7 +126,6 @@ struct ObservedEntry<E> {
     term_before: u64,
 }
 
-/// An entry that a node knows to be committed, and so must keep.
 #[derive(Clone, Debug)]
 struct KnownCommit<E> {
     position: Position,
@@ -143,7 +142,7 @@ struct CommitNotes<E> {
     in_flight: Option<(KnownCommit<E>, u64)>,
 }
 
-/// In a larger group, the probe sees a change of a node's [`WaiverInputs`] only at that node's next event.
+/// The largest group in which the probe rereads the [`WaiverInputs`] of all nodes at each event, and not just the acting node's.
 const FULL_SCAN_NODES_MAX: u32 = 16;
 
 /// The parts of a node's state that decide whether the group's conditions are waived.
@@ -331,7 +330,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    /// Waives the conditions if the group cannot meet them. After an event of `actor`, scans all nodes only if that one has changed.
+    /// Waives the conditions if the group cannot meet them. Does nothing if `actor` is given and its [`WaiverInputs`] are unchanged.
     fn update_waivers(&mut self, actor: Option<NodeId>, view: &dyn View<Group<M>>) {
         if let Some(node) = actor
             && let Some(known) = self.waiver_inputs.get_mut(node.0 as usize)
@@ -388,7 +387,6 @@ impl<M: Machine> GroupProbe<M> {
         self.cases.why_no_cases(check).or_else(|| self.unjudged.get(check).copied()).map(String::from)
     }
 
-    /// How often a check or a condition of the log could have failed.
     pub(super) fn log_case_count(&self, check: &str) -> Option<u64> {
         self.cases.count_of(check)
     }
@@ -537,7 +535,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    /// Forgets the entries and votes whose disks are all lost, which no protocol can keep. All else is promised as before.
+    /// Forgets the entries and votes of which faults have destroyed every copy, since no protocol can keep them.
     fn forget_lost_entries_and_votes(&mut self) {
         while let Some((&index, &(term, _))) = self.committed.last_key_value()
             && !self.losses.any_voter_holds(Position { term, index })
@@ -619,7 +617,8 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    /// Forgets packed entries. No other log will ever have them, and the only one never starts again.
+    /// Forgets the observed entries up to the index `last`, which a node has packed. Only a single replica that never restarts
+    /// packs entries, so no check needs them again.
     fn forget_entries_upto(&mut self, last: u64) {
         while self.entries.first_key_value().is_some_and(|((index, _), _)| *index <= last) {
             self.entries.pop_first();

@@ -18,24 +18,21 @@ use super::messages::{Ask, Command, Message, Outcome, Timer, bulk_bytes};
 use super::pending_request::{PendingRequest, RESEND_TIMEOUT, queueing_allowance};
 use super::signals::RequestSignal;
 
-/// The interval at which a node checks its pending requests.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// Each incarnation numbers its requests from a random number below this.
 const FIRST_REQUEST_NUMBER_MAX: u64 = 1 << 40;
 /// The request number with which a node asks who leads. No request of a client has it.
 const LEADER_SEARCH_NUMBER: u64 = 0;
 const PENDING_REQUESTS_MAX: usize = 65_536;
-/// The maximum number of bytes of a change in one entry, if it takes several.
+/// The maximum size of each part of a change that is split across several log entries.
 const PART_BYTES_MAX: usize = 60 << 10;
-/// With more bytes of long requests pending, the node refuses further long ones. Its link would drop them.
+/// The limit on the bytes of pending long requests. Above it, the node refuses new long requests, which its link would drop.
 const BULK_BYTES_MAX: u64 = 4 << 20;
 /// The smaller limit that replaces [`BULK_BYTES_MAX`] while a long request has waited for [`OVERLOAD_DELAY`].
 const OVERLOADED_BULK_BYTES_MAX: u64 = 256 << 10;
 const OVERLOAD_DELAY: Duration = Duration::from_secs(2);
-/// An answer that took at least this long has waited in a queue.
+/// The latency from which an answer is taken to have waited in a queue.
 const QUEUEING_DELAY: Duration = Duration::from_millis(500);
 
-/// The pending requests of a node's own clients.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct ClientRequests<M: Machine> {
@@ -46,12 +43,11 @@ pub(super) struct ClientRequests<M: Machine> {
     waiting: OrderedMap<u64, PendingRequest<M>>,
     /// The leader as another node has named it, for a node that gets no heartbeats.
     hint: Option<NodeId>,
-    /// The total bytes of the pending long requests.
     #[serde(skip)]
     bulk_bytes: u64,
     #[serde(skip)]
     is_overloaded: bool,
-    /// The latest sign of progress. The next retry passes it on to the requests.
+    /// The latest sign that queued requests are moving. The next retry timer extends their timeouts accordingly.
     #[serde(skip)]
     progress: Option<QueueProgress>,
 }
@@ -59,7 +55,7 @@ pub(super) struct ClientRequests<M: Machine> {
 /// A sign that a queue moves, so that the requests in it are not lost.
 #[derive(Clone, Copy, Debug)]
 struct QueueProgress {
-    /// The request number after which all requests are in the queue.
+    /// The progress applies to all requests with a higher number than this.
     after: u64,
     /// When the next sign of progress is due at the minimum rate.
     until: Time,
@@ -423,7 +419,6 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Passes a request to the leader's handler for its kind.
     fn serve_as_leader(&mut self, asker: Asker, ask: Ask<M::Entry, M::Query>, cx: &mut Cx<'_, M>) {
         if self.leading.is_none() {
             return;

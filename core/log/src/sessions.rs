@@ -50,7 +50,6 @@ struct CachedAnswer<A> {
     answer: A,
 }
 
-/// The status of a request in its client's session.
 pub(super) enum RequestStatus<'a, A> {
     /// The request is unknown, and can be carried out.
     New,

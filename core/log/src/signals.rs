@@ -21,7 +21,7 @@ pub const SIGNAL_KIND: &str = "LogSignal";
 
 /// The first byte of a signal. No [stamp](super::stamp) begins with it, so earlier releases drop the blob.
 const SIGNAL_PREFIX: u8 = u8::MAX;
-/// A node remembers at least this many of its long answers, and at most twice as many.
+/// The number of recent long answers that a node is sure to remember. It remembers at most twice as many.
 const TRACKED_ANSWERS_MIN: usize = 4096;
 
 #[derive(Debug, Deserialize, Serialize)]
@@ -89,7 +89,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Keeps a node from timing out these requests of its clients.
+    /// Extends the timeouts of the requests with these `numbers` at `node`, which holds them for its clients.
     pub(super) fn extend_request_timeouts(&mut self, node: NodeId, numbers: Vec<u64>, cx: &mut Cx<'_, M>) {
         if node == self.me {
             self.requests.extend_timeouts(&numbers, cx.now);

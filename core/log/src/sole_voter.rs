@@ -9,13 +9,11 @@ use super::group::Group;
 use super::members::Membership;
 use super::recovery::Recovery;
 
-/// The reason why a recovering sole voter is not ready.
 pub(super) const SOLE_VOTER_REASON: &str = "the node is recovering from an empty or restored disk on which it is the only voter, and \
     waits for the other nodes, which may have later writes. If no other voter is left, start it with `seedbed node --alone`: \
     those writes are then lost";
 
 impl<M: Machine> Group<M> {
-    /// Whether the node has not finished its recovery from a restore.
     pub(super) fn is_restoring(&self) -> bool {
         self.is_recovering() && self.occasion.restore.is_some()
     }

@@ -19,7 +19,7 @@ pub(super) struct LogStamp {
     pub(super) identity: Option<u64>,
     /// Whether the sender knows a committed entry. Until then, the log of another first leader may replace its own.
     pub(super) is_established: bool,
-    /// The number above which the next leader must raise the versions.
+    /// The highest version that a lost write may have had. The next leader must hand out only higher versions.
     pub(super) version_floor: u64,
     /// A committed entry that no voter holds any more.
     pub(super) lost_commit: Position,

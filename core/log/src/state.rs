@@ -28,7 +28,7 @@ pub(super) struct State<M: Machine> {
     /// The next entry with its index, if the machine has applied a part of it.
     #[serde(skip)]
     pub(super) unfinished: Option<(u64, SharedEntry<M::Entry>)>,
-    /// Whether the machine has done all that was due before the unfinished entry.
+    /// Whether the machine has handled all deadlines that were due before the `unfinished` entry.
     #[serde(skip)]
     is_advanced: bool,
 }

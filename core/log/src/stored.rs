@@ -84,7 +84,7 @@ impl<E> StoredLog<E> {
         latest.or(self.replay.members.as_ref())
     }
 
-    /// The machine after the last entry; none if it has diverged, or if this program cannot read its pages or entries.
+    /// The machine after the last entry, or `None` if the replica has diverged or this program cannot read its pages or entries.
     #[must_use]
     pub fn machine<M: Machine<Entry = E>>(&self, rules: &Arc<M::Rules>) -> Option<M>
     where

@@ -19,7 +19,7 @@ use crate::messages::{Outcome, bulk_bytes};
 const UNCOMMITTED_BYTES_MAX: usize = 4 << 20;
 /// With fewer uncommitted bytes than this, the log has room for long changes.
 const UNCOMMITTED_BYTES_MIN: usize = 64 << 10;
-/// The period for measuring throughput. Within limits, long changes have room for the bytes committed in this period and the last.
+/// The period for measuring commit throughput. The bytes committed in this period and the last set the budget for long changes.
 const THROUGHPUT_PERIOD: Duration = Duration::from_millis(500);
 /// With more bytes than this in the backlog, the leader refuses long changes.
 const BACKLOG_BYTES_MAX: u64 = 4 << 20;
@@ -32,7 +32,7 @@ pub(super) struct Admission<E> {
     backlog: VecDeque<DeferredChange<E>>,
     backlog_bytes: u64,
     period_began: Time,
-    /// The commit index when the period began.
+    /// The commit index at the start of the current [`THROUGHPUT_PERIOD`].
     period_index: u64,
     committed_in_last_period: usize,
 }
@@ -69,7 +69,6 @@ impl<M: Machine> LeaderState<M> {
         self.admission.pending.contains(&asker)
     }
 
-    /// Removes and returns the proposal that waits for the entry at this index.
     pub(crate) fn take_proposal(&mut self, index: u64) -> Option<Proposal> {
         let proposal = self.askers.pop_front_if(|proposal| proposal.index == index)?;
         self.admission.pending.remove(&proposal.asker);

@@ -168,7 +168,8 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Writes new entries to disk, and sends them to the followers whose window has room. Spare ones may wait for [`Timer::Linger`].
+    /// Writes new entries to disk, and sends them to the followers whose window has room. A follower that the quorum does not need
+    /// may have to wait for [`Timer::Linger`].
     pub(super) fn replicate(&mut self, cx: &mut Cx<'_, M>) {
         self.persist_as_leader(cx);
         let Some(leading) = &self.leading else { return };

@@ -18,9 +18,9 @@ pub(super) const BATCH_BYTES_MAX: usize = 64 << 10;
 const WINDOW_BATCHES: u32 = 2;
 /// The maximum number of bytes of full batches in flight to one follower.
 const WINDOW_BYTES: usize = 2 << 20;
-/// The bulk lane is congested if a long batch has not arrived after this time, although heartbeats are answered.
+/// The delay of a long batch after which the bulk lane counts as congested, provided that heartbeats are answered.
 const CONGESTION_DELAY: Duration = Duration::from_secs(1);
-/// A congested follower gets short batches for this long. They overtake whatever fills the bulk lane, such as the chunks of files.
+/// The time for which a congested follower gets only short batches, which overtake the traffic on the bulk lane.
 const CONGESTION_BACKOFF: Duration = Duration::from_secs(30);
 /// The longest entry that may take the control lane. A longer one takes the bulk lane in every protocol, even in a batch of its own.
 const CONTROL_LANE_ENTRY_MAX: usize = 10 << 10;

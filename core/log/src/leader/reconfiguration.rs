@@ -83,7 +83,7 @@ impl<M: Machine> Group<M> {
         progress.is_some_and(|progress| progress.is_catching_up(now))
     }
 
-    /// Whether the other voters would be without a quorum if this one lost its vote. They could not even undo the change.
+    /// Whether the reachable voters would lack a quorum if `voter` lost its vote. They could then not even undo that change.
     fn is_needed_for_quorum(&self, voter: NodeId, now: Time) -> bool {
         let voters = &self.members.current().voters;
         let is_up = |node: &&NodeId| **node == self.me || self.raft.hears(**node, now);

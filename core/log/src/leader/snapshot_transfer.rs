@@ -20,7 +20,6 @@ const WINDOW_BYTES: usize = 2 << 20;
 const PAGES_PER_FETCH: usize = 2;
 /// The window does not grow while pages take longer than this. So on a narrow link, a retransmission repeats few pages.
 const PAGE_DELAY_MAX: Duration = Duration::from_secs(1);
-/// The timeout of a page doubles with each retransmission, at most this many times.
 const BACKOFF_DOUBLINGS_MAX: u32 = 4;
 
 /// The pages of a snapshot that are in flight to one follower.

@@ -94,7 +94,7 @@ pub(super) struct Jobs<P: Protocol> {
     config: Arc<P::Config>,
     limits: JobLimits,
     running: usize,
-    awaited: Vec<AwaitedJob<P::Job>>,
+    awaited: Vec<RunningJob<P::Job>>,
     waiting: VecDeque<(Arc<Service<P>>, P::Job, JobBlobs)>,
     /// The events of running jobs. The channel needs no bound, because each job sends at most two.
     events: UnboundedReceiver<JobEvent<P>>,
@@ -102,12 +102,12 @@ pub(super) struct Jobs<P: Protocol> {
 }
 
 /// A running job. Dropping this cancels it.
-struct AwaitedJob<J> {
+struct RunningJob<J> {
     job: J,
     is_cancelled: Arc<AtomicBool>,
 }
 
-impl<J> Drop for AwaitedJob<J> {
+impl<J> Drop for RunningJob<J> {
     fn drop(&mut self) {
         self.is_cancelled.store(true, Ordering::Relaxed);
     }
@@ -193,7 +193,7 @@ impl<P: Protocol> Jobs<P> {
     fn spawn_job(&mut self, service: Arc<Service<P>>, job: P::Job, blobs: JobBlobs) {
         self.running += 1;
         let is_cancelled = Arc::clone(&blobs.is_cancelled);
-        self.awaited.push(AwaitedJob { job: job.clone(), is_cancelled: Arc::clone(&is_cancelled) });
+        self.awaited.push(RunningJob { job: job.clone(), is_cancelled: Arc::clone(&is_cancelled) });
         let (config, (done, ended)) = (Arc::clone(&self.config), oneshot::channel());
         let work: Box<dyn FnOnce() + Send> = Box::new(move || {
             let outcome = catch_unwind(AssertUnwindSafe(|| service(&config, &job, &blobs)));

@@ -38,15 +38,15 @@ pub trait MemberEvents: Events {
 }
 
 /// Adapts an [`Events`] listener to [`MemberEvents`], by passing benign failures on as ordinary events.
-pub(super) struct PlainEvents(pub(super) Arc<dyn Events>);
+pub(super) struct EventsAdapter(pub(super) Arc<dyn Events>);
 
-impl Events for PlainEvents {
+impl Events for EventsAdapter {
     fn tell(&self, event: Event) {
         self.0.tell(event);
     }
 }
 
-impl MemberEvents for PlainEvents {
+impl MemberEvents for EventsAdapter {
     fn on_benign_failure(&self, event: Event, _: BenignFailure) {
         self.0.tell(event);
     }

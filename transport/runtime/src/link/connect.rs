@@ -27,7 +27,7 @@ use super::counters::Count;
 use super::events::{DisconnectReason, Event};
 use super::hello::{self, ConnectError, Hello};
 use super::peers::Peer;
-use super::stream::{Carrier, LinkState, Session, Stage};
+use super::stream::{Carrier, LinkState, Session, ShutdownStage};
 use super::window::Windows;
 use crate::Limits;
 use crate::background_errors::note_accept_error;
@@ -49,7 +49,7 @@ pub(super) fn spawn_tasks<C: Carrier>(
 }
 
 impl LinkState {
-    pub(super) async fn until_stage(&self, stage: Stage) {
+    pub(super) async fn until_stage(&self, stage: ShutdownStage) {
         // An error means that the link was dropped, which also ends everything.
         let _ = self.stage.clone().wait_for(|now| *now >= stage).await;
     }
@@ -113,7 +113,7 @@ async fn accept_loop<C: Carrier>(shared: Arc<LinkState>, carrier: Arc<C>, runnin
     let permits = Arc::new(Semaphore::new(shared.config.limits.handshakes_max));
     loop {
         let accepted = tokio::select! {
-            () = shared.until_stage(Stage::Closing) => return,
+            () = shared.until_stage(ShutdownStage::Closing) => return,
             accepted = carrier.accept() => accepted,
         };
         let Ok((raw, from)) = accepted.inspect_err(|error| note_accept_error("other nodes", error)) else {
@@ -130,7 +130,7 @@ async fn accept_loop<C: Carrier>(shared: Arc<LinkState>, carrier: Arc<C>, runnin
         tokio::spawn(async move {
             let _running = running;
             let opened = tokio::select! {
-                () = shared.until_stage(Stage::Closing) => return,
+                () = shared.until_stage(ShutdownStage::Closing) => return,
                 opened = handshake_inbound(&shared, &*carrier, raw) => opened,
             };
             drop(permit);
@@ -186,7 +186,7 @@ async fn dial_new_peers<C: Carrier>(
 ) {
     loop {
         let peer = tokio::select! {
-            () = shared.until_stage(Stage::Closing) => return,
+            () = shared.until_stage(ShutdownStage::Closing) => return,
             Some(peer) = new_peers.recv() => peer,
         };
         for lane in [Lane::Control, Lane::Bulk] {
@@ -204,7 +204,7 @@ async fn dial_new_peers<C: Carrier>(
 async fn until_closed_or_removed(shared: &LinkState, peer: &Peer, lane: Lane) {
     let mut epochs = peer.lane(lane).epochs.subscribe();
     tokio::select! {
-        () = shared.until_stage(Stage::Closing) => {}
+        () = shared.until_stage(ShutdownStage::Closing) => {}
         _ = epochs.wait_for(|epoch| epoch.why == DisconnectReason::Removed) => {}
     }
 }
@@ -315,7 +315,7 @@ async fn run_connection<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Send +
     }
     let Some(number) = lane.advance_epoch(DisconnectReason::Replaced) else { return };
     let _lock = tokio::select! {
-        () = shared.until_stage(Stage::Closing) => return,
+        () = shared.until_stage(ShutdownStage::Closing) => return,
         lock = lane.connection_lock.lock() => lock,
     };
     let epochs = lane.epochs.subscribe();

@@ -72,7 +72,7 @@ pub(super) fn push_frame(kind: u8, body: &[u8], out: &mut Vec<u8>) {
 }
 
 /// Parses a link frame. Returns `None` if it is incomplete, damaged or too long.
-pub(super) fn open_frame(bytes: &[u8]) -> Option<Sealed<'_>> {
+pub(super) fn parse_frame(bytes: &[u8]) -> Option<Sealed<'_>> {
     frame::open(bytes).ok().filter(|sealed| sealed.size <= LINK_FRAME_MAX)
 }
 

@@ -213,7 +213,7 @@ async fn read_first_frame<S: AsyncRead + Unpin>(
     while buffer.len() < 4 + length {
         read_more(stream, buffer).await?;
     }
-    let decoded = control::open_frame(buffer).map(|sealed| decode_first_frame(sealed.kind, sealed.body));
+    let decoded = control::parse_frame(buffer).map(|sealed| decode_first_frame(sealed.kind, sealed.body));
     buffer.advance(4 + length);
     Ok(decoded.unwrap_or(FirstFrame::Invalid(HelloError::Nonsense)))
 }

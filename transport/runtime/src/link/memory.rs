@@ -13,7 +13,7 @@ use super::stream::{Carrier, Config, Session, StreamLink};
 
 /// The bytes that a pipe buffers before its writer waits.
 const PIPE_CAPACITY: usize = 64 << 10;
-const BACKLOG: usize = 64;
+const ACCEPT_BACKLOG: usize = 64;
 
 /// A network within this process. Clones are the same network.
 #[derive(Clone, Debug, Default)]
@@ -50,7 +50,7 @@ impl Net {
     /// Registers a node in this network, and returns its carrier.
     #[must_use]
     pub fn carrier(&self, me: NodeId) -> Memory {
-        let (listener, backlog) = mpsc::channel(BACKLOG);
+        let (listener, backlog) = mpsc::channel(ACCEPT_BACKLOG);
         self.listeners().insert(me, listener);
         Memory { net: self.clone(), me, backlog: tokio::sync::Mutex::new(backlog) }
     }

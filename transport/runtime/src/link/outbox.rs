@@ -14,13 +14,13 @@ use tokio::sync::Notify;
 use super::frame_head;
 
 /// Maximum size of a run that results from merging, in bytes.
-const MERGED_RUN_MAX: usize = 64 << 10;
+const MERGED_FRAMES_MAX: usize = 64 << 10;
 /// Maximum capacity of the buffer that is kept for reuse, in bytes. Larger ones are freed.
 const SPARE_CAPACITY_MAX: usize = 2 << 20;
 
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
-    queues: Mutex<Queues>,
+    queues: Mutex<ServiceQueues>,
     queued_bytes: AtomicUsize,
     is_open: AtomicBool,
     /// Wakes the writer when it may have something to send: queued frames, credits or other link frames.
@@ -28,9 +28,9 @@ pub(super) struct Outbox {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Queues {
+pub(super) struct ServiceQueues {
     /// One queue per service. A service keeps its index as long as the connection lasts.
-    queues: Vec<Queue>,
+    queues: Vec<ServiceQueue>,
     /// An empty buffer that is reused for the next run.
     spare: Vec<u8>,
     /// When the last connection began or ended.
@@ -38,7 +38,7 @@ pub(super) struct Queues {
 }
 
 #[derive(Debug)]
-struct Queue {
+struct ServiceQueue {
     service: u16,
     runs: VecDeque<Vec<u8>>,
     /// This queue's share of [`Outbox::queued_bytes`].
@@ -61,12 +61,12 @@ impl Outbox {
     }
 
     /// The time since the outbox was last opened or closed.
-    pub(super) fn unchanged_for(&self) -> Duration {
+    pub(super) fn time_in_state(&self) -> Duration {
         self.lock().changed_at.map_or(Duration::MAX, |moment| moment.elapsed())
     }
 
     /// The longest time for which a service has had bytes waiting, and none leaving.
-    pub(super) fn stuck_for(&self) -> Option<Duration> {
+    pub(super) fn longest_stall(&self) -> Option<Duration> {
         self.lock().queues.iter().filter_map(|queue| queue.stuck_since).min().map(|moment| moment.elapsed())
     }
 
@@ -81,7 +81,7 @@ impl Outbox {
     pub(super) fn close(&self) -> usize {
         let mut queue = self.lock();
         self.is_open.store(false, Relaxed);
-        *queue = Queues { changed_at: Some(Instant::now()), ..Queues::default() };
+        *queue = ServiceQueues { changed_at: Some(Instant::now()), ..ServiceQueues::default() };
         self.queued_bytes.swap(0, Relaxed)
     }
 
@@ -106,18 +106,18 @@ impl Outbox {
         self.queued_bytes.fetch_sub(bytes, Relaxed);
     }
 
-    pub(super) fn lock(&self) -> MutexGuard<'_, Queues> {
+    pub(super) fn lock(&self) -> MutexGuard<'_, ServiceQueues> {
         self.queues.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Queues {
+impl ServiceQueues {
     pub(super) fn services(&self) -> impl Iterator<Item = u16> {
         self.queues.iter().map(|queue| queue.service)
     }
 
     /// Replaces the sent `run` with the next one of the queue at `index`. Returns false if that queue is empty.
-    pub(super) fn take_run(&mut self, index: usize, run: &mut Vec<u8>) -> bool {
+    pub(super) fn take_frame_run(&mut self, index: usize, run: &mut Vec<u8>) -> bool {
         let Some(next) = self.queues[index].runs.pop_front() else { return false };
         let mut spare = mem::replace(run, next);
         if (self.spare.capacity()..=SPARE_CAPACITY_MAX).contains(&spare.capacity()) {
@@ -129,13 +129,18 @@ impl Queues {
 
     fn push(&mut self, frames: &mut Vec<u8>) {
         let mut at = 0;
-        while let Some(frame_head::Head { service, .. }) = frames.get(at..).and_then(frame_head::parse) {
+        while let Some(frame_head::FrameHead { service, .. }) = frames.get(at..).and_then(frame_head::parse) {
             let heads = frame_head::parse_all(&frames[at..]).take_while(|head| head.service == service);
             let size: usize = heads.map(|head| head.size).sum();
             assert!(size > 0, "the link accepts only whole frames");
             let known = self.services().position(|other| other == service);
             let index = known.unwrap_or_else(|| {
-                self.queues.push(Queue { service, runs: VecDeque::new(), bytes: 0, stuck_since: None });
+                self.queues.push(ServiceQueue {
+                    service,
+                    runs: VecDeque::new(),
+                    bytes: 0,
+                    stuck_since: None,
+                });
                 self.queues.len() - 1
             });
             let queue = &mut self.queues[index];
@@ -144,7 +149,7 @@ impl Queues {
             // A run that has to wait must not keep a buffer of many times its size.
             let may_move = size == frames.len() && (queue.runs.is_empty() || frames.capacity() <= 2 * size);
             match queue.runs.back_mut() {
-                Some(last) if last.len() + size <= MERGED_RUN_MAX => {
+                Some(last) if last.len() + size <= MERGED_FRAMES_MAX => {
                     last.extend_from_slice(&frames[at..at + size])
                 }
                 _ if may_move => queue.runs.push_back(mem::replace(frames, mem::take(&mut self.spare))),

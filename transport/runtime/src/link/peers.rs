@@ -92,8 +92,8 @@ impl Peers {
         let stalled = |peer: &Arc<Peer>| {
             let control = &peer.lane(Lane::Control).outbox;
             let bulk = &peer.lane(Lane::Bulk).outbox;
-            let time = if bulk.is_open() { bulk.stuck_for()? } else { bulk.unchanged_for() };
-            control.is_open().then(|| (peer.node, time.min(control.unchanged_for())))
+            let time = if bulk.is_open() { bulk.longest_stall()? } else { bulk.time_in_state() };
+            control.is_open().then(|| (peer.node, time.min(control.time_in_state())))
         };
         self.lock().values().filter_map(stalled).collect()
     }

@@ -59,10 +59,10 @@ pub(super) struct PeerSignals {
 pub(super) struct SignalReceiver {
     instance: u64,
     requests: mpsc::Sender<SignalRequest>,
-    duplicates: BTreeMap<NodeId, Duplicate>,
+    duplicates: BTreeMap<NodeId, DuplicateProcess>,
 }
 
-struct Duplicate {
+struct DuplicateProcess {
     address: String,
     seen_at: Instant,
 }
@@ -184,7 +184,9 @@ impl Peers {
         let address = address.escape_debug().to_string();
         let is_new = self.recent_duplicate(node).is_none();
         let Some(receiver) = &mut *self.signal_receiver() else { return };
-        receiver.duplicates.insert(node, Duplicate { address: address.clone(), seen_at: Instant::now() });
+        receiver
+            .duplicates
+            .insert(node, DuplicateProcess { address: address.clone(), seen_at: Instant::now() });
         if is_new {
             let _ = receiver.requests.try_send(SignalRequest::ReportDuplicate { node, address });
         }
@@ -209,7 +211,7 @@ mod tests {
         signals.queue().push(Signal::Duplicate { node: NodeId(u32::MAX), address: long.clone() });
         let mut bytes = Vec::new();
         signals.drain_into(&mut bytes);
-        let signal = control::decode(control::open_frame(&bytes).unwrap().body);
+        let signal = control::decode(control::parse_frame(&bytes).unwrap().body);
         assert!(matches!(signal, Some(Signal::Duplicate { address, .. }) if address == long));
     }
 }

@@ -37,7 +37,7 @@ use seedbed_contract::{Lane, Life, NodeId};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 
-use super::benign_failure::{MemberEvents, PlainEvents};
+use super::benign_failure::{EventsAdapter, MemberEvents};
 use super::counters::{Count, Counters};
 use super::events::{DisconnectReason, Events};
 use super::peers::{Peer, Peers};
@@ -127,7 +127,7 @@ pub struct StreamLink {
     control: mpsc::UnboundedReceiver<QueuedIncoming>,
     bulk: mpsc::UnboundedReceiver<Incoming>,
     control_streak: u32,
-    stage: watch::Sender<Stage>,
+    stage: watch::Sender<ShutdownStage>,
     /// A channel that closes once every task of the link has ended.
     tasks: mpsc::Receiver<()>,
 }
@@ -147,7 +147,7 @@ pub(super) struct LinkState {
     permits: Arc<Semaphore>,
     /// The queue of received bulk frames. Only windows or credits bound it.
     pub(super) bulk_inbox: mpsc::UnboundedSender<Incoming>,
-    pub(super) stage: watch::Receiver<Stage>,
+    pub(super) stage: watch::Receiver<ShutdownStage>,
 }
 
 /// An input that is queued for the user of a link, with the permit that it holds until it is received.
@@ -162,7 +162,7 @@ impl LinkState {
 
 /// The progress of a link's shutdown.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(super) enum Stage {
+pub(super) enum ShutdownStage {
     Open,
     /// Outboxes may still drain, but no new connection begins.
     Closing,
@@ -188,7 +188,7 @@ impl StreamLink {
         carrier: C,
         events: Arc<dyn Events>,
     ) -> Self {
-        Self::with_member_events(config, services, carrier, Arc::new(PlainEvents(events)))
+        Self::with_member_events(config, services, carrier, Arc::new(EventsAdapter(events)))
     }
 
     pub(crate) fn with_member_events<C: Carrier>(
@@ -200,7 +200,7 @@ impl StreamLink {
         let (peer_sender, new_peers) = mpsc::unbounded_channel();
         let (control_in, control) = mpsc::unbounded_channel();
         let (bulk_in, bulk) = mpsc::unbounded_channel();
-        let (stage, stages) = watch::channel(Stage::Open);
+        let (stage, stages) = watch::channel(ShutdownStage::Open);
         let (running, tasks) = mpsc::channel(1);
         let shared = Arc::new(LinkState {
             peers: Peers::new(config.me, services, peer_sender),
@@ -337,14 +337,14 @@ impl Link for StreamLink {
     fn close(mut self: Box<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             self.flush();
-            self.stage.send_replace(Stage::Closing);
+            self.stage.send_replace(ShutdownStage::Closing);
             // Received frames are of no use any more, and must not keep readers waiting.
             self.shared.permits.close();
             self.control.close();
             self.bulk.close();
             let stop = self.shared.config.limits.stop.into();
             if tokio::time::timeout(stop, self.tasks.recv()).await.is_err() {
-                self.stage.send_replace(Stage::Closed);
+                self.stage.send_replace(ShutdownStage::Closed);
                 self.tasks.recv().await;
             }
         })

@@ -29,12 +29,12 @@ const MARK_INTERVAL: f64 = 0.005;
 /// How long a delay must last to count as a queue. A shorter one is jitter, or a thread that woke late.
 const MIN_FILTER_SPAN: f64 = 0.100;
 /// Maximum sending time that the pacer may catch up on in one burst.
-const BURST_MAX: f64 = 0.010;
+const BURST_TIME_MAX: f64 = 0.010;
 /// The interval between pauses that drain the queue. A pause begins whenever the clock of either end passes a multiple of it. So all
 /// connections of a machine pause together, and none mistakes the queue of the others for a part of the base delay.
 const DRAIN_PERIOD: f64 = 2.0;
 /// The maximum duration of a pause that drains the queue.
-const PAUSE_MAX: f64 = 0.400;
+const DRAIN_PAUSE_MAX: f64 = 0.400;
 /// The payload that fits into one TCP segment together with its headers.
 const SEGMENT_SIZE: f64 = 1_370.0;
 const WINDOW_MIN: f64 = 2.0 * SEGMENT_SIZE;
@@ -45,14 +45,14 @@ const INITIAL_RATE: f64 = 125_000.0;
 const INITIAL_WINDOW_MAX: f64 = 10.0 * SEGMENT_SIZE;
 /// The factors by which the window grows in a round trip without a queue. Each such round trip moves on to the next
 /// factor, and each with a queue moves back.
-const GAINS: [f64; 7] = [1.0, 1.0, 1.0, 1.25, 1.5, 2.0, 3.0];
-/// The size from which a window may double in a round trip. It may also double if the round trip takes [`DOUBLING_ROUND_TRIP`].
-const DOUBLING_WINDOW: f64 = (128 << 10) as f64;
-const DOUBLING_ROUND_TRIP: f64 = 0.100;
+const WINDOW_GAINS: [f64; 7] = [1.0, 1.0, 1.0, 1.25, 1.5, 2.0, 3.0];
+/// The size from which a window may double in a round trip. It may also double if the round trip takes [`DOUBLING_RTT_MIN`].
+const DOUBLING_WINDOW_MIN: f64 = (128 << 10) as f64;
+const DOUBLING_RTT_MIN: f64 = 0.100;
 /// The smallest change of the base delay that counts. A smaller one may be a measurement error.
 const DELAY_SHIFT_MIN: f64 = 0.030;
 /// Maximum delay that the queues of other traffic add to the target.
-const TOLERANCE_MAX: f64 = 0.200;
+const CROSS_TRAFFIC_DELAY_MAX: f64 = 0.200;
 /// The minimum pacing rate, in windows per round trip.
 const PACING_GAIN: f64 = 1.25;
 /// The weight of the square root that is added to a window. That favours small windows, so connections tend to equal shares.
@@ -88,16 +88,16 @@ pub(super) struct Controller {
     /// An estimate of the bytes sent during the last [`TARGET_DELAY`], as of the last mark.
     recently_sent: f64,
     /// The samples of the last [`MIN_FILTER_SPAN`] that may yet become its minimum, by rising delay.
-    samples: VecDeque<Sample>,
+    samples: VecDeque<DelaySample>,
     queue_delay: f64,
     /// The queueing delay of the last mark alone. That is enough evidence to stop growing the window, but not to shrink it.
     last_queue_delay: f64,
     /// The delay that is added to the target for the changing queues of other traffic.
-    tolerance: f64,
-    period: Period,
+    cross_traffic_delay: f64,
+    period: PeriodStats,
     /// The periods before the current one, latest first.
-    history: [Period; 7],
-    round: Round,
+    history: [PeriodStats; 7],
+    round: RoundTripStats,
     /// Whether at least half of the window was in use when the last acknowledged mark was sent.
     was_busy: bool,
     gain_index: usize,
@@ -117,7 +117,7 @@ struct Mark {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Sample {
+struct DelaySample {
     sent_at: f64,
     /// The one-way delay, including the offset between the two clocks.
     delay: f64,
@@ -125,7 +125,7 @@ struct Sample {
 
 /// The minimum delays and the maximum window usage among the marks of one [`DRAIN_PERIOD`].
 #[derive(Clone, Copy, Debug)]
-struct Period {
+struct PeriodStats {
     end: f64,
     delay_min: f64,
     round_trip_min: f64,
@@ -136,7 +136,7 @@ struct Period {
 
 /// The observations of one round trip, which decide the next gain.
 #[derive(Debug, Default)]
-struct Round {
+struct RoundTripStats {
     start: f64,
     had_queue: bool,
     was_busy: bool,
@@ -157,21 +157,21 @@ impl Controller {
             samples: VecDeque::new(),
             queue_delay: 0.0,
             last_queue_delay: 0.0,
-            tolerance: 0.0,
-            period: Period::ending_at(0.0),
-            history: [Period::ending_at(0.0); _],
-            round: Round::default(),
+            cross_traffic_delay: 0.0,
+            period: PeriodStats::ending_at(0.0),
+            history: [PeriodStats::ending_at(0.0); _],
+            round: RoundTripStats::default(),
             was_busy: false,
-            gain_index: GAINS.len() - 1,
+            gain_index: WINDOW_GAINS.len() - 1,
             paced_until: 0.0,
             paused_until: 0.0,
         }
     }
 
     pub(super) fn can_send(&mut self, now: f64) -> CanSend {
-        self.plan_pause(now);
-        if now < self.probe_at() {
-            CanSend::At(self.probe_at())
+        self.plan_drain_pause(now);
+        if now < self.drain_probe_time() {
+            CanSend::At(self.drain_probe_time())
         } else if now < self.paused_until {
             CanSend::At(self.paused_until)
         } else if (self.sent - self.acked) as f64 >= self.window {
@@ -195,14 +195,14 @@ impl Controller {
         self.sent += bytes as u64;
         let per_round_trip = self.window * self.gain().max(PACING_GAIN);
         self.paced_until =
-            self.paced_until.max(now - BURST_MAX) + self.min_rtt() * bytes as f64 / per_round_trip;
+            self.paced_until.max(now - BURST_TIME_MAX) + self.min_rtt() * bytes as f64 / per_round_trip;
     }
 
     /// Records a mark and returns true if one is due. The caller must then send it. `idle` is the longest time between two marks.
-    pub(super) fn take_mark(&mut self, now: f64, idle: f64) -> bool {
+    pub(super) fn record_mark_if_due(&mut self, now: f64, idle: f64) -> bool {
         let unmarked = self.sent - self.marked;
         let elapsed = now - self.marked_at;
-        let is_probe = self.marked_at < self.probe_at() && self.probe_at() <= now;
+        let is_probe = self.marked_at < self.drain_probe_time() && self.drain_probe_time() <= now;
         if unmarked < self.piece_size() as u64 && elapsed < idle && !is_probe {
             return false;
         }
@@ -251,18 +251,18 @@ impl Controller {
         self.round.start
     }
 
-    fn plan_pause(&mut self, now: f64) {
+    fn plan_drain_pause(&mut self, now: f64) {
         if now < self.paused_until || !self.was_busy || self.marks_acked == 0 {
             return;
         }
-        self.period.was_busy |= now.rem_euclid(DRAIN_PERIOD) < PAUSE_MAX;
+        self.period.was_busy |= now.rem_euclid(DRAIN_PERIOD) < DRAIN_PAUSE_MAX;
         // If the last pauses were too short, the base delay hides a part of the queue.
         let lowest = self.history.iter().map(|period| period.delay_min).fold(self.base_delay(), f64::min);
         let queue = self.last_queue_delay + (self.base_delay() - lowest).min(2.0 * TARGET_DELAY);
         if queue > TARGET_DELAY / 2.0 {
             let offset = self.base_delay() - self.min_rtt() / 2.0;
             let into_period = now.rem_euclid(DRAIN_PERIOD).min((now + offset).rem_euclid(DRAIN_PERIOD));
-            let pause = (queue + TARGET_DELAY + self.min_rtt() / 16.0).min(PAUSE_MAX);
+            let pause = (queue + TARGET_DELAY + self.min_rtt() / 16.0).min(DRAIN_PAUSE_MAX);
             if into_period + MARK_INTERVAL < pause {
                 self.paused_until = now - into_period + pause;
             }
@@ -270,7 +270,7 @@ impl Controller {
     }
 
     /// The time at which to send a mark that measures the drained path, a little before other connections resume sending.
-    fn probe_at(&self) -> f64 {
+    fn drain_probe_time(&self) -> f64 {
         self.paused_until - MARK_INTERVAL
     }
 
@@ -283,7 +283,7 @@ impl Controller {
         self.period.used_max = self.period.used_max.max(mark.used);
 
         self.samples.retain(|sample| sample.delay < delay && sample.sent_at > mark.sent_at - MIN_FILTER_SPAN);
-        self.samples.push_back(Sample { sent_at: mark.sent_at, delay });
+        self.samples.push_back(DelaySample { sent_at: mark.sent_at, delay });
         self.last_queue_delay = (delay - self.base_delay()).min(round_trip);
         self.queue_delay = (self.samples[0].delay - self.base_delay()).clamp(0.0, round_trip);
     }
@@ -292,7 +292,7 @@ impl Controller {
         // An unused window decays, because other traffic may have taken that bandwidth.
         if self.period.used_max < self.window / 4.0 {
             self.window = (self.window / 2.0).max(self.initial_window());
-            self.gain_index = (self.gain_index + 2).min(GAINS.len() - 1);
+            self.gain_index = (self.gain_index + 2).min(WINDOW_GAINS.len() - 1);
         }
         self.history.rotate_right(1);
         self.history[0] = self.period;
@@ -300,18 +300,20 @@ impl Controller {
         let pairs = self.history.iter().zip(&self.history[1..]).filter(|(a, b)| a.was_busy && b.was_busy);
         let mut shifts: Vec<f64> = pairs.map(|(a, b)| (a.delay_min - b.delay_min).abs()).collect();
         shifts.sort_by(|a, b| b.total_cmp(a));
-        self.tolerance =
-            shifts.get(1).map_or(0.0, |shift| (3.0 * (shift - DELAY_SHIFT_MIN)).clamp(0.0, TOLERANCE_MAX));
+        self.cross_traffic_delay = shifts
+            .get(1)
+            .map_or(0.0, |shift| (3.0 * (shift - DELAY_SHIFT_MIN)).clamp(0.0, CROSS_TRAFFIC_DELAY_MAX));
         // A period ends just after a pause, so that the older measurement is forgotten as early as possible.
-        self.period = Period::ending_at(now - (now - PAUSE_MAX).rem_euclid(DRAIN_PERIOD) + DRAIN_PERIOD);
+        self.period =
+            PeriodStats::ending_at(now - (now - DRAIN_PAUSE_MAX).rem_euclid(DRAIN_PERIOD) + DRAIN_PERIOD);
     }
 
     fn update_round(&mut self, mark: &Mark, now: f64) {
         if mark.sent_at >= self.round.start {
             if self.round.was_busy && !self.round.had_queue {
-                self.gain_index = (self.gain_index + 1).min(GAINS.len() - 1);
+                self.gain_index = (self.gain_index + 1).min(WINDOW_GAINS.len() - 1);
             }
-            self.round = Round { start: now, ..Round::default() };
+            self.round = RoundTripStats { start: now, ..RoundTripStats::default() };
         }
         self.was_busy = mark.used >= mark.window / 2.0;
         self.round.was_busy |= self.was_busy;
@@ -342,19 +344,19 @@ impl Controller {
     }
 
     fn gain(&self) -> f64 {
-        if self.is_queue_short() { GAINS[self.gain_index].min(1.0 + self.growth_max()) } else { 1.0 }
+        if self.is_queue_short() { WINDOW_GAINS[self.gain_index].min(1.0 + self.growth_max()) } else { 1.0 }
     }
 
     /// The maximum growth of the window in a round trip, as a fraction of its size. A token bucket lets its first bytes pass at any speed,
     /// and all that they add to the window ends up in its queue. So a small window on a short path grows slowly.
     fn growth_max(&self) -> f64 {
-        let by_window = (self.window / DOUBLING_WINDOW).clamp(0.1, 1.0);
-        by_window.max(self.min_rtt() / DOUBLING_ROUND_TRIP).min(2.0)
+        let by_window = (self.window / DOUBLING_WINDOW_MIN).clamp(0.1, 1.0);
+        by_window.max(self.min_rtt() / DOUBLING_RTT_MIN).min(2.0)
     }
 
     /// The queueing delay to aim at. It is higher on long paths and those with the queues of other traffic, whose delay varies more.
     fn target_delay(&self) -> f64 {
-        TARGET_DELAY.max(self.min_rtt() / 6.0) + self.tolerance
+        TARGET_DELAY.max(self.min_rtt() / 6.0) + self.cross_traffic_delay
     }
 
     fn initial_window(&self) -> f64 {
@@ -372,7 +374,7 @@ impl Controller {
     }
 }
 
-impl Period {
+impl PeriodStats {
     fn ending_at(end: f64) -> Self {
         Self { end, delay_min: f64::INFINITY, round_trip_min: f64::INFINITY, used_max: 0.0, was_busy: false }
     }

@@ -4,7 +4,7 @@ use super::*;
 
 const STEP: f64 = 0.001;
 /// The clock of the senders at the beginning. Those of the receivers differ.
-const ORIGIN: f64 = 1_000.3;
+const CLOCK_ORIGIN: f64 = 1_000.3;
 /// The senders are idle before this time.
 const START: f64 = 1.0;
 /// What a mark and the headers of its piece add on the wire.
@@ -79,7 +79,7 @@ fn run(path: Path) -> Outcome {
     let mut gap_max = 0.0_f64;
     for step in 0..((START + path.seconds + path.round_trip) / STEP) as u32 {
         let time = f64::from(step) * STEP;
-        let now = ORIGIN + time;
+        let now = CLOCK_ORIGIN + time;
         free_at = free_at.max(time - path.bucket / rate);
         for (nth, Sender { congestion, marks, acks }) in senders.iter_mut().enumerate() {
             while let Some(ack) = acks.pop_front_if(|ack| ack.due <= time) {
@@ -87,7 +87,7 @@ fn run(path: Path) -> Outcome {
                 congestion.on_ack(ack.count, on_its_clock, now).unwrap();
             }
             loop {
-                if congestion.take_mark(now, 1.0) {
+                if congestion.record_mark_if_due(now, 1.0) {
                     *marks += 1;
                     free_at += HEADERS / rate;
                     let arrived_at =

@@ -26,7 +26,7 @@ use super::events::{DisconnectReason, Event};
 use super::hello::Hello;
 use super::outbox::Outbox;
 use super::peers::{Epoch, Peer};
-use super::stream::{LinkState, Session, Stage};
+use super::stream::{LinkState, Session, ShutdownStage};
 use super::window::{FlowUnit, WindowAccount};
 use reader::Reader;
 use writer::Writer;
@@ -70,7 +70,7 @@ struct FlowState {
 }
 
 impl FlowState {
-    fn spent_mut(&mut self, unit: FlowUnit) -> &mut usize {
+    fn window_spent_mut(&mut self, unit: FlowUnit) -> &mut usize {
         self.spent.entry(unit).or_default()
     }
 }
@@ -148,7 +148,7 @@ impl<'a> Connection<'a> {
                 why = self.watch_timeouts() => why,
                 why = until_superseded(epochs) => why,
                 () = session.lost => DisconnectReason::Revoked,
-                () = self.shared.until_stage(Stage::Closed) => DisconnectReason::Closed,
+                () = self.shared.until_stage(ShutdownStage::Closed) => DisconnectReason::Closed,
             }
         };
         // This wrapper polls the rare events only when one of them has woken, and not for every frame that is read or written.
@@ -233,9 +233,9 @@ async fn until_superseded(mut epochs: watch::Receiver<Epoch>) -> DisconnectReaso
 /// Returns the seconds on a monotonic clock that all connections share. It starts at the wall-clock time, so that machines behind one
 /// router let its queue drain at the same moments.
 fn clock_seconds() -> f64 {
-    static ORIGIN: LazyLock<(std::time::Instant, Duration)> =
+    static CLOCK_ORIGIN: LazyLock<(std::time::Instant, Duration)> =
         LazyLock::new(|| (std::time::Instant::now(), UNIX_EPOCH.elapsed().unwrap_or_default()));
-    let (instant, time_of_day) = *ORIGIN;
+    let (instant, time_of_day) = *CLOCK_ORIGIN;
     // Tokio's clock, which an application's tests may pause and advance, is the one by which the writer sleeps.
     let now = Instant::now().into_std();
     (time_of_day + now.saturating_duration_since(instant)).as_secs_f64()

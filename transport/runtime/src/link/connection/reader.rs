@@ -16,9 +16,9 @@ use crate::link::control::{
     self, ACK, Ack, CREDIT, FRAGMENT, Fragment, GRANT, Grant, LINK_FRAME_MAX, MARK, PING, REFUSE, SIGNAL,
     SUMMARY,
 };
-use crate::link::frame_head::{self, Head};
+use crate::link::frame_head::{self, FrameHead};
 use crate::link::hello::decode_refusal;
-use crate::link::stream::{Stage, frame_max};
+use crate::link::stream::{ShutdownStage, frame_max};
 use crate::link::window::{FRAME_OVERHEAD, FlowUnit, WindowAccount, WindowGuard, Windows};
 use crate::link::{Count, DisconnectReason, Frames, Incoming};
 
@@ -29,7 +29,7 @@ const BUFFER_FREE_MIN: usize = 16 << 10;
 /// The size of a read between fragments. It is short, so that most of the next fragment is read straight into its frame.
 const SHORT_READ_SIZE: usize = 4 << 10;
 /// Maximum number of services for which a peer may send frames, beyond the number that this node has named.
-const OTHER_SERVICES_MAX: usize = 16;
+const UNKNOWN_SERVICES_MAX: usize = 16;
 /// Minimum rate of a partial frame, in bytes per second. Two lanes share the minimum rate of a peer, and not always evenly.
 const LANE_RATE_MIN: u64 = MIN_PEER_RATE / 4;
 
@@ -84,7 +84,7 @@ impl<'a> Reader<'a> {
                 }
             }
             read = match self.read_more(&mut stream).await {
-                Ok(0) if *connection.shared.stage.borrow() == Stage::Open => {
+                Ok(0) if *connection.shared.stage.borrow() == ShutdownStage::Open => {
                     return DisconnectReason::Left;
                 }
                 Ok(0) => return DisconnectReason::Closed,
@@ -146,7 +146,7 @@ impl<'a> Reader<'a> {
                 // This frame would overtake the partial frame of its service.
                 return Err(DisconnectReason::Damaged);
             } else if self.buffer.len() >= size {
-                self.deliver_run(head).await?;
+                self.deliver_frame_run(head).await?;
             } else if size >= BUFFER_FREE_MIN {
                 self.expect_bytes(head.service, size, size)?;
             } else {
@@ -168,11 +168,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Delivers the first frame in the buffer, together with the following frames of the same service unless credits are in use.
-    async fn deliver_run(&mut self, first: Head) -> Result<(), DisconnectReason> {
+    async fn deliver_frame_run(&mut self, first: FrameHead) -> Result<(), DisconnectReason> {
         let limit = if self.connection.uses_credits() { 1 } else { usize::MAX };
         let size_max = self.frame_max();
-        let in_run =
-            |head: &Head| head.service == first.service && head.kind < KIND_LINK_MIN && head.size <= size_max;
+        let in_run = |head: &FrameHead| {
+            head.service == first.service && head.kind < KIND_LINK_MIN && head.size <= size_max
+        };
         let mut count = 0;
         let mut size = 0;
         for head in frame_head::parse_all(&self.buffer).take_while(in_run).take(limit) {
@@ -216,7 +217,7 @@ impl<'a> Reader<'a> {
         } else if frame.get().bytes.len() == frame.get().size {
             let PartialFrame { bytes, size } = frame.remove();
             let is_as_announced =
-                |head: Head| head.size == size && head.service == service && head.kind < KIND_LINK_MIN;
+                |head: FrameHead| head.size == size && head.service == service && head.kind < KIND_LINK_MIN;
             if !frame_head::parse(&bytes).is_some_and(is_as_announced) {
                 return Err(DisconnectReason::Damaged);
             }
@@ -290,7 +291,7 @@ impl<'a> Reader<'a> {
             all.iter().filter_map(Weak::upgrade).map(|account| account.unit).chain([unit]).collect();
         units.sort_unstable();
         units.dedup();
-        if units.len() > shared.peers.services().len() + OTHER_SERVICES_MAX {
+        if units.len() > shared.peers.services().len() + UNKNOWN_SERVICES_MAX {
             return Err(DisconnectReason::Overdrawn);
         }
         let account = Arc::new(WindowAccount::new(Arc::clone(peer), lane, unit, self.own_window()));
@@ -304,7 +305,7 @@ impl<'a> Reader<'a> {
         let connection = self.connection;
         let outbox = connection.outbox();
         let has_windows = connection.peer_window.is_some();
-        let sealed = control::open_frame(bytes).ok_or(Damaged)?;
+        let sealed = control::parse_frame(bytes).ok_or(Damaged)?;
         match sealed.kind {
             PING => {}
             REFUSE => return Err(decode_refusal(sealed.body).map_or(Damaged, RefusedBy)),

@@ -13,14 +13,14 @@ use tokio::io::{AsyncWrite, AsyncWriteExt};
 use super::{Connection, FlowState, PIECE_MAX, clock_seconds, lock};
 use crate::link::congestion::CanSend;
 use crate::link::control::{self, ACK, CREDIT, FRAGMENT, Fragment, GRANT, Grant, MARK, PING, SUMMARY};
-use crate::link::stream::Stage;
+use crate::link::stream::ShutdownStage;
 use crate::link::window::{FRAME_OVERHEAD, FlowUnit};
 use crate::link::{Count, DisconnectReason, frame_head};
 
 /// Maximum size up to which pieces are copied into one batch, in bytes. A piece that does not fit is written without copying.
-const BATCH_MAX: usize = 16 << 10;
+const BATCH_BYTES_MAX: usize = 16 << 10;
 /// The bytes of whole frames per service and round trip that bypass congestion control, for heartbeats, votes and the like.
-const EXPRESS_MAX: usize = 1 << 10;
+const EXPRESS_BYTES_MAX: usize = 1 << 10;
 /// Maximum capacity of a run's buffer that is kept while there is nothing to write, in bytes.
 const IDLE_CAPACITY_MAX: usize = 64 << 10;
 
@@ -43,7 +43,7 @@ struct ServiceCursor {
     offset: usize,
     /// The unsent bytes of a frame that is being sent in fragments.
     missing: usize,
-    /// How much of [`EXPRESS_MAX`] is spent in the round trip that began at `express_round`.
+    /// How much of [`EXPRESS_BYTES_MAX`] is spent in the round trip that began at `express_round`.
     express_spent: usize,
     express_round: f64,
 }
@@ -99,7 +99,7 @@ impl<'a> Writer<'a> {
                 stream.flush().await?;
                 connection.write_start_ms.store(0, Relaxed);
             }
-            let is_closing = *connection.shared.stage.borrow() >= Stage::Closing;
+            let is_closing = *connection.shared.stage.borrow() >= ShutdownStage::Closing;
             if is_closing && outbox.queued_bytes() == 0 {
                 return Ok(());
             }
@@ -113,7 +113,7 @@ impl<'a> Writer<'a> {
                 biased;
                 () = outbox.wake_writer.notified() => {}
                 () = async { tokio::time::sleep(pause.unwrap_or_default()).await }, if pause.is_some() => {}
-                () = connection.shared.until_stage(Stage::Closing), if !is_closing => {}
+                () = connection.shared.until_stage(ShutdownStage::Closing), if !is_closing => {}
             }
         }
     }
@@ -128,7 +128,7 @@ impl<'a> Writer<'a> {
         self.batch.clear();
         self.batch_link_frames(flow);
         loop {
-            if connection.peer_window.is_some() && flow.congestion.take_mark(now, ping) {
+            if connection.peer_window.is_some() && flow.congestion.record_mark_if_due(now, ping) {
                 control::push_frame(MARK, &[], &mut self.batch);
             }
             if outbox.queued_bytes() == 0 {
@@ -144,7 +144,7 @@ impl<'a> Writer<'a> {
             };
             flow.congestion.on_sent(piece.range.len(), now);
             outbox.record_written(piece.index, piece.range.len());
-            if self.batch.len() + piece.range.len() > BATCH_MAX {
+            if self.batch.len() + piece.range.len() > BATCH_BYTES_MAX {
                 return NextStep::Piece(piece);
             }
             self.batch.extend_from_slice(&self.services[piece.index].run[piece.range]);
@@ -189,15 +189,17 @@ impl<'a> Writer<'a> {
         for index in (self.next_service..self.services.len()).chain(0..self.next_service) {
             let service = &mut self.services[index];
             if service.offset == service.run.len() {
-                if !queues.take_run(index, &mut service.run) {
+                if !queues.take_frame_run(index, &mut service.run) {
                     continue;
                 }
                 service.offset = 0;
             }
             let length = match connection.peer_window {
-                Some(window) if may_send => service.take_frames(flow, window, &mut self.batch),
-                Some(window) => service.take_express(flow, window),
-                None if connection.uses_credits() => service.take_on_credit(flow, connection.peer_credits),
+                Some(window) if may_send => service.take_frames_or_fragment(flow, window, &mut self.batch),
+                Some(window) => service.take_express_frames(flow, window),
+                None if connection.uses_credits() => {
+                    service.take_frame_on_credit(flow, connection.peer_credits)
+                }
                 None => service.run.len() - service.offset,
             };
             if length > 0 {
@@ -234,11 +236,11 @@ impl<'a> Writer<'a> {
 // Each `take_` method returns the length of the next piece, or 0, and charges it to the peer's window or credits.
 impl ServiceCursor {
     /// Takes whole frames if they fit into a piece, or else a fragment, whose header it appends to `out`.
-    fn take_frames(&mut self, flow: &mut FlowState, window: usize, out: &mut Vec<u8>) -> usize {
+    fn take_frames_or_fragment(&mut self, flow: &mut FlowState, window: usize, out: &mut Vec<u8>) -> usize {
         let limit = flow.congestion.piece_size().min(PIECE_MAX);
         if self.missing == 0 {
-            let spent = flow.spent_mut(FlowUnit::BytesOf(self.number));
-            let length = self.take_whole(limit, spent, window);
+            let spent = flow.window_spent_mut(FlowUnit::BytesOf(self.number));
+            let length = self.take_whole_frames(limit, spent, window);
             if length > 0 || *spent >= window {
                 return length;
             }
@@ -252,7 +254,7 @@ impl ServiceCursor {
         length
     }
 
-    fn take_express(&mut self, flow: &mut FlowState, window: usize) -> usize {
+    fn take_express_frames(&mut self, flow: &mut FlowState, window: usize) -> usize {
         if self.missing > 0 {
             return 0;
         }
@@ -260,16 +262,16 @@ impl ServiceCursor {
             self.express_round = flow.congestion.round_start();
             self.express_spent = 0;
         }
-        let length = self.take_whole(
-            EXPRESS_MAX - self.express_spent,
-            flow.spent_mut(FlowUnit::BytesOf(self.number)),
+        let length = self.take_whole_frames(
+            EXPRESS_BYTES_MAX - self.express_spent,
+            flow.window_spent_mut(FlowUnit::BytesOf(self.number)),
             window,
         );
         self.express_spent += length;
         length
     }
 
-    fn take_whole(&self, limit: usize, spent: &mut usize, window: usize) -> usize {
+    fn take_whole_frames(&self, limit: usize, spent: &mut usize, window: usize) -> usize {
         let mut length = 0;
         for head in frame_head::parse_all(&self.run[self.offset..]) {
             if length + head.size > limit || *spent >= window {
@@ -284,8 +286,8 @@ impl ServiceCursor {
         length
     }
 
-    fn take_on_credit(&self, flow: &mut FlowState, credits: usize) -> usize {
-        let spent = flow.spent_mut(FlowUnit::Frames);
+    fn take_frame_on_credit(&self, flow: &mut FlowState, credits: usize) -> usize {
+        let spent = flow.window_spent_mut(FlowUnit::Frames);
         if *spent >= credits {
             return 0;
         }

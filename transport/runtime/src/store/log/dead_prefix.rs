@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use seedbed_contract::Tag;
 
 /// The maximum number of cut points that a log passes after one sync, so that no sync waits for many files to be removed.
-const CUTS_PER_SYNC_MAX: usize = 4;
+const TRIM_POINTS_PER_SYNC_MAX: usize = 4;
 
 /// Tracks which of a log's oldest segments hold no live record, and can be removed.
 #[derive(Debug)]
@@ -16,7 +16,7 @@ pub(super) struct DeadPrefix {
     durable: BTreeMap<Tag, u64>,
     /// The cut points: segments with which the log could begin, each with the bytes of all entries before it. A segment that continues a
     /// checkpoint is not a cut point.
-    cuts: VecDeque<(u64, u64)>,
+    trim_points: VecDeque<(u64, u64)>,
 }
 
 impl DeadPrefix {
@@ -24,7 +24,7 @@ impl DeadPrefix {
     pub(super) fn new(tags: impl Iterator<Item = Tag>, first: u64) -> Self {
         let mut live = BTreeMap::new();
         live.extend(tags.map(|tag| (tag, first)));
-        Self { durable: live.clone(), live, cuts: VecDeque::new() }
+        Self { durable: live.clone(), live, trim_points: VecDeque::new() }
     }
 
     pub(super) fn add_record(&mut self, tag: Tag, segment: u64) {
@@ -35,8 +35,8 @@ impl DeadPrefix {
         self.live.remove(&tag);
     }
 
-    pub(super) fn add_cut_point(&mut self, segment: u64, bytes_before: u64) {
-        self.cuts.push_back((segment, bytes_before));
+    pub(super) fn add_trim_point(&mut self, segment: u64, bytes_before: u64) {
+        self.trim_points.push_back((segment, bytes_before));
     }
 
     pub(super) fn commit(&mut self) {
@@ -51,14 +51,14 @@ impl DeadPrefix {
     }
 
     /// Returns a later segment with which the log can begin once it is synced, and the bytes of the entries before it.
-    pub(super) fn next_cut(&self) -> Option<(u64, u64)> {
+    pub(super) fn next_trim_point(&self) -> Option<(u64, u64)> {
         let is_free = |(cut, _): &(u64, u64)| self.live.values().all(|first| first >= cut);
-        self.cuts.iter().copied().take(CUTS_PER_SYNC_MAX).take_while(is_free).last()
+        self.trim_points.iter().copied().take(TRIM_POINTS_PER_SYNC_MAX).take_while(is_free).last()
     }
 
     /// Notes that the log begins at `segment`, after entries of `bytes` bytes were removed.
-    pub(super) fn apply_cut(&mut self, segment: u64, bytes: u64) {
-        self.cuts.retain(|(cut, _)| *cut > segment);
-        self.cuts.iter_mut().for_each(|(_, before)| *before -= bytes);
+    pub(super) fn on_trimmed(&mut self, segment: u64, bytes: u64) {
+        self.trim_points.retain(|(cut, _)| *cut > segment);
+        self.trim_points.iter_mut().for_each(|(_, before)| *before -= bytes);
     }
 }

@@ -214,7 +214,7 @@ impl Log {
     }
 
     /// Runs `operation`, unless an earlier one has failed. An I/O failure marks the log as broken.
-    fn unless_broken<T>(
+    fn run_unless_broken<T>(
         &mut self,
         operation: impl FnOnce(&mut Self) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
@@ -236,21 +236,21 @@ impl Log {
         self.collect_garbage()?;
         if !self.writer.fits(payload) {
             self.roll_over_if_full(payload)?;
-            self.prefix.add_cut_point(self.writer.segment_number(), self.writer.used);
+            self.prefix.add_trim_point(self.writer.segment_number(), self.writer.used);
         }
         Ok(())
     }
 
     /// Removes some of the oldest segments, if they hold no live record. The log must be synced.
     fn trim_dead_prefix(&mut self) -> Result<(), StoreError> {
-        let Some((first, bytes)) = self.prefix.next_cut() else { return Ok(()) };
-        self.switch_manifest(Manifest { first, ..self.manifest.clone() })?;
-        self.prefix.apply_cut(first, bytes);
+        let Some((first, bytes)) = self.prefix.next_trim_point() else { return Ok(()) };
+        self.replace_manifest(Manifest { first, ..self.manifest.clone() })?;
+        self.prefix.on_trimmed(first, bytes);
         self.writer.on_segments_removed(bytes);
         self.remove_old_segments()
     }
 
-    fn switch_manifest(&mut self, manifest: Manifest) -> Result<(), StoreError> {
+    fn replace_manifest(&mut self, manifest: Manifest) -> Result<(), StoreError> {
         manifest.save(&self.dir)?;
         self.manifest = manifest;
         Ok(())
@@ -285,7 +285,10 @@ impl Log {
     /// Compacts the synced log, unless it is enough to remove old segments.
     fn trim_or_compact(&mut self) -> Result<(), StoreError> {
         // If entries were rolled back, the records that they replaced are still live.
-        while self.is_mostly_garbage() && !self.writer.has_rolled_back && self.prefix.next_cut().is_some() {
+        while self.is_mostly_garbage()
+            && !self.writer.has_rolled_back
+            && self.prefix.next_trim_point().is_some()
+        {
             self.trim_dead_prefix()?;
         }
         if self.is_mostly_garbage() { self.compact() } else { Ok(()) }
@@ -341,7 +344,7 @@ impl Log {
             synced: writer.last_synced(),
             ..self.manifest.clone()
         };
-        self.switch_manifest(manifest)?;
+        self.replace_manifest(manifest)?;
         (self.writer, self.prefix) = (writer, prefix);
         self.remove_old_segments()
     }
@@ -354,7 +357,7 @@ impl Store for Log {
 
     fn append(&mut self, tag: Tag, record: &[u8]) -> Result<(), StoreError> {
         let size = record_size(record);
-        self.unless_broken(|log| {
+        self.run_unless_broken(|log| {
             if record.len() > log.options.record_max || log.live.total + size > log.options.records_max {
                 return Err(StoreError::Full);
             }
@@ -368,7 +371,7 @@ impl Store for Log {
 
     fn checkpoint(&mut self, tag: Tag, records: &[Vec<u8>]) -> Result<(), StoreError> {
         let size: u64 = records.iter().map(|record| record_size(record)).sum();
-        self.unless_broken(|log| {
+        self.run_unless_broken(|log| {
             let total = log.live.total - log.live.tag_size(tag) + size;
             let is_long = records.iter().any(|record| record.len() > log.options.record_max);
             if is_long || total > log.options.records_max {
@@ -407,7 +410,7 @@ impl Store for Log {
     }
 
     fn sync(&mut self) -> Result<(), StoreError> {
-        self.unless_broken(|log| {
+        self.run_unless_broken(|log| {
             let synced = log.writer.sync();
             if log.writer.take_rolled_back() {
                 log.live.clone_from(&log.durable);
@@ -426,15 +429,15 @@ impl Store for Log {
     }
 
     fn put(&mut self, blob: &Blob) -> Result<(), StoreError> {
-        self.unless_broken(|log| log.blobs.put(blob))
+        self.run_unless_broken(|log| log.blobs.put(blob))
     }
 
     fn load(&mut self, id: BlobId) -> Result<Option<Blob>, StoreError> {
-        self.unless_broken(|log| log.blobs.load(id))
+        self.run_unless_broken(|log| log.blobs.load(id))
     }
 
     fn remove(&mut self, id: BlobId) -> Result<(), StoreError> {
-        self.unless_broken(|log| log.blobs.remove(id))
+        self.run_unless_broken(|log| log.blobs.remove(id))
     }
 }
 

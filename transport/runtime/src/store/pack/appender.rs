@@ -49,7 +49,7 @@ impl DirectBuffer {
         &self.buffer[self.start..]
     }
 
-    fn is_continued_by(&self, extent: Extent) -> bool {
+    fn can_append(&self, extent: Extent) -> bool {
         self.offset + self.bytes().len() as u32 == extent.offset
             && (extent.end() - self.offset) as usize <= DIRECT_IO_MAX
     }
@@ -74,7 +74,7 @@ impl Appender {
         let bytes = blob.bytes().unwrap_or_default();
         let extent = Extent { length: bytes.len() as u32, ..self.next };
         if caching == CacheMode::Bypass && self.direct.is_some() && bytes.len() <= DIRECT_IO_MAX {
-            if !self.pending.is_continued_by(extent) {
+            if !self.pending.can_append(extent) {
                 self.flush()?;
                 self.pending.offset = extent.offset;
             }

@@ -27,7 +27,7 @@ pub(super) struct DiskThread {
     pack_threads: Option<PackThreads>,
     /// The writes of this turn of the event loop, which go to the thread together.
     staged: Vec<LogWrite>,
-    /// The reports of the disk threads, whose number is bounded by the node's earlier requests.
+    /// The channel of the disk threads' reports. It needs no bound, because the node's earlier requests limit their number.
     reports: UnboundedReceiver<DiskReport>,
 }
 
@@ -80,7 +80,7 @@ pub(super) enum BlobTask {
 /// A report of a disk thread to the node, on completed or failed I/O.
 #[derive(Debug)]
 pub(super) enum DiskReport {
-    /// Every write up to this number is durable, after a sync that took this time.
+    /// All writes up to the given sequence number are durable. The duration is that of the sync.
     Durable(u64, Duration),
     /// The disk had no room for these writes. Later ones wait for [`DiskThread::resume_after_refusal`].
     Refused(Vec<LogWrite>),
@@ -139,7 +139,6 @@ impl DiskThread {
         Ok((Self { shared, pack_threads, staged: Vec::new(), reports }, is_closed))
     }
 
-    /// Turns the injected fault of a full disk on or off.
     pub(super) fn set_full(&self, is_full: bool) {
         self.shared.is_full.store(is_full, Ordering::Relaxed);
     }
@@ -223,7 +222,7 @@ impl LogWrite {
     }
 }
 
-/// The bytes that the backlog counts beyond the payload: for each write, record of a checkpoint, and blob task of the protocol.
+/// The overhead in bytes that the disk's backlog counts for each write, each record of a checkpoint, and each blob task of the protocol.
 const WRITE_OVERHEAD: usize = 64;
 
 impl BlobTask {

@@ -118,7 +118,6 @@ impl<P: Protocol> Node<P> {
         self.lazy.push(LazyRecord { tag, bytes: encode_record(record) }, self.now);
     }
 
-    /// Stages the buffered lazy records for the disk, as writes of `step`.
     pub(super) fn write_lazy_records(&mut self, step: u64) {
         for LazyRecord { tag, bytes } in self.lazy.take_all() {
             let number = self.barrier.add_write(step);

@@ -89,11 +89,11 @@ pub(super) enum ClientRequest<P: Protocol> {
 pub(super) enum DiskProgress {
     /// No reply has to wait for the disk.
     Idle,
-    /// Replies wait for the sync that follows this number of earlier syncs.
+    /// Replies wait for a sync. The value counts the completed syncs, so it changes while the disk makes progress.
     Syncing(u64),
 }
 
-/// The overall timeout of a transfer, in case its protocol has forgotten it.
+/// The overall timeout of a transfer command, in case the protocol never replies.
 const TRANSFER_TIMEOUT: Duration = Duration::from_hours(1);
 const PROBES_PER_TIMEOUT: u32 = 10;
 
@@ -165,7 +165,7 @@ pub enum ExitReason {
     Equipment(Arc<std::io::Error>),
 }
 
-/// The reason that a protocol has given for its halt. Programs match [`ExitReason`] exhaustively, so it is not a variant of that.
+/// The reason that a protocol has given for its halt. It is not a variant of [`ExitReason`], which programs match exhaustively.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 struct HaltReason(String);

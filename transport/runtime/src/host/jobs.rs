@@ -101,7 +101,7 @@ pub(super) struct Jobs<P: Protocol> {
     event_sender: UnboundedSender<JobEvent<P>>,
 }
 
-/// A running job. Dropping this cancels it.
+/// A running job whose outcome the node awaits. Dropping this cancels the job.
 struct RunningJob<J> {
     job: J,
     is_cancelled: Arc<AtomicBool>,

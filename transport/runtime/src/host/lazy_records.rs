@@ -6,7 +6,7 @@ use seedbed_contract::{Duration, LAZY_DELAY, Tag, Time};
 /// The delay before lazy records are written again after a full disk has refused them.
 const DISK_FULL_BACKOFF: Duration = Duration::from_secs(1);
 
-/// An encoded lazy record, with the tag of its part of the log.
+/// An encoded record whose write may be deferred, with the tag of its part of the log.
 pub(super) struct LazyRecord {
     pub(super) tag: Tag,
     pub(super) bytes: Vec<u8>,
@@ -18,7 +18,7 @@ pub(super) struct LazyRecords {
     waiting: Vec<LazyRecord>,
     /// The time by which the oldest waiting record must go to the disk.
     deadline: Time,
-    /// The time at which the host next checks the deadline. It stays set when a write takes the records along, because a busy node would
+    /// The time at which the host next checks `deadline`. It stays set when the records are written early, because a busy node would
     /// otherwise reset its alarm at each write.
     next_check: Option<Time>,
 }

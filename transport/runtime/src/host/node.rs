@@ -76,7 +76,7 @@ pub(super) struct Node<P: Protocol> {
 pub(super) struct Inbox<P: Protocol> {
     pub(super) controls: mpsc::UnboundedReceiver<Control>,
     pub(super) requests: mpsc::Receiver<ClientRequest<P>>,
-    /// A sender that keeps its channel open when all handles are gone, as does the next field.
+    /// Spare senders (this field and the next), which keep both channels open when all handles are gone.
     pub(super) _control_tx: mpsc::UnboundedSender<Control>,
     pub(super) _request_tx: mpsc::Sender<ClientRequest<P>>,
 }
@@ -182,8 +182,8 @@ impl<P: Protocol> Node<P> {
         self.alarm.set(next.map(|at| self.clock.instant(at)));
     }
 
-    /// Waits for the next event. A due timer yields to tasks that may have input for the node, for a turn or two: if this machine was
-    /// stalled, the silence that the timer measures may be its own fault.
+    /// Waits for the next event. A due timer first yields for a turn or two to tasks that may have input for the node: after a stall of
+    /// this machine, a timeout may have expired only because the peers' messages are still unread.
     async fn next_event(&mut self) -> Event<P> {
         match self.select_event().await {
             Event::Timer if !self.is_timer_due(self.previous_turn_start) => {

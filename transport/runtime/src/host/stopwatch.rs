@@ -10,7 +10,6 @@ use rustix::time::{ClockId, clock_gettime};
 const CPU_CLOCK_RESOLUTION: Duration = Duration::from_micros(500);
 
 thread_local! {
-    /// When this thread last read its CPU clock, and the reading.
     static LAST_CPU_READING: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
 }
 

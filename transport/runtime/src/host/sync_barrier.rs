@@ -19,7 +19,7 @@ pub(super) struct SyncBarrier<P: Protocol> {
     held_outputs: VecDeque<(u64, HeldOutput<P>)>,
     /// Timers, each with the number of writes that must be durable before it fires.
     held_timers: VecDeque<(u64, P::Timer)>,
-    /// Each step whose writes are not all durable yet, as the number of its last write and the number of the step.
+    /// A pair (last write's number, step's number) for each step whose writes are not all durable yet.
     unsynced_steps: VecDeque<(u64, u64)>,
 }
 
@@ -92,7 +92,7 @@ impl<P: Protocol> SyncBarrier<P> {
         self.held_outputs.len()
     }
 
-    /// Notes that the first `upto` writes are durable. Returns the last of the `steps` so far up to which all writes are durable.
+    /// Notes that the first `upto` writes are durable. Of the `steps` steps so far, returns the last up to which all writes are durable.
     pub(super) fn mark_durable(&mut self, upto: u64, steps: u64) -> Option<u64> {
         self.last_durable = self.last_durable.max(upto);
         while self.unsynced_steps.pop_front_if(|(write, _)| *write <= self.last_durable).is_some() {}

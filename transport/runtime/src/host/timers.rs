@@ -40,7 +40,6 @@ impl<T: Data + Copy> Timers<T> {
         self.queue.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// Removes and returns the earliest timer, if it is due by `now`.
     pub(super) fn pop_due(&mut self, now: Time) -> Option<T> {
         let entry = self.queue.first_entry().filter(|entry| entry.key().0 <= now)?;
         let timer = entry.remove();

@@ -32,7 +32,7 @@ use super::window::Windows;
 use crate::Limits;
 use crate::background_errors::note_accept_error;
 
-/// How long the higher node leaves the dialling to the lower one.
+/// How long the node with the higher id waits before it dials, so that the node with the lower id dials first.
 const DIAL_HEAD_START: Duration = Duration::from_millis(500);
 
 /// A handle that every task of a link holds. The link has ended when all are dropped.
@@ -105,7 +105,7 @@ struct NewConnection<S> {
     hello: Hello,
     /// Bytes that were read beyond the hello.
     leftover: BytesMut,
-    /// A clone of the lane's precedence token, if the lower node has dialled this connection.
+    /// A token that makes this the lane's preferred connection. It is present if the node with the lower id has dialled.
     precedence: Option<Arc<()>>,
 }
 
@@ -246,7 +246,7 @@ async fn keep_connected<C: Carrier>(shared: &LinkState, carrier: &C, peer: &Arc<
     }
 }
 
-/// Waits while the lane has a connection that the peer has dialled, and then for the head start of a lower peer.
+/// Waits until the lane has no connection. If the peer has the lower id, also gives it a head start to dial first.
 async fn until_turn_to_dial(shared: &LinkState, peer: &Peer, lane: Lane, backoff: &mut Backoff<'_>) {
     let lane = peer.lane(lane);
     loop {
@@ -262,7 +262,7 @@ async fn until_turn_to_dial(shared: &LinkState, peer: &Peer, lane: Lane, backoff
     }
 }
 
-/// Dials once and exchanges hellos. The error is `None` if there is nothing left to report.
+/// Dials once and exchanges hellos. The error is `None` if the failure is already reported, or the lane has connected meanwhile.
 async fn dial_once<C: Carrier>(
     shared: &LinkState,
     carrier: &C,
@@ -342,7 +342,6 @@ async fn with_timeout<T, E: Into<ConnectError>>(
     }
 }
 
-/// Exponential backoff with jitter between attempts to dial.
 struct Backoff<'a> {
     limits: &'a Limits,
     next_delay: Duration,

@@ -5,7 +5,7 @@ use seedbed_contract::frame::HEADER_SIZE;
 /// The size, service and kind of a frame, from its header.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FrameHead {
-    /// The size of the whole frame, in bytes.
+    /// The size of the whole frame including its header, in bytes.
     pub(super) size: usize,
     pub(super) service: u16,
     pub(super) kind: u8,

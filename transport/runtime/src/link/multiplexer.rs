@@ -18,9 +18,9 @@ use crate::task::BoxFuture;
 /// Maximum bytes queued for one service in each lane, from peers without windows. Further frames are dropped, so that a stalled service
 /// stalls no other.
 const INBOX_MAX: usize = 2 * frame::FRAME_MAX;
-/// The bytes charged to an inbox for each queued run of frames, besides the frames themselves.
+/// The bytes charged to a service's inbox for each queue entry, besides the entry's frames.
 const QUEUE_ENTRY_COST: usize = 128;
-/// Minimum size of a run that is passed on uncopied. Shorter ones are copied, so that they do not pin a much larger buffer.
+/// Minimum bytes of consecutive frames that are passed on uncopied. Fewer are copied, so that they do not pin a much larger buffer.
 const ZERO_COPY_MIN: usize = 64 << 10;
 
 /// Owns a link, and distributes its incoming frames to one link per service.
@@ -139,7 +139,7 @@ fn first_frame_run(bytes: &[u8]) -> Result<(u16, u64, usize), frame::FrameError>
     Ok((header.protocol, count, size))
 }
 
-/// Hands the frames to their services, run by run. Skips those of services that this node does not run.
+/// Hands each frame to the inbox of its service. Skips the frames of services that this node does not run.
 fn dispatch_frames(
     frames: &Frames,
     inboxes: &[ServiceInbox],

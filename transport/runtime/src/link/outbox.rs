@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 
 use super::frame_head;
 
-/// Maximum size of a run that results from merging, in bytes.
+/// Maximum size up to which consecutive frames of a service are merged into one queue entry, in bytes.
 const MERGED_FRAMES_MAX: usize = 64 << 10;
 /// Maximum capacity of the buffer that is kept for reuse, in bytes. Larger ones are freed.
 const SPARE_CAPACITY_MAX: usize = 2 << 20;
@@ -31,7 +31,6 @@ pub(super) struct Outbox {
 pub(super) struct ServiceQueues {
     /// One queue per service. A service keeps its index as long as the connection lasts.
     queues: Vec<ServiceQueue>,
-    /// An empty buffer that is reused for the next run.
     spare: Vec<u8>,
     /// When the last connection began or ended.
     changed_at: Option<Instant>,
@@ -43,7 +42,7 @@ struct ServiceQueue {
     runs: VecDeque<Vec<u8>>,
     /// This queue's share of [`Outbox::queued_bytes`].
     bytes: usize,
-    /// The time since which bytes have been queued and none has been sent.
+    /// The start of the current stall, during which bytes are queued and none are sent.
     stuck_since: Option<Instant>,
 }
 
@@ -116,7 +115,7 @@ impl ServiceQueues {
         self.queues.iter().map(|queue| queue.service)
     }
 
-    /// Replaces the sent `run` with the next one of the queue at `index`. Returns false if that queue is empty.
+    /// Replaces `run`, a buffer of sent frames, with the next buffer of the queue at `index`. Returns false if that queue is empty.
     pub(super) fn take_frame_run(&mut self, index: usize, run: &mut Vec<u8>) -> bool {
         let Some(next) = self.queues[index].runs.pop_front() else { return false };
         let mut spare = mem::replace(run, next);

@@ -27,7 +27,6 @@ struct PeerTable {
     new_peers: mpsc::UnboundedSender<Arc<Peer>>,
     /// The summary of its own state that this node sends to all peers.
     summary: Mutex<Arc<[u8]>>,
-    /// The number of changes of `summary`.
     summary_version: AtomicU64,
     /// The oldest protocol version that peers may speak. The limit in the configuration applies as well.
     oldest_version: AtomicU16,
@@ -199,9 +198,7 @@ pub(super) struct Peer {
     pub(super) address: watch::Sender<Option<String>>,
     lanes: [LaneState; 2],
     state: Mutex<Reachability>,
-    /// The hello of the peer's latest connection.
     pub(super) hello: Mutex<Option<Hello>>,
-    /// The latest summary that the peer has sent.
     pub(super) summary: Mutex<Option<Arc<[u8]>>>,
     pub(super) signals: PeerSignals,
 }
@@ -214,7 +211,7 @@ pub(super) struct LaneState {
     pub(super) epochs: watch::Sender<Epoch>,
     /// The lock that the lane's connection holds, so that there is one at a time.
     pub(super) connection_lock: tokio::sync::Mutex<()>,
-    /// The token of precedence. Each connection that the lower node has dialled holds a clone, from its hello to its end.
+    /// A reference count of the preferred connections: each one that the node with the lower id has dialled holds a clone until it ends.
     pub(super) precedence: Arc<()>,
 }
 
@@ -288,7 +285,7 @@ impl LaneState {
         self.connection_lock.try_lock().is_err()
     }
 
-    /// Whether a connection with [precedence](Self::precedence) has the lane, or is about to get it.
+    /// Whether a connection that the node with the lower id has dialled holds the lane, or is about to get it.
     pub(super) fn has_preferred_connection(&self) -> bool {
         Arc::strong_count(&self.precedence) > 1
     }

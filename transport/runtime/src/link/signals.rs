@@ -18,7 +18,6 @@ use crate::identity::ADDRESS_MAX;
 const QUEUE_MAX: usize = 256;
 /// Timeout of a liveness probe. A process that does not answer in time is replaced by another process of its node.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long the status reports a duplicate process.
 const DUPLICATE_REPORT_TTL: Duration = Duration::from_secs(60);
 
 /// A token that matches a callback with its request.
@@ -38,7 +37,7 @@ enum Signal {
     },
 }
 
-/// Work that signals hand to the user of the link.
+/// A request to the user of the link that results from a received signal.
 #[derive(Debug)]
 pub(crate) enum SignalRequest {
     CallBack { peer: NodeId, ticket: CallbackTicket },
@@ -49,7 +48,7 @@ pub(crate) enum SignalRequest {
 #[derive(Debug, Default)]
 pub(super) struct PeerSignals {
     queue: Mutex<Vec<Signal>>,
-    /// The instance at the other end of the control lane, while that is connected and accepts signals.
+    /// The instance id of the peer's process, while its control lane is connected and it accepts signals.
     instance: watch::Sender<Option<u64>>,
     /// A channel that changes with each answer to a probe.
     probe_answers: watch::Sender<()>,
@@ -68,7 +67,7 @@ struct DuplicateProcess {
 }
 
 impl PeerSignals {
-    /// Sets the peer's instance when a control connection begins or ends. Drops the queued signals, which were meant for the previous one.
+    /// Sets the peer's instance id when a control connection begins or ends, and drops the signals queued for the old connection.
     pub(super) fn reset(&self, instance: Option<u64>) {
         self.queue().clear();
         self.instance.send_replace(instance);

@@ -111,7 +111,7 @@ pub struct Config {
     pub bulk_runtime: Option<tokio::runtime::Handle>,
 }
 
-/// Maximum number of reachability changes, and of reads that no window covers, queued for the user of a link. Beyond it, readers wait.
+/// Maximum number of queued inputs without flow control, such as reachability changes. Beyond it, the connections' readers wait.
 const INBOX_PERMITS: usize = 64;
 /// The service number of a protocol that does not share its link.
 const SOLE_SERVICE: u16 = 0;
@@ -160,7 +160,6 @@ impl LinkState {
     }
 }
 
-/// The progress of a link's shutdown.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) enum ShutdownStage {
     Open,

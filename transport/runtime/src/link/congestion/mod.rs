@@ -24,7 +24,7 @@ use seedbed_contract::__private::MIN_PEER_RATE;
 
 /// The queueing delay that a busy connection aims at.
 const TARGET_DELAY: f64 = 0.020;
-/// The approximate time between two marks of a busy connection, which sends one piece in between.
+/// The approximate time between two marks (requests for an acknowledgement) on a busy connection.
 const MARK_INTERVAL: f64 = 0.005;
 /// How long a delay must last to count as a queue. A shorter one is jitter, or a thread that woke late.
 const MIN_FILTER_SPAN: f64 = 0.100;
@@ -33,7 +33,6 @@ const BURST_TIME_MAX: f64 = 0.010;
 /// The interval between pauses that drain the queue. A pause begins whenever the clock of either end passes a multiple of it. So all
 /// connections of a machine pause together, and none mistakes the queue of the others for a part of the base delay.
 const DRAIN_PERIOD: f64 = 2.0;
-/// The maximum duration of a pause that drains the queue.
 const DRAIN_PAUSE_MAX: f64 = 0.400;
 /// The payload that fits into one TCP segment together with its headers.
 const SEGMENT_SIZE: f64 = 1_370.0;
@@ -43,10 +42,9 @@ const WINDOW_MAX: f64 = (32 << 20) as f64;
 const INITIAL_RATE: f64 = 125_000.0;
 /// The largest initial window, as in TCP (RFC 6928).
 const INITIAL_WINDOW_MAX: f64 = 10.0 * SEGMENT_SIZE;
-/// The factors by which the window grows in a round trip without a queue. Each such round trip moves on to the next
-/// factor, and each with a queue moves back.
+/// The window's growth factors per round trip. A round trip without queueing selects the next factor, and one with queueing moves back.
 const WINDOW_GAINS: [f64; 7] = [1.0, 1.0, 1.0, 1.25, 1.5, 2.0, 3.0];
-/// The size from which a window may double in a round trip. It may also double if the round trip takes [`DOUBLING_RTT_MIN`].
+/// The window size from which the window may double in a round trip. Smaller ones may only on paths of at least [`DOUBLING_RTT_MIN`].
 const DOUBLING_WINDOW_MIN: f64 = (128 << 10) as f64;
 const DOUBLING_RTT_MIN: f64 = 0.100;
 /// The smallest change of the base delay that counts. A smaller one may be a measurement error.
@@ -55,7 +53,7 @@ const DELAY_SHIFT_MIN: f64 = 0.030;
 const CROSS_TRAFFIC_DELAY_MAX: f64 = 0.200;
 /// The minimum pacing rate, in windows per round trip.
 const PACING_GAIN: f64 = 1.25;
-/// The weight of the square root that is added to a window. That favours small windows, so connections tend to equal shares.
+/// The factor of the term `sqrt(window)` in each window update. The term favours small windows, so connections tend to equal shares.
 const FAIRNESS_GAIN: f64 = 12.0;
 
 /// Whether congestion control allows data to be sent, and if not, until when.
@@ -80,19 +78,19 @@ pub(super) struct Controller {
     sent: u64,
     marked: u64,
     acked: u64,
-    /// The marks in flight, oldest first.
+    /// The marks that the peer has not acknowledged yet, oldest first.
     marks: VecDeque<Mark>,
     marks_acked: u64,
     marked_at: f64,
     acked_at: f64,
     /// An estimate of the bytes sent during the last [`TARGET_DELAY`], as of the last mark.
     recently_sent: f64,
-    /// The samples of the last [`MIN_FILTER_SPAN`] that may yet become its minimum, by rising delay.
+    /// The candidates for the minimum delay over the last [`MIN_FILTER_SPAN`], in ascending order of delay.
     samples: VecDeque<DelaySample>,
     queue_delay: f64,
     /// The queueing delay of the last mark alone. That is enough evidence to stop growing the window, but not to shrink it.
     last_queue_delay: f64,
-    /// The delay that is added to the target for the changing queues of other traffic.
+    /// The allowance for queues of other traffic, which is added to the target delay.
     cross_traffic_delay: f64,
     period: PeriodStats,
     /// The periods before the current one, latest first.
@@ -101,7 +99,7 @@ pub(super) struct Controller {
     /// Whether at least half of the window was in use when the last acknowledged mark was sent.
     was_busy: bool,
     gain_index: usize,
-    /// When pacing allows the next piece.
+    /// The earliest time at which pacing allows more data to be sent.
     paced_until: f64,
     paused_until: f64,
 }
@@ -134,7 +132,7 @@ struct PeriodStats {
     was_busy: bool,
 }
 
-/// The observations of one round trip, which decide the next gain.
+/// Whether one round trip saw queueing and a busy window, which decides the window's next growth factor.
 #[derive(Debug, Default)]
 struct RoundTripStats {
     start: f64,
@@ -198,7 +196,7 @@ impl Controller {
             self.paced_until.max(now - BURST_TIME_MAX) + self.min_rtt() * bytes as f64 / per_round_trip;
     }
 
-    /// Records a mark and returns true if one is due. The caller must then send it. `idle` is the longest time between two marks.
+    /// Returns whether a mark is due, and if so records it as sent: the caller must send it. `idle` is the longest time between marks.
     pub(super) fn record_mark_if_due(&mut self, now: f64, idle: f64) -> bool {
         let unmarked = self.sent - self.marked;
         let elapsed = now - self.marked_at;
@@ -239,7 +237,7 @@ impl Controller {
         Ok(())
     }
 
-    /// How much longer the next acknowledgement has taken than its bytes need at the minimum rate, in seconds.
+    /// The seconds by which the next acknowledgement is overdue, assuming that its bytes travel at the minimum peer rate.
     pub(super) fn ack_overdue_by(&self, now: f64) -> f64 {
         self.marks.front().map_or(0.0, |mark| {
             let transfer = (mark.position - self.acked) as f64 / MIN_PEER_RATE as f64;

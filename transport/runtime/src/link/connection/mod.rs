@@ -47,11 +47,10 @@ struct Connection<'a> {
     started_at: Instant,
     /// When data last arrived. This and the following times are milliseconds since `started_at`.
     last_read_ms: AtomicU64,
-    /// When the latest write began.
     last_write_ms: AtomicU64,
-    /// When the incomplete incoming frame began, plus 1, plus the time that its bytes have earned. It is 0 without such a frame.
+    /// The start of the incomplete incoming frame plus 1, or 0 without one. Each read moves it later, which extends the frame's timeout.
     frame_start_ms: AtomicU64,
-    /// When the write began that has made no progress since, plus 1. It is 0 without such a write.
+    /// The time since which a pending write has made no progress, plus 1. It is 0 without such a write.
     write_start_ms: AtomicU64,
     /// Whether the reader waits for an inbox permit. The timeouts for reading are suspended meanwhile.
     is_backpressured: AtomicBool,
@@ -65,7 +64,7 @@ struct FlowState {
     spent: BTreeMap<FlowUnit, usize>,
     /// How much of this end's windows the peer has used.
     accounts: Vec<Arc<WindowAccount>>,
-    /// The answer to the latest mark, until it is sent.
+    /// The acknowledgement of the peer's latest congestion mark, until it is sent.
     ack: Option<Ack>,
 }
 
@@ -165,7 +164,7 @@ impl<'a> Connection<'a> {
         self.started_at.elapsed().as_millis() as u64
     }
 
-    /// Whether the task must yield after each piece. Without a bulk runtime, a heartbeat would otherwise wait while a blob is encrypted.
+    /// Whether the task must yield between chunks of data. Without a bulk runtime, heartbeats would otherwise wait for blob encryption.
     fn should_yield(&self) -> bool {
         self.lane == Lane::Bulk && self.shared.config.bulk_runtime.is_none()
     }

@@ -24,7 +24,6 @@ use crate::link::{Count, DisconnectReason, Frames, Incoming};
 
 /// The size of the read buffer. A longer frame gets a buffer of its own.
 const BUFFER_SIZE: usize = 64 << 10;
-/// Minimum free space in the read buffer. With less, more is reserved.
 const BUFFER_FREE_MIN: usize = 16 << 10;
 /// The size of a read between fragments. It is short, so that most of the next fragment is read straight into its frame.
 const SHORT_READ_SIZE: usize = 4 << 10;
@@ -40,7 +39,7 @@ pub(super) struct Reader<'a> {
     partial_frames: BTreeMap<u16, PartialFrame>,
     /// The partial frame to which the next bytes belong, if they do not begin a new frame.
     expected: Option<ExpectedBytes>,
-    /// The accounts of earlier connections whose frames the node still holds.
+    /// The receive window accounts of earlier connections whose frames the node still holds.
     old_accounts: Vec<Weak<WindowAccount>>,
     marks: u64,
 }
@@ -112,7 +111,7 @@ impl<'a> Reader<'a> {
         stream.read_buf(&mut (&mut self.buffer).limit(limit)).await
     }
 
-    /// Extends the deadline of a partial frame in proportion to the bytes read. Time cannot be saved up for later.
+    /// Extends the deadline of a partial frame in proportion to the bytes read, but never beyond a full timeout from the last read.
     fn record_progress(&self, read: usize) {
         let Connection { frame_start_ms, last_read_ms, .. } = self.connection;
         let now = last_read_ms.load(Relaxed) + 1;
@@ -226,7 +225,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Delivers `count` frames to the user of the link, or drops them without [room](Self::has_room). Waits only if no window covers them.
+    /// Delivers `count` frames, or drops them if the receive window has no room. Frames without flow control first wait for a permit.
     async fn deliver(&self, service: u16, bytes: Bytes, count: usize) -> Result<(), DisconnectReason> {
         let connection = self.connection;
         let Connection { shared, lane, .. } = *connection;

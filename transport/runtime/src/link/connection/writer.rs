@@ -21,7 +21,7 @@ use crate::link::{Count, DisconnectReason, frame_head};
 const BATCH_BYTES_MAX: usize = 16 << 10;
 /// The bytes of whole frames per service and round trip that bypass congestion control, for heartbeats, votes and the like.
 const EXPRESS_BYTES_MAX: usize = 1 << 10;
-/// Maximum capacity of a run's buffer that is kept while there is nothing to write, in bytes.
+/// Maximum capacity that a service's frame buffer keeps while there is nothing to write, in bytes.
 const IDLE_CAPACITY_MAX: usize = 64 << 10;
 
 pub(super) struct Writer<'a> {
@@ -43,12 +43,12 @@ struct ServiceCursor {
     offset: usize,
     /// The unsent bytes of a frame that is being sent in fragments.
     missing: usize,
-    /// How much of [`EXPRESS_BYTES_MAX`] is spent in the round trip that began at `express_round`.
+    /// The bytes that have bypassed congestion control in the round trip that began at `express_round`.
     express_spent: usize,
     express_round: f64,
 }
 
-/// A byte range in the run of the service at `index`.
+/// The next bytes to send: a range in the frame buffer of the service at `index`.
 struct Piece {
     index: usize,
     range: Range<usize>,
@@ -180,7 +180,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Takes a piece from the next service, in round-robin order, that can send one. Without `may_send`, only express frames qualify.
+    /// Picks the next bytes to send, from the services in round-robin order. Without `may_send`, only small express frames qualify.
     fn next_piece(&mut self, flow: &mut FlowState, may_send: bool) -> Option<Piece> {
         let connection = self.connection;
         let mut queues = connection.outbox().lock();

@@ -27,7 +27,6 @@ impl DelayQueue {
         self.queue.insert((due, self.sequence), incoming);
     }
 
-    /// Removes and returns the earliest input, if it is due by `now`.
     pub(super) fn pop_due(&mut self, now: Instant) -> Option<Incoming> {
         let first = self.queue.first_entry().filter(|first| first.key().0 <= now)?;
         let incoming = first.remove();

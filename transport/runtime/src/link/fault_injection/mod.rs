@@ -34,7 +34,7 @@ pub trait FaultPolicy: Send + 'static {
         true
     }
 
-    /// The delay with which a node learns that a peer came up or went down, or `None` if it never does.
+    /// The delay with which a node learns that a peer came up or went down, or `None` if the node is not told.
     fn hint(&mut self, peer: NodeId, up: bool) -> Option<Duration> {
         let _ = (peer, up);
         Some(Duration::ZERO)

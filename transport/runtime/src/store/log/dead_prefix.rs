@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use seedbed_contract::Tag;
 
-/// The maximum number of cut points that a log passes after one sync, so that no sync waits for many files to be removed.
+/// The maximum number of trim points by which the log's start advances after one sync, so that no sync waits for many file removals.
 const TRIM_POINTS_PER_SYNC_MAX: usize = 4;
 
 /// Tracks which of a log's oldest segments hold no live record, and can be removed.
@@ -14,8 +14,8 @@ pub(super) struct DeadPrefix {
     live: BTreeMap<Tag, u64>,
     /// The value of `live` at the last sync.
     durable: BTreeMap<Tag, u64>,
-    /// The cut points: segments with which the log could begin, each with the bytes of all entries before it. A segment that continues a
-    /// checkpoint is not a cut point.
+    /// The segments with which the log could begin, each with the bytes of all entries before it. A segment that continues a checkpoint is
+    /// never among them.
     trim_points: VecDeque<(u64, u64)>,
 }
 
@@ -45,7 +45,7 @@ impl DeadPrefix {
         }
     }
 
-    /// Returns to the tags' segments of the last sync. Later entries may be lost, so the records that they replaced are live again.
+    /// Restores each tag's entry in `live` from the last sync. Later entries may be lost, so the records that they replaced are live again.
     pub(super) fn roll_back(&mut self) {
         self.live.extend(&self.durable);
     }

@@ -119,7 +119,7 @@ pub struct Log {
     prefix: DeadPrefix,
     blobs: Blobs,
     pack: Option<Pack>,
-    /// Whether an operation has failed, so that the state of the disk is unknown.
+    /// Whether an I/O operation has failed, so that the state of the disk is unknown.
     is_broken: bool,
     /// The locked file that keeps other processes out until the store is dropped.
     _lock: File,

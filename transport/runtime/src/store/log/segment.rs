@@ -80,7 +80,6 @@ impl Segment {
         Ok(())
     }
 
-    /// Returns once everything written is durable.
     pub(super) fn sync(&self) -> Result<(), StoreError> {
         #[cfg(test)]
         if IS_NEXT_SYNC_FULL.take() {

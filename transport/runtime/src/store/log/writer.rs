@@ -111,7 +111,6 @@ impl Writer {
         if self.buffer.len() > WRITE_MAX { self.flush() } else { Ok(()) }
     }
 
-    /// Returns once all entries are durable.
     pub(super) fn sync(&mut self) -> Result<(), StoreError> {
         if self.synced + 1 == self.next && self.rolled_back_end == 0 {
             return Ok(());
@@ -149,8 +148,8 @@ impl Writer {
         std::mem::take(&mut self.has_rolled_back)
     }
 
-    /// Writes a mark after the last entry which says that it is durable, so that damage to it is not mistaken for a torn end. The mark is
-    /// not synced: at the latest, the entry that overwrites it says the same.
+    /// Writes a sync mark, which says that the last entry is durable, so that damage to that entry is not mistaken for a torn write. The
+    /// mark itself is not synced, because the next entry overwrites it with the same information.
     pub(super) fn write_sync_mark(&mut self) -> Result<(), StoreError> {
         let mark =
             Entry { sequence: 0, synced: self.synced, tag: Tag(0), kind: EntryKind::SyncMark, payload: &[] };

@@ -15,7 +15,7 @@ use super::CacheMode;
 use super::segment::{self, BLOCK_SIZE, Extent, SEGMENT_SIZE, SLOT_COUNT, TABLE_SIZE};
 use crate::store::activity::note_progress;
 
-/// Maximum number of bytes in one direct write: a chunk of a file, or many short ones.
+/// Maximum number of bytes in one direct I/O write, which holds one long blob or many short ones.
 const DIRECT_IO_MAX: usize = 5 << 18;
 
 #[derive(Debug)]

@@ -46,7 +46,7 @@ impl Pack {
         self.check_segments(&mut writer, &numbers)
     }
 
-    /// Checks the length of the open segment, and returns the lost blobs. The next write would extend a truncated file, and hide them.
+    /// Checks the length of the open segment, and returns the lost blobs. It must precede a write, which would hide a truncation.
     pub(crate) fn check_open_segment(&self) -> Vec<BlobId> {
         let mut writer = lock(&self.writer);
         let number = writer.open.as_ref().map(|open| open.next.segment);

@@ -29,7 +29,7 @@ use crate::background_errors::note_background_error;
 /// The name of a pack's folder, beside the store of its node.
 pub const FOLDER: &str = "chunks";
 const UNREADABLE_EXT: &str = "unreadable";
-/// The bytes of the disk that blobs leave free for the logs. On a small disk, they leave a quarter instead.
+/// The disk space that blobs leave free for the logs, in bytes. On a small disk, a quarter of the disk is reserved instead.
 const LOG_RESERVE: u64 = 1 << 30;
 
 /// The blobs of a node, packed into segment files. One thread writes, and any thread reads.
@@ -38,7 +38,7 @@ pub struct Pack {
     dir: PathBuf,
     index: Mutex<BTreeMap<BlobId, Extent>>,
     writer: Mutex<WriterState>,
-    /// The segments that could not be read at the start, and have kept their names.
+    /// The segments that could not be read at the start, and were not renamed as unreadable.
     skipped_segments: Vec<PathBuf>,
 }
 
@@ -284,7 +284,7 @@ impl Pack {
         lock(&self.writer).deleted.entry(extent.segment).or_default().push(extent);
     }
 
-    /// Frees the deleted blobs of one segment, unless a backup runs. Returns whether it did.
+    /// Frees the space of the deleted blobs of one segment, unless a backup runs. Returns whether it freed any.
     pub(crate) fn reclaim_space(&self) -> io::Result<bool> {
         let mut writer = lock(&self.writer);
         if writer.deleted.is_empty() || File::open(&self.dir)?.try_lock().is_err() {

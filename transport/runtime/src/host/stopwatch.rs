@@ -7,10 +7,10 @@ use rustix::time::{ClockId, clock_gettime};
 
 /// The minimum interval at which a thread reads its CPU clock to start a measurement, since that takes a system call. Shorter steps are not
 /// measured, and longer ones may seem longer by up to this much.
-const CPU_CLOCK_RESOLUTION: Duration = Duration::from_micros(500);
+const RESOLUTION: Duration = Duration::from_micros(500);
 
 thread_local! {
-    static LAST_CPU_READING: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
+    static LAST_READ: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
 }
 
 pub(super) struct Stopwatch {
@@ -25,17 +25,15 @@ fn cpu_time() -> Duration {
 impl Stopwatch {
     pub(super) fn start() -> Self {
         let began = Instant::now();
-        let reading = LAST_CPU_READING
-            .get()
-            .filter(|(at, _)| began - *at < CPU_CLOCK_RESOLUTION)
-            .unwrap_or_else(|| (began, cpu_time()));
-        LAST_CPU_READING.set(Some(reading));
+        let reading =
+            LAST_READ.get().filter(|(at, _)| began - *at < RESOLUTION).unwrap_or_else(|| (began, cpu_time()));
+        LAST_READ.set(Some(reading));
         Self { began, cpu_at_start: reading.1 }
     }
 
-    /// Returns the CPU time since the start, or `None` if the step was shorter than `CPU_CLOCK_RESOLUTION`.
+    /// Returns the CPU time since the start, or `None` if the step was shorter than `RESOLUTION`.
     pub(super) fn stop(self) -> Option<Duration> {
         let wall = self.began.elapsed();
-        (wall >= CPU_CLOCK_RESOLUTION).then(|| cpu_time().saturating_sub(self.cpu_at_start).min(wall))
+        (wall >= RESOLUTION).then(|| cpu_time().saturating_sub(self.cpu_at_start).min(wall))
     }
 }

@@ -19,7 +19,7 @@ use crate::task::BoxFuture;
 /// stalls no other.
 const INBOX_MAX: usize = 2 * frame::FRAME_MAX;
 /// The bytes charged to a service's inbox for each queue entry, besides the entry's frames.
-const QUEUE_ENTRY_COST: usize = 128;
+const ENTRY_COST: usize = 128;
 /// Minimum bytes of consecutive frames that are passed on uncopied. Fewer are copied, so that they do not pin a much larger buffer.
 const ZERO_COPY_MIN: usize = 64 << 10;
 
@@ -33,7 +33,7 @@ pub struct Multiplexer {
 #[derive(Clone)]
 struct SharedLink(Arc<Mutex<Option<Box<dyn Link>>>>);
 
-struct ServiceInbox {
+struct Inbox {
     protocol: u16,
     room: [Arc<Semaphore>; 2],
     queue: mpsc::UnboundedSender<QueuedIncoming>,
@@ -57,13 +57,10 @@ impl Multiplexer {
         counters: Arc<Counters>,
     ) -> (Self, Vec<Box<dyn Link>>) {
         let link = SharedLink(Arc::new(Mutex::new(Some(link))));
-        let ends = |&protocol: &u16| -> (ServiceInbox, Box<dyn Link>) {
+        let ends = |&protocol: &u16| -> (Inbox, Box<dyn Link>) {
             let (sender, queue) = mpsc::unbounded_channel();
-            let inbox = ServiceInbox {
-                protocol,
-                room: [INBOX_MAX; 2].map(Semaphore::new).map(Arc::new),
-                queue: sender,
-            };
+            let inbox =
+                Inbox { protocol, room: [INBOX_MAX; 2].map(Semaphore::new).map(Arc::new), queue: sender };
             (inbox, Box::new(ServiceLink { protocol, link: link.clone(), queue }))
         };
         let (inboxes, links) = protocols.iter().map(ends).unzip();
@@ -96,18 +93,17 @@ impl SharedLink {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn with_link_if_open<T>(&self, act: impl FnOnce(&mut dyn Link) -> T) -> Option<T> {
+    fn with_link<T>(&self, act: impl FnOnce(&mut dyn Link) -> T) -> Option<T> {
         self.lock().as_mut().map(|link| act(&mut **link))
     }
 }
 
-async fn demultiplex(link: SharedLink, inboxes: Vec<ServiceInbox>, counters: Arc<Counters>) {
+async fn demultiplex(link: SharedLink, inboxes: Vec<Inbox>, counters: Arc<Counters>) {
     // Sending to a service that has ended fails, which is ignored.
     let broadcast = |event: fn(NodeId) -> Incoming, peer| {
         inboxes.iter().for_each(|inbox| drop(inbox.queue.send((event(peer), None))))
     };
-    let next =
-        || poll_fn(|cx| link.with_link_if_open(|link| link.poll_receive(cx)).unwrap_or(Poll::Ready(None)));
+    let next = || poll_fn(|cx| link.with_link(|link| link.poll_receive(cx)).unwrap_or(Poll::Ready(None)));
     while let Some(incoming) = next().await {
         match incoming {
             Incoming::Up(peer) => broadcast(Incoming::Up, peer),
@@ -119,7 +115,7 @@ async fn demultiplex(link: SharedLink, inboxes: Vec<ServiceInbox>, counters: Arc
                         let _ = inbox.queue.send((Incoming::Frames(frames), None));
                     }
                 } else if dispatch_frames(&frames, &inboxes, &counters).is_err() {
-                    link.with_link_if_open(|link| link.hang_up(frames.from));
+                    link.with_link(|link| link.hang_up(frames.from));
                 }
             }
         }
@@ -140,18 +136,14 @@ fn first_frame_run(bytes: &[u8]) -> Result<(u16, u64, usize), frame::FrameError>
 }
 
 /// Hands each frame to the inbox of its service. Skips the frames of services that this node does not run.
-fn dispatch_frames(
-    frames: &Frames,
-    inboxes: &[ServiceInbox],
-    counters: &Counters,
-) -> Result<(), frame::FrameError> {
+fn dispatch_frames(frames: &Frames, inboxes: &[Inbox], counters: &Counters) -> Result<(), frame::FrameError> {
     let mut rest = frames.bytes.clone();
     while !rest.is_empty() {
         let (protocol, count, size) = first_frame_run(&rest)?;
         let bytes = rest.split_to(size);
         let Some(inbox) = inboxes.iter().find(|inbox| inbox.protocol == protocol) else { continue };
-        let Ok(room) = Arc::clone(&inbox.room[frames.lane as usize])
-            .try_acquire_many_owned((size + QUEUE_ENTRY_COST) as u32)
+        let Ok(room) =
+            Arc::clone(&inbox.room[frames.lane as usize]).try_acquire_many_owned((size + ENTRY_COST) as u32)
         else {
             counters.add(Count::DroppedFull, count);
             continue;
@@ -166,7 +158,7 @@ fn dispatch_frames(
 
 impl Link for ServiceLink {
     fn send(&mut self, to: NodeId, lane: Lane, write: &mut dyn FnMut(&mut Vec<u8>)) -> Result<(), SendError> {
-        self.link.with_link_if_open(|link| link.send(to, lane, write)).unwrap_or(Err(SendError::Unconnected))
+        self.link.with_link(|link| link.send(to, lane, write)).unwrap_or(Err(SendError::Unconnected))
     }
 
     fn protocol(&self) -> u16 {
@@ -174,7 +166,7 @@ impl Link for ServiceLink {
     }
 
     fn flush(&mut self) {
-        self.link.with_link_if_open(|link| link.flush());
+        self.link.with_link(|link| link.flush());
     }
 
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Option<Incoming>> {
@@ -182,7 +174,7 @@ impl Link for ServiceLink {
     }
 
     fn hang_up(&mut self, peer: NodeId) {
-        self.link.with_link_if_open(|link| link.hang_up(peer));
+        self.link.with_link(|link| link.hang_up(peer));
     }
 
     fn close(mut self: Box<Self>) -> BoxFuture<'static, ()> {
@@ -201,14 +193,7 @@ mod tests {
     fn a_stalled_service_loses_its_own_frames_and_no_others() {
         let inbox = |protocol| {
             let (queue, taken) = mpsc::unbounded_channel();
-            (
-                ServiceInbox {
-                    protocol,
-                    room: [3 * QUEUE_ENTRY_COST; 2].map(Semaphore::new).map(Arc::new),
-                    queue,
-                },
-                taken,
-            )
+            (Inbox { protocol, room: [3 * ENTRY_COST; 2].map(Semaphore::new).map(Arc::new), queue }, taken)
         };
         let ((first, stalled), (second, mut running)) = (inbox(1), inbox(2));
         let (inboxes, mut bytes) = ([first, second], Vec::new());

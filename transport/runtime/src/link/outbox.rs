@@ -20,7 +20,7 @@ const SPARE_CAPACITY_MAX: usize = 2 << 20;
 
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
-    queues: Mutex<ServiceQueues>,
+    queues: Mutex<Queues>,
     queued_bytes: AtomicUsize,
     is_open: AtomicBool,
     /// Wakes the writer when it may have something to send: queued frames, credits or other link frames.
@@ -28,16 +28,16 @@ pub(super) struct Outbox {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct ServiceQueues {
+pub(super) struct Queues {
     /// One queue per service. A service keeps its index as long as the connection lasts.
-    queues: Vec<ServiceQueue>,
+    queues: Vec<Queue>,
     spare: Vec<u8>,
     /// When the last connection began or ended.
     changed_at: Option<Instant>,
 }
 
 #[derive(Debug)]
-struct ServiceQueue {
+struct Queue {
     service: u16,
     runs: VecDeque<Vec<u8>>,
     /// This queue's share of [`Outbox::queued_bytes`].
@@ -80,7 +80,7 @@ impl Outbox {
     pub(super) fn close(&self) -> usize {
         let mut queue = self.lock();
         self.is_open.store(false, Relaxed);
-        *queue = ServiceQueues { changed_at: Some(Instant::now()), ..ServiceQueues::default() };
+        *queue = Queues { changed_at: Some(Instant::now()), ..Queues::default() };
         self.queued_bytes.swap(0, Relaxed)
     }
 
@@ -105,12 +105,12 @@ impl Outbox {
         self.queued_bytes.fetch_sub(bytes, Relaxed);
     }
 
-    pub(super) fn lock(&self) -> MutexGuard<'_, ServiceQueues> {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Queues> {
         self.queues.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl ServiceQueues {
+impl Queues {
     pub(super) fn services(&self) -> impl Iterator<Item = u16> {
         self.queues.iter().map(|queue| queue.service)
     }
@@ -128,18 +128,13 @@ impl ServiceQueues {
 
     fn push(&mut self, frames: &mut Vec<u8>) {
         let mut at = 0;
-        while let Some(frame_head::FrameHead { service, .. }) = frames.get(at..).and_then(frame_head::parse) {
+        while let Some(frame_head::Header { service, .. }) = frames.get(at..).and_then(frame_head::parse) {
             let heads = frame_head::parse_all(&frames[at..]).take_while(|head| head.service == service);
             let size: usize = heads.map(|head| head.size).sum();
             assert!(size > 0, "the link accepts only whole frames");
             let known = self.services().position(|other| other == service);
             let index = known.unwrap_or_else(|| {
-                self.queues.push(ServiceQueue {
-                    service,
-                    runs: VecDeque::new(),
-                    bytes: 0,
-                    stuck_since: None,
-                });
+                self.queues.push(Queue { service, runs: VecDeque::new(), bytes: 0, stuck_since: None });
                 self.queues.len() - 1
             });
             let queue = &mut self.queues[index];

@@ -58,10 +58,10 @@ pub(super) struct PeerSignals {
 pub(super) struct SignalReceiver {
     instance: u64,
     requests: mpsc::Sender<SignalRequest>,
-    duplicates: BTreeMap<NodeId, DuplicateProcess>,
+    duplicates: BTreeMap<NodeId, Duplicate>,
 }
 
-struct DuplicateProcess {
+struct Duplicate {
     address: String,
     seen_at: Instant,
 }
@@ -183,9 +183,7 @@ impl Peers {
         let address = address.escape_debug().to_string();
         let is_new = self.recent_duplicate(node).is_none();
         let Some(receiver) = &mut *self.signal_receiver() else { return };
-        receiver
-            .duplicates
-            .insert(node, DuplicateProcess { address: address.clone(), seen_at: Instant::now() });
+        receiver.duplicates.insert(node, Duplicate { address: address.clone(), seen_at: Instant::now() });
         if is_new {
             let _ = receiver.requests.try_send(SignalRequest::ReportDuplicate { node, address });
         }

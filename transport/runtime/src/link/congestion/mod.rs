@@ -50,7 +50,7 @@ const DOUBLING_RTT_MIN: f64 = 0.100;
 /// The smallest change of the base delay that counts. A smaller one may be a measurement error.
 const DELAY_SHIFT_MIN: f64 = 0.030;
 /// Maximum delay that the queues of other traffic add to the target.
-const CROSS_TRAFFIC_DELAY_MAX: f64 = 0.200;
+const CROSS_DELAY_MAX: f64 = 0.200;
 /// The minimum pacing rate, in windows per round trip.
 const PACING_GAIN: f64 = 1.25;
 /// The factor of the term `sqrt(window)` in each window update. The term favours small windows, so connections tend to equal shares.
@@ -298,9 +298,8 @@ impl Controller {
         let pairs = self.history.iter().zip(&self.history[1..]).filter(|(a, b)| a.was_busy && b.was_busy);
         let mut shifts: Vec<f64> = pairs.map(|(a, b)| (a.delay_min - b.delay_min).abs()).collect();
         shifts.sort_by(|a, b| b.total_cmp(a));
-        self.cross_traffic_delay = shifts
-            .get(1)
-            .map_or(0.0, |shift| (3.0 * (shift - DELAY_SHIFT_MIN)).clamp(0.0, CROSS_TRAFFIC_DELAY_MAX));
+        self.cross_traffic_delay =
+            shifts.get(1).map_or(0.0, |shift| (3.0 * (shift - DELAY_SHIFT_MIN)).clamp(0.0, CROSS_DELAY_MAX));
         // A period ends just after a pause, so that the older measurement is forgotten as early as possible.
         self.period =
             PeriodStats::ending_at(now - (now - DRAIN_PAUSE_MAX).rem_euclid(DRAIN_PERIOD) + DRAIN_PERIOD);

@@ -197,9 +197,7 @@ impl<'a> Writer<'a> {
             let length = match connection.peer_window {
                 Some(window) if may_send => service.take_frames_or_fragment(flow, window, &mut self.batch),
                 Some(window) => service.take_express_frames(flow, window),
-                None if connection.uses_credits() => {
-                    service.take_frame_on_credit(flow, connection.peer_credits)
-                }
+                None if connection.uses_credits() => service.take_on_credit(flow, connection.peer_credits),
                 None => service.run.len() - service.offset,
             };
             if length > 0 {
@@ -286,7 +284,7 @@ impl ServiceCursor {
         length
     }
 
-    fn take_frame_on_credit(&self, flow: &mut FlowState, credits: usize) -> usize {
+    fn take_on_credit(&self, flow: &mut FlowState, credits: usize) -> usize {
         let spent = flow.window_spent_mut(FlowUnit::Frames);
         if *spent >= credits {
             return 0;

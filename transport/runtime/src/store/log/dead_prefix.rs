@@ -51,7 +51,7 @@ impl DeadPrefix {
     }
 
     /// Returns a later segment with which the log can begin once it is synced, and the bytes of the entries before it.
-    pub(super) fn next_trim_point(&self) -> Option<(u64, u64)> {
+    pub(super) fn next_trim(&self) -> Option<(u64, u64)> {
         let is_free = |(cut, _): &(u64, u64)| self.live.values().all(|first| first >= cut);
         self.trim_points.iter().copied().take(TRIM_POINTS_PER_SYNC_MAX).take_while(is_free).last()
     }

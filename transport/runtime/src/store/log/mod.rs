@@ -243,7 +243,7 @@ impl Log {
 
     /// Removes some of the oldest segments, if they hold no live record. The log must be synced.
     fn trim_dead_prefix(&mut self) -> Result<(), StoreError> {
-        let Some((first, bytes)) = self.prefix.next_trim_point() else { return Ok(()) };
+        let Some((first, bytes)) = self.prefix.next_trim() else { return Ok(()) };
         self.replace_manifest(Manifest { first, ..self.manifest.clone() })?;
         self.prefix.on_trimmed(first, bytes);
         self.writer.on_segments_removed(bytes);
@@ -285,10 +285,7 @@ impl Log {
     /// Compacts the synced log, unless it is enough to remove old segments.
     fn trim_or_compact(&mut self) -> Result<(), StoreError> {
         // If entries were rolled back, the records that they replaced are still live.
-        while self.is_mostly_garbage()
-            && !self.writer.has_rolled_back
-            && self.prefix.next_trim_point().is_some()
-        {
+        while self.is_mostly_garbage() && !self.writer.has_rolled_back && self.prefix.next_trim().is_some() {
             self.trim_dead_prefix()?;
         }
         if self.is_mostly_garbage() { self.compact() } else { Ok(()) }

@@ -39,7 +39,7 @@ pub struct Pack {
     index: Mutex<BTreeMap<BlobId, Extent>>,
     writer: Mutex<WriterState>,
     /// The segments that could not be read at the start, and were not renamed as unreadable.
-    skipped_segments: Vec<PathBuf>,
+    skipped: Vec<PathBuf>,
 }
 
 #[derive(Debug, Default)]
@@ -145,8 +145,7 @@ impl Pack {
         let (numbers, unreadable) = (segment_numbers(dir, EXTENSION)?, segment_numbers(dir, UNREADABLE_EXT)?);
         let last = numbers.last().max(unreadable.last()).copied().unwrap_or_default();
         let writer = Mutex::new(WriterState { last, ..WriterState::default() });
-        let mut pack =
-            Self { dir: dir.into(), index: Mutex::default(), writer, skipped_segments: Vec::new() };
+        let mut pack = Self { dir: dir.into(), index: Mutex::default(), writer, skipped: Vec::new() };
         for number in numbers {
             // A segment that somebody has restored may have been the newest one.
             let may_be_torn = number == last || unreadable.contains(&number);
@@ -180,7 +179,7 @@ impl Pack {
         let is_damaged = error.kind() != io::ErrorKind::PermissionDenied;
         // A file whose inode is damaged cannot be renamed either.
         if !is_damaged || files::rename_durably(&path, &path.with_extension(UNREADABLE_EXT)).is_err() {
-            self.skipped_segments.push(path);
+            self.skipped.push(path);
         }
     }
 
@@ -190,7 +189,7 @@ impl Pack {
         let numbers = segment_numbers(&self.dir, UNREADABLE_EXT).unwrap_or_default();
         let renamed =
             numbers.iter().map(|number| segment::path(&self.dir, *number).with_extension(UNREADABLE_EXT));
-        renamed.chain(self.skipped_segments.iter().cloned()).collect()
+        renamed.chain(self.skipped.iter().cloned()).collect()
     }
 
     /// Returns how many more bytes of blobs fit on the disk, if the file system reports it.

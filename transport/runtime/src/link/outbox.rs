@@ -128,7 +128,7 @@ impl Queues {
 
     fn push(&mut self, frames: &mut Vec<u8>) {
         let mut at = 0;
-        while let Some(frame_head::Header { service, .. }) = frames.get(at..).and_then(frame_head::parse) {
+        while let Some(frame_head::FrameHead { service, .. }) = frames.get(at..).and_then(frame_head::parse) {
             let heads = frame_head::parse_all(&frames[at..]).take_while(|head| head.service == service);
             let size: usize = heads.map(|head| head.size).sum();
             assert!(size > 0, "the link accepts only whole frames");

@@ -16,7 +16,7 @@ use crate::link::control::{
     self, ACK, Ack, CREDIT, FRAGMENT, Fragment, GRANT, Grant, LINK_FRAME_MAX, MARK, PING, REFUSE, SIGNAL,
     SUMMARY,
 };
-use crate::link::frame_head::{self, Header};
+use crate::link::frame_head::{self, FrameHead};
 use crate::link::hello::decode_refusal;
 use crate::link::stream::{ShutdownStage, frame_max};
 use crate::link::window::{FRAME_OVERHEAD, FlowUnit, WindowAccount, WindowGuard, Windows};
@@ -167,10 +167,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Delivers the first frame in the buffer, together with the following frames of the same service unless credits are in use.
-    async fn deliver_frame_run(&mut self, first: Header) -> Result<(), DisconnectReason> {
+    async fn deliver_frame_run(&mut self, first: FrameHead) -> Result<(), DisconnectReason> {
         let limit = if self.connection.uses_credits() { 1 } else { usize::MAX };
         let size_max = self.frame_max();
-        let in_run = |head: &Header| {
+        let in_run = |head: &FrameHead| {
             head.service == first.service && head.kind < KIND_LINK_MIN && head.size <= size_max
         };
         let mut count = 0;
@@ -216,7 +216,7 @@ impl<'a> Reader<'a> {
         } else if frame.get().bytes.len() == frame.get().size {
             let PartialFrame { bytes, size } = frame.remove();
             let is_as_announced =
-                |head: Header| head.size == size && head.service == service && head.kind < KIND_LINK_MIN;
+                |head: FrameHead| head.size == size && head.service == service && head.kind < KIND_LINK_MIN;
             if !frame_head::parse(&bytes).is_some_and(is_as_announced) {
                 return Err(DisconnectReason::Damaged);
             }

@@ -53,7 +53,7 @@ pub mod __private {
     pub use crate::batch::workers::dependencies::{
         Dependencies, adopt_dependencies, dependencies_of, track_data_for_reuse,
     };
-    pub use crate::batch::workers::observation::{Observation, Question, SideEffect};
+    pub use crate::batch::workers::observation::{Observation, QueryKind, SideEffect};
     pub use crate::common::event_log::SyscallLog;
     pub use crate::common::memory_limit::memory_of_control_group;
     pub use crate::common::program_event::{BETWEEN_CHANGES, EXITED, STARTED};

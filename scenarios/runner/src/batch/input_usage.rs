@@ -14,7 +14,7 @@ use crate::registry::summaries::Summary;
 use crate::scenario::{Arrivals, Scenario, Workload};
 
 /// The maximum number of usages, and of warnings, that are reported for one file.
-const USAGES_MAX: usize = 4;
+const REPORTED_USAGES_MAX: usize = 4;
 
 /// One report line for each input file that is not code, and a warning for each trace that is cut short.
 pub(crate) fn input_notes(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
@@ -31,11 +31,11 @@ pub(crate) fn input_notes(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<
         let usages = file_usages(name, points, experiment, runs);
         let mut described: Vec<String> = usages
             .iter()
-            .take(USAGES_MAX)
+            .take(REPORTED_USAGES_MAX)
             .map(|usage| format!("{}; {}", usage.description, usage.describe_used_rows()))
             .collect();
-        if usages.len() > USAGES_MAX {
-            described.push(format!("in {} more ways", usages.len() - USAGES_MAX));
+        if usages.len() > REPORTED_USAGES_MAX {
+            described.push(format!("in {} more ways", usages.len() - REPORTED_USAGES_MAX));
         }
         lines.push(About::input(format!("{name}: {}", described.join("; also "))));
         let doubts = points
@@ -45,7 +45,7 @@ pub(crate) fn input_notes(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<
             .map(|doubt| format!("{name}: {doubt}"));
         let warnings: OrderedSet<String> =
             usages.iter().filter_map(|usage| usage.truncation_warning(name)).chain(doubts).collect();
-        lines.extend(warnings.into_iter().take(USAGES_MAX).map(About::warning));
+        lines.extend(warnings.into_iter().take(REPORTED_USAGES_MAX).map(About::warning));
     }
     lines.extend(later_commands_note(experiment, runs));
     lines

@@ -8,7 +8,7 @@ use crate::experiment::Experiment;
 use crate::scenario::Cluster;
 
 /// The maximum nodes of an overlay in a report. Each is generated again for the report, which would take seconds for a larger one.
-const DEGREES_NODES_MAX: u32 = 100_000;
+const REPORTED_OVERLAY_NODES_MAX: u32 = 100_000;
 
 /// Adds the first run of each different overlay to the tables.
 pub(crate) fn add_overlay_rows(experiment: &Experiment, tables: &mut reports::Experiment) {
@@ -16,7 +16,8 @@ pub(crate) fn add_overlay_rows(experiment: &Experiment, tables: &mut reports::Ex
     for runs in tables.runs.chunk_by(|one, other| one.point == other.point) {
         let (run, point) = (&runs[0], &experiment.points[runs[0].point as usize]);
         let (Some(spec), cluster) = (&point.scenario.overlay, &point.scenario.cluster) else { continue };
-        let is_wanted = cluster.nodes <= DEGREES_NODES_MAX && seen.len() < reports::Degree::OVERLAYS_MAX;
+        let is_wanted =
+            cluster.nodes <= REPORTED_OVERLAY_NODES_MAX && seen.len() < reports::Degree::OVERLAYS_MAX;
         if !is_wanted || !seen.insert(format!("{} {:?}", cluster.nodes, spec.value)) {
             continue;
         }

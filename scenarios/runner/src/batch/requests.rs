@@ -42,7 +42,7 @@ pub(super) fn request_tables(job: Job, findings: &Findings) -> RequestTables {
 }
 
 /// Deserialises a trailing field, or returns its default: in the journal of an earlier release, a record ends before that field.
-pub(super) fn read_if_there<'de, D: Deserializer<'de>, T: Default + Deserialize<'de>>(
+pub(super) fn deserialize_trailing_field<'de, D: Deserializer<'de>, T: Default + Deserialize<'de>>(
     from: D,
 ) -> Result<T, D::Error> {
     Ok(T::deserialize(from).unwrap_or_default())

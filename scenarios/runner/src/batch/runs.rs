@@ -31,21 +31,21 @@ pub struct FinishedRun {
     pub(crate) failed: Option<RunGuarantee>,
     pub(super) verdicts: Vec<reports::RunVerdict>,
     pub(crate) warnings: Vec<String>,
-    #[serde(default, deserialize_with = "requests::read_if_there")]
+    #[serde(default, deserialize_with = "requests::deserialize_trailing_field")]
     pub(super) requests: RequestTables,
     /// A note for the terminal if idle timers have made the run slow. Older journals end before it.
-    #[serde(default, deserialize_with = "requests::read_if_there")]
+    #[serde(default, deserialize_with = "requests::deserialize_trailing_field")]
     pub(super) idle_timers: Option<String>,
     /// The statistics of the original values, for each metric whose `samples` were thinned.
-    #[serde(default, deserialize_with = "requests::read_if_there")]
+    #[serde(default, deserialize_with = "requests::deserialize_trailing_field")]
     pub(super) thinned: Vec<Thinned>,
     /// The retention limits of the rows. `None` if the run was read from tables, which lack some rows; such a run is never reused.
-    #[serde(default, deserialize_with = "requests::read_if_there")]
+    #[serde(default, deserialize_with = "requests::deserialize_trailing_field")]
     pub(super) recorded: Option<RetainedData>,
-    #[serde(default, deserialize_with = "requests::read_if_there")]
+    #[serde(default, deserialize_with = "requests::deserialize_trailing_field")]
     pub(super) has_messages_to_oneself: bool,
     /// A side effect of the run, such as writing a file. A run that has one is never reused.
-    #[serde(default, deserialize_with = "requests::read_if_there")]
+    #[serde(default, deserialize_with = "requests::deserialize_trailing_field")]
     pub(super) side_effect: Option<SideEffect>,
 }
 

@@ -10,7 +10,7 @@ use crate::common::engine::Engine;
 use crate::experiment::{Experiment, Point};
 use crate::scenario::{ClassSpec, Fault, Scenario};
 
-const VALUES_MAX: usize = 8;
+const SHOWN_VALUES_MAX: usize = 8;
 const VALUE_CHARS_MAX: usize = 200;
 
 pub(crate) fn setup_rows(experiment: &Experiment) -> Vec<About> {
@@ -106,7 +106,7 @@ impl ValuesByKey {
         }
         for (key, values) in &mut self.keys {
             let value = table.iter().find(|(known, _)| known == key).map(|(_, value)| value.clone());
-            if !values.contains(&value) && values.len() <= VALUES_MAX {
+            if !values.contains(&value) && values.len() <= SHOWN_VALUES_MAX {
                 values.push(value);
             }
         }
@@ -121,9 +121,9 @@ impl ValuesByKey {
     /// Each key with its values, joined by ` / `. An unset value shows as its default in `shape`.
     fn joined_values(&self, shape: &Shape) -> impl Iterator<Item = (&str, String)> {
         self.keys.iter().map(move |(key, values)| {
-            let shown = values.iter().take(VALUES_MAX);
+            let shown = values.iter().take(SHOWN_VALUES_MAX);
             let shown = shown.map(|value| value.clone().unwrap_or_else(|| default_value(shape, key)));
-            let more = if values.len() > VALUES_MAX { " / ..." } else { "" };
+            let more = if values.len() > SHOWN_VALUES_MAX { " / ..." } else { "" };
             (key.as_str(), format!("{}{more}", shown.collect::<Vec<_>>().join(" / ")))
         })
     }
@@ -138,12 +138,12 @@ fn default_value(shape: &Shape, key: &str) -> String {
 fn distinct_values(points: &[Point], what: impl Fn(&Scenario) -> String) -> String {
     let mut all: Vec<String> = Vec::new();
     for text in points.iter().map(|point| what(&point.scenario)) {
-        if all.len() <= VALUES_MAX && !all.contains(&text) {
+        if all.len() <= SHOWN_VALUES_MAX && !all.contains(&text) {
             all.push(text);
         }
     }
-    if all.len() > VALUES_MAX {
-        all[VALUES_MAX] = "...".into();
+    if all.len() > SHOWN_VALUES_MAX {
+        all[SHOWN_VALUES_MAX] = "...".into();
     }
     all.join(" / ")
 }

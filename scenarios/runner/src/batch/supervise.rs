@@ -27,11 +27,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const STEP_TIME_MAX: Duration = Duration::from_millis(if cfg!(test) { 500 } else { 10_000 });
 /// Extra time for a guest, which interrupts its own step at `run.step_limit` and can then report the source line.
 const GUEST_GRACE: Duration = Duration::from_secs(2);
-/// The minimum time limit of the replay that finds a hung step's input. The replay also gets at least `REPLAY_STEPS` step limits.
+/// The minimum time limit of the replay that finds a hung step's input. The replay also gets at least `REPLAY_TIME_FACTOR` step limits.
 const REPLAY_TIME_MIN: Duration = Duration::from_secs(60);
-const REPLAY_STEPS: u32 = 6;
+const REPLAY_TIME_FACTOR: u32 = 6;
 /// A step counts as starved after this multiple of its limit in real time, but not before [`REAL_TIME_MAX`].
-const STARVED_FACTOR: u32 = 60;
+const STARVATION_TIME_FACTOR: u32 = 60;
 const INPUT_BYTES_MAX: usize = 500;
 
 type ThreadJob = Box<dyn FnOnce() + Send>;
@@ -155,7 +155,7 @@ fn run_supervised<T: Send + 'static>(
         let step = monitor.under_way();
         let is_stuck = std::mem::replace(&mut last_step, step) == step && step.is_some();
         let time_max = match limit {
-            TimeLimit::WholeReplay => REPLAY_TIME_MIN.max(step_time_max * REPLAY_STEPS),
+            TimeLimit::WholeReplay => REPLAY_TIME_MIN.max(step_time_max * REPLAY_TIME_FACTOR),
             TimeLimit::EachStep if is_stuck && !WAITS_FOR_DEBUGGER.load(Ordering::Relaxed) => step_time_max,
             TimeLimit::EachStep => {
                 step_time = None;
@@ -165,7 +165,7 @@ fn run_supervised<T: Send + 'static>(
         let time = step_time.get_or_insert_with(|| StepTime::new(runner.thread));
         time.look(POLL_INTERVAL);
         let hangs = time.charged() >= time_max;
-        let real = REAL_TIME_MAX.max(step_time_max * STARVED_FACTOR);
+        let real = REAL_TIME_MAX.max(step_time_max * STARVATION_TIME_FACTOR);
         if hangs || time.real_time() >= real {
             HAS_ABANDONED_THREAD.store(true, Ordering::Relaxed);
             return Err(if hangs {

@@ -85,7 +85,7 @@ fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> OrderedMap
 }
 
 /// One variant of a scenario part, as written at some points, and where it had no effect.
-struct PartVersion<'e> {
+struct PartVariant<'e> {
     text: String,
     unused: Vec<(&'e Point, &'e OrderedSet<Reason>)>,
     has_effect: bool,
@@ -96,12 +96,12 @@ fn part_warnings(
     part: Part,
     points: &OrderedMap<usize, UnusedParts>,
 ) -> Vec<String> {
-    let mut versions: Vec<PartVersion<'_>> = Vec::new();
+    let mut versions: Vec<PartVariant<'_>> = Vec::new();
     for (index, unused) in points {
         let point = &experiment.points[*index];
         let Some(text) = describe_part(part, point) else { continue };
         let place = versions.iter().position(|version| version.text == text).unwrap_or_else(|| {
-            versions.push(PartVersion { text, unused: Vec::new(), has_effect: false });
+            versions.push(PartVariant { text, unused: Vec::new(), has_effect: false });
             versions.len() - 1
         });
         let version = &mut versions[place];
@@ -111,9 +111,9 @@ fn part_warnings(
         }
     }
     for version in versions.iter_mut().filter(|version| version.has_effect) {
-        version.unused.retain(|(_, reasons)| has_missed_event(part, reasons));
+        version.unused.retain(|(_, reasons)| could_have_missed_event(part, reasons));
     }
-    let warning = |version: &PartVersion<'_>| {
+    let warning = |version: &PartVariant<'_>| {
         let points: Vec<&Point> = version.unused.iter().map(|(point, _)| *point).collect();
         let reasons: OrderedSet<&Reason> = version.unused.iter().flat_map(|(_, reasons)| *reasons).collect();
         let scenario = &points[0].scenario;
@@ -131,7 +131,7 @@ fn part_warnings(
 }
 
 /// Whether a point has missed an event that others got. A point that needs no disk, or lacks a link, has missed nothing.
-fn has_missed_event(part: Part, reasons: &OrderedSet<Reason>) -> bool {
+fn could_have_missed_event(part: Part, reasons: &OrderedSet<Reason>) -> bool {
     !matches!(part, Part::Link(_)) && !reasons.contains(&Reason::NotUsed)
 }
 

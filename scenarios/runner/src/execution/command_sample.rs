@@ -10,7 +10,7 @@ use crate::common::panics::catch;
 use crate::plan::client_plan::{ArrivalPlan, ClientPlan};
 use crate::workload::generators::CommandSource;
 
-const SAMPLE_SIZE: u64 = 1024;
+const COMMAND_SAMPLE_SIZE: u64 = 1024;
 /// Maximum difference between the read shares of two samples of one command mix. It is at least 4.5 standard deviations.
 const READ_SHARE_TOLERANCE: f64 = 0.1;
 /// The number of commands that are drawn to find out whether clients retry writes.
@@ -130,12 +130,12 @@ fn summarise_commands(
     if !is_own && !has_reads_or_writes {
         return CommandSample::default();
     }
-    let drawn: Vec<SampledCommand> = (0..SAMPLE_SIZE).filter_map(nth).collect();
+    let drawn: Vec<SampledCommand> = (0..COMMAND_SAMPLE_SIZE).filter_map(nth).collect();
     let reads = drawn.iter().filter(|it| is_a(READ, it)).count();
     let is_special = is_own && !drawn.iter().all(|it| REGISTER_COMMAND_KINDS.contains(&it.kind));
     CommandSample {
-        read_share: (has_reads_or_writes && drawn.len() as u64 == SAMPLE_SIZE)
-            .then(|| reads as f64 / SAMPLE_SIZE as f64),
+        read_share: (has_reads_or_writes && drawn.len() as u64 == COMMAND_SAMPLE_SIZE)
+            .then(|| reads as f64 / COMMAND_SAMPLE_SIZE as f64),
         own: is_special.then(|| fingerprint(&drawn.iter().map(|it| it.content).collect::<Vec<_>>())),
         ..CommandSample::default()
     }

@@ -139,7 +139,7 @@ impl<'a> Conditions<'a> {
         !self.violations.is_empty()
     }
 
-    pub(super) fn is_broken_among(&self, rules: usize) -> bool {
+    pub(super) fn has_violation_in_first_rules(&self, rules: usize) -> bool {
         self.violations.iter().any(|violation| violation.rule < rules)
     }
 

@@ -13,7 +13,7 @@ const STEPS_PER_ACTIVITY: u64 = 200;
 /// The steps that one timer is assumed to cause for each node: a message, its answer, and a sync.
 const STEPS_PER_TIMER_AND_NODE: u64 = 3;
 /// One in N timers is sampled, because finding its name is slow. N is a prime, because timers fire in cycles.
-const SAMPLE_ONE_IN: u64 = 251;
+const TIMERS_PER_SAMPLE: u64 = 251;
 /// Maximum number of distinct timer names. Protocols in other languages may put numbers into these names.
 const TIMER_KINDS_MAX: usize = 64;
 const REPORTED_KINDS_MAX: usize = 3;
@@ -30,7 +30,7 @@ impl IdleTimers {
     #[inline]
     pub(super) fn on_timer(&mut self, timer: &dyn Debug) {
         self.fired_timers += 1;
-        if self.fired_timers.is_multiple_of(SAMPLE_ONE_IN) {
+        if self.fired_timers.is_multiple_of(TIMERS_PER_SAMPLE) {
             self.sample_timer(timer);
         }
     }
@@ -55,7 +55,7 @@ impl IdleTimers {
         }
         let mut kinds: Vec<(&String, &u64)> = self.name_counts.iter().collect();
         kinds.cold_sort_by_key(|(_, count)| std::cmp::Reverse(**count));
-        let sampled = (self.fired_timers / SAMPLE_ONE_IN) as f64;
+        let sampled = (self.fired_timers / TIMERS_PER_SAMPLE) as f64;
         let named = kinds
             .iter()
             .take(REPORTED_KINDS_MAX)

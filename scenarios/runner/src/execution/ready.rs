@@ -393,7 +393,7 @@ impl<P: Subject> Ready for PreparedRun<P> {
         let run = |watch: Option<&mut dyn Watch<P>>| {
             let options = Options {
                 audit: trial.is_audit,
-                faults: (!trial.has_faults_of_file).then(Vec::new),
+                faults: (!trial.uses_fault_generators).then(Vec::new),
                 log: None,
             };
             self.execute(0, trial.encoding, options, Some(trial), watch, monitor)

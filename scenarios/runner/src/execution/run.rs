@@ -142,7 +142,7 @@ impl<P: Subject> Run<'_, P> {
         let plan = &self.prepared.plan;
         let ignores_unnamed = self.trial.is_some_and(|trial| trial.ignores_unnamed);
         let rules = if ignores_unnamed { plan.named_rules() } else { plan.rules.len() };
-        self.conditions.is_broken_among(rules) || plan.has_safety_violation(rules, findings)
+        self.conditions.has_violation_in_first_rules(rules) || plan.has_safety_violation(rules, findings)
     }
 
     fn evaluate_conditions(&mut self) {

@@ -37,15 +37,15 @@ use crate::plan::checks::BOUNDED_STATE;
 const SAMPLES_PER_QUARTER: usize = 16;
 const SAMPLE_COUNT: usize = 3 * SAMPLES_PER_QUARTER;
 /// A rise counts if it exceeds 1/N of the size and `TOLERANCE_BYTES`, as encoded counters and times get longer, and short lists fill.
-const TOLERANCE_DIVISOR: u64 = 20;
+const GROWTH_TOLERANCE_DIVISOR: u64 = 20;
 const TOLERANCE_BYTES: u64 = 64;
 
-const NOT_MEASURED: &str = "only a simulated run that lasts for all of `run.heal` measures the state";
-const NODE_IS_MISSING: &str = "a node is down or Byzantine after the healing";
-const STATE_IS_HIDDEN: &str = "the simulator cannot see the state of these nodes";
-const NO_LOAD: &str =
+const NOT_MEASURED_REASON: &str = "only a simulated run that lasts for all of `run.heal` measures the state";
+const MISSING_NODE_REASON: &str = "a node is down or Byzantine after the healing";
+const HIDDEN_STATE_REASON: &str = "the simulator cannot see the state of these nodes";
+const NO_LOAD_REASON: &str =
     "no command has succeeded in a quarter of `run.heal`: let the workload continue to the end";
-const LIVE_DATA_GREW: &str = "the state has grown, but so have the live data, or a history that a parameter limits: \
+const LIVE_DATA_GREW_REASON: &str = "the state has grown, but so have the live data, or a history that a parameter limits: \
     raise `run.duration`, or lower that limit";
 
 /// A part of a node's footprint that is judged by itself, so that the fluctuations of another part cannot hide its growth.
@@ -107,9 +107,9 @@ fn measure_footprints<P: Subject>(
 ) -> Result<Vec<Footprint>, &'static str> {
     let of_node = |node| match world.state(node) {
         Some(state) if !world.is_byzantine(node) => {
-            footprint(world, node).and_then(|whole| adjust(state, whole)).ok_or(STATE_IS_HIDDEN)
+            footprint(world, node).and_then(|whole| adjust(state, whole)).ok_or(HIDDEN_STATE_REASON)
         }
-        _ => Err(NODE_IS_MISSING),
+        _ => Err(MISSING_NODE_REASON),
     };
     (0..world.nodes()).map(NodeId).map(of_node).collect()
 }
@@ -145,12 +145,12 @@ impl GrowthChecker {
     /// Describes the first size that keeps growing, if any. The error says why the run cannot tell.
     fn find_violation(&self) -> Result<Option<String>, String> {
         if self.samples.len() < SAMPLE_COUNT {
-            return Err(self.unjudged_reason.as_deref().unwrap_or(NOT_MEASURED).into());
+            return Err(self.unjudged_reason.as_deref().unwrap_or(NOT_MEASURED_REASON).into());
         }
         // The first sample also counts the commands of the time before.
         let mut quarters = self.samples[1..].rchunks(SAMPLES_PER_QUARTER);
         if self.has_clients && quarters.any(|quarter| quarter.iter().all(|sample| sample.successes == 0)) {
-            return Err(NO_LOAD.into());
+            return Err(NO_LOAD_REASON.into());
         }
         // A node may hold data that only another one lists, so the needs of all count.
         let needed = self.series(&|sample| sample.nodes.iter().map(|node| node.needed).sum());
@@ -162,7 +162,7 @@ impl GrowthChecker {
                 let sizes = self.series(&|sample| bytes(&sample.nodes[node]));
                 match sizes.trend_given_total(&total) {
                     Trend::Bounded => {}
-                    _ if needs_more => return Err(LIVE_DATA_GREW.into()),
+                    _ if needs_more => return Err(LIVE_DATA_GREW_REASON.into()),
                     Trend::Unclear => {
                         verdict = Err(format!(
                             "the {name} of n{node} may grow or fluctuate: {sizes}. Raise that time"
@@ -244,7 +244,7 @@ impl SizeSeries {
 
     fn trend(&self) -> Trend {
         let Self { first, middle, last } = self;
-        let tolerance = |size: u64| TOLERANCE_BYTES.max(size / TOLERANCE_DIVISOR);
+        let tolerance = |size: u64| TOLERANCE_BYTES.max(size / GROWTH_TOLERANCE_DIVISOR);
         let rises = |from: u64, to: u64| to > from + tolerance(from);
         if !rises(middle.median, last.median) || last.lower_quartile <= first.upper_quartile {
             return Trend::Bounded;

@@ -26,7 +26,7 @@ pub struct Trial {
     /// Fault generators in addition to the scenario's.
     pub(crate) faults: Vec<Generator>,
     /// Whether fault generators are used. If false, the run has no generated faults at all.
-    pub(crate) has_faults_of_file: bool,
+    pub(crate) uses_fault_generators: bool,
     pub(crate) duration: Duration,
     pub(crate) heal: Duration,
     pub(crate) leave_down: Option<Selector>,
@@ -130,7 +130,7 @@ pub(crate) mod input_kind {
     pub(crate) const MESSAGE: &str = "message";
     pub(crate) const TIMER: &str = "timer";
     pub(crate) const COMMAND: &str = "command";
-    pub(crate) const OTHER: &str = "input";
+    pub(crate) const OTHER_INPUT: &str = "input";
 }
 
 /// An effect of a step, with the protocol's own values as their `Debug` text. `Display` puts it into words.
@@ -425,7 +425,7 @@ impl<P: Subject> Watch<P> for Relay<'_> {
             }
             Input::Timer { timer } => Happening::Step(input_kind::TIMER, None, timer),
             Input::Command { command, .. } => Happening::Step(input_kind::COMMAND, None, command),
-            other => Happening::Step(input_kind::OTHER, None, other),
+            other => Happening::Step(input_kind::OTHER_INPUT, None, other),
         };
         self.0.hear(world.now(), node, what);
     }

@@ -157,7 +157,7 @@ impl Sort {
             Self::Message => input_kind::MESSAGE,
             Self::Timer => input_kind::TIMER,
             Self::Command => input_kind::COMMAND,
-            Self::OtherInput => input_kind::OTHER,
+            Self::OtherInput => input_kind::OTHER_INPUT,
             Self::Sync => "sync",
             Self::Fault => "fault",
             Self::Unknown(name) => name,

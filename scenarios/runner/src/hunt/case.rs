@@ -413,7 +413,7 @@ impl Case {
         self.judge_in_worker(variation, coverage_seed).unwrap_or_else(|| {
             let trial = Trial {
                 is_audit: variation == Variation::Audit,
-                has_faults_of_file: variation != Variation::WithoutFaultsOfFile,
+                uses_fault_generators: variation != Variation::WithoutFaultsOfFile,
                 ..self.trial(Encoding::AsConfigured)
             };
             let mut ran = self.judge(trial, coverage_seed.map(|seed| Coverage::of(self, seed)));
@@ -452,7 +452,7 @@ impl Case {
             leave_down: line::left_down(&self.lines),
             encoding,
             is_audit: false,
-            has_faults_of_file: true,
+            uses_fault_generators: true,
             ignores_unnamed: self.ignores_unnamed,
             branches: Branches::None,
         }

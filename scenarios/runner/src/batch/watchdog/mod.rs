@@ -30,8 +30,8 @@ pub fn exempt_step() {
 
 /// The threads that time a step. No step waits for them.
 fn watchdog_threads() -> MutexGuard<'static, OrderedSet<Thread>> {
-    static WATCHERS: Mutex<OrderedSet<Thread>> = Mutex::new(OrderedSet::new());
-    WATCHERS.lock().unwrap_or_else(PoisonError::into_inner)
+    static WATCHDOG_THREADS: Mutex<OrderedSet<Thread>> = Mutex::new(OrderedSet::new());
+    WATCHDOG_THREADS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Measures the time that is charged to one step. The thread that creates this value must also poll it.
@@ -129,14 +129,14 @@ impl Drop for StepTime {
 fn measure_core_share() -> f64 {
     const SPIN_TIME: Duration = Duration::from_millis(50);
     /// The longest gap between two clock readings that does not count as a preemption.
-    const GAP_MAX: Duration = Duration::from_micros(200);
+    const UNPREEMPTED_GAP_MAX: Duration = Duration::from_micros(200);
     let began = Instant::now();
     let mut elapsed = Duration::ZERO;
     let mut running = Duration::ZERO;
     while elapsed < SPIN_TIME {
         let gap = began.elapsed().saturating_sub(elapsed);
         elapsed += gap;
-        if gap < GAP_MAX {
+        if gap < UNPREEMPTED_GAP_MAX {
             running += gap;
         }
     }

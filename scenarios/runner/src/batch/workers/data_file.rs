@@ -19,11 +19,11 @@ use crate::experiment::result_folders::is_result_folder;
 use crate::registry::guests;
 
 /// The name of the file that lists a result folder's data files.
-pub(super) const MANIFEST: &str = "data-files.json";
+pub(super) const MANIFEST_FILE_NAME: &str = "data-files.json";
 /// The size of the largest data file that results copy. Of a larger one, they keep only the hash.
 const COPY_BYTES_MAX: u64 = 256 << 20;
 /// The number of hexadecimal digits that tell apart the folders of copies.
-pub(super) const FOLDER_DIGITS: usize = 16;
+pub(super) const COPY_DIR_DIGITS: usize = 16;
 
 static NEWLY_READ_FILES: Mutex<Vec<DataFile>> = Mutex::new(Vec::new());
 
@@ -141,7 +141,7 @@ impl DataFile {
                 format!("{is_from_working_folder} {}", with_slashes(&name.with_file_name("")).display());
             let folder = blake3::hash(folder.as_bytes()).to_hex();
             name.file_name()
-                .map(|file| with_slashes(&Path::new(COPIES).join(&folder[..FOLDER_DIGITS]).join(file)))
+                .map(|file| with_slashes(&Path::new(COPIES).join(&folder[..COPY_DIR_DIGITS]).join(file)))
         };
         Ok(Self { name, is_from_working_folder, path, copy, bytes, hash, module: None })
     }
@@ -251,12 +251,12 @@ impl DataFile {
     }
 }
 
-pub(super) fn take_newly_read() -> Vec<DataFile> {
+pub(super) fn take_newly_read_files() -> Vec<DataFile> {
     std::mem::take(&mut *lock(&NEWLY_READ_FILES))
 }
 
 pub(super) fn read_manifest(results: &Path) -> Result<OrderedSet<DataFile>, String> {
-    let path = results.join(MANIFEST);
+    let path = results.join(MANIFEST_FILE_NAME);
     let files: io::Result<OrderedSet<DataFile>> = match std::fs::read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(OrderedSet::new()),
         bytes => bytes.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)),

@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 use seedbed_contract::ordered::OrderedSet;
 use serde::{Deserialize, Serialize};
 
-use super::data_file::{DataFile, FOLDER_DIGITS, MANIFEST, read_manifest, take_newly_read};
+use super::data_file::{COPY_DIR_DIGITS, DataFile, MANIFEST_FILE_NAME, read_manifest, take_newly_read_files};
 use super::lock;
-use super::observation::{Observation, Question};
+use super::observation::{Observation, QueryKind};
 use crate::common::engine::Engine;
 use crate::experiment::Experiment;
 use crate::experiment::copy::FOLDER as COPIES;
@@ -29,7 +29,7 @@ pub struct Dependencies {
 impl Dependencies {
     pub(super) fn take_pending() -> Self {
         Self {
-            data_files: take_newly_read().into_iter().collect(),
+            data_files: take_newly_read_files().into_iter().collect(),
             observations: Observation::take_pending().into_iter().collect(),
         }
     }
@@ -61,8 +61,8 @@ impl Dependencies {
         };
         self.observations.iter().filter(move |it| {
             let is_input = match it.question {
-                Question::Variable => true,
-                Question::Entry | Question::Content => it.path.is_file() && !is_kept(it),
+                QueryKind::Variable => true,
+                QueryKind::Entry | QueryKind::Content => it.path.is_file() && !is_kept(it),
                 // Only these three are ever direct. A listing has a warning of its own.
                 _ => false,
             };
@@ -125,7 +125,7 @@ impl DependencyStore {
         if known.contains(&observation) {
             return;
         }
-        let is_variable = |it: &Observation| it.question == Question::Variable && it.is_direct;
+        let is_variable = |it: &Observation| it.question == QueryKind::Variable && it.is_direct;
         if is_variable(&observation) && known.iter().any(|it| is_variable(it) && it.name == observation.name)
         {
             self.warnings.push(format!(
@@ -138,7 +138,7 @@ impl DependencyStore {
     }
 
     fn write_manifest(&mut self) {
-        let path = self.results.join(MANIFEST);
+        let path = self.results.join(MANIFEST_FILE_NAME);
         let write = || -> io::Result<()> {
             if self.all.data_files.is_empty() {
                 return if path.exists() { std::fs::remove_file(&path) } else { Ok(()) };
@@ -160,7 +160,7 @@ impl DependencyStore {
             |folder: &Path| std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
         let is_folder_of_copies = |path: &PathBuf| {
             let name = path.file_name().unwrap_or_default().as_encoded_bytes();
-            name.len() == FOLDER_DIGITS && name.iter().all(u8::is_ascii_hexdigit) && !path.is_symlink()
+            name.len() == COPY_DIR_DIGITS && name.iter().all(u8::is_ascii_hexdigit) && !path.is_symlink()
         };
         let copies = self.all.data_files.iter().filter_map(|file| file.copy.as_ref());
         let listed: OrderedSet<PathBuf> = copies.map(|copy| self.results.join(copy)).collect();

@@ -12,7 +12,7 @@ use crate::common::monitor::FirstPart;
 use crate::execution::ready::Ready;
 
 /// The number of seeds that are compared for each place in the code.
-const SEEDS_MAX: usize = 1000;
+const SEEDS_PER_CALL_SITE_MAX: usize = 1000;
 
 /// The hashes of seeds, by the warning that names their place.
 type SeedsByCallSite = OrderedMap<String, OrderedSet<u64>>;
@@ -23,7 +23,7 @@ static NOTED_SEEDS: Mutex<SeedsByCallSite> = Mutex::new(OrderedMap::new());
 pub fn note_generator_seed(warning: String, seed: u64) {
     let mut noted = NOTED_SEEDS.lock().unwrap_or_else(PoisonError::into_inner);
     let seeds = noted.entry(warning).or_default();
-    if seeds.len() < SEEDS_MAX {
+    if seeds.len() < SEEDS_PER_CALL_SITE_MAX {
         seeds.insert(seed);
     }
 }

@@ -113,7 +113,7 @@ pub(crate) struct AuditFindings {
 #[derive(Deserialize, Serialize)]
 struct WorkerAnswer<T> {
     /// Whether the worker is unusable, as after a hung step. This field comes first, so that it can be decoded without knowing `T`.
-    is_spoilt: bool,
+    is_worker_unusable: bool,
     result: Result<T, String>,
     warnings: Vec<String>,
     dependencies: Dependencies,

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::data_file::hash_file;
 use super::lock;
 
-const ABSENT: &str = "absent";
+const ABSENT_ANSWER: &str = "absent";
 /// The folders in which Python caches bytecode. They change without any change of the code.
 const BYTECODE_FOLDER: &str = "__pycache__";
 
@@ -24,7 +24,7 @@ static SIDE_EFFECT: Mutex<Option<SideEffect>> = Mutex::new(None);
 /// The ways in which code can depend on its machine.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Question {
+pub enum QueryKind {
     /// Whether a path exists, what it is, and where its links lead.
     Entry,
     /// When a file was last modified.
@@ -47,7 +47,7 @@ pub enum Question {
 #[derive(Clone, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub struct Observation {
     /// The kind of query.
-    pub question: Question,
+    pub question: QueryKind,
     /// The name of the variable or module, or a relative path that stays the same when a project moves.
     pub name: PathBuf,
     /// Whether `name` is relative to the working folder, rather than to the scenario's folder.
@@ -105,9 +105,9 @@ impl Observation {
     /// Fills in the answer within the guest's process. A package keeps the answer from when this process first imported it.
     #[must_use]
     pub fn with_answer_in_guest(mut self) -> Self {
-        static IMPORTED: Mutex<OrderedMap<PathBuf, String>> = Mutex::new(OrderedMap::new());
-        if self.question == Question::Package {
-            let mut imported = lock(&IMPORTED);
+        static ANSWERS_AT_FIRST_IMPORT: Mutex<OrderedMap<PathBuf, String>> = Mutex::new(OrderedMap::new());
+        if self.question == QueryKind::Package {
+            let mut imported = lock(&ANSWERS_AT_FIRST_IMPORT);
             self.answer = Some(
                 imported.entry(self.path.clone()).or_insert_with(|| self.current_answer(&self.path)).clone(),
             );
@@ -116,7 +116,7 @@ impl Observation {
     }
 
     pub(super) fn was_found(&self) -> bool {
-        self.answer.as_deref() != Some(ABSENT)
+        self.answer.as_deref() != Some(ABSENT_ANSWER)
     }
 
     /// Whether the code would get the same answer now, if the scenario is in `folder`.
@@ -124,7 +124,7 @@ impl Observation {
         let holds_at = |path: &Path| self.answer.as_deref() == Some(&self.current_answer(path));
         if matches!(
             self.question,
-            Question::Package | Question::Variable | Question::VariableNames | Question::PythonPath
+            QueryKind::Package | QueryKind::Variable | QueryKind::VariableNames | QueryKind::PythonPath
         ) {
             return holds_at(&self.path);
         }
@@ -141,41 +141,43 @@ impl Observation {
 
     pub(super) fn describe_subject(&self) -> String {
         match self.question {
-            Question::Variable => format!("the environment variable `{}`", self.name.display()),
-            Question::VariableNames => "the list of environment variables".into(),
-            Question::PythonPath => {
+            QueryKind::Variable => format!("the environment variable `{}`", self.name.display()),
+            QueryKind::VariableNames => "the list of environment variables".into(),
+            QueryKind::PythonPath => {
                 format!("the place of the module `{}` in PYTHONPATH", self.name.display())
             }
-            Question::Package => format!("the installed package `{}`", self.path.display()),
-            Question::Listing => format!("the folder `{}`", self.name.display()),
-            Question::Entry | Question::Modified | Question::Content => format!("`{}`", self.name.display()),
+            QueryKind::Package => format!("the installed package `{}`", self.path.display()),
+            QueryKind::Listing => format!("the folder `{}`", self.name.display()),
+            QueryKind::Entry | QueryKind::Modified | QueryKind::Content => {
+                format!("`{}`", self.name.display())
+            }
         }
     }
 
     fn current_answer(&self, path: &Path) -> String {
         let answer = match self.question {
-            Question::Entry => describe_entry(path).ok(),
-            Question::Modified => modified_ns(path).ok().map(|time| time.to_string()),
-            Question::Content => hash_file(path).ok(),
-            Question::Listing => list_folder(path).ok().map(|entries| {
+            QueryKind::Entry => describe_entry(path).ok(),
+            QueryKind::Modified => modified_ns(path).ok().map(|time| time.to_string()),
+            QueryKind::Content => hash_file(path).ok(),
+            QueryKind::Listing => list_folder(path).ok().map(|entries| {
                 hash_parts(entries.iter().map(|entry| format!("{:?} {}", entry.file_name(), entry.is_dir())))
             }),
-            Question::Package => {
+            QueryKind::Package => {
                 let mut files = Vec::new();
                 describe_files(path, &mut files).ok().map(|()| hash_parts(files))
             }
             // Only a hash is kept, because results get shared and variables may hold secrets.
-            Question::Variable => {
+            QueryKind::Variable => {
                 std::env::var_os(&self.name).map(|value| hash_parts([format!("{value:?}")]))
             }
-            Question::VariableNames => {
+            QueryKind::VariableNames => {
                 let names: OrderedSet<String> =
                     std::env::vars_os().map(|(name, _)| format!("{name:?}")).collect();
                 Some(hash_parts(names))
             }
-            Question::PythonPath => find_in_python_path(&self.name),
+            QueryKind::PythonPath => find_in_python_path(&self.name),
         };
-        answer.unwrap_or_else(|| ABSENT.into())
+        answer.unwrap_or_else(|| ABSENT_ANSWER.into())
     }
 }
 

@@ -46,8 +46,8 @@ impl WorkerProcess {
         let answer = pipe::send_encoded(&mut self.orders, order)
             .and_then(|()| pipe::receive_encoded(&mut self.answers))
             .map_err(|_| format!("the process of this run has ended before the run ({})", self.end()))?;
-        let is_spoilt: bool = decode_answer(&answer)?;
-        self.is_usable = !is_spoilt;
+        let is_worker_unusable: bool = decode_answer(&answer)?;
+        self.is_usable = !is_worker_unusable;
         Ok(answer)
     }
 

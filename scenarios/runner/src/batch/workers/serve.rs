@@ -200,7 +200,7 @@ fn answer_greeting(to: &mut File, result: Result<(), String>) -> io::Result<()> 
     pipe::send(
         to,
         &WorkerAnswer {
-            is_spoilt: result.is_err(),
+            is_worker_unusable: result.is_err(),
             result,
             warnings: Vec::new(),
             dependencies: Dependencies::default(),
@@ -215,7 +215,7 @@ fn send_answer<T: Serialize>(to: &mut File, result: Result<T, String>) -> io::Re
             result,
             warnings: guests::take_warnings(),
             dependencies: Dependencies::take_pending(),
-            is_spoilt: supervise::has_abandoned_thread(),
+            is_worker_unusable: supervise::has_abandoned_thread(),
         },
     )
 }

@@ -11,7 +11,7 @@ pub(super) struct ErasedView<'v, P> {
     pub(super) quorums: Option<IsQuorum<P>>,
 }
 
-pub(super) type LinksView<'v> = &'v dyn QuorumView;
+pub(super) type QuorumViewRef<'v> = &'v dyn QuorumView;
 
 /// A type-erased view with a quorum test, which is the only query that needs the state of a node.
 pub(super) trait QuorumView: View<ErasedProtocol> {

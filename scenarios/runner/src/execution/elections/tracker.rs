@@ -7,7 +7,7 @@ use seedbed_contract::__private::{
 };
 use seedbed_contract::{Duration, Findings, NodeId, Time, unknown_condition};
 
-use super::erased_view::LinksView;
+use super::erased_view::QuorumViewRef;
 use super::metric_set::ElectionMetricSet;
 use super::{MAJORITY_LED, ONE_LEADER};
 use crate::common::remarks::warn_of_results;
@@ -19,7 +19,7 @@ const DOWN: &str = "down";
 const NO_FOLLOWER_WARNING: &str = "nodes have led, but no other node has ever named a leader, so none counts as reaching a majority: report whom each node follows";
 
 /// The time within which a follower is expected to name its leader, unless a fault prevents it.
-const TIME_TO_FOLLOW: Duration = Duration::from_secs(1);
+const LEADER_DISCOVERY_TIME: Duration = Duration::from_secs(1);
 
 const NO_MAJORITY_WARNING: &str = "a node has won a term without reaching a majority at any time of its campaign, but availability and failover \
     count only leaders with a majority: if that is meant, declare the quorums (docs/simulate/property-tests.md)";
@@ -135,7 +135,7 @@ impl ElectionTracker {
     }
 
     /// Updates a node's status and the metrics after it has taken a step, or has gone down (`None`).
-    pub(super) fn set_status(&mut self, node: NodeId, status: Option<NodeStatus>, view: LinksView<'_>) {
+    pub(super) fn set_status(&mut self, node: NodeId, status: Option<NodeStatus>, view: QuorumViewRef<'_>) {
         let member = &mut self.members[node.0 as usize];
         if member.status == status {
             // Any step of a leader may change its quorums.
@@ -166,7 +166,13 @@ impl ElectionTracker {
         }
     }
 
-    fn on_belief_change(&mut self, node: NodeId, before: &TrackedNode, belief: Belief, view: LinksView<'_>) {
+    fn on_belief_change(
+        &mut self,
+        node: NodeId,
+        before: &TrackedNode,
+        belief: Belief,
+        view: QuorumViewRef<'_>,
+    ) {
         let now = view.now();
         self.has_seen_follower |= !belief.leads && belief.leader.is_some();
         self.has_seen_candidate |= belief.role == CANDIDATE;
@@ -204,7 +210,7 @@ impl ElectionTracker {
 
     /// Whether a winner certainly could not reach a majority during its campaign. Voters may come and go, so each one counts that was
     /// reachable at any time of the campaign.
-    fn lacked_majority(&self, winner: NodeId, before: &TrackedNode, view: LinksView<'_>) -> bool {
+    fn lacked_majority(&self, winner: NodeId, before: &TrackedNode, view: QuorumViewRef<'_>) -> bool {
         // A node that states its number of voters changes its members, and counts its own majority.
         let Some(NodeStatus { voters: None, .. }) = before.status.filter(|_| !view.has_quorums()) else {
             return false;
@@ -218,7 +224,7 @@ impl ElectionTracker {
         (0..).map(NodeId).zip(&self.members).filter(was_in_reach).count() <= self.voters / 2
     }
 
-    fn on_down(&mut self, node: NodeId, before: &TrackedNode, view: LinksView<'_>) {
+    fn on_down(&mut self, node: NodeId, before: &TrackedNode, view: QuorumViewRef<'_>) {
         self.successors = Successors::default();
         if before.leads() {
             self.set_leading(node, false, view.now());
@@ -238,7 +244,7 @@ impl ElectionTracker {
         self.measured.series(Leadership::LEADERS.name, now, self.leaders.len() as f64);
     }
 
-    pub(super) fn on_pause_change(&mut self, node: NodeId, view: LinksView<'_>) {
+    pub(super) fn on_pause_change(&mut self, node: NodeId, view: QuorumViewRef<'_>) {
         let member = &mut self.members[node.0 as usize];
         if member.status.is_some() {
             member.absent_since = view.is_frozen(node).then(|| view.now());
@@ -250,26 +256,26 @@ impl ElectionTracker {
         }
     }
 
-    pub(super) fn on_links(&mut self, view: LinksView<'_>) {
+    pub(super) fn on_links(&mut self, view: QuorumViewRef<'_>) {
         self.successors = Successors::default();
         self.leadership.note_links(view);
         self.recount_followers(view);
         self.leadership.note_failure(view.now(), &mut self.measured);
     }
 
-    pub(super) fn on_healed(&mut self, view: LinksView<'_>) {
+    pub(super) fn on_healed(&mut self, view: QuorumViewRef<'_>) {
         self.leadership.report_outcome(view.now(), &mut self.measured);
         // Healing opens the links without an event of its own.
         self.recount_followers(view);
     }
 
-    fn recount_followers(&mut self, view: LinksView<'_>) {
+    fn recount_followers(&mut self, view: QuorumViewRef<'_>) {
         self.links_changed_at = Some(view.now());
         self.census.iter_mut().for_each(|census| *census = Census::new(self.members.len()));
         self.update_leadership(view);
     }
 
-    fn update_leadership(&mut self, view: LinksView<'_>) {
+    fn update_leadership(&mut self, view: QuorumViewRef<'_>) {
         self.cached_one_leader = None;
         let effective = self.effective_leader(view);
         self.leadership.update(self.leaders.len(), effective, view.now(), &mut self.measured);
@@ -278,7 +284,7 @@ impl ElectionTracker {
         }
     }
 
-    fn update_reachability(&mut self, view: LinksView<'_>) {
+    fn update_reachability(&mut self, view: QuorumViewRef<'_>) {
         let is_in_reach = |&leader: &NodeId| {
             let hears = |(node, member): (NodeId, &TrackedNode)| {
                 node != leader && member.status.is_some() && is_linked(view, leader, node)
@@ -286,17 +292,17 @@ impl ElectionTracker {
             !has_degraded_link(leader, view) && (0..).map(NodeId).zip(&self.members).any(hears)
         };
         let since = self.leaders.iter().any(is_in_reach).then(|| self.reachable_since.unwrap_or(view.now()));
-        self.was_long_reachable = self.had_time_to_follow(view.now());
+        self.was_long_reachable = self.had_time_to_discover_leader(view.now());
         self.reachable_since = since;
     }
 
-    fn had_time_to_follow(&self, now: Time) -> bool {
+    fn had_time_to_discover_leader(&self, now: Time) -> bool {
         self.was_long_reachable
-            || self.reachable_since.is_some_and(|since| now.since(since) >= TIME_TO_FOLLOW)
+            || self.reachable_since.is_some_and(|since| now.since(since) >= LEADER_DISCOVERY_TIME)
     }
 
     /// The leader of the highest term whose followers form a declared quorum. It scans all nodes, because a census has only counts.
-    fn leader_with_quorum(&self, view: LinksView<'_>) -> Option<Leader> {
+    fn leader_with_quorum(&self, view: QuorumViewRef<'_>) -> Option<Leader> {
         let with_term = |leader: &NodeId| (*leader, self.members[leader.0 as usize].term);
         let has_quorum = |&(leader, term): &Leader| {
             let follows = |belief: Belief| match self.census {
@@ -313,7 +319,7 @@ impl ElectionTracker {
         self.leaders.iter().map(with_term).filter(has_quorum).max_by_key(|(_, term)| *term)
     }
 
-    fn effective_leader(&mut self, view: LinksView<'_>) -> Option<Leader> {
+    fn effective_leader(&mut self, view: QuorumViewRef<'_>) -> Option<Leader> {
         if view.has_quorums() {
             return self.leader_with_quorum(view);
         }
@@ -345,7 +351,7 @@ impl ElectionTracker {
             .map(|claimant| (claimant.node, claimant.term))
     }
 
-    pub(super) fn holds(&self, condition: &str, view: LinksView<'_>) -> bool {
+    pub(super) fn holds(&self, condition: &str, view: QuorumViewRef<'_>) -> bool {
         match condition {
             ONE_LEADER => self.has_one_leader(view),
             MAJORITY_LED => self.leadership.effective().is_some(),
@@ -355,7 +361,7 @@ impl ElectionTracker {
         }
     }
 
-    pub(super) fn holds_again(&mut self, condition: &str, view: LinksView<'_>) -> bool {
+    pub(super) fn holds_again(&mut self, condition: &str, view: QuorumViewRef<'_>) -> bool {
         // Without a leader, the verdict also depends on who has become Byzantine.
         if condition != ONE_LEADER || self.leaders.is_empty() {
             return self.holds(condition, view);
@@ -364,7 +370,7 @@ impl ElectionTracker {
         *self.cached_one_leader.insert(holds)
     }
 
-    fn has_one_leader(&self, view: LinksView<'_>) -> bool {
+    fn has_one_leader(&self, view: QuorumViewRef<'_>) -> bool {
         let voters = self.members.iter().enumerate().rev().filter(|(_, member)| member.is_voter);
         let mut beliefs = voters.filter_map(|(node, member)| Some((NodeId(node as u32), member.belief()?)));
         match self.leaders[..] {
@@ -439,7 +445,7 @@ impl ElectionTracker {
                 && self.voters > 1
                 && !self.has_seen_follower
                 // Faults may have cut off each leader before anybody heard of it.
-                && (self.links_changed_at.is_none() || self.had_time_to_follow(now))
+                && (self.links_changed_at.is_none() || self.had_time_to_discover_leader(now))
                 && self.leadership.effective().is_none()
             {
                 warn_of_results(findings, NO_FOLLOWER_WARNING.into());

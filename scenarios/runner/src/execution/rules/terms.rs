@@ -23,12 +23,12 @@ struct Incarnation {
     messages_issued: u64,
     /// The number of issued messages that have left the node.
     messages_sent: u64,
-    unsent_terms: VecDeque<UnsentTerm>,
+    unsent_terms: VecDeque<TermWithUnsentMessages>,
 }
 
 /// A term whose messages may all still wait for the disk.
 #[derive(Clone, Copy)]
-struct UnsentTerm {
+struct TermWithUnsentMessages {
     term: u64,
     /// The number of a message that is certainly of this term.
     message: u64,
@@ -59,7 +59,7 @@ impl TermChecker {
         life.term = term;
         // The earlier messages of a step may precede the change of the term, so only the last one counts.
         if step.sends > 0 && term > life.unsent_terms.back().map_or(*spoken, |last| last.term) {
-            life.unsent_terms.push_back(UnsentTerm { term, message: life.messages_issued });
+            life.unsent_terms.push_back(TermWithUnsentMessages { term, message: life.messages_issued });
         }
     }
 

@@ -80,7 +80,7 @@ fn format_extent(extent: Extent) -> String {
     }
 }
 
-/// Judges the bounds that compare points of the sweep. That replaces the outcomes which runs have from an earlier folder.
+/// Judges the bounds that compare points of the sweep, replacing any outcomes that were read from an earlier result folder.
 pub(super) fn judge_across_points(experiment: &Experiment, runs: &mut [FinishedRun]) {
     let scope = FormulaScope::new(experiment);
     let columns = value_columns(experiment);
@@ -219,7 +219,7 @@ fn axis_or_parameter(point: &Point, name: &str) -> Option<Quantity> {
     Quantity::parse(label.or_else(|| parameter_at(point, name))?.trim_matches('"'))
 }
 
-/// Rounds to 12 significant digits, which removes the floating-point noise of unit conversions.
+/// Rounds to 12 significant digits, to remove the floating-point noise of unit conversions.
 pub(super) fn round_to_12_digits(number: f64) -> f64 {
     format!("{number:.11e}").parse().unwrap_or(number)
 }

@@ -15,7 +15,7 @@ use crate::experiment::{Experiment, Point, charts};
 use crate::plan::metrics::EVERY_RUN;
 use crate::scenario::Rule;
 
-/// The maximum number of checks that a note names. With more, it gives only their count.
+/// The maximum number of checks that a note lists by name. If there are more, the note gives only their count.
 const CHECKS_NAMED_MAX: usize = 3;
 const BYTES_UNIT: &str = "B";
 

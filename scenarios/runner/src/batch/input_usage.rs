@@ -13,7 +13,7 @@ use crate::registry::programs;
 use crate::registry::summaries::Summary;
 use crate::scenario::{Arrivals, Scenario, Workload};
 
-/// The maximum number of usages, and of warnings, that are reported for one file.
+/// The maximum number of usages that are reported for one file. The same limit applies to the file's warnings.
 const REPORTED_USAGES_MAX: usize = 4;
 
 /// One report line for each input file that is not code, and a warning for each trace that is cut short.

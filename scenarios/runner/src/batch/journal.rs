@@ -36,7 +36,7 @@ pub struct Journal {
 pub(super) struct JournalContent<'a> {
     pub(super) notes: Vec<&'a [u8]>,
     pub(super) runs: Vec<FinishedRun>,
-    /// Whether any record is damaged. It may have been a note.
+    /// Whether any record, of a run or of a note, is damaged.
     pub(super) is_damaged: bool,
     /// The file's length up to the end of the last whole record.
     valid_length: usize,

@@ -5,7 +5,7 @@ use seedbed_reports::Value;
 use super::runs::{FinishedRun, value_columns};
 use crate::experiment::{Experiment, Point};
 
-/// The advice for the first run with open work. The report shows it if its table has censored values.
+/// Advice on how to let work finish, from the first run that ended with work in progress. Reports show it with censored values.
 pub(super) fn open_work_advice(experiment: &Experiment, runs: &[FinishedRun]) -> Option<&'static str> {
     let columns = value_columns(experiment);
     runs.iter().find_map(|run| advice_for_run(run, &experiment.points[run.run.point as usize], &columns))

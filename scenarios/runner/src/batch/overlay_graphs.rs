@@ -10,7 +10,7 @@ use crate::scenario::Cluster;
 /// The maximum nodes of an overlay in a report. Each is generated again for the report, which would take seconds for a larger one.
 const REPORTED_OVERLAY_NODES_MAX: u32 = 100_000;
 
-/// Adds the first run of each different overlay to the tables.
+/// Adds degree and link rows for each distinct overlay, as generated for its first run.
 pub(crate) fn add_overlay_rows(experiment: &Experiment, tables: &mut reports::Experiment) {
     let mut seen = OrderedSet::new();
     for runs in tables.runs.chunk_by(|one, other| one.point == other.point) {

@@ -33,7 +33,7 @@ enum HalfWidth {
 
 /// The minimum number of seeds. With fewer, an interval can be narrow by chance.
 const SEEDS_MIN: u64 = 30;
-/// The number of seeds with one value after which a metric counts as constant. Without this limit, a true constant would run forever.
+/// A metric counts as constant once this number of seeds all gave the same value. Otherwise a true constant would run forever.
 const CONSTANT_AFTER_SEEDS: usize = 1_000;
 
 impl FromStr for Precision {
@@ -157,7 +157,7 @@ impl HalfWidth {
 /// The remarks after a round of `--until`: what constant values prove, and an estimate of the seeds needed if the target is far off.
 #[must_use]
 pub fn precision_remarks(precision: &Precision, runs: &Runs, experiment: &Experiment) -> Vec<String> {
-    /// An interval that is too wide by more than this factor takes many more rounds.
+    /// The ratio of actual to requested interval width above which the target counts as far off.
     const FAR_WIDTH_RATIO: f64 = 3.0;
 
     let points = runs.values(experiment, &precision.metric);

@@ -10,7 +10,7 @@ use crate::common::monitor::RequestDetail;
 use crate::experiment::{Experiment, Point};
 use crate::scenario::ChartSpec;
 
-/// The maximum number of points for the report's default request chart. They are spread evenly over the sweep.
+/// The maximum number of sweep points in the report's default request chart. The charted points are spread evenly over the sweep.
 const CHARTED_POINTS_MAX: usize = 64;
 
 /// How much a run must record about its requests. Like timelines, request charts show only the first run of a point.
@@ -25,7 +25,7 @@ pub(super) fn request_detail(experiment: &Experiment, job: Job) -> RequestDetail
     if is_charted { RequestDetail::Charts } else { RequestDetail::Reasons }
 }
 
-/// Whether a point is the first one of its line or panel in a chart of requests.
+/// Whether a chart of requests shows this sweep point. Each line of each panel shows only the first point that belongs to it.
 fn is_shown_in_chart(chart: &ChartSpec, points: &[Point], point: usize) -> bool {
     let separates = |axis: &String| chart.group.iter().chain(&chart.panels).any(|name| name.value == *axis);
     let shares_place = |other: &Point| {

@@ -33,7 +33,7 @@ pub(super) struct RetentionNeeds {
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(super) struct RetainedData {
     pub(super) demand: RetentionNeeds,
-    /// The row counts before any limit was applied.
+    /// The run's row counts before any limit was applied.
     sizes: RowCounts,
     /// The metrics with values for which the experiment has no column.
     pub(super) unlisted: OrderedSet<String>,

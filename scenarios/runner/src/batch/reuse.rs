@@ -69,7 +69,7 @@ struct ValueColumn {
 struct CachedPoint {
     labels: Vec<(String, String)>,
     keys: Fingerprint,
-    /// The metrics that are measured only because the scenario names them.
+    /// The optional metrics that this point measures only because its scenario names them.
     parts: OrderedSet<String>,
 }
 

@@ -350,7 +350,6 @@ impl FinishedRun {
     }
 }
 
-/// The names of the value columns of `runs.csv`, in order.
 pub(crate) fn value_columns(experiment: &Experiment) -> Vec<String> {
     let columns = experiment.columns.iter().flat_map(|column| column.rows());
     let own = columns.filter(|row| [reports::Role::Metric, reports::Role::Text].contains(&row.role));

@@ -213,7 +213,7 @@ fn non_defaults<T: Setting>(section: &T) -> Vec<(String, String)> {
     table.entries().iter().map(text).collect()
 }
 
-/// Formats a section's non-default keys with their values, in one line.
+/// Formats a section's non-default keys and their values as one line.
 pub(crate) fn settings_text<T: Setting>(section: &T) -> String {
     non_defaults(section).iter().map(|(key, value)| format!("{key} = {value}")).collect::<Vec<_>>().join(", ")
 }

@@ -30,7 +30,7 @@ const GUEST_GRACE: Duration = Duration::from_secs(2);
 /// The minimum time limit of the replay that finds a hung step's input. The replay also gets at least `REPLAY_TIME_FACTOR` step limits.
 const REPLAY_TIME_MIN: Duration = Duration::from_secs(60);
 const REPLAY_TIME_FACTOR: u32 = 6;
-/// A step counts as starved after this multiple of its limit in real time, but not before [`REAL_TIME_MAX`].
+/// The multiple of a step's time limit after which, in real time, the step counts as starved; but not before [`REAL_TIME_MAX`].
 const STARVATION_TIME_FACTOR: u32 = 60;
 const INPUT_BYTES_MAX: usize = 500;
 
@@ -214,7 +214,7 @@ fn run_seed(ready: &Arc<dyn Ready>, seed: u64, monitor: Monitor) -> (RunOutcome,
     (outcome, fingerprint)
 }
 
-/// Runs a trial on a supervised thread. If a step hangs, the listener is lost.
+/// Runs a trial on a supervised thread. If a step hangs, the listener is not returned.
 pub(crate) fn run_trial<L: Listener + Send + 'static>(
     ready: &Arc<dyn Ready>,
     trial: Trial,

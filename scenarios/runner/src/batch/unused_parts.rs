@@ -19,11 +19,11 @@ use crate::experiment::{Experiment, Point};
 use crate::plan::metrics::NO_EFFECT;
 use crate::scenario::{CpuOf, CpuSpec, Scenario};
 
-/// The maximum number of individual warnings. Further ones are only counted.
+/// The maximum number of warnings that are listed. Further warnings are only counted.
 const WARNINGS_MAX: usize = 50;
 const POINTS_NAMED_MAX: usize = 3;
 
-/// All warnings of an experiment with these runs: those that the file alone shows, then those of the runs.
+/// The warnings that the scenario file alone gives, followed by those about parts and axes that had no effect in the runs.
 pub(crate) fn no_effect_warnings(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<String> {
     let mut warnings = experiment.warnings().to_vec();
     let points = unused_at_points(experiment, runs);
@@ -47,7 +47,7 @@ pub(crate) fn no_effect_warnings(experiment: &Experiment, runs: &[FinishedRun]) 
     warnings
 }
 
-/// Drops the warnings that a count's pattern matched no output line, if it matched in another run. The count of 0 is then a result.
+/// Drops each warning that a counting metric's pattern matched no output line, if the pattern did match in another run.
 pub(super) fn drop_refuted_pattern_warnings(experiment: &Experiment, runs: &mut [FinishedRun]) {
     let columns = value_columns(experiment);
     for count in
@@ -130,7 +130,7 @@ fn part_warnings(
     versions.iter().filter(|version| !version.unused.is_empty()).map(warning).collect()
 }
 
-/// Whether a point has missed an event that others got. A point that needs no disk, or lacks a link, has missed nothing.
+/// Whether a point where `part` had no effect may have missed an event. False for links, and for resources that nodes never used.
 fn could_have_missed_event(part: Part, reasons: &OrderedSet<Reason>) -> bool {
     !matches!(part, Part::Link(_)) && !reasons.contains(&Reason::NotUsed)
 }

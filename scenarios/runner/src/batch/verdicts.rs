@@ -83,7 +83,6 @@ impl FinishedRun {
     }
 }
 
-/// Fills in the columns `not_judged` and `also_violated`.
 pub(super) fn fill_check_columns(experiment: &Experiment, runs: &mut [FinishedRun]) {
     let no_case = CheckList::of(experiment, NOT_EXERCISED);
     let not_judged_column = CheckList::of(experiment, NOT_JUDGED);
@@ -263,7 +262,7 @@ pub(crate) fn verdict_warnings(
     warnings
 }
 
-/// The failures that count only in strict mode, as one more check with its violations.
+/// A synthetic check whose violations are the failures that count only in strict mode.
 pub(super) struct StrictFailure {
     pub(crate) check: reports::Check,
     pub(super) violations: Vec<reports::Violation>,

@@ -11,7 +11,7 @@ use crate::plan::metrics::JUDGED_OPERATIONS;
 
 const COMMON_WHOLE_RUN_METRICS: [&str; 2] = [Leadership::SETTLED.name, JUDGED_OPERATIONS.name];
 
-/// Names the figures that include the warm-up, except those that are always 0 or empty, to which it has added nothing.
+/// A note that lists the figures which include the warm-up. Figures that are always 0 or empty are left out.
 pub(super) fn warm_up_note(experiment: &Experiment, runs: &[FinishedRun]) -> Option<About> {
     let columns = value_columns(experiment);
     let of_point = |point: &Point| match point.scenario.run.warmup.is_zero() {

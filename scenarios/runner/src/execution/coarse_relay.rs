@@ -23,7 +23,7 @@ struct NodeState {
     role: &'static str,
     last_step_at: Time,
     steps_at_instant: u64,
-    /// When messages that had waited beyond their steps last left the node. `reached` has a bit for each of their receivers.
+    /// When the node last released messages that were delayed beyond their step. `reached` has a bit for each of their receivers.
     last_release_at: Time,
     reached: u64,
 }

@@ -28,11 +28,11 @@ pub struct CommandSample {
     pub(crate) read_share: Option<f64>,
     /// A fingerprint of commands that only the user's own code understands.
     pub(crate) own: Option<u64>,
-    /// Whether nothing is known of the commands, so that they may equal those of any other protocol, in another language.
+    /// Whether the commands are opaque, so that they may equal those of any protocol in another language.
     is_unknown: bool,
     /// Whether the clients retry a write whose outcome is unknown. `None` if they make only one attempt, or send no writes.
     pub(crate) repeats_writes: Option<bool>,
-    /// Whether a history would show more writes if each attempt were an operation of its own.
+    /// Whether the history needs the client's logic: recording each attempt as an operation would show more writes.
     pub(crate) needs_client: bool,
 }
 

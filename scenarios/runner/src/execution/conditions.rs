@@ -12,7 +12,7 @@ use crate::plan::Plan;
 use crate::plan::checks::Origin;
 use crate::scenario::Rule;
 
-/// A condition that may flicker counts as true at the end of a run if it is true at some time in the last 1/N of the healing time.
+/// Divides `run.heal` to give the final window of a run, in which a condition that may flicker needs to be true only once.
 const FLICKER_WINDOW_DIVISOR: u64 = 10;
 
 /// The `always` and `eventually` conditions of one run, each tracked until it is decided.
@@ -219,8 +219,8 @@ impl<'a> Conditions<'a> {
         }
     }
 
-    /// Takes back the verdicts on conditions that the probe could not judge. A probe that knows the nodes only by their output
-    /// learns at the end whether it has understood them.
+    /// Discards the verdicts on conditions that the probe could not judge. A probe that sees only the nodes' output
+    /// does not know until the end of the run whether it could interpret that output.
     pub(super) fn drop_unjudged<P: Subject>(&mut self, plan: &Plan, probe: &Probes<P>, view: &dyn View<P>) {
         let is_judged = |rule: usize| match &plan.rules[rule] {
             Rule::Always(name, _) | Rule::Eventually(name, _) => probe.unjudged_reason(name, view).is_none(),

@@ -6,8 +6,8 @@ use super::run::Run;
 use crate::common::remarks::warn_of_omission;
 
 impl<P: Subject> Run<'_, P> {
-    /// Returns whether the time before healing ends early, and records when. That needs the warm-up over, the clients done and
-    /// `run.end_when` true. After the healing, it returns false.
+    /// Returns whether the phase before healing ends early, and records when. It does once the warm-up is over, the clients are done and
+    /// `run.end_when` is true. After the healing, this returns false.
     #[inline]
     pub(super) fn check_early_end(&mut self) -> bool {
         let Some(condition) = &self.prepared.plan.additions.end_when else { return false };

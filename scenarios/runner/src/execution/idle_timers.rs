@@ -12,7 +12,7 @@ const SLOW_RUN_STEPS_MIN: u64 = 1_000_000;
 const STEPS_PER_ACTIVITY: u64 = 200;
 /// The steps that one timer is assumed to cause for each node: a message, its answer, and a sync.
 const STEPS_PER_TIMER_AND_NODE: u64 = 3;
-/// One in N timers is sampled, because finding its name is slow. N is a prime, because timers fire in cycles.
+/// The number of fired timers per sampled one, as finding a timer's name is slow. It is a prime, because timers fire in cycles.
 const TIMERS_PER_SAMPLE: u64 = 251;
 /// Maximum number of distinct timer names. Protocols in other languages may put numbers into these names.
 const TIMER_KINDS_MAX: usize = 64;

@@ -16,7 +16,6 @@ pub(super) struct WorldCounters {
     pub(super) traffic: Traffic,
     pub(super) tally: Tally,
     pub(super) meter: Option<Meter>,
-    /// The length of the world's fault trace.
     pub(super) fault_count: usize,
 }
 

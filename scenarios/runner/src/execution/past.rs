@@ -61,7 +61,7 @@ pub struct Built<P: Subject> {
     pub world: World<P>,
     /// The world's observer, which has seen the recorded events.
     pub observer: Observer<P>,
-    /// The recorded commands.
+    /// The commands that clients sent in the recorded past.
     pub commands: Earlier,
     /// The recorded time at which each node that is down restarts.
     pub restarts: BTreeMap<NodeId, Time>,

@@ -93,7 +93,7 @@ impl PolicyMeters {
         P::end_policies(view, &mut end_hooks(keys, view.now(), findings));
     }
 
-    /// Overwrites the replaced metrics with the policies' values, in the findings of a probe that has ended.
+    /// Overwrites the replaced metrics with the policies' values. The probe must have ended.
     pub(super) fn replace_metrics(&self, findings: &mut Findings) {
         let Some(ReplacementMetrics { names, findings: own }) = self.replacement.clone() else { return };
         names.iter().for_each(|name| remove_metric(findings, name));

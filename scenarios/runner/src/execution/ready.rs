@@ -38,7 +38,7 @@ pub trait Ready: Send + Sync {
     fn for_real_engine(&self) -> Option<(&dyn std::any::Any, &dyn std::any::Any)> {
         None
     }
-    /// The key and reason by which a workload can only be simulated, if any: [`Subject::unreal`] after its files have been read.
+    /// The setting that keeps a workload off the real engine, and why: [`Subject::unreal`] after the workload's files have been read.
     fn unreal(&self) -> Option<(&'static str, String)> {
         None
     }
@@ -56,11 +56,11 @@ pub trait Ready: Send + Sync {
     fn is_safety_check(&self, rule: &Rule) -> bool {
         matches!(rule, Rule::Promise(_))
     }
-    /// Applies the keys that a [`Scenario`](crate::scenario::Scenario) does not have. Call it once, before any run.
+    /// Applies the scenario file's settings that a [`Scenario`](crate::scenario::Scenario) has no fields for. Call it once, before any run.
     fn amend(&mut self, additions: &Additions) {
         let _ = additions;
     }
-    /// The keys that [`amend`](Self::amend) has applied.
+    /// The additional settings that [`amend`](Self::amend) has applied.
     fn additions(&self) -> Additions {
         Additions::default()
     }
@@ -85,7 +85,7 @@ pub trait Ready: Send + Sync {
     }
     /// The protocol's effective parameters, including those left at their defaults.
     fn parameters(&self) -> &str;
-    /// The keys that the protocol does not use with these parameters, nor with those of any class.
+    /// The settings that the protocol ignores, both with the scenario's parameters and with those of every node class.
     fn unused_keys(&self) -> Vec<UnusedKey> {
         Vec::new()
     }

@@ -40,7 +40,7 @@ pub struct Run<'a, P: Subject> {
     pub(crate) trial: Option<&'a Trial>,
     /// Whether a trial has stopped early at a violation.
     pub(super) is_cut_short: bool,
-    /// The number of events, faults and client actions so far.
+    /// The number of events, faults and client actions processed so far.
     pub(crate) events: u64,
     /// When `run.end_when` has ended the time before healing.
     pub(super) early_end: Option<Time>,
@@ -50,11 +50,11 @@ pub struct Run<'a, P: Subject> {
     pub(crate) failure: Option<RunFailure>,
 }
 
-/// The number of events between two checks of the limits on a run's memory.
+/// The number of events between two checks of a run's memory limits.
 const LIMIT_CHECK_INTERVAL: u64 = 1 << 16;
-/// The number of events in the first part of a run. An experiment repeats that part of one run, to check that it is deterministic.
+/// The number of events in a run's first part, which an experiment repeats for one run as a determinism check.
 const REPEAT_CHECK_EVENTS: u64 = 1 << 14;
-/// The digest of a run's first part includes node states up to N bytes. Further nodes run the same code, and their events count.
+/// The determinism check hashes no further node states after this number of bytes. The other nodes' events are still hashed.
 const REPEAT_CHECK_STATE_BYTES: u64 = 16 << 20;
 /// Maximum number of pending events, in addition to [`PENDING_EVENTS_PER_NODE`] for each node.
 const PENDING_EVENTS_MAX: usize = 20_000_000;

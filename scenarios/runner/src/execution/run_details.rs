@@ -14,12 +14,10 @@ pub(crate) struct RunDetails {
     pub(crate) output: RunOutput,
     /// The kind of disk loss of each scripted crash that has struck within a step.
     pub(crate) crashes_in_steps: Vec<DiskLoss>,
-    /// Whether any `[[message]]` rule has matched a message.
     pub(crate) has_changed_message: bool,
     pub(crate) has_used_disk: bool,
     /// When `run.end_when` has ended the time before healing.
     pub(crate) early_end: Option<Time>,
-    /// The nodes that stay down after the healing.
     pub(crate) left_down: Vec<u32>,
 }
 

@@ -36,7 +36,7 @@ use crate::plan::checks::BOUNDED_STATE;
 
 const SAMPLES_PER_QUARTER: usize = 16;
 const SAMPLE_COUNT: usize = 3 * SAMPLES_PER_QUARTER;
-/// A rise counts if it exceeds 1/N of the size and `TOLERANCE_BYTES`, as encoded counters and times get longer, and short lists fill.
+/// Divides a size to give the growth that is tolerated, at least `TOLERANCE_BYTES`. Encoded counters get longer, and short lists fill.
 const GROWTH_TOLERANCE_DIVISOR: u64 = 20;
 const TOLERANCE_BYTES: u64 = 64;
 
@@ -232,7 +232,7 @@ impl SizeSeries {
         self.last.median.saturating_sub(self.first.median)
     }
 
-    /// A node's trend, weakened by one level if the total of all nodes lacks most of its rise, as roles and data move between nodes.
+    /// A node's trend, lowered by one level if the cluster's total rose by less than half as much: data may only have moved to the node.
     fn trend_given_total(&self, total: &Self) -> Trend {
         let may_have_moved = 2 * total.median_rise() < self.median_rise();
         match self.trend() {

@@ -25,7 +25,6 @@ pub struct Trial {
     pub(crate) script: Script,
     /// Fault generators in addition to the scenario's.
     pub(crate) faults: Vec<Generator>,
-    /// Whether fault generators are used. If false, the run has no generated faults at all.
     pub(crate) uses_fault_generators: bool,
     pub(crate) duration: Duration,
     pub(crate) heal: Duration,
@@ -66,9 +65,8 @@ pub struct Examined {
     pub outcome: RunOutcome,
     pub(crate) events: u64,
     pub(crate) is_cut_short: bool,
-    /// The result of each branch that has run.
     pub(crate) branches: Vec<BranchEnd>,
-    /// The digest of each unchanged copy.
+    /// The digest of each unchanged clone.
     pub(crate) copies: Vec<u64>,
     pub(crate) details: RunDetails,
 }
@@ -111,7 +109,7 @@ pub enum Happening<'a> {
     Decoded(Life, u64),
     /// The message that has just left is lost by chance. If it has waited for an uplink, [`Decoded`](Self::Decoded) has identified it.
     Lost,
-    /// A command must wait. The node means nothing.
+    /// A command is queued. The event's node has no meaning.
     Queued(CommandId),
     /// The node takes a command. The function returns it as JSON.
     Command(CommandId, &'a dyn Fn() -> serde_json::Value),
@@ -135,7 +133,7 @@ pub(crate) mod input_kind {
 
 /// An effect of a step, with the protocol's own values as their `Debug` text. `Display` puts it into words.
 ///
-/// The marks of a saved trace are hashes of those words, so other words need another format of traces.
+/// Saved traces contain hashes of the `Display` text, so changing that text requires a new trace format.
 #[derive(Clone, Debug, Eq, PartialEq)]
 #[non_exhaustive]
 pub enum StepEffect {
@@ -348,7 +346,6 @@ struct NodeAfterStep<'a, P: Subject> {
     identity: NodeId,
     state: &'a P,
     effects: &'a VecDeque<EffectOf<P>>,
-    /// Whether writes of earlier steps are not synced yet.
     has_unsynced: bool,
 }
 

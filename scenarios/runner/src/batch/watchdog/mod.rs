@@ -28,7 +28,7 @@ pub fn exempt_step() {
     MONITOR.with_borrow(|monitor| monitor.iter().for_each(|monitor| monitor.rest()));
 }
 
-/// The threads that time a step. No step waits for them.
+/// The threads that time steps. No step waits for a watchdog thread.
 fn watchdog_threads() -> MutexGuard<'static, OrderedSet<Thread>> {
     static WATCHDOG_THREADS: Mutex<OrderedSet<Thread>> = Mutex::new(OrderedSet::new());
     WATCHDOG_THREADS.lock().unwrap_or_else(PoisonError::into_inner)
@@ -128,7 +128,6 @@ impl Drop for StepTime {
 /// Measures the share of a core that a thread of this process gets, by spinning and detecting preemptions. Used if `/proc` is no help.
 fn measure_core_share() -> f64 {
     const SPIN_TIME: Duration = Duration::from_millis(50);
-    /// The longest gap between two clock readings that does not count as a preemption.
     const UNPREEMPTED_GAP_MAX: Duration = Duration::from_micros(200);
     let began = Instant::now();
     let mut elapsed = Duration::ZERO;

@@ -18,9 +18,9 @@ use crate::experiment::copy::{FOLDER as COPIES, modules_of_older_folder};
 use crate::experiment::result_folders::is_result_folder;
 use crate::registry::guests;
 
-/// The name of the file that lists a result folder's data files.
+/// The file that lists a result folder's data files.
 pub(super) const MANIFEST_FILE_NAME: &str = "data-files.json";
-/// The size of the largest data file that results copy. Of a larger one, they keep only the hash.
+/// The maximum size of a data file that is copied into a result folder. For a larger file, only the hash is stored.
 const COPY_BYTES_MAX: u64 = 256 << 20;
 /// The number of hexadecimal digits that tell apart the folders of copies.
 pub(super) const COPY_DIR_DIGITS: usize = 16;
@@ -41,7 +41,6 @@ pub struct DataFile {
     pub copy: Option<PathBuf>,
     pub(super) bytes: u64,
     hash: String,
-    /// The name under which the code has imported the file, if it is a module.
     #[serde(default)]
     module: Option<String>,
 }

@@ -11,10 +11,9 @@ use crate::batch::supervise;
 use crate::common::monitor::FirstPart;
 use crate::execution::ready::Ready;
 
-/// The number of seeds that are compared for each place in the code.
 const SEEDS_PER_CALL_SITE_MAX: usize = 1000;
 
-/// The hashes of seeds, by the warning that names their place.
+/// The hashes of random generators' seeds for each call site. The key is the warning that names the call site.
 type SeedsByCallSite = OrderedMap<String, OrderedSet<u64>>;
 
 static NOTED_SEEDS: Mutex<SeedsByCallSite> = Mutex::new(OrderedMap::new());
@@ -36,8 +35,8 @@ pub(super) fn warnings_after_run(ready: &Arc<dyn Ready>, seed: u64) -> Vec<Strin
     compare_with_next_seed(ready, seed, FirstPart::Ignored)
 }
 
-/// The warnings about fixed seeds after an audit has executed the first part of a run. This serves points with policies, which may save
-/// files, so that no other run may follow the whole one.
+/// The warnings about fixed seeds, found by repeating only the first part of an audited run. Policies may save files, so at a point
+/// with policies no other run may follow the full one.
 pub(super) fn warnings_after_audit(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
     compare_with_next_seed(ready, seed, FirstPart::Alone)
 }

@@ -75,7 +75,7 @@ pub(crate) enum WorkOrder {
     Run {
         point: usize,
         seed: u64,
-        /// All seeds of the experiment. They decide how many values a run keeps, and may grow.
+        /// The experiment's current seed range, which may grow. Its size limits how many values a run keeps.
         seeds: Range<u64>,
         /// The divergence that a determinism audit of the run has found, if any.
         difference: Option<String>,
@@ -112,7 +112,7 @@ pub(crate) struct AuditFindings {
 
 #[derive(Deserialize, Serialize)]
 struct WorkerAnswer<T> {
-    /// Whether the worker is unusable, as after a hung step. This field comes first, so that it can be decoded without knowing `T`.
+    /// Whether the worker must be replaced, as after a hung step. This field is first, so that it can be decoded without knowing `T`.
     is_worker_unusable: bool,
     result: Result<T, String>,
     warnings: Vec<String>,
@@ -155,7 +155,6 @@ impl WorkerPool {
         Path::new(&self.experiment.folder)
     }
 
-    /// Executes an order on an idle worker, or on a new one.
     pub(crate) fn execute<T: DeserializeOwned>(&self, order: &WorkOrder) -> Result<T, WorkerError> {
         let mut worker = self.acquire_worker().map_err(WorkerError::NotStarted)?;
         let answer = worker.ask(&order.encode());
@@ -180,7 +179,6 @@ impl WorkerPool {
         store.as_mut().map(|store| std::mem::take(&mut store.warnings)).unwrap_or_default()
     }
 
-    /// Executes the same order in two different processes, one after the other.
     pub(crate) fn execute_twice<T: DeserializeOwned>(
         &self,
         order: &WorkOrder,

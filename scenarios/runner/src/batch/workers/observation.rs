@@ -21,7 +21,7 @@ static PENDING_OBSERVATIONS: Mutex<Vec<Observation>> = Mutex::new(Vec::new());
 /// The first side effect of the present run.
 static SIDE_EFFECT: Mutex<Option<SideEffect>> = Mutex::new(None);
 
-/// The ways in which code can depend on its machine.
+/// The kind of query that a guest's code makes of the file system or the environment.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum QueryKind {

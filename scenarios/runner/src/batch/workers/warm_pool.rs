@@ -8,10 +8,10 @@ use super::process::WorkerProcess;
 use crate::experiment::result_folders;
 use crate::registry::guests;
 
-/// The processes that earlier experiments have left. `None` if each worker ends with its experiment.
+/// The idle worker processes of earlier experiments. `None` if each worker ends with its experiment.
 static SPARE_WORKERS: Mutex<Option<Vec<WorkerProcess>>> = Mutex::new(None);
 
-/// Prepares this process for one of many commands. It forgets what earlier ones have read and warned of, and reuses their workers.
+/// Begins a command in a long-lived process: forgets the files and warnings of earlier commands, but reuses their workers.
 pub fn begin_warm_command() {
     lock(&SPARE_WORKERS).get_or_insert_default();
     reset_process_state();

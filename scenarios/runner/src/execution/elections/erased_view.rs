@@ -16,7 +16,6 @@ pub(super) type QuorumViewRef<'v> = &'v dyn QuorumView;
 /// A type-erased view with a quorum test, which is the only query that needs the state of a node.
 pub(super) trait QuorumView: View<ErasedProtocol> {
     fn has_quorums(&self) -> bool;
-    /// Whether `leader` accepts these nodes as a quorum.
     fn is_quorum(&self, leader: NodeId, nodes: &[NodeId]) -> bool;
 }
 

@@ -136,7 +136,7 @@ impl<P: Subject> ElectionProbe<P> {
         self.metric_set.conditions.iter().any(|condition| condition.name == name)
     }
 
-    /// How often an election condition could have failed. `one-leader` and `majority-led` fail without a leader, so a run is one case.
+    /// How often an election condition could have failed: once per run for `one-leader` and `majority-led`, else once per election won.
     pub(super) fn case_count(&self, condition: &str) -> u64 {
         match condition {
             ONE_LEADER | MAJORITY_LED => 1,

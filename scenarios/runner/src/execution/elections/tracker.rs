@@ -82,7 +82,7 @@ pub(super) struct ElectionTracker {
     has_lost_degraded_leader: bool,
     has_won_without_majority: bool,
     links_changed_at: Option<Time>,
-    /// The verdict on `one-leader`, until the leadership is next updated.
+    /// The cached verdict on `one-leader`, which is valid until the leadership is next updated.
     cached_one_leader: Option<bool>,
     /// The election metrics so far. They are kept apart until the end, because the protocol may have metrics of the same names.
     measured: Findings,

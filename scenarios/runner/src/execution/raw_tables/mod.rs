@@ -17,7 +17,7 @@ impl<T> Clone for NoneOnClone<T> {
     }
 }
 
-/// The tables that the protocol writes itself.
+/// The raw tables that the protocol writes itself.
 pub(super) struct ProtocolTables<P: Subject> {
     writer: Box<dyn RawWriter<P>>,
     folder: RawFolder,

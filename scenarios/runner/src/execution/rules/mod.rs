@@ -115,7 +115,7 @@ impl<P: Subject> RuleCheckers<P> {
         }
     }
 
-    /// Checks the step rules and the term after a simulated node has taken a step with these effects.
+    /// Checks the step rules and the term after a simulated node's step with these effects.
     #[inline(never)]
     pub(super) fn end_step(
         &mut self,
@@ -135,7 +135,6 @@ impl<P: Subject> RuleCheckers<P> {
         }
     }
 
-    /// Checks a node's lease after it has taken a step, on either engine.
     #[inline(never)]
     pub(super) fn check_lease(&mut self, node: NodeId, view: &dyn View<P>, findings: &mut Findings) {
         if let Some(lease_end) = self.lease_end {

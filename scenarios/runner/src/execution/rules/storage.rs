@@ -9,7 +9,6 @@ use seedbed_reports::__private::listed;
 
 use crate::common::run_context::note_position;
 
-/// The check's access to the nodes' disks and quorums.
 #[derive(Clone, Copy)]
 pub(super) struct ClusterView<'a> {
     pub(super) disks: &'a dyn Fn(NodeId) -> Option<LogWrites>,
@@ -32,7 +31,7 @@ pub(super) struct StorageChecker {
 struct UnsyncedEntry {
     position: u64,
     value: u64,
-    /// The entry is durable once this number of the node's writes are.
+    /// The number of the node's writes that must be synced for this entry to be durable.
     writes: u64,
 }
 
@@ -52,7 +51,7 @@ struct Commit {
 }
 
 impl LogSlot {
-    /// Describes the too few disks that have a committed entry. `None` if they form a quorum, or the quorum test has no answer.
+    /// Describes how the disks that store a committed entry fall short of a quorum. `None` if they do not, or if that is unknown.
     fn quorum_shortfall(
         &self,
         Commit { value, voters, committer }: Commit,
@@ -138,7 +137,7 @@ impl StorageChecker {
         });
     }
 
-    /// Counts a stopped node's unsynced entries as stored, beside the old ones. A crash may keep either, and no alarm may be false.
+    /// Counts a stopped node's unsynced entries as stored, beside those they overwrite. A crash may keep either version.
     pub(super) fn on_down(&mut self, node: NodeId) {
         for UnsyncedEntry { position, value, .. } in self.unsynced.remove(&node).unwrap_or_default() {
             self.add_possible_copy(node, position, value);

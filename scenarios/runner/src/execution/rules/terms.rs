@@ -10,7 +10,6 @@ use seedbed_contract::{Findings, NodeId, Time};
 
 #[derive(Clone, Default)]
 pub(super) struct TermChecker {
-    /// The highest term in which a message has left each node.
     highest_sent_term: BTreeMap<NodeId, u64>,
     incarnations: BTreeMap<NodeId, Incarnation>,
     pub(super) case_count: u64,
@@ -21,7 +20,6 @@ struct Incarnation {
     term: u64,
     /// The number of messages that the node's steps have asked to send since it started.
     messages_issued: u64,
-    /// The number of issued messages that have left the node.
     messages_sent: u64,
     unsent_terms: VecDeque<TermWithUnsentMessages>,
 }

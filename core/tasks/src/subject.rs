@@ -157,7 +157,7 @@ impl Subject for Cluster {
                 ("tasks open", hub.open().to_string()),
                 ("tasks validated", hub.ended().validated.to_string()),
                 ("tasks failed", hub.ended().failed.to_string()),
-                ("decisions", hub.rules().decisions().to_string()),
+                ("decisions", hub.rules().decisions_version().to_string()),
             ];
             return log.into_iter().chain(facts).chain(hub.operator_warnings()).collect();
         }

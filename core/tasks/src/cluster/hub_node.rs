@@ -526,7 +526,7 @@ impl HubNode {
             // No revocation has reached it since it was given up. In earlier versions, it registers again only when it is idle.
             let copies: Vec<CopyId> = running
                 .into_iter()
-                .filter(|copy| hub.is_useless(*copy) && !self.may_be_of_successor(*copy, cx))
+                .filter(|copy| hub.is_copy_useless(*copy) && !self.may_be_of_successor(*copy, cx))
                 .collect();
             if !copies.is_empty() {
                 cx.send_now(node(worker), Message::Revoke { copies });

@@ -54,7 +54,7 @@ impl HubNode {
         }
         self.upgraded_to = version;
         let rules = self.config.rules.for_protocol(version);
-        if self.hub().rules().decisions() < rules.decisions() {
+        if self.hub().rules().decisions_version() < rules.decisions_version() {
             let change = Arc::new(Change::Events(vec![rules.event()]));
             self.with_log(|log, cx| log.change(change, cx), cx);
         }

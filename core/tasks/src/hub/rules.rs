@@ -86,7 +86,7 @@ settings! {
         /// worker may get the task again.
         pub seat_after_lease: bool = false;
     }
-    later_keys = LaterKeys;
+    later_keys = ExtraParameters;
 }
 
 choice! {
@@ -101,7 +101,7 @@ choice! {
 
 settings! {
     /// The keys that the frozen [`Parameters`] cannot take as fields.
-    struct LaterKeys {
+    struct ExtraParameters {
         /// Which of equally good workers gets a task (`shortest-queue`, `least-loaded`, `power-of-d`). Default: `random`.
         ties: Option<Ties> = None;
     }
@@ -110,7 +110,7 @@ settings! {
 /// The flag in `candidates`, far above its maximum, that encodes `ties = "lowest"`.
 const LOWEST_TIE_FLAG: u32 = 1 << 31;
 
-impl LaterKeys {
+impl ExtraParameters {
     fn join(self, mut parameters: Parameters) -> Parameters {
         if self.ties == Some(Ties::Lowest) {
             parameters.candidates |= LOWEST_TIE_FLAG;
@@ -267,7 +267,7 @@ impl Rules {
         Self { decisions, ..self.clone() }
     }
 
-    pub(crate) const fn decisions(&self) -> u32 {
+    pub(crate) const fn decisions_version(&self) -> u32 {
         self.decisions
     }
 
@@ -346,12 +346,12 @@ impl Rules {
     }
 
     /// Whether the data of a planned task are on their way before it starts.
-    pub(super) const fn prefetches(&self) -> bool {
+    pub(super) const fn prefetches_data(&self) -> bool {
         self.decisions >= 2
     }
 
     /// Whether a task whose workers have been lost is tried again, even without `retries`.
-    pub(super) const fn retries_lost(&self) -> bool {
+    pub(super) const fn retries_lost_tasks(&self) -> bool {
         self.decisions >= 3
     }
 
@@ -375,7 +375,7 @@ impl Rules {
     }
 
     /// Whether a task that has lost copies, and has no worker left, is retried at once. That would hide DistriCloud's flaw.
-    pub(super) const fn retries_stranded(&self) -> bool {
+    pub(super) const fn retries_stranded_at_once(&self) -> bool {
         self.decisions >= 5 && !self.hub.forgets_lost_copies
     }
 

@@ -25,7 +25,7 @@ struct BatchDecision {
 /// The size of the policy's input, for the message of a failed call.
 #[derive(Debug)]
 #[expect(dead_code, reason = "only messages read the fields")]
-struct Summary {
+struct BatchInputSize {
     tasks: usize,
     workers: usize,
 }
@@ -40,7 +40,7 @@ impl Transition<'_> {
         let mut has_changed =
             self.needs_queue_pass || !self.unassigned.is_empty() || !self.available_workers.is_empty();
         self.start_worker_queue_heads();
-        while has_changed && self.state.queue.busy_lanes().next().is_some() {
+        while has_changed && self.state.queue.nonempty_lanes().next().is_some() {
             self.unassigned.clear();
             let decisions = self.call_batch_policy();
             for decided in &decisions {
@@ -71,7 +71,7 @@ impl Transition<'_> {
             return Vec::new();
         };
         let mut batch = Batch::of(BatchView::new(self.state, self.rules, &self.refused_pairs));
-        let input = Summary { tasks: batch.task_count(), workers: batch.worker_count() };
+        let input = BatchInputSize { tasks: batch.task_count(), workers: batch.worker_count() };
         let call = Call::new("schedule", self.state.now, &input);
         instance.call(call, &mut self.dice, |policy, cx| policy.schedule(&mut batch, cx));
 
@@ -161,7 +161,7 @@ struct BatchView<'a> {
 
 impl<'a> BatchView<'a> {
     fn new(state: &'a State, rules: &'a Rules, refused_pairs: &'a OrderedSet<(TaskId, Identity)>) -> Self {
-        let lanes = state.queue.busy_lanes().flat_map(|(_, lane)| lane.queue.iter().copied());
+        let lanes = state.queue.nonempty_lanes().flat_map(|(_, lane)| lane.queue.iter().copied());
         let mut queue: Vec<(Key, TaskId)> = lanes.collect();
         queue.sort_unstable();
         let tasks = queue.into_iter().map(|(_, id)| id).collect();

@@ -19,7 +19,7 @@ impl Transition<'_> {
     }
 
     /// The worker that the policy chooses. Returns `None` if there is no candidate, or the task must wait.
-    pub(in crate::hub) fn custom_choice(
+    pub(in crate::hub) fn custom_worker_choice(
         &mut self,
         id: TaskId,
         candidates: &mut [Candidate],

@@ -74,7 +74,12 @@ impl Transition<'_> {
         })
     }
 
-    pub(in crate::hub) fn custom_draw(&mut self, id: TaskId, who: Identity, day: u64) -> Option<Draw> {
+    pub(in crate::hub) fn custom_assignment_kind(
+        &mut self,
+        id: TaskId,
+        who: Identity,
+        day: u64,
+    ) -> Option<Draw> {
         let (task, votes) = self.task_and_votes(id)?;
         // The policy is asked only if the worker may become a voter, and the worker becomes one only if the policy agrees.
         let mut seated = self.state.tasks.get(&id)?.votes.clone();
@@ -99,7 +104,7 @@ impl Transition<'_> {
     }
 
     /// Judges the workers that have answered, like [`Policy::settle`].
-    pub(in crate::hub) fn custom_settle(
+    pub(in crate::hub) fn custom_judge_voters(
         &mut self,
         id: TaskId,
         accepted: AcceptedAnswer,
@@ -163,13 +168,13 @@ impl Transition<'_> {
     }
 
     /// Offers work to idle workers again, once the hub knows its first answer. The policy may have insisted on a spot-check for them.
-    pub(in crate::hub) fn offer_first_spot_checks(&mut self) {
+    pub(in crate::hub) fn offer_work_to_idle_workers(&mut self) {
         if self.custom.as_ref().is_some_and(|custom| custom.trust.is_some()) {
             let idle = self.state.workers.by_most_free_cores().filter(|(who, worker)| {
                 let lanes = self
                     .state
                     .queue
-                    .busy_lanes()
+                    .nonempty_lanes()
                     .filter(|(_, lane)| worker.has_capacity_for(&lane.shape.needs));
                 lanes.flat_map(|(_, lane)| lane.queue.iter()).any(|(_, id)| !self.state.is_voter(*who, *id))
             });

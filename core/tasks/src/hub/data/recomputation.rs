@@ -38,7 +38,7 @@ fn paired_with(pairs: &OrderedSet<(TaskId, TaskId)>, first: TaskId) -> impl Iter
 
 impl State {
     /// The tasks that wrote the lost data that a task needs. `None` stands for an input, which cannot be recomputed.
-    fn lost_writers(&self, id: TaskId, are_only_files_certain: bool) -> OrderedSet<Option<TaskId>> {
+    fn writers_of_lost_data(&self, id: TaskId, are_only_files_certain: bool) -> OrderedSet<Option<TaskId>> {
         let Some(job) = self.catalogue.job_of(id) else { return OrderedSet::new() };
         let pieces = self.pieces_of(id, Some(job));
         let certain =
@@ -101,14 +101,14 @@ impl Transition<'_> {
     }
 
     fn recover_lost_data(&mut self, id: TaskId, are_only_files_certain: bool) -> bool {
-        let mut lost = self.state.lost_writers(id, are_only_files_certain);
+        let mut lost = self.state.writers_of_lost_data(id, are_only_files_certain);
         if lost.is_empty() && !self.state.awaits_recomputation(id) {
             return false;
         }
         if self.state.tasks[&id].stage.is_ready() {
             self.suspend_for_data(id);
             // The task may go to another worker next, which has none of its data.
-            lost = self.state.lost_writers(id, false);
+            lost = self.state.writers_of_lost_data(id, false);
         }
         // A chain of lost tasks may be too long for recursion. So all recomputations exist before the first one is queued.
         let (mut unexamined, mut created, mut hopeless) = (vec![(id, lost)], Vec::new(), Vec::new());
@@ -124,7 +124,7 @@ impl Transition<'_> {
                 if !losses.recomputations.contains_key(&writer) {
                     let recomputation = self.create_recomputation(writer);
                     created.push(recomputation);
-                    unexamined.push((recomputation, self.state.lost_writers(recomputation, false)));
+                    unexamined.push((recomputation, self.state.writers_of_lost_data(recomputation, false)));
                 }
             }
         }
@@ -186,23 +186,23 @@ impl Transition<'_> {
         for reader in paired_with(&self.state.catalogue.losses.readers, writer).collect::<Vec<_>>() {
             self.state.catalogue.losses.readers.remove(&(writer, reader));
             self.state.catalogue.losses.awaited.remove(&(reader, writer));
-            self.resume_if_supplied(reader);
+            self.resume_if_data_is_back(reader);
         }
     }
 
     /// Resumes the tasks whose lost data have returned, and cancels the recomputations that are no longer needed.
-    pub(in crate::hub) fn resume_supplied_tasks(&mut self) {
+    pub(in crate::hub) fn resume_tasks_with_data(&mut self) {
         let readers: OrderedSet<TaskId> =
             self.state.catalogue.losses.awaited.iter().map(|(reader, _)| *reader).collect();
         for reader in readers {
-            let still_lost = self.state.lost_writers(reader, false);
+            let still_lost = self.state.writers_of_lost_data(reader, false);
             let needless = self.stop_awaiting(reader, |writer| !still_lost.contains(&Some(writer)));
             self.run_cascade((!needless.is_empty()).then_some(Cascade::GiveUp(needless)));
-            self.resume_if_supplied(reader);
+            self.resume_if_data_is_back(reader);
         }
     }
 
-    fn resume_if_supplied(&mut self, id: TaskId) {
+    fn resume_if_data_is_back(&mut self, id: TaskId) {
         if self.state.tasks.get(&id).is_some_and(|task| task.stage == TaskStage::Resting)
             && !self.state.awaits_recomputation(id)
         {

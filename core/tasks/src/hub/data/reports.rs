@@ -58,7 +58,7 @@ impl Transition<'_> {
         match report {
             DataReport::Received { job, file } => {
                 self.state.catalogue.add_receiver(job, file, who);
-                self.resume_supplied_tasks();
+                self.resume_tasks_with_data();
             }
             DataReport::Uploaded(copy, at) => self.on_upload_done(copy, at),
             DataReport::Starved(copy) => self.on_missing_data(copy),

@@ -89,7 +89,7 @@ impl Transition<'_> {
             while let Some((id, from)) = self.task_to_steal(who) {
                 self.unbind_from_worker(id, from);
                 self.update_queue_entry(id);
-                if !self.place_upload(id, Some(&OrderedSet::from_iter([who]))) {
+                if !self.place_for_upload(id, Some(&OrderedSet::from_iter([who]))) {
                     break;
                 }
             }
@@ -101,7 +101,7 @@ impl Transition<'_> {
         let worker = self.state.workers.worker(to)?;
         let free_cores = u64::from(worker.capacity.core_slots()).saturating_sub(worker.taken_cores());
         let is_awaited =
-            || self.state.queue.busy_lanes().any(|(_, lane)| worker.could_take(&lane.shape.needs));
+            || self.state.queue.nonempty_lanes().any(|(_, lane)| worker.could_take(&lane.shape.needs));
         if free_cores == 0 || is_awaited() {
             return None;
         }

@@ -78,7 +78,8 @@ impl Transition<'_> {
         if self.has_strict_order() {
             self.hold_workers_with_bound_tasks();
         }
-        let heads = self.state.queue.busy_lanes().filter_map(|(id, lane)| Some((*lane.queue.first()?, id)));
+        let heads =
+            self.state.queue.nonempty_lanes().filter_map(|(id, lane)| Some((*lane.queue.first()?, id)));
         let mut heads: OrderedSet<((Key, TaskId), LaneId)> = heads.collect();
         let mut misses: OrderedMap<LaneId, u32> = OrderedMap::new();
         let mut waiting = 0;
@@ -112,7 +113,7 @@ impl Transition<'_> {
         if waiting >= PASSED_OVER_MAX && !heads.is_empty() {
             self.count_override(Override::CutShort, 1);
         }
-        for id in self.state.queue.busy_lanes().map(|(id, _)| id).collect::<Vec<_>>() {
+        for id in self.state.queue.nonempty_lanes().map(|(id, _)| id).collect::<Vec<_>>() {
             self.state.queue.set_blocked(id, false);
         }
     }
@@ -160,7 +161,13 @@ impl Transition<'_> {
     }
 
     /// Whether a task may start on this worker despite the holds and the reservation of earlier tasks.
-    pub(in crate::hub) fn is_unheld(&self, id: TaskId, task: &Task, who: Identity, worker: &Worker) -> bool {
+    pub(in crate::hub) fn holds_allow_start(
+        &self,
+        id: TaskId,
+        task: &Task,
+        who: Identity,
+        worker: &Worker,
+    ) -> bool {
         !self.holds.contains(who)
             && self.holds.reservation.as_ref().is_none_or(|reservation| {
                 let end = self.expected_end(id, task, who, worker);

@@ -56,7 +56,7 @@ pub(super) enum CoreClaim {
 }
 
 impl CoreClaim {
-    pub(super) fn applied_to(self, needs: &Needs) -> Needs {
+    pub(super) fn claimed_needs(self, needs: &Needs) -> Needs {
         match self {
             Self::Needed => needs.clone(),
             Self::None => Needs { cores: 0, ram: Bytes(0), ..needs.clone() },
@@ -183,12 +183,15 @@ impl Transition<'_> {
             if placed {
                 cursor.skips = 0;
             } else {
-                self.skip_tried(lane, available_workers, cursor);
+                self.skip_tried_tasks(lane, available_workers, cursor);
             }
         }
         // These sub-queues fit a free worker, but only new tasks can use it.
-        let open =
-            self.state.queue.busy_lanes().filter(|(_, lane)| self.any_worker_fits(available_workers, lane));
+        let open = self
+            .state
+            .queue
+            .nonempty_lanes()
+            .filter(|(_, lane)| self.any_worker_fits(available_workers, lane));
         for id in open.map(|(id, _)| id).collect::<Vec<_>>() {
             self.state.queue.set_blocked(id, false);
             let given_up_at = cursors.get(&id).filter(|cursor| cursor.has_given_up()).and_then(|it| it.after);
@@ -226,7 +229,7 @@ impl Transition<'_> {
         if self.rules.hub.binding == Binding::Late && !available_workers.iter().any(idle) {
             return None;
         }
-        let nexts = self.state.queue.busy_lanes().filter_map(|(id, lane)| {
+        let nexts = self.state.queue.nonempty_lanes().filter_map(|(id, lane)| {
             let next = match cursors.get(&id) {
                 Some(cursor) if cursor.has_given_up() => None,
                 Some(QueueCursor { after: Some(after), .. }) => lane.queue.after(*after).next(),
@@ -239,7 +242,12 @@ impl Transition<'_> {
 
     /// Moves the cursor past tasks that all fitting workers among these have had, which is cheaper than asking the node policy. Before
     /// version 6 of the decisions, it skips nothing under policies that draw random numbers.
-    fn skip_tried(&self, id: LaneId, available_workers: &OrderedSet<Identity>, cursor: &mut QueueCursor) {
+    fn skip_tried_tasks(
+        &self,
+        id: LaneId,
+        available_workers: &OrderedSet<Identity>,
+        cursor: &mut QueueCursor,
+    ) {
         let is_early = !self.rules.considers_all_workers();
         let is_drawn = is_early && matches!(self.node_policy, NodePolicy::Random | NodePolicy::PowerOfD);
         let Some(lane) = self.state.queue.lane(id).filter(|_| !is_drawn) else { return };
@@ -282,11 +290,11 @@ impl Transition<'_> {
 
     /// Assigns a task to workers until it needs no more or none is left. `among` restricts the choice. Returns true if any worker got it.
     pub(super) fn place_task(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
-        if self.binds_early(id) { self.place_upload(id, None) } else { self.place_by_binding(id, among) }
+        if self.binds_early(id) { self.place_for_upload(id, None) } else { self.place_by_binding(id, among) }
     }
 
     /// Places a task with push binding although the hub binds late, because its input must be uploaded to a known worker first.
-    pub(super) fn place_upload(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
+    pub(super) fn place_for_upload(&mut self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> bool {
         self.binding = Binding::Push;
         let is_placed = self.place_by_binding(id, among);
         self.binding = self.rules.hub.binding;
@@ -330,7 +338,7 @@ impl Transition<'_> {
     /// sent its data when it ended.
     fn bytes_to_send(&self, id: TaskId, task: &Task, who: Identity) -> u64 {
         let state = &*self.state;
-        if !self.rules.prefetches() || task.place.as_ref().is_none_or(|place| place.worker != who) {
+        if !self.rules.prefetches_data() || task.place.as_ref().is_none_or(|place| place.worker != who) {
             return state.missing_bytes(id, task, who, self.rules);
         }
         let arrival = state.extras.arrivals.get(&id).copied().unwrap_or_default();
@@ -375,7 +383,7 @@ impl Transition<'_> {
 
     fn draw_assignment_kind(&mut self, id: TaskId, who: Identity) -> Option<Draw> {
         let day = self.state.now.0 / NANOS_PER_DAY;
-        self.custom_draw(id, who, day).or_else(|| {
+        self.custom_assignment_kind(id, who, day).or_else(|| {
             let task = self.state.tasks.get_mut(&id)?;
             let policy = self.rules.trust_policy(task.spec.validation);
             Some(policy.draw(&mut self.state.book, &mut task.votes, who, day, &mut self.dice))
@@ -389,7 +397,7 @@ impl Transition<'_> {
         let parts = mem::take(&mut self.spanned_cores);
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
-        let (attempt, mut needs) = (task.attempt, claim.applied_to(&task.spec.needs));
+        let (attempt, mut needs) = (task.attempt, claim.claimed_needs(&task.spec.needs));
         if let Some((_, cores)) = parts.first() {
             needs.cores = *cores;
         }

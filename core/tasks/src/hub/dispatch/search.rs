@@ -85,7 +85,7 @@ impl Transition<'_> {
         }
 
         let chosen = if self.has_custom_node_policy() && !uses_dynamic_list {
-            self.custom_choice(id, &mut listed.candidates)
+            self.custom_worker_choice(id, &mut listed.candidates)
         } else {
             self.built_in_choice(id, &listed.candidates, uses_dynamic_list)
         };
@@ -228,7 +228,7 @@ impl Transition<'_> {
         !self.state.is_excluded(who, id)
             && !task.is_promised_to(who)
             && !self.refused_pairs.contains(&(id, who))
-            && self.is_unheld(id, task, who, worker)
+            && self.holds_allow_start(id, task, who, worker)
     }
 
     fn all_candidates(&self, id: TaskId, among: Option<&OrderedSet<Identity>>) -> CandidateList {

@@ -42,13 +42,13 @@ pub(crate) const fn report_period(lease: Duration) -> Duration {
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct SentAhead {
     copies: OrderedMap<CopyId, Assignment>,
-    by_worker: OrderedMap<Identity, SentToWorker>,
+    by_worker: OrderedMap<Identity, SentAheadCopies>,
     /// The ends of the leases that reports have renewed.
     pub(in crate::hub) renewed: OrderedMap<CopyId, Time>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-struct SentToWorker {
+struct SentAheadCopies {
     by_task: OrderedMap<TaskId, CopyId>,
     /// The expected time of each copy, in the order of sending: at most [`SEND_AHEAD_HORIZON`], and zero if it is offloaded.
     times: OrderedMap<CopyId, Duration>,
@@ -301,7 +301,7 @@ impl Transition<'_> {
         else {
             return;
         };
-        let nothing = CoreClaim::None.applied_to(&assignment.needs);
+        let nothing = CoreClaim::None.claimed_needs(&assignment.needs);
         let (needs, work) = (mem::replace(&mut assignment.needs, nothing), mem::take(&mut assignment.work));
         if needs.cores > 0 {
             self.state.workers.release_capacity(assignment.worker, &needs, work);

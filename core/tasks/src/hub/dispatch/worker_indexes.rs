@@ -29,7 +29,7 @@ impl LoadScore {
         }
     }
 
-    fn tie_index(self, all: &WorkerMap) -> TieIndex {
+    fn build_tie_index(self, all: &WorkerMap) -> TieIndex {
         let mut ties = TieIndex::new();
         for (who, worker) in all.iter().filter(|(_, worker)| !worker.is_barred) {
             ties.set_score(*who, Some(self.of(worker)));
@@ -90,7 +90,7 @@ impl WorkerIndexes {
         scores.ranked.extend(now.map(|score| (score, who)));
     }
 
-    pub(in crate::hub) fn update_members(&mut self, who: Identity, worker: Option<&Worker>) {
+    pub(in crate::hub) fn update_membership(&mut self, who: Identity, worker: Option<&Worker>) {
         if !self.identities.is_empty() {
             match (self.identities.binary_search(&who), worker) {
                 (Ok(at), None) => _ = self.identities.remove(at),
@@ -130,7 +130,7 @@ impl WorkerIndexes {
         dice: &mut Dice<'_>,
     ) -> Option<Identity> {
         self.ties.take_if(|(indexed, _)| *indexed != score);
-        let (_, ties) = self.ties.get_or_insert_with(|| (score, score.tie_index(all)));
+        let (_, ties) = self.ties.get_or_insert_with(|| (score, score.build_tie_index(all)));
         (ties.count() > 0).then(|| ties.nth(dice.below(ties.count().into()) as u32))
     }
 
@@ -154,7 +154,10 @@ impl WorkerIndexes {
 
     pub(in crate::hub) fn is_consistent(&self, all: &WorkerMap) -> bool {
         (self.identities.is_empty() || self.identities.iter().eq(all.keys()))
-            && self.ties.as_ref().is_none_or(|(score, ties)| ties.count() == score.tie_index(all).count())
+            && self
+                .ties
+                .as_ref()
+                .is_none_or(|(score, ties)| ties.count() == score.build_tie_index(all).count())
             && self
                 .scores
                 .as_ref()

@@ -108,7 +108,7 @@ impl Transition<'_> {
         let is_behind = task.place.is_none() && state.workers.worker(who).is_some_and(is_behind);
         // The worker of an offloaded task orders its queue by the keys, unless they change.
         let keeps_key = self.can_queue_offloaded(id) && !self.has_dynamic_keys();
-        if is_behind && self.binding == Binding::Push && self.reorders_queue() && !keeps_key {
+        if is_behind && self.binding == Binding::Push && self.policy_reorders_queue() && !keeps_key {
             self.count_override(Override::LinedUp, 1);
         }
         self.available_workers.insert(who);
@@ -144,7 +144,7 @@ impl Transition<'_> {
         worker.has_capacity_for(&self.state.tasks.get(&first.1)?.spec.needs).then_some(*first)
     }
 
-    fn reorders_queue(&self) -> bool {
+    fn policy_reorders_queue(&self) -> bool {
         self.has_custom_queue() || !matches!(self.queue_policy, QueuePolicy::Fifo | QueuePolicy::FirstFit)
     }
 

@@ -60,7 +60,7 @@ impl State {
             known.map(|capacity| u64::from(capacity.cores)).sum::<u64>() >= needs.cores.into()
         };
         let cores = if may_span { 1 } else { needs.cores };
-        self.incidents.latest_absent().filter(move |(who, absence)| {
+        self.incidents.absent_latest_first().filter(move |(who, absence)| {
             absence.capacity.fits(needs, cores)
                 && self.may_still_run(*who, id, task)
                 && self.is_trusted(*who, task.spec.trust)
@@ -69,7 +69,7 @@ impl State {
     }
 
     /// The lost workers within their grace period that may still run the current attempt of a task.
-    pub(in crate::hub) fn lost_runners(
+    pub(in crate::hub) fn lost_workers_running(
         &self,
         task: &Task,
     ) -> impl Iterator<Item = (Identity, &AbsentWorker)> {

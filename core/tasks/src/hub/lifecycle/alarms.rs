@@ -105,7 +105,7 @@ impl Transition<'_> {
         self.notify_worker_joined(who);
         let absence = self.state.incidents.end_absence(who);
         self.recheck_tasks_needing(who);
-        self.resume_supplied_tasks();
+        self.resume_tasks_with_data();
         if absence.as_ref().is_some_and(|absence| absence.capacity.tags != capacity.tags) {
             // Tasks may have waited for a program that it no longer offers.
             self.mark_queue_for_review();
@@ -245,7 +245,9 @@ impl Transition<'_> {
     fn on_alarm(&mut self, at: Time, alarm: Alarm, cache: &mut OrderedMap<LaneId, bool>) -> Option<Cascade> {
         let renewed =
             if let Alarm::Lease(copy) = alarm { self.state.ahead.renewed.get(&copy).copied() } else { None };
-        if let Some(later) = self.later_deadline(alarm).max(renewed).filter(|later| *later > self.state.now) {
+        if let Some(later) =
+            self.time_shared_deadline(alarm).max(renewed).filter(|later| *later > self.state.now)
+        {
             self.state.alarms.insert((later, alarm));
             return None;
         }
@@ -330,7 +332,7 @@ impl Transition<'_> {
         let task = self.state.tasks.get_open(&id);
         let task = task.filter(|task| task.stage.is_ready() && task.attempt == attempt)?;
         // If all workers that could take the task have had it, those that were lost may have restarted since.
-        let is_lost = task.has_lost && self.rules.retries_lost();
+        let is_lost = task.has_lost && self.rules.retries_lost_tasks();
         if task.wanted == 0
             || task.live > 0
             || self.has_eligible_worker(id, cache)

@@ -39,8 +39,11 @@ impl Transition<'_> {
         let since = self.state.now;
         if self.state.incidents.failures.is_empty() {
             // Without failures, no task waits out a grace period, so no timeouts were set when these workers were lost.
-            for (_, absence) in
-                self.state.incidents.latest_absent().take_while(|(_, absence)| absence.grace_until > since)
+            for (_, absence) in self
+                .state
+                .incidents
+                .absent_latest_first()
+                .take_while(|(_, absence)| absence.grace_until > since)
             {
                 self.state.alarms.insert((absence.grace_until, Alarm::Grace));
             }

@@ -5,7 +5,7 @@ use crate::hub::{CopyId, Event, Output, TaskId, Transition};
 use crate::trust::Identity;
 
 /// The maximum number of further attempts that a task gains by shutdowns. A task that restarts its own worker must end, too.
-pub(in crate::hub) const SHUTDOWNS_MAX: u32 = 100;
+pub(in crate::hub) const SHUTDOWN_RETRIES_MAX: u32 = 100;
 /// The copy number that marks an event as a shutdown. No real copy has it.
 const SHUTDOWN_MARKER: CopyId = CopyId(u64::MAX);
 
@@ -23,8 +23,8 @@ impl Event {
 }
 
 impl State {
-    pub(super) fn attempts_for_shutdowns(&self, id: TaskId) -> u32 {
-        self.shutdowns.get(&id).map_or(0, |count| SHUTDOWNS_MAX.min(*count))
+    pub(super) fn extra_attempts_for_shutdowns(&self, id: TaskId) -> u32 {
+        self.shutdowns.get(&id).map_or(0, |count| SHUTDOWN_RETRIES_MAX.min(*count))
     }
 }
 

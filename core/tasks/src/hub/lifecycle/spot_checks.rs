@@ -19,7 +19,7 @@ const KNOWN_ANSWERS_MAX: usize = 32;
 const CHECKS_PER_REFERENCE: u32 = 32;
 const REFERENCE_WORK_MAX: Duration = Duration::from_secs(3600);
 /// The maximum number of spot-checks for the voters of a task that no other worker can take.
-const CHECKS_MAX: u32 = 256;
+const TASK_SPOT_CHECKS_MAX: u32 = 256;
 
 impl Transition<'_> {
     /// Starts a reference run of a task on the hub's own node, unless enough answers are known.
@@ -28,7 +28,11 @@ impl Transition<'_> {
         let enough =
             state.known_answers.len() >= KNOWN_ANSWERS_MAX && state.checks_since < CHECKS_PER_REFERENCE;
         let Some(task) = state.tasks.get(&id) else { return };
-        if enough || state.reference_run.is_some() || task.checks >= CHECKS_MAX || !task.stage.is_ready() {
+        if enough
+            || state.reference_run.is_some()
+            || task.checks >= TASK_SPOT_CHECKS_MAX
+            || !task.stage.is_ready()
+        {
             return;
         }
         if task.spec.work > REFERENCE_WORK_MAX || task.spec.call.is_program() {
@@ -59,7 +63,7 @@ impl Transition<'_> {
             _ => {
                 // A task that the hub cannot compute is not tried again in this attempt.
                 if let Some(task) = task {
-                    task.checks = CHECKS_MAX;
+                    task.checks = TASK_SPOT_CHECKS_MAX;
                     self.maybe_stranded.insert(id);
                 }
                 return;
@@ -84,7 +88,7 @@ impl Transition<'_> {
             self.run_cascade(cascade);
         }
         if self.state.known_answers.len() == 1 {
-            self.offer_first_spot_checks();
+            self.offer_work_to_idle_workers();
         }
     }
 
@@ -95,7 +99,7 @@ impl Transition<'_> {
         let first = self.dice.below(state.known_answers.len() as u64) as usize;
         let mut known = state.known_answers.iter().skip(first).chain(state.known_answers.iter().take(first));
         let Some(known) = known.find(|known| {
-            worker.could_take(&known.needs) && worker.has_capacity_for(&claim.applied_to(&known.needs))
+            worker.could_take(&known.needs) && worker.has_capacity_for(&claim.claimed_needs(&known.needs))
         }) else {
             return false;
         };
@@ -103,7 +107,7 @@ impl Transition<'_> {
             task: known.task,
             attempt: 0,
             worker: who,
-            needs: claim.applied_to(&known.needs),
+            needs: claim.claimed_needs(&known.needs),
             work: known.work,
             call: Arc::clone(&known.call),
             data: known.data,
@@ -119,7 +123,7 @@ impl Transition<'_> {
     /// Spot-checks the voters of a task, to decide it or expose a wrong answer. Returns whether waiting for checks may still help.
     pub(in crate::hub) fn spot_check_voters(&mut self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
-        if !self.learns_from_checks(task) || task.checks >= CHECKS_MAX {
+        if !self.learns_from_checks(task) || task.checks >= TASK_SPOT_CHECKS_MAX {
             return false;
         }
         let voters: Vec<Identity> = task.votes.seats().map(|(who, _)| who).collect();
@@ -138,9 +142,9 @@ impl Transition<'_> {
         may_come || self.state.reference_run.is_some()
     }
 
-    /// Gives a voter of a task a spot-check, if one fits and the task has not reached [`CHECKS_MAX`]. Returns whether it did.
+    /// Gives a voter of a task a spot-check, if one fits and the task has not reached [`TASK_SPOT_CHECKS_MAX`]. Returns whether it did.
     pub(in crate::hub) fn spot_check_voter(&mut self, id: TaskId, who: Identity) -> bool {
-        let may = self.state.tasks.get(&id).is_some_and(|task| task.checks < CHECKS_MAX);
+        let may = self.state.tasks.get(&id).is_some_and(|task| task.checks < TASK_SPOT_CHECKS_MAX);
         let given = may && self.assign_spot_check(who, CoreClaim::Needed);
         if let Some(task) = self.state.tasks.get_mut(&id) {
             task.checks += u32::from(given);

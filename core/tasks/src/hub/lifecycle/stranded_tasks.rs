@@ -23,7 +23,7 @@ impl Transition<'_> {
     pub(in crate::hub) fn record_lost_copy(&mut self, copy: CopyId) {
         let Some(assignment) = self.state.copies.get(&copy) else { return };
         let is_current = matches!(assignment.slot, CopyState::Live | CopyState::Lapsed);
-        if self.rules.retries_stranded()
+        if self.rules.retries_stranded_at_once()
             && is_current
             && assignment.right.is_none()
             && let Some(task) = self.state.tasks.get_mut(&assignment.task)
@@ -44,12 +44,12 @@ impl Transition<'_> {
 
     /// Marks the queued tasks that may be stranded. Every suitable worker has had such a task, so one per sub-queue reveals them all.
     pub(in crate::hub) fn mark_queue_for_review(&mut self) {
-        if !self.rules.retries_stranded() {
+        if !self.rules.retries_stranded_at_once() {
             return;
         }
         let state = &*self.state;
         let mut reviewed = OrderedSet::new();
-        for (_, id) in state.queue.busy_lanes().filter_map(|(_, lane)| lane.queue.first()) {
+        for (_, id) in state.queue.nonempty_lanes().filter_map(|(_, lane)| lane.queue.first()) {
             let Some(task) = state.tasks.get(id) else { continue };
             for who in
                 state.workers.iter().map(|(who, _)| who).filter(|who| state.is_suitable(*who, *id, task))
@@ -72,7 +72,7 @@ impl Transition<'_> {
     pub(in crate::hub) fn retry_stranded_tasks(&mut self) -> bool {
         let mut has_retried = false;
         while let Some(id) = self.maybe_stranded.pop_first() {
-            if self.rules.retries_stranded() && self.is_stranded(id) {
+            if self.rules.retries_stranded_at_once() && self.is_stranded(id) {
                 self.back_off(id, self.rules.hub.backoff.min(RETRY_PAUSE_MAX));
                 self.count_free_attempt(id);
                 has_retried = true;
@@ -87,7 +87,8 @@ impl Transition<'_> {
         let state = &*self.state;
         let Some(task) = state.tasks.get(&id) else { return false };
         // In its last attempt, a task waits for a new worker until its review, or until `patience` is over.
-        let has_attempt_left = task.attempt < task.spec.retries.saturating_add(state.attempts_for_losses(id));
+        let has_attempt_left =
+            task.attempt < task.spec.retries.saturating_add(state.extra_attempts_for_losses(id));
         if !task.stage.is_ready() || !task.has_lost || task.wanted == 0 || !has_attempt_left {
             return false;
         }
@@ -137,8 +138,8 @@ impl Transition<'_> {
 
 impl State {
     /// The number of attempts that a task may have beyond its `retries`, if its copies are lost.
-    pub(super) fn attempts_for_losses(&self, id: TaskId) -> u32 {
-        LOSSES_MAX + self.unstarted_attempts(id) + self.attempts_for_shutdowns(id)
+    pub(super) fn extra_attempts_for_losses(&self, id: TaskId) -> u32 {
+        LOSSES_MAX + self.unstarted_attempts(id) + self.extra_attempts_for_shutdowns(id)
     }
 
     /// Whether a worker is registered, and could compute the task in a new attempt.

@@ -89,7 +89,7 @@ impl Transition<'_> {
             Verdict::Accept(_) if self.awaits_other_run(id, task) => self.set_wanted_copies(id, 0),
             Verdict::Ask(_) | Verdict::Fail(_) if self.state.has_program_failed(id, task) => {
                 // A replacement often fails only because the first run holds a lock or a file. That run may return and succeed.
-                let Some((_, absence)) = self.state.lost_runners(task).next() else {
+                let Some((_, absence)) = self.state.lost_workers_running(task).next() else {
                     return self.fail_attempt(id, PROGRAM_FAILED);
                 };
                 self.state.alarms.insert((absence.grace_until, Alarm::Review(id)));
@@ -109,7 +109,7 @@ impl Transition<'_> {
                 return None;
             }
             // Lost copies have used up the voters that an attempt may have.
-            Verdict::Fail(Reason::Exhausted) if task.has_lost && self.rules.retries_stranded() => {
+            Verdict::Fail(Reason::Exhausted) if task.has_lost && self.rules.retries_stranded_at_once() => {
                 return self.end_lost_attempt(id, TaskFailure::Invalid(Reason::Exhausted));
             }
             Verdict::Fail(reason) => return self.fail_attempt(id, TaskFailure::Invalid(reason)),
@@ -129,7 +129,7 @@ impl Transition<'_> {
 
     /// Judges all workers that have answered a task and were not judged before, which updates their trust.
     fn update_trust(&mut self, id: TaskId, accepted: AcceptedAnswer) {
-        let custom_judged = self.custom_settle(id, accepted);
+        let custom_judged = self.custom_judge_voters(id, accepted);
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
         let is_uncompared = task.spec.call.is_program() && task.spec.validation == Some(Validation::None);
@@ -173,7 +173,7 @@ impl Transition<'_> {
     /// Ends an attempt whose copies were lost with their workers. That costs no retry, up to a limit of its own.
     pub(super) fn end_lost_attempt(&mut self, id: TaskId, failure: TaskFailure) -> Option<Cascade> {
         let failure = if self.state.shutdowns.contains_key(&id) { TaskFailure::Unclaimed } else { failure };
-        let cascade = self.retry_or_fail(id, failure, self.state.attempts_for_losses(id));
+        let cascade = self.retry_or_fail(id, failure, self.state.extra_attempts_for_losses(id));
         if cascade.is_none() {
             self.count_free_attempt(id);
         } else if failure == TaskFailure::Unclaimed && self.rules.counts_shutdowns() {
@@ -194,7 +194,7 @@ impl Transition<'_> {
         if task.attempt >= task.spec.retries.saturating_add(more) {
             return Some(Cascade::give_up(id, TaskStage::Failed(failure)));
         }
-        let doublings = task.attempt.saturating_sub(self.state.attempts_for_shutdowns(id));
+        let doublings = task.attempt.saturating_sub(self.state.extra_attempts_for_shutdowns(id));
         let doubled = self.rules.hub.backoff * 1_u64.checked_shl(doublings).unwrap_or(u64::MAX);
         self.back_off(id, doubled);
         None

@@ -93,7 +93,7 @@ impl<'a> MaybePacked<'a, Task> {
         }
     }
 
-    pub(in crate::hub) fn if_open(self) -> Option<&'a Task> {
+    pub(in crate::hub) fn as_open_task(self) -> Option<&'a Task> {
         match self {
             Self::Value(task) if !task.stage.is_final() => Some(task),
             _ => None,

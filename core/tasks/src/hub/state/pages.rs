@@ -163,7 +163,7 @@ impl Hub {
 
     /// Frees some tasks of a discarded hub, so that no step drops all of them. Returns whether none is left.
     pub(crate) fn free_some_tasks(&mut self) -> bool {
-        self.state.tasks.free_some() && self.state.trails.shed() && self.state.jobs.0.shed()
+        self.state.tasks.drop_first_pages() && self.state.trails.shed() && self.state.jobs.0.shed()
     }
 
     /// Encodes the rules, the caller's value `more`, the part of the state that has no pages of its own, and the state of custom policies.

@@ -75,7 +75,7 @@ impl Tasks {
     /// The task, unless it has finished. Unlike [`get`](Self::get), this never decodes a page, so it suits old timeouts.
     pub(in crate::hub) fn get_open(&self, id: &TaskId) -> Option<&Task> {
         let (page, at) = page_and_offset(*id);
-        self.pages.get(&page)?.stored(at)?.if_open()
+        self.pages.get(&page)?.stored(at)?.as_open_task()
     }
 
     pub(in crate::hub) fn get_mut(&mut self, id: &TaskId) -> Option<&mut Task> {
@@ -126,7 +126,7 @@ impl Tasks {
     }
 
     /// Removes the first thousand tasks or so. Returns whether none is left.
-    pub(in crate::hub) fn free_some(&mut self) -> bool {
+    pub(in crate::hub) fn drop_first_pages(&mut self) -> bool {
         for _ in 0..1024 / PAGE_LEN {
             let Some(first) = self.pages.first_key().copied() else { break };
             let count = |page: Page| (0..PAGE_LEN as usize).filter_map(|at| page.stored(at)).count();

@@ -128,7 +128,7 @@ impl Hub {
             self.state.strays.blocking_runs(id).next().is_some()
                 || task.spec.call.is_program() && is_reviewed()
         };
-        let tasks = self.state.tasks.iter().filter_map(|(id, task)| Some((id, task.if_open()?)));
+        let tasks = self.state.tasks.iter().filter_map(|(id, task)| Some((id, task.as_open_task()?)));
         tasks.filter(move |(id, task)| is_idle(task) && !awaits_run(*id, task)).map(|(id, _)| id)
     }
 
@@ -234,7 +234,7 @@ impl Hub {
     }
 
     /// Whether a copy of a lost worker is of no use: its answer can neither decide its task nor change the trust in workers.
-    pub(crate) fn is_useless(&self, copy: CopyId) -> bool {
+    pub(crate) fn is_copy_useless(&self, copy: CopyId) -> bool {
         let Some(assignment) = self.state.copies.get(&copy) else { return true };
         match self.stage(assignment.task) {
             _ if self.must_run_to_end(copy) => false,

@@ -38,7 +38,7 @@ impl State {
                 Some(Wait { what: format!("{what} {workers}{}", error_suffix(task)), is_blocked: is_away })
             }
             TaskStage::Queued if self.has_program_failed(id, task) => {
-                let workers = worker_names(self.lost_runners(task).map(|(who, _)| who))?;
+                let workers = worker_names(self.lost_workers_running(task).map(|(who, _)| who))?;
                 unblocked(format!("its run at a worker that is away: {workers}{}", error_suffix(task)))
             }
             TaskStage::Queued => {

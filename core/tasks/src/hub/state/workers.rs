@@ -155,14 +155,14 @@ impl Workers {
 
     pub(in crate::hub) fn insert(&mut self, who: Identity, worker: Worker) {
         self.update_indexes(who, worker.free_cores, !worker.is_barred);
-        self.ranking.update_members(who, Some(&worker));
+        self.ranking.update_membership(who, Some(&worker));
         self.all.insert(who, Box::new(worker));
     }
 
     pub(in crate::hub) fn remove(&mut self, who: Identity) -> Option<Worker> {
         let worker = *self.all.remove(&who)?;
         self.update_indexes(who, worker.free_cores, false);
-        self.ranking.update_members(who, None);
+        self.ranking.update_membership(who, None);
         Some(worker)
     }
 

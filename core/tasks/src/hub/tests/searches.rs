@@ -70,7 +70,7 @@ fn logged_decisions_from_6_on_stay_when_a_term_opens_with_earlier_ones() {
     let mut bench = Bench::with(Arc::clone(&latest));
     let mut decisions_after = |rules: &Rules| {
         bench.apply(rules.event());
-        bench.hub.rules().decisions()
+        bench.hub.rules().decisions_version()
     };
     let logged = [
         &latest.as_compatible(),

@@ -85,7 +85,7 @@ fn a_run_that_returns_after_the_end_of_its_task_is_not_stopped() {
     assert!(bench.is_valid(0) && bench.warning(0).contains("unconfirmed"));
     let copy = bench.copy(1, 0).unwrap();
     for _ in 0..2 {
-        assert!(!bench.hub.is_useless(copy));
+        assert!(!bench.hub.is_copy_useless(copy));
         bench.reconnect(1);
         assert!(bench.hub.must_run_to_end(copy) && bench.warning(0).ends_with("its run on n1 has not ended"));
         bench.cut_off(1);
